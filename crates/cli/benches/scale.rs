@@ -103,7 +103,7 @@ fn measure(case: &str, pods: usize, nodes: usize) {
         "apiVersion": "seaworthy.dev/v1alpha1", "kind": "Scenario", "metadata": {"name": "scale", "title": case},
         "deadlines": {"runLength": length}, "steps": steps,
     });
-    let file = ScenarioFile::parse("scale.yaml", &json::to_string(&plan), &|path| Err(path.to_owned()));
+    let file = ScenarioFile::parse("scale.yaml", &json::to_string(&plan), &scenario::no_files);
     let file = file.expect("the plan is a scenario");
     let start = Instant::now();
     let run = run_on(&ground, &file, &Settings::default(), 1, &RecordOptions::default()).expect("it runs");
@@ -155,8 +155,7 @@ fn peak_kib() -> usize {
 /// Counts runs of kubernetes#129795 a second on one core.
 fn runs_a_second() {
     let text = include_str!("../../../scenarios/k8s-129795.yaml");
-    let file =
-        ScenarioFile::parse("k8s-129795.yaml", text, &|path| Err(path.to_owned())).expect("a scenario");
+    let file = ScenarioFile::parse("k8s-129795.yaml", text, &scenario::no_files).expect("a scenario");
     let campaign = Campaign {
         file: &file,
         settings: Settings::default(),

@@ -211,8 +211,7 @@ fn play(
     seed: u64,
     manager: Option<&RealControllerManager>,
 ) -> Result<[GateRun; 2], SimulationError> {
-    let file =
-        ScenarioFile::parse("withstand.yaml", SCENARIO, &|path| Err(format!("there is no file {path}")))?;
+    let file = ScenarioFile::parse("withstand.yaml", SCENARIO, &scenario::no_files)?;
     let parameters = [
         ("namespace", subject.set.namespace().to_owned()),
         ("replicaSet", subject.set.name().to_owned()),

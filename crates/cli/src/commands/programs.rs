@@ -4,11 +4,11 @@ use crate::console::Console;
 use crate::failure::Failure;
 use clap::ValueEnum;
 use controlplane::{Component, KUBERNETES, is_known_gate};
+use scenario::simulation::{RealControllerManager, Release};
 use scenario::{GuestCommand, MODEL, ProgramConfig, ScenarioFile, Settings, Topology};
 use schema::KubernetesVersion;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use trial::Release;
 
 /// The oldest version whose controllers are built on demand; the Go programs in `guests/go` are not tested with older ones.
 #[cfg(feature = "guest")]
@@ -103,7 +103,7 @@ pub(crate) enum Controllers {
 /// Returns the real controller manager of a release if it is built. For a minor release, takes the newest
 /// patch.
 #[cfg(feature = "guest")]
-pub(crate) fn built_manager(release: Release) -> Option<trial::RealManager> {
+pub(crate) fn built_manager(release: Release) -> Option<RealControllerManager> {
     let mut library = guest::Library::open(&cache_directory().ok()?);
     let is_meant = |built: &Release| {
         built.minor == release.minor && (release.patch.is_none() || built.patch == release.patch)
@@ -114,7 +114,7 @@ pub(crate) fn built_manager(release: Release) -> Option<trial::RealManager> {
     let program = library
         .program(guest::Container::named(name), &format!("{KUBERNETES}{release}"), Path::new(""))
         .ok()?;
-    Some(trial::RealManager { release, program: std::sync::Arc::new(program) })
+    Some(RealControllerManager { release, program: std::sync::Arc::new(program) })
 }
 
 /// Returns the real controller manager of a release, and builds it if necessary. On failure, adds the reason
@@ -124,7 +124,7 @@ pub(crate) fn manager(
     release: Release,
     console: &Console,
     notes: &mut Vec<String>,
-) -> Option<trial::RealManager> {
+) -> Option<RealControllerManager> {
     let library = guest::Library::open(&cache_directory().ok()?);
     let bar = console.progress(&format!("Kubernetes {release}"));
     bar.set_message("loading its controllers");
@@ -160,13 +160,13 @@ pub(crate) fn manager(
 
 /// Returns `None`: this binary was built without guests.
 #[cfg(not(feature = "guest"))]
-pub(crate) fn built_manager(_: Release) -> Option<trial::RealManager> {
+pub(crate) fn built_manager(_: Release) -> Option<RealControllerManager> {
     None
 }
 
 /// Returns `None`: this binary was built without guests.
 #[cfg(not(feature = "guest"))]
-pub(crate) fn manager(_: Release, _: &Console, _: &mut Vec<String>) -> Option<trial::RealManager> {
+pub(crate) fn manager(_: Release, _: &Console, _: &mut Vec<String>) -> Option<RealControllerManager> {
     None
 }
 

@@ -4,7 +4,8 @@ use crate::failure::Failure;
 use crate::files;
 use clap::Args;
 use explore::bug_report::{KEY_FILE, SCENARIO_FILE};
-use scenario::{Key, ScenarioFile, Settings, library};
+use host::files::{ReadError, read_text};
+use scenario::{Key, LoadError, ScenarioFile, Settings, library};
 use std::path::Path;
 
 /// The maximum size of a scenario file.
@@ -88,14 +89,15 @@ pub(crate) fn read(name: &str) -> Result<ScenarioFile, Failure> {
     // The scenario of a search can contain a cluster's objects, including Secrets.
     redact::learn(&object::yaml::parse(&text).unwrap_or_default());
     let directory = path.parent().unwrap_or(Path::new(".")).to_owned();
-    let load = |beside: &str| manifests(&directory.join(beside));
+    let load =
+        |beside: &str| manifests(&directory.join(beside)).map_err(|error| LoadError::Read(error.into()));
     ScenarioFile::parse(name, &text, &load)
         .map_err(|error| Failure::usage(error.to_string()).hint("scenarios/README.md describes the format"))
 }
 
 /// Reads a manifest file, or all manifests in a directory in the order of their names.
-pub(crate) fn manifests(path: &Path) -> Result<String, String> {
-    let read = |path: &Path| files::read(path, BYTES_MAX).map_err(|failure| failure.message);
+pub(crate) fn manifests(path: &Path) -> Result<String, ReadError> {
+    let read = |path: &Path| read_text(path, BYTES_MAX);
     let Ok(entries) = std::fs::read_dir(path) else { return read(path) };
     let mut paths: Vec<_> = entries.filter_map(|entry| Some(entry.ok()?.path())).collect();
     paths.sort();

@@ -77,7 +77,8 @@ impl StepsArgs {
         let text = files::read(&self.file, FILE_BYTES_MAX)?;
         let load = |path: &str| {
             let beside = self.file.parent().unwrap_or(Path::new("")).join(path);
-            files::read(&beside, FILE_BYTES_MAX).map_err(|failure| failure.message)
+            files::read(&beside, FILE_BYTES_MAX)
+                .map_err(|failure| steps::LoadError::Read(failure.message.into()))
         };
         let file = StepsFile { name: &name, text: &text, load: &load };
         let steps = file.read(&file.custom_resources()).map_err(|error| Failure::usage(error.to_string()))?;

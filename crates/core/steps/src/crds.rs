@@ -61,7 +61,7 @@ mod tests {
             "versions": [version("v1alpha1", false), version("v1", true), {"name": "v0", "served": false}],
         }});
         let text = "kind: Ship\n---\nkind: CustomResourceDefinition\nspec: {group: in.file}\n";
-        let load = |path: &str| if path == "crds" { Ok(text.to_owned()) } else { Err("none".to_owned()) };
+        let load = |path: &str| if path == "crds" { Ok(text.to_owned()) } else { crate::no_files(path) };
         let found = find_crds(&value!({"objects": [definition, {"file": "crds"}, {"file": "other"}]}), &load);
         let groups: Vec<&str> = found.iter().map(|found| found["spec"]["group"].str()).collect();
         assert_eq!(groups, ["sea.io", "in.file"]);

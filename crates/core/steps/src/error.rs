@@ -29,6 +29,27 @@ pub enum ClientError {
     FaultsUnsupported { name: String },
 }
 
+/// A [`crate::Loader`] could not return a referenced file.
+#[derive(Debug, thiserror::Error)]
+pub enum LoadError {
+    #[error("there is no file {path}")]
+    NotFound { path: String },
+    /// The format of the referencing file only allows inline objects.
+    #[error("objects stand in this file itself")]
+    InlineOnly,
+    /// Overridden parameters name a file that the defaults did not, so it was not read when the document was parsed.
+    #[error("{path} was not read before")]
+    NotCached { path: String },
+    /// The file could not be read. The error type belongs to the loader.
+    #[error(transparent)]
+    Read(BoxError),
+}
+
+/// A [`crate::Loader`] for a document that has no files beside it.
+pub fn no_files(path: &str) -> Result<String, LoadError> {
+    Err(LoadError::NotFound { path: path.to_owned() })
+}
+
 /// Why a step failed.
 #[derive(Debug, thiserror::Error)]
 pub enum StepError {

@@ -24,7 +24,7 @@ mod tracking;
 
 pub use crds::{crd_resources, find_crds};
 pub use drain::is_evicted_by_drain;
-pub use error::{BoxError, ClientError, DrainBlocker, StepError};
+pub use error::{BoxError, ClientError, DrainBlocker, LoadError, StepError, no_files};
 pub use execute::{execute, record_initial_values};
 pub use file::StepsFile;
 pub use model::{Action, Condition, Repeat, Step, Target};
@@ -41,7 +41,7 @@ use std::time::Duration;
 use view::View;
 
 /// Reads a file that a step references. The path is relative to the file that contains the step.
-pub type Loader<'a> = &'a dyn Fn(&str) -> Result<String, String>;
+pub type Loader<'a> = &'a dyn Fn(&str) -> Result<String, LoadError>;
 
 /// The environment in which steps run: a Kubernetes API client, a clock, and optionally a shell or a fault
 /// injector.

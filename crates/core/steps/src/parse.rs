@@ -1,6 +1,6 @@
 //! Parses steps from YAML.
 
-use crate::{Action, Condition, Loader, Repeat, Step, Target};
+use crate::{Action, Condition, LoadError, Loader, Repeat, Step, Target};
 use document::{Fields, Node, Read};
 use object::{GroupVersionResource, ObjectExt, Selector, Value};
 use schema::{KubernetesVersion, Resource, Schema};
@@ -38,7 +38,7 @@ pub fn read_steps(node: &Node<'_>, context: &StepContext<'_>) -> Read<Vec<Step>>
 
 /// Parses steps that use only inline objects of built-in kinds, and no faults.
 pub fn read_plain_steps(node: &Node<'_>, version: KubernetesVersion) -> Read<Vec<Step>> {
-    let load: Loader<'_> = &|_| Err("objects stand in this file itself".to_owned());
+    let load: Loader<'_> = &|_| Err(LoadError::InlineOnly);
     let schema = Schema::for_version(version);
     let context = StepContext {
         schema,
@@ -381,7 +381,7 @@ pub fn read_objects<'s>(node: &Node<'_>, context: &StepContext<'s>) -> Read<Vec<
         match fields.get("file") {
             Some(file) => {
                 fields.finish()?;
-                let text = (context.load)(file.text()?).map_err(|error| file.error(error))?;
+                let text = (context.load)(file.text()?).map_err(|error| file.error(error.to_string()))?;
                 let documents = object::yaml::parse_all(&text);
                 let documents =
                     documents.map_err(|error| file.error(format!("{}: {error}", file.value.str())))?;

@@ -67,7 +67,7 @@ pub fn files(
     settings: &Settings,
     bug: &Bug,
 ) -> Result<Vec<(&'static str, String)>, BugReportError> {
-    let file = ScenarioFile::parse(SCENARIO_FILE, text, &|path| Err(format!("there is no file {path}")))?;
+    let file = ScenarioFile::parse(SCENARIO_FILE, text, &scenario::no_files)?;
     let scenario = file.resolve(settings)?;
     let without = scenario.faults.iter().map(|plan| plan.name.clone()).collect();
     let record = RecordOptions { history: true, ..RecordOptions::default() };

@@ -13,6 +13,3 @@ pub mod campaign_report;
 pub mod search;
 pub mod search_report;
 pub mod story;
-
-pub use scenario::*; // TRANSITION
-pub use scenario::{InitialState as Ground, RecordOptions as Keep}; // TRANSITION

@@ -9,7 +9,7 @@ use crate::error::StartError;
 use crate::frames::{GuestMessage, HostMessage};
 use crate::instance::{Snapshot, Template, Termination};
 use crate::recording::{GuestExecutor, PrefixRecordings, TerminationWithLog};
-use apiserver::{EventForm, HttpRequest, HttpResponse, User};
+use apiserver::{EventEncoder, HttpRequest, HttpResponse, User};
 use controlplane::{Failure, Orders, Place, Program, Question, Replied, SERVING, World};
 use object::{Text, Time};
 use schema::KubernetesVersion;
@@ -253,7 +253,7 @@ fn carry_out(ctx: &Ctx, said: GuestMessage, place: &Place, mailbox: &Rc<Mailbox>
             *place.world.program_requests.borrow_mut().entry(asked).or_default() += 1;
             request.certificate_user = Some(mailbox.user.clone());
             let (ctx, mailbox) = (ctx.clone(), mailbox.clone());
-            let mut form = EventForm::default();
+            let mut form = EventEncoder::default();
             let listener = move |heard: controlplane::Heard| match heard {
                 controlplane::Heard::Response(response) => {
                     let HttpResponse { code, headers, body } = *response;
@@ -267,7 +267,7 @@ fn carry_out(ctx: &Ctx, said: GuestMessage, place: &Place, mailbox: &Rc<Mailbox>
                 }
                 controlplane::Heard::Event(event) => {
                     let mut bytes = form.write(&event, Time::from_nanos(ctx.wall()));
-                    if matches!(form, EventForm::Channels) {
+                    if matches!(form, EventEncoder::Channels) {
                         // Chunks are length-prefixed, because frames are concatenated.
                         bytes = [&(bytes.len() as u32).to_le_bytes(), &*bytes].concat();
                     }

@@ -105,7 +105,7 @@ fn place(samples: &mut [Value], namespace: &str, objects: &mut Vec<Value>) {
 fn sample(options: &Options, all: &[Value], notes: &mut Vec<String>) -> Result<Value, ScaffoldError> {
     let given = manifests::read_directory(&options.manifests.join("samples"), &mut Vec::new())?;
     let candidates = all.iter().filter(|object| object.kind() == CRD_KIND).filter_map(|definition| {
-        let served = steps::defined(definition);
+        let served = steps::crd_resources(definition);
         let sample = served.iter().find_map(|resource| {
             given
                 .iter()

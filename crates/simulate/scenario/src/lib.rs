@@ -42,7 +42,7 @@ pub use run::{
     FaultReport, Figure, Finding, FindingKind, OutageTracker, RecordOptions, Run, RunError, RunResult,
     ServiceOutage, SimulatedUser, StepResult, TimeSeries, Writes, check, run, run_on, set_up,
 };
-pub use steps::defined;
+
 pub use twin::{TwinRuns, WriteCounts};
 
 // TRANSITION

@@ -106,7 +106,7 @@ pub fn fix(file: &ScenarioFile) -> Settings {
 /// If the file is invalid, which a test rules out.
 pub fn scenario(name: &str) -> Option<ScenarioFile> {
     let (path, _, text) = FILES.iter().find(|(path, ..)| name_of(path) == name)?;
-    let no_files = |path: &str| Err(format!("{path}: scenarios of the library name no files"));
-    let file = ScenarioFile::parse(&format!("scenarios/{path}.yaml"), text, &no_files);
+
+    let file = ScenarioFile::parse(&format!("scenarios/{path}.yaml"), text, &steps::no_files);
     Some(file.unwrap_or_else(|error| panic!("the library is wrong: {error}")))
 }

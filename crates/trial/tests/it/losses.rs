@@ -18,7 +18,7 @@ fn objects(manifests: &str) -> Vec<Value> {
 fn lose(manifests: &str, late: &str) -> Chapter {
     let view = View::from_objects(objects(manifests), Time::parse("2026-03-02T12:00:00Z").expect("a time"));
     let state = InitialState::of(&view, KubernetesVersion::V1_36).0;
-    let file = ScenarioFile::parse("up.yaml", BRING_UP, &|path| Err(path.to_owned())).expect("a scenario");
+    let file = ScenarioFile::parse("up.yaml", BRING_UP, &scenario::no_files).expect("a scenario");
     let up = run_on(&state, &file, &Settings::default(), 1, &RecordOptions::default()).expect("a run");
     let now = view.now() + up.result.virtual_time;
     let there = up.state.iter().map(|(_, object)| object.clone()).chain(objects(late));

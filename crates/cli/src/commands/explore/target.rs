@@ -62,7 +62,8 @@ fn of_cluster(args: &ExploreArgs, draft: &mut Draft, console: &Console) -> Resul
     let reads =
         ["nodes", "pods", "deployments.apps", "replicasets.apps", "statefulsets.apps", "daemonsets.apps"];
     *draft = crate::sources::draft("explore", &loaded, &args.source, &reads);
-    let initial_state = trial::ground(&loaded.view, 1).map_err(|error| Failure::usage(error.to_string()))?;
+    let initial_state = scenario::simulation::initial_state(&loaded.view, 1)
+        .map_err(|error| Failure::usage(error.to_string()))?;
     let written = workload::of_cluster(&initial_state);
     if !written.has_steps() {
         let message =

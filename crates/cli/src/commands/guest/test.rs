@@ -84,9 +84,9 @@ fn default_scenario(root: &Path) -> Result<ScenarioFile, Failure> {
         .property("no-orphans");
     let crds = root.join(DEFINITIONS);
     if crds.is_dir() {
-        let read = manifests(&crds)
-            .and_then(|text| object::yaml::parse_all(&text).map_err(|error| error.to_string()));
-        scenario = scenario.crds(read.map_err(|error| Failure::usage(format!("{DEFINITIONS}: {error}")))?);
+        let invalid = |error: &dyn std::error::Error| Failure::usage(format!("{DEFINITIONS}: {error}"));
+        let text = manifests(&crds).map_err(|error| invalid(&error))?;
+        scenario = scenario.crds(object::yaml::parse_all(&text).map_err(|error| invalid(&error))?);
     }
     scenario.build().map_err(|error| Failure::usage(error.to_string()))
 }

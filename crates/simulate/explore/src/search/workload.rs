@@ -87,7 +87,7 @@ pub fn of_cluster(initial_state: &InitialState) -> ScenarioBuilder {
         .objects()
         .iter()
         .filter(|it| it.kind() == "CustomResourceDefinition")
-        .flat_map(steps::defined)
+        .flat_map(steps::crd_resources)
         .collect();
     let known: BTreeSet<_> =
         schema.resources().iter().chain(&customs).map(|it| (it.api_version(), &*it.kind)).collect();

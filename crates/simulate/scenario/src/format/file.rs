@@ -4,7 +4,7 @@ use super::expression::Scalar;
 use super::model::Scenario;
 use super::read::{read_metadata, read_scenario};
 use super::substitute::Substitution;
-use super::{API_VERSION, Loader};
+use super::{API_VERSION, LoadError, Loader};
 use super::{components, rewrite};
 use controlplane::Component;
 use document::{Document, DocumentError as ScenarioError, Node, Read, unknown};
@@ -208,7 +208,7 @@ impl ScenarioFile {
 
     fn resolve_written(&self, settings: &Settings) -> Read<(Scenario, Value)> {
         let load = |path: &str| {
-            self.included.get(path).cloned().ok_or_else(|| format!("{path} was not read before"))
+            self.included.get(path).cloned().ok_or_else(|| LoadError::NotCached { path: path.to_owned() })
         };
         let (mut scenario, mut written, _) = self.read(settings, &load)?;
         if settings.faultless || settings.load.is_some() {

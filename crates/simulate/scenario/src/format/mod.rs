@@ -43,4 +43,4 @@ pub use trigger::{Triggers, write_trigger};
 
 /// The version of the format.
 pub const API_VERSION: &str = document::API_VERSION;
-pub use steps::Loader;
+pub use steps::{LoadError, Loader, no_files};

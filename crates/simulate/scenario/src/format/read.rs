@@ -15,7 +15,7 @@ use rules::property::{Kind, KindName, Outcome, Property, PropertyError};
 use schema::{KubernetesVersion, Resource, Schema};
 use std::collections::BTreeMap;
 use std::time::Duration;
-use steps::{Action, Step, Surroundings, read_objects, read_steps};
+use steps::{Action, Step, StepContext, read_objects, read_steps};
 
 /// The default timeout of `eventually` properties.
 const LIVENESS: Duration = Duration::from_secs(600);
@@ -46,9 +46,9 @@ pub(crate) fn read_scenario(
     let (deadlines, liveness) = read_deadlines(&mut fields, &faults)?;
     let waiting: Vec<&str> = faults.iter().filter(|fault| fault.waits()).map(|fault| &*fault.name).collect();
     let crds = fields.or("crds", Vec::new(), |node| read_definitions(node, load))?;
-    let customs = steps::definitions(value, load).into_iter().chain(crds.iter().cloned());
-    let customs: Vec<Resource> = customs.flat_map(|definition| steps::defined(&definition)).collect();
-    let around = Surroundings {
+    let customs = steps::find_crds(value, load).into_iter().chain(crds.iter().cloned());
+    let customs: Vec<Resource> = customs.flat_map(|definition| steps::crd_resources(&definition)).collect();
+    let context = StepContext {
         custom_resources: &customs,
         schema: Schema::for_version(version),
         faults_stop: deadlines.faults_stop,
@@ -56,9 +56,9 @@ pub(crate) fn read_scenario(
         faults: &waiting,
         is_live: false,
     };
-    check_faults(document, &faults, &around)?;
+    check_faults(document, &faults, &context)?;
     let given = fields.get("objects");
-    let objects = given.as_ref().map_or(Ok(Vec::new()), |node| read_objects(node, &around))?;
+    let objects = given.as_ref().map_or(Ok(Vec::new()), |node| read_objects(node, &context))?;
     let mut objects: Vec<Value> = objects.into_iter().map(|(_, object)| object).collect();
     let has_kinds = objects.iter().any(|object| object.kind() == "CustomResourceDefinition");
     if !crds.is_empty() || topology.places.values().any(|place| has_kinds || place.account.is_some()) {
@@ -70,7 +70,7 @@ pub(crate) fn read_scenario(
     let objects = setup::complete(version, objects.collect())
         .map_err(|error| given.unwrap_or(root.clone()).error(error.to_string()))?;
     let behaviours = fields.or("behaviours", Vec::new(), read_behaviours)?;
-    let steps = fields.or("steps", Vec::new(), |node| read_steps(node, &around))?;
+    let steps = fields.or("steps", Vec::new(), |node| read_steps(node, &context))?;
     if let Some(step) = steps.iter().find(|step| topology.components.contains_key(&step.actor)) {
         let (step, actor) = (&step.name, &step.actor);
         return Err(root.error(format!(
@@ -93,12 +93,12 @@ pub(crate) fn read_scenario(
     })?;
     fields.finish()?;
     if let Some(message) =
-        topology.load.clone().and_then(|load| unknown_resource(&FaultKind::Load(load), &around))
+        topology.load.clone().and_then(|load| unknown_resource(&FaultKind::Load(load), &context))
     {
         return Err(document.error("/topology/load", message));
     }
     references::check_measures(&root, &topology, &properties, &figures)?;
-    references::check_kinds(&root, &around)?;
+    references::check_kinds(&root, &context)?;
     references::check_accounts(&root, &topology, &objects, &steps)?;
     Ok(Scenario {
         name,
@@ -127,11 +127,12 @@ fn read_definitions(node: &Node<'_>, load: Loader<'_>) -> Read<Vec<Value>> {
     let mut definitions = Vec::new();
     for path in paths {
         let documents = match path.value.kind() {
-            "" => load(path.text()?)
-                .and_then(|text| object::yaml::parse_all(&text).map_err(|why| why.to_string())),
-            _ => Ok(vec![path.value.clone()]),
+            "" => {
+                let text = load(path.text()?).map_err(|error| path.error(error.to_string()))?;
+                object::yaml::parse_all(&text).map_err(|error| path.error(error.to_string()))?
+            }
+            _ => vec![path.value.clone()],
         };
-        let documents = documents.map_err(|why| path.error(why))?;
         let (crds, others): (Vec<Value>, Vec<Value>) =
             documents.into_iter().partition(|document| document.kind() == "CustomResourceDefinition");
         if let Some(other) = others.first() {
@@ -237,8 +238,8 @@ fn last_end(document: &Document, faults: &[FaultPlan]) -> Read<Duration> {
 }
 
 /// Rejects faults that start after all faults have stopped, or that target an unknown resource.
-fn check_faults(document: &Document, faults: &[FaultPlan], around: &Surroundings<'_>) -> Read<()> {
-    let faults_stop = around.faults_stop;
+fn check_faults(document: &Document, faults: &[FaultPlan], context: &StepContext<'_>) -> Read<()> {
+    let faults_stop = context.faults_stop;
     for (index, fault) in faults.iter().enumerate() {
         let pointer = format!("/faults/{index}");
         let begins = match &fault.plan {
@@ -254,7 +255,7 @@ fn check_faults(document: &Document, faults: &[FaultPlan], around: &Surroundings
             return Err(document.error(&pointer, message));
         }
         for kind in fault.kinds() {
-            if let Some(message) = unknown_resource(&kind, around) {
+            if let Some(message) = unknown_resource(&kind, context) {
                 return Err(document.error(&pointer, message));
             }
         }
@@ -264,8 +265,8 @@ fn check_faults(document: &Document, faults: &[FaultPlan], around: &Surroundings
 
 /// Returns an error message if an API fault targets an unknown resource. One in a non-built-in group may be a
 /// custom resource.
-fn unknown_resource(kind: &FaultKind, around: &Surroundings<'_>) -> Option<String> {
-    let Surroundings { schema, custom_resources: customs, .. } = *around;
+fn unknown_resource(kind: &FaultKind, context: &StepContext<'_>) -> Option<String> {
+    let StepContext { schema, custom_resources: customs, .. } = *context;
     let name = kind.resource()?;
     let known: Vec<String> = schema
         .resources()

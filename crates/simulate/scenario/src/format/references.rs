@@ -4,12 +4,12 @@
 use super::{FigureKind, FigureSpec, PropertySpec, RunRule, Topology};
 use document::{Node, Read};
 use object::{ObjectExt, Value};
-use steps::{Action, Step, Surroundings};
+use steps::{Action, Step, StepContext};
 
 /// Rejects expressions, events and masks that name an unknown kind.
-pub(super) fn check_kinds(root: &Node<'_>, around: &Surroundings<'_>) -> Read<()> {
+pub(super) fn check_kinds(root: &Node<'_>, context: &StepContext<'_>) -> Read<()> {
     let kinds: Vec<&str> =
-        around.schema.resources().iter().chain(around.custom_resources).map(|it| &*it.kind).collect();
+        context.schema.resources().iter().chain(context.custom_resources).map(|it| &*it.kind).collect();
     let mut pointers = Vec::new();
     for (section, field) in [
         ("properties", "parameters"),

@@ -1,6 +1,6 @@
 //! Completes the initial objects of a scenario with what the API server would have added on creation.
 
-use apiserver::{AdmissionPlugin, Body, Driver, MemoryDriver, NotRestored, Request, Server, ServerOptions};
+use apiserver::{AdmissionPlugin, Body, Driver, MemoryDriver, Request, RestoreError, Server, ServerOptions};
 use object::{GroupVersionResource, ObjectExt, Time, Value, value};
 use schema::{KubernetesVersion, Verb};
 use std::collections::BTreeSet;
@@ -17,9 +17,9 @@ pub(crate) enum ObjectError {
     NeverStored,
     /// The message omits the object's name, because it applies to all objects of the kind.
     #[error(transparent)]
-    NotServed(NotRestored),
+    NotServed(RestoreError),
     #[error("{object}: {source}")]
-    Restore { object: String, source: NotRestored },
+    Restore { object: String, source: RestoreError },
     #[error("{object}: {message}")]
     Rejected { object: String, message: String },
     #[error("{object}: an unexpected answer")]
@@ -114,7 +114,7 @@ impl ObjectImporter {
     fn restore(&self, object: Value) -> Result<Value, ObjectError> {
         let what = format!("{} {}", object.kind(), object.full_name());
         self.server.restored(object, self.driver.now()).map_err(|error| match error {
-            NotRestored::NotServed(_) => ObjectError::NotServed(error),
+            RestoreError::NotServed(_) => ObjectError::NotServed(error),
             _ => ObjectError::Restore { object: what, source: error },
         })
     }
@@ -190,7 +190,8 @@ fn resource_of(server: &Server, driver: &MemoryDriver, object: &Value) -> Option
         return Some(resource.group_version_resource());
     }
     let kept = driver.snapshot();
-    let customs = kept.list("customresourcedefinitions.apiextensions.k8s.io", None).flat_map(steps::defined);
+    let customs =
+        kept.list("customresourcedefinitions.apiextensions.k8s.io", None).flat_map(steps::crd_resources);
     let is_it = |custom: &schema::Resource| {
         (&*custom.group, &*custom.version, &*custom.kind) == (group, version, object.kind())
     };

@@ -13,6 +13,17 @@ use std::rc::Rc;
 use std::time::Duration;
 use store::Snapshot;
 
+/// A fault could not be started on demand.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum FaultError {
+    #[error("there are no faults in this cluster")]
+    NoInjector,
+    #[error("fault {name:?} has begun before")]
+    AlreadyStarted { name: String },
+    #[error("fault {name:?} would begin after all faults have stopped")]
+    TooLate { name: String },
+}
+
 /// Called after etcd is restored, which produces no commit.
 pub(crate) type OnRestore = Rc<dyn Fn(&Control)>;
 
@@ -119,7 +130,7 @@ impl Injector {
     }
 
     /// Starts a fault that waits for a step or an event.
-    pub(crate) fn begin_waiting(&self, name: &str, control: &Control) -> Result<(), String> {
+    pub(crate) fn begin_waiting(&self, name: &str, control: &Control) -> Result<(), FaultError> {
         let now = control.now().elapsed();
         let index = {
             let mut states = self.states.borrow_mut();
@@ -127,10 +138,10 @@ impl Injector {
             let Some(index) = states.iter().position(|state| state.fault.name == name) else { return Ok(()) };
             let fault = &mut states[index].fault;
             let Some(lasting) = fault.waits.take() else {
-                return Err(format!("fault {name:?} has begun before"));
+                return Err(FaultError::AlreadyStarted { name: name.to_owned() });
             };
             if now >= fault.until {
-                return Err(format!("fault {name:?} would begin after all faults have stopped"));
+                return Err(FaultError::TooLate { name: name.to_owned() });
             }
             let end = if fault.kind.is_momentary() { now } else { fault.until.min(now + lasting) };
             (fault.at, fault.until) = (now, end);

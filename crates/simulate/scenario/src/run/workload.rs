@@ -1,6 +1,6 @@
 //! Simulated users. Each is a process that performs its steps in order through the API.
 
-use super::inject::Injector;
+use super::inject::{FaultError, Injector};
 use apiserver::{ApiError, Request, Verb};
 use controlplane::World;
 use controlplane::machinery::Client;
@@ -140,10 +140,8 @@ impl steps::Client for SimulatedUser {
     }
 
     async fn begin_fault(&self, name: &str) -> Result<(), ClientError> {
-        let (faults, control) = self
-            .faults
-            .get()
-            .ok_or_else(|| ClientError::Fault("there are no faults in this cluster".into()))?;
+        let (faults, control) =
+            self.faults.get().ok_or_else(|| ClientError::Fault(FaultError::NoInjector.into()))?;
         faults.begin_waiting(name, control).map_err(|error| ClientError::Fault(error.into()))
     }
 }

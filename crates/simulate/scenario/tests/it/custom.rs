@@ -67,7 +67,7 @@ fn what_is_wrong_about_custom_kinds_is_told_with_what_to_do() {
             format!("apiVersion: seaworthy.dev/v1alpha1\nkind: Scenario\nmetadata: {{name: test}}\n{body}");
         let load = |path: &str| match path {
             "crds" => Ok("kind: ConfigMap\n".to_owned()),
-            _ => Err(format!("{path} could not be read")),
+            _ => Err(scenario::LoadError::Read(format!("{path} could not be read").into())),
         };
         ScenarioFile::parse("test.yaml", &text, &load).expect_err("it is wrong").to_string()
     };
@@ -102,7 +102,7 @@ fn programs_are_named_so_that_nobody_takes_them_for_others() {
     let text =
         format!("apiVersion: seaworthy.dev/v1alpha1\nkind: Scenario\nmetadata: {{name: test}}\n{text}");
     let error =
-        ScenarioFile::parse("test.yaml", &text, &|_| Err(String::new())).expect_err("both are called user");
+        ScenarioFile::parse("test.yaml", &text, &scenario::no_files).expect_err("both are called user");
     assert!(error.to_string().contains("user is a program of this file and does a step"), "{error}");
     let taken = scenario("topology: {components: {etcd: 'guest:a.wasm'}}");
     let error = scenario::check(&taken, &scenario::Settings::default()).expect_err("etcd is there already");

@@ -138,7 +138,7 @@ fn what_cannot_happen_is_refused() {
             body(&format!("{{{fault}}}"))
         );
         let file =
-            ScenarioFile::parse("a.yaml", &text, &|_| Err(String::new())).map_err(scenario::RunError::from);
+            ScenarioFile::parse("a.yaml", &text, &scenario::no_files).map_err(scenario::RunError::from);
         let error =
             file.and_then(|file| scenario::check(&file, &Settings::default())).unwrap_err().to_string();
         assert!(error.contains(says), "{fault}: {error}");

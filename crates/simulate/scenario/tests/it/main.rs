@@ -28,8 +28,8 @@ use scenario::{RecordOptions, Run, ScenarioFile, Settings};
 fn scenario(body: &str) -> ScenarioFile {
     let text =
         format!("apiVersion: seaworthy.dev/v1alpha1\nkind: Scenario\nmetadata: {{name: test}}\n{body}");
-    let no_files = |path: &str| Err(format!("{path}: no files here"));
-    ScenarioFile::parse("test.yaml", &text, &no_files).unwrap_or_else(|error| panic!("{error}"))
+
+    ScenarioFile::parse("test.yaml", &text, &scenario::no_files).unwrap_or_else(|error| panic!("{error}"))
 }
 
 /// Runs a scenario as it is.

@@ -1,11 +1,11 @@
 //! Strict parsing of scenario files: every mistake is reported with its position.
 
-use scenario::ScenarioFile;
+use scenario::{LoadError, ScenarioFile};
 
 const FRONT: &str = "apiVersion: seaworthy.dev/v1alpha1\nkind: Scenario\nmetadata: {name: test}\n";
 
 /// The files that scenarios of these tests may name.
-fn load(path: &str) -> Result<String, String> {
+fn load(path: &str) -> Result<String, LoadError> {
     match path {
         "pods.yaml" => {
             Ok("apiVersion: v1\nkind: Pod\nmetadata: {name: a}\nspec: {containers: [{name: a, image: a}]}\n\
@@ -13,7 +13,7 @@ fn load(path: &str) -> Result<String, String> {
                 .to_owned())
         }
         "broken.yaml" => Ok("kind: [\n".to_owned()),
-        other => Err(format!("{other}: no such file")),
+        other => Err(LoadError::Read(format!("{other}: no such file").into())),
     }
 }
 

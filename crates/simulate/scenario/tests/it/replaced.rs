@@ -26,7 +26,7 @@ fn an_unavailable_old_pod_stalls_no_parallel_rollout_since_1_37() {
     let written = scenario::library::scenario("k8s-137409").unwrap().flatten(&Settings::default()).unwrap();
     for (version, stalls) in [("1.36", true), ("1.37", false)] {
         let text = scenario::scenario_text(&written.clone().with(&["kubernetesVersion"], version));
-        let file = ScenarioFile::parse("a.yaml", &text, &|_| Err(String::new())).unwrap();
+        let file = ScenarioFile::parse("a.yaml", &text, &scenario::no_files).unwrap();
         let run = scenario::run(&file, &Settings::default(), 1, &RecordOptions::default()).unwrap();
         assert_eq!(run.result.is_violated(), stalls, "{version}");
     }
