@@ -11,5 +11,5 @@ pub(crate) struct CanaryArgs {
 }
 
 pub(super) fn run(args: &CanaryArgs) -> Result<Answer, Failure> {
-    active_checks::inside::run(&args.words).map(Answer::Text).map_err(Failure::usage)
+    active_checks::canary::run(&args.words).map(Answer::Text).map_err(Failure::usage)
 }

@@ -1,7 +1,7 @@
 //! `seaworthy probe`: what a cluster depends on, asked as its clients ask.
 
-mod inside;
 mod load;
+mod remote;
 
 use super::Answer;
 use crate::args::EXIT_CODES;
@@ -102,7 +102,7 @@ pub(crate) struct ProbeArgs {
     insecure: bool,
 
     #[command(flatten)]
-    inside: inside::InsideArgs,
+    inside: remote::InsideArgs,
 
     #[command(flatten)]
     load: load::LoadArgs,

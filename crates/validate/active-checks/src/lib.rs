@@ -11,20 +11,20 @@
 //!
 //! This crate must never change an object that it did not make, or judge what the objects of a cluster say.
 
+pub mod canary;
 pub mod checks;
-mod errand;
-pub mod inside;
 mod pod;
-mod scratch;
+mod remote_job;
+mod resources;
 
 pub use checks::{CHECKS, Check};
-pub use errand::{FOLDER, run_in};
 pub use pod::{USER, lacks_image, why};
-pub use scratch::LABEL;
+pub use remote_job::{FOLDER, run_in};
+pub use resources::LABEL;
 
 use futures_util::future::{Either, join_all, select};
 use report::{Chapter, CheckResult};
-use scratch::Scratch;
+use resources::Scratch;
 use source::{Access, Connection};
 use std::pin::pin;
 use std::time::Duration;

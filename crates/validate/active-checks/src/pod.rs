@@ -23,7 +23,7 @@ pub(crate) struct Pod<'a> {
 }
 
 impl<'a> Pod<'a> {
-    /// Makes one that does what [`crate::inside`] knows.
+    /// Makes one that does what [`crate::canary`] knows.
     pub(crate) fn new(name: &'a str, words: &[&str]) -> Self {
         let words = ["canary"].iter().chain(words).map(|word| (*word).to_owned()).collect();
         Self { name, words, node: None, role: name, claims: Vec::new(), user: None }

@@ -2,7 +2,7 @@
 //!
 //! It is one future that spawns nothing. Nothing in its memory is needed after a restart, which is a turn like any other.
 
-use crate::host::Host;
+use crate::platform::Host;
 use crate::queue::Skip;
 use crate::store::{Store, Stored};
 use crate::task::{Config, Task};

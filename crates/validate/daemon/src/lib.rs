@@ -12,17 +12,17 @@
 //!
 //! This crate must never judge a cluster: it starts commands and keeps what their reports say.
 
-mod children;
 mod engine;
 mod events;
 mod history;
-mod host;
-mod machine;
 mod metrics;
 mod notify;
+mod platform;
 pub mod publish;
 mod queue;
+mod runner;
 mod schedule;
+mod server;
 mod store;
 mod task;
 mod testkube;
@@ -32,8 +32,8 @@ mod watch;
 mod web;
 
 pub use engine::Engine;
-pub use host::{Chunks, Host, Launch, Refused};
-pub use machine::{Options, serve, token_file};
+pub use platform::{Chunks, Host, Launch, Refused};
+pub use server::{Options, serve, token_file};
 pub use store::Store;
 pub use task::{Config, Surroundings};
 pub use testkube::Testkube;

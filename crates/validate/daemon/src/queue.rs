@@ -2,7 +2,7 @@
 
 use crate::engine::Engine;
 use crate::history;
-use crate::host::Launch;
+use crate::platform::Launch;
 use crate::store::{Stored, row};
 use crate::task::{Concurrency, Task};
 use object::GoDuration;

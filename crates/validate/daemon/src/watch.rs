@@ -1,7 +1,7 @@
 //! Lists and watches: one for each kind and namespace that a trigger names, and no other. Objects are not kept.
 
 use crate::engine::Engine;
-use crate::host::Refused;
+use crate::platform::Refused;
 use crate::trigger::{Target, Trigger};
 use futures::{FutureExt, StreamExt};
 use object::{ObjectExt, Value, json};

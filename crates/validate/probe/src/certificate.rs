@@ -1,7 +1,7 @@
 //! What a server's certificates say of themselves, however TLS judged them.
 
-use crate::seen::Seen;
-use crate::words::span;
+use crate::format::span;
+use crate::result::Seen;
 use object::Time;
 use report::Outcome;
 use rustls::pki_types::CertificateDer;

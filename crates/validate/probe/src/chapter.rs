@@ -1,8 +1,8 @@
 //! What was learnt of servers, as a chapter of a report.
 
-use crate::seen::{Found, Phase, Seen};
+use crate::format::short;
+use crate::result::{Found, Phase, Seen};
 use crate::target::Target;
-use crate::words::short;
 use report::{Chapter, CheckResult, Finding, ObjectRef, Table};
 use std::time::Duration;
 
@@ -38,7 +38,7 @@ pub fn chapter(targets: &[Target], seen: &[Seen]) -> Chapter {
     }
     let mut chapter = Chapter::of_checks("probe", "What was asked", checks);
     let well = seen.iter().filter(|seen| seen.found.is_empty() && seen.unknown.is_empty()).count();
-    chapter.headline = format!("{well} of {} well", crate::words::counted(seen.len() as u64, "server"));
+    chapter.headline = format!("{well} of {} well", crate::format::counted(seen.len() as u64, "server"));
     chapter.tables.extend([phases, facts].into_iter().filter(|table| !table.rows.is_empty()));
     chapter
 }

@@ -6,8 +6,8 @@
 mod driver;
 
 use crate::chapter::{SAID, finding_on};
-use crate::seen::{Found, Seen};
-use crate::words::{bytes, counted};
+use crate::format::{bytes, counted};
+use crate::result::{Found, Seen};
 use driver::Driver;
 use report::{Chapter, CheckResult, Figure, ObjectRef, Outcome, Table};
 use std::sync::Arc;

@@ -15,37 +15,37 @@
 //!
 //! This crate must never write to a server unless it was told to, print, or read the environment.
 
-mod ask;
 mod certificate;
 mod chapter;
 mod compare;
-mod fault;
+mod connection;
+mod context;
+mod error;
+mod format;
 pub mod gpu;
+mod ingress;
 mod load;
-mod measured;
+mod measurement;
 mod protocols;
-mod request;
-mod route;
-mod rule;
-mod seen;
+mod result;
+mod rules;
+mod spec;
 mod target;
-mod wire;
-mod words;
 mod writes;
 
 pub use chapter::chapter;
+pub use ingress::remember;
 pub use load::{Block, Load, RATE_MAX, run as load};
-pub use measured::Measured;
+pub use measurement::Measured;
 pub use protocols::{PROTOCOLS, Protocol};
-pub use request::{CARRIED, Kept, Request};
-pub use route::remember;
-pub use rule::{RULES, Rule, fails, warns};
-pub use seen::{Found, Phase, Seen};
+pub use result::{Found, Phase, Seen};
+pub use rules::{RULES, Rule, fails, warns};
+pub use spec::{CARRIED, Kept, Request};
 pub use target::{Expected, Target};
 pub use writes::write;
 
-use ask::Ask;
-use fault::Fault;
+use context::Ask;
+use error::Fault;
 use futures_util::{StreamExt, stream};
 use std::io;
 use std::sync::Arc;
@@ -92,8 +92,10 @@ async fn talk(target: &Target, ask: &mut Ask) -> Result<(), Fault> {
     match answered {
         Ok(answer) => {
             if let Some(expected) = target.expected.as_ref().filter(|expected| !expected.is_met_by(&answer)) {
-                ask.seen
-                    .find("SERVER_ANSWER", format!("it answers {:?}, not {expected}", words::short(&answer)));
+                ask.seen.find(
+                    "SERVER_ANSWER",
+                    format!("it answers {:?}, not {expected}", format::short(&answer)),
+                );
                 ask.seen.failed = Some(Phase::Query);
             }
             ask.seen.answer = Some(answer);

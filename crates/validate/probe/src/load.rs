@@ -3,10 +3,10 @@
 //! How long one takes counts from the moment when it was due. A server that stands still for a second has kept a second's
 //! requests waiting, and not only the one that happened to be under way.
 
-use crate::ask::Ask;
-use crate::fault::Fault;
+use crate::context::Ask;
+use crate::error::Fault;
 use crate::protocols::Session;
-use crate::seen::Phase;
+use crate::result::Phase;
 use crate::target::Target;
 use futures_util::{StreamExt, stream};
 use std::cell::RefCell;

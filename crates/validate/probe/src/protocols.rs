@@ -1,6 +1,7 @@
 //! The protocols that are spoken: one row each, and a module that knows its messages.
 
 mod amqp;
+mod codec;
 mod dns;
 mod grpc;
 mod http;
@@ -8,7 +9,6 @@ mod kafka;
 mod mysql;
 mod nats;
 mod openapi;
-mod parts;
 mod postgres;
 mod read_only;
 mod redis;
@@ -16,8 +16,8 @@ mod s3;
 mod scram;
 mod tcp;
 
-use crate::ask::Ask;
-use crate::fault::Fault;
+use crate::context::Ask;
+use crate::error::Fault;
 use crate::target::Encryption;
 pub(crate) use openapi::read as read_contract;
 use std::pin::Pin;

@@ -1,6 +1,6 @@
 //! What is asked: an address as connection strings write it, and what proves who asks.
 
-use crate::fault::Fault;
+use crate::error::Fault;
 use crate::protocols::{self, Protocol, Scheme};
 use object::Value;
 use redact::Secret;

@@ -1,13 +1,13 @@
 //! Writes that go on while a database fails over: each that it acknowledged must be there in the end.
 
-use crate::ask::Ask;
 use crate::chapter::{LAYER, finding};
-use crate::fault::Fault;
+use crate::context::Ask;
+use crate::error::Fault;
+use crate::format::{counted, span};
 use crate::protocols::Session;
-use crate::rule;
-use crate::seen::Found;
+use crate::result::Found;
+use crate::rules;
 use crate::target::Target;
-use crate::words::{counted, span};
 use report::{Chapter, CheckResult, Figure, Outcome};
 use std::io;
 use std::sync::Arc;
@@ -50,7 +50,7 @@ pub fn write(target: &Target, pause_max: Duration, is_over: &AtomicBool) -> io::
             Chapter::of_checks("writes", "Writes", vec![check])
         }
         Ok(ledger) => {
-            let found = |code, title| Found { rule: rule::find(code), outcome: Outcome::Fail, title };
+            let found = |code, title| Found { rule: rules::find(code), outcome: Outcome::Fail, title };
             let lost = (ledger.missing > 0).then(|| {
                 let title =
                     format!("{} of {} that it took are gone", ledger.missing, counted(ledger.taken, "write"));

@@ -2,7 +2,7 @@
 
 use super::{Check, Look, answers};
 use crate::pod::Pod;
-use crate::scratch::{CLAIMS, PODS, Scratch};
+use crate::resources::{CLAIMS, PODS, Scratch};
 use futures_util::future::join_all;
 use object::{ObjectExt, Value};
 use probe::fails;

@@ -6,7 +6,7 @@ mod policies;
 mod rollout;
 mod volumes;
 
-use crate::scratch::{NODES, Scratch};
+use crate::resources::{NODES, Scratch};
 use object::{ObjectExt, Value};
 use probe::Rule;
 use report::{CheckResult, Finding, ObjectRef};

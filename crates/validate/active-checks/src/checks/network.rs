@@ -1,9 +1,9 @@
 //! Whether pods start on each node and reach each other, a Service and the names of the cluster.
 
 use super::{Check, Look, answers, node, nodes};
-use crate::inside::{OK, PORT};
+use crate::canary::{OK, PORT};
 use crate::pod::Pod;
-use crate::scratch::{SERVICES, Scratch};
+use crate::resources::{SERVICES, Scratch};
 use futures_util::future::join_all;
 use object::{Value, value};
 use probe::fails;

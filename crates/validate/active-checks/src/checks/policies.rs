@@ -1,9 +1,9 @@
 //! Whether NetworkPolicies deny what they must, and nothing else.
 
 use super::{Check, Look, answers};
-use crate::inside::{OK, PORT};
+use crate::canary::{OK, PORT};
 use crate::pod::Pod;
-use crate::scratch::{POLICIES, Scratch};
+use crate::resources::{POLICIES, Scratch};
 use futures_util::future::join_all;
 use object::{Value, value};
 use probe::{fails, warns};

@@ -2,7 +2,7 @@
 
 use super::{Check, Look};
 use crate::pod::Pod;
-use crate::scratch::{DEPLOYMENTS, Scratch};
+use crate::resources::{DEPLOYMENTS, Scratch};
 use object::{Value, value};
 use probe::fails;
 use report::ObjectRef;

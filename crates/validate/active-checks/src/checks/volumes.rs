@@ -1,9 +1,9 @@
 //! Whether a volume of each class can be made, written, and read by the next pod.
 
 use super::{Check, Look};
-use crate::inside::OK;
+use crate::canary::OK;
 use crate::pod::Pod;
-use crate::scratch::{CLAIMS, CLASSES, Scratch, VOLUMES};
+use crate::resources::{CLAIMS, CLASSES, Scratch, VOLUMES};
 use futures_util::future::join_all;
 use object::{ObjectExt, Value, value};
 use probe::fails;

@@ -3,8 +3,8 @@
 
 use super::page::{Block, Item, ROWS, text};
 use super::{Answer, HTML, Refusal, TEXT, Visit, body, missing, runs};
-use crate::children::{FILES, OUTPUT, REPORT, read_report};
 use crate::queue::Run;
+use crate::runner::{FILES, OUTPUT, REPORT, read_report};
 use http::header::CONTENT_SECURITY_POLICY;
 use http::{HeaderValue, StatusCode};
 use std::fs::File;

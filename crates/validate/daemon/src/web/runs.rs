@@ -2,8 +2,8 @@
 
 use super::page::{Block, Item, ROWS, badge, task, text, time};
 use super::{Answer, Refusal, Visit, files, findings, missing, redirect};
-use crate::children::{FILES, OUTPUT, REPORT};
 use crate::queue::{Request, Run};
+use crate::runner::{FILES, OUTPUT, REPORT};
 use http::{HeaderValue, StatusCode};
 use object::{GoDuration, Value};
 use std::time::Duration;

@@ -1,13 +1,13 @@
 //! AMQP 0-9-1 as RabbitMQ speaks it: <https://www.rabbitmq.com/amqp-0-9-1-reference>.
 
+use super::codec::take;
 use super::http::Http;
-use super::parts::take;
 use super::{Answering, Protocol, Session, scheme};
-use crate::ask::Ask;
-use crate::fault::Fault;
-use crate::seen::Phase;
+use crate::connection::Wire;
+use crate::context::Ask;
+use crate::error::Fault;
+use crate::result::Phase;
 use crate::target::{Encryption, Target};
-use crate::wire::Wire;
 use ::bytes::Buf;
 use object::{Value, json};
 use redact::Secret;

@@ -1,12 +1,12 @@
 //! Names: RFC 1035, with the addresses of RFC 4501.
 
-use super::parts::take;
+use super::codec::take;
 use super::{Answering, Protocol, Session, scheme};
-use crate::ask::Ask;
-use crate::fault::Fault;
-use crate::seen::Phase;
+use crate::connection::{self, Wire};
+use crate::context::Ask;
+use crate::error::Fault;
+use crate::result::Phase;
 use crate::target::{Encryption, Place};
-use crate::wire::{self, Wire};
 use ::bytes::Buf;
 use ring::rand::{SecureRandom, SystemRandom};
 use std::net::SocketAddr;
@@ -58,7 +58,7 @@ async fn open(ask: &mut Ask) -> Result<Box<dyn Session>, Fault> {
         Some(place) => place.clone(),
         None => resolver()?,
     };
-    let server = ask.phase(Phase::Name, wire::resolve(target.way_to(&place))).await?[0];
+    let server = ask.phase(Phase::Name, connection::resolve(target.way_to(&place))).await?[0];
     if target.path.is_empty() {
         return Err(Fault::new("the address has no name to ask for: dns:NAME"));
     }
@@ -125,7 +125,7 @@ impl Resolver {
     }
 
     async fn stream(&self, question: &[u8]) -> Result<Vec<u8>, Fault> {
-        let mut wire = Wire::new(wire::dial(&[self.server]).await?);
+        let mut wire = Wire::new(connection::dial(&[self.server]).await?);
         let length = u16::try_from(question.len()).expect("names are short");
         wire.send([&length.to_be_bytes(), question].concat()).await?;
         let length = wire.bytes(2).await?.as_slice().get_u16();

@@ -1,8 +1,8 @@
 //! gRPC's own protocol of health: <https://github.com/grpc/grpc/blob/master/doc/health-checking.md>.
 
 use super::{Answering, Protocol, Session, scheme};
-use crate::ask::Ask;
-use crate::fault::Fault;
+use crate::context::Ask;
+use crate::error::Fault;
 use crate::target::{Encryption, Place};
 use ::bytes::{Buf, Bytes};
 use http::header::{CONTENT_TYPE, TE};

@@ -1,12 +1,12 @@
 //! HTTP/1.1, for servers that speak it and for those that say by it how they are.
 
 use super::{Answering, Protocol, Session, scheme};
-use crate::ask::Ask;
-use crate::fault::Fault;
-use crate::seen::Seen;
+use crate::connection::ANSWER_BYTES_MAX;
+use crate::context::Ask;
+use crate::error::Fault;
+use crate::format::counted;
+use crate::result::Seen;
 use crate::target::{Encryption, Place, Target};
-use crate::wire::ANSWER_BYTES_MAX;
-use crate::words::counted;
 use base64ct::{Base64, Encoding};
 use http::header::{AUTHORIZATION, HOST, HeaderMap, HeaderValue, LOCATION, SERVER, USER_AGENT};
 use http::{Method, Request};

@@ -1,14 +1,14 @@
 //! Kafka's protocol: <https://kafka.apache.org/protocol>. Requests have the versions that brokers from 1.0 to 4.x all speak.
 
-use super::parts::take;
+use super::codec::take;
 use super::scram::{SHA_256, SHA_512, Scram};
 use super::{Answering, Protocol, Session, scheme};
-use crate::ask::Ask;
-use crate::fault::Fault;
-use crate::seen::{Phase, Seen};
+use crate::connection::{self, Wire};
+use crate::context::Ask;
+use crate::error::Fault;
+use crate::format::counted;
+use crate::result::{Phase, Seen};
 use crate::target::{Encryption, Place, Target};
-use crate::wire::{self, Wire};
-use crate::words::counted;
 use ::bytes::Buf;
 use futures_util::future::join_all;
 use redact::Secret;
@@ -239,7 +239,7 @@ impl Kafka {
 async fn reach(brokers: &BTreeMap<i32, Place>, target: &Target, seen: &mut Seen) {
     let others = brokers.iter().filter(|(_, place)| !target.places.contains(place));
     let attempts = others.map(|(id, place)| async move {
-        let dial = async { wire::dial(&wire::resolve(place).await?).await };
+        let dial = async { connection::dial(&connection::resolve(place).await?).await };
         let dialled = timeout(BROKER_WAIT, dial).await;
         let reason = match dialled {
             Ok(dialled) => dialled.err()?.reason,

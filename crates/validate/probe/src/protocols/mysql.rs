@@ -1,13 +1,13 @@
 //! MySQL's and MariaDB's protocol: <https://dev.mysql.com/doc/dev/mysql-server/latest/PAGE_PROTOCOL.html>.
 
-use super::parts::{ROWS_MAX, rows, take, text};
+use super::codec::{ROWS_MAX, rows, take, text};
 use super::{Answering, Protocol, Session, scheme};
-use crate::ask::Ask;
-use crate::fault::Fault;
-use crate::seen::{Phase, Seen};
+use crate::connection::Wire;
+use crate::context::Ask;
+use crate::error::Fault;
+use crate::format::span;
+use crate::result::{Phase, Seen};
 use crate::target::{Encryption, Target};
-use crate::wire::Wire;
-use crate::words::span;
 use ::bytes::Buf;
 use report::Outcome;
 use ring::digest::{Algorithm, SHA1_FOR_LEGACY_USE_ONLY, SHA256, digest};

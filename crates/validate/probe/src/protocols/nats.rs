@@ -2,12 +2,12 @@
 
 use super::http::Http;
 use super::{Answering, Protocol, Session, scheme};
-use crate::ask::Ask;
-use crate::fault::Fault;
-use crate::seen::{Phase, Seen};
+use crate::connection::Wire;
+use crate::context::Ask;
+use crate::error::Fault;
+use crate::format::bytes;
+use crate::result::{Phase, Seen};
 use crate::target::{Encryption, Target};
-use crate::wire::Wire;
-use crate::words::bytes;
 use object::{Value, json, value};
 
 pub(super) static PROTOCOL: Protocol = Protocol {

@@ -1,15 +1,15 @@
 //! Interfaces described by OpenAPI 3: whether they keep to what they promise, and to what clients were written for.
 
 mod contract;
-mod shape;
+mod schema;
 
 use super::http::{Http, path};
 use super::{Answering, Protocol, Session};
-use crate::ask::Ask;
-use crate::fault::Fault;
-use crate::seen::Seen;
+use crate::context::Ask;
+use crate::error::Fault;
+use crate::format::counted;
+use crate::result::Seen;
 use crate::target::Target;
-use crate::words::counted;
 use object::{Value, json, yaml};
 use std::sync::Arc;
 
@@ -128,7 +128,7 @@ impl Interface {
             let schema = &content[&*media]["schema"];
             let wrong = body.map_or_else(
                 |error| Some(format!("is no JSON: {error}")),
-                |body| shape::flaw(&self.document, schema, &body),
+                |body| schema::flaw(&self.document, schema, &body),
             );
             if let Some(wrong) = wrong {
                 seen.find("SERVER_CONTRACT", format!("GET {way}: the answer {wrong}"));

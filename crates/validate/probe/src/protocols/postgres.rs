@@ -1,14 +1,14 @@
 //! PostgreSQL's protocol 3.0: <https://www.postgresql.org/docs/current/protocol-message-formats.html>.
 
-use super::parts::{ROWS_MAX, rows, take, text};
+use super::codec::{ROWS_MAX, rows, take, text};
 use super::scram::{SHA_256, Scram};
 use super::{Answering, Protocol, Session, scheme};
-use crate::ask::Ask;
-use crate::fault::Fault;
-use crate::seen::{Phase, Seen};
+use crate::connection::Wire;
+use crate::context::Ask;
+use crate::error::Fault;
+use crate::format::{bytes, span};
+use crate::result::{Phase, Seen};
 use crate::target::{Encryption, Target};
-use crate::wire::Wire;
-use crate::words::{bytes, span};
 use ::bytes::Buf;
 use md5::{Digest, Md5};
 use redact::Secret;
@@ -230,7 +230,7 @@ impl Postgres {
         if (streaming as u64) < wanted {
             seen.find("SERVER_REPLICATION", format!("{streaming} of {wanted} replicas follow it"));
         } else if streaming > 0 {
-            seen.learn(format!("followed by {}", crate::words::counted(streaming as u64, "replica")));
+            seen.learn(format!("followed by {}", crate::format::counted(streaming as u64, "replica")));
         }
         for row in &followers {
             let behind =

@@ -1,12 +1,12 @@
 //! The protocol of Redis and Valkey, in its second version: <https://redis.io/docs/latest/develop/reference/protocol-spec/>.
 
 use super::{Answering, Protocol, Session, scheme};
-use crate::ask::Ask;
-use crate::fault::Fault;
-use crate::seen::{Phase, Seen};
+use crate::connection::Wire;
+use crate::context::Ask;
+use crate::error::Fault;
+use crate::format::bytes;
+use crate::result::{Phase, Seen};
 use crate::target::{Encryption, Target};
-use crate::wire::Wire;
-use crate::words::bytes;
 use report::Outcome;
 use std::collections::BTreeMap;
 

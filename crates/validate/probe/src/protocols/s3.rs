@@ -3,11 +3,11 @@
 
 use super::http::{Http, Reply};
 use super::{Answering, Protocol, Session, scheme};
-use crate::ask::Ask;
-use crate::fault::Fault;
-use crate::seen::Seen;
+use crate::context::Ask;
+use crate::error::Fault;
+use crate::format::span;
+use crate::result::Seen;
 use crate::target::{Encryption, Target};
-use crate::words::span;
 use http::Method;
 use http::header::{DATE, HeaderMap, HeaderValue, SERVER};
 use hyper::body::Bytes;

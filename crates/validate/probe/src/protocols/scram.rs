@@ -1,6 +1,6 @@
 //! SCRAM (RFC 5802, RFC 7677): a login in which the password is never sent, and the server proves that it knows it.
 
-use crate::fault::Fault;
+use crate::error::Fault;
 use base64ct::{Base64, Encoding};
 use redact::Secret;
 use ring::rand::{SecureRandom, SystemRandom};

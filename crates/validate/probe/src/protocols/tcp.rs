@@ -1,10 +1,10 @@
 //! Servers of any protocol: whether they accept connections, and under which certificates.
 
 use super::{Answering, Protocol, Session, scheme};
-use crate::ask::Ask;
-use crate::fault::Fault;
+use crate::connection::Wire;
+use crate::context::Ask;
+use crate::error::Fault;
 use crate::target::Encryption;
-use crate::wire::Wire;
 
 pub(super) static TCP: Protocol = Protocol {
     prefix: "",

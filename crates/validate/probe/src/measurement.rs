@@ -2,11 +2,11 @@
 
 use crate::chapter::finding;
 use crate::compare::{Change, Compared, compare};
+use crate::format::counted;
 use crate::load::{BLOCKS, Block, Load, QUANTILES};
-use crate::rule;
-use crate::seen::Found;
+use crate::result::Found;
+use crate::rules;
 use crate::target::Target;
-use crate::words::counted;
 use report::{Chapter, Chart, ChartKind, Figure, Outcome, Report, Table};
 
 /// The name by which an earlier report is searched for its measurements.
@@ -81,7 +81,7 @@ impl Measured {
             let title = format!("{failed} of {requests} failed, the first because {reason}");
             chapter.findings.push(finding(
                 target,
-                &Found { rule: rule::find("SERVER_ANSWER"), outcome: Outcome::Fail, title },
+                &Found { rule: rules::find("SERVER_ANSWER"), outcome: Outcome::Fail, title },
             ));
         }
         if let Some(before) = before {
@@ -132,7 +132,7 @@ impl Measured {
             Change::Fine => {}
             Change::Regressed => {
                 let title = format!("it is slower, or fails more often, than before: {}", named(worst));
-                chapter.findings.push(finding(target, &Found { rule: rule::find("SERVER_SLOWER"), outcome: Outcome::Fail, title }));
+                chapter.findings.push(finding(target, &Found { rule: rules::find("SERVER_SLOWER"), outcome: Outcome::Fail, title }));
             }
             Change::Inconclusive => chapter.errors.push(format!(
                 "whether it is slower than before: the noise is larger than what is looked for ({}); measure for longer, or with nothing beside it",

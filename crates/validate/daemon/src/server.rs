@@ -1,8 +1,8 @@
 //! The engine on a real machine: its folder, its cluster, its port, and the signals that end it.
 
-use crate::children::Children;
 use crate::engine::Engine;
-use crate::host::{Chunks, Host, Launch, Refused};
+use crate::platform::{Chunks, Host, Launch, Refused};
+use crate::runner::Children;
 use crate::store::Store;
 use crate::task::Config;
 use crate::web::{Site, Tokens};

@@ -2,7 +2,7 @@
 
 use crate::Options;
 use crate::pod::Pod;
-use crate::scratch::{JOBS, SECRETS, Scratch};
+use crate::resources::{JOBS, SECRETS, Scratch};
 use base64ct::{Base64, Encoding};
 use object::{ObjectExt, Value, value};
 use source::{Access, Connection};

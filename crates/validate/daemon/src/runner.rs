@@ -3,8 +3,8 @@
 //! The report's file is locked, and is the standard output of the process. So whoever comes after a crash can tell whether a run
 //! still goes on, has ended, or has to be made again.
 
-use crate::host::Launch;
-use crate::machine::Options;
+use crate::platform::Launch;
+use crate::server::Options;
 use crate::store::Store;
 use report::Report;
 use rustix::fs::statvfs;

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 fn the_list_of_probes_is_up_to_date() {
     let mut page = String::from(
         "# Probes\n\nWhat `seaworthy probe` speaks, what it proves, and what its findings are called. Written by the tests of\n\
-         `crates/validate/probe`; `UPDATE_EXPECT=1 cargo test -p seaworthy-probe --test list` writes it anew.\n\n\
+         `crates/validate/probe`; `UPDATE_EXPECT=1 cargo test -p seaworthy-probe` writes it anew.\n\n\
          | address | proves that | `--query` | options |\n|---|---|---|---|\n",
     );
     for protocol in PROTOCOLS {

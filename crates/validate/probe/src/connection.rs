@@ -1,6 +1,6 @@
 //! Bytes to and from a server: names, addresses, and answers read up to a limit.
 
-use crate::fault::Fault;
+use crate::error::Fault;
 use crate::target::Place;
 use futures_util::future::{join_all, select_ok};
 use std::io::ErrorKind;

@@ -1,6 +1,6 @@
 //! Parts of binary answers that several protocols have.
 
-use crate::fault::Fault;
+use crate::error::Fault;
 use bytes::Buf;
 
 /// Takes so many bytes off an answer.

@@ -1,7 +1,7 @@
 //! What was learnt of one server.
 
-use crate::rule::{self, Rule};
-use crate::words::counted;
+use crate::format::counted;
+use crate::rules::{self, Rule};
 use report::Outcome;
 use std::fmt;
 use std::time::Duration;
@@ -103,12 +103,12 @@ impl Seen {
 
     /// Notes something that is wrong, as bad as its rule says.
     pub(crate) fn find(&mut self, code: &'static str, title: impl Into<String>) {
-        self.find_as(code, rule::find(code).outcome, title);
+        self.find_as(code, rules::find(code).outcome, title);
     }
 
     /// Notes something that is wrong.
     pub(crate) fn find_as(&mut self, code: &'static str, outcome: Outcome, title: impl Into<String>) {
-        self.found.push(Found { rule: rule::find(code), outcome, title: title.into() });
+        self.found.push(Found { rule: rules::find(code), outcome, title: title.into() });
     }
 
     /// Judges how many connections are left of those that clients may have.

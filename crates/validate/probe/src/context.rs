@@ -1,10 +1,10 @@
 //! One conversation with a server, phase by phase, each with its time and all within one limit.
 
 use crate::certificate;
-use crate::fault::Fault;
-use crate::seen::{Phase, Seen};
+use crate::connection::{self, Wire};
+use crate::error::Fault;
+use crate::result::{Phase, Seen};
 use crate::target::{Encryption, Place, Target};
-use crate::wire::{self, Wire};
 use rustls::pki_types::ServerName;
 use std::sync::Arc;
 use std::time::Duration;
@@ -93,11 +93,11 @@ impl Ask {
 
     /// Connects to a host.
     pub(crate) async fn connect_to(&mut self, place: &Place) -> Result<Wire, Fault> {
-        let addresses = self.phase(Phase::Name, wire::resolve(place)).await?;
-        let stream = self.phase(Phase::Connect, wire::dial(&addresses)).await?;
+        let addresses = self.phase(Phase::Name, connection::resolve(place)).await?;
+        let stream = self.phase(Phase::Connect, connection::dial(&addresses)).await?;
         if addresses.len() > 1 && self.looks_around {
             let began = Instant::now();
-            let dead = wire::dead(&addresses, stream.peer_addr()?).await;
+            let dead = connection::dead(&addresses, stream.peer_addr()?).await;
             // The server is not to blame for this time.
             self.deadline += began.elapsed();
             if let Some((address, reason)) = dead.first() {
