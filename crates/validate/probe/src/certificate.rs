@@ -1,7 +1,7 @@
 //! What a server's certificates say of themselves, however TLS judged them.
 
 use crate::format::span;
-use crate::result::Seen;
+use crate::result::ProbeResult;
 use object::Time;
 use report::Outcome;
 use rustls::pki_types::CertificateDer;
@@ -16,7 +16,7 @@ const LIMITS: [(Outcome, Duration, u32); 2] =
     [(Outcome::Fail, DAY.saturating_mul(7), 9), (Outcome::Warn, DAY.saturating_mul(21), 3)];
 
 /// Looks at a whole chain: the one that ends first counts, and only warns where clients do not look at it.
-pub(crate) fn examine(chain: &[CertificateDer<'_>], now: Time, is_looked_at: bool, seen: &mut Seen) {
+pub(crate) fn examine(chain: &[CertificateDer<'_>], now: Time, is_verified: bool, result: &mut ProbeResult) {
     let read = chain.iter().filter_map(|certificate| Certificate::from_der(certificate).ok());
     let ends = read.map(|certificate| {
         let of = certificate.tbs_certificate();
@@ -34,18 +34,18 @@ pub(crate) fn examine(chain: &[CertificateDer<'_>], now: Time, is_looked_at: boo
     };
     if until <= now {
         let title = format!("{what} expired {} ago", span(now.since(until)));
-        let outcome = if is_looked_at { Outcome::Fail } else { Outcome::Warn };
-        return seen.find_as("SERVER_CERTIFICATE_EXPIRES", outcome, title);
+        let outcome = if is_verified { Outcome::Fail } else { Outcome::Warn };
+        return result.add_finding_as("SERVER_CERTIFICATE_EXPIRES", outcome, title);
     }
     let (left, life) = (until.since(now), until.since(from));
     let near = LIMITS.iter().find(|(_, limit, share)| left < (*limit).min(life / *share));
     match near {
         Some((outcome, ..)) => {
             let title = format!("{what} expires in {}, at {until}", span(left));
-            let outcome = if is_looked_at { *outcome } else { Outcome::Warn };
-            seen.find_as("SERVER_CERTIFICATE_EXPIRES", outcome, title);
+            let outcome = if is_verified { *outcome } else { Outcome::Warn };
+            result.add_finding_as("SERVER_CERTIFICATE_EXPIRES", outcome, title);
         }
-        None => seen.learn(format!("its certificates hold for {}", span(left))),
+        None => result.add_fact(format!("its certificates hold for {}", span(left))),
     }
 }
 
@@ -62,9 +62,9 @@ mod tests {
         let mut asked = rcgen::CertificateParams::new(["db.shop".to_owned()]).unwrap();
         (asked.not_before, asked.not_after) = (date(left_days - lives_days), date(left_days));
         let signed = asked.self_signed(&rcgen::KeyPair::generate().unwrap()).unwrap();
-        let mut seen = Seen::default();
-        examine(&[signed.der().clone()], now, true, &mut seen);
-        seen.found.pop().map(|found| (found.outcome, found.title))
+        let mut result = ProbeResult::default();
+        examine(&[signed.der().clone()], now, true, &mut result);
+        result.findings.pop().map(|found| (found.outcome, found.title))
     }
 
     #[test]

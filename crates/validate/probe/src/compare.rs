@@ -12,13 +12,13 @@ const FAILED_TOLERATED: f64 = 0.001;
 /// How often blocks are drawn.
 const DRAWS: usize = 4000;
 /// How sure all intervals of a comparison are together.
-const SURE: f64 = 0.95;
+const CONFIDENCE: f64 = 0.95;
 /// So many requests of a block must lie above a quantile for it to mean something.
 const ABOVE_MIN: f64 = 10.0;
 
 /// What is said in the end.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Change {
+pub enum Verdict {
     /// It is no slower than tolerated.
     Fine,
     /// The noise is larger than what is looked for.
@@ -27,7 +27,7 @@ pub enum Change {
     Regressed,
 }
 
-impl Change {
+impl Verdict {
     /// Gives its name.
     pub const fn as_str(self) -> &'static str {
         match self {
@@ -40,19 +40,19 @@ impl Change {
 
 /// What was found of one figure.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Compared {
+pub struct MetricComparison {
     /// What was compared, as in `p95`.
     pub name: String,
     /// Its mean over the blocks, before and now.
     pub means: [f64; 2],
     /// Between what the change lies: a ratio, for failures a difference.
-    pub between: [f64; 2],
+    pub interval: [f64; 2],
     /// What follows.
-    pub change: Change,
+    pub change: Verdict,
 }
 
 /// Compares two measurements, which were made one after the other or in turns.
-pub fn compare(before: &[Block], now: &[Block], in_turns: bool) -> Vec<Compared> {
+pub fn compare(before: &[Block], now: &[Block], interleaved: bool) -> Vec<MetricComparison> {
     let judged = QUANTILES.into_iter().enumerate().filter_map(|(nth, (name, share))| {
         let of = |blocks: &[Block]| {
             let enough = |block: &&Block| block.answered as f64 * (1.0 - share) >= ABOVE_MIN;
@@ -64,20 +64,22 @@ pub fn compare(before: &[Block], now: &[Block], in_turns: bool) -> Vec<Compared>
     });
     let judged: Vec<(String, Vec<f64>, Vec<f64>)> = judged.collect();
     // Several intervals are each made wider, so that all hold together (Bonferroni).
-    let sure = 1.0 - (1.0 - SURE) / (judged.len() + 1) as f64;
-    let mut compared: Vec<Compared> = judged
+    let confidence = 1.0 - (1.0 - CONFIDENCE) / (judged.len() + 1) as f64;
+    let mut compared: Vec<MetricComparison> = judged
         .into_iter()
         .map(|(name, before, now)| {
-            let between = interval(&before, &now, sure, in_turns, |before, now| now / before);
+            let interval =
+                bootstrap_interval(&before, &now, confidence, interleaved, |before, now| now / before);
             // What changes for certain within one measurement may do so between two, though nothing else did (an A/A test).
             let drift = |blocks: &[f64]| {
                 let (first, second) = blocks.split_at(blocks.len() / 2);
-                let [least, most] = interval(first, second, sure, false, |before, now| now / before);
+                let [least, most] =
+                    bootstrap_interval(first, second, confidence, false, |before, now| now / before);
                 least.max(1.0 / most).max(1.0)
             };
-            let drift = if in_turns { 1.0 } else { drift(&before).max(drift(&now)) };
-            let change = judge([between[0] / drift, between[1] * drift], 1.0 + TOLERATED);
-            Compared { name, means: [mean(&before), mean(&now)], between, change }
+            let drift = if interleaved { 1.0 } else { drift(&before).max(drift(&now)) };
+            let change = judge([interval[0] / drift, interval[1] * drift], 1.0 + TOLERATED);
+            MetricComparison { name, means: [mean(&before), mean(&now)], interval, change }
         })
         .collect();
     let failed = |blocks: &[Block]| -> Vec<f64> {
@@ -85,29 +87,35 @@ pub fn compare(before: &[Block], now: &[Block], in_turns: bool) -> Vec<Compared>
         blocks.iter().map(share).collect()
     };
     let (before, now) = (failed(before), failed(now));
-    let between = interval(&before, &now, sure, in_turns, |before, now| now - before);
-    let change = judge(between, FAILED_TOLERATED);
-    compared.push(Compared {
+    let interval = bootstrap_interval(&before, &now, confidence, interleaved, |before, now| now - before);
+    let change = judge(interval, FAILED_TOLERATED);
+    compared.push(MetricComparison {
         name: "failed".to_owned(),
         means: [mean(&before), mean(&now)],
-        between,
+        interval,
         change,
     });
     compared
 }
 
 /// Says what follows from an interval.
-fn judge([least, most]: [f64; 2], limit: f64) -> Change {
+fn judge([least, most]: [f64; 2], limit: f64) -> Verdict {
     match () {
-        () if least > limit => Change::Regressed,
-        () if most < limit => Change::Fine,
-        () => Change::Inconclusive,
+        () if least > limit => Verdict::Regressed,
+        () if most < limit => Verdict::Fine,
+        () => Verdict::Inconclusive,
     }
 }
 
 /// Gives between what the change of the mean lies. Blocks that were measured in turns are drawn in pairs, so that what slows
 /// both down cancels out.
-fn interval(before: &[f64], now: &[f64], sure: f64, in_turns: bool, change: fn(f64, f64) -> f64) -> [f64; 2] {
+fn bootstrap_interval(
+    before: &[f64],
+    now: &[f64],
+    confidence: f64,
+    interleaved: bool,
+    change: fn(f64, f64) -> f64,
+) -> [f64; 2] {
     // The same measurements give the same answer.
     let mut state = 0x5EA_u64;
     let mut draw = |count: usize| -> Vec<usize> {
@@ -116,7 +124,7 @@ fn interval(before: &[f64], now: &[f64], sure: f64, in_turns: bool, change: fn(f
     let of = |values: &[f64], drawn: &[usize]| {
         drawn.iter().map(|at| values[*at]).sum::<f64>() / drawn.len().max(1) as f64
     };
-    let are_pairs = in_turns && before.len() == now.len();
+    let are_pairs = interleaved && before.len() == now.len();
     let draws = (0..DRAWS).map(|_| {
         let drawn = draw(before.len());
         let other = if are_pairs { drawn.clone() } else { draw(now.len()) };
@@ -124,7 +132,7 @@ fn interval(before: &[f64], now: &[f64], sure: f64, in_turns: bool, change: fn(f
     });
     let mut changes: Vec<f64> = draws.collect();
     changes.sort_by(f64::total_cmp);
-    let beyond = (1.0 - sure) / 2.0;
+    let beyond = (1.0 - confidence) / 2.0;
     [beyond, 1.0 - beyond].map(|share| quantile(&changes, share).unwrap_or_default())
 }
 
@@ -156,7 +164,7 @@ mod tests {
         (0..BLOCKS).map(&mut block).collect()
     }
 
-    fn worst(before: &[Block], now: &[Block]) -> Change {
+    fn worst(before: &[Block], now: &[Block]) -> Verdict {
         compare(before, now, false)
             .into_iter()
             .map(|compared| compared.change)
@@ -166,16 +174,16 @@ mod tests {
 
     #[test]
     fn slower_is_told_from_the_same_and_noise_from_both() {
-        let count = |slower: f64, noise: f64, change: Change| {
+        let count = |slower: f64, noise: f64, change: Verdict| {
             let is_so =
                 |seed: &u64| worst(&blocks(*seed, 1.0, noise), &blocks(seed + 1000, slower, noise)) == change;
             (0..40).filter(is_so).count()
         };
-        assert_eq!(count(1.2, 0.02, Change::Regressed), 40, "slower by a fifth");
-        assert!(count(1.0, 0.02, Change::Fine) >= 39, "the same");
-        assert_eq!(count(1.0, 0.02, Change::Regressed), 0);
-        assert!(count(1.0, 1.2, Change::Inconclusive) >= 36, "nothing but noise");
-        assert!(count(1.0, 1.2, Change::Regressed) <= 1);
+        assert_eq!(count(1.2, 0.02, Verdict::Regressed), 40, "slower by a fifth");
+        assert!(count(1.0, 0.02, Verdict::Fine) >= 39, "the same");
+        assert_eq!(count(1.0, 0.02, Verdict::Regressed), 0);
+        assert!(count(1.0, 1.2, Verdict::Inconclusive) >= 36, "nothing but noise");
+        assert!(count(1.0, 1.2, Verdict::Regressed) <= 1);
     }
 
     #[test]
@@ -188,11 +196,14 @@ mod tests {
             }
             all
         };
-        let worst = |slower: f64, in_turns: bool| {
-            compare(&noisy(1.0), &noisy(slower), in_turns).into_iter().map(|compared| compared.change).max()
+        let worst = |slower: f64, interleaved: bool| {
+            compare(&noisy(1.0), &noisy(slower), interleaved)
+                .into_iter()
+                .map(|compared| compared.change)
+                .max()
         };
-        assert_eq!([worst(1.0, true), worst(1.2, true)], [Some(Change::Fine), Some(Change::Regressed)]);
-        assert_eq!(worst(1.2, false), Some(Change::Inconclusive));
+        assert_eq!([worst(1.0, true), worst(1.2, true)], [Some(Verdict::Fine), Some(Verdict::Regressed)]);
+        assert_eq!(worst(1.2, false), Some(Verdict::Inconclusive));
     }
 
     #[test]
@@ -201,7 +212,7 @@ mod tests {
         for block in &mut failing {
             block.failed = 40;
         }
-        assert_eq!(worst(&blocks(1, 1.0, 0.02), &failing), Change::Regressed);
+        assert_eq!(worst(&blocks(1, 1.0, 0.02), &failing), Verdict::Regressed);
         let few = vec![Block::new(vec![1.0; 50], 0, None); BLOCKS];
         let names: Vec<String> =
             compare(&few, &few, true).into_iter().map(|compared| compared.name).collect();

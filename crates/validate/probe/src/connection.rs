@@ -1,7 +1,7 @@
 //! Bytes to and from a server: names, addresses, and answers read up to a limit.
 
-use crate::error::Fault;
-use crate::target::Place;
+use crate::error::ProbeError;
+use crate::target::HostPort;
 use futures_util::future::{join_all, select_ok};
 use std::io::ErrorKind;
 use std::net::SocketAddr;
@@ -11,13 +11,13 @@ use tokio::net::{TcpStream, lookup_host};
 use tokio::time::timeout;
 
 /// The longest answer that is read, in bytes.
-pub(crate) const ANSWER_BYTES_MAX: usize = 16 << 20;
+pub(crate) const RESPONSE_BYTES_MAX: usize = 16 << 20;
 
 /// How many addresses of one name are tried.
 const ADDRESSES_MAX: usize = 16;
 
 /// How long the other addresses of a name may take once one has answered.
-const OTHERS_MAX: Duration = Duration::from_secs(3);
+const OTHER_ADDRESSES_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Bytes both ways.
 pub(crate) trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
@@ -25,27 +25,27 @@ pub(crate) trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
 impl<T: AsyncRead + AsyncWrite + Send + Unpin> Stream for T {}
 
 /// A connection to a server.
-pub(crate) struct Wire {
+pub(crate) struct Connection {
     stream: BufReader<Box<dyn Stream>>,
     /// How many bytes the answer to the last question may still have, whatever parts it has.
     left: usize,
 }
 
-impl Wire {
+impl Connection {
     pub(crate) fn new(stream: impl Stream + 'static) -> Self {
-        Self { stream: BufReader::new(Box::new(stream)), left: ANSWER_BYTES_MAX }
+        Self { stream: BufReader::new(Box::new(stream)), left: RESPONSE_BYTES_MAX }
     }
 
     /// Gives the connection to somebody else. Nothing may have been read ahead.
-    pub(crate) fn into_stream(self) -> Result<Box<dyn Stream>, Fault> {
+    pub(crate) fn into_stream(self) -> Result<Box<dyn Stream>, ProbeError> {
         // What came before TLS in plain text must not be taken for an answer that came through it.
         let is_clean = self.stream.buffer().is_empty();
-        is_clean.then(|| self.stream.into_inner()).ok_or_else(|| Fault::new("it speaks before it is asked"))
+        is_clean.then(|| self.stream.into_inner()).ok_or(ProbeError::UnexpectedData)
     }
 
     /// Sends bytes. A server that refuses says why and hangs up: that it does not listen any more tells who reads on.
-    pub(crate) async fn send(&mut self, bytes: impl AsRef<[u8]>) -> Result<(), Fault> {
-        self.left = ANSWER_BYTES_MAX;
+    pub(crate) async fn send(&mut self, bytes: impl AsRef<[u8]>) -> Result<(), ProbeError> {
+        self.left = RESPONSE_BYTES_MAX;
         let sent = async {
             self.stream.write_all(bytes.as_ref()).await?;
             self.stream.flush().await
@@ -58,57 +58,48 @@ impl Wire {
         }
     }
 
-    pub(crate) async fn byte(&mut self) -> Result<u8, Fault> {
+    pub(crate) async fn byte(&mut self) -> Result<u8, ProbeError> {
         Ok(self.stream.read_u8().await?)
     }
 
     /// Reads so many bytes; of no answer more than the limit.
-    pub(crate) async fn bytes(&mut self, count: usize) -> Result<Vec<u8>, Fault> {
-        self.left = self.left.checked_sub(count).ok_or_else(too_long)?;
+    pub(crate) async fn bytes(&mut self, count: usize) -> Result<Vec<u8>, ProbeError> {
+        self.left = self.left.checked_sub(count).ok_or(ProbeError::ResponseTooLarge)?;
         // Room is made as bytes come, not as a length promises.
         let mut bytes = Vec::new();
         (&mut self.stream).take(count as u64).read_to_end(&mut bytes).await?;
-        if bytes.len() < count { Err(cut_off()) } else { Ok(bytes) }
+        if bytes.len() < count { Err(ProbeError::ConnectionClosed) } else { Ok(bytes) }
     }
 
     /// Reads a line without its end.
-    pub(crate) async fn line(&mut self) -> Result<String, Fault> {
+    pub(crate) async fn line(&mut self) -> Result<String, ProbeError> {
         let mut line = Vec::new();
         (&mut self.stream).take(self.left as u64).read_until(b'\n', &mut line).await?;
         self.left -= line.len();
         if line.pop() != Some(b'\n') {
-            return Err(if self.left == 0 { too_long() } else { cut_off() });
+            return Err(if self.left == 0 {
+                ProbeError::ResponseTooLarge
+            } else {
+                ProbeError::ConnectionClosed
+            });
         }
         line.pop_if(|last| *last == b'\r');
         Ok(String::from_utf8_lossy(&line).into_owned())
     }
 }
 
-fn too_long() -> Fault {
-    let megabytes = ANSWER_BYTES_MAX >> 20;
-    Fault::new(format!("its answer is longer than {megabytes} MiB, or in another protocol"))
-}
-
-fn cut_off() -> Fault {
-    Fault::new("the connection was closed before the answer had come")
-}
-
 /// Finds the addresses of a host.
-pub(crate) async fn resolve(place: &Place) -> Result<Vec<SocketAddr>, Fault> {
-    let found = lookup_host((place.host.as_str(), place.port)).await;
+pub(crate) async fn resolve(address: &HostPort) -> Result<Vec<SocketAddr>, ProbeError> {
+    let found = lookup_host((address.host.as_str(), address.port)).await;
     let mut found: Vec<SocketAddr> = found.map(Iterator::collect).unwrap_or_default();
     found.sort();
     found.dedup();
     found.truncate(ADDRESSES_MAX);
-    if found.is_empty() {
-        Err(Fault::new(format!("no address is known for {}", place.host)))
-    } else {
-        Ok(found)
-    }
+    if found.is_empty() { Err(ProbeError::UnknownHost { host: address.host.clone() }) } else { Ok(found) }
 }
 
 /// Connects to whichever address answers first.
-pub(crate) async fn dial(addresses: &[SocketAddr]) -> Result<TcpStream, Fault> {
+pub(crate) async fn dial(addresses: &[SocketAddr]) -> Result<TcpStream, ProbeError> {
     let attempts = addresses.iter().map(|address| Box::pin(TcpStream::connect(*address)));
     let (stream, _) = select_ok(attempts).await?;
     // Requests are small and waited for.
@@ -120,11 +111,12 @@ pub(crate) async fn dial(addresses: &[SocketAddr]) -> Result<TcpStream, Fault> {
 /// clients use the other.
 pub(crate) async fn dead(addresses: &[SocketAddr], reached: SocketAddr) -> Vec<(SocketAddr, String)> {
     let others = addresses.iter().filter(|other| **other != reached && other.is_ipv4() == reached.is_ipv4());
-    let attempts =
-        others.map(async |address| match timeout(OTHERS_MAX, TcpStream::connect(*address)).await {
+    let attempts = others.map(async |address| {
+        match timeout(OTHER_ADDRESSES_TIMEOUT, TcpStream::connect(*address)).await {
             Ok(outcome) => outcome.err().map(|error| (*address, source::reason(&error))),
-            Err(_) => Some((*address, format!("no answer within {} s", OTHERS_MAX.as_secs()))),
-        });
+            Err(_) => Some((*address, format!("no answer within {} s", OTHER_ADDRESSES_TIMEOUT.as_secs()))),
+        }
+    });
     join_all(attempts).await.into_iter().flatten().collect()
 }
 
@@ -136,14 +128,14 @@ mod tests {
     fn an_answer_has_a_limit_however_many_parts_it_has() {
         let runtime = tokio::runtime::Builder::new_current_thread().build().expect("a runtime");
         runtime.block_on(async {
-            let half = ANSWER_BYTES_MAX / 2;
-            let mut wire = Wire::new(std::io::Cursor::new(vec![b'a'; 2 * ANSWER_BYTES_MAX]));
-            assert_eq!(wire.bytes(half).await.map(|bytes| bytes.len()), Ok(half));
-            assert_eq!(wire.bytes(half + 1).await, Err(too_long()));
-            assert_eq!(wire.line().await, Err(too_long()));
+            let half = RESPONSE_BYTES_MAX / 2;
+            let mut connection = Connection::new(std::io::Cursor::new(vec![b'a'; 2 * RESPONSE_BYTES_MAX]));
+            assert_eq!(connection.bytes(half).await.unwrap().len(), half);
+            assert!(matches!(connection.bytes(half + 1).await, Err(ProbeError::ResponseTooLarge)));
+            assert!(matches!(connection.line().await, Err(ProbeError::ResponseTooLarge)));
             // The next question has an answer of its own.
-            wire.send("").await.expect("it is written");
-            assert_eq!(wire.bytes(half).await.map(|bytes| bytes.len()), Ok(half));
+            connection.send("").await.expect("it is written");
+            assert_eq!(connection.bytes(half).await.unwrap().len(), half);
         });
     }
 

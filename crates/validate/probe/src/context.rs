@@ -1,10 +1,10 @@
 //! One conversation with a server, phase by phase, each with its time and all within one limit.
 
 use crate::certificate;
-use crate::connection::{self, Wire};
-use crate::error::Fault;
-use crate::result::{Phase, Seen};
-use crate::target::{Encryption, Place, Target};
+use crate::connection::{self, Connection};
+use crate::error::ProbeError;
+use crate::result::{Phase, ProbeResult};
+use crate::target::{HostPort, Target, TlsMode};
 use rustls::pki_types::ServerName;
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,27 +12,27 @@ use tokio::time::{Instant, timeout_at};
 use tokio_rustls::TlsConnector;
 
 /// A conversation, and what was learnt in it.
-pub(crate) struct Ask {
+pub(crate) struct ProbeContext {
     pub target: Arc<Target>,
-    pub seen: Seen,
+    pub result: ProbeResult,
     /// The host that was reached, which must prove to be it.
     host: String,
     /// Whether the other addresses of a name are tried, too.
-    looks_around: bool,
+    checks_all_addresses: bool,
     limit: Duration,
     deadline: Instant,
 }
 
-impl Ask {
+impl ProbeContext {
     pub(crate) fn new(target: &Arc<Target>, limit: Duration) -> Self {
-        Self { looks_around: true, ..Self::again(target, limit) }
+        Self { checks_all_addresses: true, ..Self::for_known_server(target, limit) }
     }
 
     /// Makes one with a server that is known.
-    pub(crate) fn again(target: &Arc<Target>, limit: Duration) -> Self {
+    pub(crate) fn for_known_server(target: &Arc<Target>, limit: Duration) -> Self {
         let (target, deadline) = (target.clone(), Instant::now() + limit);
-        let host = target.places.first().map(|place| place.host.clone()).unwrap_or_default();
-        Self { target, seen: Seen::default(), host, looks_around: false, limit, deadline }
+        let host = target.hosts.first().map(|address| address.host.clone()).unwrap_or_default();
+        Self { target, result: ProbeResult::default(), host, checks_all_addresses: false, limit, deadline }
     }
 
     /// Gives when the conversation must have ended.
@@ -44,104 +44,107 @@ impl Ask {
     pub(crate) async fn phase<T>(
         &mut self,
         phase: Phase,
-        work: impl Future<Output = Result<T, Fault>>,
-    ) -> Result<T, Fault> {
+        work: impl Future<Output = Result<T, ProbeError>>,
+    ) -> Result<T, ProbeError> {
         let began = Instant::now();
         let done = timeout_at(self.deadline, work).await;
-        self.seen.took(phase, began.elapsed());
-        let done = done.unwrap_or_else(|_| {
-            let code = if phase > Phase::Connect { "SERVER_SILENT" } else { "" };
-            Err(Fault::of(code, format!("no answer within {} s", self.limit.as_secs_f64())))
-        });
-        done.map_err(|fault| {
-            self.seen.failed = Some(phase);
-            Fault { code: if fault.code.is_empty() { phase.code() } else { fault.code }, ..fault }
+        self.result.took(phase, began.elapsed());
+        let done = done.unwrap_or(Err(ProbeError::Timeout { phase, limit: self.limit }));
+        done.map_err(|error| {
+            tracing::debug!(server = %self.target, %phase, %error, "probe phase failed");
+            self.result.failed = Some(phase);
+            ProbeError::InPhase { phase, source: Box::new(error) }
         })
     }
 
     /// Notes why the conversation ended, and in which phase.
-    pub(crate) fn blame(&mut self, fault: Fault) {
-        let by_code = || Phase::ALL.into_iter().find(|phase| phase.code() == fault.code);
-        let phase = self.seen.failed.or_else(by_code).unwrap_or(Phase::Query);
-        self.seen.failed = Some(phase);
-        let code = if fault.code.is_empty() { phase.code() } else { fault.code };
-        self.seen.find(code, format!("{phase}: {}", fault.reason));
+    pub(crate) fn record_failure(&mut self, error: ProbeError) {
+        let by_code = || Phase::ALL.into_iter().find(|phase| Some(phase.code()) == error.code());
+        let phase = self.result.failed.or_else(by_code).unwrap_or(Phase::Query);
+        self.result.failed = Some(phase);
+        let code = error.code().unwrap_or(phase.code());
+        self.result.add_finding(code, format!("{phase}: {error}"));
     }
 
     /// Connects to the first of the target's hosts that answers.
-    pub(crate) async fn connect(&mut self) -> Result<Wire, Fault> {
+    pub(crate) async fn connect(&mut self) -> Result<Connection, ProbeError> {
         let target = self.target.clone();
-        let mut lost = None;
-        for place in &target.places {
-            match self.connect_to(target.way_to(place)).await {
-                Ok(wire) => {
-                    self.host = place.host.clone();
-                    self.seen.failed = None;
-                    if let Some(Fault { reason, .. }) = lost {
-                        let title = format!("a host that is named does not answer: {reason}");
-                        self.seen.find("SERVER_ADDRESS_DEAD", title);
+        let mut last_error = None;
+        for address in &target.hosts {
+            match self.connect_to(target.dial_address(address)).await {
+                Ok(connection) => {
+                    self.host = address.host.clone();
+                    self.result.failed = None;
+                    if let Some(error) = last_error {
+                        let title = format!("a host that is named does not answer: {error}");
+                        self.result.add_finding("SERVER_ADDRESS_DEAD", title);
                     }
-                    return Ok(wire);
+                    return Ok(connection);
                 }
-                Err(fault) => lost = Some(fault),
+                Err(error) => last_error = Some(error),
             }
             // One that is silent must not use up the time of the next.
             self.deadline = Instant::now() + self.limit;
         }
-        Err(lost.expect("protocols that connect have a host"))
+        Err(last_error.expect("protocols that connect have a host"))
     }
 
     /// Connects to a host.
-    pub(crate) async fn connect_to(&mut self, place: &Place) -> Result<Wire, Fault> {
-        let addresses = self.phase(Phase::Name, connection::resolve(place)).await?;
+    pub(crate) async fn connect_to(&mut self, address: &HostPort) -> Result<Connection, ProbeError> {
+        let addresses = self.phase(Phase::Resolve, connection::resolve(address)).await?;
         let stream = self.phase(Phase::Connect, connection::dial(&addresses)).await?;
-        if addresses.len() > 1 && self.looks_around {
+        if addresses.len() > 1 && self.checks_all_addresses {
             let began = Instant::now();
             let dead = connection::dead(&addresses, stream.peer_addr()?).await;
             // The server is not to blame for this time.
             self.deadline += began.elapsed();
             if let Some((address, reason)) = dead.first() {
                 let count = format!("{} of {} addresses", dead.len(), addresses.len());
-                self.seen.find("SERVER_ADDRESS_DEAD", format!("{count} do not answer: {address}: {reason}"));
+                self.result.add_finding(
+                    "SERVER_ADDRESS_DEAD",
+                    format!("{count} do not answer: {address}: {reason}"),
+                );
             }
         }
-        Ok(Wire::new(stream))
+        Ok(Connection::new(stream))
     }
 
     /// Connects, and encrypts the connection at once if the target says so.
-    pub(crate) async fn connect_securely(&mut self) -> Result<Wire, Fault> {
-        let encryption = self.target.encryption()?;
-        let wire = self.connect().await?;
-        if encryption == Encryption::Never { Ok(wire) } else { self.secure(wire, encryption, &[]).await }
+    pub(crate) async fn connect_with_tls(&mut self) -> Result<Connection, ProbeError> {
+        let tls_mode = self.target.tls_mode()?;
+        let connection = self.connect().await?;
+        if tls_mode == TlsMode::Disabled {
+            Ok(connection)
+        } else {
+            self.start_tls(connection, tls_mode, &[]).await
+        }
     }
 
     /// Encrypts a connection, and looks at the server's certificates. A server that must choose between protocols is offered
     /// some.
-    pub(crate) async fn secure(
+    pub(crate) async fn start_tls(
         &mut self,
-        wire: Wire,
-        encryption: Encryption,
+        connection: Connection,
+        tls_mode: TlsMode,
         protocols: &[&[u8]],
-    ) -> Result<Wire, Fault> {
+    ) -> Result<Connection, ProbeError> {
         let target = self.target.clone();
         let name = self.host.clone();
         let handshake = async {
-            let mut tls = (*target.tls(encryption)?).clone();
+            let mut tls = (*target.tls(tls_mode)?).clone();
             tls.alpn_protocols = protocols.iter().map(|protocol| protocol.to_vec()).collect();
-            let name = ServerName::try_from(name)
-                .map_err(|_| Fault::new("its name is none that a certificate could have"))?;
-            let secured = TlsConnector::from(Arc::new(tls)).connect(name, wire.into_stream()?).await;
+            let name = ServerName::try_from(name).map_err(|_| ProbeError::InvalidServerName)?;
+            let secured = TlsConnector::from(Arc::new(tls)).connect(name, connection.into_stream()?).await;
             secured.map_err(|error| {
                 let cause = error.get_ref().and_then(|inner| inner.downcast_ref::<rustls::Error>());
                 let is_certificate = matches!(cause, Some(rustls::Error::InvalidCertificate(_)));
-                let code = if is_certificate { "SERVER_CERTIFICATE" } else { "" };
-                Fault::of(code, source::reason(&error))
+                if is_certificate { ProbeError::InvalidCertificate(error) } else { error.into() }
             })
         };
         let secured = self.phase(Phase::Tls, handshake).await?;
         if let Some(chain) = secured.get_ref().1.peer_certificates() {
-            certificate::examine(chain, source::clock(), encryption == Encryption::Proven, &mut self.seen);
+            certificate::examine(chain, source::clock(), tls_mode == TlsMode::Verified, &mut self.result);
         }
-        Ok(Wire::new(secured))
+        Ok(Connection::new(secured))
     }
 }

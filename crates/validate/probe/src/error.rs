@@ -1,42 +1,137 @@
-//! Why a conversation with a server went no further.
+//! Errors that end a probe, and the finding code of each.
 
+use crate::connection::RESPONSE_BYTES_MAX;
+use crate::protocols::{
+    AmqpError, DnsError, GrpcError, HttpError, KafkaError, MySqlError, NatsError, OpenApiError,
+    PostgresError, ReadOnlyError, RedisError, S3Error, ScramError,
+};
+use crate::result::Phase;
 use bytes::TryGetError;
 use std::io;
+use std::sync::Arc;
+use std::time::Duration;
 
-/// Why it went no further: the code of a rule, and the reason in words.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Fault {
-    /// The code; empty for that of the phase in which it happened.
-    pub code: &'static str,
-    pub reason: String,
+/// The reason why a probe stopped. Errors of a single protocol are declared in its module.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum ProbeError {
+    /// Records the phase in which another error occurred.
+    #[error("{source}")]
+    InPhase { phase: Phase, source: Box<Self> },
+    #[error("no answer within {} s", .limit.as_secs_f64())]
+    Timeout { phase: Phase, limit: Duration },
+    /// An error response, in the server's own words.
+    #[error("{message}")]
+    Server { code: Option<&'static str>, message: String },
+
+    #[error("no address is known for {host}")]
+    UnknownHost { host: String },
+    #[error("{}", source::reason(.0))]
+    Io(#[from] io::Error),
+    #[error("the connection was closed before the answer had come")]
+    ConnectionClosed,
+
+    #[error("{}", document::unknown(.option, .value, &crate::target::TLS_MODES.map(|(name, _)| name)))]
+    UnknownTlsMode { option: &'static str, value: String },
+    #[error(transparent)]
+    TlsConfig(Arc<source::tls::TlsError>),
+    #[error("its name is none that a certificate could have")]
+    InvalidServerName,
+    #[error("it offers no encryption")]
+    TlsNotOffered,
+    #[error("it speaks before it is asked")]
+    UnexpectedData,
+    #[error("{}", source::reason(.0))]
+    InvalidCertificate(#[source] io::Error),
+
+    #[error("it does not speak {protocol}")]
+    WrongProtocol { protocol: &'static str },
+    #[error("its answer ends in the middle")]
+    Truncated,
+    #[error("its answer is longer than {} MiB, or in another protocol", RESPONSE_BYTES_MAX >> 20)]
+    ResponseTooLarge,
+    #[error("the question is too long")]
+    QueryTooLong,
+    #[error("it answers otherwise than {expected} to: {query}")]
+    WrongResponse { query: &'static str, expected: &'static str },
+    #[error("it answers something else")]
+    ExpectationNotMet,
+
+    #[error("the option {option}={value} is no number")]
+    InvalidNumberOption { option: &'static str, value: String },
+    #[error("the option {option}={value} is no port")]
+    InvalidPortOption { option: &'static str, value: u64 },
+
+    #[error("writes are tried with PostgreSQL and MySQL alone")]
+    WritesUnsupported,
+    #[error("it has taken hardly any write")]
+    TooManyFailedWrites,
+    #[error("it does not say how many writes are there")]
+    InvalidRowCount,
+
+    #[error(transparent)]
+    Amqp(#[from] AmqpError),
+    #[error(transparent)]
+    Dns(#[from] DnsError),
+    #[error(transparent)]
+    Grpc(#[from] GrpcError),
+    #[error(transparent)]
+    Http(#[from] HttpError),
+    #[error(transparent)]
+    Kafka(#[from] KafkaError),
+    #[error(transparent)]
+    MySql(#[from] MySqlError),
+    #[error(transparent)]
+    Nats(#[from] NatsError),
+    #[error(transparent)]
+    OpenApi(#[from] OpenApiError),
+    #[error(transparent)]
+    Postgres(#[from] PostgresError),
+    #[error(transparent)]
+    ReadOnly(#[from] ReadOnlyError),
+    #[error(transparent)]
+    Redis(#[from] RedisError),
+    #[error(transparent)]
+    S3(#[from] S3Error),
+    #[error(transparent)]
+    Scram(#[from] ScramError),
 }
 
-impl Fault {
-    /// A fault of which the phase says enough.
-    pub(crate) fn new(reason: impl Into<String>) -> Self {
-        Self { code: "", reason: reason.into() }
-    }
-
-    /// A fault that has a code of its own.
-    pub(crate) fn of(code: &'static str, reason: impl Into<String>) -> Self {
-        Self { code, reason: reason.into() }
-    }
-}
-
-impl From<io::Error> for Fault {
-    fn from(error: io::Error) -> Self {
-        Self::new(source::reason(&error))
-    }
-}
-
-impl From<hyper::Error> for Fault {
-    fn from(error: hyper::Error) -> Self {
-        Self::new(source::reason(&error))
+impl ProbeError {
+    /// Returns the finding code, or `None` if the code of the current phase applies.
+    pub(crate) fn code(&self) -> Option<&'static str> {
+        match self {
+            Self::InPhase { phase, source } => source.code().or(Some(phase.code())),
+            Self::Timeout { phase, .. } => (*phase > Phase::Connect).then_some("SERVER_SILENT"),
+            Self::Server { code, .. } => *code,
+            Self::TlsNotOffered => Some("SERVER_TLS"),
+            Self::InvalidCertificate(_) => Some("SERVER_CERTIFICATE"),
+            Self::WrongProtocol { .. } => Some("SERVER_ANSWER"),
+            Self::Http(HttpError::Unauthorized { .. }) => Some("SERVER_LOGIN"),
+            Self::Amqp(error) => Some(error.code()),
+            Self::Dns(error) => error.code(),
+            _ => None,
+        }
     }
 }
 
-impl From<TryGetError> for Fault {
+impl From<TryGetError> for ProbeError {
     fn from(_: TryGetError) -> Self {
-        Self::new("its answer ends in the middle")
+        Self::Truncated
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_innermost_code_wins() {
+        let within = |phase, error| ProbeError::InPhase { phase, source: Box::new(error) };
+        assert_eq!(ProbeError::Truncated.code(), None);
+        assert_eq!(within(Phase::Login, ProbeError::TlsNotOffered).code(), Some("SERVER_TLS"));
+        // An HTTP session reconnects in the middle of a query.
+        let reconnect = within(Phase::Query, within(Phase::Connect, ProbeError::ConnectionClosed));
+        assert_eq!(reconnect.code(), Some("SERVER_UNREACHABLE"));
+        assert_eq!(reconnect.to_string(), ProbeError::ConnectionClosed.to_string());
     }
 }

@@ -26,9 +26,9 @@ pub(crate) fn bytes(count: u64) -> String {
 
 /// Shortens what a server says to what fits into a line.
 pub(crate) fn short(text: &str) -> String {
-    const LETTERS_MAX: usize = 80;
+    const CHARS_MAX: usize = 80;
     let text = &redact::text(text.trim());
-    match text.char_indices().nth(LETTERS_MAX) {
+    match text.char_indices().nth(CHARS_MAX) {
         Some((end, _)) => format!("{}…", &text[..end]),
         None => text.to_owned(),
     }

@@ -5,10 +5,10 @@
 
 mod driver;
 
-use crate::chapter::{SAID, finding_on};
+use crate::chapter::{FACTS_TABLE, finding_on};
 use crate::format::{bytes, counted};
-use crate::result::{Found, Seen};
-use driver::Driver;
+use crate::result::{ProbeFinding, ProbeResult};
+use driver::{Driver, DriverError};
 use report::{Chapter, CheckResult, Figure, ObjectRef, Outcome, Table};
 use std::sync::Arc;
 use std::sync::mpsc::channel;
@@ -42,7 +42,7 @@ fn answer(thread: u32) -> u32 {
 /// What was learnt of one device.
 struct Device {
     name: String,
-    seen: Seen,
+    result: ProbeResult,
     time: Option<Duration>,
 }
 
@@ -50,38 +50,38 @@ struct Device {
 pub fn chapter(wanted: Option<u64>, limit: Duration) -> Chapter {
     let driver = match Driver::load() {
         Ok(driver) => Arc::new(driver),
-        Err(reason) => {
+        Err(error) => {
             let mut chapter = Chapter::new("gpu", "Accelerators");
-            chapter.errors.push(reason);
+            chapter.errors.push(error.to_string());
             return chapter;
         }
     };
     let known: Arc<Vec<u32>> = Arc::new((0..THREADS).map(answer).collect());
     let mut devices: Vec<Device> =
-        (0..driver.count()).map(|number| ask(&driver, number, &known, limit)).collect();
+        (0..driver.count()).map(|number| probe_device(&driver, number, &known, limit)).collect();
     compare(&mut devices);
     let mut checks: Vec<CheckResult> =
         devices.iter().enumerate().map(|(number, device)| check(number, device)).collect();
     let count = devices.len() as u64;
     if count < wanted.unwrap_or(1) {
         let title = format!("{} of {} can be seen here", count, counted(wanted.unwrap_or(1), "device"));
-        let mut seen = Seen::default();
-        seen.find("DEVICE_UNUSABLE", title);
-        checks.push(check(devices.len(), &Device { name: "missing".to_owned(), seen, time: None }));
+        let mut result = ProbeResult::default();
+        result.add_finding("DEVICE_UNUSABLE", title);
+        checks.push(check(devices.len(), &Device { name: "missing".to_owned(), result, time: None }));
     }
     let mut chapter = Chapter::of_checks("gpu", "Accelerators", checks);
     chapter.headline = format!("{}, driver for CUDA {}", counted(count, "device"), driver.version());
-    let mut said = Table::new(SAID, ["device", "says"]);
+    let mut facts = Table::new(FACTS_TABLE, ["device", "says"]);
     for (number, device) in devices.iter().enumerate() {
-        if !device.seen.facts.is_empty() {
-            said.row([name(number), device.seen.facts.join(", ")]);
+        if !device.result.facts.is_empty() {
+            facts.row([name(number), device.result.facts.join(", ")]);
         }
         let time = device.time.map(|time| time.as_secs_f64() * 1000.0);
         chapter
             .figures
             .extend(time.map(|time| Figure::new(format!("device {number}, {}", device.name), time, "ms")));
     }
-    chapter.tables.extend(Some(said).filter(|said| !said.rows.is_empty()));
+    chapter.tables.extend(Some(facts).filter(|facts| !facts.rows.is_empty()));
     chapter
 }
 
@@ -90,33 +90,35 @@ fn name(number: usize) -> String {
 }
 
 /// Asks one device in a thread of its own, for one that hangs never comes back.
-fn ask(driver: &Arc<Driver>, number: i32, known: &Arc<Vec<u32>>, limit: Duration) -> Device {
+fn probe_device(driver: &Arc<Driver>, number: i32, known: &Arc<Vec<u32>>, limit: Duration) -> Device {
     let (sender, answer) = channel();
     let (driver, known) = (driver.clone(), known.clone());
     let name = driver.name(number);
     std::thread::spawn(move || sender.send(compute(&driver, number, &known)));
-    let mut device = Device { name, seen: Seen::default(), time: None };
+    let mut device = Device { name, result: ProbeResult::default(), time: None };
     match answer.recv_timeout(limit) {
         Ok(Ok((free, total, time, wrong))) => {
-            device.seen.learn(format!("{} of {} free", bytes(free), bytes(total)));
+            device.result.add_fact(format!("{} of {} free", bytes(free), bytes(total)));
             device.time = Some(time);
             if wrong > 0 {
                 let all = u64::from(THREADS) * ROUNDS as u64;
-                device.seen.find("DEVICE_WRONG", format!("{wrong} of {all} answers are wrong"));
+                device.result.add_finding("DEVICE_WRONG", format!("{wrong} of {all} answers are wrong"));
             } else {
-                device.seen.learn(format!("{} right", counted(u64::from(THREADS) * ROUNDS as u64, "answer")));
+                device
+                    .result
+                    .add_fact(format!("{} right", counted(u64::from(THREADS) * ROUNDS as u64, "answer")));
             }
         }
-        Ok(Err(reason)) => device.seen.find("DEVICE_UNUSABLE", reason),
+        Ok(Err(error)) => device.result.add_finding("DEVICE_UNUSABLE", error.to_string()),
         Err(_) => device
-            .seen
-            .find("DEVICE_UNUSABLE", format!("it has not answered within {} s", limit.as_secs_f64())),
+            .result
+            .add_finding("DEVICE_UNUSABLE", format!("it has not answered within {} s", limit.as_secs_f64())),
     }
     device
 }
 
 /// Lets a device compute; gives its free and whole memory, the time of the quickest round, and how many answers are wrong.
-fn compute(driver: &Driver, number: i32, known: &[u32]) -> Result<(u64, u64, Duration, u64), String> {
+fn compute(driver: &Driver, number: i32, known: &[u32]) -> Result<(u64, u64, Duration, u64), DriverError> {
     let session = driver.open(number, PROGRAM, THREADS)?;
     let (free, total) = session.memory()?;
     let (mut quickest, mut wrong) = (Duration::MAX, 0);
@@ -141,7 +143,7 @@ fn compare(devices: &mut [Device]) {
         let (Some(time), Some(middle)) = (device.time, alike.get(alike.len() / 2)) else { continue };
         if time.as_secs_f64() > middle.as_secs_f64() * SLOWER {
             let share = (time.as_secs_f64() / middle.as_secs_f64() - 1.0) * 100.0;
-            device.seen.find_as(
+            device.result.add_finding_as(
                 "DEVICE_SLOW",
                 Outcome::Warn,
                 format!("it takes {share:.0} % longer than the others here"),
@@ -152,7 +154,7 @@ fn compare(devices: &mut [Device]) {
 
 fn check(number: usize, device: &Device) -> CheckResult {
     let object = ObjectRef::new("", "Device", "", &format!("{number} ({})", device.name));
-    let found = device.seen.found.iter().map(|found: &Found| finding_on(object.clone(), found));
+    let found = device.result.findings.iter().map(|found: &ProbeFinding| finding_on(object.clone(), found));
     CheckResult::new(&name(number), "accelerators", "an accelerator computes what it must")
         .with_findings(found)
 }

@@ -1,13 +1,13 @@
 //! The routes of Ingresses as addresses, and which of them answered before.
 
-use crate::{Request, Seen};
+use crate::{ProbeResult, ProbeSpec};
 use object::Value;
 use report::Outcome;
 use std::collections::BTreeSet;
 
-impl Request {
+impl ProbeSpec {
     /// Gives a request for each route of an Ingress, at the address that it has got. What is no plain path is asked up to there.
-    pub fn of_ingress(ingress: &Value) -> Vec<Self> {
+    pub fn from_ingress(ingress: &Value) -> Vec<Self> {
         let spec = &ingress["spec"];
         let at = &ingress["status"]["loadBalancer"]["ingress"].items().first().cloned().unwrap_or_default();
         let at = at["ip"].as_str().or(at["hostname"].as_str());
@@ -31,7 +31,7 @@ impl Request {
             Some(Self {
                 url: format!("{scheme}://{host}{path}"),
                 connect_to,
-                is_foreign: true,
+                is_untrusted: true,
                 ..Self::default()
             })
         };
@@ -45,14 +45,14 @@ impl Request {
 }
 
 /// Judges servers by whether they answered before: what did must answer, and what did not is only told. Gives all that have answered by now.
-pub fn remember(names: &[String], seen: &mut [Seen], before: &BTreeSet<String>) -> BTreeSet<String> {
+pub fn remember(names: &[String], result: &mut [ProbeResult], before: &BTreeSet<String>) -> BTreeSet<String> {
     let mut answered = before.clone();
-    for (name, seen) in names.iter().zip(seen) {
-        if seen.found.iter().all(|found| found.outcome < Outcome::Fail) && seen.unknown.is_empty() {
+    for (name, result) in names.iter().zip(result) {
+        if result.findings.iter().all(|found| found.outcome < Outcome::Fail) && result.unknown.is_empty() {
             answered.insert(name.clone());
         }
         let has_answered = before.contains(name);
-        for found in seen.found.iter_mut().filter(|found| found.outcome == Outcome::Fail) {
+        for found in result.findings.iter_mut().filter(|found| found.outcome == Outcome::Fail) {
             if has_answered {
                 found.title = format!("it answered before, and now: {}", found.title);
             } else {
@@ -82,7 +82,7 @@ mod tests {
             },
             "status": {"loadBalancer": {"ingress": [{"ip": "192.0.2.7"}]}},
         });
-        let asked = Request::of_ingress(&ingress);
+        let asked = ProbeSpec::from_ingress(&ingress);
         let urls: Vec<&str> = asked.iter().map(|request| request.url.as_str()).collect();
         assert_eq!(
             urls,

@@ -3,8 +3,8 @@
 //! How long one takes counts from the moment when it was due. A server that stands still for a second has kept a second's
 //! requests waiting, and not only the one that happened to be under way.
 
-use crate::context::Ask;
-use crate::error::Fault;
+use crate::context::ProbeContext;
+use crate::error::ProbeError;
 use crate::protocols::Session;
 use crate::result::Phase;
 use crate::target::Target;
@@ -28,7 +28,7 @@ pub const RATE_MAX: f64 = 50_000.0;
 
 /// How much is asked of a server, and for how long.
 #[derive(Clone, Copy, Debug)]
-pub struct Load {
+pub struct LoadOptions {
     /// Requests a second.
     pub rate: f64,
     /// How long each server is asked.
@@ -74,14 +74,14 @@ pub(crate) fn quantile(sorted: &[f64], share: f64) -> Option<f64> {
 
 /// The requests of a block as they come in.
 #[derive(Clone, Default)]
-struct Tally {
+struct BlockSamples {
     times: Vec<f64>,
     failed: usize,
     reason: Option<String>,
 }
 
 /// A request that is due.
-struct Due {
+struct ScheduledRequest {
     server: usize,
     block: usize,
     at: Instant,
@@ -92,28 +92,31 @@ struct Due {
 struct Server {
     target: Arc<Target>,
     idle: RefCell<Vec<Box<dyn Session>>>,
-    blocks: RefCell<Vec<Tally>>,
+    blocks: RefCell<Vec<BlockSamples>>,
 }
 
 /// Asks servers at a rate, one block after the other in turns, and gives the blocks of each.
 ///
 /// # Errors
 /// When this machine has no sockets or threads to give.
-pub fn run(targets: &[Target], load: &Load, progress: &dyn Fn(usize)) -> io::Result<Vec<Vec<Block>>> {
+pub async fn run_load(
+    targets: &[Target],
+    load: &LoadOptions,
+    progress: &dyn Fn(usize),
+) -> io::Result<Vec<Vec<Block>>> {
     let servers: Vec<Server> = targets.iter().map(Server::new).collect();
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+
     let (sender, mut due) = unbounded_channel();
     let (count, load) = (servers.len(), *load);
     let clock = std::thread::Builder::new().name("clock".to_owned());
-    let clock = clock.spawn(move || tell_when_due(count, &load, &sender))?;
-    runtime.block_on(async {
-        let arrivals = stream::poll_fn(|context| due.poll_recv(context));
-        let answered = arrivals.map(async |due: Due| {
-            progress(due.block * count + due.server);
-            servers[due.server].answer(&due, load.limit).await;
-        });
-        answered.buffer_unordered(CONNECTIONS_MAX).for_each(async |()| {}).await;
+    let clock = clock.spawn(move || pace_requests(count, &load, &sender))?;
+
+    let arrivals = stream::poll_fn(|context| due.poll_recv(context));
+    let answered = arrivals.map(async |due: ScheduledRequest| {
+        progress(due.block * count + due.server);
+        servers[due.server].answer(&due, load.limit).await;
     });
+    answered.buffer_unordered(CONNECTIONS_MAX).for_each(async |()| {}).await;
     drop(clock.join());
     let blocks = |server: Server| {
         let tallies = server.blocks.into_inner().into_iter();
@@ -123,7 +126,7 @@ pub fn run(targets: &[Target], load: &Load, progress: &dyn Fn(usize)) -> io::Res
 }
 
 /// Tells of each request when it is due. A thread of its own wakes up in time; timers of the runtime are a millisecond late.
-fn tell_when_due(servers: usize, load: &Load, sender: &UnboundedSender<Due>) {
+fn pace_requests(servers: usize, load: &LoadOptions, sender: &UnboundedSender<ScheduledRequest>) {
     let lasts = load.lasts.div_f64(BLOCKS as f64);
     let apart = Duration::from_secs_f64(1.0 / load.rate);
     let requests = (lasts.as_secs_f64() * load.rate).ceil().max(1.0) as u32;
@@ -135,7 +138,7 @@ fn tell_when_due(servers: usize, load: &Load, sender: &UnboundedSender<Due>) {
             std::thread::sleep(due.saturating_duration_since(std::time::Instant::now()));
             let counts = f64::from(request) >= f64::from(requests) * WARM_UP;
             // Nobody listens any more if the measurement was broken off.
-            if sender.send(Due { server, block, at: due.into(), counts }).is_err() {
+            if sender.send(ScheduledRequest { server, block, at: due.into(), counts }).is_err() {
                 return;
             }
         }
@@ -144,12 +147,12 @@ fn tell_when_due(servers: usize, load: &Load, sender: &UnboundedSender<Due>) {
 
 impl Server {
     fn new(target: &Target) -> Self {
-        let blocks = RefCell::new(vec![Tally::default(); BLOCKS]);
+        let blocks = RefCell::new(vec![BlockSamples::default(); BLOCKS]);
         Self { target: Arc::new(target.clone()), idle: RefCell::default(), blocks }
     }
 
-    async fn answer(&self, due: &Due, limit: Duration) {
-        let answered = self.ask(limit).await;
+    async fn answer(&self, due: &ScheduledRequest, limit: Duration) {
+        let answered = self.request(limit).await;
         if !due.counts {
             return;
         }
@@ -157,24 +160,24 @@ impl Server {
         let block = &mut blocks[due.block];
         match answered {
             Ok(()) => block.times.push(due.at.elapsed().as_secs_f64() * 1000.0),
-            Err(fault) => {
+            Err(error) => {
                 block.failed += 1;
-                block.reason.get_or_insert_with(|| redact::text(&fault.reason));
+                block.reason.get_or_insert_with(|| redact::text(&error.to_string()));
             }
         }
     }
 
     /// Asks once, on a connection that is there or on a new one.
-    async fn ask(&self, limit: Duration) -> Result<(), Fault> {
-        let mut ask = Ask::again(&self.target, limit);
+    async fn request(&self, limit: Duration) -> Result<(), ProbeError> {
+        let mut context = ProbeContext::for_known_server(&self.target, limit);
         let idle = self.idle.borrow_mut().pop();
         let mut session = match idle {
             Some(session) => session,
-            None => (self.target.protocol.open)(&mut ask).await?,
+            None => (self.target.protocol.open)(&mut context).await?,
         };
-        let answer = ask.phase(Phase::Query, session.query(&self.target.question)).await?;
+        let answer = context.phase(Phase::Query, session.query(&self.target.query)).await?;
         if self.target.expected.as_ref().is_some_and(|expected| !expected.is_met_by(&answer)) {
-            return Err(Fault::new("it answers something else"));
+            return Err(ProbeError::ExpectationNotMet);
         }
         if session.is_open() {
             self.idle.borrow_mut().push(session);

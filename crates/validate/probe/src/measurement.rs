@@ -1,10 +1,10 @@
 //! A load and what came of it, as a chapter of a report; and the same, read back from an earlier report.
 
 use crate::chapter::finding;
-use crate::compare::{Change, Compared, compare};
+use crate::compare::{MetricComparison, Verdict, compare};
 use crate::format::counted;
-use crate::load::{BLOCKS, Block, Load, QUANTILES};
-use crate::result::Found;
+use crate::load::{BLOCKS, Block, LoadOptions, QUANTILES};
+use crate::result::ProbeFinding;
 use crate::rules;
 use crate::target::Target;
 use report::{Chapter, Chart, ChartKind, Figure, Outcome, Report, Table};
@@ -18,14 +18,14 @@ const FAILED: &str = "failed";
 
 /// What a server did under a load.
 #[derive(Clone, Debug)]
-pub struct Measured {
+pub struct Measurement {
     rate: f64,
     blocks: Vec<Block>,
 }
 
-impl Measured {
+impl Measurement {
     /// Says under which load the blocks came about.
-    pub fn new(load: &Load, blocks: Vec<Block>) -> Self {
+    pub fn new(load: &LoadOptions, blocks: Vec<Block>) -> Self {
         Self { rate: load.rate, blocks }
     }
 
@@ -52,7 +52,7 @@ impl Measured {
     }
 
     /// Makes a chapter of it, compared with another measurement if there is one, made earlier or in turns with this.
-    pub fn chapter(&self, target: &Target, before: Option<&Self>, in_turns: bool) -> Chapter {
+    pub fn chapter(&self, target: &Target, before: Option<&Self>, interleaved: bool) -> Chapter {
         let mut chapter = Chapter::new(LOAD, &format!("{target} under load"));
         let sum = |count: fn(&Block) -> usize| self.blocks.iter().map(count).sum::<usize>();
         let (answered, failed) = (sum(|block| block.answered), sum(|block| block.failed));
@@ -81,16 +81,16 @@ impl Measured {
             let title = format!("{failed} of {requests} failed, the first because {reason}");
             chapter.findings.push(finding(
                 target,
-                &Found { rule: rules::find("SERVER_ANSWER"), outcome: Outcome::Fail, title },
+                &ProbeFinding { rule: rules::find("SERVER_ANSWER"), outcome: Outcome::Fail, title },
             ));
         }
         if let Some(before) = before {
-            self.compare(target, before, in_turns, &mut chapter);
+            self.compare(target, before, interleaved, &mut chapter);
         }
         chapter
     }
 
-    fn compare(&self, target: &Target, before: &Self, in_turns: bool, chapter: &mut Chapter) {
+    fn compare(&self, target: &Target, before: &Self, interleaved: bool, chapter: &mut Chapter) {
         if before.rate != self.rate {
             chapter.errors.push(format!(
                 "before, {} requests a second were sent, and now {}: that cannot be compared",
@@ -98,11 +98,11 @@ impl Measured {
             ));
             return;
         }
-        let compared = compare(&before.blocks, &self.blocks, in_turns);
+        let compared = compare(&before.blocks, &self.blocks, interleaved);
         let columns = ["figure", "before", "now", "change", "at least", "at most", "verdict"];
         let mut table = Table::new("Against what was measured before", columns);
         for one in &compared {
-            let Compared { means: [before, now], between: [least, most], change, .. } = one;
+            let MetricComparison { means: [before, now], interval: [least, most], change, .. } = one;
             let is_share = one.name == FAILED;
             let written = |value: &f64| {
                 if is_share { format!("{:.2} %", value * 100.0) } else { format!("{value:.2} ms") }
@@ -122,19 +122,19 @@ impl Measured {
                 change.as_str().to_owned(),
             ]);
         }
-        let named = |wanted: Change| {
+        let named = |wanted: Verdict| {
             let names = compared.iter().filter(|one| one.change == wanted).map(|one| one.name.as_str());
             names.collect::<Vec<_>>().join(", ")
         };
-        let worst = compared.iter().map(|one| one.change).max().unwrap_or(Change::Inconclusive);
+        let worst = compared.iter().map(|one| one.change).max().unwrap_or(Verdict::Inconclusive);
         chapter.headline = format!("{}: {}", worst.as_str(), chapter.headline);
         match worst {
-            Change::Fine => {}
-            Change::Regressed => {
+            Verdict::Fine => {}
+            Verdict::Regressed => {
                 let title = format!("it is slower, or fails more often, than before: {}", named(worst));
-                chapter.findings.push(finding(target, &Found { rule: rules::find("SERVER_SLOWER"), outcome: Outcome::Fail, title }));
+                chapter.findings.push(finding(target, &ProbeFinding { rule: rules::find("SERVER_SLOWER"), outcome: Outcome::Fail, title }));
             }
-            Change::Inconclusive => chapter.errors.push(format!(
+            Verdict::Inconclusive => chapter.errors.push(format!(
                 "whether it is slower than before: the noise is larger than what is looked for ({}); measure for longer, or with nothing beside it",
                 named(worst)
             )),

@@ -16,27 +16,40 @@ mod s3;
 mod scram;
 mod tcp;
 
-use crate::context::Ask;
-use crate::error::Fault;
-use crate::target::Encryption;
-pub(crate) use openapi::read as read_contract;
+pub(crate) use self::http::HttpError;
+use crate::context::ProbeContext;
+use crate::error::ProbeError;
+use crate::target::TlsMode;
+pub(crate) use amqp::AmqpError;
+pub(crate) use dns::DnsError;
+pub(crate) use grpc::GrpcError;
+pub(crate) use kafka::KafkaError;
+pub(crate) use mysql::MySqlError;
+pub(crate) use nats::NatsError;
+pub use openapi::ContractError;
+pub(crate) use openapi::{OpenApiError, read as read_contract};
+pub(crate) use postgres::PostgresError;
+pub(crate) use read_only::ReadOnlyError;
+pub(crate) use redis::RedisError;
+pub(crate) use s3::S3Error;
+pub(crate) use scram::ScramError;
 use std::pin::Pin;
 
 /// An answer that comes later.
-pub(crate) type Answering<'a, T> = Pin<Box<dyn Future<Output = Result<T, Fault>> + Send + 'a>>;
+pub(crate) type ProbeFuture<'a, T> = Pin<Box<dyn Future<Output = Result<T, ProbeError>> + Send + 'a>>;
 
 /// A server that has let in who asks.
 pub(crate) trait Session: Send {
     /// Asks one question in the server's own language; an empty one is the simplest that shows that it works.
-    fn query<'a>(&'a mut self, question: &'a str) -> Answering<'a, String>;
+    fn query<'a>(&'a mut self, query: &'a str) -> ProbeFuture<'a, String>;
 
     /// Changes something, in the server's own language.
-    fn change<'a>(&'a mut self, _statement: &'a str) -> Answering<'a, String> {
-        Box::pin(async { Err(Fault::new("writes are tried with PostgreSQL and MySQL alone")) })
+    fn execute<'a>(&'a mut self, _statement: &'a str) -> ProbeFuture<'a, String> {
+        Box::pin(async { Err(ProbeError::WritesUnsupported) })
     }
 
     /// Finds out how the server is.
-    fn examine<'a>(&'a mut self, ask: &'a mut Ask) -> Answering<'a, ()>;
+    fn examine<'a>(&'a mut self, context: &'a mut ProbeContext) -> ProbeFuture<'a, ()>;
 
     /// Tells whether it can be asked again.
     fn is_open(&self) -> bool {
@@ -50,11 +63,11 @@ pub(crate) struct Scheme {
     pub name: &'static str,
     /// The usual port; 0 if there is none.
     pub port: u16,
-    pub encryption: Encryption,
+    pub tls_mode: TlsMode,
 }
 
-const fn scheme(name: &'static str, port: u16, encryption: Encryption) -> Scheme {
-    Scheme { name, port, encryption }
+const fn scheme(name: &'static str, port: u16, tls_mode: TlsMode) -> Scheme {
+    Scheme { name, port, tls_mode }
 }
 
 /// A protocol.
@@ -65,13 +78,13 @@ pub struct Protocol {
     /// What a probe proves.
     pub proves: &'static str,
     /// What `--query` is.
-    pub question: &'static str,
+    pub query: &'static str,
     /// The options that an address may have, each with what it says.
     pub options: &'static [(&'static str, &'static str)],
     pub(crate) password_variable: &'static str,
     pub(crate) needs_host: bool,
     /// Goes through all phases up to the login.
-    pub(crate) open: for<'a> fn(&'a mut Ask) -> Answering<'a, Box<dyn Session>>,
+    pub(crate) open: for<'a> fn(&'a mut ProbeContext) -> ProbeFuture<'a, Box<dyn Session>>,
 }
 
 impl Protocol {
@@ -79,9 +92,7 @@ impl Protocol {
     pub(crate) fn is_http(&self) -> bool {
         self.prefix == "openapi:" || self.schemes.iter().any(|scheme| scheme.name == "http")
     }
-}
 
-impl Protocol {
     /// Gives what its addresses begin with.
     pub fn names(&self) -> impl Iterator<Item = &'static str> {
         let prefix = Some(self.prefix.trim_end_matches(':')).filter(|prefix| !prefix.is_empty());

@@ -10,7 +10,7 @@ use std::time::Duration;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Phase {
     /// The host's addresses are looked up.
-    Name,
+    Resolve,
     /// One of them accepts a connection.
     Connect,
     /// Both sides agree on how it is encrypted.
@@ -23,12 +23,12 @@ pub enum Phase {
 
 impl Phase {
     /// Every phase, in order.
-    pub const ALL: [Self; 5] = [Self::Name, Self::Connect, Self::Tls, Self::Login, Self::Query];
+    pub const ALL: [Self; 5] = [Self::Resolve, Self::Connect, Self::Tls, Self::Login, Self::Query];
 
     /// Gives its name.
     pub const fn as_str(self) -> &'static str {
         match self {
-            Self::Name => "name",
+            Self::Resolve => "name",
             Self::Connect => "connect",
             Self::Tls => "TLS",
             Self::Login => "login",
@@ -39,7 +39,7 @@ impl Phase {
     /// Gives the rule that is broken when it fails.
     pub(crate) const fn code(self) -> &'static str {
         match self {
-            Self::Name => "SERVER_NAME_UNKNOWN",
+            Self::Resolve => "SERVER_NAME_UNKNOWN",
             Self::Connect => "SERVER_UNREACHABLE",
             Self::Tls => "SERVER_TLS",
             Self::Login => "SERVER_LOGIN",
@@ -56,7 +56,7 @@ impl fmt::Display for Phase {
 
 /// Something that is wrong with a server.
 #[derive(Clone, Debug)]
-pub struct Found {
+pub struct ProbeFinding {
     /// The rule that is broken.
     pub rule: &'static Rule,
     /// How bad it is.
@@ -67,22 +67,22 @@ pub struct Found {
 
 /// What was learnt of a server.
 #[derive(Clone, Debug, Default)]
-pub struct Seen {
+pub struct ProbeResult {
     /// How long each phase took.
     pub timings: Vec<(Phase, Duration)>,
     /// The phase that failed.
     pub failed: Option<Phase>,
     /// What it answered to the question.
-    pub answer: Option<String>,
+    pub response: Option<String>,
     /// What it says of itself.
     pub facts: Vec<String>,
     /// What could not be found out, and why.
     pub unknown: Vec<String>,
     /// What is wrong.
-    pub found: Vec<Found>,
+    pub findings: Vec<ProbeFinding>,
 }
 
-impl Seen {
+impl ProbeResult {
     /// Adds how long a phase took; one that comes twice counts as one.
     pub(crate) fn took(&mut self, phase: Phase, time: Duration) {
         match self.timings.iter_mut().find(|(known, _)| *known == phase) {
@@ -92,33 +92,33 @@ impl Seen {
     }
 
     /// Notes something that is worth knowing and not wrong.
-    pub(crate) fn learn(&mut self, fact: impl Into<String>) {
+    pub(crate) fn add_fact(&mut self, fact: impl Into<String>) {
         self.facts.push(fact.into());
     }
 
     /// Notes something that could not be found out.
-    pub(crate) fn miss(&mut self, what: impl Into<String>) {
+    pub(crate) fn add_unknown(&mut self, what: impl Into<String>) {
         self.unknown.push(what.into());
     }
 
     /// Notes something that is wrong, as bad as its rule says.
-    pub(crate) fn find(&mut self, code: &'static str, title: impl Into<String>) {
-        self.find_as(code, rules::find(code).outcome, title);
+    pub(crate) fn add_finding(&mut self, code: &'static str, title: impl Into<String>) {
+        self.add_finding_as(code, rules::find(code).outcome, title);
     }
 
     /// Notes something that is wrong.
-    pub(crate) fn find_as(&mut self, code: &'static str, outcome: Outcome, title: impl Into<String>) {
-        self.found.push(Found { rule: rules::find(code), outcome, title: title.into() });
+    pub(crate) fn add_finding_as(&mut self, code: &'static str, outcome: Outcome, title: impl Into<String>) {
+        self.findings.push(ProbeFinding { rule: rules::find(code), outcome, title: title.into() });
     }
 
     /// Judges how many connections are left of those that clients may have.
-    pub(crate) fn connections(&mut self, used: u64, limit: u64, whose: &str) {
+    pub(crate) fn check_connections(&mut self, used: u64, limit: u64, whose: &str) {
         let left = limit.saturating_sub(used);
         let text = format!("{left} of {} left{whose}", counted(limit, "connection"));
         match left * 100 {
-            few if few < limit * 5 => self.find("SERVER_CONNECTIONS", text),
-            few if few < limit * 20 => self.find_as("SERVER_CONNECTIONS", Outcome::Warn, text),
-            _ => self.learn(text),
+            few if few < limit * 5 => self.add_finding("SERVER_CONNECTIONS", text),
+            few if few < limit * 20 => self.add_finding_as("SERVER_CONNECTIONS", Outcome::Warn, text),
+            _ => self.add_fact(text),
         }
     }
 }

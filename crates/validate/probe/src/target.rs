@@ -1,24 +1,24 @@
 //! What is asked: an address as connection strings write it, and what proves who asks.
 
-use crate::error::Fault;
-use crate::protocols::{self, Protocol, Scheme};
+use crate::error::ProbeError;
+use crate::protocols::{self, ContractError, Protocol, Scheme};
 use object::Value;
 use redact::Secret;
 use rustls::ClientConfig;
-use source::tls::{Pair, Trust};
+use source::tls::{Pair, TlsError, Trust};
 use source::{Url, unescape};
 use std::fmt;
 use std::sync::{Arc, OnceLock};
 
 /// A host and a port.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Place {
+pub(crate) struct HostPort {
     /// An IPv6 address without its brackets.
     pub host: String,
     pub port: u16,
 }
 
-impl fmt::Display for Place {
+impl fmt::Display for HostPort {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { host, port } = self;
         if host.contains(':') { write!(out, "[{host}]:{port}") } else { write!(out, "{host}:{port}") }
@@ -27,36 +27,36 @@ impl fmt::Display for Place {
 
 /// How a connection is encrypted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Encryption {
-    Never,
+pub(crate) enum TlsMode {
+    Disabled,
     /// If the server can, whoever it is.
-    IfOffered,
+    Preferred,
     /// Always, whoever the server is.
-    Always,
+    Required,
     /// Always, and the server proves that it is who it should be.
-    Proven,
+    Verified,
 }
 
 /// The words that connection strings have for that: `sslmode` of PostgreSQL, `ssl-mode` of MySQL, `tls` and `ssl` of others.
-const ENCRYPTION: [(&str, Encryption); 14] = [
-    ("disable", Encryption::Never),
-    ("disabled", Encryption::Never),
-    ("false", Encryption::Never),
-    ("allow", Encryption::IfOffered),
-    ("prefer", Encryption::IfOffered),
-    ("preferred", Encryption::IfOffered),
-    ("require", Encryption::Always),
-    ("required", Encryption::Always),
-    ("true", Encryption::Proven),
-    ("verify-ca", Encryption::Proven),
-    ("verify_ca", Encryption::Proven),
-    ("verify-full", Encryption::Proven),
-    ("verify_identity", Encryption::Proven),
-    ("verify-identity", Encryption::Proven),
+pub(crate) const TLS_MODES: [(&str, TlsMode); 14] = [
+    ("disable", TlsMode::Disabled),
+    ("disabled", TlsMode::Disabled),
+    ("false", TlsMode::Disabled),
+    ("allow", TlsMode::Preferred),
+    ("prefer", TlsMode::Preferred),
+    ("preferred", TlsMode::Preferred),
+    ("require", TlsMode::Required),
+    ("required", TlsMode::Required),
+    ("true", TlsMode::Verified),
+    ("verify-ca", TlsMode::Verified),
+    ("verify_ca", TlsMode::Verified),
+    ("verify-full", TlsMode::Verified),
+    ("verify_identity", TlsMode::Verified),
+    ("verify-identity", TlsMode::Verified),
 ];
 
 /// The options in which they stand.
-const ENCRYPTION_OPTIONS: [&str; 5] = ["sslmode", "ssl-mode", "ssl_mode", "ssl", "tls"];
+const TLS_MODE_OPTIONS: [&str; 5] = ["sslmode", "ssl-mode", "ssl_mode", "ssl", "tls"];
 
 /// The parts of a path that are not secret, without the `z` of `healthz`.
 const USUAL_PATH_PARTS: [&str; 9] =
@@ -106,26 +106,26 @@ pub struct Target {
     /// What proves who asks.
     pub password: Option<Secret>,
     /// The hosts; none where a protocol needs none.
-    pub(crate) places: Vec<Place>,
+    pub(crate) hosts: Vec<HostPort>,
     /// Whether the port of the first host was written.
     pub(crate) has_port: bool,
     /// What stands behind the host, without the slash before it and as it was written.
     pub(crate) path: String,
     /// What stands behind the question mark, as it was written.
-    pub(crate) search: String,
+    pub(crate) url_query: String,
     /// What is asked; empty for the simplest question there is.
-    pub question: String,
+    pub query: String,
     /// What the answer must be.
     pub expected: Option<Expected>,
     /// The OpenAPI document for which clients were written.
     pub(crate) contract: Option<Arc<Value>>,
     /// Whether the address came from `env:`, `file:` or `secret:`, so that messages must not repeat its options.
-    pub(crate) is_kept: bool,
-    via: Option<Place>,
+    pub(crate) is_secret: bool,
+    via: Option<HostPort>,
     trust: Option<Vec<u8>>,
-    trusts_anybody: bool,
+    skips_verification: bool,
     pair: Option<Pair>,
-    tls: Arc<OnceLock<Result<Arc<ClientConfig>, String>>>,
+    tls: Arc<OnceLock<Result<Arc<ClientConfig>, Arc<TlsError>>>>,
 }
 
 impl Target {
@@ -133,7 +133,7 @@ impl Target {
     ///
     /// # Errors
     /// When it is none, or of a protocol that is not spoken. The text never holds a password.
-    pub fn parse(text: &str) -> Result<Self, String> {
+    pub fn parse(text: &str) -> Result<Self, TargetError> {
         Self::parse_at(text, "")
     }
 
@@ -141,78 +141,78 @@ impl Target {
     ///
     /// # Errors
     /// As [`Self::parse`].
-    pub fn parse_at(text: &str, usual_host: &str) -> Result<Self, String> {
+    pub fn parse_at(text: &str, default_host: &str) -> Result<Self, TargetError> {
         let text = text.trim();
         if let Some((protocol, rest)) = protocols::by_prefix(text) {
-            return Ok(Self { protocol, ..Self::parse_at(rest, usual_host)? });
+            return Ok(Self { protocol, ..Self::parse_at(rest, default_host)? });
         }
         // Programs in Java write `jdbc:postgresql://…`, those in Python name their driver: `postgresql+asyncpg://…`.
         let text = text.strip_prefix("jdbc:").unwrap_or(text);
-        let (written, rest) = text.split_once(':').ok_or_else(|| unknown_protocol(""))?;
+        let (written, rest) = text.split_once(':').ok_or(TargetError::MissingProtocol)?;
         let name = written.split('+').next().unwrap_or_default().to_lowercase();
         // Each host of a list may have the protocol again.
         let rest = &rest.replace(&format!(",{written}://"), ",");
         let (protocol, scheme) = protocols::by_scheme(&name).ok_or_else(|| {
             // In `host=db password=a:b`, what stands before the colon is no protocol.
-            unknown_protocol(if name.chars().all(|letter| letter.is_ascii_alphanumeric()) {
-                &name
+            if !name.is_empty() && name.chars().all(|character| character.is_ascii_alphanumeric()) {
+                TargetError::UnknownProtocol { name: name.clone() }
             } else {
-                ""
-            })
+                TargetError::MissingProtocol
+            }
         })?;
         let rest = &escape_login(rest)?;
         let rest = rest.split('#').next().unwrap_or_default();
-        let (rest, search) = rest.split_once('?').unwrap_or((rest, ""));
+        let (rest, url_query) = rest.split_once('?').unwrap_or((rest, ""));
         let (authority, path) = match rest.strip_prefix("//") {
             Some(rest) => rest.split_once('/').unwrap_or((rest, "")),
             None if protocol.needs_host => {
-                return Err(format!("{name}: is followed by two slashes and a host"));
+                return Err(TargetError::MissingSlashes { scheme: name });
             }
             None => ("", rest),
         };
         let (login, hosts) = authority.rsplit_once('@').unwrap_or(("", authority));
-        let hosts = if hosts.is_empty() && protocol.needs_host { usual_host } else { hosts };
+        let host_list = if hosts.is_empty() && protocol.needs_host { default_host } else { hosts };
         let (user, password) = login.split_once(':').unwrap_or((login, ""));
         // PostgreSQL's clients take it from the options, too.
-        let option = || search.split('&').find_map(|pair| pair.strip_prefix("password="));
+        let option = || url_query.split('&').find_map(|pair| pair.strip_prefix("password="));
         let password = if password.is_empty() && !protocol.options.is_empty() {
             option().unwrap_or("")
         } else {
             password
         };
-        let mut places = Vec::new();
+        let mut hosts = Vec::new();
         let mut has_port = false;
-        for host in hosts.split(',').filter(|host| !host.is_empty()) {
-            let (place, is_written) = place(host, scheme)?;
+        for host in host_list.split(',').filter(|host| !host.is_empty()) {
+            let (address, is_written) = parse_host(host, scheme)?;
             has_port |= is_written;
-            places.push(place);
+            hosts.push(address);
         }
         // In `app:123/rest@db`, a password with a slash looks like a port and a path.
         if login.is_empty() && has_port && path.contains('@') && !protocol.is_http() {
-            return Err(SLASH_IN_PASSWORD.to_owned());
+            return Err(TargetError::SlashInPassword);
         }
-        if places.is_empty() && protocol.needs_host {
-            return Err(format!("{name}:// names no host"));
+        if hosts.is_empty() && protocol.needs_host {
+            return Err(TargetError::MissingHost { scheme: name });
         }
         if [user, path].iter().any(|part| unescape(part).contains('\0')) {
-            return Err("the user and the path of an address cannot contain %00".to_owned());
+            return Err(TargetError::NulByte);
         }
         Ok(Self {
             protocol,
             scheme,
             user: unescape(user),
             password: (!password.is_empty()).then(|| Secret::new(&unescape(password))),
-            places,
+            hosts,
             has_port,
             path: path.to_owned(),
-            search: search.to_owned(),
-            question: String::new(),
+            url_query: url_query.to_owned(),
+            query: String::new(),
             expected: None,
             contract: None,
-            is_kept: false,
+            is_secret: false,
             via: None,
             trust: None,
-            trusts_anybody: false,
+            skips_verification: false,
             pair: None,
             tls: Arc::default(),
         })
@@ -222,9 +222,9 @@ impl Target {
     ///
     /// # Errors
     /// When it is none, or another protocol has none.
-    pub fn hold_to(&mut self, contract: &[u8]) -> Result<(), String> {
+    pub fn set_contract(&mut self, contract: &[u8]) -> Result<(), ContractError> {
         if self.protocol.prefix.is_empty() {
-            return Err("only openapi: has a contract".to_owned());
+            return Err(ContractError::WrongProtocol);
         }
         self.contract = Some(Arc::new(protocols::read_contract(contract)?));
         Ok(())
@@ -234,11 +234,11 @@ impl Target {
     ///
     /// # Errors
     /// When it is no host.
-    pub fn connect_to(&mut self, host: &str) -> Result<(), String> {
-        let (place, is_written) = place(host, self.scheme)?;
-        let own = self.places.first().map(|place| place.port).filter(|_| !is_written);
-        let port = own.unwrap_or(place.port);
-        self.via = Some(Place { port, ..place });
+    pub fn connect_to(&mut self, host: &str) -> Result<(), TargetError> {
+        let (address, is_written) = parse_host(host, self.scheme)?;
+        let own = self.hosts.first().map(|address| address.port).filter(|_| !is_written);
+        let port = own.unwrap_or(address.port);
+        self.via = Some(HostPort { port, ..address });
         Ok(())
     }
 
@@ -248,12 +248,12 @@ impl Target {
     }
 
     /// Talks to a server whoever it is.
-    pub fn trust_anybody(&mut self) {
-        self.trusts_anybody = true;
+    pub fn skip_verification(&mut self) {
+        self.skips_verification = true;
     }
 
     /// Proves who asks by a certificate and its key, both in PEM.
-    pub fn identify(&mut self, certificate: Vec<u8>, key: Vec<u8>) {
+    pub fn set_client_certificate(&mut self, certificate: Vec<u8>, key: Vec<u8>) {
         self.pair = Some(Pair { certificate, key });
     }
 
@@ -264,23 +264,23 @@ impl Target {
 
     /// Gives the same, who asks and whom that trusts, for another address.
     pub(crate) fn at(&self, address: Self) -> Self {
-        let Self { scheme, places, .. } = address;
-        Self { scheme, places, ..self.clone() }
+        let Self { scheme, hosts, .. } = address;
+        Self { scheme, hosts, ..self.clone() }
     }
 
     /// Gives the host that was named first.
-    pub(crate) fn place(&self) -> &Place {
-        self.places.first().expect("protocols that need a host have one")
+    pub(crate) fn first_host(&self) -> &HostPort {
+        self.hosts.first().expect("protocols that need a host have one")
     }
 
     /// Gives where to connect for a host.
-    pub(crate) fn way_to<'a>(&'a self, place: &'a Place) -> &'a Place {
-        self.via.as_ref().unwrap_or(place)
+    pub(crate) fn dial_address<'a>(&'a self, address: &'a HostPort) -> &'a HostPort {
+        self.via.as_ref().unwrap_or(address)
     }
 
     /// Gives an option of the address.
     pub(crate) fn option(&self, name: &str) -> Option<String> {
-        let pairs = self.search.split('&').map(|pair| pair.split_once('=').unwrap_or((pair, "")));
+        let pairs = self.url_query.split('&').map(|pair| pair.split_once('=').unwrap_or((pair, "")));
         pairs.filter(|(key, _)| *key == name).map(|(_, value)| unescape(value)).next_back()
     }
 
@@ -288,67 +288,69 @@ impl Target {
     /// more than a probe needs; those of HTTP are the server's own.
     pub(crate) fn unknown_options(&self) -> Vec<(&str, Option<&'static str>)> {
         let own = self.protocol.options.iter().map(|(name, _)| *name);
-        let known: Vec<&'static str> = own.chain(ENCRYPTION_OPTIONS).chain(["user", "password"]).collect();
-        let named = self.search.split('&').map(|pair| pair.split('=').next().unwrap_or_default());
+        let known: Vec<&'static str> = own.chain(TLS_MODE_OPTIONS).chain(["user", "password"]).collect();
+        let named = self.url_query.split('&').map(|pair| pair.split('=').next().unwrap_or_default());
         let unknown = named.filter(|name| !name.is_empty() && !known.contains(name));
         let unknown = unknown.filter(|_| !self.protocol.options.is_empty());
         let unknown = unknown.map(|name| (name, document::nearest(name, &known)));
         // An unescaped `&` turns the rest of a password into the name of an option.
-        unknown.filter(|(_, meant)| meant.is_some() || !self.is_kept).collect()
+        unknown.filter(|(_, meant)| meant.is_some() || !self.is_secret).collect()
     }
 
     /// Gives an option that is a number.
-    pub(crate) fn number(&self, name: &str) -> Result<Option<u64>, Fault> {
+    pub(crate) fn number(&self, name: &'static str) -> Result<Option<u64>, ProbeError> {
         let Some(text) = self.option(name) else { return Ok(None) };
-        let number = text
-            .parse()
-            .map_err(|_| Fault::new(format!("the option {name}={} is no number", self.shown(&text))))?;
+        let number = text.parse().map_err(|_| ProbeError::InvalidNumberOption {
+            option: name,
+            value: self.shown(&text).to_owned(),
+        })?;
         Ok(Some(number))
     }
 
     /// Returns the value of an option for a message.
     fn shown<'a>(&self, value: &'a str) -> &'a str {
-        if self.is_kept { redact::MASK } else { value }
+        if self.is_secret { redact::MASK } else { value }
     }
 
     /// Says how the connection is encrypted.
-    pub(crate) fn encryption(&self) -> Result<Encryption, Fault> {
-        let named = ENCRYPTION_OPTIONS.iter().find_map(|name| Some((name, self.option(name)?)));
-        let wish = match named {
-            None => self.scheme.encryption,
+    pub(crate) fn tls_mode(&self) -> Result<TlsMode, ProbeError> {
+        let named = TLS_MODE_OPTIONS.iter().find_map(|name| Some((name, self.option(name)?)));
+        let requested = match named {
+            None => self.scheme.tls_mode,
             Some((name, word)) => {
-                let known = ENCRYPTION.iter().find(|(known, _)| known.eq_ignore_ascii_case(&word));
-                let known = known.ok_or_else(|| {
-                    let words: Vec<&str> = ENCRYPTION.iter().map(|(word, _)| *word).collect();
-                    Fault::new(document::unknown(name, self.shown(&word), &words))
+                let known = TLS_MODES.iter().find(|(known, _)| known.eq_ignore_ascii_case(&word));
+                let known = known.ok_or_else(|| ProbeError::UnknownTlsMode {
+                    option: name,
+                    value: self.shown(&word).to_owned(),
                 });
                 known?.1
             }
         };
         // No option switches off the TLS that `https:` or `rediss:` asks for. The query of a web address is the server's own.
-        let wish = match (self.scheme.encryption, wish) {
-            (Encryption::Proven, Encryption::Never | Encryption::IfOffered) => Encryption::Proven,
-            (_, wish) => wish,
+        let requested = match (self.scheme.tls_mode, requested) {
+            (TlsMode::Verified, TlsMode::Disabled | TlsMode::Preferred) => TlsMode::Verified,
+            (_, requested) => requested,
         };
         // Who says by whom a server must be vouched for wants to see that.
-        let is_given = self.trust.is_some() && wish != Encryption::Never;
-        Ok(if is_given { Encryption::Proven } else { wish })
+        let is_given = self.trust.is_some() && requested != TlsMode::Disabled;
+        Ok(if is_given { TlsMode::Verified } else { requested })
     }
 
     /// Gives the client's side of TLS, made once.
-    pub(crate) fn tls(&self, encryption: Encryption) -> Result<Arc<ClientConfig>, Fault> {
-        let anybody = self.trusts_anybody || encryption != Encryption::Proven;
+    pub(crate) fn tls(&self, tls_mode: TlsMode) -> Result<Arc<ClientConfig>, ProbeError> {
+        let anybody = self.skips_verification || tls_mode != TlsMode::Verified;
         let trust = || Trust { authorities: self.trust.clone(), anybody };
-        let made = self.tls.get_or_init(|| source::tls::client(&trust(), self.pair.as_ref()));
-        made.clone().map_err(Fault::new)
+        let made =
+            self.tls.get_or_init(|| source::tls::client(&trust(), self.pair.as_ref()).map_err(Arc::new));
+        made.clone().map_err(ProbeError::TlsConfig)
     }
 
     /// Treats the address as a secret, except for what identifies the server.
-    pub(crate) fn into_kept(mut self, has_other_password: bool) -> Result<Self, String> {
+    pub(crate) fn into_secret(mut self, has_other_password: bool) -> Result<Self, TargetError> {
         if self.path.contains('@') && !self.protocol.is_http() {
-            return Err(SLASH_IN_PASSWORD.to_owned());
+            return Err(TargetError::SlashInPassword);
         }
-        self.is_kept = true;
+        self.is_secret = true;
         // `nats://TOKEN@host` and `redis://PASSWORD@host`, as their own clients read them.
         let takes_token = ["nats", "redis", "valkey"].iter().any(|name| self.scheme.name.starts_with(name));
         if takes_token && self.password.is_none() && !has_other_password && !self.user.is_empty() {
@@ -365,7 +367,7 @@ impl Target {
     /// Keeps the server's name readable if the password is the same word, as with `postgres`.
     pub(crate) fn keep_name_visible(&self) {
         let path = if self.protocol.is_http() { "" } else { &self.path };
-        let hosts = self.places.iter().map(|place| place.host.as_str());
+        let hosts = self.hosts.iter().map(|address| address.host.as_str());
         redact::keep_visible([self.scheme.name, &self.user, path].into_iter().chain(hosts));
     }
 }
@@ -374,16 +376,16 @@ impl fmt::Display for Target {
     /// Writes the address without its password and its options, some of which are passwords, too.
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(out, "{}{}:", self.protocol.prefix, self.scheme.name)?;
-        if !self.places.is_empty() {
-            let places = self.places.iter().map(|place| {
-                let written = place.to_string();
+        if !self.hosts.is_empty() {
+            let hosts = self.hosts.iter().map(|address| {
+                let written = address.to_string();
                 let usual = format!(":{}", self.scheme.port);
                 written.strip_suffix(&usual).map_or(written.clone(), str::to_owned)
             });
             let user = if self.user.is_empty() { String::new() } else { format!("{}@", self.user) };
-            write!(out, "//{user}{}", places.collect::<Vec<_>>().join(","))?;
+            write!(out, "//{user}{}", hosts.collect::<Vec<_>>().join(","))?;
         }
-        let slash = if self.places.is_empty() || self.path.is_empty() { "" } else { "/" };
+        let slash = if self.hosts.is_empty() || self.path.is_empty() { "" } else { "/" };
         write!(out, "{slash}{}", self.path)
     }
 }
@@ -394,11 +396,29 @@ impl fmt::Debug for Target {
     }
 }
 
-const SLASH_IN_PASSWORD: &str =
-    "the address has an @ after a slash; write / in a password as %2F, and @ in a path as %40";
+/// The reason why a URL is not a valid target.
+#[derive(Debug, thiserror::Error)]
+pub enum TargetError {
+    #[error("it begins with no protocol; known are {}", protocol_names().join(", "))]
+    MissingProtocol,
+    #[error("{}", document::unknown("protocol", .name, &protocol_names()))]
+    UnknownProtocol { name: String },
+    #[error("{scheme}: is followed by two slashes and a host")]
+    MissingSlashes { scheme: String },
+    #[error("{scheme}:// names no host")]
+    MissingHost { scheme: String },
+    #[error("{host:?} is no host")]
+    InvalidHost { host: String },
+    #[error("{host} needs a port, as in {scheme}://{host}:PORT")]
+    MissingPort { scheme: &'static str, host: String },
+    #[error("the address has an @ after a slash; write / in a password as %2F, and @ in a path as %40")]
+    SlashInPassword,
+    #[error("the user and the path of an address cannot contain %00")]
+    NulByte,
+}
 
 /// Percent-encodes `#` and `?` in the password of `//user:password@host`, which libpq also accepts there.
-fn escape_login(rest: &str) -> Result<String, String> {
+fn escape_login(rest: &str) -> Result<String, TargetError> {
     let Some(inner) = rest.strip_prefix("//") else { return Ok(rest.to_owned()) };
     let before_path = inner.split('/').next().unwrap_or_default();
     let first = before_path.split(['?', '#']).next().unwrap_or_default();
@@ -415,26 +435,22 @@ fn escape_login(rest: &str) -> Result<String, String> {
         Some((login, _)) => {
             Ok(format!("//{}{}", login.replace('#', "%23").replace('?', "%3F"), &inner[login.len()..]))
         }
-        None if inner.contains('@') && !is_host(first) => Err(SLASH_IN_PASSWORD.to_owned()),
+        None if inner.contains('@') && !is_host(first) => Err(TargetError::SlashInPassword),
         None => Ok(rest.to_owned()),
     }
 }
 
 /// Reads a host with its port, and whether that was written.
-fn place(text: &str, scheme: &Scheme) -> Result<(Place, bool), String> {
+fn parse_host(text: &str, scheme: &Scheme) -> Result<(HostPort, bool), TargetError> {
     let url = Url::parse(&format!("x://{text}")).filter(|url| url.path.is_empty() && url.login.is_none());
-    let url = url.ok_or_else(|| format!("{text:?} is no host"))?;
+    let url = url.ok_or_else(|| TargetError::InvalidHost { host: text.to_owned() })?;
     let port = url.port.or((scheme.port != 0).then_some(scheme.port));
-    let port = port.ok_or_else(|| format!("{text} needs a port, as in {}://{text}:PORT", scheme.name))?;
-    Ok((Place { host: url.host, port }, url.port.is_some()))
+    let port = port.ok_or_else(|| TargetError::MissingPort { scheme: scheme.name, host: text.to_owned() })?;
+    Ok((HostPort { host: url.host, port }, url.port.is_some()))
 }
 
-fn unknown_protocol(name: &str) -> String {
-    let known: Vec<&str> = protocols::names().collect();
-    if name.is_empty() {
-        return format!("it begins with no protocol; known are {}", known.join(", "));
-    }
-    document::unknown("protocol", name, &known)
+fn protocol_names() -> Vec<&'static str> {
+    protocols::names().collect()
 }
 
 #[cfg(test)]
@@ -463,8 +479,8 @@ mod tests {
             ("postgres://app@/shop", "error: postgres:// names no host"),
             ("postgres://app:p#a?s@s@db/shop", "postgres://app@db/shop"),
             ("postgres://db:6432?user=a@b", "postgres://db:6432"),
-            ("postgres://app:pa/ss@db", &format!("error: {SLASH_IN_PASSWORD}")),
-            ("postgres://app:12/ss@db", &format!("error: {SLASH_IN_PASSWORD}")),
+            ("postgres://app:pa/ss@db", &format!("error: {}", TargetError::SlashInPassword)),
+            ("postgres://app:12/ss@db", &format!("error: {}", TargetError::SlashInPassword)),
             ("https://registry:8443/@scope/name", "https://registry:8443/@scope/name"),
             ("postgras://db", "error: unknown protocol \"postgras\"; did you mean \"postgres\"?"),
         ] {
@@ -495,16 +511,16 @@ mod tests {
     #[test]
     fn encryption_is_asked_for_in_the_words_of_each_protocol() {
         for (text, expected) in [
-            ("postgres://db", Encryption::IfOffered),
-            ("postgres://db?sslmode=verify-full", Encryption::Proven),
-            ("mysql://db?ssl-mode=REQUIRED", Encryption::Always),
-            ("redis://db?tls=true", Encryption::Proven),
-            ("rediss://db", Encryption::Proven),
-            ("https://shop/logo.png?ssl=false", Encryption::Proven),
+            ("postgres://db", TlsMode::Preferred),
+            ("postgres://db?sslmode=verify-full", TlsMode::Verified),
+            ("mysql://db?ssl-mode=REQUIRED", TlsMode::Required),
+            ("redis://db?tls=true", TlsMode::Verified),
+            ("rediss://db", TlsMode::Verified),
+            ("https://shop/logo.png?ssl=false", TlsMode::Verified),
         ] {
-            assert_eq!(Target::parse(text).unwrap().encryption(), Ok(expected), "{text}");
+            assert_eq!(Target::parse(text).unwrap().tls_mode().unwrap(), expected, "{text}");
         }
-        let error = Target::parse("postgres://db?sslmode=requires").unwrap().encryption().unwrap_err();
-        assert_eq!(error.reason, "unknown sslmode \"requires\"; did you mean \"require\"?");
+        let error = Target::parse("postgres://db?sslmode=requires").unwrap().tls_mode().unwrap_err();
+        assert_eq!(error.to_string(), "unknown sslmode \"requires\"; did you mean \"require\"?");
     }
 }

@@ -1,15 +1,15 @@
 //! Writes that go on while a database fails over: each that it acknowledged must be there in the end.
 
 use crate::chapter::{LAYER, finding};
-use crate::context::Ask;
-use crate::error::Fault;
+use crate::context::ProbeContext;
+use crate::error::ProbeError;
 use crate::format::{counted, span};
 use crate::protocols::Session;
-use crate::result::Found;
+use crate::result::ProbeFinding;
 use crate::rules;
 use crate::target::Target;
 use report::{Chapter, CheckResult, Figure, Outcome};
-use std::io;
+
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -18,15 +18,15 @@ use tokio::time::{Instant, sleep, timeout};
 /// The pause between two writes, and after one that failed.
 const PAUSE: Duration = Duration::from_millis(20);
 /// How long one write may take.
-const WRITE_MAX: Duration = Duration::from_secs(5);
+const WRITE_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long the database may take to answer again when all is over.
-const RECOVERY_MAX: Duration = Duration::from_secs(60);
+const RECOVERY_TIMEOUT: Duration = Duration::from_secs(60);
 /// So many writes may fail, of which it is not known whether they were done.
 const UNKNOWN_MAX: usize = 10_000;
 
 /// What came of them.
 #[derive(Debug, Default)]
-struct Ledger {
+struct WriteLedger {
     taken: u64,
     /// Those that were not acknowledged: they may be there or not.
     unknown: Vec<u64>,
@@ -39,18 +39,17 @@ struct Ledger {
 ///
 /// # Errors
 /// When this machine has no sockets to give.
-pub fn write(target: &Target, pause_max: Duration, is_over: &AtomicBool) -> io::Result<Chapter> {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+pub async fn check_writes(target: &Target, pause_max: Duration, is_over: &AtomicBool) -> Chapter {
     let target = Arc::new(target.clone());
-    let ledger = runtime.block_on(keep(&target, is_over));
+    let ledger = write_until(&target, is_over).await;
     let mut check = CheckResult::new(&target.to_string(), LAYER, "what it takes, it keeps");
-    Ok(match ledger {
-        Err(fault) => {
-            check = check.with_errors([fault.reason]);
+    match ledger {
+        Err(error) => {
+            check = check.with_errors([error.to_string()]);
             Chapter::of_checks("writes", "Writes", vec![check])
         }
         Ok(ledger) => {
-            let found = |code, title| Found { rule: rules::find(code), outcome: Outcome::Fail, title };
+            let found = |code, title| ProbeFinding { rule: rules::find(code), outcome: Outcome::Fail, title };
             let lost = (ledger.missing > 0).then(|| {
                 let title =
                     format!("{} of {} that it took are gone", ledger.missing, counted(ledger.taken, "write"));
@@ -71,16 +70,16 @@ pub fn write(target: &Target, pause_max: Duration, is_over: &AtomicBool) -> io::
             chapter.figures.push(Figure::new("longest pause", ledger.longest_pause.as_secs_f64(), "s"));
             chapter
         }
-    })
+    }
 }
 
-async fn keep(target: &Arc<Target>, is_over: &AtomicBool) -> Result<Ledger, Fault> {
+async fn write_until(target: &Arc<Target>, is_over: &AtomicBool) -> Result<WriteLedger, ProbeError> {
     let table = format!("seaworthy_writes_{}", std::process::id());
     let mut session = Some(open(target).await?);
     if let Some(session) = &mut session {
-        session.change(&format!("create table {table} (n bigint primary key)")).await?;
+        session.execute(&format!("create table {table} (n bigint primary key)")).await?;
     }
-    let (mut last, mut ledger) = (Instant::now(), Ledger::default());
+    let (mut last, mut ledger) = (Instant::now(), WriteLedger::default());
     let mut number = 0;
     while !is_over.load(Ordering::Relaxed) {
         number += 1;
@@ -89,9 +88,9 @@ async fn keep(target: &Arc<Target>, is_over: &AtomicBool) -> Result<Ledger, Faul
                 session = Some(open(target).await?);
             }
             let Some(session) = &mut session else { return Ok(()) };
-            session.change(&format!("insert into {table} values ({number})")).await.map(drop)
+            session.execute(&format!("insert into {table} values ({number})")).await.map(drop)
         };
-        match timeout(WRITE_MAX, written).await {
+        match timeout(WRITE_TIMEOUT, written).await {
             Ok(Ok(())) => {
                 ledger.taken += 1;
                 ledger.longest_pause = ledger.longest_pause.max(last.elapsed());
@@ -102,7 +101,7 @@ async fn keep(target: &Arc<Target>, is_over: &AtomicBool) -> Result<Ledger, Faul
                 session = None;
                 ledger.unknown.push(number);
                 if ledger.unknown.len() > UNKNOWN_MAX {
-                    return Err(Fault::new("it has taken hardly any write"));
+                    return Err(ProbeError::TooManyFailedWrites);
                 }
             }
         }
@@ -110,28 +109,28 @@ async fn keep(target: &Arc<Target>, is_over: &AtomicBool) -> Result<Ledger, Faul
     }
     ledger.longest_pause = ledger.longest_pause.max(last.elapsed());
     let unknown = ledger.unknown.iter().map(|number| format!(" and n <> {number}")).collect::<String>();
-    let end = Instant::now() + RECOVERY_MAX;
+    let end = Instant::now() + RECOVERY_TIMEOUT;
     let there = loop {
         let counted = async {
             let mut session = open(target).await?;
-            let there = session.change(&format!("select count(*) from {table} where n > 0{unknown}")).await?;
+            let there =
+                session.execute(&format!("select count(*) from {table} where n > 0{unknown}")).await?;
             // It is looked for by its name should it stay.
-            drop(session.change(&format!("drop table {table}")).await);
-            Ok::<_, Fault>(there)
+            drop(session.execute(&format!("drop table {table}")).await);
+            Ok::<_, ProbeError>(there)
         };
         match counted.await {
             Ok(there) => break there,
-            Err(fault) if Instant::now() >= end => return Err(fault),
+            Err(error) if Instant::now() >= end => return Err(error),
             Err(_) => sleep(Duration::from_millis(500)).await,
         }
     };
-    let there: u64 =
-        there.trim().parse().map_err(|_| Fault::new("it does not say how many writes are there"))?;
+    let there: u64 = there.trim().parse().map_err(|_| ProbeError::InvalidRowCount)?;
     ledger.missing = ledger.taken.saturating_sub(there);
     Ok(ledger)
 }
 
-async fn open(target: &Arc<Target>) -> Result<Box<dyn Session>, Fault> {
-    let mut ask = Ask::again(target, WRITE_MAX);
-    (target.protocol.open)(&mut ask).await
+async fn open(target: &Arc<Target>) -> Result<Box<dyn Session>, ProbeError> {
+    let mut context = ProbeContext::for_known_server(target, WRITE_TIMEOUT);
+    (target.protocol.open)(&mut context).await
 }

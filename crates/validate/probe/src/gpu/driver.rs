@@ -17,6 +17,23 @@ const BLOCK: c_uint = 256;
 type Handle = *mut c_void;
 type Status = c_int;
 
+#[derive(Debug, thiserror::Error)]
+pub(super) enum DriverError {
+    #[error(
+        "{} is not here: ask in a pod that was given a device, as by limits with nvidia.com/gpu",
+        LIBRARY
+    )]
+    NotInstalled,
+    /// `message` comes from the dynamic linker.
+    #[error("{} cannot be loaded: {message}", LIBRARY)]
+    Load { message: String },
+    #[error("{} has no function {name}: it is older than CUDA 8", LIBRARY)]
+    MissingSymbol { name: &'static str },
+    /// `status` is the driver's name for the error, or its number.
+    #[error("{context}: {status}")]
+    Call { context: &'static str, status: String },
+}
+
 /// The functions that are called, as `cuda.h` declares them.
 pub(super) struct Driver {
     version: c_int,
@@ -61,26 +78,24 @@ pub(super) struct Session<'a> {
 }
 
 /// Finds a function of the library.
-fn symbol<T: Copy>(library: &Library, name: &str) -> Result<T, String> {
+fn symbol<T: Copy>(library: &Library, name: &'static str) -> Result<T, DriverError> {
     // SAFETY: every type stands beside its name in this module, as `cuda.h` declares it. The functions are called only here,
     // with pointers to places that are large enough and live long enough.
     let found = unsafe { library.get::<T>(name) };
-    found
-        .map(|found| *found)
-        .map_err(|_| format!("{LIBRARY} has no function {name}: it is older than CUDA 8"))
+    found.map(|found| *found).map_err(|_| DriverError::MissingSymbol { name })
 }
 
 impl Driver {
     /// Loads the library and begins.
-    pub(super) fn load() -> Result<Self, String> {
+    pub(super) fn load() -> Result<Self, DriverError> {
         // SAFETY: this is the driver's own library, whose beginning and end have no conditions.
         let library = unsafe { Library::new(LIBRARY) };
         let library = library.map_err(|error| {
             let why = error.source().map_or_else(|| error.to_string(), ToString::to_string);
             if why.starts_with(&format!("{LIBRARY}: cannot open")) {
-                format!("{LIBRARY} is not here: ask in a pod that was given a device, as by limits with nvidia.com/gpu")
+                DriverError::NotInstalled
             } else {
-                format!("{LIBRARY} cannot be loaded: {why}")
+                DriverError::Load { message: why }
             }
         })?;
         let begin: extern "C" fn(c_uint) -> Status = symbol(&library, "cuInit")?;
@@ -132,7 +147,7 @@ impl Driver {
     }
 
     /// Loads a program with the function `answer` on a device, for so many threads.
-    pub(super) fn open(&self, number: i32, program: &str, threads: u32) -> Result<Session<'_>, String> {
+    pub(super) fn open(&self, number: i32, program: &str, threads: u32) -> Result<Session<'_>, DriverError> {
         let (mut device, mut context, mut module) = (0, null_mut(), null_mut());
         self.check("it cannot be found", (self.get)(&raw mut device, number))?;
         self.check("it takes no program", (self.retain)(&raw mut context, device))?;
@@ -148,24 +163,24 @@ impl Driver {
         Ok(session)
     }
 
-    fn check(&self, what: &str, status: Status) -> Result<(), String> {
+    fn check(&self, context: &'static str, status: Status) -> Result<(), DriverError> {
         if status == 0 {
             return Ok(());
         }
         let mut name = std::ptr::null();
         (self.error)(status, &raw mut name);
         if name.is_null() {
-            return Err(format!("{what}: error {status}"));
+            return Err(DriverError::Call { context, status: format!("error {status}") });
         }
         // SAFETY: the driver gives a text that it keeps for as long as it is loaded.
         let name = unsafe { CStr::from_ptr(name) };
-        Err(format!("{what}: {}", name.to_string_lossy()))
+        Err(DriverError::Call { context, status: name.to_string_lossy().into_owned() })
     }
 }
 
 impl Session<'_> {
     /// Gives the free and the whole memory, in bytes.
-    pub(super) fn memory(&self) -> Result<(u64, u64), String> {
+    pub(super) fn memory(&self) -> Result<(u64, u64), DriverError> {
         let (mut free, mut total) = (0, 0);
         self.driver
             .check("it does not tell its memory", (self.driver.memory)(&raw mut free, &raw mut total))?;
@@ -173,7 +188,7 @@ impl Session<'_> {
     }
 
     /// Lets every thread compute its answer.
-    pub(super) fn run(&self) -> Result<(), String> {
+    pub(super) fn run(&self) -> Result<(), DriverError> {
         let mut answers = self.answers;
         let mut parameters: [Handle; 1] = [(&raw mut answers).cast()];
         let blocks = self.threads / BLOCK;
@@ -195,7 +210,7 @@ impl Session<'_> {
     }
 
     /// Gives the answers.
-    pub(super) fn read(&self) -> Result<Vec<u32>, String> {
+    pub(super) fn read(&self) -> Result<Vec<u32>, DriverError> {
         let mut answers = vec![0_u32; self.threads as usize];
         let copied = (self.driver.copy)(answers.as_mut_ptr().cast(), self.answers, size_of_val(&*answers));
         self.driver.check("its memory cannot be read", copied)?;

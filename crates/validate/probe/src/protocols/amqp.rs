@@ -1,13 +1,13 @@
 //! AMQP 0-9-1 as RabbitMQ speaks it: <https://www.rabbitmq.com/amqp-0-9-1-reference>.
 
 use super::codec::take;
-use super::http::Http;
-use super::{Answering, Protocol, Session, scheme};
-use crate::connection::Wire;
-use crate::context::Ask;
-use crate::error::Fault;
+use super::http::HttpClient;
+use super::{ProbeFuture, Protocol, Session, scheme};
+use crate::connection::Connection;
+use crate::context::ProbeContext;
+use crate::error::ProbeError;
 use crate::result::Phase;
-use crate::target::{Encryption, Target};
+use crate::target::{Target, TlsMode};
 use ::bytes::Buf;
 use object::{Value, json};
 use redact::Secret;
@@ -16,16 +16,16 @@ use std::sync::Arc;
 
 pub(super) static PROTOCOL: Protocol = Protocol {
     prefix: "",
-    schemes: &[scheme("amqp", 5672, Encryption::Never), scheme("amqps", 5671, Encryption::Proven)],
+    schemes: &[scheme("amqp", 5672, TlsMode::Disabled), scheme("amqps", 5671, TlsMode::Verified)],
     proves: "RabbitMQ lets in and takes messages; by its management API, that no node has an alarm",
-    question: "a queue, of which the waiting messages are counted",
+    query: "a queue, of which the waiting messages are counted",
     options: &[(
         "management",
         "the port of its management API, usually 15672, or 15671 with TLS: nodes and alarms are asked for there",
     )],
     password_variable: "",
     needs_host: true,
-    open: |ask| Box::pin(open(ask)),
+    open: |context| Box::pin(open(context)),
 };
 
 const METHOD: u8 = 1;
@@ -60,26 +60,45 @@ const HEALTH: [(&str, &str, Outcome); 3] = [
 ];
 
 struct Amqp {
-    wire: Wire,
+    connection: Connection,
     product: String,
 }
 
-async fn open(ask: &mut Ask) -> Result<Box<dyn Session>, Fault> {
-    if ask.target.user.is_empty() && ask.target.password.is_none() {
-        // The user that a new server has, whom it lets in from its own machine.
-        let mut target = (*ask.target).clone();
-        (target.user, target.password) = ("guest".to_owned(), Some(Secret::new("guest")));
-        ask.target = Arc::new(target);
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum AmqpError {
+    #[error("it speaks another version of AMQP")]
+    UnsupportedVersion,
+    #[error("it takes no messages: {reason}")]
+    Blocked { reason: String },
+}
+
+impl AmqpError {
+    pub(crate) fn code(&self) -> &'static str {
+        match self {
+            Self::UnsupportedVersion => "SERVER_ANSWER",
+            // RabbitMQ names the alarm only in the text of `connection.blocked`.
+            Self::Blocked { reason } if reason.contains("memory") => "SERVER_MEMORY",
+            Self::Blocked { .. } => "SERVER_DISK",
+        }
     }
-    let target = ask.target.clone();
-    let mut session = Amqp { wire: ask.connect_securely().await?, product: String::new() };
-    ask.phase(Phase::Login, session.login(&target)).await?;
+}
+
+async fn open(context: &mut ProbeContext) -> Result<Box<dyn Session>, ProbeError> {
+    if context.target.user.is_empty() && context.target.password.is_none() {
+        // The user that a new server has, whom it lets in from its own machine.
+        let mut target = (*context.target).clone();
+        (target.user, target.password) = ("guest".to_owned(), Some(Secret::new("guest")));
+        context.target = Arc::new(target);
+    }
+    let target = context.target.clone();
+    let mut session = Amqp { connection: context.connect_with_tls().await?, product: String::new() };
+    context.phase(Phase::Login, session.login(&target)).await?;
     Ok(Box::new(session))
 }
 
 impl Amqp {
-    async fn login(&mut self, target: &Target) -> Result<(), Fault> {
-        self.wire.send(*b"AMQP\x00\x00\x09\x01").await?;
+    async fn login(&mut self, target: &Target) -> Result<(), ProbeError> {
+        self.connection.send(*b"AMQP\x00\x00\x09\x01").await?;
         let start = self.wait(START).await?;
         let mut rest = &start[2..];
         self.product = product(&mut rest);
@@ -106,28 +125,28 @@ impl Amqp {
         channel: u16,
         (class, method): (u16, u16),
         arguments: &[u8],
-    ) -> Result<(), Fault> {
+    ) -> Result<(), ProbeError> {
         let body = [&class.to_be_bytes(), &method.to_be_bytes(), arguments].concat();
         self.frame(METHOD, channel, &body).await
     }
 
-    async fn frame(&mut self, kind: u8, channel: u16, body: &[u8]) -> Result<(), Fault> {
-        let length = u32::try_from(body.len()).map_err(|_| Fault::new("the question is too long"))?;
-        self.wire
+    async fn frame(&mut self, kind: u8, channel: u16, body: &[u8]) -> Result<(), ProbeError> {
+        let length = u32::try_from(body.len()).map_err(|_| ProbeError::QueryTooLong)?;
+        self.connection
             .send([&[kind], &channel.to_be_bytes()[..], &length.to_be_bytes(), body, &[END]].concat())
             .await
     }
 
     /// Reads until a method comes, and gives its arguments.
-    async fn wait(&mut self, wanted: (u16, u16)) -> Result<Vec<u8>, Fault> {
+    async fn wait(&mut self, wanted: (u16, u16)) -> Result<Vec<u8>, ProbeError> {
         loop {
-            let head = self.wire.bytes(7).await?;
+            let head = self.connection.bytes(7).await?;
             if head.starts_with(b"AMQP") {
-                return Err(Fault::of("SERVER_ANSWER", "it speaks another version of AMQP"));
+                return Err(AmqpError::UnsupportedVersion.into());
             }
-            let mut body = self.wire.bytes((&head[3..]).get_u32() as usize + 1).await?;
+            let mut body = self.connection.bytes((&head[3..]).get_u32() as usize + 1).await?;
             if body.pop() != Some(END) {
-                return Err(Fault::of("SERVER_ANSWER", "it does not speak AMQP"));
+                return Err(ProbeError::WrongProtocol { protocol: "AMQP" });
             }
             if head[0] != METHOD {
                 continue;
@@ -142,12 +161,11 @@ impl Amqp {
                         // The connection goes on.
                         self.send(1, CHANNEL_CLOSE_OK, &[]).await?;
                     }
-                    return Err(refusal(code, &text));
+                    return Err(server_error(code, &text));
                 }
                 BLOCKED => {
-                    let why = text(&mut rest)?;
-                    let code = if why.contains("memory") { "SERVER_MEMORY" } else { "SERVER_DISK" };
-                    return Err(Fault::of(code, format!("it takes no messages: {why}")));
+                    let reason = text(&mut rest)?;
+                    return Err(AmqpError::Blocked { reason }.into());
                 }
                 _ => {}
             }
@@ -156,13 +174,13 @@ impl Amqp {
 
     /// Publishes two messages that no queue gets: a server that takes messages gives them back. One that does not says so
     /// once it has got the first.
-    async fn publish(&mut self) -> Result<String, Fault> {
+    async fn publish(&mut self) -> Result<String, ProbeError> {
         self.publish_one().await?;
         self.publish_one().await?;
         Ok("messages came back".to_owned())
     }
 
-    async fn publish_one(&mut self) -> Result<(), Fault> {
+    async fn publish_one(&mut self) -> Result<(), ProbeError> {
         const MANDATORY: u8 = 1;
         let key = short("seaworthy.probe.nobody");
         self.send(1, PUBLISH, &[&[0, 0, 0][..], &key, &[MANDATORY]].concat()).await?;
@@ -171,20 +189,22 @@ impl Amqp {
         self.wait(RETURN).await.map(drop)
     }
 
-    async fn judge(&mut self, ask: &mut Ask) -> Result<(), Fault> {
-        ask.seen.learn(self.product.clone());
-        let Some(port) = ask.target.number("management")? else { return Ok(()) };
+    async fn inspect(&mut self, context: &mut ProbeContext) -> Result<(), ProbeError> {
+        context.result.add_fact(self.product.clone());
+        let Some(port) = context.target.number("management")? else { return Ok(()) };
         let port = u16::try_from(port)
-            .map_err(|_| Fault::new(format!("the option management={port} is no port")))?;
-        let mut api = Http::beside(ask, port).await?;
+            .map_err(|_| ProbeError::InvalidPortOption { option: "management", value: port })?;
+        let mut api = HttpClient::on_port(context, port).await?;
         for (name, code, outcome) in HEALTH {
             let answer = api.get(&format!("/api/health/checks/{name}")).await?;
-            let said = json::parse(&answer.body).unwrap_or_default();
+            let message = json::parse(&answer.body).unwrap_or_default();
             match answer.status {
                 200 => {}
-                503 => ask.seen.find_as(code, outcome, format!("{name}: {}", reason(&said))),
-                401 | 403 => ask.seen.miss(format!("{name}: its management API does not let this user in")),
-                status => ask.seen.miss(format!("{name}: its management API answers {status}")),
+                503 => context.result.add_finding_as(code, outcome, format!("{name}: {}", reason(&message))),
+                401 | 403 => context
+                    .result
+                    .add_unknown(format!("{name}: its management API does not let this user in")),
+                status => context.result.add_unknown(format!("{name}: its management API answers {status}")),
             }
         }
         Ok(())
@@ -205,27 +225,27 @@ fn product(rest: &mut &[u8]) -> String {
     words.join(" ")
 }
 
-fn reason(said: &Value) -> String {
-    let alarms = said["alarms"]
+fn reason(message: &Value) -> String {
+    let alarms = message["alarms"]
         .items()
         .iter()
         .map(|alarm| format!("{} of {}", alarm["resource"].str(), alarm["node"].str()));
     let alarms: Vec<String> = alarms.collect();
-    if alarms.is_empty() { said["reason"].str().to_owned() } else { alarms.join(", ") }
+    if alarms.is_empty() { message["reason"].str().to_owned() } else { alarms.join(", ") }
 }
 
-fn refusal(code: u16, text: &str) -> Fault {
-    Fault::of(if code == 403 { "SERVER_LOGIN" } else { "" }, text)
+fn server_error(code: u16, text: &str) -> ProbeError {
+    ProbeError::Server { code: (code == 403).then_some("SERVER_LOGIN"), message: text.to_owned() }
 }
 
 impl Session for Amqp {
-    fn query<'a>(&'a mut self, question: &'a str) -> Answering<'a, String> {
+    fn query<'a>(&'a mut self, query: &'a str) -> ProbeFuture<'a, String> {
         Box::pin(async move {
-            if question.is_empty() {
+            if query.is_empty() {
                 return self.publish().await;
             }
             const PASSIVE: u8 = 1;
-            let arguments = [&[0, 0][..], &short(question), &[PASSIVE], &long(&[])].concat();
+            let arguments = [&[0, 0][..], &short(query), &[PASSIVE], &long(&[])].concat();
             self.send(1, QUEUE_DECLARE, &arguments).await?;
             let answer = self.wait(QUEUE_DECLARE_OK).await?;
             let mut rest = &*answer;
@@ -234,8 +254,8 @@ impl Session for Amqp {
         })
     }
 
-    fn examine<'a>(&'a mut self, ask: &'a mut Ask) -> Answering<'a, ()> {
-        Box::pin(self.judge(ask))
+    fn examine<'a>(&'a mut self, context: &'a mut ProbeContext) -> ProbeFuture<'a, ()> {
+        Box::pin(self.inspect(context))
     }
 }
 
@@ -249,7 +269,7 @@ fn long(bytes: &[u8]) -> Vec<u8> {
     [&length.to_be_bytes(), bytes].concat()
 }
 
-fn text(rest: &mut &[u8]) -> Result<String, Fault> {
+fn text(rest: &mut &[u8]) -> Result<String, ProbeError> {
     let length = rest.try_get_u8()?;
     Ok(String::from_utf8_lossy(take(rest, length.into())?).into_owned())
 }

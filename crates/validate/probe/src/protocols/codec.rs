@@ -1,25 +1,21 @@
 //! Parts of binary answers that several protocols have.
 
-use crate::error::Fault;
+use crate::error::ProbeError;
 use bytes::Buf;
 
 /// Takes so many bytes off an answer.
-pub(super) fn take<'a>(rest: &mut &'a [u8], count: usize) -> Result<&'a [u8], Fault> {
-    let (taken, after) = rest.split_at_checked(count).ok_or_else(cut)?;
+pub(super) fn take<'a>(rest: &mut &'a [u8], count: usize) -> Result<&'a [u8], ProbeError> {
+    let (taken, after) = rest.split_at_checked(count).ok_or(ProbeError::Truncated)?;
     *rest = after;
     Ok(taken)
 }
 
 /// Takes a text that a zero ends.
-pub(super) fn text(rest: &mut &[u8]) -> Result<String, Fault> {
-    let end = rest.iter().position(|byte| *byte == 0).ok_or_else(cut)?;
+pub(super) fn text(rest: &mut &[u8]) -> Result<String, ProbeError> {
+    let end = rest.iter().position(|byte| *byte == 0).ok_or(ProbeError::Truncated)?;
     let text = String::from_utf8_lossy(take(rest, end)?).into_owned();
     rest.advance(1);
     Ok(text)
-}
-
-fn cut() -> Fault {
-    Fault::new("its answer ends in the middle")
 }
 
 /// Writes rows as `psql -At` does with tabs between columns.

@@ -1,12 +1,12 @@
 //! Names: RFC 1035, with the addresses of RFC 4501.
 
 use super::codec::take;
-use super::{Answering, Protocol, Session, scheme};
-use crate::connection::{self, Wire};
-use crate::context::Ask;
-use crate::error::Fault;
+use super::{ProbeFuture, Protocol, Session, scheme};
+use crate::connection::{self, Connection};
+use crate::context::ProbeContext;
+use crate::error::ProbeError;
 use crate::result::Phase;
-use crate::target::{Encryption, Place};
+use crate::target::{HostPort, TlsMode};
 use ::bytes::Buf;
 use ring::rand::{SecureRandom, SystemRandom};
 use std::net::SocketAddr;
@@ -16,35 +16,26 @@ use tokio::time::timeout;
 
 pub(super) static PROTOCOL: Protocol = Protocol {
     prefix: "",
-    schemes: &[scheme("dns", 53, Encryption::Never)],
+    schemes: &[scheme("dns", 53, TlsMode::Disabled)],
     proves: "a name has the records that it must, by UDP and by TCP",
-    question: "a type of records, such as AAAA; A unless type= in the address says otherwise",
+    query: "a type of records, such as AAAA; A unless type= in the address says otherwise",
     options: &[("type", "A, AAAA, CNAME, MX, NS, PTR, SRV or TXT")],
     password_variable: "",
     needs_host: false,
-    open: |ask| Box::pin(open(ask)),
+    open: |context| Box::pin(open(context)),
 };
 
 const TYPES: [(&str, u16); 8] =
     [("A", 1), ("NS", 2), ("CNAME", 5), ("PTR", 12), ("MX", 15), ("TXT", 16), ("AAAA", 28), ("SRV", 33)];
 
-/// The answers that are none, as they are called (RFC 1035, 4.1.1).
-const CODES: [(u8, &str, &str); 5] = [
-    (1, "SERVER_ANSWER", "it does not understand the question (FORMERR)"),
-    (2, "SERVER_ANSWER", "it fails to find out (SERVFAIL)"),
-    (3, "SERVER_NAME_UNKNOWN", "the name does not exist (NXDOMAIN)"),
-    (4, "SERVER_ANSWER", "it knows no such question (NOTIMP)"),
-    (5, "SERVER_ANSWER", "it does not answer who asks (REFUSED)"),
-];
-
 /// How long one packet is waited for; the C library waits for five seconds, and asks twice.
-const PACKET_WAIT: Duration = Duration::from_secs(2);
+const UDP_TIMEOUT: Duration = Duration::from_secs(2);
 /// The largest answer in one packet.
 const PACKET_BYTES_MAX: usize = 4096;
 /// How many labels and jumps a name may have.
 const LABELS_MAX: usize = 128;
 
-struct Resolver {
+struct DnsSession {
     server: SocketAddr,
     name: String,
     kind: String,
@@ -52,126 +43,165 @@ struct Resolver {
     has_answered: bool,
 }
 
-async fn open(ask: &mut Ask) -> Result<Box<dyn Session>, Fault> {
-    let target = ask.target.clone();
-    let place = match target.places.first() {
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum DnsError {
+    #[error("the address has no name to ask for: dns:NAME")]
+    MissingName,
+    #[error("/etc/resolv.conf names no server: write dns://SERVER/NAME")]
+    NoNameserver,
+    #[error("{}", document::unknown("type of records", .kind, &TYPES.map(|(name, _)| name)))]
+    UnknownType { kind: String },
+    #[error("{name} is no name")]
+    InvalidName { name: String },
+    #[error("the name exists and has no record of type {kind}")]
+    NoRecords { kind: String },
+    #[error("its address of IPv6 is none")]
+    InvalidAaaaRecord,
+    #[error("a name in its answer does not end")]
+    CompressionLoop,
+    #[error("it does not understand the question (FORMERR)")]
+    FormErr,
+    #[error("it fails to find out (SERVFAIL)")]
+    ServFail,
+    #[error("the name does not exist (NXDOMAIN)")]
+    NxDomain,
+    #[error("it knows no such question (NOTIMP)")]
+    NotImp,
+    #[error("it does not answer who asks (REFUSED)")]
+    Refused,
+}
+
+impl DnsError {
+    pub(crate) fn code(&self) -> Option<&'static str> {
+        match self {
+            Self::NxDomain | Self::NoRecords { .. } => Some("SERVER_NAME_UNKNOWN"),
+            Self::FormErr | Self::ServFail | Self::NotImp | Self::Refused => Some("SERVER_ANSWER"),
+            _ => None,
+        }
+    }
+}
+
+async fn open(context: &mut ProbeContext) -> Result<Box<dyn Session>, ProbeError> {
+    let target = context.target.clone();
+    let place = match target.hosts.first() {
         Some(place) => place.clone(),
         None => resolver()?,
     };
-    let server = ask.phase(Phase::Name, connection::resolve(target.way_to(&place))).await?[0];
+    let server = context.phase(Phase::Resolve, connection::resolve(target.dial_address(&place))).await?[0];
     if target.path.is_empty() {
-        return Err(Fault::new("the address has no name to ask for: dns:NAME"));
+        return Err(DnsError::MissingName.into());
     }
     let kind = target.option("type").unwrap_or_else(|| "A".to_owned());
-    Ok(Box::new(Resolver { server, name: target.path.clone(), kind, has_answered: false }))
+    Ok(Box::new(DnsSession { server, name: target.path.clone(), kind, has_answered: false }))
 }
 
 /// Finds the server that this machine asks.
-fn resolver() -> Result<Place, Fault> {
+fn resolver() -> Result<HostPort, ProbeError> {
     let text = std::fs::read_to_string("/etc/resolv.conf").unwrap_or_default();
     let mut servers = text.lines().filter_map(|line| line.trim().strip_prefix("nameserver"));
     let host = servers.next().map(|host| host.trim().to_owned());
-    let host = host.ok_or_else(|| Fault::new("/etc/resolv.conf names no server: write dns://SERVER/NAME"))?;
-    Ok(Place { host, port: 53 })
+    let host = host.ok_or(DnsError::NoNameserver)?;
+    Ok(HostPort { host, port: 53 })
 }
 
-impl Resolver {
-    async fn ask(&self, kind: &str, by_packet: bool) -> Result<Vec<String>, Fault> {
+impl DnsSession {
+    async fn lookup(&self, kind: &str, by_packet: bool) -> Result<Vec<String>, ProbeError> {
         let known = TYPES.iter().find(|(name, _)| name.eq_ignore_ascii_case(kind));
-        let names: Vec<&str> = TYPES.iter().map(|(name, _)| *name).collect();
-        let (_, number) =
-            known.ok_or_else(|| Fault::new(document::unknown("type of records", kind, &names)))?;
+
+        let (_, number) = known.ok_or_else(|| DnsError::UnknownType { kind: kind.to_owned() })?;
         let mut id = [0; 2];
         SystemRandom::new().fill(&mut id).expect("the operating system gives random bytes");
         // One question, to be followed up for us.
-        let mut question = [&id[..], &[1, 0, 0, 1, 0, 0, 0, 0, 0, 0]].concat();
+        let mut query = [&id[..], &[1, 0, 0, 1, 0, 0, 0, 0, 0, 0]].concat();
         for label in self.name.trim_end_matches('.').split('.') {
             let length = u8::try_from(label.len()).ok().filter(|length| (1..64).contains(length));
-            question.push(length.ok_or_else(|| Fault::new(format!("{} is no name", self.name)))?);
-            question.extend(label.as_bytes());
+            query.push(length.ok_or_else(|| DnsError::InvalidName { name: self.name.clone() })?);
+            query.extend(label.as_bytes());
         }
-        question.push(0);
-        question.extend([number.to_be_bytes(), [0, 1]].concat());
-        let answer = if by_packet { self.packet(&question).await? } else { self.stream(&question).await? };
+        query.push(0);
+        query.extend([number.to_be_bytes(), [0, 1]].concat());
+        let answer = if by_packet { self.packet(&query).await? } else { self.stream(&query).await? };
         // The bit says that a packet had not enough room.
         if by_packet && answer.get(2).is_some_and(|flags| flags & 2 != 0) {
-            return records(&self.stream(&question).await?, *number);
+            return records(&self.stream(&query).await?, *number);
         }
         records(&answer, *number)
     }
 
-    async fn packet(&self, question: &[u8]) -> Result<Vec<u8>, Fault> {
+    async fn packet(&self, query: &[u8]) -> Result<Vec<u8>, ProbeError> {
         let own = if self.server.is_ipv4() { "0.0.0.0:0" } else { "[::]:0" };
         let socket = UdpSocket::bind(own).await?;
         socket.connect(self.server).await?;
         loop {
-            socket.send(question).await?;
+            socket.send(query).await?;
             let mut packet = vec![0; PACKET_BYTES_MAX];
             let come = async {
                 loop {
                     let length = socket.recv(&mut packet).await?;
                     // Another's answer, or a forged one, has another number.
-                    if packet[..length].starts_with(&question[..2]) {
-                        return Ok::<usize, Fault>(length);
+                    if packet[..length].starts_with(&query[..2]) {
+                        return Ok::<usize, ProbeError>(length);
                     }
                 }
             };
             // A packet may be lost: the phase's limit ends this.
-            if let Ok(length) = timeout(PACKET_WAIT, come).await {
+            if let Ok(length) = timeout(UDP_TIMEOUT, come).await {
                 packet.truncate(length?);
                 return Ok(packet);
             }
         }
     }
 
-    async fn stream(&self, question: &[u8]) -> Result<Vec<u8>, Fault> {
-        let mut wire = Wire::new(connection::dial(&[self.server]).await?);
-        let length = u16::try_from(question.len()).expect("names are short");
-        wire.send([&length.to_be_bytes(), question].concat()).await?;
-        let length = wire.bytes(2).await?.as_slice().get_u16();
-        wire.bytes(length.into()).await
+    async fn stream(&self, query: &[u8]) -> Result<Vec<u8>, ProbeError> {
+        let mut connection = Connection::new(connection::dial(&[self.server]).await?);
+        let length = u16::try_from(query.len()).expect("names are short");
+        connection.send([&length.to_be_bytes(), query].concat()).await?;
+        let length = connection.bytes(2).await?.as_slice().get_u16();
+        connection.bytes(length.into()).await
     }
 
-    async fn judge(&self, ask: &mut Ask) -> Result<(), Fault> {
-        ask.seen.learn(format!("answered by {}", self.server.ip()));
+    async fn inspect(&self, context: &mut ProbeContext) -> Result<(), ProbeError> {
+        context.result.add_fact(format!("answered by {}", self.server.ip()));
         if self.has_answered
-            && let Err(fault) = self.ask(&self.kind, false).await
+            && let Err(error) = self.lookup(&self.kind, false).await
         {
-            let title =
-                format!("it answers by UDP and not by TCP, which long answers need: {}", fault.reason);
-            ask.seen.find_as("SERVER_ANSWER", report::Outcome::Warn, title);
+            let title = format!("it answers by UDP and not by TCP, which long answers need: {error}");
+            context.result.add_finding_as("SERVER_ANSWER", report::Outcome::Warn, title);
         }
         Ok(())
     }
 }
 
-impl Session for Resolver {
-    fn query<'a>(&'a mut self, question: &'a str) -> Answering<'a, String> {
+impl Session for DnsSession {
+    fn query<'a>(&'a mut self, query: &'a str) -> ProbeFuture<'a, String> {
         Box::pin(async move {
-            let kind = if question.is_empty() { &self.kind } else { question };
-            let found = self.ask(kind, true).await?;
+            let kind = if query.is_empty() { &self.kind } else { query };
+            let found = self.lookup(kind, true).await?;
             if found.is_empty() {
-                return Err(Fault::of(
-                    "SERVER_NAME_UNKNOWN",
-                    format!("the name exists and has no record of type {kind}"),
-                ));
+                return Err(DnsError::NoRecords { kind: kind.to_owned() }.into());
             }
             self.has_answered = true;
             Ok(found.join("\n"))
         })
     }
 
-    fn examine<'a>(&'a mut self, ask: &'a mut Ask) -> Answering<'a, ()> {
-        Box::pin(self.judge(ask))
+    fn examine<'a>(&'a mut self, context: &'a mut ProbeContext) -> ProbeFuture<'a, ()> {
+        Box::pin(self.inspect(context))
     }
 }
 
 /// Reads the records of a type, in order.
-fn records(answer: &[u8], wanted: u16) -> Result<Vec<String>, Fault> {
+fn records(answer: &[u8], wanted: u16) -> Result<Vec<String>, ProbeError> {
     let mut rest = answer;
     let head = take(&mut rest, 12)?;
-    if let Some((_, code, reason)) = CODES.iter().find(|(number, ..)| *number == head[3] & 15) {
-        return Err(Fault::of(code, *reason));
+    // The response codes of RFC 1035, section 4.1.1.
+    match head[3] & 15 {
+        1 => return Err(DnsError::FormErr.into()),
+        2 => return Err(DnsError::ServFail.into()),
+        3 => return Err(DnsError::NxDomain.into()),
+        4 => return Err(DnsError::NotImp.into()),
+        5 => return Err(DnsError::Refused.into()),
+        _ => {}
     }
     let (questions, records) = ((&head[4..]).get_u16(), (&head[6..]).get_u16());
     for _ in 0..questions {
@@ -193,11 +223,11 @@ fn records(answer: &[u8], wanted: u16) -> Result<Vec<String>, Fault> {
     Ok(found)
 }
 
-fn record<'a>(answer: &'a [u8], mut data: &'a [u8], kind: u16) -> Result<String, Fault> {
+fn record<'a>(answer: &'a [u8], mut data: &'a [u8], kind: u16) -> Result<String, ProbeError> {
     Ok(match (kind, data) {
         (1, [a, b, c, d]) => std::net::Ipv4Addr::new(*a, *b, *c, *d).to_string(),
         (28, _) => {
-            let address: [u8; 16] = data.try_into().map_err(|_| Fault::new("its address of IPv6 is none"))?;
+            let address: [u8; 16] = data.try_into().map_err(|_| DnsError::InvalidAaaaRecord)?;
             std::net::Ipv6Addr::from(address).to_string()
         }
         (15, _) => format!("{} {}", data.try_get_u16()?, name(answer, &mut data)?),
@@ -217,7 +247,7 @@ fn record<'a>(answer: &'a [u8], mut data: &'a [u8], kind: u16) -> Result<String,
 }
 
 /// Reads a name, whose end may stand elsewhere in the answer (RFC 1035, 4.1.4).
-fn name<'a>(answer: &'a [u8], rest: &mut &'a [u8]) -> Result<String, Fault> {
+fn name<'a>(answer: &'a [u8], rest: &mut &'a [u8]) -> Result<String, ProbeError> {
     let (mut labels, mut at, mut after) = (Vec::new(), *rest, None);
     for _ in 0..LABELS_MAX {
         match at.try_get_u8()? {
@@ -233,7 +263,7 @@ fn name<'a>(answer: &'a [u8], rest: &mut &'a [u8]) -> Result<String, Fault> {
             length => labels.push(String::from_utf8_lossy(take(&mut at, length.into())?).into_owned()),
         }
     }
-    Err(Fault::new("a name in its answer does not end"))
+    Err(DnsError::CompressionLoop.into())
 }
 
 #[cfg(test)]
@@ -244,14 +274,14 @@ mod tests {
     fn names_that_point_back_are_read_and_circles_end() {
         // The question `a.io`, and one record whose name points to it.
         let head = [0, 7, 0x81, 0x80, 0, 1, 0, 1, 0, 0, 0, 0];
-        let question = [1, b'a', 2, b'i', b'o', 0, 0, 1, 0, 1];
+        let query = [1, b'a', 2, b'i', b'o', 0, 0, 1, 0, 1];
         let record = [0xc0, 12, 0, 1, 0, 1, 0, 0, 0, 60, 0, 4, 10, 0, 0, 7];
-        let answer = [&head[..], &question, &record].concat();
-        assert_eq!(records(&answer, 1), Ok(vec!["10.0.0.7".to_owned()]));
+        let answer = [&head[..], &query, &record].concat();
+        assert_eq!(records(&answer, 1).unwrap(), ["10.0.0.7"]);
         let circle = [&head[..], &[0xc0, 12]].concat();
-        assert_eq!(records(&circle, 1), Err(Fault::new("a name in its answer does not end")));
+        assert_eq!(records(&circle, 1).unwrap_err().to_string(), "a name in its answer does not end");
         assert!(records(&answer[..30], 1).is_err());
         let unknown = [&[0, 7, 0x81, 0x83][..], &head[4..]].concat();
-        assert_eq!(records(&unknown, 1).unwrap_err().code, "SERVER_NAME_UNKNOWN");
+        assert_eq!(records(&unknown, 1).unwrap_err().code(), Some("SERVER_NAME_UNKNOWN"));
     }
 }

@@ -1,88 +1,108 @@
 //! gRPC's own protocol of health: <https://github.com/grpc/grpc/blob/master/doc/health-checking.md>.
 
-use super::{Answering, Protocol, Session, scheme};
-use crate::context::Ask;
-use crate::error::Fault;
-use crate::target::{Encryption, Place};
+use super::http::{HttpError, Transport};
+use super::{ProbeFuture, Protocol, Session, scheme};
+use crate::context::ProbeContext;
+use crate::error::ProbeError;
+use crate::target::{HostPort, TlsMode};
 use ::bytes::{Buf, Bytes};
 use http::header::{CONTENT_TYPE, TE};
-use http::{HeaderMap, Request};
-use http_body_util::{BodyExt, Full, Limited};
-use hyper::client::conn::http2::{SendRequest, handshake};
-use hyper_util::rt::{TokioExecutor, TokioIo};
+use http::{HeaderMap, Request, StatusCode, Version};
+use http_body_util::Full;
 
 pub(super) static PROTOCOL: Protocol = Protocol {
     prefix: "",
-    schemes: &[scheme("grpc", 80, Encryption::Never), scheme("grpcs", 443, Encryption::Proven)],
+    schemes: &[scheme("grpc", 80, TlsMode::Disabled), scheme("grpcs", 443, TlsMode::Verified)],
     proves: "a gRPC server says by grpc.health.v1 that it serves",
-    question: "the name of one of its services, such as shop.v1.Orders; all of them if there is none",
+    query: "the name of one of its services, such as shop.v1.Orders; all of them if there is none",
     options: &[],
     password_variable: "",
     needs_host: true,
-    open: |ask| Box::pin(open(ask)),
+    open: |context| Box::pin(open(context)),
 };
 
 const PATH: &str = "/grpc.health.v1.Health/Check";
 /// `HealthCheckResponse.ServingStatus`.
 const STATES: [&str; 4] = ["UNKNOWN", "SERVING", "NOT_SERVING", "SERVICE_UNKNOWN"];
 /// An answer is some bytes long.
-const ANSWER_BYTES_MAX: usize = 64 << 10;
+const RESPONSE_BYTES_MAX: usize = 64 << 10;
 
 struct Grpc {
-    sender: SendRequest<Full<Bytes>>,
+    transport: Transport,
     scheme: &'static str,
-    place: Place,
+    address: HostPort,
 }
 
-async fn open(ask: &mut Ask) -> Result<Box<dyn Session>, Fault> {
-    let encryption = ask.target.encryption()?;
-    let mut wire = ask.connect().await?;
-    if encryption != Encryption::Never {
-        wire = ask.secure(wire, encryption, &[b"h2"]).await?;
-    }
-    let (sender, connection) = handshake(TokioExecutor::new(), TokioIo::new(wire.into_stream()?)).await?;
-    tokio::spawn(connection);
-    let scheme = if encryption == Encryption::Never { "http" } else { "https" };
-    Ok(Box::new(Grpc { sender, scheme, place: ask.target.place().clone() }))
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum GrpcError {
+    #[error("the service's name is too long")]
+    ServiceNameTooLong,
+    #[error("it does not know the service {service:?}")]
+    UnknownService { service: String },
+    #[error("it does not say how it is: it lacks the service grpc.health.v1.Health")]
+    HealthUnimplemented,
+    #[error("status {code}: {message}")]
+    Status { code: String, message: String },
+    #[error("it answers {status} and does not speak gRPC")]
+    NotGrpc { status: StatusCode },
+    #[error("it says that it is {state}")]
+    NotServing { state: String },
+}
+
+async fn open(context: &mut ProbeContext) -> Result<Box<dyn Session>, ProbeError> {
+    let tls_mode = context.target.tls_mode()?;
+    let connection = context.connect().await?;
+    let transport = Transport::start(context, connection, tls_mode, Version::HTTP_2).await?;
+    let scheme = if tls_mode == TlsMode::Disabled { "http" } else { "https" };
+    Ok(Box::new(Grpc { transport, scheme, address: context.target.first_host().clone() }))
 }
 
 impl Grpc {
-    async fn check(&mut self, service: &str) -> Result<String, Fault> {
+    async fn check(&mut self, service: &str) -> Result<String, ProbeError> {
         let length = u8::try_from(service.len()).ok().filter(|length| *length < 128);
-        let length = length.ok_or_else(|| Fault::new("the service's name is too long"))?;
+        let length = length.ok_or(GrpcError::ServiceNameTooLong)?;
         // The message's first field is a text; one that is empty is left out.
         let message = if length == 0 { Vec::new() } else { [&[0x0a, length], service.as_bytes()].concat() };
         let size = u32::try_from(message.len()).expect("it is short").to_be_bytes();
         let body = Bytes::from([&[0], &size[..], &message].concat());
-        let uri = format!("{}://{}{PATH}", self.scheme, self.place);
+        let uri = format!("{}://{}{PATH}", self.scheme, self.address);
         let request = Request::post(uri).header(CONTENT_TYPE, "application/grpc").header(TE, "trailers");
-        let request =
-            request.body(Full::new(body)).map_err(|_| Fault::new("the host is none that HTTP can name"))?;
-        self.sender.ready().await?;
-        let (head, body) = self.sender.send_request(request).await?.into_parts();
-        let body = Limited::new(body, ANSWER_BYTES_MAX).collect().await;
-        let body = body.map_err(|error| Fault::new(source::reason(&*error)))?;
-        let trailers = body.trailers().cloned().unwrap_or_default();
-        let said = |headers: &HeaderMap, name: &str| {
+        let request = request.body(Full::new(body)).map_err(|_| HttpError::InvalidHost)?;
+        self.transport.ready().await?;
+        let response = self.transport.send(request, RESPONSE_BYTES_MAX).await?;
+        let header = |headers: &HeaderMap, name: &str| {
             headers.get(name).and_then(|value| value.to_str().ok()).map(str::to_owned)
         };
         // An answer without a body has its status among the first headers.
-        let status = said(&trailers, "grpc-status").or_else(|| said(&head.headers, "grpc-status"));
-        let message = said(&trailers, "grpc-message").or_else(|| said(&head.headers, "grpc-message"));
+        let status =
+            header(&response.trailers, "grpc-status").or_else(|| header(&response.headers, "grpc-status"));
+        let message =
+            header(&response.trailers, "grpc-message").or_else(|| header(&response.headers, "grpc-message"));
         match status.as_deref() {
             Some("0") => {}
-            Some("5") => return Err(Fault::new(format!("it does not know the service {service:?}"))),
+            Some("5") => return Err(GrpcError::UnknownService { service: service.to_owned() }.into()),
             Some("12") => {
-                return Err(Fault::new(
-                    "it does not say how it is: it lacks the service grpc.health.v1.Health",
-                ));
+                return Err(GrpcError::HealthUnimplemented.into());
             }
-            Some("16" | "7") => return Err(Fault::of("SERVER_LOGIN", message.unwrap_or_default())),
-            Some(code) => return Err(Fault::new(format!("status {code}: {}", message.unwrap_or_default()))),
-            None => return Err(Fault::new(format!("it answers {} and does not speak gRPC", head.status))),
+            Some("16" | "7") => {
+                return Err(ProbeError::Server {
+                    code: Some("SERVER_LOGIN"),
+                    message: message.unwrap_or_default(),
+                });
+            }
+            Some(code) => {
+                return Err(
+                    GrpcError::Status { code: code.to_owned(), message: message.unwrap_or_default() }.into()
+                );
+            }
+            None => {
+                return Err(GrpcError::NotGrpc {
+                    status: StatusCode::from_u16(response.status).unwrap_or_default(),
+                }
+                .into());
+            }
         }
-        let bytes = body.to_bytes();
-        let mut rest = &*bytes;
+        let mut rest = &*response.body;
         rest.try_get_u8()?;
         let size = rest.try_get_u32()?;
         // The first field is a number; 0 is left out.
@@ -92,19 +112,15 @@ impl Grpc {
 }
 
 impl Session for Grpc {
-    fn query<'a>(&'a mut self, question: &'a str) -> Answering<'a, String> {
+    fn query<'a>(&'a mut self, query: &'a str) -> ProbeFuture<'a, String> {
         Box::pin(async move {
-            let state = self.check(question).await?;
-            if state == STATES[1] {
-                Ok(state)
-            } else {
-                Err(Fault::new(format!("it says that it is {state}")))
-            }
+            let state = self.check(query).await?;
+            if state == STATES[1] { Ok(state) } else { Err(GrpcError::NotServing { state }.into()) }
         })
     }
 
-    fn examine<'a>(&'a mut self, ask: &'a mut Ask) -> Answering<'a, ()> {
-        ask.seen.learn("it serves");
+    fn examine<'a>(&'a mut self, context: &'a mut ProbeContext) -> ProbeFuture<'a, ()> {
+        context.result.add_fact("it serves");
         Box::pin(async { Ok(()) })
     }
 }

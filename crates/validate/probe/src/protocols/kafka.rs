@@ -2,13 +2,13 @@
 
 use super::codec::take;
 use super::scram::{SHA_256, SHA_512, Scram};
-use super::{Answering, Protocol, Session, scheme};
-use crate::connection::{self, Wire};
-use crate::context::Ask;
-use crate::error::Fault;
+use super::{ProbeFuture, Protocol, Session, scheme};
+use crate::connection::{self, Connection};
+use crate::context::ProbeContext;
+use crate::error::ProbeError;
 use crate::format::counted;
-use crate::result::{Phase, Seen};
-use crate::target::{Encryption, Place, Target};
+use crate::result::{Phase, ProbeResult};
+use crate::target::{HostPort, Target, TlsMode};
 use ::bytes::Buf;
 use futures_util::future::join_all;
 use redact::Secret;
@@ -19,9 +19,9 @@ use tokio::time::timeout;
 
 pub(super) static PROTOCOL: Protocol = Protocol {
     prefix: "",
-    schemes: &[scheme("kafka", 9092, Encryption::Never)],
+    schemes: &[scheme("kafka", 9092, TlsMode::Disabled)],
     proves: "Kafka's brokers can all be reached, and every partition has a leader and its copies",
-    question: "a topic, of which the partitions are counted",
+    query: "a topic, of which the partitions are counted",
     options: &[
         ("tls", "true: encrypted"),
         ("sasl", "PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512; the best that the broker knows unless it is given"),
@@ -29,7 +29,7 @@ pub(super) static PROTOCOL: Protocol = Protocol {
     ],
     password_variable: "",
     needs_host: true,
-    open: |ask| Box::pin(open(ask)),
+    open: |context| Box::pin(open(context)),
 };
 
 /// Requests by their number and version.
@@ -43,16 +43,16 @@ const ITEMS_MAX: usize = 1_000_000;
 /// How many partitions are named.
 const NAMED_MAX: usize = 3;
 /// How long a broker may take to accept a connection.
-const BROKER_WAIT: Duration = Duration::from_secs(3);
+const BROKER_TIMEOUT: Duration = Duration::from_secs(3);
 
 struct Kafka {
-    wire: Wire,
+    connection: Connection,
     metadata: Metadata,
 }
 
 #[derive(Default)]
 struct Metadata {
-    brokers: BTreeMap<i32, Place>,
+    brokers: BTreeMap<i32, HostPort>,
     controller: i32,
     partitions: Vec<Partition>,
 }
@@ -61,92 +61,107 @@ struct Partition {
     topic: String,
     number: i32,
     leader: i32,
-    copies: usize,
+    replicas: usize,
     in_sync: usize,
 }
 
-async fn open(ask: &mut Ask) -> Result<Box<dyn Session>, Fault> {
-    let target = ask.target.clone();
-    let mut session = Kafka { wire: ask.connect_securely().await?, metadata: Metadata::default() };
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum KafkaError {
+    #[error("it knows no login by {mechanism}, but {}", .offered.join(", "))]
+    UnsupportedMechanism { mechanism: String, offered: Vec<String> },
+    #[error("it refuses the login by {mechanism} that it offered")]
+    MechanismRejected { mechanism: String },
+    #[error("the password is too long")]
+    PasswordTooLong,
+    #[error("it has no topic {topic}")]
+    UnknownTopic { topic: String },
+    #[error("its answer lists more than {} things", ITEMS_MAX)]
+    TooManyItems,
+}
+
+async fn open(context: &mut ProbeContext) -> Result<Box<dyn Session>, ProbeError> {
+    let target = context.target.clone();
+    let mut session = Kafka { connection: context.connect_with_tls().await?, metadata: Metadata::default() };
     if let Some(password) = &target.password {
-        ask.phase(Phase::Login, session.login(&target, password)).await?;
+        context.phase(Phase::Login, session.login(&target, password)).await?;
     }
     Ok(Box::new(session))
 }
 
 impl Kafka {
-    async fn ask(&mut self, (request, version): (i16, i16), body: &[u8]) -> Result<Vec<u8>, Fault> {
-        let mut question = [request.to_be_bytes(), version.to_be_bytes()].concat();
+    async fn request(&mut self, (request, version): (i16, i16), body: &[u8]) -> Result<Vec<u8>, ProbeError> {
+        let mut query = [request.to_be_bytes(), version.to_be_bytes()].concat();
         // A number that comes back, and our name.
-        question.extend(1_i32.to_be_bytes());
-        question.extend(string("seaworthy"));
-        question.extend(body);
-        let length = i32::try_from(question.len()).map_err(|_| Fault::new("the question is too long"))?;
-        self.wire.send([&length.to_be_bytes()[..], &question].concat()).await?;
-        let length = self.wire.bytes(4).await?.as_slice().get_u32();
-        let mut answer = self.wire.bytes(length as usize).await?;
+        query.extend(1_i32.to_be_bytes());
+        query.extend(string("seaworthy"));
+        query.extend(body);
+        let length = i32::try_from(query.len()).map_err(|_| ProbeError::QueryTooLong)?;
+        self.connection.send([&length.to_be_bytes()[..], &query].concat()).await?;
+        let length = self.connection.bytes(4).await?.as_slice().get_u32();
+        let mut answer = self.connection.bytes(length as usize).await?;
         if !answer.starts_with(&1_i32.to_be_bytes()) {
-            return Err(Fault::of("SERVER_ANSWER", "it does not speak Kafka's protocol"));
+            return Err(ProbeError::WrongProtocol { protocol: "Kafka's protocol" });
         }
         answer.drain(..4);
         Ok(answer)
     }
 
-    async fn login(&mut self, target: &Target, password: &Secret) -> Result<(), Fault> {
-        let wish = target.option("sasl").unwrap_or_else(|| SHA_512.name.to_owned());
-        let mut answer = self.ask(SASL_HANDSHAKE, &string(&wish)).await?;
+    async fn login(&mut self, target: &Target, password: &Secret) -> Result<(), ProbeError> {
+        let requested = target.option("sasl").unwrap_or_else(|| SHA_512.name.to_owned());
+        let mut answer = self.request(SASL_HANDSHAKE, &string(&requested)).await?;
         let mut rest = &*answer;
         let is_refused = rest.try_get_i16()? != 0;
         let known = list(&mut rest, text)?;
-        let mut way = wish;
+        let mut mechanism = requested;
         if is_refused {
-            let better =
-                [SHA_512.name, SHA_256.name, "PLAIN"].into_iter().find(|way| known.iter().any(|k| k == way));
+            let better = [SHA_512.name, SHA_256.name, "PLAIN"]
+                .into_iter()
+                .find(|mechanism| known.iter().any(|k| k == mechanism));
             let better = better.filter(|_| target.option("sasl").is_none());
-            way = better
+            mechanism = better
                 .map(str::to_owned)
-                .ok_or_else(|| Fault::new(format!("it knows no login by {way}, but {}", known.join(", "))))?;
-            answer = self.ask(SASL_HANDSHAKE, &string(&way)).await?;
+                .ok_or(KafkaError::UnsupportedMechanism { mechanism, offered: known })?;
+            answer = self.request(SASL_HANDSHAKE, &string(&mechanism)).await?;
             if (&*answer).try_get_i16()? != 0 {
-                return Err(Fault::new(format!("it refuses the login by {way} that it offered")));
+                return Err(KafkaError::MechanismRejected { mechanism }.into());
             }
         }
-        let function = [&SHA_512, &SHA_256].into_iter().find(|function| function.name == way);
+        let function = [&SHA_512, &SHA_256].into_iter().find(|function| function.name == mechanism);
         let Some(function) = function else {
             let plain = format!("\0{}\0{}", target.user, password.expose());
             return self.authenticate(&plain).await.map(drop);
         };
         let mut scram = Scram::new(function, &target.user, Some(password));
-        let said = self.authenticate(&scram.first()).await?;
-        let said = self.authenticate(&scram.answer(&said)?).await?;
-        scram.check(&said)
+        let message = self.authenticate(&scram.first()).await?;
+        let message = self.authenticate(&scram.answer(&message)?).await?;
+        Ok(scram.check(&message)?)
     }
 
-    async fn authenticate(&mut self, text_out: &str) -> Result<String, Fault> {
-        let length = i32::try_from(text_out.len()).map_err(|_| Fault::new("the password is too long"))?;
+    async fn authenticate(&mut self, text_out: &str) -> Result<String, ProbeError> {
+        let length = i32::try_from(text_out.len()).map_err(|_| KafkaError::PasswordTooLong)?;
         let answer =
-            self.ask(SASL_AUTHENTICATE, &[&length.to_be_bytes(), text_out.as_bytes()].concat()).await?;
+            self.request(SASL_AUTHENTICATE, &[&length.to_be_bytes(), text_out.as_bytes()].concat()).await?;
         let mut rest = &*answer;
         let code = rest.try_get_i16()?;
         let message = text(&mut rest)?;
         if code != 0 {
-            return Err(Fault::of("SERVER_LOGIN", message));
+            return Err(ProbeError::Server { code: Some("SERVER_LOGIN"), message });
         }
         let length = usize::try_from(rest.try_get_i32()?).unwrap_or_default();
         Ok(String::from_utf8_lossy(take(&mut rest, length)?).into_owned())
     }
 
-    async fn metadata(&mut self) -> Result<(), Fault> {
+    async fn metadata(&mut self) -> Result<(), ProbeError> {
         // All topics, and none is made by being asked for.
         let body = [&(-1_i32).to_be_bytes()[..], &[0]].concat();
-        let answer = self.ask(METADATA, &body).await?;
+        let answer = self.request(METADATA, &body).await?;
         let mut rest = &*answer;
         let throttled = rest.try_get_i32()?;
         debug_assert!(throttled >= 0, "a time is not negative");
         let brokers = list(&mut rest, |rest| {
             let (id, host, port) = (rest.try_get_i32()?, text(rest)?, rest.try_get_i32()?);
             text(rest)?;
-            Ok((id, Place { host, port: u16::try_from(port).unwrap_or_default() }))
+            Ok((id, HostPort { host, port: u16::try_from(port).unwrap_or_default() }))
         })?;
         text(&mut rest)?;
         let controller = rest.try_get_i32()?;
@@ -154,10 +169,10 @@ impl Kafka {
             let (_, topic, _) = (rest.try_get_i16()?, text(rest)?, rest.try_get_u8()?);
             list(rest, |rest| {
                 let (_, number, leader) = (rest.try_get_i16()?, rest.try_get_i32()?, rest.try_get_i32()?);
-                let copies = list(rest, |rest| Ok(rest.try_get_i32()?))?.len();
+                let replicas = list(rest, |rest| Ok(rest.try_get_i32()?))?.len();
                 let in_sync = list(rest, |rest| Ok(rest.try_get_i32()?))?.len();
                 list(rest, |rest| Ok(rest.try_get_i32()?))?;
-                Ok(Partition { topic: topic.clone(), number, leader, copies, in_sync })
+                Ok(Partition { topic: topic.clone(), number, leader, replicas, in_sync })
             })
         })?;
         let partitions = topics.into_iter().flatten().collect();
@@ -166,7 +181,7 @@ impl Kafka {
     }
 
     /// Asks how many copies must be in sync before a topic takes writes that all copies confirm.
-    async fn copies_needed(&mut self, topics: &[&str]) -> Result<BTreeMap<String, usize>, Fault> {
+    async fn min_in_sync_replicas(&mut self, topics: &[&str]) -> Result<BTreeMap<String, usize>, ProbeError> {
         const TOPIC: u8 = 2;
         let count = i32::try_from(topics.len()).expect("they were read");
         let mut body = count.to_be_bytes().to_vec();
@@ -177,7 +192,7 @@ impl Kafka {
             body.extend(string("min.insync.replicas"));
         }
         body.push(0);
-        let answer = self.ask(DESCRIBE_CONFIGS, &body).await?;
+        let answer = self.request(DESCRIBE_CONFIGS, &body).await?;
         let mut rest = &*answer;
         rest.try_get_i32()?;
         let results = list(&mut rest, |rest| {
@@ -200,24 +215,24 @@ impl Kafka {
         Ok(results.into_iter().collect())
     }
 
-    async fn judge(&mut self, ask: &mut Ask) -> Result<(), Fault> {
-        let target = ask.target.clone();
-        let seen = &mut ask.seen;
+    async fn inspect(&mut self, context: &mut ProbeContext) -> Result<(), ProbeError> {
+        let target = context.target.clone();
+        let result = &mut context.result;
         let brokers = self.metadata.brokers.len() as u64;
         let count = self.metadata.partitions.len() as u64;
-        seen.learn(format!("{}, {}", counted(brokers, "broker"), counted(count, "partition")));
+        result.add_fact(format!("{}, {}", counted(brokers, "broker"), counted(count, "partition")));
         if let Some(wanted) = target.number("brokers")?.filter(|wanted| brokers < *wanted) {
-            seen.find("SERVER_MEMBERS", format!("{brokers} of {wanted} brokers are there"));
+            result.add_finding("SERVER_MEMBERS", format!("{brokers} of {wanted} brokers are there"));
         }
         if self.metadata.controller < 0 {
-            seen.find("SERVER_MEMBERS", "it has no controller: no partition gets a new leader");
+            result.add_finding("SERVER_MEMBERS", "it has no controller: no partition gets a new leader");
         }
         let (offline, rest): (Vec<&Partition>, Vec<&Partition>) =
             self.metadata.partitions.iter().partition(|partition| partition.leader < 0);
         let lacking: Vec<&Partition> =
-            rest.into_iter().filter(|partition| partition.in_sync < partition.copies).collect();
+            rest.into_iter().filter(|partition| partition.in_sync < partition.replicas).collect();
         if !offline.is_empty() {
-            seen.find("SERVER_PARTITIONS", told(&offline, "no leader"));
+            result.add_finding("SERVER_PARTITIONS", describe_partitions(&offline, "no leader"));
         }
         if !lacking.is_empty() {
             let mut topics: Vec<&str> = lacking.iter().map(|partition| partition.topic.as_str()).collect();
@@ -227,41 +242,42 @@ impl Kafka {
                 .iter()
                 .map(|partition| (partition.topic.clone(), partition.number, partition.in_sync))
                 .collect();
-            let needed = self.copies_needed(&topics.iter().map(String::as_str).collect::<Vec<_>>()).await;
-            judge_copies(&lacking, needed, seen);
+            let needed =
+                self.min_in_sync_replicas(&topics.iter().map(String::as_str).collect::<Vec<_>>()).await;
+            inspect_replication(&lacking, needed, result);
         }
-        reach(&self.metadata.brokers, &target, seen).await;
+        reach(&self.metadata.brokers, &target, result).await;
         Ok(())
     }
 }
 
 /// Connects to each broker by the address under which clients are sent to it.
-async fn reach(brokers: &BTreeMap<i32, Place>, target: &Target, seen: &mut Seen) {
-    let others = brokers.iter().filter(|(_, place)| !target.places.contains(place));
-    let attempts = others.map(|(id, place)| async move {
-        let dial = async { connection::dial(&connection::resolve(place).await?).await };
-        let dialled = timeout(BROKER_WAIT, dial).await;
+async fn reach(brokers: &BTreeMap<i32, HostPort>, target: &Target, result: &mut ProbeResult) {
+    let others = brokers.iter().filter(|(_, address)| !target.hosts.contains(address));
+    let attempts = others.map(|(id, address)| async move {
+        let dial = async { connection::dial(&connection::resolve(address).await?).await };
+        let dialled = timeout(BROKER_TIMEOUT, dial).await;
         let reason = match dialled {
-            Ok(dialled) => dialled.err()?.reason,
-            Err(_) => format!("no answer within {} s", BROKER_WAIT.as_secs()),
+            Ok(dialled) => dialled.err()?.to_string(),
+            Err(_) => format!("no answer within {} s", BROKER_TIMEOUT.as_secs()),
         };
         Some(format!(
-            "clients are sent to broker {id} at {place}, which cannot be reached from here: {reason}"
+            "clients are sent to broker {id} at {address}, which cannot be reached from here: {reason}"
         ))
     });
     for title in join_all(attempts).await.into_iter().flatten() {
-        seen.find("SERVER_UNREACHABLE", title);
+        result.add_finding("SERVER_UNREACHABLE", title);
     }
 }
 
 /// Judges partitions that lack copies by how many they need to take writes.
-fn judge_copies(
+fn inspect_replication(
     lacking: &[(String, i32, usize)],
-    needed: Result<BTreeMap<String, usize>, Fault>,
-    seen: &mut Seen,
+    needed: Result<BTreeMap<String, usize>, ProbeError>,
+    result: &mut ProbeResult,
 ) {
-    let needed = needed.unwrap_or_else(|fault| {
-        seen.miss(format!("how many copies its partitions need (min.insync.replicas): {}", fault.reason));
+    let needed = needed.unwrap_or_else(|error| {
+        result.add_unknown(format!("how many copies its partitions need (min.insync.replicas): {error}"));
         BTreeMap::new()
     });
     let is_blocked = |(topic, _, in_sync): &&(String, i32, usize)| {
@@ -275,14 +291,14 @@ fn judge_copies(
             "{} take no confirmed writes, with fewer copies than min.insync.replicas",
             counted(blocked, "partition")
         );
-        seen.find("SERVER_PARTITIONS", title);
+        result.add_finding("SERVER_PARTITIONS", title);
     } else {
         let count = counted(lacking.len() as u64, "partition");
-        seen.find_as("SERVER_PARTITIONS", Outcome::Warn, format!("{count} lack copies, {first}"));
+        result.add_finding_as("SERVER_PARTITIONS", Outcome::Warn, format!("{count} lack copies, {first}"));
     }
 }
 
-fn told(partitions: &[&Partition], lack: &str) -> String {
+fn describe_partitions(partitions: &[&Partition], lack: &str) -> String {
     let names = partitions
         .iter()
         .take(NAMED_MAX)
@@ -293,24 +309,23 @@ fn told(partitions: &[&Partition], lack: &str) -> String {
 }
 
 impl Session for Kafka {
-    fn query<'a>(&'a mut self, question: &'a str) -> Answering<'a, String> {
+    fn query<'a>(&'a mut self, query: &'a str) -> ProbeFuture<'a, String> {
         Box::pin(async move {
             self.metadata().await?;
-            if question.is_empty() {
+            if query.is_empty() {
                 return Ok(counted(self.metadata.brokers.len() as u64, "broker"));
             }
-            let count =
-                self.metadata.partitions.iter().filter(|partition| partition.topic == question).count();
+            let count = self.metadata.partitions.iter().filter(|partition| partition.topic == query).count();
             if count == 0 {
-                Err(Fault::new(format!("it has no topic {question}")))
+                Err(KafkaError::UnknownTopic { topic: query.to_owned() }.into())
             } else {
                 Ok(count.to_string())
             }
         })
     }
 
-    fn examine<'a>(&'a mut self, ask: &'a mut Ask) -> Answering<'a, ()> {
-        Box::pin(self.judge(ask))
+    fn examine<'a>(&'a mut self, context: &'a mut ProbeContext) -> ProbeFuture<'a, ()> {
+        Box::pin(self.inspect(context))
     }
 }
 
@@ -320,15 +335,18 @@ fn string(text: &str) -> Vec<u8> {
 }
 
 /// Reads a text; one that is not there is empty.
-fn text(rest: &mut &[u8]) -> Result<String, Fault> {
+fn text(rest: &mut &[u8]) -> Result<String, ProbeError> {
     let length = usize::try_from(rest.try_get_i16()?).unwrap_or_default();
     Ok(String::from_utf8_lossy(take(rest, length)?).into_owned())
 }
 
-fn list<T>(rest: &mut &[u8], mut item: impl FnMut(&mut &[u8]) -> Result<T, Fault>) -> Result<Vec<T>, Fault> {
+fn list<T>(
+    rest: &mut &[u8],
+    mut item: impl FnMut(&mut &[u8]) -> Result<T, ProbeError>,
+) -> Result<Vec<T>, ProbeError> {
     let count = usize::try_from(rest.try_get_i32()?).unwrap_or_default();
     if count > ITEMS_MAX {
-        return Err(Fault::new(format!("its answer lists more than {ITEMS_MAX} things")));
+        return Err(KafkaError::TooManyItems.into());
     }
     (0..count).map(|_| item(rest)).collect()
 }

@@ -1,13 +1,13 @@
 //! MySQL's and MariaDB's protocol: <https://dev.mysql.com/doc/dev/mysql-server/latest/PAGE_PROTOCOL.html>.
 
 use super::codec::{ROWS_MAX, rows, take, text};
-use super::{Answering, Protocol, Session, scheme};
-use crate::connection::Wire;
-use crate::context::Ask;
-use crate::error::Fault;
+use super::{ProbeFuture, Protocol, Session, scheme};
+use crate::connection::Connection;
+use crate::context::ProbeContext;
+use crate::error::ProbeError;
 use crate::format::span;
-use crate::result::{Phase, Seen};
-use crate::target::{Encryption, Target};
+use crate::result::{Phase, ProbeResult};
+use crate::target::{Target, TlsMode};
 use ::bytes::Buf;
 use report::Outcome;
 use ring::digest::{Algorithm, SHA1_FOR_LEGACY_USE_ONLY, SHA256, digest};
@@ -17,19 +17,19 @@ use std::time::Duration;
 pub(super) static PROTOCOL: Protocol = Protocol {
     prefix: "",
     schemes: &[
-        scheme("mysql", 3306, Encryption::IfOffered),
-        scheme("mariadb", 3306, Encryption::IfOffered),
-        scheme("mysql2", 3306, Encryption::IfOffered),
+        scheme("mysql", 3306, TlsMode::Preferred),
+        scheme("mariadb", 3306, TlsMode::Preferred),
+        scheme("mysql2", 3306, TlsMode::Preferred),
     ],
     proves: "MySQL or MariaDB lets in, answers, has connections left, and follows its source",
-    question: "one SQL query, run in a read-only session",
+    query: "one SQL query, run in a read-only session",
     options: &[
         ("ssl-mode", "as the client has it; preferred unless it is given"),
         ("target_session_attrs", "read-write: the server must take writes"),
     ],
     password_variable: "MYSQL_PWD",
     needs_host: true,
-    open: |ask| Box::pin(open(ask)),
+    open: |context| Box::pin(open(context)),
 };
 
 /// What we can: long passwords, a database at once, protocol 4.1, transactions, plugins for logins. The rest of the flags is for
@@ -49,33 +49,43 @@ const SHA2: &str = "caching_sha2_password";
 const LAG_MAX: Duration = Duration::from_secs(30);
 
 struct MySql {
-    wire: Wire,
+    connection: Connection,
     /// The number of the next packet.
     next: u8,
     is_encrypted: bool,
 }
 
-async fn open(ask: &mut Ask) -> Result<Box<dyn Session>, Fault> {
-    let target = ask.target.clone();
-    let encryption = target.encryption()?;
-    let wire = ask.connect().await?;
-    let mut session = MySql { wire, next: 0, is_encrypted: false };
-    let greeting = ask.phase(Phase::Login, session.greeting()).await?;
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum MySqlError {
+    #[error("it wants a login by {plugin}, which is not spoken here")]
+    UnsupportedAuthPlugin { plugin: String },
+    #[error("it wants the password itself, which is sent only on an encrypted connection: ssl-mode=required")]
+    PasswordNeedsTls,
+    #[error("it answers the login with something else")]
+    UnexpectedLoginResponse,
+}
+
+async fn open(context: &mut ProbeContext) -> Result<Box<dyn Session>, ProbeError> {
+    let target = context.target.clone();
+    let tls_mode = target.tls_mode()?;
+    let connection = context.connect().await?;
+    let mut session = MySql { connection, next: 0, is_encrypted: false };
+    let greeting = context.phase(Phase::Login, session.greeting()).await?;
     let database = if target.path.is_empty() { 0 } else { CONNECT_WITH_DATABASE };
     let mut flags = CAPABILITIES | database;
-    if encryption != Encryption::Never {
+    if tls_mode != TlsMode::Disabled {
         if greeting.flags & TLS != 0 {
             flags |= TLS;
-            ask.phase(Phase::Tls, session.send(&head(flags))).await?;
-            session.wire = ask.secure(session.wire, encryption, &[]).await?;
+            context.phase(Phase::Tls, session.send(&head(flags))).await?;
+            session.connection = context.start_tls(session.connection, tls_mode, &[]).await?;
             session.is_encrypted = true;
-        } else if encryption == Encryption::IfOffered {
-            ask.seen.learn("not encrypted");
+        } else if tls_mode == TlsMode::Preferred {
+            context.result.add_fact("not encrypted");
         } else {
-            return Err(Fault::of("SERVER_TLS", "it offers no encryption"));
+            return Err(ProbeError::TlsNotOffered);
         }
     }
-    ask.phase(Phase::Login, session.login(&target, flags, greeting)).await?;
+    context.phase(Phase::Login, session.login(&target, flags, greeting)).await?;
     Ok(Box::new(session))
 }
 
@@ -91,26 +101,26 @@ fn head(flags: u32) -> Vec<u8> {
 }
 
 impl MySql {
-    async fn packet(&mut self) -> Result<Vec<u8>, Fault> {
-        let head = self.wire.bytes(4).await?;
+    async fn packet(&mut self) -> Result<Vec<u8>, ProbeError> {
+        let head = self.connection.bytes(4).await?;
         self.next = head[3].wrapping_add(1);
-        let packet = self.wire.bytes(head.as_slice().get_uint_le(3) as usize).await?;
-        if packet.first() == Some(&0xff) { Err(refusal(&packet)) } else { Ok(packet) }
+        let packet = self.connection.bytes(head.as_slice().get_uint_le(3) as usize).await?;
+        if packet.first() == Some(&0xff) { Err(server_error(&packet)) } else { Ok(packet) }
     }
 
-    async fn send(&mut self, packet: &[u8]) -> Result<(), Fault> {
+    async fn send(&mut self, packet: &[u8]) -> Result<(), ProbeError> {
         let length = u32::try_from(packet.len()).ok().filter(|length| *length < 1 << 24);
-        let length = length.ok_or_else(|| Fault::new("the question is too long"))?.to_le_bytes();
+        let length = length.ok_or(ProbeError::QueryTooLong)?.to_le_bytes();
         let head = [length[0], length[1], length[2], self.next];
         self.next = self.next.wrapping_add(1);
-        self.wire.send([&head, packet].concat()).await
+        self.connection.send([&head, packet].concat()).await
     }
 
-    async fn greeting(&mut self) -> Result<Greeting, Fault> {
+    async fn greeting(&mut self) -> Result<Greeting, ProbeError> {
         let packet = self.packet().await?;
         let mut rest = &*packet;
         if rest.try_get_u8()? != 10 {
-            return Err(Fault::of("SERVER_ANSWER", "it does not speak MySQL's protocol"));
+            return Err(ProbeError::WrongProtocol { protocol: "MySQL's protocol" });
         }
         text(&mut rest)?;
         take(&mut rest, 4)?;
@@ -126,7 +136,7 @@ impl MySql {
         Ok(Greeting { flags: u32::from(high) << 16 | u32::from(low), salt, plugin })
     }
 
-    async fn login(&mut self, target: &Target, flags: u32, greeting: Greeting) -> Result<(), Fault> {
+    async fn login(&mut self, target: &Target, flags: u32, greeting: Greeting) -> Result<(), ProbeError> {
         let Greeting { mut salt, mut plugin, .. } = greeting;
         let user = if target.user.is_empty() { "root" } else { &target.user };
         let password = target.password.as_ref().map_or("", |password| password.expose());
@@ -147,9 +157,8 @@ impl MySql {
                 (0xfe, _) => {
                     plugin = text(&mut rest)?;
                     salt = rest.strip_suffix(&[0]).unwrap_or(rest).to_vec();
-                    let proof = proof(&plugin, password, &salt).ok_or_else(|| {
-                        Fault::new(format!("it wants a login by {plugin}, which is not spoken here"))
-                    });
+                    let proof = proof(&plugin, password, &salt)
+                        .ok_or_else(|| MySqlError::UnsupportedAuthPlugin { plugin: plugin.clone() });
                     self.send(&proof?).await?;
                 }
                 // The server remembers the password's hash.
@@ -157,17 +166,15 @@ impl MySql {
                 // It does not, and wants the password itself.
                 (1, [4]) if self.is_encrypted => self.send(&[password.as_bytes(), &[0]].concat()).await?,
                 (1, [4]) => {
-                    return Err(Fault::new(
-                        "it wants the password itself, which is sent only on an encrypted connection: ssl-mode=required",
-                    ));
+                    return Err(MySqlError::PasswordNeedsTls.into());
                 }
-                _ => return Err(Fault::new("it answers the login with something else")),
+                _ => return Err(MySqlError::UnexpectedLoginResponse.into()),
             }
         }
     }
 
     /// Runs a statement, and gives its rows under the names of their columns.
-    async fn run(&mut self, sql: &str) -> Result<(Vec<String>, Vec<Vec<Option<String>>>), Fault> {
+    async fn run(&mut self, sql: &str) -> Result<(Vec<String>, Vec<Vec<Option<String>>>), ProbeError> {
         self.next = 0;
         self.send(&[&[3], sql.as_bytes()].concat()).await?;
         let packet = self.packet().await?;
@@ -200,16 +207,17 @@ impl MySql {
     }
 
     /// Runs a statement, and gives its first row by the names of its columns, in lower case.
-    async fn facts(&mut self, sql: &str) -> Result<BTreeMap<String, String>, Fault> {
+    async fn facts(&mut self, sql: &str) -> Result<BTreeMap<String, String>, ProbeError> {
         let (names, rows) = self.run(sql).await?;
         let row = rows.into_iter().next().unwrap_or_default();
         let cells = names.into_iter().zip(row).filter_map(|(name, cell)| Some((name.to_lowercase(), cell?)));
         Ok(cells.collect())
     }
 
-    async fn judge(&mut self, ask: &mut Ask) -> Result<(), Fault> {
-        let wants_writes = ask.target.option("target_session_attrs").is_some_and(|wish| wish == "read-write");
-        let seen = &mut ask.seen;
+    async fn inspect(&mut self, context: &mut ProbeContext) -> Result<(), ProbeError> {
+        let wants_writes =
+            context.target.option("target_session_attrs").is_some_and(|requested| requested == "read-write");
+        let result = &mut context.result;
         let state = self
             .facts("select @@version as version, @@max_connections as most, @@read_only as only_reads")
             .await?;
@@ -218,28 +226,34 @@ impl MySql {
         let is_reading = text(&state, "only_reads") != "0";
         let version = text(&state, "version");
         let name = if version.contains("MariaDB") { "" } else { "MySQL " };
-        seen.learn(format!("{name}{version}{}", if is_reading { ", only reads" } else { "" }));
+        result.add_fact(format!("{name}{version}{}", if is_reading { ", only reads" } else { "" }));
         if wants_writes && is_reading {
-            seen.find("SERVER_READ_ONLY", "it only reads, and one for writes is asked for");
+            result.add_finding("SERVER_READ_ONLY", "it only reads, and one for writes is asked for");
         }
         let used = self.facts("show global status like 'Threads_connected'").await?;
         let number = |text: String| text.parse::<u64>().unwrap_or_default();
-        seen.connections(number(text(&used, "value")), number(text(&state, "most")), "");
-        self.judge_replica(is_reading, seen).await
+        result.check_connections(number(text(&used, "value")), number(text(&state, "most")), "");
+        self.inspect_replica(is_reading, result).await
     }
 
-    async fn judge_replica(&mut self, is_reading: bool, seen: &mut Seen) -> Result<(), Fault> {
+    async fn inspect_replica(
+        &mut self,
+        is_reading: bool,
+        result: &mut ProbeResult,
+    ) -> Result<(), ProbeError> {
         // The statement has two names, of which old and new releases know one each.
         let facts = match self.facts("show replica status").await {
-            Err(fault) if fault.reason.contains("syntax") => self.facts("show slave status").await,
+            Err(ProbeError::Server { message, .. }) if message.contains("syntax") => {
+                self.facts("show slave status").await
+            }
             other => other,
         };
         let facts = match facts {
             Ok(facts) => facts,
             // Who may not see it is no replica's application, unless the server only reads.
             Err(_) if !is_reading => return Ok(()),
-            Err(fault) => {
-                seen.miss(format!("whether it follows its source: {}", fault.reason));
+            Err(error) => {
+                result.add_unknown(format!("whether it follows its source: {error}"));
                 return Ok(());
             }
         };
@@ -256,11 +270,11 @@ impl MySql {
         if stopped {
             let error = [either("last_io_error", ""), either("last_sql_error", "")].concat();
             let why = if error.is_empty() { "somebody stopped it" } else { &error };
-            seen.find("SERVER_REPLICATION", format!("it does not follow its source: {why}"));
+            result.add_finding("SERVER_REPLICATION", format!("it does not follow its source: {why}"));
         } else if let Ok(behind) = behind
             && behind > LAG_MAX
         {
-            seen.find_as(
+            result.add_finding_as(
                 "SERVER_REPLICATION",
                 Outcome::Warn,
                 format!("it is {} behind its source", span(behind)),
@@ -271,35 +285,35 @@ impl MySql {
 }
 
 impl Session for MySql {
-    fn query<'a>(&'a mut self, question: &'a str) -> Answering<'a, String> {
+    fn query<'a>(&'a mut self, query: &'a str) -> ProbeFuture<'a, String> {
         Box::pin(async move {
-            if question.is_empty() {
+            if query.is_empty() {
                 let answer = rows(&self.run("select 1").await?.1);
                 return if answer == "1" {
                     Ok(answer)
                 } else {
-                    Err(Fault::new("it answers otherwise than 1 to: select 1"))
+                    Err(ProbeError::WrongResponse { query: "select 1", expected: "1" })
                 };
             }
             // The server takes one statement, because CLIENT_MULTI_STATEMENTS is not among our capabilities.
-            super::read_only::check(question)?;
+            super::read_only::check(query)?;
             // Some statements end a transaction before they write, so all that follow only read.
             self.run("set session transaction read only").await?;
-            Ok(rows(&self.run(question).await?.1))
+            Ok(rows(&self.run(query).await?.1))
         })
     }
 
-    fn change<'a>(&'a mut self, statement: &'a str) -> Answering<'a, String> {
+    fn execute<'a>(&'a mut self, statement: &'a str) -> ProbeFuture<'a, String> {
         Box::pin(async move { Ok(rows(&self.run(statement).await?.1)) })
     }
 
-    fn examine<'a>(&'a mut self, ask: &'a mut Ask) -> Answering<'a, ()> {
-        Box::pin(self.judge(ask))
+    fn examine<'a>(&'a mut self, context: &'a mut ProbeContext) -> ProbeFuture<'a, ()> {
+        Box::pin(self.inspect(context))
     }
 }
 
 /// Reads a number of variable length; none stands for NULL.
-fn length(rest: &mut &[u8]) -> Result<Option<u64>, Fault> {
+fn length(rest: &mut &[u8]) -> Result<Option<u64>, ProbeError> {
     Ok(match rest.try_get_u8()? {
         0xfb => None,
         0xfc => Some(rest.try_get_u16_le()?.into()),
@@ -309,14 +323,14 @@ fn length(rest: &mut &[u8]) -> Result<Option<u64>, Fault> {
     })
 }
 
-fn cell(rest: &mut &[u8]) -> Result<Option<String>, Fault> {
+fn cell(rest: &mut &[u8]) -> Result<Option<String>, ProbeError> {
     let length = length(rest)?.map(|length| usize::try_from(length).unwrap_or(usize::MAX));
     let text = length.map(|length| take(rest, length)).transpose()?;
     Ok(text.map(|text| String::from_utf8_lossy(text).into_owned()))
 }
 
 /// Reads why the server refuses something.
-fn refusal(packet: &[u8]) -> Fault {
+fn server_error(packet: &[u8]) -> ProbeError {
     let mut rest = packet.get(1..).unwrap_or_default();
     let number = rest.try_get_u16_le().unwrap_or_default();
     let text = String::from_utf8_lossy(rest);
@@ -324,14 +338,14 @@ fn refusal(packet: &[u8]) -> Fault {
     let message = text.strip_prefix('#').and_then(|text| text.get(5..)).unwrap_or(&text);
     let code = match number {
         // `ER_CON_COUNT_ERROR`, `ER_TOO_MANY_USER_CONNECTIONS`, `ER_USER_LIMIT_REACHED`.
-        1040 | 1203 | 1226 => "SERVER_CONNECTIONS",
-        1053 => "SERVER_NOT_READY",
-        1021 | 1114 => "SERVER_DISK",
-        1044 | 1045 | 1130 | 1698 => "SERVER_LOGIN",
-        1049 => "SERVER_ANSWER",
-        _ => "",
+        1040 | 1203 | 1226 => Some("SERVER_CONNECTIONS"),
+        1053 => Some("SERVER_NOT_READY"),
+        1021 | 1114 => Some("SERVER_DISK"),
+        1044 | 1045 | 1130 | 1698 => Some("SERVER_LOGIN"),
+        1049 => Some("SERVER_ANSWER"),
+        _ => None,
     };
-    Fault::of(code, message)
+    ProbeError::Server { code, message: message.to_owned() }
 }
 
 /// Proves the knowledge of a password without sending it, as far as the way is known.

@@ -1,20 +1,20 @@
 //! NATS: <https://docs.nats.io/reference/reference-protocols/nats-protocol>.
 
-use super::http::Http;
-use super::{Answering, Protocol, Session, scheme};
-use crate::connection::Wire;
-use crate::context::Ask;
-use crate::error::Fault;
+use super::http::HttpClient;
+use super::{ProbeFuture, Protocol, Session, scheme};
+use crate::connection::Connection;
+use crate::context::ProbeContext;
+use crate::error::ProbeError;
 use crate::format::bytes;
-use crate::result::{Phase, Seen};
-use crate::target::{Encryption, Target};
+use crate::result::{Phase, ProbeResult};
+use crate::target::{Target, TlsMode};
 use object::{Value, json, value};
 
 pub(super) static PROTOCOL: Protocol = Protocol {
     prefix: "",
-    schemes: &[scheme("nats", 4222, Encryption::Never)],
+    schemes: &[scheme("nats", 4222, TlsMode::Disabled)],
     proves: "NATS lets in and answers, and its JetStream, if it has one, takes requests",
-    question: "a subject and a message, such as greet me: the answer is the first reply",
+    query: "a subject and a message, such as greet me: the answer is the first reply",
     options: &[
         ("tls", "true: encrypted, even if the server does not insist"),
         (
@@ -24,40 +24,50 @@ pub(super) static PROTOCOL: Protocol = Protocol {
     ],
     password_variable: "",
     needs_host: true,
-    open: |ask| Box::pin(open(ask)),
+    open: |context| Box::pin(open(context)),
 };
 
 struct Nats {
-    wire: Wire,
+    connection: Connection,
     info: Value,
 }
 
-async fn open(ask: &mut Ask) -> Result<Box<dyn Session>, Fault> {
-    let target = ask.target.clone();
-    let mut wire = ask.connect().await?;
-    let info = ask.phase(Phase::Login, info(&mut wire)).await?;
-    let wish = target.encryption()?;
-    if wish != Encryption::Never || info["tls_required"] == true {
-        let wish = if wish == Encryption::Never { Encryption::Proven } else { wish };
-        wire = ask.secure(wire, wish, &[]).await?;
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum NatsError {
+    #[error("its answer has no length")]
+    MissingLength,
+    #[error("its answer is cut")]
+    TruncatedHeaders,
+    #[error("nobody answers on the subject {subject}")]
+    NoResponders { subject: String },
+}
+
+async fn open(context: &mut ProbeContext) -> Result<Box<dyn Session>, ProbeError> {
+    let target = context.target.clone();
+    let mut connection = context.connect().await?;
+    let info = context.phase(Phase::Login, info(&mut connection)).await?;
+    let requested = target.tls_mode()?;
+    if requested != TlsMode::Disabled || info["tls_required"] == true {
+        let requested = if requested == TlsMode::Disabled { TlsMode::Verified } else { requested };
+        connection = context.start_tls(connection, requested, &[]).await?;
     }
-    let mut session = Nats { wire, info };
-    ask.phase(Phase::Login, session.login(&target)).await?;
+    let mut session = Nats { connection, info };
+    context.phase(Phase::Login, session.login(&target)).await?;
     Ok(Box::new(session))
 }
 
 /// Reads what the server says first.
-async fn info(wire: &mut Wire) -> Result<Value, Fault> {
-    let line = wire.line().await?;
-    let said = line.strip_prefix("INFO ").and_then(|said| json::parse(said.as_bytes()).ok());
-    said.ok_or_else(|| match line.strip_prefix("-ERR") {
-        Some(error) => refusal(error),
-        None => Fault::of("SERVER_ANSWER", "it does not speak NATS's protocol"),
+async fn info(connection: &mut Connection) -> Result<Value, ProbeError> {
+    let line = connection.line().await?;
+    let message = line.strip_prefix("INFO ").and_then(|message| json::parse(message.as_bytes()).ok());
+    message.ok_or_else(|| match line.strip_prefix("-ERR") {
+        Some(error) => server_error(error),
+        None => ProbeError::WrongProtocol { protocol: "NATS's protocol" },
     })
 }
 
 impl Nats {
-    async fn login(&mut self, target: &Target) -> Result<(), Fault> {
+    async fn login(&mut self, target: &Target) -> Result<(), ProbeError> {
         let mut options = value!({
             "verbose": false, "pedantic": false, "name": "seaworthy", "lang": "rust", "version": "1", "protocol": 1,
             "headers": true, "no_responders": true,
@@ -71,22 +81,22 @@ impl Nats {
                 }
             }
         }
-        self.wire.send(format!("CONNECT {options}\r\n")).await?;
+        self.connection.send(format!("CONNECT {options}\r\n")).await?;
         self.ping().await
     }
 
-    async fn ping(&mut self) -> Result<(), Fault> {
-        self.wire.send("PING\r\n").await?;
+    async fn ping(&mut self) -> Result<(), ProbeError> {
+        self.connection.send("PING\r\n").await?;
         self.wait("PONG").await.map(drop)
     }
 
     /// Reads lines until one begins with a word, and gives it.
-    async fn wait(&mut self, word: &str) -> Result<String, Fault> {
+    async fn wait(&mut self, word: &str) -> Result<String, ProbeError> {
         loop {
-            let line = self.wire.line().await?;
+            let line = self.connection.line().await?;
             match line.split_once(' ').map_or(line.as_str(), |(word, _)| word) {
-                "PING" => self.wire.send("PONG\r\n").await?,
-                "-ERR" => return Err(refusal(&line["-ERR".len()..])),
+                "PING" => self.connection.send("PONG\r\n").await?,
+                "-ERR" => return Err(server_error(&line["-ERR".len()..])),
                 found if found == word || word == "MSG" && found == "HMSG" => return Ok(line),
                 _ => {}
             }
@@ -94,103 +104,109 @@ impl Nats {
     }
 
     /// Publishes a message, and gives the first reply; none if nobody listens.
-    async fn request(&mut self, subject: &str, message: &str) -> Result<Option<String>, Fault> {
+    async fn request(&mut self, subject: &str, message: &str) -> Result<Option<String>, ProbeError> {
         // A subject of our own, for replies to nobody else.
         let inbox = format!("_INBOX.{}.{}", self.info["server_id"].str(), self.info["client_id"]);
         let length = message.len();
-        let ask = format!("SUB {inbox} 1\r\nUNSUB 1 1\r\nPUB {subject} {inbox} {length}\r\n{message}\r\n");
-        self.wire.send(ask).await?;
+        let commands =
+            format!("SUB {inbox} 1\r\nUNSUB 1 1\r\nPUB {subject} {inbox} {length}\r\n{message}\r\n");
+        self.connection.send(commands).await?;
         let head = self.wait("MSG").await?;
         // Behind the subject and our number come the lengths, of headers first if there are any.
         let mut lengths = head.split(' ').rev().map_while(|word| word.parse::<usize>().ok());
-        let whole = lengths.next().ok_or_else(|| Fault::new("its answer has no length"))?;
-        let text = self.wire.bytes(whole.saturating_add(2)).await?;
+        let whole = lengths.next().ok_or(NatsError::MissingLength)?;
+        let text = self.connection.bytes(whole.saturating_add(2)).await?;
         if !head.starts_with("HMSG") {
             return Ok(Some(String::from_utf8_lossy(&text[..whole]).into_owned()));
         }
         let headers = lengths.next().unwrap_or_default();
-        let (headers, text) =
-            text[..whole].split_at_checked(headers).ok_or_else(|| Fault::new("its answer is cut"))?;
+        let (headers, text) = text[..whole].split_at_checked(headers).ok_or(NatsError::TruncatedHeaders)?;
         let is_nobody = headers.starts_with(b"NATS/1.0 503");
         Ok((!is_nobody).then(|| String::from_utf8_lossy(text).into_owned()))
     }
 
-    async fn judge(&mut self, ask: &mut Ask) -> Result<(), Fault> {
-        ask.seen.learn(format!("NATS {}", self.info["version"].str()));
+    async fn inspect(&mut self, context: &mut ProbeContext) -> Result<(), ProbeError> {
+        context.result.add_fact(format!("NATS {}", self.info["version"].str()));
         if self.info["jetstream"] == true {
             match self.request("$JS.API.INFO", "").await? {
-                Some(said) => judge_streams(&json::parse(said.as_bytes()).unwrap_or_default(), &mut ask.seen),
-                None => ask.seen.find("SERVER_MEMBERS", "its JetStream answers nobody: it has no leader"),
+                Some(message) => inspect_jetstream(
+                    &json::parse(message.as_bytes()).unwrap_or_default(),
+                    &mut context.result,
+                ),
+                None => context
+                    .result
+                    .add_finding("SERVER_MEMBERS", "its JetStream answers nobody: it has no leader"),
             }
         }
-        let Some(port) = ask.target.number("monitoring")? else { return Ok(()) };
+        let Some(port) = context.target.number("monitoring")? else { return Ok(()) };
         let port = u16::try_from(port)
-            .map_err(|_| Fault::new(format!("the option monitoring={port} is no port")))?;
-        let mut api = Http::beside(ask, port).await?;
+            .map_err(|_| ProbeError::InvalidPortOption { option: "monitoring", value: port })?;
+        let mut api = HttpClient::on_port(context, port).await?;
         let health = json::parse(&api.get("/healthz").await?.body).unwrap_or_default();
         if health["status"] != "ok" {
             let why = [health["status"].str(), health["error"].str()].join(" ");
-            ask.seen.find("SERVER_ANSWER", format!("it says of its health: {}", why.trim()));
+            context.result.add_finding("SERVER_ANSWER", format!("it says of its health: {}", why.trim()));
         }
         let state = json::parse(&api.get("/varz").await?.body).unwrap_or_default();
         if let (Some(used), Some(limit)) = (state["connections"].as_i64(), state["max_connections"].as_i64())
         {
-            ask.seen.connections(used.unsigned_abs(), limit.unsigned_abs(), "");
+            context.result.check_connections(used.unsigned_abs(), limit.unsigned_abs(), "");
         }
         Ok(())
     }
 }
 
 /// Judges what JetStream says of this account: <https://docs.nats.io/reference/reference-protocols/nats_api_reference>.
-fn judge_streams(said: &Value, seen: &mut Seen) {
-    let error = &said["error"];
+fn inspect_jetstream(message: &Value, result: &mut ProbeResult) {
+    let error = &message["error"];
     if error["err_code"] == 10039 {
         // The account has no JetStream, which is nothing wrong.
         return;
     }
     if !error.is_null() {
-        return seen.find(
+        return result.add_finding(
             "SERVER_MEMBERS",
             format!("its JetStream refuses requests: {}", error["description"].str()),
         );
     }
     for (kind, code) in [("memory", "SERVER_MEMORY"), ("storage", "SERVER_DISK")] {
-        let (used, limit) = (said[kind].int().unsigned_abs(), said["limits"][&*format!("max_{kind}")].int());
+        let (used, limit) =
+            (message[kind].int().unsigned_abs(), message["limits"][&*format!("max_{kind}")].int());
         // A limit below 1 is none.
         let Some(limit) = u64::try_from(limit).ok().filter(|limit| *limit > 0) else { continue };
         let text = format!("JetStream uses {} of {} {kind}", bytes(used), bytes(limit));
-        if used * 10 >= limit * 9 { seen.find(code, text) } else { seen.learn(text) }
+        if used * 10 >= limit * 9 { result.add_finding(code, text) } else { result.add_fact(text) }
     }
 }
 
-fn refusal(text: &str) -> Fault {
+fn server_error(text: &str) -> ProbeError {
     let text = text.trim().trim_matches('\'');
     let lower = text.to_lowercase();
     let code = match () {
-        () if lower.contains("authoriz") || lower.contains("authentic") => "SERVER_LOGIN",
+        () if lower.contains("authoriz") || lower.contains("authentic") => Some("SERVER_LOGIN"),
         () if lower.contains("maximum connections") || lower.contains("maximum account") => {
-            "SERVER_CONNECTIONS"
+            Some("SERVER_CONNECTIONS")
         }
-        () if lower.contains("secure connection") => "SERVER_TLS",
-        () => "",
+        () if lower.contains("secure connection") => Some("SERVER_TLS"),
+        () => None,
     };
-    Fault::of(code, text)
+    ProbeError::Server { code, message: text.to_owned() }
 }
 
 impl Session for Nats {
-    fn query<'a>(&'a mut self, question: &'a str) -> Answering<'a, String> {
+    fn query<'a>(&'a mut self, query: &'a str) -> ProbeFuture<'a, String> {
         Box::pin(async move {
-            if question.is_empty() {
+            if query.is_empty() {
                 self.ping().await?;
                 return Ok("PONG".to_owned());
             }
-            let (subject, message) = question.split_once(char::is_whitespace).unwrap_or((question, ""));
+            let (subject, message) = query.split_once(char::is_whitespace).unwrap_or((query, ""));
             let reply = self.request(subject, message).await?;
-            reply.ok_or_else(|| Fault::new(format!("nobody answers on the subject {subject}")))
+            reply.ok_or_else(|| NatsError::NoResponders { subject: subject.to_owned() }.into())
         })
     }
 
-    fn examine<'a>(&'a mut self, ask: &'a mut Ask) -> Answering<'a, ()> {
-        Box::pin(self.judge(ask))
+    fn examine<'a>(&'a mut self, context: &'a mut ProbeContext) -> ProbeFuture<'a, ()> {
+        Box::pin(self.inspect(context))
     }
 }

@@ -3,12 +3,12 @@
 mod contract;
 mod schema;
 
-use super::http::{Http, path};
-use super::{Answering, Protocol, Session};
-use crate::context::Ask;
-use crate::error::Fault;
+use super::http::{HttpClient, path};
+use super::{ProbeFuture, Protocol, Session};
+use crate::context::ProbeContext;
+use crate::error::ProbeError;
 use crate::format::counted;
-use crate::result::Seen;
+use crate::result::ProbeResult;
 use crate::target::Target;
 use object::{Value, json, yaml};
 use std::sync::Arc;
@@ -17,11 +17,11 @@ pub(super) static PROTOCOL: Protocol = Protocol {
     prefix: "openapi:",
     schemes: &[],
     proves: "an interface answers as its OpenAPI document says, and that breaks with no earlier one (--contract)",
-    question: "a place in the document, such as /info/version",
+    query: "a place in the document, such as /info/version",
     options: &[],
     password_variable: "",
     needs_host: true,
-    open: |ask| Box::pin(open(ask)),
+    open: |context| Box::pin(open(context)),
 };
 
 /// How many requests are tried out: those that only read, and need nothing that the document does not give.
@@ -29,74 +29,100 @@ const REQUESTS_MAX: usize = 20;
 /// How many breaks with a contract are told one by one.
 const BREAKS_MAX: usize = 10;
 
-struct Interface {
-    http: Http,
+struct OpenApiSession {
+    http: HttpClient,
     target: Arc<Target>,
     document: Value,
 }
 
-async fn open(ask: &mut Ask) -> Result<Box<dyn Session>, Fault> {
-    let (http, target) = (Http::open(ask, true).await?, ask.target.clone());
-    Ok(Box::new(Interface { http, target, document: Value::Null }))
+/// The reason why a text is not a usable OpenAPI document.
+#[derive(Debug, thiserror::Error)]
+pub enum ContractError {
+    #[error(transparent)]
+    NotUtf8(#[from] std::str::Utf8Error),
+    #[error(transparent)]
+    Syntax(#[from] yaml::YamlError),
+    #[error("it is no OpenAPI document of version 3")]
+    UnsupportedVersion,
+    #[error("only openapi: has a contract")]
+    WrongProtocol,
+}
+
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum OpenApiError {
+    #[error(transparent)]
+    InvalidDocument(ContractError),
+    #[error("the document has nothing at {pointer}")]
+    PointerNotFound { pointer: String },
+}
+
+async fn open(context: &mut ProbeContext) -> Result<Box<dyn Session>, ProbeError> {
+    let (http, target) = (HttpClient::open(context, true).await?, context.target.clone());
+    Ok(Box::new(OpenApiSession { http, target, document: Value::Null }))
 }
 
 /// Reads an OpenAPI document, in JSON or YAML.
 ///
 /// # Errors
 /// When it is none.
-pub(crate) fn read(text: &[u8]) -> Result<Value, String> {
-    let parsed = json::parse(text).or_else(|_| {
-        let text = std::str::from_utf8(text).map_err(|error| error.to_string())?;
-        yaml::parse(text).map_err(|error| error.to_string())
-    })?;
+pub(crate) fn read(text: &[u8]) -> Result<Value, ContractError> {
+    let parsed =
+        json::parse(text).or_else(|_| Ok::<_, ContractError>(yaml::parse(std::str::from_utf8(text)?)?))?;
     let version = parsed["openapi"].as_str().unwrap_or_default();
     if !version.starts_with("3.") {
-        return Err("it is no OpenAPI document of version 3".to_owned());
+        return Err(ContractError::UnsupportedVersion);
     }
     Ok(parsed)
 }
 
-impl Interface {
-    async fn fetch(&mut self, question: &str) -> Result<String, Fault> {
+impl OpenApiSession {
+    async fn fetch(&mut self, query: &str) -> Result<String, ProbeError> {
         let reply = self.http.get(&path(&self.target)).await?;
         reply.check(&self.target)?;
-        self.document = read(&reply.body).map_err(Fault::new)?;
-        let place = if question.is_empty() { "/info/version" } else { question };
+        self.document = read(&reply.body).map_err(OpenApiError::InvalidDocument)?;
+        let pointer = if query.is_empty() { "/info/version" } else { query };
         let found = self
             .document
-            .pointer(place)
-            .ok_or_else(|| Fault::new(format!("the document has nothing at {place}")))?;
+            .pointer(pointer)
+            .ok_or_else(|| OpenApiError::PointerNotFound { pointer: pointer.to_owned() })?;
         Ok(found.as_str().map_or_else(|| found.to_string(), str::to_owned))
     }
 
-    async fn judge(&mut self, ask: &mut Ask) -> Result<(), Fault> {
-        let seen = &mut ask.seen;
+    async fn inspect(&mut self, context: &mut ProbeContext) -> Result<(), ProbeError> {
+        let result = &mut context.result;
         let info = &self.document["info"];
-        seen.learn(format!("{} {}", info["title"].str(), info["version"].str()).trim().to_owned());
+        result.add_fact(format!("{} {}", info["title"].str(), info["version"].str()).trim().to_owned());
         if let Some(contract) = &self.target.contract {
             let breaks = contract::breaks(contract, &self.document);
             for broken in breaks.iter().take(BREAKS_MAX) {
-                seen.find("SERVER_CONTRACT", broken.clone());
+                result.add_finding("SERVER_CONTRACT", broken.clone());
             }
             match breaks.len().saturating_sub(BREAKS_MAX) {
-                0 if breaks.is_empty() => seen.learn("it breaks with nothing of the contract"),
+                0 if breaks.is_empty() => result.add_fact("it breaks with nothing of the contract"),
                 0 => {}
-                more => seen.find("SERVER_CONTRACT", format!("{} more", counted(more as u64, "break"))),
+                more => {
+                    result.add_finding("SERVER_CONTRACT", format!("{} more", counted(more as u64, "break")))
+                }
             }
         }
         let mut tried = 0;
-        for (way, operation) in readable(&self.document).into_iter().take(REQUESTS_MAX) {
+        for (url, operation) in readable(&self.document).into_iter().take(REQUESTS_MAX) {
             tried += 1;
-            self.try_out(&way, &operation, seen).await?;
+            self.check_operation(&url, &operation, result).await?;
         }
-        seen.learn(format!("{} tried out", counted(tried, "request")));
+        result.add_fact(format!("{} tried out", counted(tried, "request")));
         Ok(())
     }
 
     /// Sends a request that only reads, and compares the answer with what the document says of it.
-    async fn try_out(&mut self, way: &str, operation: &Value, seen: &mut Seen) -> Result<(), Fault> {
+    async fn check_operation(
+        &mut self,
+        url: &str,
+        operation: &Value,
+        result: &mut ProbeResult,
+    ) -> Result<(), ProbeError> {
         // Never to another host: the document may name one that is not meant.
-        let reply = self.http.get(&format!("{}{way}", base(&self.document))).await?;
+        let reply = self.http.get(&format!("{}{url}", base(&self.document))).await?;
         let status = reply.status.to_string();
         let class = format!("{}XX", &status[..1]);
         let responses = &operation["responses"];
@@ -107,9 +133,9 @@ impl Interface {
         let Some(response) = response else {
             // Who shows no papers is stopped everywhere, documented or not.
             if !matches!(reply.status, 401 | 403) {
-                seen.find(
+                result.add_finding(
                     "SERVER_CONTRACT",
-                    format!("GET {way} answers {status}, of which its document knows nothing"),
+                    format!("GET {url} answers {status}, of which its document knows nothing"),
                 );
             }
             return Ok(());
@@ -121,17 +147,17 @@ impl Interface {
             return Ok(());
         }
         if !kinds.iter().any(|kind| kind.eq_ignore_ascii_case(&media) || kind.contains('*')) {
-            let title = format!("GET {way} answers in {media:?}, and must in {}", kinds.join(" or "));
-            seen.find("SERVER_CONTRACT", title);
+            let title = format!("GET {url} answers in {media:?}, and must in {}", kinds.join(" or "));
+            result.add_finding("SERVER_CONTRACT", title);
         } else if media.ends_with("json") {
             let body = json::parse(&reply.body);
             let schema = &content[&*media]["schema"];
             let wrong = body.map_or_else(
                 |error| Some(format!("is no JSON: {error}")),
-                |body| schema::flaw(&self.document, schema, &body),
+                |body| schema::first_violation(&self.document, schema, &body),
             );
             if let Some(wrong) = wrong {
-                seen.find("SERVER_CONTRACT", format!("GET {way}: the answer {wrong}"));
+                result.add_finding("SERVER_CONTRACT", format!("GET {url}: the answer {wrong}"));
             }
         }
         Ok(())
@@ -156,7 +182,7 @@ fn readable(document: &Value) -> Vec<(String, Value)> {
         if operation.is_null() {
             return None;
         }
-        let (mut way, mut search) = (path.to_owned(), Vec::new());
+        let (mut url, mut url_query) = (path.to_owned(), Vec::new());
         for parameter in item["parameters"].items().iter().chain(operation["parameters"].items()) {
             let parameter = contract::resolve(document, parameter);
             let schema = contract::resolve(document, &parameter["schema"]);
@@ -165,26 +191,27 @@ fn readable(document: &Value) -> Vec<(String, Value)> {
             let text = value.map(|value| value.as_str().map_or_else(|| value.to_string(), str::to_owned));
             let name = parameter["name"].str();
             match (parameter["in"].str(), text) {
-                ("path", text) => way = way.replace(&format!("{{{name}}}"), &source::escape(&text?)),
+                ("path", text) => url = url.replace(&format!("{{{name}}}"), &source::escape(&text?)),
                 ("query", Some(text)) if parameter["required"] == true => {
-                    search.push(format!("{}={}", source::escape(name), source::escape(&text)));
+                    url_query.push(format!("{}={}", source::escape(name), source::escape(&text)));
                 }
                 _ if parameter["required"] == true => return None,
                 _ => {}
             }
         }
-        let search = if search.is_empty() { String::new() } else { format!("?{}", search.join("&")) };
-        Some((way + &search, operation.clone()))
+        let url_query =
+            if url_query.is_empty() { String::new() } else { format!("?{}", url_query.join("&")) };
+        Some((url + &url_query, operation.clone()))
     };
     contract::entries(&document["paths"]).filter_map(request).collect()
 }
 
-impl Session for Interface {
-    fn query<'a>(&'a mut self, question: &'a str) -> Answering<'a, String> {
-        Box::pin(self.fetch(question))
+impl Session for OpenApiSession {
+    fn query<'a>(&'a mut self, query: &'a str) -> ProbeFuture<'a, String> {
+        Box::pin(self.fetch(query))
     }
 
-    fn examine<'a>(&'a mut self, ask: &'a mut Ask) -> Answering<'a, ()> {
-        Box::pin(self.judge(ask))
+    fn examine<'a>(&'a mut self, context: &'a mut ProbeContext) -> ProbeFuture<'a, ()> {
+        Box::pin(self.inspect(context))
     }
 }

@@ -2,13 +2,13 @@
 
 use super::codec::{ROWS_MAX, rows, take, text};
 use super::scram::{SHA_256, Scram};
-use super::{Answering, Protocol, Session, scheme};
-use crate::connection::Wire;
-use crate::context::Ask;
-use crate::error::Fault;
+use super::{ProbeFuture, Protocol, Session, scheme};
+use crate::connection::Connection;
+use crate::context::ProbeContext;
+use crate::error::ProbeError;
 use crate::format::{bytes, span};
-use crate::result::{Phase, Seen};
-use crate::target::{Encryption, Target};
+use crate::result::{Phase, ProbeResult};
+use crate::target::{Target, TlsMode};
 use ::bytes::Buf;
 use md5::{Digest, Md5};
 use redact::Secret;
@@ -17,12 +17,9 @@ use std::time::Duration;
 
 pub(super) static PROTOCOL: Protocol = Protocol {
     prefix: "",
-    schemes: &[
-        scheme("postgres", 5432, Encryption::IfOffered),
-        scheme("postgresql", 5432, Encryption::IfOffered),
-    ],
+    schemes: &[scheme("postgres", 5432, TlsMode::Preferred), scheme("postgresql", 5432, TlsMode::Preferred)],
     proves: "PostgreSQL lets in, answers, has connections left, and its replicas follow",
-    question: "one SQL query, run in a read-only transaction",
+    query: "one SQL query, run in a read-only transaction",
     options: &[
         ("sslmode", "as libpq has it; prefer unless it is given"),
         ("target_session_attrs", "read-write: the server must take writes"),
@@ -30,7 +27,7 @@ pub(super) static PROTOCOL: Protocol = Protocol {
     ],
     password_variable: "PGPASSWORD",
     needs_host: true,
-    open: |ask| Box::pin(open(ask)),
+    open: |context| Box::pin(open(context)),
 };
 
 /// A number that no version of the protocol has: the wish to encrypt.
@@ -45,32 +42,48 @@ const RETAINED_BYTES_MAX: i64 = 1 << 30;
 const AGE_MAX: i64 = 1_500_000_000;
 
 struct Postgres {
-    wire: Wire,
+    connection: Connection,
 }
 
-async fn open(ask: &mut Ask) -> Result<Box<dyn Session>, Fault> {
-    let target = ask.target.clone();
-    let encryption = target.encryption()?;
-    let mut wire = ask.connect().await?;
-    if encryption != Encryption::Never {
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum PostgresError {
+    #[error("it wants a password, and none was given")]
+    PasswordRequired,
+    #[error("it wants a way to log in that is not spoken here")]
+    UnsupportedSaslMechanism,
+    #[error("it wants Kerberos or another login that is not spoken here")]
+    UnsupportedAuthentication,
+    #[error("it goes on with no login")]
+    UnexpectedSaslMessage,
+    #[error("the server ended SCRAM authentication without proving that it knows the password")]
+    MissingScramProof,
+    #[error("it does not speak PostgreSQL's protocol")]
+    InvalidMessageLength,
+}
+
+async fn open(context: &mut ProbeContext) -> Result<Box<dyn Session>, ProbeError> {
+    let target = context.target.clone();
+    let tls_mode = target.tls_mode()?;
+    let mut connection = context.connect().await?;
+    if tls_mode != TlsMode::Disabled {
         let offer = async {
-            wire.send(WANTS_TLS).await?;
-            wire.byte().await
+            connection.send(WANTS_TLS).await?;
+            connection.byte().await
         };
-        match ask.phase(Phase::Tls, offer).await? {
-            b'S' => wire = ask.secure(wire, encryption, &[b"postgresql"]).await?,
-            b'N' if encryption == Encryption::IfOffered => ask.seen.learn("not encrypted"),
-            b'N' => return Err(Fault::of("SERVER_TLS", "it offers no encryption")),
-            _ => return Err(Fault::of("SERVER_ANSWER", "it does not speak PostgreSQL's protocol")),
+        match context.phase(Phase::Tls, offer).await? {
+            b'S' => connection = context.start_tls(connection, tls_mode, &[b"postgresql"]).await?,
+            b'N' if tls_mode == TlsMode::Preferred => context.result.add_fact("not encrypted"),
+            b'N' => return Err(ProbeError::TlsNotOffered),
+            _ => return Err(ProbeError::WrongProtocol { protocol: "PostgreSQL's protocol" }),
         }
     }
-    let mut session = Postgres { wire };
-    ask.phase(Phase::Login, session.login(&target)).await?;
+    let mut session = Postgres { connection };
+    context.phase(Phase::Login, session.login(&target)).await?;
     Ok(Box::new(session))
 }
 
 impl Postgres {
-    async fn login(&mut self, target: &Target) -> Result<(), Fault> {
+    async fn login(&mut self, target: &Target) -> Result<(), ProbeError> {
         let user = if target.user.is_empty() { "postgres" } else { &target.user };
         let database = if target.path.is_empty() { user.to_owned() } else { source::unescape(&target.path) };
         let mut start = VERSION_3.to_vec();
@@ -86,26 +99,26 @@ impl Postgres {
             let mut rest = &*body;
             match kind {
                 b'R' => {}
-                b'E' => return Err(refusal(&body)),
-                b'Z' if scram.is_some() => return Err(without_proof()),
+                b'E' => return Err(server_error(&body)),
+                b'Z' if scram.is_some() => return Err(PostgresError::MissingScramProof.into()),
                 b'Z' => return Ok(()),
                 _ => continue,
             }
             let wants = rest.try_get_u32()?;
             // Once SCRAM has begun, the server can neither skip its proof nor ask for the password in another way.
             if scram.is_some() && !matches!(wants, 11 | 12) {
-                return Err(without_proof());
+                return Err(PostgresError::MissingScramProof.into());
             }
             if wants == 0 {
                 continue;
             }
-            let password = given.ok_or_else(|| Fault::new("it wants a password, and none was given"))?;
+            let password = given.ok_or(PostgresError::PasswordRequired)?;
             let answer = match wants {
                 3 => [password.expose().as_bytes(), &[0]].concat(),
                 5 => salted(user, password, take(&mut rest, 4)?),
                 10 => {
                     if !rest.split(|byte| *byte == 0).any(|name| name == SHA_256.name.as_bytes()) {
-                        return Err(Fault::new("it wants a way to log in that is not spoken here"));
+                        return Err(PostgresError::UnsupportedSaslMechanism.into());
                     }
                     // The server takes the name of its startup message, whatever stands here.
                     let begun = scram.insert(Scram::new(&SHA_256, "", Some(password)));
@@ -114,58 +127,57 @@ impl Postgres {
                     [SHA_256.name.as_bytes(), &[0], &length, first.as_bytes()].concat()
                 }
                 11 | 12 => {
-                    let begun = scram.as_mut().ok_or_else(|| Fault::new("it goes on with no login"))?;
-                    let said = String::from_utf8_lossy(rest);
+                    let begun = scram.as_mut().ok_or(PostgresError::UnexpectedSaslMessage)?;
+                    let message = String::from_utf8_lossy(rest);
                     if wants == 12 {
-                        begun.check(&said)?;
+                        begun.check(&message)?;
                         // The password is proven; a second question for it would be another's.
                         (given, scram) = (None, None);
                         continue;
                     }
-                    begun.answer(&said)?.into_bytes()
+                    begun.answer(&message)?.into_bytes()
                 }
-                _ => return Err(Fault::new("it wants Kerberos or another login that is not spoken here")),
+                _ => return Err(PostgresError::UnsupportedAuthentication.into()),
             };
             self.send(Some(b'p'), &answer).await?;
         }
     }
 
-    async fn send(&mut self, kind: Option<u8>, body: &[u8]) -> Result<(), Fault> {
-        self.wire.send(frame(kind, body)?).await
+    async fn send(&mut self, kind: Option<u8>, body: &[u8]) -> Result<(), ProbeError> {
+        self.connection.send(frame(kind, body)?).await
     }
 
-    async fn message(&mut self) -> Result<(u8, Vec<u8>), Fault> {
-        let kind = self.wire.byte().await?;
-        let length = self.wire.bytes(4).await?.as_slice().get_u32() as usize;
-        let body =
-            length.checked_sub(4).ok_or_else(|| Fault::new("it does not speak PostgreSQL's protocol"))?;
-        Ok((kind, self.wire.bytes(body).await?))
+    async fn message(&mut self) -> Result<(u8, Vec<u8>), ProbeError> {
+        let kind = self.connection.byte().await?;
+        let length = self.connection.bytes(4).await?.as_slice().get_u32() as usize;
+        let body = length.checked_sub(4).ok_or(PostgresError::InvalidMessageLength)?;
+        Ok((kind, self.connection.bytes(body).await?))
     }
 
     /// Runs statements, and gives the rows of all of them.
-    async fn run(&mut self, sql: &str) -> Result<Vec<Vec<Option<String>>>, Fault> {
+    async fn run(&mut self, sql: &str) -> Result<Vec<Vec<Option<String>>>, ProbeError> {
         self.send(Some(b'Q'), &[sql.as_bytes(), &[0]].concat()).await?;
         self.rows().await
     }
 
     /// Runs one statement through the extended protocol, in which the server refuses a text with several.
-    async fn run_one(&mut self, sql: &str) -> Result<Vec<Vec<Option<String>>>, Fault> {
+    async fn run_one(&mut self, sql: &str) -> Result<Vec<Vec<Option<String>>>, ProbeError> {
         // Parse, Bind, Execute and Sync: unnamed, without parameters, all rows as text.
         let parse = [&[0], sql.as_bytes(), &[0; 3]].concat();
         let messages = [(b'P', &parse[..]), (b'B', &[0; 8]), (b'E', &[0; 5]), (b'S', &[])];
         let frames =
             messages.iter().map(|(kind, body)| frame(Some(*kind), body)).collect::<Result<Vec<_>, _>>()?;
-        self.wire.send(frames.concat()).await?;
+        self.connection.send(frames.concat()).await?;
         self.rows().await
     }
 
-    async fn rows(&mut self) -> Result<Vec<Vec<Option<String>>>, Fault> {
+    async fn rows(&mut self) -> Result<Vec<Vec<Option<String>>>, ProbeError> {
         let (mut rows, mut refused) = (Vec::new(), None);
         loop {
             let (kind, body) = self.message().await?;
             match kind {
                 b'D' if rows.len() < ROWS_MAX => rows.push(row(&body)?),
-                b'E' => refused = Some(refusal(&body)),
+                b'E' => refused = Some(server_error(&body)),
                 b'Z' => return refused.map_or(Ok(rows), Err),
                 _ => {}
             }
@@ -173,29 +185,36 @@ impl Postgres {
     }
 
     /// Asks for one row.
-    async fn facts(&mut self, sql: &str) -> Result<Vec<Option<String>>, Fault> {
+    async fn facts(&mut self, sql: &str) -> Result<Vec<Option<String>>, ProbeError> {
         Ok(self.run(sql).await?.into_iter().next().unwrap_or_default())
     }
 
-    async fn judge(&mut self, ask: &mut Ask) -> Result<(), Fault> {
-        let target = ask.target.clone();
-        let seen = &mut ask.seen;
+    async fn inspect(&mut self, context: &mut ProbeContext) -> Result<(), ProbeError> {
+        let target = context.target.clone();
+        let result = &mut context.result;
         let facts = self.facts(STATE).await?;
         let text = |at: usize| facts.get(at).and_then(Option::as_deref).unwrap_or_default();
         let number = |at: usize| text(at).parse::<i64>().unwrap_or_default();
         let is_replica = text(1) == "t";
-        seen.learn(format!("PostgreSQL {}, {}", text(0), if is_replica { "a replica" } else { "primary" }));
+        result.add_fact(format!(
+            "PostgreSQL {}, {}",
+            text(0),
+            if is_replica { "a replica" } else { "primary" }
+        ));
         let wants_writes = target
             .option("target_session_attrs")
-            .is_some_and(|wish| wish == "read-write" || wish == "primary");
+            .is_some_and(|requested| requested == "read-write" || requested == "primary");
         if wants_writes && (is_replica || text(2) == "on") {
-            seen.find("SERVER_READ_ONLY", "it is a replica or only reads, and one for writes is asked for");
+            result.add_finding(
+                "SERVER_READ_ONLY",
+                "it is a replica or only reads, and one for writes is asked for",
+            );
         }
-        seen.connections(number(4).unsigned_abs(), number(3).unsigned_abs(), "");
+        result.check_connections(number(4).unsigned_abs(), number(3).unsigned_abs(), "");
         for (used, limit, whose) in [(6, 5, " to this user"), (8, 7, " to this database")] {
             // A negative limit is none.
             if let Ok(limit) = u64::try_from(number(limit)) {
-                seen.connections(number(used).unsigned_abs(), limit, whose);
+                result.check_connections(number(used).unsigned_abs(), limit, whose);
             }
         }
         if number(9) > AGE_MAX {
@@ -203,47 +222,52 @@ impl Postgres {
                 "its oldest transaction is {} million numbers old; at 2,000 it stops",
                 number(9) / 1_000_000
             );
-            seen.find("SERVER_AGE", title);
+            result.add_finding("SERVER_AGE", title);
         }
-        if is_replica { self.judge_replica(seen).await } else { self.judge_primary(&target, seen).await }
+        if is_replica {
+            self.inspect_replica(result).await
+        } else {
+            self.inspect_primary(&target, result).await
+        }
     }
 
-    async fn judge_replica(&mut self, seen: &mut Seen) -> Result<(), Fault> {
+    async fn inspect_replica(&mut self, result: &mut ProbeResult) -> Result<(), ProbeError> {
         let facts = self.facts(REPLICA).await?;
         let text = |at: usize| facts.get(at).and_then(Option::as_deref).unwrap_or_default();
         // Where nothing is written, the last transaction is old and nothing is missing.
         let behind = Duration::try_from_secs_f64(text(2).parse().unwrap_or_default()).unwrap_or_default();
         if text(0) != "streaming" {
-            seen.find("SERVER_REPLICATION", "it is a replica that receives nothing from its primary");
+            result
+                .add_finding("SERVER_REPLICATION", "it is a replica that receives nothing from its primary");
         } else if text(1) == "f" && behind > LAG_MAX {
             let title = format!("it has not applied what it received for {}", span(behind));
-            seen.find_as("SERVER_REPLICATION", Outcome::Warn, title);
+            result.add_finding_as("SERVER_REPLICATION", Outcome::Warn, title);
         }
         Ok(())
     }
 
-    async fn judge_primary(&mut self, target: &Target, seen: &mut Seen) -> Result<(), Fault> {
+    async fn inspect_primary(&mut self, target: &Target, result: &mut ProbeResult) -> Result<(), ProbeError> {
         let followers = self.run(FOLLOWERS).await?;
         let text = |row: &[Option<String>], at: usize| row.get(at).cloned().flatten().unwrap_or_default();
         let streaming = followers.iter().filter(|row| text(row, 1) == "streaming").count();
         let wanted = target.number("replicas")?.unwrap_or_default();
         if (streaming as u64) < wanted {
-            seen.find("SERVER_REPLICATION", format!("{streaming} of {wanted} replicas follow it"));
+            result.add_finding("SERVER_REPLICATION", format!("{streaming} of {wanted} replicas follow it"));
         } else if streaming > 0 {
-            seen.learn(format!("followed by {}", crate::format::counted(streaming as u64, "replica")));
+            result.add_fact(format!("followed by {}", crate::format::counted(streaming as u64, "replica")));
         }
         for row in &followers {
             let behind =
                 Duration::try_from_secs_f64(text(row, 2).parse().unwrap_or_default()).unwrap_or_default();
             if behind > LAG_MAX {
                 let title = format!("replica {} is {} behind", text(row, 0), span(behind));
-                seen.find_as("SERVER_REPLICATION", Outcome::Warn, title);
+                result.add_finding_as("SERVER_REPLICATION", Outcome::Warn, title);
             }
         }
         let waits = self.facts(SYNCHRONOUS).await?;
         if text(&waits, 0) == "t" {
             let title = "it waits for a synchronous replica at each commit, and none follows";
-            seen.find("SERVER_REPLICATION", title);
+            result.add_finding("SERVER_REPLICATION", title);
         }
         for row in self.run(SLOTS).await? {
             let retained = text(&row, 1).parse::<f64>().unwrap_or_default() as i64;
@@ -251,7 +275,7 @@ impl Postgres {
                 let size = bytes(retained.unsigned_abs());
                 let title =
                     format!("it keeps {size} of its log for slot {}, which nobody reads", text(&row, 0));
-                seen.find("SERVER_LOG_RETAINED", title);
+                result.add_finding("SERVER_LOG_RETAINED", title);
             }
         }
         Ok(())
@@ -301,40 +325,40 @@ const SLOTS: &str = "\
     select slot_name, pg_wal_lsn_diff(pg_current_wal_lsn(), restart_lsn) from pg_replication_slots where not active";
 
 impl Session for Postgres {
-    fn query<'a>(&'a mut self, question: &'a str) -> Answering<'a, String> {
+    fn query<'a>(&'a mut self, query: &'a str) -> ProbeFuture<'a, String> {
         Box::pin(async move {
-            if question.is_empty() {
+            if query.is_empty() {
                 let answer = rows(&self.run("select 1").await?);
                 return if answer == "1" {
                     Ok(answer)
                 } else {
-                    Err(Fault::new("it answers otherwise than 1 to: select 1"))
+                    Err(ProbeError::WrongResponse { query: "select 1", expected: "1" })
                 };
             }
-            super::read_only::check(question)?;
+            super::read_only::check(query)?;
             self.run("begin read only").await?;
-            let answer = self.run_one(question).await;
+            let answer = self.run_one(query).await;
             self.run("rollback").await?;
             Ok(rows(&answer?))
         })
     }
 
-    fn change<'a>(&'a mut self, statement: &'a str) -> Answering<'a, String> {
+    fn execute<'a>(&'a mut self, statement: &'a str) -> ProbeFuture<'a, String> {
         Box::pin(async move { Ok(rows(&self.run(statement).await?)) })
     }
 
-    fn examine<'a>(&'a mut self, ask: &'a mut Ask) -> Answering<'a, ()> {
-        Box::pin(self.judge(ask))
+    fn examine<'a>(&'a mut self, context: &'a mut ProbeContext) -> ProbeFuture<'a, ()> {
+        Box::pin(self.inspect(context))
     }
 }
 
-fn frame(kind: Option<u8>, body: &[u8]) -> Result<Vec<u8>, Fault> {
-    let length = u32::try_from(body.len() + 4).map_err(|_| Fault::new("the question is too long"))?;
+fn frame(kind: Option<u8>, body: &[u8]) -> Result<Vec<u8>, ProbeError> {
+    let length = u32::try_from(body.len() + 4).map_err(|_| ProbeError::QueryTooLong)?;
     Ok(kind.into_iter().chain(length.to_be_bytes()).chain(body.iter().copied()).collect())
 }
 
 /// Reads the columns of a row.
-fn row(body: &[u8]) -> Result<Vec<Option<String>>, Fault> {
+fn row(body: &[u8]) -> Result<Vec<Option<String>>, ProbeError> {
     let mut rest = body;
     let columns = rest.try_get_u16()?;
     let column = |_| {
@@ -345,12 +369,8 @@ fn row(body: &[u8]) -> Result<Vec<Option<String>>, Fault> {
     (0..columns).map(column).collect()
 }
 
-fn without_proof() -> Fault {
-    Fault::new("the server ended SCRAM authentication without proving that it knows the password")
-}
-
 /// Reads why the server refuses something.
-fn refusal(body: &[u8]) -> Fault {
+fn server_error(body: &[u8]) -> ProbeError {
     let mut rest = body;
     let (mut state, mut message) = (String::new(), String::new());
     while let Some(field) = rest.split_off_first().copied().filter(|field| *field != 0) {
@@ -363,15 +383,15 @@ fn refusal(body: &[u8]) -> Fault {
     }
     // The classes of `errcodes.txt`.
     let code = match state.as_str() {
-        "53300" => "SERVER_CONNECTIONS",
-        "57P01" | "57P02" | "57P03" => "SERVER_NOT_READY",
-        "53100" => "SERVER_DISK",
-        "53200" => "SERVER_MEMORY",
-        "28000" | "28P01" => "SERVER_LOGIN",
-        "3D000" | "42501" => "SERVER_ANSWER",
-        _ => "",
+        "53300" => Some("SERVER_CONNECTIONS"),
+        "57P01" | "57P02" | "57P03" => Some("SERVER_NOT_READY"),
+        "53100" => Some("SERVER_DISK"),
+        "53200" => Some("SERVER_MEMORY"),
+        "28000" | "28P01" => Some("SERVER_LOGIN"),
+        "3D000" | "42501" => Some("SERVER_ANSWER"),
+        _ => None,
     };
-    Fault::of(code, message)
+    ProbeError::Server { code, message }
 }
 
 /// Hides a password as `md5` wants it: with the user's name, and again with the server's salt.

@@ -3,7 +3,7 @@
 //! A read-only transaction stops writes to tables. It does not stop `COPY … TO PROGRAM`, `SET GLOBAL`, `KILL`, or MariaDB's
 //! `SET STATEMENT tx_read_only=0 FOR INSERT …`, so only queries are sent at all.
 
-use crate::error::Fault;
+const REFUSED: &str = "the query was not sent, because a probe only reads";
 
 const QUERIES: [&str; 8] = ["select", "with", "values", "table", "show", "explain", "describe", "desc"];
 /// Built-in ways for a query to change something outside of its transaction. A word that starts with one of these is refused.
@@ -34,20 +34,27 @@ const SIDE_EFFECTS: [&str; 22] = [
 /// MySQL runs the contents of `/*! … */`, and PostgreSQL decodes escapes in `U&"…"`.
 const DISGUISES: [&str; 3] = ["/*!", "/*m!", "u&\""];
 
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum ReadOnlyError {
+    #[error("{}: it must start with one of {}", REFUSED, QUERIES.join(", ").to_uppercase())]
+    NotAQuery,
+    #[error("{}: it contains {word}", REFUSED)]
+    SideEffect { word: String },
+}
+
 /// Refuses a statement that is not a query, or that has a known side effect. Quotes are not parsed: that refuses too much, never
 /// too little.
-pub(super) fn check(sql: &str) -> Result<(), Fault> {
+pub(super) fn check(sql: &str) -> Result<(), ReadOnlyError> {
     let sql = sql.to_lowercase();
-    let refuse =
-        |why: String| Err(Fault::new(format!("the query was not sent, because a probe only reads: {why}")));
-    let is_separator = |letter: char| !letter.is_alphabetic() && letter != '_';
+
+    let is_separator = |character: char| !character.is_alphabetic() && character != '_';
     if !QUERIES.contains(&without_leading_comments(&sql).split(is_separator).next().unwrap_or_default()) {
-        return refuse(format!("it must start with one of {}", QUERIES.join(", ").to_uppercase()));
+        return Err(ReadOnlyError::NotAQuery);
     }
     let has_effect = |word: &&str| SIDE_EFFECTS.iter().any(|effect| word.starts_with(effect));
     let disguise = DISGUISES.into_iter().find(|disguise| sql.contains(disguise));
     match sql.split(is_separator).find(has_effect).or(disguise) {
-        Some(word) => refuse(format!("it contains {word}")),
+        Some(word) => Err(ReadOnlyError::SideEffect { word: word.to_owned() }),
         None => Ok(()),
     }
 }
@@ -55,7 +62,7 @@ pub(super) fn check(sql: &str) -> Result<(), Fault> {
 /// Skips the comments that PostgreSQL and MySQL end at the same place.
 fn without_leading_comments(mut sql: &str) -> &str {
     loop {
-        sql = sql.trim_start_matches(|letter: char| letter.is_ascii_whitespace() || letter == '(');
+        sql = sql.trim_start_matches(|character: char| character.is_ascii_whitespace() || character == '(');
         let block = sql.strip_prefix("/*").and_then(|rest| rest.split_once("*/"));
         let line = sql.strip_prefix("-- ").and_then(|rest| rest.split_once('\n'));
         match block.or(line) {
@@ -83,7 +90,7 @@ mod tests {
             "with a as (select 1) table a",
             "show status",
         ] {
-            assert_eq!(check(sql), Ok(()), "{sql}");
+            assert!(check(sql).is_ok(), "{sql}");
         }
         for sql in [
             "commit; insert into t values (1)",

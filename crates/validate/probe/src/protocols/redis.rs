@@ -1,29 +1,29 @@
 //! The protocol of Redis and Valkey, in its second version: <https://redis.io/docs/latest/develop/reference/protocol-spec/>.
 
-use super::{Answering, Protocol, Session, scheme};
-use crate::connection::Wire;
-use crate::context::Ask;
-use crate::error::Fault;
+use super::{ProbeFuture, Protocol, Session, scheme};
+use crate::connection::Connection;
+use crate::context::ProbeContext;
+use crate::error::ProbeError;
 use crate::format::bytes;
-use crate::result::{Phase, Seen};
-use crate::target::{Encryption, Target};
+use crate::result::{Phase, ProbeResult};
+use crate::target::{Target, TlsMode};
 use report::Outcome;
 use std::collections::BTreeMap;
 
 pub(super) static PROTOCOL: Protocol = Protocol {
     prefix: "",
     schemes: &[
-        scheme("redis", 6379, Encryption::Never),
-        scheme("rediss", 6379, Encryption::Proven),
-        scheme("valkey", 6379, Encryption::Never),
-        scheme("valkeys", 6379, Encryption::Proven),
+        scheme("redis", 6379, TlsMode::Disabled),
+        scheme("rediss", 6379, TlsMode::Verified),
+        scheme("valkey", 6379, TlsMode::Disabled),
+        scheme("valkeys", 6379, TlsMode::Verified),
     ],
     proves: "Redis or Valkey lets in, answers, has connections and memory left, and follows its master",
-    question: "a command that only reads, such as GET greeting",
+    query: "a command that only reads, such as GET greeting",
     options: &[("tls", "true: encrypted"), ("replicas", "how many replicas must follow")],
     password_variable: "REDISCLI_AUTH",
     needs_host: true,
-    open: |ask| Box::pin(open(ask)),
+    open: |context| Box::pin(open(context)),
 };
 
 /// How deep lists may lie in each other.
@@ -32,7 +32,7 @@ const DEPTH_MAX: u32 = 8;
 const ITEMS_MAX: usize = 100_000;
 
 struct Redis {
-    wire: Wire,
+    connection: Connection,
 }
 
 /// An answer.
@@ -58,15 +58,23 @@ impl Reply {
     }
 }
 
-async fn open(ask: &mut Ask) -> Result<Box<dyn Session>, Fault> {
-    let target = ask.target.clone();
-    let mut session = Redis { wire: ask.connect_securely().await? };
-    ask.phase(Phase::Login, session.login(&target)).await?;
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum RedisError {
+    #[error("its answer is too large")]
+    ReplyTooLarge,
+    #[error("{command} is no command that only reads, so it was not sent")]
+    NotReadOnly { command: String },
+}
+
+async fn open(context: &mut ProbeContext) -> Result<Box<dyn Session>, ProbeError> {
+    let target = context.target.clone();
+    let mut session = Redis { connection: context.connect_with_tls().await? };
+    context.phase(Phase::Login, session.login(&target)).await?;
     Ok(Box::new(session))
 }
 
 impl Redis {
-    async fn login(&mut self, target: &Target) -> Result<(), Fault> {
+    async fn login(&mut self, target: &Target) -> Result<(), ProbeError> {
         if let Some(password) = &target.password {
             let user = Some(target.user.as_str()).filter(|user| !user.is_empty());
             let words: Vec<&str> = ["AUTH"].into_iter().chain(user).chain([password.expose()]).collect();
@@ -80,31 +88,31 @@ impl Redis {
         self.run(&["PING"]).await.map(drop)
     }
 
-    async fn run(&mut self, words: &[&str]) -> Result<Reply, Fault> {
+    async fn run(&mut self, words: &[&str]) -> Result<Reply, ProbeError> {
         let mut command = format!("*{}\r\n", words.len()).into_bytes();
         for word in words {
             command.extend(format!("${}\r\n{word}\r\n", word.len()).as_bytes());
         }
-        self.wire.send(command).await?;
+        self.connection.send(command).await?;
         self.reply(0).await
     }
 
-    fn reply(&mut self, depth: u32) -> Answering<'_, Reply> {
+    fn reply(&mut self, depth: u32) -> ProbeFuture<'_, Reply> {
         Box::pin(async move {
-            let line = self.wire.line().await?;
-            let (kind, rest) = line.split_at_checked(1).ok_or_else(stranger)?;
+            let line = self.connection.line().await?;
+            let (kind, rest) = line.split_at_checked(1).ok_or_else(wrong_protocol)?;
             if kind == "-" {
-                return Err(refusal(rest));
+                return Err(server_error(rest));
             }
             if matches!(kind, "+" | ":") {
                 return Ok(Reply::Text(rest.to_owned()));
             }
             // A negative length is that of nothing.
-            let length = rest.parse::<i64>().map_err(|_| stranger())?;
+            let length = rest.parse::<i64>().map_err(|_| wrong_protocol())?;
             let Ok(length) = usize::try_from(length) else { return Ok(Reply::Nothing) };
             match kind {
                 "$" => {
-                    let mut text = self.wire.bytes(length.saturating_add(2)).await?;
+                    let mut text = self.connection.bytes(length.saturating_add(2)).await?;
                     text.truncate(length);
                     Ok(Reply::Text(String::from_utf8_lossy(&text).into_owned()))
                 }
@@ -115,46 +123,46 @@ impl Redis {
                     }
                     Ok(Reply::List(items))
                 }
-                "*" => Err(Fault::new("its answer is too large")),
-                _ => Err(stranger()),
+                "*" => Err(RedisError::ReplyTooLarge.into()),
+                _ => Err(wrong_protocol()),
             }
         })
     }
 
     /// Runs a command that a person wrote, unless it writes.
-    async fn answer(&mut self, question: &str) -> Result<String, Fault> {
-        let words: Vec<&str> = question.split_whitespace().collect();
+    async fn answer(&mut self, query: &str) -> Result<String, ProbeError> {
+        let words: Vec<&str> = query.split_whitespace().collect();
         let about = self.run(&["COMMAND", "INFO", words[0]]).await?;
         if !about.items().first().is_some_and(|about| only_reads(about, &words)) {
-            return Err(Fault::new(format!(
-                "{} is no command that only reads, so it was not sent",
-                words[0]
-            )));
+            return Err(RedisError::NotReadOnly { command: words[0].to_owned() }.into());
         }
         Ok(self.run(&words).await?.text())
     }
 
-    async fn judge(&mut self, ask: &mut Ask) -> Result<(), Fault> {
-        let wanted = ask.target.number("replicas")?.unwrap_or_default();
-        let seen = &mut ask.seen;
+    async fn inspect(&mut self, context: &mut ProbeContext) -> Result<(), ProbeError> {
+        let wanted = context.target.number("replicas")?.unwrap_or_default();
+        let result = &mut context.result;
         let info = match self.run(&["INFO"]).await {
             Ok(info) => info.text(),
-            Err(fault) if fault.reason.starts_with("NOPERM") => {
-                seen.miss(format!("its memory, connections and replication: {}", fault.reason));
+            Err(ProbeError::Server { message, .. }) if message.starts_with("NOPERM") => {
+                result.add_unknown(format!("its memory, connections and replication: {message}"));
                 return Ok(());
             }
-            Err(fault) => return Err(fault),
+            Err(error) => return Err(error),
         };
         let info: BTreeMap<&str, &str> = info.lines().filter_map(|line| line.split_once(':')).collect();
         let text = |name: &str| info.get(name).copied().unwrap_or_default();
         let name = if text("valkey_version").is_empty() { "Redis" } else { "Valkey" };
         let version = if name == "Redis" { text("redis_version") } else { text("valkey_version") };
-        seen.learn(format!("{name} {version}, {}", text("role")));
-        judge_state(&text, wanted, seen);
+        result.add_fact(format!("{name} {version}, {}", text("role")));
+        inspect_info(&text, wanted, result);
         if text("cluster_enabled") == "1" {
             let state = self.run(&["CLUSTER", "INFO"]).await?.text();
             if !state.contains("cluster_state:ok") {
-                seen.find("SERVER_MEMBERS", "its cluster does not serve all keys (cluster_state is not ok)");
+                result.add_finding(
+                    "SERVER_MEMBERS",
+                    "its cluster does not serve all keys (cluster_state is not ok)",
+                );
             }
         }
         Ok(())
@@ -180,71 +188,74 @@ fn only_reads(about: &Reply, words: &[&str]) -> bool {
 }
 
 /// Judges what `INFO` says.
-fn judge_state<'a>(text: &dyn Fn(&str) -> &'a str, replicas_wanted: u64, seen: &mut Seen) {
+fn inspect_info<'a>(text: &dyn Fn(&str) -> &'a str, replicas_wanted: u64, result: &mut ProbeResult) {
     let number = |name: &str| text(name).parse::<u64>().unwrap_or_default();
     if number("maxclients") > 0 {
-        seen.connections(number("connected_clients"), number("maxclients"), "");
+        result.check_connections(number("connected_clients"), number("maxclients"), "");
     }
     let (used, limit, policy) = (number("used_memory"), number("maxmemory"), text("maxmemory_policy"));
     // Without a limit it takes what the machine has.
     let share = (used * 100).checked_div(limit);
     let memory = share.map(|share| format!("{share} % of {} in use, {policy}", bytes(limit)));
     match (share, memory) {
-        (Some(100..), Some(memory)) if policy == "noeviction" => seen.find("SERVER_MEMORY", memory),
+        (Some(100..), Some(memory)) if policy == "noeviction" => result.add_finding("SERVER_MEMORY", memory),
         (Some(90..), Some(memory)) if policy == "noeviction" => {
-            seen.find_as("SERVER_MEMORY", Outcome::Warn, memory);
+            result.add_finding_as("SERVER_MEMORY", Outcome::Warn, memory);
         }
-        (_, Some(memory)) => seen.learn(memory),
-        _ => seen.learn(format!("{} in use, no limit", bytes(used))),
+        (_, Some(memory)) => result.add_fact(memory),
+        _ => result.add_fact(format!("{} in use, no limit", bytes(used))),
     }
     if text("role") == "slave" && text("master_link_status") != "up" {
         let title = format!("it is a replica without a link to its master {}", text("master_host"));
-        seen.find("SERVER_REPLICATION", title);
+        result.add_finding("SERVER_REPLICATION", title);
     }
     if number("connected_slaves") < replicas_wanted {
         let title = format!("{} of {replicas_wanted} replicas follow it", number("connected_slaves"));
-        seen.find("SERVER_REPLICATION", title);
+        result.add_finding("SERVER_REPLICATION", title);
     }
     let written = ["rdb_last_bgsave_status", "aof_last_write_status", "aof_last_bgrewrite_status"];
     for name in written.into_iter().filter(|name| text(name) == "err") {
-        seen.find("SERVER_DISK", format!("the last time, it could not write what it keeps ({name} is err)"));
+        result.add_finding(
+            "SERVER_DISK",
+            format!("the last time, it could not write what it keeps ({name} is err)"),
+        );
     }
 }
 
 impl Session for Redis {
-    fn query<'a>(&'a mut self, question: &'a str) -> Answering<'a, String> {
+    fn query<'a>(&'a mut self, query: &'a str) -> ProbeFuture<'a, String> {
         Box::pin(async move {
-            if !question.trim().is_empty() {
-                return self.answer(question).await;
+            if !query.trim().is_empty() {
+                return self.answer(query).await;
             }
             let answer = self.run(&["PING"]).await?.text();
             if answer == "PONG" {
                 Ok(answer)
             } else {
-                Err(Fault::new("it answers otherwise than PONG to: PING"))
+                Err(ProbeError::WrongResponse { query: "PING", expected: "PONG" })
             }
         })
     }
 
-    fn examine<'a>(&'a mut self, ask: &'a mut Ask) -> Answering<'a, ()> {
-        Box::pin(self.judge(ask))
+    fn examine<'a>(&'a mut self, context: &'a mut ProbeContext) -> ProbeFuture<'a, ()> {
+        Box::pin(self.inspect(context))
     }
 }
 
-fn stranger() -> Fault {
-    Fault::of("SERVER_ANSWER", "it does not speak Redis's protocol")
+fn wrong_protocol() -> ProbeError {
+    ProbeError::WrongProtocol { protocol: "Redis's protocol" }
 }
 
 /// Finds the rule by the first word of an error, which says its kind.
-fn refusal(text: &str) -> Fault {
+fn server_error(text: &str) -> ProbeError {
     let code = match text.split(' ').next().unwrap_or_default() {
-        "LOADING" | "MASTERDOWN" | "BUSY" => "SERVER_NOT_READY",
-        "NOAUTH" | "WRONGPASS" | "NOPERM" => "SERVER_LOGIN",
-        "OOM" => "SERVER_MEMORY",
-        "MISCONF" => "SERVER_DISK",
-        "CLUSTERDOWN" => "SERVER_MEMBERS",
-        _ if text.contains("max number of clients") => "SERVER_CONNECTIONS",
-        _ => "",
+        "LOADING" | "MASTERDOWN" | "BUSY" => Some("SERVER_NOT_READY"),
+        "NOAUTH" | "WRONGPASS" | "NOPERM" => Some("SERVER_LOGIN"),
+        "OOM" => Some("SERVER_MEMORY"),
+        "MISCONF" => Some("SERVER_DISK"),
+        "CLUSTERDOWN" => Some("SERVER_MEMBERS"),
+        _ if text.contains("max number of clients") => Some("SERVER_CONNECTIONS"),
+        _ => None,
     };
-    Fault::of(code, text)
+    ProbeError::Server { code, message: text.to_owned() }
 }

@@ -1,13 +1,13 @@
 //! Object stores that speak S3, with requests signed by version 4:
 //! <https://docs.aws.amazon.com/AmazonS3/latest/API/sig-v4-header-based-auth.html>.
 
-use super::http::{Http, Reply};
-use super::{Answering, Protocol, Session, scheme};
-use crate::context::Ask;
-use crate::error::Fault;
+use super::http::{HttpClient, HttpResponse};
+use super::{ProbeFuture, Protocol, Session, scheme};
+use crate::context::ProbeContext;
+use crate::error::ProbeError;
 use crate::format::span;
-use crate::result::Seen;
-use crate::target::{Encryption, Target};
+use crate::result::ProbeResult;
+use crate::target::{Target, TlsMode};
 use http::Method;
 use http::header::{DATE, HeaderMap, HeaderValue, SERVER};
 use hyper::body::Bytes;
@@ -23,9 +23,9 @@ use std::time::{Duration, UNIX_EPOCH};
 
 pub(super) static PROTOCOL: Protocol = Protocol {
     prefix: "",
-    schemes: &[scheme("s3", 443, Encryption::Never)],
+    schemes: &[scheme("s3", 443, TlsMode::Disabled)],
     proves: "a bucket can be read; with write=true, that an object comes back as it was written",
-    question: "an object, whose text is the answer",
+    query: "an object, whose text is the answer",
     options: &[
         (
             "endpoint",
@@ -37,14 +37,14 @@ pub(super) static PROTOCOL: Protocol = Protocol {
     ],
     password_variable: "AWS_SECRET_ACCESS_KEY",
     needs_host: true,
-    open: |ask| Box::pin(open(ask)),
+    open: |context| Box::pin(open(context)),
 };
 
 /// Clocks that differ by more make requests fail (`RequestTimeTooSkewed`); by a third of that, it is time to look.
 const SKEW_MAX: Duration = Duration::from_mins(15);
 
-struct Store {
-    http: Http,
+struct S3Session {
+    http: HttpClient,
     host: String,
     bucket: String,
     region: String,
@@ -54,83 +54,111 @@ struct Store {
     server: String,
 }
 
-async fn open(ask: &mut Ask) -> Result<Box<dyn Session>, Fault> {
-    let asked = ask.target.clone();
-    let region = asked.option("region").unwrap_or_else(|| "us-east-1".to_owned());
-    let site = |address: &str| {
-        let site = Target::parse(address).ok().filter(|site| site.scheme.name.starts_with("http"));
-        let site = site.ok_or_else(|| {
-            Fault::new(format!("the endpoint {address:?} does not begin with http:// or https://"))
-        });
-        site.map(|site| asked.at(site))
-    };
-    let bucket_in_path = || asked.path.split('/').next().unwrap_or_default().to_owned();
-    let (site, bucket) = match asked.option("endpoint") {
-        Some(endpoint) => (site(&endpoint)?, asked.place().host.clone()),
-        None if asked.has_port => {
-            let scheme = if asked.encryption()? == Encryption::Never { "http" } else { "https" };
-            (site(&format!("{scheme}://{}", asked.place()))?, bucket_in_path())
-        }
-        None => (site(&format!("https://s3.{region}.amazonaws.com"))?, asked.place().host.clone()),
-    };
-    if bucket.is_empty() {
-        return Err(Fault::new("the address names no bucket: s3://HOST:PORT/BUCKET"));
-    }
-    ask.target = Arc::new(site);
-    let http = Http::open(ask, false).await?;
-    let (user, password) = (asked.user.clone(), asked.password.clone());
-    let host = http.host().to_owned();
-    Ok(Box::new(Store { http, host, bucket, region, user, password, date: None, server: String::new() }))
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum S3Error {
+    #[error("the endpoint {endpoint:?} does not begin with http:// or https://")]
+    InvalidEndpoint { endpoint: String },
+    #[error("the address names no bucket: s3://HOST:PORT/BUCKET")]
+    MissingBucket,
+    #[error("the key's name is none that HTTP can send")]
+    InvalidAccessKey,
+    #[error("it answers {status}")]
+    Status { status: u16 },
+    #[error("the object {key} could not be deleted: {source}")]
+    CleanupFailed { key: String, source: Box<ProbeError> },
 }
 
-impl Store {
-    async fn send(&mut self, method: Method, key: &str, search: &str, body: &[u8]) -> Result<Reply, Fault> {
+async fn open(context: &mut ProbeContext) -> Result<Box<dyn Session>, ProbeError> {
+    let original = context.target.clone();
+    let region = original.option("region").unwrap_or_else(|| "us-east-1".to_owned());
+    let site = |address: &str| {
+        let site = Target::parse(address).ok().filter(|site| site.scheme.name.starts_with("http"));
+        let site = site.ok_or_else(|| S3Error::InvalidEndpoint { endpoint: address.to_owned() });
+        site.map(|site| original.at(site))
+    };
+    let bucket_in_path = || original.path.split('/').next().unwrap_or_default().to_owned();
+    let (site, bucket) = match original.option("endpoint") {
+        Some(endpoint) => (site(&endpoint)?, original.address().host.clone()),
+        None if original.has_port => {
+            let scheme = if original.tls_mode()? == TlsMode::Disabled { "http" } else { "https" };
+            (site(&format!("{scheme}://{}", original.address()))?, bucket_in_path())
+        }
+        None => (site(&format!("https://s3.{region}.amazonaws.com"))?, original.address().host.clone()),
+    };
+    if bucket.is_empty() {
+        return Err(S3Error::MissingBucket.into());
+    }
+    context.target = Arc::new(site);
+    let http = HttpClient::open(context, false).await?;
+    let (user, password) = (original.user.clone(), original.password.clone());
+    let host = http.host().to_owned();
+    Ok(Box::new(S3Session { http, host, bucket, region, user, password, date: None, server: String::new() }))
+}
+
+impl S3Session {
+    async fn send(
+        &mut self,
+        method: Method,
+        key: &str,
+        url_query: &str,
+        body: &[u8],
+    ) -> Result<HttpResponse, ProbeError> {
         let path =
             format!("/{}/{}", escape(&self.bucket), key.split('/').map(escape).collect::<Vec<_>>().join("/"));
         let path = path.trim_end_matches('/');
-        let headers = self.signed(&method, path, search, body)?;
-        let whole = if search.is_empty() { path.to_owned() } else { format!("{path}?{search}") };
+        let headers = self.signed(&method, path, url_query, body)?;
+        let whole = if url_query.is_empty() { path.to_owned() } else { format!("{path}?{url_query}") };
         let reply = self.http.send(method, &whole, &headers, Bytes::copy_from_slice(body)).await?;
         self.server = reply.header(SERVER.as_str()).to_owned();
         let date = httpdate::parse_http_date(reply.header(DATE.as_str())).ok();
         let since = date.and_then(|date| date.duration_since(UNIX_EPOCH).ok());
         self.date = since.and_then(|since| i64::try_from(since.as_secs()).ok()).map(Time::from_unix_seconds);
-        if reply.status < 300 { Ok(reply) } else { Err(refusal(&reply)) }
+        if reply.status < 300 { Ok(reply) } else { Err(server_error(&reply)) }
     }
 
     /// Gives the headers that prove who asks; none for who has no key.
-    fn signed(&self, method: &Method, path: &str, search: &str, body: &[u8]) -> Result<HeaderMap, Fault> {
+    fn signed(
+        &self,
+        method: &Method,
+        path: &str,
+        url_query: &str,
+        body: &[u8],
+    ) -> Result<HeaderMap, ProbeError> {
         let Some(password) = &self.password else { return Ok(HeaderMap::new()) };
-        let time: String = clock().rfc3339().chars().filter(|letter| !"-:".contains(*letter)).collect();
+        let time: String = clock().rfc3339().chars().filter(|character| !"-:".contains(*character)).collect();
         let body = hex(digest(&SHA256, body).as_ref());
         let names = "host;x-amz-content-sha256;x-amz-date";
-        let asked = format!(
-            "{method}\n{path}\n{search}\nhost:{}\nx-amz-content-sha256:{body}\nx-amz-date:{time}\n\n{names}\n{body}",
+        let canonical = format!(
+            "{method}\n{path}\n{url_query}\nhost:{}\nx-amz-content-sha256:{body}\nx-amz-date:{time}\n\n{names}\n{body}",
             self.host
         );
         let scope = format!("{}/{}/s3/aws4_request", &time[..8], self.region);
-        let text =
-            format!("AWS4-HMAC-SHA256\n{time}\n{scope}\n{}", hex(digest(&SHA256, asked.as_bytes()).as_ref()));
+        let text = format!(
+            "AWS4-HMAC-SHA256\n{time}\n{scope}\n{}",
+            hex(digest(&SHA256, canonical.as_bytes()).as_ref())
+        );
         let mac = |key: &[u8], text: &str| {
             hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, key), text.as_bytes()).as_ref().to_vec()
         };
         let first = format!("AWS4{}", password.expose()).into_bytes();
         let key = scope.split('/').fold(first, |key, part| mac(&key, part));
-        let said = format!(
+        let authorization = format!(
             "AWS4-HMAC-SHA256 Credential={}/{scope},SignedHeaders={names},Signature={}",
             self.user,
             hex(&mac(&key, &text))
         );
         let mut headers = HeaderMap::new();
-        for (name, value) in [("x-amz-content-sha256", body), ("x-amz-date", time), ("authorization", said)] {
+        for (name, value) in
+            [("x-amz-content-sha256", body), ("x-amz-date", time), ("authorization", authorization)]
+        {
             let value = HeaderValue::from_str(&value);
-            headers.insert(name, value.map_err(|_| Fault::new("the key's name is none that HTTP can send"))?);
+            headers.insert(name, value.map_err(|_| S3Error::InvalidAccessKey)?);
         }
         Ok(headers)
     }
 
     /// Writes an object of our own, reads it and deletes it.
-    async fn write(&mut self, seen: &mut Seen) -> Result<(), Fault> {
+    async fn write(&mut self, result: &mut ProbeResult) -> Result<(), ProbeError> {
         let mut random = [0; 32];
         SystemRandom::new().fill(&mut random).expect("the operating system gives random bytes");
         let text = hex(&random);
@@ -139,59 +167,62 @@ impl Store {
         let read = self.send(Method::GET, &key, "", &[]).await;
         let gone = self.send(Method::DELETE, &key, "", &[]).await;
         if read?.body == text.as_bytes() {
-            seen.learn("an object came back as it was written");
+            result.add_fact("an object came back as it was written");
         } else {
-            seen.find("SERVER_DISK", "an object came back otherwise than it was written");
+            result.add_finding("SERVER_DISK", "an object came back otherwise than it was written");
         }
-        gone.map(drop)
-            .map_err(|fault| Fault::new(format!("the object {key} could not be deleted: {}", fault.reason)))
+        gone.map(drop).map_err(|error| S3Error::CleanupFailed { key, source: Box::new(error) }.into())
     }
 
-    async fn judge(&mut self, ask: &mut Ask) -> Result<(), Fault> {
+    async fn inspect(&mut self, context: &mut ProbeContext) -> Result<(), ProbeError> {
         if !self.server.is_empty() {
-            ask.seen.learn(self.server.clone());
+            context.result.add_fact(self.server.clone());
         }
         if let Some(date) = self.date {
             let now = clock();
             let apart = now.since(date).max(date.since(now));
             let outcome = if apart > SKEW_MAX { Outcome::Fail } else { Outcome::Warn };
             if apart > SKEW_MAX / 3 {
-                ask.seen.find_as("SERVER_CLOCK", outcome, format!("both clocks are {} apart", span(apart)));
+                context.result.add_finding_as(
+                    "SERVER_CLOCK",
+                    outcome,
+                    format!("both clocks are {} apart", span(apart)),
+                );
             }
         }
-        if ask.target.option("write").is_some_and(|wish| wish == "true") {
-            self.write(&mut ask.seen).await?;
+        if context.target.option("write").is_some_and(|requested| requested == "true") {
+            self.write(&mut context.result).await?;
         }
         if self.server.starts_with("MinIO") {
             // <https://min.io/docs/minio/linux/operations/monitoring/healthcheck-probe.html>
             let health = self.http.get("/minio/health/cluster").await?;
             if health.status == 503 {
-                ask.seen.find("SERVER_MEMBERS", "it has no quorum for writes");
+                context.result.add_finding("SERVER_MEMBERS", "it has no quorum for writes");
             }
         }
         Ok(())
     }
 }
 
-impl Session for Store {
-    fn query<'a>(&'a mut self, question: &'a str) -> Answering<'a, String> {
+impl Session for S3Session {
+    fn query<'a>(&'a mut self, query: &'a str) -> ProbeFuture<'a, String> {
         Box::pin(async move {
-            if question.is_empty() {
+            if query.is_empty() {
                 self.send(Method::GET, "", "list-type=2&max-keys=1", &[]).await?;
                 return Ok("listed".to_owned());
             }
-            let reply = self.send(Method::GET, question, "", &[]).await?;
+            let reply = self.send(Method::GET, query, "", &[]).await?;
             Ok(String::from_utf8_lossy(&reply.body).into_owned())
         })
     }
 
-    fn examine<'a>(&'a mut self, ask: &'a mut Ask) -> Answering<'a, ()> {
-        Box::pin(self.judge(ask))
+    fn examine<'a>(&'a mut self, context: &'a mut ProbeContext) -> ProbeFuture<'a, ()> {
+        Box::pin(self.inspect(context))
     }
 }
 
 /// Reads why a store refuses something, which it says in XML.
-fn refusal(reply: &Reply) -> Fault {
+fn server_error(reply: &HttpResponse) -> ProbeError {
     let text = String::from_utf8_lossy(&reply.body);
     let part = |name: &str| {
         let after = text.split_once(&format!("<{name}>"))?.1;
@@ -199,14 +230,15 @@ fn refusal(reply: &Reply) -> Fault {
     };
     let (name, message) = (part("Code").unwrap_or_default(), part("Message").unwrap_or_default());
     let code = match name.as_str() {
-        "AccessDenied" | "InvalidAccessKeyId" | "SignatureDoesNotMatch" => "SERVER_LOGIN",
-        "RequestTimeTooSkewed" => "SERVER_CLOCK",
-        "SlowDown" | "ServiceUnavailable" => "SERVER_NOT_READY",
-        _ => "",
+        "AccessDenied" | "InvalidAccessKeyId" | "SignatureDoesNotMatch" => Some("SERVER_LOGIN"),
+        "RequestTimeTooSkewed" => Some("SERVER_CLOCK"),
+        "SlowDown" | "ServiceUnavailable" => Some("SERVER_NOT_READY"),
+        _ => None,
     };
-    let said =
-        if name.is_empty() { format!("it answers {}", reply.status) } else { format!("{name}: {message}") };
-    Fault::of(code, said)
+    if name.is_empty() {
+        return S3Error::Status { status: reply.status }.into();
+    }
+    ProbeError::Server { code, message: format!("{name}: {message}") }
 }
 
 fn hex(bytes: &[u8]) -> String {

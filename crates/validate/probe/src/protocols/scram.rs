@@ -1,6 +1,5 @@
 //! SCRAM (RFC 5802, RFC 7677): a login in which the password is never sent, and the server proves that it knows it.
 
-use crate::error::Fault;
 use base64ct::{Base64, Encoding};
 use redact::Secret;
 use ring::rand::{SecureRandom, SystemRandom};
@@ -11,21 +10,21 @@ use std::num::NonZeroU32;
 const ROUNDS_MAX: u32 = 1_000_000;
 
 /// One of the functions by which it is done.
-pub(super) struct Function {
+pub(super) struct Mechanism {
     pub name: &'static str,
     hash: &'static digest::Algorithm,
     mac: hmac::Algorithm,
     derivation: pbkdf2::Algorithm,
 }
 
-pub(super) static SHA_256: Function = Function {
+pub(super) static SHA_256: Mechanism = Mechanism {
     name: "SCRAM-SHA-256",
     hash: &digest::SHA256,
     mac: hmac::HMAC_SHA256,
     derivation: pbkdf2::PBKDF2_HMAC_SHA256,
 };
 
-pub(super) static SHA_512: Function = Function {
+pub(super) static SHA_512: Mechanism = Mechanism {
     name: "SCRAM-SHA-512",
     hash: &digest::SHA512,
     mac: hmac::HMAC_SHA512,
@@ -34,7 +33,7 @@ pub(super) static SHA_512: Function = Function {
 
 /// A login that has begun.
 pub(super) struct Scram {
-    function: &'static Function,
+    function: &'static Mechanism,
     password: String,
     nonce: String,
     /// The first message without its header.
@@ -43,14 +42,28 @@ pub(super) struct Scram {
     proof: Vec<u8>,
 }
 
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum ScramError {
+    #[error("its answer is none of {mechanism}")]
+    InvalidChallenge { mechanism: &'static str },
+    #[error("it answers another client's login")]
+    NonceMismatch,
+    #[error("it wants a login of more rounds than are computed")]
+    TooManyIterations,
+    #[error("it refuses the login: {message}")]
+    Rejected { message: String },
+    #[error("it does not know the password itself: is it another server?")]
+    InvalidServerProof,
+}
+
 impl Scram {
-    pub(super) fn new(function: &'static Function, user: &str, password: Option<&Secret>) -> Self {
+    pub(super) fn new(function: &'static Mechanism, user: &str, password: Option<&Secret>) -> Self {
         let mut random = [0; 18];
         SystemRandom::new().fill(&mut random).expect("the operating system gives random bytes");
         Self::with_nonce(function, user, password.map_or("", Secret::expose), Base64::encode_string(&random))
     }
 
-    fn with_nonce(function: &'static Function, user: &str, password: &str, nonce: String) -> Self {
+    fn with_nonce(function: &'static Mechanism, user: &str, password: &str, nonce: String) -> Self {
         let first = format!("n={},r={nonce}", user.replace('=', "=3D").replace(',', "=2C"));
         Self { function, password: password.to_owned(), nonce, first, proof: Vec::new() }
     }
@@ -61,19 +74,19 @@ impl Scram {
     }
 
     /// Answers the server's first message.
-    pub(super) fn answer(&mut self, server: &str) -> Result<String, Fault> {
+    pub(super) fn answer(&mut self, server: &str) -> Result<String, ScramError> {
         let field = |name: &str| server.split(',').find_map(|field| field.strip_prefix(name));
         let (nonce, salt, rounds) = (field("r="), field("s="), field("i="));
         let salt = salt.and_then(|salt| Base64::decode_vec(salt).ok());
         let rounds = rounds.and_then(|rounds| rounds.parse().ok());
         let (Some(nonce), Some(salt), Some(rounds)) = (nonce, salt, rounds) else {
-            return Err(Fault::new(format!("its answer is none of {}", self.function.name)));
+            return Err(ScramError::InvalidChallenge { mechanism: self.function.name });
         };
         if !nonce.starts_with(&self.nonce) {
-            return Err(Fault::new("it answers another client's login"));
+            return Err(ScramError::NonceMismatch);
         }
         let rounds = NonZeroU32::new(rounds).filter(|rounds| rounds.get() <= ROUNDS_MAX);
-        let rounds = rounds.ok_or_else(|| Fault::new("it wants a login of more rounds than are computed"))?;
+        let rounds = rounds.ok_or(ScramError::TooManyIterations)?;
         let mac = |key: &[u8], text: &[u8]| hmac::sign(&hmac::Key::new(self.function.mac, key), text);
         let mut salted = vec![0; self.function.hash.output_len()];
         pbkdf2::derive(self.function.derivation, rounds, &salt, self.password.as_bytes(), &mut salted);
@@ -90,18 +103,14 @@ impl Scram {
     }
 
     /// Checks the server's last message.
-    pub(super) fn check(&self, server: &str) -> Result<(), Fault> {
+    pub(super) fn check(&self, server: &str) -> Result<(), ScramError> {
         if let Some(error) = server.strip_prefix("e=") {
-            return Err(Fault::new(format!("it refuses the login: {error}")));
+            return Err(ScramError::Rejected { message: error.to_owned() });
         }
         let proof =
             server.strip_prefix("v=").and_then(|proof| Base64::decode_vec(proof.split(',').next()?).ok());
         let is_right = !self.proof.is_empty() && proof.is_some_and(|proof| proof == self.proof);
-        if is_right {
-            Ok(())
-        } else {
-            Err(Fault::new("it does not know the password itself: is it another server?"))
-        }
+        if is_right { Ok(()) } else { Err(ScramError::InvalidServerProof) }
     }
 }
 
@@ -121,7 +130,7 @@ mod tests {
             "c=biws,r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0,\
              p=dHzbZapWIk4jUhN+Ute9ytag9zjfMHgsqmmiz7AndVQ="
         );
-        assert_eq!(scram.check("v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4="), Ok(()));
+        assert!(scram.check("v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4=").is_ok());
         assert!(scram.check("v=AAAA").is_err(), "a server that does not know the password is not believed");
     }
 }

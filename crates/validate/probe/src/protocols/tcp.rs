@@ -1,46 +1,46 @@
 //! Servers of any protocol: whether they accept connections, and under which certificates.
 
-use super::{Answering, Protocol, Session, scheme};
-use crate::connection::Wire;
-use crate::context::Ask;
-use crate::error::Fault;
-use crate::target::Encryption;
+use super::{ProbeFuture, Protocol, Session, scheme};
+use crate::connection::Connection;
+use crate::context::ProbeContext;
+use crate::error::ProbeError;
+use crate::target::TlsMode;
 
 pub(super) static TCP: Protocol = Protocol {
     prefix: "",
-    schemes: &[scheme("tcp", 0, Encryption::Never)],
+    schemes: &[scheme("tcp", 0, TlsMode::Disabled)],
     proves: "a port accepts connections; whether its server works, another protocol tells",
-    question: "a line that is sent, of which the first line that comes back is the answer",
+    query: "a line that is sent, of which the first line that comes back is the answer",
     options: &[],
     password_variable: "",
     needs_host: true,
-    open: |ask| Box::pin(open(ask)),
+    open: |context| Box::pin(open(context)),
 };
 
 pub(super) static TLS: Protocol = Protocol {
-    schemes: &[scheme("tls", 443, Encryption::Proven)],
+    schemes: &[scheme("tls", 443, TlsMode::Verified)],
     proves: "a port speaks TLS, under certificates that hold and do not expire soon",
     ..TCP
 };
 
-struct Port(Wire);
+struct TcpSession(Connection);
 
-async fn open(ask: &mut Ask) -> Result<Box<dyn Session>, Fault> {
-    Ok(Box::new(Port(ask.connect_securely().await?)))
+async fn open(context: &mut ProbeContext) -> Result<Box<dyn Session>, ProbeError> {
+    Ok(Box::new(TcpSession(context.connect_with_tls().await?)))
 }
 
-impl Session for Port {
-    fn query<'a>(&'a mut self, question: &'a str) -> Answering<'a, String> {
+impl Session for TcpSession {
+    fn query<'a>(&'a mut self, query: &'a str) -> ProbeFuture<'a, String> {
         Box::pin(async move {
-            if question.is_empty() {
+            if query.is_empty() {
                 return Ok("connected".to_owned());
             }
-            self.0.send(format!("{question}\r\n")).await?;
+            self.0.send(format!("{query}\r\n")).await?;
             self.0.line().await
         })
     }
 
-    fn examine<'a>(&'a mut self, _: &'a mut Ask) -> Answering<'a, ()> {
+    fn examine<'a>(&'a mut self, _: &'a mut ProbeContext) -> ProbeFuture<'a, ()> {
         Box::pin(async { Ok(()) })
     }
 

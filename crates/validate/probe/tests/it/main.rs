@@ -15,9 +15,9 @@ fn the_list_of_probes_is_up_to_date() {
         let names: Vec<String> = protocol.names().map(|name| format!("`{name}:`")).collect();
         let options: Vec<String> =
             protocol.options.iter().map(|(name, meaning)| format!("`{name}`: {meaning}")).collect();
-        let (proves, question) = (protocol.proves, protocol.question);
+        let (proves, query) = (protocol.proves, protocol.query);
         // Writing to a string cannot fail.
-        let _ = writeln!(page, "| {} | {proves} | {question} | {} |", names.join(" "), options.join("; "));
+        let _ = writeln!(page, "| {} | {proves} | {query} | {} |", names.join(" "), options.join("; "));
     }
     page.push_str("\n| finding | at worst | says | what to do |\n|---|---|---|---|\n");
     for rule in RULES {
@@ -44,8 +44,9 @@ fn the_list_of_probes_is_up_to_date() {
 
 /// Gives what the tests with real servers recorded, by the name of the server.
 fn answers() -> Vec<(String, String)> {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../cli/tests/probe");
-    let files = std::fs::read_dir(folder).expect("the recorded answers").flatten().map(|entry| entry.path());
+    let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../cli/tests/probe");
+    let files =
+        std::fs::read_dir(directory).expect("the recorded answers").flatten().map(|entry| entry.path());
     let read = |path: PathBuf| {
         let name = path.file_stem().expect("a name").to_string_lossy().into_owned();
         (name, std::fs::read_to_string(&path).expect("a text"))

@@ -7,7 +7,7 @@ use object::Value;
 const DEPTH_MAX: usize = 64;
 
 /// Gives the first thing in which a value is not what its schema says, in words that follow "the answer".
-pub(super) fn flaw(document: &Value, schema: &Value, value: &Value) -> Option<String> {
+pub(super) fn first_violation(document: &Value, schema: &Value, value: &Value) -> Option<String> {
     look(document, schema, value, "", 0)
 }
 
@@ -18,8 +18,8 @@ fn look(document: &Value, schema: &Value, value: &Value, place: &str, depth: usi
     }
     let at = if place.is_empty() { String::new() } else { format!("has at {place} something that ") };
     let inner = |schema: &Value| look(document, schema, value, place, depth + 1);
-    if let Some(flaw) = schema["allOf"].items().iter().find_map(inner) {
-        return Some(flaw);
+    if let Some(first_violation) = schema["allOf"].items().iter().find_map(inner) {
+        return Some(first_violation);
     }
     for choice in ["oneOf", "anyOf"] {
         let choices = schema[choice].items();
@@ -95,7 +95,7 @@ mod tests {
             ),
             (value!([]), Some("is array, not object")),
         ] {
-            assert_eq!(flaw(&document, &schema, &answer).as_deref(), flaw_expected, "{answer}");
+            assert_eq!(first_violation(&document, &schema, &answer).as_deref(), flaw_expected, "{answer}");
         }
     }
 
