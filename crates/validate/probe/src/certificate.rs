@@ -1,4 +1,4 @@
-//! What a server's certificates say of themselves, however TLS judged them.
+//! Checks the expiry of a server's certificates, whether or not TLS verified them.
 
 use crate::format::span;
 use crate::result::ProbeResult;
@@ -11,11 +11,13 @@ use x509_cert::der::Decode;
 
 const DAY: Duration = Duration::from_hours(24);
 
-/// How long before its end a certificate warns and fails; one that lives for a short time, by its share of that.
+/// The remaining validity below which a certificate fails or warns. For a short-lived certificate, the limit
+/// is its lifetime divided by the third value.
 const LIMITS: [(Outcome, Duration, u32); 2] =
     [(Outcome::Fail, DAY.saturating_mul(7), 9), (Outcome::Warn, DAY.saturating_mul(21), 3)];
 
-/// Looks at a whole chain: the one that ends first counts, and only warns where clients do not look at it.
+/// Reports the certificate of a chain that expires first. The finding is only a warning if the client does
+/// not verify certificates.
 pub(crate) fn examine(chain: &[CertificateDer<'_>], now: Time, is_verified: bool, result: &mut ProbeResult) {
     let read = chain.iter().filter_map(|certificate| Certificate::from_der(certificate).ok());
     let ends = read.map(|certificate| {

@@ -1,4 +1,4 @@
-//! What was learnt of servers, as a chapter of a report.
+//! Turns probe results into a chapter of a report.
 
 use crate::format::short;
 use crate::result::{Phase, ProbeFinding, ProbeResult};
@@ -6,13 +6,13 @@ use crate::target::Target;
 use report::{Chapter, CheckResult, Finding, ObjectRef, Table};
 use std::time::Duration;
 
-/// The layer to which servers belong.
+/// The report layer of all probed servers.
 pub(crate) const LAYER: &str = "dependencies";
 
-/// The table of what servers and devices say.
+/// The title of the table of facts that servers and devices report.
 pub(crate) const FACTS_TABLE: &str = "What they say of themselves";
 
-/// Makes a chapter of what was learnt of each target.
+/// Builds the chapter. `result` has one entry per target, in the same order.
 pub fn chapter(targets: &[Target], result: &[ProbeResult]) -> Chapter {
     let columns = ["server"].into_iter().chain(Phase::ALL.map(Phase::as_str));
     let mut phases = Table::new("How long each phase took", columns);
@@ -43,7 +43,6 @@ pub fn chapter(targets: &[Target], result: &[ProbeResult]) -> Chapter {
     chapter
 }
 
-/// Makes a finding of something that is wrong with a server.
 pub(crate) fn finding(target: &Target, found: &ProbeFinding) -> Finding {
     finding_on(ObjectRef::new("", "Server", "", &target.to_string()), found)
 }

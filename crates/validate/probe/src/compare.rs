@@ -1,34 +1,33 @@
-//! Whether a server answers more slowly than before: by blocks, for requests that came together are not independent.
+//! Decides whether a server has become slower. Blocks of requests are compared, because concurrent requests
+//! are not independent samples.
 //!
-//! The ratio of what a quantile was before and is now has an interval, from blocks drawn again and again (bootstrap). Only an
-//! interval that lies wholly on one side of what is tolerated says something; all else is inconclusive.
+//! Bootstrap resampling of the blocks gives a confidence interval for the ratio of each quantile. The verdict
+//! is inconclusive unless the whole interval lies on one side of the tolerance.
 
 use crate::load::{BLOCKS, Block, QUANTILES, quantile};
 
-/// How much slower a server may become, as a share.
+/// The tolerated increase in latency, as a fraction.
 pub const TOLERATED: f64 = 0.10;
-/// How much of its requests more may fail.
+/// The tolerated increase in the fraction of failed requests.
 const FAILED_TOLERATED: f64 = 0.001;
-/// How often blocks are drawn.
+/// The number of bootstrap samples.
 const DRAWS: usize = 4000;
-/// How sure all intervals of a comparison are together.
+/// The joint confidence level of all intervals of a comparison.
 const CONFIDENCE: f64 = 0.95;
-/// So many requests of a block must lie above a quantile for it to mean something.
+/// A block's quantile is used only if at least this many requests lie above it.
 const ABOVE_MIN: f64 = 10.0;
 
-/// What is said in the end.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Verdict {
-    /// It is no slower than tolerated.
+    /// Within the tolerance.
     Fine,
-    /// The noise is larger than what is looked for.
+    /// The noise is too large to decide.
     Inconclusive,
-    /// It is slower.
+    /// Worse than the tolerance.
     Regressed,
 }
 
 impl Verdict {
-    /// Gives its name.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Fine => "fine",
@@ -38,39 +37,39 @@ impl Verdict {
     }
 }
 
-/// What was found of one figure.
+/// The comparison of one metric.
 #[derive(Clone, Debug, PartialEq)]
 pub struct MetricComparison {
-    /// What was compared, as in `p95`.
+    /// The metric, such as `p95`.
     pub name: String,
     /// Its mean over the blocks, before and now.
     pub means: [f64; 2],
-    /// Between what the change lies: a ratio, for failures a difference.
+    /// The confidence interval of the change: a ratio for latencies, a difference for failures.
     pub interval: [f64; 2],
-    /// What follows.
     pub change: Verdict,
 }
 
-/// Compares two measurements, which were made one after the other or in turns.
+/// Compares two measurements that were taken one after the other, or with interleaved blocks.
 pub fn compare(before: &[Block], now: &[Block], interleaved: bool) -> Vec<MetricComparison> {
     let judged = QUANTILES.into_iter().enumerate().filter_map(|(nth, (name, share))| {
         let of = |blocks: &[Block]| {
             let enough = |block: &&Block| block.answered as f64 * (1.0 - share) >= ABOVE_MIN;
             let found = blocks.iter().filter(enough).filter_map(|block| block.times[nth]);
-            // A block without answers says nothing of their time.
+            // A block without responses has no latency.
             Some(found.collect::<Vec<f64>>()).filter(|found| found.len() * 2 > BLOCKS)
         };
         Some((name.to_owned(), of(before)?, of(now)?))
     });
     let judged: Vec<(String, Vec<f64>, Vec<f64>)> = judged.collect();
-    // Several intervals are each made wider, so that all hold together (Bonferroni).
+    // Each interval is widened so that all hold together (Bonferroni correction).
     let confidence = 1.0 - (1.0 - CONFIDENCE) / (judged.len() + 1) as f64;
     let mut compared: Vec<MetricComparison> = judged
         .into_iter()
         .map(|(name, before, now)| {
             let interval =
                 bootstrap_interval(&before, &now, confidence, interleaved, |before, now| now / before);
-            // What changes for certain within one measurement may do so between two, though nothing else did (an A/A test).
+            // Significant drift within one measurement (an A/A test) can also occur between two, so it widens
+            // the interval.
             let drift = |blocks: &[f64]| {
                 let (first, second) = blocks.split_at(blocks.len() / 2);
                 let [least, most] =
@@ -98,7 +97,6 @@ pub fn compare(before: &[Block], now: &[Block], interleaved: bool) -> Vec<Metric
     compared
 }
 
-/// Says what follows from an interval.
 fn judge([least, most]: [f64; 2], limit: f64) -> Verdict {
     match () {
         () if least > limit => Verdict::Regressed,
@@ -107,8 +105,8 @@ fn judge([least, most]: [f64; 2], limit: f64) -> Verdict {
     }
 }
 
-/// Gives between what the change of the mean lies. Blocks that were measured in turns are drawn in pairs, so that what slows
-/// both down cancels out.
+/// Returns the confidence interval for the change of the mean. Interleaved blocks are resampled in pairs, so
+/// that noise that affects both cancels out.
 fn bootstrap_interval(
     before: &[f64],
     now: &[f64],
@@ -116,7 +114,7 @@ fn bootstrap_interval(
     interleaved: bool,
     change: fn(f64, f64) -> f64,
 ) -> [f64; 2] {
-    // The same measurements give the same answer.
+    // A fixed seed makes the result reproducible.
     let mut state = 0x5EA_u64;
     let mut draw = |count: usize| -> Vec<usize> {
         (0..count).map(|_| (random(&mut state) % count.max(1) as u64) as usize).collect()
@@ -140,7 +138,7 @@ fn mean(values: &[f64]) -> f64 {
     values.iter().sum::<f64>() / values.len().max(1) as f64
 }
 
-/// Gives the next number of a sequence (SplitMix64, <https://doi.org/10.1145/2714064.2660195>).
+/// SplitMix64: <https://doi.org/10.1145/2714064.2660195>.
 fn random(state: &mut u64) -> u64 {
     *state = state.wrapping_add(0x9E37_79B9_7F4A_7C15);
     let mixed = (*state ^ *state >> 30).wrapping_mul(0xBF58_476D_1CE4_E5B9);
@@ -152,13 +150,13 @@ fn random(state: &mut u64) -> u64 {
 mod tests {
     use super::*;
 
-    /// Makes blocks of 2,000 requests of about a millisecond, each block slower or faster by some noise.
+    /// Generates blocks of 2,000 requests of about a millisecond, with noise per block.
     fn blocks(seed: u64, slower: f64, noise: f64) -> Vec<Block> {
         let mut state = seed;
         let mut unit = || (random(&mut state) >> 11) as f64 / (1_u64 << 53) as f64;
         let mut block = |_| {
             let whole = slower * (1.0 + noise * (unit() - 0.5));
-            // Answers have a long tail.
+            // Latencies have a long tail.
             Block::new((0..2000).map(|_| whole * (1.0 - (1.0 - unit()).ln() * 0.3)).collect(), 0, None)
         };
         (0..BLOCKS).map(&mut block).collect()

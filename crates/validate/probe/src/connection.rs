@@ -1,4 +1,4 @@
-//! Bytes to and from a server: names, addresses, and answers read up to a limit.
+//! Name resolution, TCP connections, and reads with a size limit.
 
 use crate::error::ProbeError;
 use crate::target::HostPort;
@@ -10,24 +10,22 @@ use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncReadExt, AsyncWrite, AsyncWrite
 use tokio::net::{TcpStream, lookup_host};
 use tokio::time::timeout;
 
-/// The longest answer that is read, in bytes.
 pub(crate) const RESPONSE_BYTES_MAX: usize = 16 << 20;
 
-/// How many addresses of one name are tried.
+/// The number of addresses of one host name that are tried.
 const ADDRESSES_MAX: usize = 16;
 
-/// How long the other addresses of a name may take once one has answered.
+/// The connect timeout for the remaining addresses of a host name, once one has accepted.
 const OTHER_ADDRESSES_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Bytes both ways.
 pub(crate) trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
 
 impl<T: AsyncRead + AsyncWrite + Send + Unpin> Stream for T {}
 
-/// A connection to a server.
+/// A buffered connection to a server, with or without TLS.
 pub(crate) struct Connection {
     stream: BufReader<Box<dyn Stream>>,
-    /// How many bytes the answer to the last question may still have, whatever parts it has.
+    /// The remaining byte budget of the current response, across all of its messages.
     left: usize,
 }
 
@@ -36,14 +34,15 @@ impl Connection {
         Self { stream: BufReader::new(Box::new(stream)), left: RESPONSE_BYTES_MAX }
     }
 
-    /// Gives the connection to somebody else. Nothing may have been read ahead.
+    /// Returns the underlying stream. Fails if unread data is buffered.
     pub(crate) fn into_stream(self) -> Result<Box<dyn Stream>, ProbeError> {
-        // What came before TLS in plain text must not be taken for an answer that came through it.
+        // Plaintext that arrived before the TLS handshake must not be treated as if it came through TLS.
         let is_clean = self.stream.buffer().is_empty();
         is_clean.then(|| self.stream.into_inner()).ok_or(ProbeError::UnexpectedData)
     }
 
-    /// Sends bytes. A server that refuses says why and hangs up: that it does not listen any more tells who reads on.
+    /// Sends bytes and resets the response budget. A closed connection is not an error here: a server that
+    /// rejects a client sends the reason before it closes, and the next read returns it.
     pub(crate) async fn send(&mut self, bytes: impl AsRef<[u8]>) -> Result<(), ProbeError> {
         self.left = RESPONSE_BYTES_MAX;
         let sent = async {
@@ -62,16 +61,16 @@ impl Connection {
         Ok(self.stream.read_u8().await?)
     }
 
-    /// Reads so many bytes; of no answer more than the limit.
+    /// Reads exactly `count` bytes, within the response budget.
     pub(crate) async fn bytes(&mut self, count: usize) -> Result<Vec<u8>, ProbeError> {
         self.left = self.left.checked_sub(count).ok_or(ProbeError::ResponseTooLarge)?;
-        // Room is made as bytes come, not as a length promises.
+        // The buffer grows as data arrives, because the announced length is untrusted.
         let mut bytes = Vec::new();
         (&mut self.stream).take(count as u64).read_to_end(&mut bytes).await?;
         if bytes.len() < count { Err(ProbeError::ConnectionClosed) } else { Ok(bytes) }
     }
 
-    /// Reads a line without its end.
+    /// Reads a line and strips its terminator.
     pub(crate) async fn line(&mut self) -> Result<String, ProbeError> {
         let mut line = Vec::new();
         (&mut self.stream).take(self.left as u64).read_until(b'\n', &mut line).await?;
@@ -88,7 +87,6 @@ impl Connection {
     }
 }
 
-/// Finds the addresses of a host.
 pub(crate) async fn resolve(address: &HostPort) -> Result<Vec<SocketAddr>, ProbeError> {
     let found = lookup_host((address.host.as_str(), address.port)).await;
     let mut found: Vec<SocketAddr> = found.map(Iterator::collect).unwrap_or_default();
@@ -98,17 +96,17 @@ pub(crate) async fn resolve(address: &HostPort) -> Result<Vec<SocketAddr>, Probe
     if found.is_empty() { Err(ProbeError::UnknownHost { host: address.host.clone() }) } else { Ok(found) }
 }
 
-/// Connects to whichever address answers first.
+/// Connects to all addresses at once and returns the first connection.
 pub(crate) async fn dial(addresses: &[SocketAddr]) -> Result<TcpStream, ProbeError> {
     let attempts = addresses.iter().map(|address| Box::pin(TcpStream::connect(*address)));
     let (stream, _) = select_ok(attempts).await?;
-    // Requests are small and waited for.
+    // Requests are small and latency matters.
     stream.set_nodelay(true)?;
     Ok(stream)
 }
 
-/// Gives the addresses that accept no connection, of the family of one that does: where a whole family leads nowhere,
-/// clients use the other.
+/// Returns the addresses that accept no connection, each with the reason. Only the IP family of `reached` is
+/// tried, because clients fall back when a whole family is unreachable.
 pub(crate) async fn dead(addresses: &[SocketAddr], reached: SocketAddr) -> Vec<(SocketAddr, String)> {
     let others = addresses.iter().filter(|other| **other != reached && other.is_ipv4() == reached.is_ipv4());
     let attempts = others.map(async |address| {
@@ -133,7 +131,7 @@ mod tests {
             assert_eq!(connection.bytes(half).await.unwrap().len(), half);
             assert!(matches!(connection.bytes(half + 1).await, Err(ProbeError::ResponseTooLarge)));
             assert!(matches!(connection.line().await, Err(ProbeError::ResponseTooLarge)));
-            // The next question has an answer of its own.
+            // The next request resets the budget.
             connection.send("").await.expect("it is written");
             assert_eq!(connection.bytes(half).await.unwrap().len(), half);
         });

@@ -1,4 +1,4 @@
-//! One conversation with a server, phase by phase, each with its time and all within one limit.
+//! The state of one probe: its timed phases, its deadline and its result.
 
 use crate::certificate;
 use crate::connection::{self, Connection};
@@ -11,13 +11,12 @@ use std::time::Duration;
 use tokio::time::{Instant, timeout_at};
 use tokio_rustls::TlsConnector;
 
-/// A conversation, and what was learnt in it.
 pub(crate) struct ProbeContext {
     pub target: Arc<Target>,
     pub result: ProbeResult,
-    /// The host that was reached, which must prove to be it.
+    /// The host that accepted the connection. Its certificate must match this name.
     host: String,
-    /// Whether the other addresses of a name are tried, too.
+    /// Whether the other addresses of the host name are checked too.
     checks_all_addresses: bool,
     limit: Duration,
     deadline: Instant,
@@ -28,19 +27,18 @@ impl ProbeContext {
         Self { checks_all_addresses: true, ..Self::for_known_server(target, limit) }
     }
 
-    /// Makes one with a server that is known.
+    /// Creates a context that skips the check of other addresses, for repeated connections.
     pub(crate) fn for_known_server(target: &Arc<Target>, limit: Duration) -> Self {
         let (target, deadline) = (target.clone(), Instant::now() + limit);
         let host = target.hosts.first().map(|address| address.host.clone()).unwrap_or_default();
         Self { target, result: ProbeResult::default(), host, checks_all_addresses: false, limit, deadline }
     }
 
-    /// Gives when the conversation must have ended.
     pub(crate) fn deadline(&self) -> Instant {
         self.deadline
     }
 
-    /// Does the work of a phase, and remembers how long it took.
+    /// Runs one phase within the deadline and records its duration.
     pub(crate) async fn phase<T>(
         &mut self,
         phase: Phase,
@@ -57,7 +55,7 @@ impl ProbeContext {
         })
     }
 
-    /// Notes why the conversation ended, and in which phase.
+    /// Records an error as a finding of the phase in which it occurred.
     pub(crate) fn record_failure(&mut self, error: ProbeError) {
         let by_code = || Phase::ALL.into_iter().find(|phase| Some(phase.code()) == error.code());
         let phase = self.result.failed.or_else(by_code).unwrap_or(Phase::Query);
@@ -66,7 +64,7 @@ impl ProbeContext {
         self.result.add_finding(code, format!("{phase}: {error}"));
     }
 
-    /// Connects to the first of the target's hosts that answers.
+    /// Connects to the first of the target's hosts that accepts a connection.
     pub(crate) async fn connect(&mut self) -> Result<Connection, ProbeError> {
         let target = self.target.clone();
         let mut last_error = None;
@@ -83,20 +81,19 @@ impl ProbeContext {
                 }
                 Err(error) => last_error = Some(error),
             }
-            // One that is silent must not use up the time of the next.
+            // A host that times out must not use up the time of the next one.
             self.deadline = Instant::now() + self.limit;
         }
         Err(last_error.expect("protocols that connect have a host"))
     }
 
-    /// Connects to a host.
     pub(crate) async fn connect_to(&mut self, address: &HostPort) -> Result<Connection, ProbeError> {
         let addresses = self.phase(Phase::Resolve, connection::resolve(address)).await?;
         let stream = self.phase(Phase::Connect, connection::dial(&addresses)).await?;
         if addresses.len() > 1 && self.checks_all_addresses {
             let began = Instant::now();
             let dead = connection::dead(&addresses, stream.peer_addr()?).await;
-            // The server is not to blame for this time.
+            // This check does not count against the server's deadline.
             self.deadline += began.elapsed();
             if let Some((address, reason)) = dead.first() {
                 let count = format!("{} of {} addresses", dead.len(), addresses.len());
@@ -109,7 +106,7 @@ impl ProbeContext {
         Ok(Connection::new(stream))
     }
 
-    /// Connects, and encrypts the connection at once if the target says so.
+    /// Connects, and starts TLS immediately unless the target disables it.
     pub(crate) async fn connect_with_tls(&mut self) -> Result<Connection, ProbeError> {
         let tls_mode = self.target.tls_mode()?;
         let connection = self.connect().await?;
@@ -120,8 +117,8 @@ impl ProbeContext {
         }
     }
 
-    /// Encrypts a connection, and looks at the server's certificates. A server that must choose between protocols is offered
-    /// some.
+    /// Performs the TLS handshake, offering `protocols` through ALPN, and checks the expiry of the server's
+    /// certificates.
     pub(crate) async fn start_tls(
         &mut self,
         connection: Connection,

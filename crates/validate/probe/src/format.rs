@@ -1,8 +1,8 @@
-//! Figures as people say them.
+//! Formats values for messages.
 
 use std::time::Duration;
 
-/// Writes how long something lasts, in its largest unit.
+/// Formats a duration in its largest unit.
 pub(crate) fn span(duration: Duration) -> String {
     const UNITS: [(u64, &str); 4] = [(86400, "day"), (3600, "hour"), (60, "minute"), (1, "second")];
     let seconds = duration.as_secs();
@@ -10,12 +10,12 @@ pub(crate) fn span(duration: Duration) -> String {
     counted(seconds / size, unit)
 }
 
-/// Writes a count with its noun.
+/// Formats a count with a singular or plural noun.
 pub(crate) fn counted(count: u64, noun: &str) -> String {
     format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 
-/// Writes a number of bytes in its largest unit.
+/// Formats a byte count in its largest unit.
 pub(crate) fn bytes(count: u64) -> String {
     const UNITS: [(u32, &str); 4] = [(40, "TiB"), (30, "GiB"), (20, "MiB"), (10, "KiB")];
     match UNITS.into_iter().find(|(shift, _)| count >> shift > 0) {
@@ -24,7 +24,7 @@ pub(crate) fn bytes(count: u64) -> String {
     }
 }
 
-/// Shortens what a server says to what fits into a line.
+/// Redacts a server's response and truncates it to fit on one line.
 pub(crate) fn short(text: &str) -> String {
     const CHARS_MAX: usize = 80;
     let text = &redact::text(text.trim());

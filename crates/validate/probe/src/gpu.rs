@@ -1,7 +1,8 @@
-//! Accelerators: whether each computes what it must.
+//! Checks that each GPU computes correct results.
 //!
-//! Every device runs a small program whose answers are known, over and over, on more threads than it can run at once, so that
-//! all of its processors take part. It is asked through the driver's own library, which containers get with their device.
+//! Every device repeatedly runs a small kernel with known results, on more threads than it can run at once,
+//! so that all of its processors take part. The probe uses the driver's library, which containers receive
+//! with their device.
 
 mod driver;
 
@@ -14,20 +15,20 @@ use std::sync::Arc;
 use std::sync::mpsc::channel;
 use std::time::{Duration, Instant};
 
-/// How many threads compute, each its own number.
+/// The number of GPU threads. Each computes one result.
 const THREADS: u32 = 1 << 19;
-/// How many steps each takes.
+/// The number of iterations per thread.
 const STEPS: u32 = 256;
-/// How often all of it is done on each device.
+/// The number of kernel launches per device.
 const ROUNDS: usize = 10;
-/// A device that takes longer than the middle one of its kind by this share warns.
+/// A device that is slower than the median of its model by this factor causes a warning.
 const SLOWER: f64 = 1.15;
 
-/// The program, in the language that the driver translates for each device: a whole number and a fraction, step by step.
+/// The kernel in PTX, which the driver compiles for each device. It iterates on an integer and a float.
 /// <https://docs.nvidia.com/cuda/parallel-thread-execution/>
 const PROGRAM: &str = include_str!("gpu/answer.ptx");
 
-/// Gives the answer of a thread, as the program computes it.
+/// Computes the expected result of a thread on the CPU.
 fn answer(thread: u32) -> u32 {
     const FACTOR: f32 = f32::from_bits(0x3F7F_BE77);
     const SUMMAND: f32 = 1.25;
@@ -39,14 +40,14 @@ fn answer(thread: u32) -> u32 {
     whole ^ fraction.to_bits()
 }
 
-/// What was learnt of one device.
+/// The result of probing one device.
 struct Device {
     name: String,
     result: ProbeResult,
     time: Option<Duration>,
 }
 
-/// Asks every device that is here, each within a limit; `wanted` is how many there must be.
+/// Probes every visible device, each within `limit`. `wanted` is the expected number of devices.
 pub fn chapter(wanted: Option<u64>, limit: Duration) -> Chapter {
     let driver = match Driver::load() {
         Ok(driver) => Arc::new(driver),
@@ -89,7 +90,7 @@ fn name(number: usize) -> String {
     format!("gpu {number}")
 }
 
-/// Asks one device in a thread of its own, for one that hangs never comes back.
+/// Probes one device on a separate thread, because a call to a hung device never returns.
 fn probe_device(driver: &Arc<Driver>, number: i32, known: &Arc<Vec<u32>>, limit: Duration) -> Device {
     let (sender, answer) = channel();
     let (driver, known) = (driver.clone(), known.clone());
@@ -117,7 +118,8 @@ fn probe_device(driver: &Arc<Driver>, number: i32, known: &Arc<Vec<u32>>, limit:
     device
 }
 
-/// Lets a device compute; gives its free and whole memory, the time of the quickest round, and how many answers are wrong.
+/// Runs the kernel. Returns free memory, total memory, the time of the fastest round, and the number of wrong
+/// results.
 fn compute(driver: &Driver, number: i32, known: &[u32]) -> Result<(u64, u64, Duration, u64), DriverError> {
     let session = driver.open(number, PROGRAM, THREADS)?;
     let (free, total) = session.memory()?;
@@ -132,7 +134,7 @@ fn compute(driver: &Driver, number: i32, known: &[u32]) -> Result<(u64, u64, Dur
     Ok((free, total, quickest, wrong))
 }
 
-/// Finds those that are slower than others of the same name.
+/// Reports devices that are slower than others of the same model.
 fn compare(devices: &mut [Device]) {
     let times: Vec<(String, Duration)> =
         devices.iter().filter_map(|device| Some((device.name.clone(), device.time?))).collect();

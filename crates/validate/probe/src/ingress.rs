@@ -1,4 +1,4 @@
-//! The routes of Ingresses as addresses, and which of them answered before.
+//! Probes for the routes of Ingresses, and the memory of which targets have responded before.
 
 use crate::{ProbeResult, ProbeSpec};
 use object::Value;
@@ -6,7 +6,8 @@ use report::Outcome;
 use std::collections::BTreeSet;
 
 impl ProbeSpec {
-    /// Gives a request for each route of an Ingress, at the address that it has got. What is no plain path is asked up to there.
+    /// Returns a spec for each route of an Ingress, connecting to its load balancer address. A path is cut
+    /// off at the first pattern character.
     pub fn from_ingress(ingress: &Value) -> Vec<Self> {
         let spec = &ingress["spec"];
         let at = &ingress["status"]["loadBalancer"]["ingress"].items().first().cloned().unwrap_or_default();
@@ -16,7 +17,7 @@ impl ProbeSpec {
             hosts.into_iter().any(|known| known == host)
         };
         let route = |rule: &Value, path: &Value| {
-            // Of a wildcard, any name will do.
+            // Any name matches a wildcard host.
             let host = rule["host"].as_str().map(|host| host.replacen('*', "any", 1));
             let scheme = if rule["host"].as_str().is_some_and(encrypted) { "https" } else { "http" };
             let plain = path["path"]
@@ -44,7 +45,8 @@ impl ProbeSpec {
     }
 }
 
-/// Judges servers by whether they answered before: what did must answer, and what did not is only told. Gives all that have answered by now.
+/// Keeps failures of servers that responded before, and downgrades other failures to warnings. Returns the
+/// names of all servers that have ever responded.
 pub fn remember(names: &[String], result: &mut [ProbeResult], before: &BTreeSet<String>) -> BTreeSet<String> {
     let mut answered = before.clone();
     for (name, result) in names.iter().zip(result) {

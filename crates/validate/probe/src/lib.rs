@@ -1,8 +1,10 @@
-//! What a cluster depends on, asked as its clients ask: databases, caches, queues, stores, names and interfaces.
+//! Probes for the services that a cluster depends on: databases, caches, queues, object stores, DNS and HTTP
+//! APIs.
 //!
-//! A [`Target`] is an address as connection strings write it. [`probe_all`] talks to each in its own protocol and says how
-//! far that got ([`Phase`]), how long each phase took, and what the server says of itself; [`chapter`] makes a chapter of a
-//! report of it. What can be wrong stands in [`RULES`], a row for each code.
+//! A [`Target`] is a parsed connection URL. [`probe_all`] connects to each target in its own protocol and
+//! records the last [`Phase`] it reached, the duration of each phase, and what the server reports about its
+//! health. [`chapter()`] turns the results into a report chapter, and [`RULES`] lists the possible findings.
+//! [`run_load`] sends requests at a fixed rate, and [`Measurement`] compares the latencies of two runs.
 //!
 //! ```
 //! let target = probe::Target::parse("postgres://app:secret@db.shop:5432/orders").unwrap();
@@ -10,10 +12,16 @@
 //! assert!(probe::Target::parse("postgras://db").unwrap_err().to_string().contains("did you mean"));
 //! ```
 //!
-//! The protocols are spoken by the few messages that a probe needs, each written against the protocol's documentation.
-//! The client crates for them were measured: together they take longer to build than there is time for in a first build.
+//! To add a protocol, write a module below `protocols` and list it in [`PROTOCOLS`]. Each module implements
+//! only the messages that a probe needs, from the protocol's documentation: client libraries hide the
+//! connection phases and reconnects that a probe must report.
 //!
-//! This crate must never write to a server unless it was told to, print, or read the environment.
+//! # Invariants
+//!
+//! - Credentials appear in no text that this crate produces, even if a server echoes them.
+//! - A length that a server announces is never trusted: data is read as it arrives, up to a limit.
+//! - The crate writes to a server only when the caller requests it. It never prints or reads the environment.
+//! - Only `gpu::driver` contains unsafe code.
 
 mod certificate;
 mod chapter;
@@ -53,19 +61,15 @@ use futures_util::{StreamExt, stream};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// How many servers are asked at once.
+/// The number of targets that are probed at the same time.
 const CONCURRENCY: usize = 16;
 
-/// Asks every target, each within a limit of time, and gives what was learnt in their order.
-///
-/// # Errors
-/// When this machine has no sockets to give.
+/// Probes every target, each within `limit`, and returns the results in the same order.
 pub async fn probe_all(targets: &[Target], limit: Duration) -> Vec<ProbeResult> {
     let probes: Vec<_> = targets.iter().map(|target| probe_one(Arc::new(target.clone()), limit)).collect();
     stream::iter(probes).buffered(CONCURRENCY).collect().await
 }
 
-/// Asks one target.
 async fn probe_one(target: Arc<Target>, limit: Duration) -> ProbeResult {
     let mut context = ProbeContext::new(&target, limit);
     if let Err(error) = run_session(&target, &mut context).await {
@@ -78,7 +82,7 @@ async fn probe_one(target: Arc<Target>, limit: Duration) -> ProbeResult {
             None => result.add_fact(format!("{name}= is not used")),
         }
     }
-    // A server may repeat what proves who asks, or say what a terminal would take for orders.
+    // A server may echo credentials or send terminal control sequences.
     let texts = result.facts.iter_mut().chain(&mut result.unknown).chain(&mut result.response);
     texts
         .chain(result.findings.iter_mut().map(|found| &mut found.title))
@@ -102,7 +106,7 @@ async fn run_session(target: &Target, context: &mut ProbeContext) -> Result<(), 
             }
             context.result.response = Some(answer);
         }
-        // What it says of itself may tell why.
+        // The health check below may explain the failure.
         Err(error) => context.record_failure(error),
     }
     let deadline = context.deadline();

@@ -1,7 +1,7 @@
-//! Requests at a fixed rate: each begins when it is due, whether earlier ones were answered or not.
+//! An open-loop load generator: each request starts on schedule, whether or not earlier ones have completed.
 //!
-//! How long one takes counts from the moment when it was due. A server that stands still for a second has kept a second's
-//! requests waiting, and not only the one that happened to be under way.
+//! Latency is measured from the scheduled start, which avoids coordinated omission: a server that stalls for
+//! a second delays all requests of that second, not only the one in flight.
 
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
@@ -16,45 +16,45 @@ use std::time::Duration;
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 use tokio::time::Instant;
 
-/// How many blocks a measurement has; each is one observation, for what happens at the same time is not independent.
+/// The number of blocks per measurement. Each block is one sample, because concurrent requests are not
+/// independent.
 pub(crate) const BLOCKS: usize = 12;
-/// The part of a block that is thrown away, in which caches and connections warm up.
+/// The fraction of each block that is discarded while caches and connections warm up.
 const WARM_UP: f64 = 0.2;
-/// So many connections are used, as a client's pool has them; further requests wait, and their time runs. A server that
-/// stands still must not lose all of its connections to its test.
+/// The size of the connection pool. Further requests queue, and the wait counts as latency. The limit keeps
+/// the test from using up all connections of a stalled server.
 const CONNECTIONS_MAX: usize = 64;
-/// The highest rate, in requests a second.
+/// The highest rate, in requests per second.
 pub const RATE_MAX: f64 = 50_000.0;
 
-/// How much is asked of a server, and for how long.
 #[derive(Clone, Copy, Debug)]
 pub struct LoadOptions {
-    /// Requests a second.
+    /// Requests per second.
     pub rate: f64,
-    /// How long each server is asked.
+    /// The duration of the load on each server.
     pub lasts: Duration,
-    /// How long one request may take.
+    /// The timeout of one request.
     pub limit: Duration,
 }
 
-/// The quantiles that are told and compared, as shares of the requests.
+/// The quantiles that are reported and compared.
 pub(crate) const QUANTILES: [(&str, f64); 3] = [("p50", 0.5), ("p95", 0.95), ("p99", 0.99)];
 
-/// What came of a part of the requests.
+/// The statistics of one block of consecutive requests.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Block {
-    /// How many were answered.
+    /// The number of successful requests.
     pub answered: usize,
-    /// How many were not, or wrongly.
+    /// The number of errors and unexpected responses.
     pub failed: usize,
-    /// How long the answers took, in milliseconds: p50, p95 and p99; nothing if there were none.
+    /// The p50, p95 and p99 latencies in milliseconds; `None` if no request succeeded.
     pub times: [Option<f64>; 3],
-    /// Why the first failed that did.
+    /// The error message of the first failed request.
     pub reason: Option<String>,
 }
 
 impl Block {
-    /// Sums up the times of the requests that were answered.
+    /// Summarizes the latencies of the successful requests.
     pub(crate) fn new(mut times: Vec<f64>, failed: usize, reason: Option<String>) -> Self {
         times.sort_by(f64::total_cmp);
         Self {
@@ -66,13 +66,13 @@ impl Block {
     }
 }
 
-/// Gives the value below which a share of sorted numbers lies.
+/// Returns a quantile by the nearest-rank method.
 pub(crate) fn quantile(sorted: &[f64], share: f64) -> Option<f64> {
     let rank = (sorted.len() as f64 * share).ceil() as usize;
     sorted.get(rank.saturating_sub(1)).copied()
 }
 
-/// The requests of a block as they come in.
+/// The raw samples of a block.
 #[derive(Clone, Default)]
 struct BlockSamples {
     times: Vec<f64>,
@@ -80,7 +80,6 @@ struct BlockSamples {
     reason: Option<String>,
 }
 
-/// A request that is due.
 struct ScheduledRequest {
     server: usize,
     block: usize,
@@ -88,17 +87,15 @@ struct ScheduledRequest {
     counts: bool,
 }
 
-/// A server, and the connections to it that wait for the next request.
+/// A target with its idle connections and samples.
 struct Server {
     target: Arc<Target>,
     idle: RefCell<Vec<Box<dyn Session>>>,
     blocks: RefCell<Vec<BlockSamples>>,
 }
 
-/// Asks servers at a rate, one block after the other in turns, and gives the blocks of each.
-///
-/// # Errors
-/// When this machine has no sockets or threads to give.
+/// Puts the targets under load, alternating between them block by block, and returns the blocks of each.
+/// Fails only if the pacing thread cannot be started.
 pub async fn run_load(
     targets: &[Target],
     load: &LoadOptions,
@@ -125,7 +122,8 @@ pub async fn run_load(
     Ok(servers.into_iter().map(blocks).collect())
 }
 
-/// Tells of each request when it is due. A thread of its own wakes up in time; timers of the runtime are a millisecond late.
+/// Emits each request at its scheduled time. It runs on its own thread, because tokio's timers fire up to a
+/// millisecond late.
 fn pace_requests(servers: usize, load: &LoadOptions, sender: &UnboundedSender<ScheduledRequest>) {
     let lasts = load.lasts.div_f64(BLOCKS as f64);
     let apart = Duration::from_secs_f64(1.0 / load.rate);
@@ -137,7 +135,7 @@ fn pace_requests(servers: usize, load: &LoadOptions, sender: &UnboundedSender<Sc
             let due = began + lasts * slot + apart * request;
             std::thread::sleep(due.saturating_duration_since(std::time::Instant::now()));
             let counts = f64::from(request) >= f64::from(requests) * WARM_UP;
-            // Nobody listens any more if the measurement was broken off.
+            // The receiver is gone if the measurement was canceled.
             if sender.send(ScheduledRequest { server, block, at: due.into(), counts }).is_err() {
                 return;
             }
@@ -167,7 +165,7 @@ impl Server {
         }
     }
 
-    /// Asks once, on a connection that is there or on a new one.
+    /// Sends one request, on an idle connection or a new one.
     async fn request(&self, limit: Duration) -> Result<(), ProbeError> {
         let mut context = ProbeContext::for_known_server(&self.target, limit);
         let idle = self.idle.borrow_mut().pop();

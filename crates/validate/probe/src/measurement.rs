@@ -1,4 +1,4 @@
-//! A load and what came of it, as a chapter of a report; and the same, read back from an earlier report.
+//! Writes a load measurement as a report chapter, and reads it back from an earlier report.
 
 use crate::chapter::finding;
 use crate::compare::{MetricComparison, Verdict, compare};
@@ -9,14 +9,14 @@ use crate::rules;
 use crate::target::Target;
 use report::{Chapter, Chart, ChartKind, Figure, Outcome, Report, Table};
 
-/// The name by which an earlier report is searched for its measurements.
+/// The chapter id by which measurements are found in an earlier report.
 const LOAD: &str = "load";
-/// The figure that says how much was asked.
+/// The name of the figure that stores the request rate.
 const RATE: &str = "requests a second";
 const ANSWERED: &str = "answered";
 const FAILED: &str = "failed";
 
-/// What a server did under a load.
+/// The result of a load test of one server.
 #[derive(Clone, Debug)]
 pub struct Measurement {
     rate: f64,
@@ -24,7 +24,6 @@ pub struct Measurement {
 }
 
 impl Measurement {
-    /// Says under which load the blocks came about.
     pub fn new(load: &LoadOptions, blocks: Vec<Block>) -> Self {
         Self { rate: load.rate, blocks }
     }
@@ -51,7 +50,7 @@ impl Measurement {
         Self { rate, blocks: (1..=BLOCKS).map(block).collect() }
     }
 
-    /// Makes a chapter of it, compared with another measurement if there is one, made earlier or in turns with this.
+    /// Builds the chapter, with a comparison if there is an earlier or interleaved measurement.
     pub fn chapter(&self, target: &Target, before: Option<&Self>, interleaved: bool) -> Chapter {
         let mut chapter = Chapter::new(LOAD, &format!("{target} under load"));
         let sum = |count: fn(&Block) -> usize| self.blocks.iter().map(count).sum::<usize>();

@@ -1,4 +1,4 @@
-//! The protocols that are spoken: one row each, and a module that knows its messages.
+//! The table of protocols, and the [`Session`] trait that each protocol's module implements.
 
 mod amqp;
 mod codec;
@@ -35,33 +35,33 @@ pub(crate) use s3::S3Error;
 pub(crate) use scram::ScramError;
 use std::pin::Pin;
 
-/// An answer that comes later.
 pub(crate) type ProbeFuture<'a, T> = Pin<Box<dyn Future<Output = Result<T, ProbeError>> + Send + 'a>>;
 
-/// A server that has let in who asks.
+/// An authenticated connection to a server.
 pub(crate) trait Session: Send {
-    /// Asks one question in the server's own language; an empty one is the simplest that shows that it works.
+    /// Runs one read-only query in the server's language. An empty query selects the protocol's default
+    /// health check.
     fn query<'a>(&'a mut self, query: &'a str) -> ProbeFuture<'a, String>;
 
-    /// Changes something, in the server's own language.
+    /// Runs a statement that may write.
     fn execute<'a>(&'a mut self, _statement: &'a str) -> ProbeFuture<'a, String> {
         Box::pin(async { Err(ProbeError::WritesUnsupported) })
     }
 
-    /// Finds out how the server is.
+    /// Collects the server's health information into the context's result.
     fn examine<'a>(&'a mut self, context: &'a mut ProbeContext) -> ProbeFuture<'a, ()>;
 
-    /// Tells whether it can be asked again.
+    /// Returns whether the session can be reused for another query.
     fn is_open(&self) -> bool {
         true
     }
 }
 
-/// What an address begins with.
+/// A URL scheme and its defaults.
 #[derive(Debug)]
 pub(crate) struct Scheme {
     pub name: &'static str,
-    /// The usual port; 0 if there is none.
+    /// The default port; 0 if there is none.
     pub port: u16,
     pub tls_mode: TlsMode,
 }
@@ -70,37 +70,37 @@ const fn scheme(name: &'static str, port: u16, tls_mode: TlsMode) -> Scheme {
     Scheme { name, port, tls_mode }
 }
 
-/// A protocol.
+/// The description and entry point of a protocol.
 pub struct Protocol {
-    /// What stands before the address of another protocol; empty if it has addresses of its own.
+    /// A prefix for another protocol's URL, such as `openapi:`. Empty if the protocol has its own schemes.
     pub(crate) prefix: &'static str,
     pub(crate) schemes: &'static [Scheme],
-    /// What a probe proves.
+    /// What a successful probe proves, for `--list` and the documentation.
     pub proves: &'static str,
-    /// What `--query` is.
+    /// The meaning of `--query`.
     pub query: &'static str,
-    /// The options that an address may have, each with what it says.
+    /// The supported URL options, each with its description.
     pub options: &'static [(&'static str, &'static str)],
     pub(crate) password_variable: &'static str,
     pub(crate) needs_host: bool,
-    /// Goes through all phases up to the login.
+    /// Connects and logs in.
     pub(crate) open: for<'a> fn(&'a mut ProbeContext) -> ProbeFuture<'a, Box<dyn Session>>,
 }
 
 impl Protocol {
-    /// Returns whether its addresses are those of a web server.
+    /// Returns whether the protocol uses HTTP URLs.
     pub(crate) fn is_http(&self) -> bool {
         self.prefix == "openapi:" || self.schemes.iter().any(|scheme| scheme.name == "http")
     }
 
-    /// Gives what its addresses begin with.
+    /// Returns the protocol's prefix and schemes.
     pub fn names(&self) -> impl Iterator<Item = &'static str> {
         let prefix = Some(self.prefix.trim_end_matches(':')).filter(|prefix| !prefix.is_empty());
         prefix.into_iter().chain(self.schemes.iter().map(|scheme| scheme.name))
     }
 }
 
-/// Every protocol. A static, so that no other crate compiles them again.
+/// All protocols. It is a static so that dependent crates do not instantiate their code again.
 pub static PROTOCOLS: &[&Protocol] = &[
     &postgres::PROTOCOL,
     &mysql::PROTOCOL,
@@ -117,18 +117,17 @@ pub static PROTOCOLS: &[&Protocol] = &[
     &tcp::TCP,
 ];
 
-/// Gives what addresses may begin with.
+/// Returns the prefixes and schemes of all protocols.
 pub(crate) fn names() -> impl Iterator<Item = &'static str> {
     PROTOCOLS.iter().flat_map(|protocol| protocol.names())
 }
 
-/// Finds the protocol that stands before another's address, and that address.
+/// Returns the protocol whose prefix starts `text`, and the rest of the text.
 pub(crate) fn by_prefix(text: &str) -> Option<(&'static Protocol, &str)> {
     let with_prefix = PROTOCOLS.iter().filter(|protocol| !protocol.prefix.is_empty());
     with_prefix.copied().find_map(|protocol| Some((protocol, text.strip_prefix(protocol.prefix)?)))
 }
 
-/// Finds the protocol of an address.
 pub(crate) fn by_scheme(name: &str) -> Option<(&'static Protocol, &'static Scheme)> {
     PROTOCOLS
         .iter()

@@ -1,4 +1,4 @@
-//! What was learnt of one server.
+//! The result of probing one server.
 
 use crate::format::counted;
 use crate::rules::{self, Rule};
@@ -6,18 +6,18 @@ use report::Outcome;
 use std::fmt;
 use std::time::Duration;
 
-/// How far a conversation has got.
+/// A timed step of a probe.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Phase {
-    /// The host's addresses are looked up.
+    /// DNS resolution.
     Resolve,
-    /// One of them accepts a connection.
+    /// The TCP connection.
     Connect,
-    /// Both sides agree on how it is encrypted.
+    /// The TLS handshake.
     Tls,
-    /// The server knows who asks.
+    /// Authentication.
     Login,
-    /// It answers a question.
+    /// The query and its response.
     Query,
 }
 
@@ -25,7 +25,6 @@ impl Phase {
     /// Every phase, in order.
     pub const ALL: [Self; 5] = [Self::Resolve, Self::Connect, Self::Tls, Self::Login, Self::Query];
 
-    /// Gives its name.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Resolve => "name",
@@ -36,7 +35,7 @@ impl Phase {
         }
     }
 
-    /// Gives the rule that is broken when it fails.
+    /// Returns the finding code for a failure in this phase.
     pub(crate) const fn code(self) -> &'static str {
         match self {
             Self::Resolve => "SERVER_NAME_UNKNOWN",
@@ -54,36 +53,31 @@ impl fmt::Display for Phase {
     }
 }
 
-/// Something that is wrong with a server.
+/// A problem of a server.
 #[derive(Clone, Debug)]
 pub struct ProbeFinding {
-    /// The rule that is broken.
     pub rule: &'static Rule,
-    /// How bad it is.
     pub outcome: Outcome,
-    /// What was seen.
     pub title: String,
 }
 
-/// What was learnt of a server.
 #[derive(Clone, Debug, Default)]
 pub struct ProbeResult {
-    /// How long each phase took.
+    /// The duration of each phase.
     pub timings: Vec<(Phase, Duration)>,
     /// The phase that failed.
     pub failed: Option<Phase>,
-    /// What it answered to the question.
+    /// The response to the query.
     pub response: Option<String>,
-    /// What it says of itself.
+    /// Information that the server reported, such as its version.
     pub facts: Vec<String>,
-    /// What could not be found out, and why.
+    /// What could not be checked, and why.
     pub unknown: Vec<String>,
-    /// What is wrong.
     pub findings: Vec<ProbeFinding>,
 }
 
 impl ProbeResult {
-    /// Adds how long a phase took; one that comes twice counts as one.
+    /// Adds to the duration of a phase, which may run more than once.
     pub(crate) fn took(&mut self, phase: Phase, time: Duration) {
         match self.timings.iter_mut().find(|(known, _)| *known == phase) {
             Some((_, sum)) => *sum += time,
@@ -91,27 +85,24 @@ impl ProbeResult {
         }
     }
 
-    /// Notes something that is worth knowing and not wrong.
     pub(crate) fn add_fact(&mut self, fact: impl Into<String>) {
         self.facts.push(fact.into());
     }
 
-    /// Notes something that could not be found out.
     pub(crate) fn add_unknown(&mut self, what: impl Into<String>) {
         self.unknown.push(what.into());
     }
 
-    /// Notes something that is wrong, as bad as its rule says.
+    /// Adds a finding with the outcome of its rule.
     pub(crate) fn add_finding(&mut self, code: &'static str, title: impl Into<String>) {
         self.add_finding_as(code, rules::find(code).outcome, title);
     }
 
-    /// Notes something that is wrong.
     pub(crate) fn add_finding_as(&mut self, code: &'static str, outcome: Outcome, title: impl Into<String>) {
         self.findings.push(ProbeFinding { rule: rules::find(code), outcome, title: title.into() });
     }
 
-    /// Judges how many connections are left of those that clients may have.
+    /// Fails if less than 5 % of a connection limit is left, and warns below 20 %.
     pub(crate) fn check_connections(&mut self, used: u64, limit: u64, whose: &str) {
         let left = limit.saturating_sub(used);
         let text = format!("{left} of {} left{whose}", counted(limit, "connection"));

@@ -1,4 +1,4 @@
-//! What can be wrong with a server: one row for each code.
+//! The rules for all findings of probes.
 
 use report::{Finding, ObjectRef, Outcome};
 
@@ -44,7 +44,7 @@ pub const fn warns(
     Rule { code, outcome: Outcome::Warn, meaning, why, remedy }
 }
 
-/// Every rule, those of the phases of a conversation first.
+/// All rules, starting with those of the connection phases.
 pub static RULES: &[Rule] = &[
     fails(
         "SERVER_NAME_UNKNOWN",
@@ -210,7 +210,6 @@ pub static RULES: &[Rule] = &[
     ),
 ];
 
-/// Gives the rule of a code.
 pub(crate) fn find(code: &str) -> &'static Rule {
     RULES.iter().find(|rule| rule.code == code).expect("only codes of rules are found")
 }

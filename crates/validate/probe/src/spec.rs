@@ -1,4 +1,4 @@
-//! What people write to have a server asked: on a command line, in a file, or in annotations of its Service.
+//! Probes as users specify them: on the command line, in a file, or in the annotations of a Service.
 
 use crate::protocols::ContractError;
 use crate::target::{Expected, Target, TargetError};
@@ -7,14 +7,14 @@ use object::{ObjectExt, Value, value, yaml};
 use redact::Secret;
 use std::fmt;
 
-/// What annotations of Services begin with.
+/// The prefix of the Service annotations.
 const ANNOTATION: &str = "probe.seaworthy.dev/";
-/// What a file of requests is.
+/// The `kind` of a file of probes.
 const KIND: &str = "Probes";
-/// The name of such a file for another machine.
+/// The name of the file that [`ProbeSpec::export`] writes.
 pub const EXPORT_FILE: &str = "probes.yaml";
 
-/// Brings what is kept elsewhere, or says why not.
+/// Returns the content that a [`SecretRef`] refers to.
 pub type SecretResolver<'a> = &'a dyn Fn(&SecretRef) -> Result<Vec<u8>, ResolveError>;
 
 /// The error of a [`SecretResolver`], which the caller supplies.
@@ -55,26 +55,23 @@ pub enum SpecError {
     UnknownAnnotation { service: String, key: String },
 }
 
-/// Where a text is kept that should not be written down, or is too long for it.
+/// A reference to a value that is too sensitive or too long to write inline.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum SecretRef {
-    /// In a variable of the environment.
+    /// An environment variable.
     Variable(String),
-    /// In a file.
+    /// A file path.
     File(String),
-    /// In a Secret of the cluster.
+    /// A key of a Secret in the cluster.
     Secret {
-        /// Its namespace.
         namespace: String,
-        /// Its name.
         name: String,
-        /// The key of the value.
         key: String,
     },
 }
 
 impl SecretRef {
-    /// Reads `env:NAME`, `file:PATH` or `secret:NAMESPACE/NAME/KEY`; none if it is something else.
+    /// Parses `env:NAME`, `file:PATH` or `secret:NAMESPACE/NAME/KEY`.
     pub fn parse(text: &str) -> Option<Self> {
         let (kind, reference) = text.split_once(':')?;
         match (kind, &reference.split('/').collect::<Vec<_>>()[..]) {
@@ -85,15 +82,12 @@ impl SecretRef {
         }
     }
 
-    /// Reads where a password is kept. The error does not repeat the text, which may be the password itself.
-    ///
-    /// # Errors
-    /// When it names no such place.
+    /// Parses a reference to a password. The error omits the text, which may be the password itself.
     pub fn parse_password(text: &str) -> Result<Self, SpecError> {
         Self::parse(text).ok_or(SpecError::LiteralPassword)
     }
 
-    /// Reads the path of a file, or where else its content is kept.
+    /// Parses a reference, treating any other text as a file path.
     pub fn parse_file(text: &str) -> Self {
         Self::parse(text).unwrap_or_else(|| Self::File(text.to_owned()))
     }
@@ -114,40 +108,36 @@ impl fmt::Display for SecretRef {
     }
 }
 
-/// A server that somebody wants to have asked.
+/// The specification of a probe, before its references are resolved.
 #[derive(Clone, Debug, Default)]
 pub struct ProbeSpec {
-    /// The address, or where it is kept.
+    /// The URL, or a [`SecretRef`] to it.
     pub url: String,
-    /// Where the password is kept.
     pub password: Option<SecretRef>,
-    /// What is asked.
     pub query: Option<String>,
-    /// What the answer must be.
+    /// The expected response; see [`Expected::parse`].
     pub expect: Option<String>,
-    /// Where to connect instead of the address's host.
+    /// The host to connect to instead of the one in the URL.
     pub connect_to: Option<String>,
-    /// The authorities that vouch for the server.
+    /// The CA certificates that verify the server.
     pub ca: Option<SecretRef>,
-    /// The certificate that proves who asks.
+    /// The client certificate.
     pub cert: Option<SecretRef>,
-    /// Its key.
+    /// The client certificate's private key.
     pub key: Option<SecretRef>,
-    /// The OpenAPI document to which an interface must keep.
+    /// The OpenAPI document with which the API must stay compatible.
     pub contract: Option<SecretRef>,
-    /// Whether any server is trusted.
+    /// Whether certificate verification is skipped.
     pub insecure: bool,
-    /// The host of an address that names none.
+    /// The host for a URL that has none.
     pub(crate) default_host: String,
-    /// Whether it was found in a cluster, where others write: it gets nothing that is kept on this machine.
+    /// Whether the spec comes from a cluster object that others can write. It then gets no files or variables
+    /// of this machine.
     pub(crate) is_untrusted: bool,
 }
 
 impl ProbeSpec {
-    /// Reads a file of requests: `kind: Probes`, with `probes:` and a list.
-    ///
-    /// # Errors
-    /// When it is none, with the place.
+    /// Parses a file with `kind: Probes` and a list under `probes`.
     pub fn read_all(file: &str, text: &str) -> Read<Vec<Self>> {
         let (document, value) = Document::parse(file, text)?;
         let mut fields = document.root(&value).fields()?;
@@ -182,13 +172,10 @@ impl ProbeSpec {
         Ok(spec)
     }
 
-    /// Reads the annotations of a Service; none if it has none of ours.
+    /// Reads the probe annotations of a Service. Returns `None` if it has none.
     ///
-    /// Whoever may write them must not get at what is kept on this machine, or in other namespaces: they name only Secrets
-    /// that lie beside the Service.
-    ///
-    /// # Errors
-    /// When one of them is not known, or names something else.
+    /// Annotations may refer only to Secrets in the Service's namespace, so that their author gains no access
+    /// to this machine or to other namespaces.
     pub fn from_service(service: &Value) -> Option<Result<Self, SpecError>> {
         let annotations = service["metadata"]["annotations"].entries();
         let own = annotations
@@ -230,13 +217,13 @@ impl ProbeSpec {
         Ok(spec)
     }
 
-    /// Gives the same for another address.
+    /// Returns a copy with a different URL.
     #[must_use]
     pub fn at(&self, url: &str) -> Self {
         Self { url: url.to_owned(), ..self.clone() }
     }
 
-    /// Takes over how servers are connected to where it says nothing of that itself.
+    /// Fills unset connection settings from `other`.
     #[must_use]
     pub fn with_connection_defaults(mut self, other: &Self) -> Self {
         let Self { connect_to, ca, cert, key, insecure, .. } = other;
@@ -248,10 +235,8 @@ impl ProbeSpec {
         self
     }
 
-    /// Writes requests for another machine: the file [`EXPORT_FILE`], and beside it what is kept here, all for one folder there.
-    ///
-    /// # Errors
-    /// When something cannot be had.
+    /// Returns the files with which another machine can run the probes from `directory`: [`EXPORT_FILE`], and
+    /// one file per resolved reference.
     pub fn export(
         specs: &[Self],
         directory: &str,
@@ -299,22 +284,19 @@ impl ProbeSpec {
         Ok(item)
     }
 
-    /// Gives where the address is kept, if that is written instead of it.
+    /// Returns the reference if `url` is one.
     fn url_ref(&self) -> Option<SecretRef> {
         SecretRef::parse(&self.url).filter(|_| !self.is_untrusted)
     }
 
-    /// Gives where the protocol's own clients look for a password, if there is one.
+    /// Returns the protocol's conventional password variable, such as `PGPASSWORD`, if it is set.
     fn default_password(&self, resolve: SecretResolver<'_>) -> Option<SecretRef> {
         let target = Target::parse_at(&self.url, &self.default_host).ok().filter(|_| !self.is_untrusted)?;
         let reference = SecretRef::Variable(target.password_variable()?.to_owned());
         resolve(&reference).is_ok().then_some(reference)
     }
 
-    /// Makes a target of it; `fetch` brings what is kept elsewhere.
-    ///
-    /// # Errors
-    /// When something of it is wrong or cannot be had. The text holds no password.
+    /// Resolves all references and builds the target.
     pub fn target(&self, resolve: SecretResolver<'_>) -> Result<Target, SpecError> {
         let mut target = match self.url_ref() {
             Some(reference) => {
@@ -389,7 +371,7 @@ mod tests {
         let target = target.expect("it is right");
         assert_eq!(target.to_string(), "postgres://app@db.shop.svc:6432/shop");
         assert_eq!(target.password.unwrap().expose(), "what secret:shop/db/pw holds");
-        // A password of whoever runs the probe is not for a server that others name.
+        // The local user's password must not go to a server that an annotation names.
         assert!(service(&value!({url: "postgres://app@/shop"})).expect("it is right").password.is_none());
         for reference in ["env:PGPASSWORD", "file:/etc/passwd", "secret:prod/db/pw"] {
             let password = value!({url: "postgres://app@/shop", "probe.seaworthy.dev/password": reference});

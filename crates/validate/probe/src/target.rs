@@ -1,4 +1,4 @@
-//! What is asked: an address as connection strings write it, and what proves who asks.
+//! A parsed connection URL with its credentials and TLS settings.
 
 use crate::error::ProbeError;
 use crate::protocols::{self, ContractError, Protocol, Scheme};
@@ -10,10 +10,9 @@ use source::{Url, unescape};
 use std::fmt;
 use std::sync::{Arc, OnceLock};
 
-/// A host and a port.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct HostPort {
-    /// An IPv6 address without its brackets.
+    /// A host name or IP address, without brackets.
     pub host: String,
     pub port: u16,
 }
@@ -25,19 +24,18 @@ impl fmt::Display for HostPort {
     }
 }
 
-/// How a connection is encrypted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum TlsMode {
     Disabled,
-    /// If the server can, whoever it is.
+    /// TLS if the server offers it, without verification.
     Preferred,
-    /// Always, whoever the server is.
+    /// TLS without verification.
     Required,
-    /// Always, and the server proves that it is who it should be.
+    /// TLS with verification of the server's certificate.
     Verified,
 }
 
-/// The words that connection strings have for that: `sslmode` of PostgreSQL, `ssl-mode` of MySQL, `tls` and `ssl` of others.
+/// The values of PostgreSQL's `sslmode`, MySQL's `ssl-mode`, and `tls` and `ssl` of other protocols.
 pub(crate) const TLS_MODES: [(&str, TlsMode); 14] = [
     ("disable", TlsMode::Disabled),
     ("disabled", TlsMode::Disabled),
@@ -55,24 +53,23 @@ pub(crate) const TLS_MODES: [(&str, TlsMode); 14] = [
     ("verify-identity", TlsMode::Verified),
 ];
 
-/// The options in which they stand.
 const TLS_MODE_OPTIONS: [&str; 5] = ["sslmode", "ssl-mode", "ssl_mode", "ssl", "tls"];
 
-/// The parts of a path that are not secret, without the `z` of `healthz`.
+/// Path segments that are not secret, without the `z` of `healthz`.
 const USUAL_PATH_PARTS: [&str; 9] =
     ["api", "health", "healthy", "live", "metrics", "ping", "ready", "status", "openapi.json"];
 
-/// What an answer must be.
+/// The expected response to a query.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Expected {
-    /// This text, but for space around it.
+    /// The response equals this text, ignoring surrounding whitespace.
     Text(String),
-    /// A text in which this one stands.
+    /// The response contains this text.
     Part(String),
 }
 
 impl Expected {
-    /// Reads it as people write it: `~` before a text lets more stand around it.
+    /// Parses `--expect`. A leading `~` selects a substring match.
     pub fn parse(text: &str) -> Self {
         match text.strip_prefix('~') {
             Some(part) => Self::Part(part.to_owned()),
@@ -97,27 +94,25 @@ impl fmt::Display for Expected {
     }
 }
 
-/// A server, and what is asked of it.
+/// A server to probe, with the query to send.
 #[derive(Clone)]
 pub struct Target {
     pub(crate) protocol: &'static Protocol,
     pub(crate) scheme: &'static Scheme,
     pub(crate) user: String,
-    /// What proves who asks.
     pub password: Option<Secret>,
-    /// The hosts; none where a protocol needs none.
+    /// Empty if the protocol needs no host.
     pub(crate) hosts: Vec<HostPort>,
-    /// Whether the port of the first host was written.
+    /// Whether the URL has an explicit port.
     pub(crate) has_port: bool,
-    /// What stands behind the host, without the slash before it and as it was written.
+    /// The path without its leading slash, still percent-encoded.
     pub(crate) path: String,
-    /// What stands behind the question mark, as it was written.
+    /// The query string, still percent-encoded.
     pub(crate) url_query: String,
-    /// What is asked; empty for the simplest question there is.
+    /// The query to send. Empty selects the protocol's default.
     pub query: String,
-    /// What the answer must be.
     pub expected: Option<Expected>,
-    /// The OpenAPI document for which clients were written.
+    /// The OpenAPI document that clients were written against.
     pub(crate) contract: Option<Arc<Value>>,
     /// Whether the address came from `env:`, `file:` or `secret:`, so that messages must not repeat its options.
     pub(crate) is_secret: bool,
@@ -129,31 +124,26 @@ pub struct Target {
 }
 
 impl Target {
-    /// Reads an address, such as `postgres://app@db.shop:5432/shop`.
-    ///
-    /// # Errors
-    /// When it is none, or of a protocol that is not spoken. The text never holds a password.
+    /// Parses a URL such as `postgres://app@db.shop:5432/shop`. Errors never contain a password.
     pub fn parse(text: &str) -> Result<Self, TargetError> {
         Self::parse_at(text, "")
     }
 
-    /// Reads an address that may leave out its host, such as `postgres://app@/shop` of a Service.
-    ///
-    /// # Errors
-    /// As [`Self::parse`].
+    /// Parses a URL that may omit its host, such as `postgres://app@/shop` in a Service annotation.
     pub fn parse_at(text: &str, default_host: &str) -> Result<Self, TargetError> {
         let text = text.trim();
         if let Some((protocol, rest)) = protocols::by_prefix(text) {
             return Ok(Self { protocol, ..Self::parse_at(rest, default_host)? });
         }
-        // Programs in Java write `jdbc:postgresql://…`, those in Python name their driver: `postgresql+asyncpg://…`.
+        // Java programs use `jdbc:postgresql://…`, and Python programs name their driver:
+        // `postgresql+asyncpg://…`.
         let text = text.strip_prefix("jdbc:").unwrap_or(text);
         let (written, rest) = text.split_once(':').ok_or(TargetError::MissingProtocol)?;
         let name = written.split('+').next().unwrap_or_default().to_lowercase();
-        // Each host of a list may have the protocol again.
+        // Each host in a list may repeat the scheme.
         let rest = &rest.replace(&format!(",{written}://"), ",");
         let (protocol, scheme) = protocols::by_scheme(&name).ok_or_else(|| {
-            // In `host=db password=a:b`, what stands before the colon is no protocol.
+            // In `host=db password=a:b`, the text before the colon is not a scheme and must not be shown.
             if !name.is_empty() && name.chars().all(|character| character.is_ascii_alphanumeric()) {
                 TargetError::UnknownProtocol { name: name.clone() }
             } else {
@@ -173,7 +163,7 @@ impl Target {
         let (login, hosts) = authority.rsplit_once('@').unwrap_or(("", authority));
         let host_list = if hosts.is_empty() && protocol.needs_host { default_host } else { hosts };
         let (user, password) = login.split_once(':').unwrap_or((login, ""));
-        // PostgreSQL's clients take it from the options, too.
+        // PostgreSQL clients also accept the password as an option.
         let option = || url_query.split('&').find_map(|pair| pair.strip_prefix("password="));
         let password = if password.is_empty() && !protocol.options.is_empty() {
             option().unwrap_or("")
@@ -218,10 +208,7 @@ impl Target {
         })
     }
 
-    /// Says for which OpenAPI document the clients of an interface were written.
-    ///
-    /// # Errors
-    /// When it is none, or another protocol has none.
+    /// Sets the OpenAPI document that clients were written against.
     pub fn set_contract(&mut self, contract: &[u8]) -> Result<(), ContractError> {
         if self.protocol.prefix.is_empty() {
             return Err(ContractError::WrongProtocol);
@@ -230,10 +217,7 @@ impl Target {
         Ok(())
     }
 
-    /// Connects to another host than the address names; the server is still asked as the one that it names.
-    ///
-    /// # Errors
-    /// When it is no host.
+    /// Connects to a different host, but keeps the URL's host for TLS and the `Host` header.
     pub fn connect_to(&mut self, host: &str) -> Result<(), TargetError> {
         let (address, is_written) = parse_host(host, self.scheme)?;
         let own = self.hosts.first().map(|address| address.port).filter(|_| !is_written);
@@ -242,50 +226,49 @@ impl Target {
         Ok(())
     }
 
-    /// Trusts servers that these authorities vouch for, in PEM, instead of those that the system trusts.
+    /// Trusts these CA certificates (PEM) instead of the system's.
     pub fn trust(&mut self, authorities: Vec<u8>) {
         self.trust = Some(authorities);
     }
 
-    /// Talks to a server whoever it is.
+    /// Accepts any server certificate.
     pub fn skip_verification(&mut self) {
         self.skips_verification = true;
     }
 
-    /// Proves who asks by a certificate and its key, both in PEM.
+    /// Sets the client certificate and its key, both in PEM.
     pub fn set_client_certificate(&mut self, certificate: Vec<u8>, key: Vec<u8>) {
         self.pair = Some(Pair { certificate, key });
     }
 
-    /// Gives the variable of the environment in which this protocol's own clients look for a password.
+    /// Returns the environment variable from which this protocol's usual clients read the password.
     pub fn password_variable(&self) -> Option<&'static str> {
         Some(self.protocol.password_variable).filter(|name| !name.is_empty())
     }
 
-    /// Gives the same, who asks and whom that trusts, for another address.
+    /// Returns a copy with the scheme and hosts of `address`, keeping credentials and TLS settings.
     pub(crate) fn at(&self, address: Self) -> Self {
         let Self { scheme, hosts, .. } = address;
         Self { scheme, hosts, ..self.clone() }
     }
 
-    /// Gives the host that was named first.
     pub(crate) fn first_host(&self) -> &HostPort {
         self.hosts.first().expect("protocols that need a host have one")
     }
 
-    /// Gives where to connect for a host.
+    /// Returns the address to connect to, which [`Self::connect_to`] may override.
     pub(crate) fn dial_address<'a>(&'a self, address: &'a HostPort) -> &'a HostPort {
         self.via.as_ref().unwrap_or(address)
     }
 
-    /// Gives an option of the address.
+    /// Returns the last value of a URL option, decoded.
     pub(crate) fn option(&self, name: &str) -> Option<String> {
         let pairs = self.url_query.split('&').map(|pair| pair.split_once('=').unwrap_or((pair, "")));
         pairs.filter(|(key, _)| *key == name).map(|(_, value)| unescape(value)).next_back()
     }
 
-    /// Gives the options that nobody here knows, each with the one that was probably meant. Addresses of applications have
-    /// more than a probe needs; those of HTTP are the server's own.
+    /// Returns the unknown URL options, each with a suggested correction. Applications' URLs often have
+    /// options that a probe does not need, and the query of an HTTP URL belongs to the server.
     pub(crate) fn unknown_options(&self) -> Vec<(&str, Option<&'static str>)> {
         let own = self.protocol.options.iter().map(|(name, _)| *name);
         let known: Vec<&'static str> = own.chain(TLS_MODE_OPTIONS).chain(["user", "password"]).collect();
@@ -297,7 +280,7 @@ impl Target {
         unknown.filter(|(_, meant)| meant.is_some() || !self.is_secret).collect()
     }
 
-    /// Gives an option that is a number.
+    /// Returns a numeric URL option.
     pub(crate) fn number(&self, name: &'static str) -> Result<Option<u64>, ProbeError> {
         let Some(text) = self.option(name) else { return Ok(None) };
         let number = text.parse().map_err(|_| ProbeError::InvalidNumberOption {
@@ -312,7 +295,7 @@ impl Target {
         if self.is_secret { redact::MASK } else { value }
     }
 
-    /// Says how the connection is encrypted.
+    /// Returns the TLS mode from the scheme and the URL options.
     pub(crate) fn tls_mode(&self) -> Result<TlsMode, ProbeError> {
         let named = TLS_MODE_OPTIONS.iter().find_map(|name| Some((name, self.option(name)?)));
         let requested = match named {
@@ -331,12 +314,12 @@ impl Target {
             (TlsMode::Verified, TlsMode::Disabled | TlsMode::Preferred) => TlsMode::Verified,
             (_, requested) => requested,
         };
-        // Who says by whom a server must be vouched for wants to see that.
+        // A given CA implies verification.
         let is_given = self.trust.is_some() && requested != TlsMode::Disabled;
         Ok(if is_given { TlsMode::Verified } else { requested })
     }
 
-    /// Gives the client's side of TLS, made once.
+    /// Returns the TLS client configuration, which is built once.
     pub(crate) fn tls(&self, tls_mode: TlsMode) -> Result<Arc<ClientConfig>, ProbeError> {
         let anybody = self.skips_verification || tls_mode != TlsMode::Verified;
         let trust = || Trust { authorities: self.trust.clone(), anybody };
@@ -373,7 +356,7 @@ impl Target {
 }
 
 impl fmt::Display for Target {
-    /// Writes the address without its password and its options, some of which are passwords, too.
+    /// Writes the URL without its password and its options, which may also contain passwords.
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(out, "{}{}:", self.protocol.prefix, self.scheme.name)?;
         if !self.hosts.is_empty() {
@@ -440,7 +423,7 @@ fn escape_login(rest: &str) -> Result<String, TargetError> {
     }
 }
 
-/// Reads a host with its port, and whether that was written.
+/// Parses `HOST[:PORT]`, and also returns whether the port was explicit.
 fn parse_host(text: &str, scheme: &Scheme) -> Result<(HostPort, bool), TargetError> {
     let url = Url::parse(&format!("x://{text}")).filter(|url| url.path.is_empty() && url.login.is_none());
     let url = url.ok_or_else(|| TargetError::InvalidHost { host: text.to_owned() })?;

@@ -1,4 +1,4 @@
-//! Writes that go on while a database fails over: each that it acknowledged must be there in the end.
+//! Writes to a database during a failover, and verifies that no acknowledged write is lost.
 
 use crate::chapter::{LAYER, finding};
 use crate::context::ProbeContext;
@@ -15,30 +15,25 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout};
 
-/// The pause between two writes, and after one that failed.
+/// The pause after each write attempt.
 const PAUSE: Duration = Duration::from_millis(20);
-/// How long one write may take.
 const WRITE_TIMEOUT: Duration = Duration::from_secs(5);
-/// How long the database may take to answer again when all is over.
+/// How long the database may take to recover before the final count.
 const RECOVERY_TIMEOUT: Duration = Duration::from_secs(60);
-/// So many writes may fail, of which it is not known whether they were done.
+/// The limit on failed writes, whose outcome is unknown.
 const UNKNOWN_MAX: usize = 10_000;
 
-/// What came of them.
 #[derive(Debug, Default)]
 struct WriteLedger {
     taken: u64,
-    /// Those that were not acknowledged: they may be there or not.
+    /// The unacknowledged writes, which may or may not have been committed.
     unknown: Vec<u64>,
     longest_pause: Duration,
     missing: u64,
 }
 
-/// Writes to a database, into a table of its own, until that is over which may disturb it, and looks then whether everything is there;
-/// for `pause_max` it may take no write meanwhile.
-///
-/// # Errors
-/// When this machine has no sockets to give.
+/// Inserts rows into a new table until `is_over` is set, and then counts them. A gap between successful
+/// writes that is longer than `pause_max` is a finding.
 pub async fn check_writes(target: &Target, pause_max: Duration, is_over: &AtomicBool) -> Chapter {
     let target = Arc::new(target.clone());
     let ledger = write_until(&target, is_over).await;
@@ -96,7 +91,7 @@ async fn write_until(target: &Arc<Target>, is_over: &AtomicBool) -> Result<Write
                 ledger.longest_pause = ledger.longest_pause.max(last.elapsed());
                 last = Instant::now();
             }
-            // Whoever hangs up, or refuses to write, may be a primary no more.
+            // A server that disconnects or rejects a write may no longer be the primary.
             _ => {
                 session = None;
                 ledger.unknown.push(number);
@@ -115,7 +110,7 @@ async fn write_until(target: &Arc<Target>, is_over: &AtomicBool) -> Result<Write
             let mut session = open(target).await?;
             let there =
                 session.execute(&format!("select count(*) from {table} where n > 0{unknown}")).await?;
-            // It is looked for by its name should it stay.
+            // If this fails, the table can be recognized by its name.
             drop(session.execute(&format!("drop table {table}")).await);
             Ok::<_, ProbeError>(there)
         };

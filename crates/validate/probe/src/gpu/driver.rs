@@ -1,6 +1,6 @@
-//! The library of NVIDIA's driver, loaded when it is asked for: <https://docs.nvidia.com/cuda/cuda-driver-api/>.
+//! Bindings to NVIDIA's driver library, loaded at run time: <https://docs.nvidia.com/cuda/cuda-driver-api/>.
 //!
-//! This is the one module with unsafe code: it hands numbers and memory to functions in C, and decides nothing.
+//! This is the crate's only module with unsafe code. It passes values to C functions and makes no decisions.
 
 #![expect(unsafe_code, reason = "the driver's library is in C")]
 
@@ -9,9 +9,8 @@ use std::error::Error;
 use std::ffi::{CStr, CString, c_char, c_int, c_uint, c_void};
 use std::ptr::null_mut;
 
-/// The name under which the driver installs it, and containers find it.
 const LIBRARY: &str = "libcuda.so.1";
-/// How many threads run together.
+/// The number of threads per CUDA block.
 const BLOCK: c_uint = 256;
 
 type Handle = *mut c_void;
@@ -34,7 +33,7 @@ pub(super) enum DriverError {
     Call { context: &'static str, status: String },
 }
 
-/// The functions that are called, as `cuda.h` declares them.
+/// The driver's functions, as `cuda.h` declares them.
 pub(super) struct Driver {
     version: c_int,
     count: c_int,
@@ -64,11 +63,11 @@ pub(super) struct Driver {
     copy: extern "C" fn(*mut c_void, u64, usize) -> Status,
     free: extern "C" fn(u64) -> Status,
     error: extern "C" fn(Status, *mut *const c_char) -> Status,
-    /// The functions live in it.
+    /// Keeps the function pointers valid.
     _library: Library,
 }
 
-/// A device with a program, and room for an answer of each thread.
+/// A device with a loaded kernel and a buffer for one result per thread.
 pub(super) struct Session<'a> {
     driver: &'a Driver,
     device: c_int,
@@ -77,18 +76,17 @@ pub(super) struct Session<'a> {
     threads: u32,
 }
 
-/// Finds a function of the library.
 fn symbol<T: Copy>(library: &Library, name: &'static str) -> Result<T, DriverError> {
-    // SAFETY: every type stands beside its name in this module, as `cuda.h` declares it. The functions are called only here,
-    // with pointers to places that are large enough and live long enough.
+    // SAFETY: each function type in this module matches its declaration in `cuda.h`. The functions are called
+    // only here, with pointers to buffers that are large enough and live long enough.
     let found = unsafe { library.get::<T>(name) };
     found.map(|found| *found).map_err(|_| DriverError::MissingSymbol { name })
 }
 
 impl Driver {
-    /// Loads the library and begins.
+    /// Loads the library and initializes the driver.
     pub(super) fn load() -> Result<Self, DriverError> {
-        // SAFETY: this is the driver's own library, whose beginning and end have no conditions.
+        // SAFETY: the initializers and finalizers of the driver's library have no preconditions.
         let library = unsafe { Library::new(LIBRARY) };
         let library = library.map_err(|error| {
             let why = error.source().map_or_else(|| error.to_string(), ToString::to_string);
@@ -128,7 +126,7 @@ impl Driver {
         Ok(driver)
     }
 
-    /// Gives the newest CUDA that the driver knows.
+    /// Returns the newest CUDA version that the driver supports.
     pub(super) fn version(&self) -> String {
         format!("{}.{}", self.version / 1000, self.version % 1000 / 10)
     }
@@ -146,12 +144,12 @@ impl Driver {
         text.ok().filter(|_| told).unwrap_or_else(|| "unknown".to_owned())
     }
 
-    /// Loads a program with the function `answer` on a device, for so many threads.
+    /// Loads a PTX program that defines the kernel `answer` onto a device.
     pub(super) fn open(&self, number: i32, program: &str, threads: u32) -> Result<Session<'_>, DriverError> {
         let (mut device, mut context, mut module) = (0, null_mut(), null_mut());
         self.check("it cannot be found", (self.get)(&raw mut device, number))?;
         self.check("it takes no program", (self.retain)(&raw mut context, device))?;
-        // From here on the end of the session gives it back.
+        // From here on, dropping the session releases the device's context.
         let mut session = Session { driver: self, device, function: null_mut(), answers: 0, threads };
         self.check("it takes no program", (self.enter)(context))?;
         let program = CString::new(program).expect("the program has no zero in it");
@@ -172,14 +170,14 @@ impl Driver {
         if name.is_null() {
             return Err(DriverError::Call { context, status: format!("error {status}") });
         }
-        // SAFETY: the driver gives a text that it keeps for as long as it is loaded.
+        // SAFETY: the driver returns a C string that is valid while the library is loaded.
         let name = unsafe { CStr::from_ptr(name) };
         Err(DriverError::Call { context, status: name.to_string_lossy().into_owned() })
     }
 }
 
 impl Session<'_> {
-    /// Gives the free and the whole memory, in bytes.
+    /// Returns free and total memory in bytes.
     pub(super) fn memory(&self) -> Result<(u64, u64), DriverError> {
         let (mut free, mut total) = (0, 0);
         self.driver
@@ -187,7 +185,7 @@ impl Session<'_> {
         Ok((free as u64, total as u64))
     }
 
-    /// Lets every thread compute its answer.
+    /// Launches the kernel and waits for it.
     pub(super) fn run(&self) -> Result<(), DriverError> {
         let mut answers = self.answers;
         let mut parameters: [Handle; 1] = [(&raw mut answers).cast()];
@@ -209,7 +207,7 @@ impl Session<'_> {
         self.driver.check("the program failed", (self.driver.wait)())
     }
 
-    /// Gives the answers.
+    /// Copies the results from the device.
     pub(super) fn read(&self) -> Result<Vec<u32>, DriverError> {
         let mut answers = vec![0_u32; self.threads as usize];
         let copied = (self.driver.copy)(answers.as_mut_ptr().cast(), self.answers, size_of_val(&*answers));

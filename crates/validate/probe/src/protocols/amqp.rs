@@ -1,4 +1,4 @@
-//! AMQP 0-9-1 as RabbitMQ speaks it: <https://www.rabbitmq.com/amqp-0-9-1-reference>.
+//! AMQP 0-9-1 as implemented by RabbitMQ: <https://www.rabbitmq.com/amqp-0-9-1-reference>.
 
 use super::codec::take;
 use super::http::HttpClient;
@@ -50,7 +50,7 @@ const QUEUE_DECLARE_OK: (u16, u16) = (50, 11);
 const PUBLISH: (u16, u16) = (60, 40);
 const RETURN: (u16, u16) = (60, 50);
 
-/// What the management API says of the whole cluster: the path, what is wrong if it does not agree, and how bad that is.
+/// The cluster-wide health checks of the management API, each with the code and outcome of its failure.
 /// <https://www.rabbitmq.com/docs/management#http-api-endpoints>
 const HEALTH: [(&str, &str, Outcome); 3] = [
     ("alarms", "SERVER_DISK", Outcome::Fail),
@@ -85,7 +85,7 @@ impl AmqpError {
 
 async fn open(context: &mut ProbeContext) -> Result<Box<dyn Session>, ProbeError> {
     if context.target.user.is_empty() && context.target.password.is_none() {
-        // The user that a new server has, whom it lets in from its own machine.
+        // RabbitMQ's default user, which may log in from localhost.
         let mut target = (*context.target).clone();
         (target.user, target.password) = ("guest".to_owned(), Some(Secret::new("guest")));
         context.target = Arc::new(target);
@@ -103,16 +103,17 @@ impl Amqp {
         let mut rest = &start[2..];
         self.product = product(&mut rest);
         let (user, password) = (&target.user, target.password.as_ref().map_or("", Secret::expose));
-        // That we understand `connection.blocked`, by which a server says that it takes no messages.
+        // Announces support for `connection.blocked`, with which a server reports that it accepts no
+        // messages.
         let blocked = [&short("connection.blocked")[..], b"t\x01"].concat();
         let refused = [&short("authentication_failure_close")[..], b"t\x01"].concat();
         let can = [&short("capabilities")[..], b"F", &long(&[blocked, refused].concat())].concat();
         let login = long(format!("\0{user}\0{password}").as_bytes());
         self.send(0, START_OK, &[long(&can), short("PLAIN"), login, short("en_US")].concat()).await?;
         let limits = self.wait(TUNE).await?;
-        // A heartbeat of 0 is none: we do not stay.
+        // Disables heartbeats, because the connection is short-lived.
         self.send(0, TUNE_OK, &[limits.get(..6).unwrap_or_default(), &[0, 0]].concat()).await?;
-        // `/` is the usual virtual host; an address names it by nothing, or by %2F.
+        // `/` is the default virtual host. A URL selects it with an empty path or with %2F.
         let host = if target.path.is_empty() { "/".to_owned() } else { source::unescape(&target.path) };
         self.send(0, OPEN, &[short(&host), vec![0, 0]].concat()).await?;
         self.wait(OPEN_OK).await?;
@@ -137,7 +138,7 @@ impl Amqp {
             .await
     }
 
-    /// Reads until a method comes, and gives its arguments.
+    /// Reads frames until the wanted method arrives, and returns its arguments.
     async fn wait(&mut self, wanted: (u16, u16)) -> Result<Vec<u8>, ProbeError> {
         loop {
             let head = self.connection.bytes(7).await?;
@@ -158,7 +159,7 @@ impl Amqp {
                 CLOSE | CHANNEL_CLOSE => {
                     let (code, text) = (rest.try_get_u16()?, text(&mut rest)?);
                     if method == CHANNEL_CLOSE {
-                        // The connection goes on.
+                        // Only the channel closes; the connection stays open.
                         self.send(1, CHANNEL_CLOSE_OK, &[]).await?;
                     }
                     return Err(server_error(code, &text));
@@ -172,8 +173,8 @@ impl Amqp {
         }
     }
 
-    /// Publishes two messages that no queue gets: a server that takes messages gives them back. One that does not says so
-    /// once it has got the first.
+    /// Publishes two unroutable messages, which a healthy server returns. A blocked server reports its state
+    /// only after it has received the first.
     async fn publish(&mut self) -> Result<String, ProbeError> {
         self.publish_one().await?;
         self.publish_one().await?;
@@ -211,10 +212,10 @@ impl Amqp {
     }
 }
 
-/// Gives the server's name and version from the table that it begins with.
+/// Returns the server's name and version from the server properties in `connection.start`.
 fn product(rest: &mut &[u8]) -> String {
     let field = |name: &str| {
-        // Texts in tables have the letter S before their length.
+        // A string in a field table has the type tag `S` before its length.
         let key = [&short(name)[..], b"S"].concat();
         let at = rest.windows(key.len()).position(|window| window == key)?;
         let mut value = &rest[at + key.len()..];

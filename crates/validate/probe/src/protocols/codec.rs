@@ -1,16 +1,16 @@
-//! Parts of binary answers that several protocols have.
+//! Decoding helpers that several binary protocols share.
 
 use crate::error::ProbeError;
 use bytes::Buf;
 
-/// Takes so many bytes off an answer.
+/// Consumes `count` bytes.
 pub(super) fn take<'a>(rest: &mut &'a [u8], count: usize) -> Result<&'a [u8], ProbeError> {
     let (taken, after) = rest.split_at_checked(count).ok_or(ProbeError::Truncated)?;
     *rest = after;
     Ok(taken)
 }
 
-/// Takes a text that a zero ends.
+/// Consumes a NUL-terminated string.
 pub(super) fn text(rest: &mut &[u8]) -> Result<String, ProbeError> {
     let end = rest.iter().position(|byte| *byte == 0).ok_or(ProbeError::Truncated)?;
     let text = String::from_utf8_lossy(take(rest, end)?).into_owned();
@@ -18,7 +18,7 @@ pub(super) fn text(rest: &mut &[u8]) -> Result<String, ProbeError> {
     Ok(text)
 }
 
-/// Writes rows as `psql -At` does with tabs between columns.
+/// Formats rows like `psql -At`, with tabs between columns.
 pub(super) fn rows(rows: &[Vec<Option<String>>]) -> String {
     let row = |row: &Vec<Option<String>>| {
         row.iter().map(|cell| cell.as_deref().unwrap_or("NULL")).collect::<Vec<_>>().join("\t")
@@ -26,5 +26,5 @@ pub(super) fn rows(rows: &[Vec<Option<String>>]) -> String {
     rows.iter().map(row).collect::<Vec<_>>().join("\n")
 }
 
-/// How many rows of an answer are kept.
+/// The number of result rows that are kept.
 pub(super) const ROWS_MAX: usize = 1000;

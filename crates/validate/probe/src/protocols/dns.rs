@@ -1,4 +1,4 @@
-//! Names: RFC 1035, with the addresses of RFC 4501.
+//! DNS (RFC 1035), with the URL syntax of RFC 4501.
 
 use super::codec::take;
 use super::{ProbeFuture, Protocol, Session, scheme};
@@ -28,18 +28,17 @@ pub(super) static PROTOCOL: Protocol = Protocol {
 const TYPES: [(&str, u16); 8] =
     [("A", 1), ("NS", 2), ("CNAME", 5), ("PTR", 12), ("MX", 15), ("TXT", 16), ("AAAA", 28), ("SRV", 33)];
 
-/// How long one packet is waited for; the C library waits for five seconds, and asks twice.
+/// The time before a UDP query is sent again. For comparison, libc waits five seconds and tries twice.
 const UDP_TIMEOUT: Duration = Duration::from_secs(2);
-/// The largest answer in one packet.
 const PACKET_BYTES_MAX: usize = 4096;
-/// How many labels and jumps a name may have.
+/// The limit on labels and compression pointers in one name.
 const LABELS_MAX: usize = 128;
 
 struct DnsSession {
     server: SocketAddr,
     name: String,
     kind: String,
-    /// Whether it has answered by UDP.
+    /// Whether a UDP query has succeeded.
     has_answered: bool,
 }
 
@@ -95,7 +94,7 @@ async fn open(context: &mut ProbeContext) -> Result<Box<dyn Session>, ProbeError
     Ok(Box::new(DnsSession { server, name: target.path.clone(), kind, has_answered: false }))
 }
 
-/// Finds the server that this machine asks.
+/// Returns this machine's first nameserver.
 fn resolver() -> Result<HostPort, ProbeError> {
     let text = std::fs::read_to_string("/etc/resolv.conf").unwrap_or_default();
     let mut servers = text.lines().filter_map(|line| line.trim().strip_prefix("nameserver"));
@@ -111,7 +110,7 @@ impl DnsSession {
         let (_, number) = known.ok_or_else(|| DnsError::UnknownType { kind: kind.to_owned() })?;
         let mut id = [0; 2];
         SystemRandom::new().fill(&mut id).expect("the operating system gives random bytes");
-        // One question, to be followed up for us.
+        // One question, with recursion desired.
         let mut query = [&id[..], &[1, 0, 0, 1, 0, 0, 0, 0, 0, 0]].concat();
         for label in self.name.trim_end_matches('.').split('.') {
             let length = u8::try_from(label.len()).ok().filter(|length| (1..64).contains(length));
@@ -121,7 +120,7 @@ impl DnsSession {
         query.push(0);
         query.extend([number.to_be_bytes(), [0, 1]].concat());
         let answer = if by_packet { self.packet(&query).await? } else { self.stream(&query).await? };
-        // The bit says that a packet had not enough room.
+        // The TC bit marks a truncated response.
         if by_packet && answer.get(2).is_some_and(|flags| flags & 2 != 0) {
             return records(&self.stream(&query).await?, *number);
         }
@@ -138,13 +137,13 @@ impl DnsSession {
             let come = async {
                 loop {
                     let length = socket.recv(&mut packet).await?;
-                    // Another's answer, or a forged one, has another number.
+                    // An unrelated or forged response has a different id.
                     if packet[..length].starts_with(&query[..2]) {
                         return Ok::<usize, ProbeError>(length);
                     }
                 }
             };
-            // A packet may be lost: the phase's limit ends this.
+            // Packets may be lost. The deadline of the phase ends the retries.
             if let Ok(length) = timeout(UDP_TIMEOUT, come).await {
                 packet.truncate(length?);
                 return Ok(packet);
@@ -190,7 +189,7 @@ impl Session for DnsSession {
     }
 }
 
-/// Reads the records of a type, in order.
+/// Returns the records of one type, sorted.
 fn records(answer: &[u8], wanted: u16) -> Result<Vec<String>, ProbeError> {
     let mut rest = answer;
     let head = take(&mut rest, 12)?;
@@ -246,7 +245,7 @@ fn record<'a>(answer: &'a [u8], mut data: &'a [u8], kind: u16) -> Result<String,
     })
 }
 
-/// Reads a name, whose end may stand elsewhere in the answer (RFC 1035, 4.1.4).
+/// Reads a name, following compression pointers (RFC 1035, 4.1.4).
 fn name<'a>(answer: &'a [u8], rest: &mut &'a [u8]) -> Result<String, ProbeError> {
     let (mut labels, mut at, mut after) = (Vec::new(), *rest, None);
     for _ in 0..LABELS_MAX {

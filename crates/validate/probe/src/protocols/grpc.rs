@@ -1,4 +1,4 @@
-//! gRPC's own protocol of health: <https://github.com/grpc/grpc/blob/master/doc/health-checking.md>.
+//! The gRPC health checking protocol: <https://github.com/grpc/grpc/blob/master/doc/health-checking.md>.
 
 use super::http::{HttpError, Transport};
 use super::{ProbeFuture, Protocol, Session, scheme};
@@ -24,7 +24,7 @@ pub(super) static PROTOCOL: Protocol = Protocol {
 const PATH: &str = "/grpc.health.v1.Health/Check";
 /// `HealthCheckResponse.ServingStatus`.
 const STATES: [&str; 4] = ["UNKNOWN", "SERVING", "NOT_SERVING", "SERVICE_UNKNOWN"];
-/// An answer is some bytes long.
+/// A valid response has only a few bytes.
 const RESPONSE_BYTES_MAX: usize = 64 << 10;
 
 struct Grpc {
@@ -61,7 +61,7 @@ impl Grpc {
     async fn check(&mut self, service: &str) -> Result<String, ProbeError> {
         let length = u8::try_from(service.len()).ok().filter(|length| *length < 128);
         let length = length.ok_or(GrpcError::ServiceNameTooLong)?;
-        // The message's first field is a text; one that is empty is left out.
+        // Field 1 is a string, which protobuf omits if it is empty.
         let message = if length == 0 { Vec::new() } else { [&[0x0a, length], service.as_bytes()].concat() };
         let size = u32::try_from(message.len()).expect("it is short").to_be_bytes();
         let body = Bytes::from([&[0], &size[..], &message].concat());
@@ -73,7 +73,7 @@ impl Grpc {
         let header = |headers: &HeaderMap, name: &str| {
             headers.get(name).and_then(|value| value.to_str().ok()).map(str::to_owned)
         };
-        // An answer without a body has its status among the first headers.
+        // A response without a body has its status in the headers.
         let status =
             header(&response.trailers, "grpc-status").or_else(|| header(&response.headers, "grpc-status"));
         let message =
@@ -105,7 +105,7 @@ impl Grpc {
         let mut rest = &*response.body;
         rest.try_get_u8()?;
         let size = rest.try_get_u32()?;
-        // The first field is a number; 0 is left out.
+        // Field 1 is an enum, which protobuf omits if it is 0.
         let state = if size < 2 { 0 } else { usize::from(rest.get(1).copied().unwrap_or_default()) };
         Ok(STATES.get(state).copied().unwrap_or("UNKNOWN").to_owned())
     }

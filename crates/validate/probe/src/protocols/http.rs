@@ -1,4 +1,4 @@
-//! HTTP/1.1, for servers that speak it and for those that say by it how they are.
+//! The HTTP probe, and the client that other probes use for S3, OpenAPI and management APIs.
 
 mod transport;
 
@@ -31,10 +31,9 @@ pub(super) static PROTOCOL: Protocol = Protocol {
     open: |context| Box::pin(open(context)),
 };
 
-/// How much of an answer is repeated in an error, in letters.
+/// The length of the body excerpt in an error message.
 const EXCERPT_CHARS_MAX: usize = 120;
 
-/// How long it may take to connect again to a server that has hung up.
 const RECONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 
 #[derive(Debug, thiserror::Error)]
@@ -61,17 +60,16 @@ pub(crate) enum HttpError {
     PointerNotFound { pointer: String },
 }
 
-/// An HTTP server, whose connection is made again when it ends.
+/// An HTTP/1.1 client for one server. It reconnects when the server closes the connection.
 pub(super) struct HttpClient {
     target: Arc<Target>,
     address: HostPort,
 
     transport: Transport,
-    /// What every request has.
+    /// Headers that are sent with every request.
     headers: HeaderMap,
 }
 
-/// What came back.
 pub(super) struct HttpResponse {
     pub status: u16,
     pub headers: HeaderMap,
@@ -80,25 +78,25 @@ pub(super) struct HttpResponse {
 }
 
 impl HttpResponse {
-    /// Gives a header, empty if it has none.
+    /// Returns a header, or an empty string if it is missing.
     pub(super) fn header(&self, name: &str) -> &str {
         self.headers.get(name).and_then(|value| value.to_str().ok()).unwrap_or_default()
     }
 
-    /// Refuses an answer that is an error.
+    /// Returns an error for an error status.
     pub(super) fn check(&self, target: &Target) -> Result<(), ProbeError> {
         let name = http::StatusCode::from_u16(self.status).ok().and_then(|status| status.canonical_reason());
         let status = format!("{} {}", self.status, name.unwrap_or_default());
         match self.status {
             ..=399 => Ok(()),
-            // Who shows no papers and is stopped for it has found the server at work.
+            // A server that rejects a request without credentials is working.
             401 | 403 if target.password.is_none() => Ok(()),
             401 | 403 => Err(HttpError::Unauthorized { status: status.trim().to_owned() }.into()),
             _ => {
                 let text = String::from_utf8_lossy(&self.body);
                 let message: String = text.split_whitespace().collect::<Vec<_>>().join(" ");
                 let message: String = redact::text(&message).chars().take(EXCERPT_CHARS_MAX).collect();
-                // A page is for browsers.
+                // HTML makes no useful excerpt.
                 let message = if message.is_empty() || message.starts_with('<') {
                     message.split('<').next()
                 } else {
@@ -112,18 +110,19 @@ impl HttpResponse {
 }
 
 impl HttpClient {
-    /// Connects to the target; with its password each request shows who asks.
+    /// Connects to the target. With `sends_credentials`, every request has an `Authorization` header.
     pub(super) async fn open(
         context: &mut ProbeContext,
         sends_credentials: bool,
     ) -> Result<Self, ProbeError> {
-        let address = context.target.address().clone();
+        let address = context.target.first_host().clone();
         Self::connect(context, address, sends_credentials).await
     }
 
-    /// Connects to another port of the target's host, where it says how it is.
+    /// Connects to a management port on the target's host. Requests carry the password, so TLS is used
+    /// whenever the target uses it.
     pub(super) async fn on_port(context: &mut ProbeContext, port: u16) -> Result<Self, ProbeError> {
-        let address = HostPort { port, ..context.target.address().clone() };
+        let address = HostPort { port, ..context.target.first_host().clone() };
 
         Self::connect(context, address, true).await
     }
@@ -161,7 +160,7 @@ impl HttpClient {
         self.send(Method::GET, path, &HeaderMap::new(), Bytes::new()).await
     }
 
-    /// Sends a request with headers of its own, and reads the answer whole.
+    /// Sends a request with additional headers and reads the whole response.
     pub(super) async fn send(
         &mut self,
         method: Method,
@@ -173,7 +172,7 @@ impl HttpClient {
         let mut request = request.map_err(|_| HttpError::InvalidPath { path: path.to_owned() })?;
         request.headers_mut().extend(self.headers.clone());
         request.headers_mut().extend(headers.clone());
-        // Servers end connections after a time, or after each answer.
+        // Servers close connections when they are idle, or after each response.
         if self.transport.ready().await.is_err() {
             let mut context = ProbeContext::for_known_server(&self.target, RECONNECT_TIMEOUT);
             self.transport = dial(&mut context, &self.address).await?;
@@ -181,7 +180,7 @@ impl HttpClient {
         Ok(self.transport.send(request, RESPONSE_BYTES_MAX).await?)
     }
 
-    /// Gives the host as requests name it.
+    /// Returns the value of the `Host` header.
     pub(super) fn host(&self) -> &str {
         self.headers.get(HOST).and_then(|host| host.to_str().ok()).unwrap_or_default()
     }
@@ -190,13 +189,13 @@ impl HttpClient {
 async fn dial(context: &mut ProbeContext, address: &HostPort) -> Result<Transport, ProbeError> {
     let target = context.target.clone();
     let tls_mode = target.tls_mode()?;
-    // Only for its own port may the address name another way.
-    let destination = if address == target.address() { target.dial_address(address) } else { address };
+    // `--connect-to` applies only to the target's own port.
+    let destination = if address == target.first_host() { target.dial_address(address) } else { address };
     let connection = context.connect_to(destination).await?;
     Transport::start(context, connection, tls_mode, Version::HTTP_11).await
 }
 
-/// Gives what is asked for of a target: its path, with what stands behind the question mark.
+/// Returns the target's path and query string.
 pub(super) fn path(target: &Target) -> String {
     let url_query =
         if target.url_query.is_empty() { String::new() } else { format!("?{}", target.url_query) };
@@ -255,7 +254,7 @@ fn describe(reply: &HttpResponse, result: &mut ProbeResult) {
     let by = if server.is_empty() { String::new() } else { format!(" by {server}") };
     result.add_fact(format!("answered {}{by}", reply.status));
     if (300..400).contains(&reply.status) {
-        // What stands behind a question mark may be a secret.
+        // The query string may contain a secret.
         let address = reply.header(LOCATION.as_str()).split('?').next().unwrap_or_default();
         result.add_fact(format!("it leads to {address}, which was not asked"));
     }

@@ -1,4 +1,5 @@
-//! Kafka's protocol: <https://kafka.apache.org/protocol>. Requests have the versions that brokers from 1.0 to 4.x all speak.
+//! The Kafka protocol: <https://kafka.apache.org/protocol>. All brokers from 1.0 to 4.x support these request
+//! versions.
 
 use super::codec::take;
 use super::scram::{SHA_256, SHA_512, Scram};
@@ -32,17 +33,17 @@ pub(super) static PROTOCOL: Protocol = Protocol {
     open: |context| Box::pin(open(context)),
 };
 
-/// Requests by their number and version.
+/// Requests as API key and version.
 const METADATA: (i16, i16) = (3, 5);
 const SASL_HANDSHAKE: (i16, i16) = (17, 1);
 const DESCRIBE_CONFIGS: (i16, i16) = (32, 1);
 const SASL_AUTHENTICATE: (i16, i16) = (36, 0);
 
-/// How many items of an answer are read.
+/// The longest array that is read from a response.
 const ITEMS_MAX: usize = 1_000_000;
-/// How many partitions are named.
+/// The number of partitions that a finding names.
 const NAMED_MAX: usize = 3;
-/// How long a broker may take to accept a connection.
+/// The connect timeout for each advertised broker.
 const BROKER_TIMEOUT: Duration = Duration::from_secs(3);
 
 struct Kafka {
@@ -91,7 +92,7 @@ async fn open(context: &mut ProbeContext) -> Result<Box<dyn Session>, ProbeError
 impl Kafka {
     async fn request(&mut self, (request, version): (i16, i16), body: &[u8]) -> Result<Vec<u8>, ProbeError> {
         let mut query = [request.to_be_bytes(), version.to_be_bytes()].concat();
-        // A number that comes back, and our name.
+        // The correlation id and the client id.
         query.extend(1_i32.to_be_bytes());
         query.extend(string("seaworthy"));
         query.extend(body);
@@ -152,7 +153,7 @@ impl Kafka {
     }
 
     async fn metadata(&mut self) -> Result<(), ProbeError> {
-        // All topics, and none is made by being asked for.
+        // All topics, without auto-creation.
         let body = [&(-1_i32).to_be_bytes()[..], &[0]].concat();
         let answer = self.request(METADATA, &body).await?;
         let mut rest = &*answer;
@@ -180,7 +181,7 @@ impl Kafka {
         Ok(())
     }
 
-    /// Asks how many copies must be in sync before a topic takes writes that all copies confirm.
+    /// Returns `min.insync.replicas` for each topic.
     async fn min_in_sync_replicas(&mut self, topics: &[&str]) -> Result<BTreeMap<String, usize>, ProbeError> {
         const TOPIC: u8 = 2;
         let count = i32::try_from(topics.len()).expect("they were read");
@@ -251,7 +252,7 @@ impl Kafka {
     }
 }
 
-/// Connects to each broker by the address under which clients are sent to it.
+/// Connects to each broker at its advertised address.
 async fn reach(brokers: &BTreeMap<i32, HostPort>, target: &Target, result: &mut ProbeResult) {
     let others = brokers.iter().filter(|(_, address)| !target.hosts.contains(address));
     let attempts = others.map(|(id, address)| async move {
@@ -270,7 +271,7 @@ async fn reach(brokers: &BTreeMap<i32, HostPort>, target: &Target, result: &mut 
     }
 }
 
-/// Judges partitions that lack copies by how many they need to take writes.
+/// Reports under-replicated partitions: as a failure below `min.insync.replicas`, otherwise as a warning.
 fn inspect_replication(
     lacking: &[(String, i32, usize)],
     needed: Result<BTreeMap<String, usize>, ProbeError>,
@@ -334,7 +335,7 @@ fn string(text: &str) -> Vec<u8> {
     [&length.to_be_bytes(), &text.as_bytes()[..text.len().min(i16::MAX as usize)]].concat()
 }
 
-/// Reads a text; one that is not there is empty.
+/// Reads a nullable string. Null becomes an empty string.
 fn text(rest: &mut &[u8]) -> Result<String, ProbeError> {
     let length = usize::try_from(rest.try_get_i16()?).unwrap_or_default();
     Ok(String::from_utf8_lossy(take(rest, length)?).into_owned())

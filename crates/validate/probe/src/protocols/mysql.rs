@@ -1,4 +1,4 @@
-//! MySQL's and MariaDB's protocol: <https://dev.mysql.com/doc/dev/mysql-server/latest/PAGE_PROTOCOL.html>.
+//! The MySQL and MariaDB protocol: <https://dev.mysql.com/doc/dev/mysql-server/latest/PAGE_PROTOCOL.html>.
 
 use super::codec::{ROWS_MAX, rows, take, text};
 use super::{ProbeFuture, Protocol, Session, scheme};
@@ -32,25 +32,24 @@ pub(super) static PROTOCOL: Protocol = Protocol {
     open: |context| Box::pin(open(context)),
 };
 
-/// What we can: long passwords, a database at once, protocol 4.1, transactions, plugins for logins. The rest of the flags is for
-/// what a probe does not do.
+/// The client's capabilities: long passwords, protocol 4.1, transactions, secure connection and
+/// authentication plugins.
 const CAPABILITIES: u32 = 0x1 | 0x200 | 0x2000 | 0x8000 | 0x8_0000;
 const CONNECT_WITH_DATABASE: u32 = 0x8;
 const TLS: u32 = 0x800;
 /// The character set utf8mb4.
 const UTF8: u8 = 45;
-/// The longest packet that we take.
 const PACKET_BYTES_MAX: u32 = 16 << 20;
 
 const NATIVE: &str = "mysql_native_password";
 const SHA2: &str = "caching_sha2_password";
 
-/// A replica that is behind by more warns.
+/// Replication lag above this causes a warning.
 const LAG_MAX: Duration = Duration::from_secs(30);
 
 struct MySql {
     connection: Connection,
-    /// The number of the next packet.
+    /// The sequence id of the next packet.
     next: u8,
     is_encrypted: bool,
 }
@@ -89,7 +88,7 @@ async fn open(context: &mut ProbeContext) -> Result<Box<dyn Session>, ProbeError
     Ok(Box::new(session))
 }
 
-/// What the server says first.
+/// The server's initial handshake packet.
 struct Greeting {
     flags: u32,
     salt: Vec<u8>,
@@ -130,7 +129,7 @@ impl MySql {
         take(&mut rest, 3)?;
         let high = rest.try_get_u16_le()?;
         take(&mut rest, 11)?;
-        // The second part of the salt ends with a zero that is none of it.
+        // The second part of the salt ends with a NUL that is not part of it.
         salt.extend(take(&mut rest, 13)?.iter().take(12));
         let plugin = text(&mut rest).unwrap_or_else(|_| NATIVE.to_owned());
         Ok(Greeting { flags: u32::from(high) << 16 | u32::from(low), salt, plugin })
@@ -161,9 +160,9 @@ impl MySql {
                         .ok_or_else(|| MySqlError::UnsupportedAuthPlugin { plugin: plugin.clone() });
                     self.send(&proof?).await?;
                 }
-                // The server remembers the password's hash.
+                // Fast authentication succeeded with the cached hash.
                 (1, [3]) => {}
-                // It does not, and wants the password itself.
+                // Full authentication needs the cleartext password.
                 (1, [4]) if self.is_encrypted => self.send(&[password.as_bytes(), &[0]].concat()).await?,
                 (1, [4]) => {
                     return Err(MySqlError::PasswordNeedsTls.into());
@@ -173,7 +172,7 @@ impl MySql {
         }
     }
 
-    /// Runs a statement, and gives its rows under the names of their columns.
+    /// Runs a statement and returns its column names and rows.
     async fn run(&mut self, sql: &str) -> Result<(Vec<String>, Vec<Vec<Option<String>>>), ProbeError> {
         self.next = 0;
         self.send(&[&[3], sql.as_bytes()].concat()).await?;
@@ -186,7 +185,7 @@ impl MySql {
         for _ in 0..columns {
             let packet = self.packet().await?;
             let mut rest = &*packet;
-            // Catalogue, schema, table and its real name stand before the column's.
+            // The catalog, schema, table and original table precede the column name.
             for _ in 0..4 {
                 cell(&mut rest)?;
             }
@@ -206,7 +205,7 @@ impl MySql {
         }
     }
 
-    /// Runs a statement, and gives its first row by the names of its columns, in lower case.
+    /// Runs a statement and returns its first row, keyed by lowercase column name.
     async fn facts(&mut self, sql: &str) -> Result<BTreeMap<String, String>, ProbeError> {
         let (names, rows) = self.run(sql).await?;
         let row = rows.into_iter().next().unwrap_or_default();
@@ -241,7 +240,7 @@ impl MySql {
         is_reading: bool,
         result: &mut ProbeResult,
     ) -> Result<(), ProbeError> {
-        // The statement has two names, of which old and new releases know one each.
+        // Older servers know only `show slave status`, and the newest only `show replica status`.
         let facts = match self.facts("show replica status").await {
             Err(ProbeError::Server { message, .. }) if message.contains("syntax") => {
                 self.facts("show slave status").await
@@ -250,7 +249,7 @@ impl MySql {
         };
         let facts = match facts {
             Ok(facts) => facts,
-            // Who may not see it is no replica's application, unless the server only reads.
+            // A missing privilege matters only on a read-only server, which is probably a replica.
             Err(_) if !is_reading => return Ok(()),
             Err(error) => {
                 result.add_unknown(format!("whether it follows its source: {error}"));
@@ -297,7 +296,7 @@ impl Session for MySql {
             }
             // The server takes one statement, because CLIENT_MULTI_STATEMENTS is not among our capabilities.
             super::read_only::check(query)?;
-            // Some statements end a transaction before they write, so all that follow only read.
+            // Some statements commit implicitly before they write, so the whole session is made read-only.
             self.run("set session transaction read only").await?;
             Ok(rows(&self.run(query).await?.1))
         })
@@ -312,7 +311,7 @@ impl Session for MySql {
     }
 }
 
-/// Reads a number of variable length; none stands for NULL.
+/// Reads a length-encoded integer. `None` stands for NULL.
 fn length(rest: &mut &[u8]) -> Result<Option<u64>, ProbeError> {
     Ok(match rest.try_get_u8()? {
         0xfb => None,
@@ -329,12 +328,12 @@ fn cell(rest: &mut &[u8]) -> Result<Option<String>, ProbeError> {
     Ok(text.map(|text| String::from_utf8_lossy(text).into_owned()))
 }
 
-/// Reads why the server refuses something.
+/// Decodes an ERR packet.
 fn server_error(packet: &[u8]) -> ProbeError {
     let mut rest = packet.get(1..).unwrap_or_default();
     let number = rest.try_get_u16_le().unwrap_or_default();
     let text = String::from_utf8_lossy(rest);
-    // Behind a `#` stands the SQL state.
+    // The SQL state follows a `#`.
     let message = text.strip_prefix('#').and_then(|text| text.get(5..)).unwrap_or(&text);
     let code = match number {
         // `ER_CON_COUNT_ERROR`, `ER_TOO_MANY_USER_CONNECTIONS`, `ER_USER_LIMIT_REACHED`.
@@ -348,7 +347,7 @@ fn server_error(packet: &[u8]) -> ProbeError {
     ProbeError::Server { code, message: message.to_owned() }
 }
 
-/// Proves the knowledge of a password without sending it, as far as the way is known.
+/// Computes the authentication response. Returns `None` for an unsupported plugin.
 fn proof(plugin: &str, password: &str, salt: &[u8]) -> Option<Vec<u8>> {
     let hash =
         |algorithm: &'static Algorithm, parts: &[&[u8]]| digest(algorithm, &parts.concat()).as_ref().to_vec();

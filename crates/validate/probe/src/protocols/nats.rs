@@ -56,7 +56,7 @@ async fn open(context: &mut ProbeContext) -> Result<Box<dyn Session>, ProbeError
     Ok(Box::new(session))
 }
 
-/// Reads what the server says first.
+/// Reads the server's `INFO` message.
 async fn info(connection: &mut Connection) -> Result<Value, ProbeError> {
     let line = connection.line().await?;
     let message = line.strip_prefix("INFO ").and_then(|message| json::parse(message.as_bytes()).ok());
@@ -73,7 +73,7 @@ impl Nats {
             "headers": true, "no_responders": true,
         });
         if let Some(password) = &target.password {
-            // Without a user it is a token.
+            // A password without a user is a token.
             let names = if target.user.is_empty() { ["auth_token", ""] } else { ["pass", "user"] };
             for (name, text) in names.into_iter().zip([password.expose(), &target.user]) {
                 if !name.is_empty() {
@@ -90,7 +90,7 @@ impl Nats {
         self.wait("PONG").await.map(drop)
     }
 
-    /// Reads lines until one begins with a word, and gives it.
+    /// Returns the next line that starts with `word`.
     async fn wait(&mut self, word: &str) -> Result<String, ProbeError> {
         loop {
             let line = self.connection.line().await?;
@@ -103,16 +103,17 @@ impl Nats {
         }
     }
 
-    /// Publishes a message, and gives the first reply; none if nobody listens.
+    /// Publishes a message and returns the first reply, or `None` if there are no responders.
     async fn request(&mut self, subject: &str, message: &str) -> Result<Option<String>, ProbeError> {
-        // A subject of our own, for replies to nobody else.
+        // The inbox is unique to this connection.
         let inbox = format!("_INBOX.{}.{}", self.info["server_id"].str(), self.info["client_id"]);
         let length = message.len();
         let commands =
             format!("SUB {inbox} 1\r\nUNSUB 1 1\r\nPUB {subject} {inbox} {length}\r\n{message}\r\n");
         self.connection.send(commands).await?;
         let head = self.wait("MSG").await?;
-        // Behind the subject and our number come the lengths, of headers first if there are any.
+        // The lengths follow the subject and the subscription id: first of the headers, if any, then of the
+        // whole message.
         let mut lengths = head.split(' ').rev().map_while(|word| word.parse::<usize>().ok());
         let whole = lengths.next().ok_or(NatsError::MissingLength)?;
         let text = self.connection.bytes(whole.saturating_add(2)).await?;
@@ -156,11 +157,12 @@ impl Nats {
     }
 }
 
-/// Judges what JetStream says of this account: <https://docs.nats.io/reference/reference-protocols/nats_api_reference>.
+/// Evaluates the account's JetStream information:
+/// <https://docs.nats.io/reference/reference-protocols/nats_api_reference>.
 fn inspect_jetstream(message: &Value, result: &mut ProbeResult) {
     let error = &message["error"];
     if error["err_code"] == 10039 {
-        // The account has no JetStream, which is nothing wrong.
+        // JetStream is not enabled for this account, which is not a problem.
         return;
     }
     if !error.is_null() {
@@ -172,7 +174,7 @@ fn inspect_jetstream(message: &Value, result: &mut ProbeResult) {
     for (kind, code) in [("memory", "SERVER_MEMORY"), ("storage", "SERVER_DISK")] {
         let (used, limit) =
             (message[kind].int().unsigned_abs(), message["limits"][&*format!("max_{kind}")].int());
-        // A limit below 1 is none.
+        // A limit below 1 means unlimited.
         let Some(limit) = u64::try_from(limit).ok().filter(|limit| *limit > 0) else { continue };
         let text = format!("JetStream uses {} of {} {kind}", bytes(used), bytes(limit));
         if used * 10 >= limit * 9 { result.add_finding(code, text) } else { result.add_fact(text) }

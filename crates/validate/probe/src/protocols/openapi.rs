@@ -1,4 +1,5 @@
-//! Interfaces described by OpenAPI 3: whether they keep to what they promise, and to what clients were written for.
+//! Checks that an API responds as its OpenAPI 3 document says, and that the document is compatible with an
+//! earlier one.
 
 mod contract;
 mod schema;
@@ -24,9 +25,10 @@ pub(super) static PROTOCOL: Protocol = Protocol {
     open: |context| Box::pin(open(context)),
 };
 
-/// How many requests are tried out: those that only read, and need nothing that the document does not give.
+/// The number of operations that are called. Only GET operations whose required parameters have examples
+/// qualify.
 const REQUESTS_MAX: usize = 20;
-/// How many breaks with a contract are told one by one.
+/// The number of breaking changes that are reported individually.
 const BREAKS_MAX: usize = 10;
 
 struct OpenApiSession {
@@ -61,10 +63,7 @@ async fn open(context: &mut ProbeContext) -> Result<Box<dyn Session>, ProbeError
     Ok(Box::new(OpenApiSession { http, target, document: Value::Null }))
 }
 
-/// Reads an OpenAPI document, in JSON or YAML.
-///
-/// # Errors
-/// When it is none.
+/// Parses an OpenAPI 3 document in JSON or YAML.
 pub(crate) fn read(text: &[u8]) -> Result<Value, ContractError> {
     let parsed =
         json::parse(text).or_else(|_| Ok::<_, ContractError>(yaml::parse(std::str::from_utf8(text)?)?))?;
@@ -114,14 +113,14 @@ impl OpenApiSession {
         Ok(())
     }
 
-    /// Sends a request that only reads, and compares the answer with what the document says of it.
+    /// Sends a GET request and validates the response against the document.
     async fn check_operation(
         &mut self,
         url: &str,
         operation: &Value,
         result: &mut ProbeResult,
     ) -> Result<(), ProbeError> {
-        // Never to another host: the document may name one that is not meant.
+        // The host in the document is ignored, because it may be a different environment.
         let reply = self.http.get(&format!("{}{url}", base(&self.document))).await?;
         let status = reply.status.to_string();
         let class = format!("{}XX", &status[..1]);
@@ -131,7 +130,7 @@ impl OpenApiSession {
             .map(|key| &responses[key])
             .find(|r| !r.is_null());
         let Some(response) = response else {
-            // Who shows no papers is stopped everywhere, documented or not.
+            // Unauthenticated requests may be rejected everywhere, documented or not.
             if !matches!(reply.status, 401 | 403) {
                 result.add_finding(
                     "SERVER_CONTRACT",
@@ -164,18 +163,18 @@ impl OpenApiSession {
     }
 }
 
-/// Gives the path under which all others lie.
+/// Returns the base path of the document's first server.
 fn base(document: &Value) -> String {
     let url = document["servers"].items().first().map_or("", |server| server["url"].str());
     let path = match url.split_once("://") {
         Some((_, rest)) => rest.find('/').map_or("", |at| &rest[at..]),
         None => url,
     };
-    // A path with a variable in it is left to who knows its values.
+    // A path with server variables is not expanded.
     if path.contains('{') { String::new() } else { path.trim_end_matches('/').to_owned() }
 }
 
-/// Gives the requests that only read, with the examples of the document in their places.
+/// Returns the GET operations, each with a URL built from the document's examples.
 fn readable(document: &Value) -> Vec<(String, Value)> {
     let request = |(path, item): (&str, &Value)| {
         let operation = &item["get"];

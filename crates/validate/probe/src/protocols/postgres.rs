@@ -1,4 +1,4 @@
-//! PostgreSQL's protocol 3.0: <https://www.postgresql.org/docs/current/protocol-message-formats.html>.
+//! The PostgreSQL protocol 3.0: <https://www.postgresql.org/docs/current/protocol-message-formats.html>.
 
 use super::codec::{ROWS_MAX, rows, take, text};
 use super::scram::{SHA_256, Scram};
@@ -30,15 +30,15 @@ pub(super) static PROTOCOL: Protocol = Protocol {
     open: |context| Box::pin(open(context)),
 };
 
-/// A number that no version of the protocol has: the wish to encrypt.
+/// The `SSLRequest` message.
 const WANTS_TLS: [u8; 8] = [0, 0, 0, 8, 4, 210, 22, 47];
 const VERSION_3: [u8; 4] = [0, 3, 0, 0];
 
-/// A replica that is behind by more warns (`docs/cli.md` has all limits).
+/// Replication lag above this causes a warning (`docs/cli.md` lists all limits).
 const LAG_MAX: Duration = Duration::from_secs(30);
-/// A log that is kept for nobody warns from this size.
+/// An inactive replication slot that retains more WAL than this causes a warning.
 const RETAINED_BYTES_MAX: i64 = 1 << 30;
-/// Transaction numbers wrap at two billion; the server stops a little before.
+/// Transaction ids wrap around at two billion, and the server stops shortly before.
 const AGE_MAX: i64 = 1_500_000_000;
 
 struct Postgres {
@@ -120,7 +120,7 @@ impl Postgres {
                     if !rest.split(|byte| *byte == 0).any(|name| name == SHA_256.name.as_bytes()) {
                         return Err(PostgresError::UnsupportedSaslMechanism.into());
                     }
-                    // The server takes the name of its startup message, whatever stands here.
+                    // The server uses the user name from the startup message and ignores this one.
                     let begun = scram.insert(Scram::new(&SHA_256, "", Some(password)));
                     let first = begun.first();
                     let length = u32::try_from(first.len()).expect("it is short").to_be_bytes();
@@ -131,7 +131,7 @@ impl Postgres {
                     let message = String::from_utf8_lossy(rest);
                     if wants == 12 {
                         begun.check(&message)?;
-                        // The password is proven; a second question for it would be another's.
+                        // Authentication is complete, so a further request for the password is not served.
                         (given, scram) = (None, None);
                         continue;
                     }
@@ -154,13 +154,13 @@ impl Postgres {
         Ok((kind, self.connection.bytes(body).await?))
     }
 
-    /// Runs statements, and gives the rows of all of them.
+    /// Runs statements with the simple protocol and returns the rows of all of them.
     async fn run(&mut self, sql: &str) -> Result<Vec<Vec<Option<String>>>, ProbeError> {
         self.send(Some(b'Q'), &[sql.as_bytes(), &[0]].concat()).await?;
         self.rows().await
     }
 
-    /// Runs one statement through the extended protocol, in which the server refuses a text with several.
+    /// Runs one statement with the extended protocol, in which the server rejects multiple statements.
     async fn run_one(&mut self, sql: &str) -> Result<Vec<Vec<Option<String>>>, ProbeError> {
         // Parse, Bind, Execute and Sync: unnamed, without parameters, all rows as text.
         let parse = [&[0], sql.as_bytes(), &[0; 3]].concat();
@@ -184,7 +184,7 @@ impl Postgres {
         }
     }
 
-    /// Asks for one row.
+    /// Runs a query and returns its first row.
     async fn facts(&mut self, sql: &str) -> Result<Vec<Option<String>>, ProbeError> {
         Ok(self.run(sql).await?.into_iter().next().unwrap_or_default())
     }
@@ -212,7 +212,7 @@ impl Postgres {
         }
         result.check_connections(number(4).unsigned_abs(), number(3).unsigned_abs(), "");
         for (used, limit, whose) in [(6, 5, " to this user"), (8, 7, " to this database")] {
-            // A negative limit is none.
+            // A negative limit means unlimited.
             if let Ok(limit) = u64::try_from(number(limit)) {
                 result.check_connections(number(used).unsigned_abs(), limit, whose);
             }
@@ -234,7 +234,7 @@ impl Postgres {
     async fn inspect_replica(&mut self, result: &mut ProbeResult) -> Result<(), ProbeError> {
         let facts = self.facts(REPLICA).await?;
         let text = |at: usize| facts.get(at).and_then(Option::as_deref).unwrap_or_default();
-        // Where nothing is written, the last transaction is old and nothing is missing.
+        // On an idle primary, the last replayed transaction is old although there is no lag.
         let behind = Duration::try_from_secs_f64(text(2).parse().unwrap_or_default()).unwrap_or_default();
         if text(0) != "streaming" {
             result
@@ -282,7 +282,8 @@ impl Postgres {
     }
 }
 
-/// What of `pg_stat_activity` is a client. Who may not see others' sessions sees no kind of theirs, and that they are there.
+/// Counts client connections. Without privileges, other users' sessions are visible but have no
+/// `backend_type`.
 macro_rules! clients {
     () => {
         "select count(*) from pg_stat_activity where coalesce(backend_type, 'client backend') = 'client backend' \
@@ -290,8 +291,9 @@ macro_rules! clients {
     };
 }
 
-/// The version; whether it is a replica and only reads; the connections that ordinary users may have and that are used, of all,
-/// of this user, of this database; the age of the oldest transaction. Before release 16 no connections are reserved for a role.
+/// Selects the version, recovery state and read-only setting; the connection limit and usage for ordinary
+/// users, this user and this database; and the oldest transaction id age. `reserved_connections` exists since
+/// version 16.
 const STATE: &str = concat!(
     "select current_setting('server_version'), pg_is_in_recovery(), current_setting('default_transaction_read_only'), ",
     "current_setting('max_connections')::int - current_setting('superuser_reserved_connections')::int ",
@@ -304,23 +306,24 @@ const STATE: &str = concat!(
     " and datname = current_database()), (select max(age(datfrozenxid)) from pg_database)"
 );
 
-/// Whether it receives, has applied all of that, and how old the last is.
+/// Selects the WAL receiver's status, whether all received WAL is replayed, and the age of the last replayed
+/// transaction.
 const REPLICA: &str = "\
     select (select status from pg_stat_wal_receiver), pg_last_wal_receive_lsn() = pg_last_wal_replay_lsn(), \
     extract(epoch from now() - pg_last_xact_replay_timestamp())";
 
-/// Each replica with how far it is behind: nothing where it has applied all.
+/// Selects each replica with its replay lag, which is null if it has caught up.
 const FOLLOWERS: &str = "\
     select coalesce(nullif(application_name, ''), client_addr::text), state, extract(epoch from replay_lag) \
     from pg_stat_replication";
 
-/// Whether commits wait for a replica that is not there.
+/// Selects whether commits wait for a missing synchronous replica.
 const SYNCHRONOUS: &str = "\
     select current_setting('synchronous_standby_names') <> '' \
     and current_setting('synchronous_commit') not in ('off', 'local') \
     and not exists (select from pg_stat_replication where sync_state in ('sync', 'quorum'))";
 
-/// The slots that nobody reads, with what is kept for each.
+/// Selects the inactive replication slots with the WAL that each retains.
 const SLOTS: &str = "\
     select slot_name, pg_wal_lsn_diff(pg_current_wal_lsn(), restart_lsn) from pg_replication_slots where not active";
 
@@ -357,7 +360,7 @@ fn frame(kind: Option<u8>, body: &[u8]) -> Result<Vec<u8>, ProbeError> {
     Ok(kind.into_iter().chain(length.to_be_bytes()).chain(body.iter().copied()).collect())
 }
 
-/// Reads the columns of a row.
+/// Decodes a `DataRow` message.
 fn row(body: &[u8]) -> Result<Vec<Option<String>>, ProbeError> {
     let mut rest = body;
     let columns = rest.try_get_u16()?;
@@ -369,7 +372,7 @@ fn row(body: &[u8]) -> Result<Vec<Option<String>>, ProbeError> {
     (0..columns).map(column).collect()
 }
 
-/// Reads why the server refuses something.
+/// Decodes an `ErrorResponse` message.
 fn server_error(body: &[u8]) -> ProbeError {
     let mut rest = body;
     let (mut state, mut message) = (String::new(), String::new());
@@ -394,7 +397,8 @@ fn server_error(body: &[u8]) -> ProbeError {
     ProbeError::Server { code, message }
 }
 
-/// Hides a password as `md5` wants it: with the user's name, and again with the server's salt.
+/// Computes the response for `md5` authentication: a hash with the user name, hashed again with the server's
+/// salt.
 fn salted(user: &str, password: &Secret, salt: &[u8]) -> Vec<u8> {
     let hash = |parts: &[&[u8]]| {
         let digest = parts.iter().fold(Md5::new(), |digest, part| digest.chain_update(part)).finalize();

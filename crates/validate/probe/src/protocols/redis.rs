@@ -1,4 +1,4 @@
-//! The protocol of Redis and Valkey, in its second version: <https://redis.io/docs/latest/develop/reference/protocol-spec/>.
+//! RESP2, the protocol of Redis and Valkey: <https://redis.io/docs/latest/develop/reference/protocol-spec/>.
 
 use super::{ProbeFuture, Protocol, Session, scheme};
 use crate::connection::Connection;
@@ -26,16 +26,15 @@ pub(super) static PROTOCOL: Protocol = Protocol {
     open: |context| Box::pin(open(context)),
 };
 
-/// How deep lists may lie in each other.
+/// The nesting limit of arrays.
 const DEPTH_MAX: u32 = 8;
-/// How many items of an answer are read.
+/// The longest array that is read.
 const ITEMS_MAX: usize = 100_000;
 
 struct Redis {
     connection: Connection,
 }
 
-/// An answer.
 #[derive(Debug, PartialEq)]
 enum Reply {
     Text(String),
@@ -44,7 +43,7 @@ enum Reply {
 }
 
 impl Reply {
-    /// Writes it as people read it: a list line by line.
+    /// Formats the reply, with one line per array item.
     fn text(&self) -> String {
         match self {
             Self::Text(text) => text.clone(),
@@ -84,7 +83,7 @@ impl Redis {
         if database != 0 {
             self.run(&["SELECT", &database.to_string()]).await?;
         }
-        // Without a password, this is where a server says that it wants one.
+        // If a password is required and missing, the server reports it here.
         self.run(&["PING"]).await.map(drop)
     }
 
@@ -107,7 +106,7 @@ impl Redis {
             if matches!(kind, "+" | ":") {
                 return Ok(Reply::Text(rest.to_owned()));
             }
-            // A negative length is that of nothing.
+            // A negative length means null.
             let length = rest.parse::<i64>().map_err(|_| wrong_protocol())?;
             let Ok(length) = usize::try_from(length) else { return Ok(Reply::Nothing) };
             match kind {
@@ -129,7 +128,7 @@ impl Redis {
         })
     }
 
-    /// Runs a command that a person wrote, unless it writes.
+    /// Runs the user's command if it is read-only.
     async fn answer(&mut self, query: &str) -> Result<String, ProbeError> {
         let words: Vec<&str> = query.split_whitespace().collect();
         let about = self.run(&["COMMAND", "INFO", words[0]]).await?;
@@ -187,14 +186,14 @@ fn only_reads(about: &Reply, words: &[&str]) -> bool {
     has("readonly") && !has("admin")
 }
 
-/// Judges what `INFO` says.
+/// Evaluates the output of `INFO`.
 fn inspect_info<'a>(text: &dyn Fn(&str) -> &'a str, replicas_wanted: u64, result: &mut ProbeResult) {
     let number = |name: &str| text(name).parse::<u64>().unwrap_or_default();
     if number("maxclients") > 0 {
         result.check_connections(number("connected_clients"), number("maxclients"), "");
     }
     let (used, limit, policy) = (number("used_memory"), number("maxmemory"), text("maxmemory_policy"));
-    // Without a limit it takes what the machine has.
+    // A limit of 0 means unlimited.
     let share = (used * 100).checked_div(limit);
     let memory = share.map(|share| format!("{share} % of {} in use, {policy}", bytes(limit)));
     match (share, memory) {
@@ -246,7 +245,7 @@ fn wrong_protocol() -> ProbeError {
     ProbeError::WrongProtocol { protocol: "Redis's protocol" }
 }
 
-/// Finds the rule by the first word of an error, which says its kind.
+/// Maps an error reply to a finding code by its prefix.
 fn server_error(text: &str) -> ProbeError {
     let code = match text.split(' ').next().unwrap_or_default() {
         "LOADING" | "MASTERDOWN" | "BUSY" => Some("SERVER_NOT_READY"),

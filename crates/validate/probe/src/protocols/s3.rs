@@ -1,4 +1,4 @@
-//! Object stores that speak S3, with requests signed by version 4:
+//! S3-compatible object stores, with Signature Version 4:
 //! <https://docs.aws.amazon.com/AmazonS3/latest/API/sig-v4-header-based-auth.html>.
 
 use super::http::{HttpClient, HttpResponse};
@@ -40,7 +40,7 @@ pub(super) static PROTOCOL: Protocol = Protocol {
     open: |context| Box::pin(open(context)),
 };
 
-/// Clocks that differ by more make requests fail (`RequestTimeTooSkewed`); by a third of that, it is time to look.
+/// Larger clock skew makes requests fail (`RequestTimeTooSkewed`). A third of it causes a warning.
 const SKEW_MAX: Duration = Duration::from_mins(15);
 
 struct S3Session {
@@ -78,12 +78,12 @@ async fn open(context: &mut ProbeContext) -> Result<Box<dyn Session>, ProbeError
     };
     let bucket_in_path = || original.path.split('/').next().unwrap_or_default().to_owned();
     let (site, bucket) = match original.option("endpoint") {
-        Some(endpoint) => (site(&endpoint)?, original.address().host.clone()),
+        Some(endpoint) => (site(&endpoint)?, original.first_host().host.clone()),
         None if original.has_port => {
             let scheme = if original.tls_mode()? == TlsMode::Disabled { "http" } else { "https" };
-            (site(&format!("{scheme}://{}", original.address()))?, bucket_in_path())
+            (site(&format!("{scheme}://{}", original.first_host()))?, bucket_in_path())
         }
-        None => (site(&format!("https://s3.{region}.amazonaws.com"))?, original.address().host.clone()),
+        None => (site(&format!("https://s3.{region}.amazonaws.com"))?, original.first_host().host.clone()),
     };
     if bucket.is_empty() {
         return Err(S3Error::MissingBucket.into());
@@ -116,7 +116,7 @@ impl S3Session {
         if reply.status < 300 { Ok(reply) } else { Err(server_error(&reply)) }
     }
 
-    /// Gives the headers that prove who asks; none for who has no key.
+    /// Returns the signature headers, or no headers for anonymous access.
     fn signed(
         &self,
         method: &Method,
@@ -157,7 +157,7 @@ impl S3Session {
         Ok(headers)
     }
 
-    /// Writes an object of our own, reads it and deletes it.
+    /// Writes a temporary object, reads it back and deletes it.
     async fn write(&mut self, result: &mut ProbeResult) -> Result<(), ProbeError> {
         let mut random = [0; 32];
         SystemRandom::new().fill(&mut random).expect("the operating system gives random bytes");
@@ -221,7 +221,7 @@ impl Session for S3Session {
     }
 }
 
-/// Reads why a store refuses something, which it says in XML.
+/// Decodes an XML error response.
 fn server_error(reply: &HttpResponse) -> ProbeError {
     let text = String::from_utf8_lossy(&reply.body);
     let part = |name: &str| {

@@ -1,4 +1,5 @@
-//! SCRAM (RFC 5802, RFC 7677): a login in which the password is never sent, and the server proves that it knows it.
+//! SCRAM authentication (RFC 5802, RFC 7677). The password is never sent, and the server proves that it knows
+//! it.
 
 use base64ct::{Base64, Encoding};
 use redact::Secret;
@@ -6,10 +7,10 @@ use ring::rand::{SecureRandom, SystemRandom};
 use ring::{digest, hmac, pbkdf2};
 use std::num::NonZeroU32;
 
-/// A server may let us compute for so many rounds; more would keep a client busy for seconds.
+/// The highest accepted iteration count. More would keep the client busy for seconds.
 const ROUNDS_MAX: u32 = 1_000_000;
 
-/// One of the functions by which it is done.
+/// A SCRAM mechanism and its hash functions.
 pub(super) struct Mechanism {
     pub name: &'static str,
     hash: &'static digest::Algorithm,
@@ -31,14 +32,14 @@ pub(super) static SHA_512: Mechanism = Mechanism {
     derivation: pbkdf2::PBKDF2_HMAC_SHA512,
 };
 
-/// A login that has begun.
+/// The client's state during one exchange.
 pub(super) struct Scram {
     function: &'static Mechanism,
     password: String,
     nonce: String,
-    /// The first message without its header.
+    /// The `client-first-message-bare`.
     first: String,
-    /// What the server must answer in the end.
+    /// The expected server signature.
     proof: Vec<u8>,
 }
 
@@ -68,12 +69,12 @@ impl Scram {
         Self { function, password: password.to_owned(), nonce, first, proof: Vec::new() }
     }
 
-    /// Gives the first message: no binding to the connection is asked for.
+    /// Returns the client's first message, without channel binding.
     pub(super) fn first(&self) -> String {
         format!("n,,{}", self.first)
     }
 
-    /// Answers the server's first message.
+    /// Returns the client's final message for the server's first message.
     pub(super) fn answer(&mut self, server: &str) -> Result<String, ScramError> {
         let field = |name: &str| server.split(',').find_map(|field| field.strip_prefix(name));
         let (nonce, salt, rounds) = (field("r="), field("s="), field("i="));
@@ -102,7 +103,7 @@ impl Scram {
         Ok(format!("{last},p={}", Base64::encode_string(&proof)))
     }
 
-    /// Checks the server's last message.
+    /// Verifies the server's final message.
     pub(super) fn check(&self, server: &str) -> Result<(), ScramError> {
         if let Some(error) = server.strip_prefix("e=") {
             return Err(ScramError::Rejected { message: error.to_owned() });

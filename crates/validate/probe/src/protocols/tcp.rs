@@ -1,4 +1,4 @@
-//! Servers of any protocol: whether they accept connections, and under which certificates.
+//! Plain TCP and TLS probes, for servers of any protocol.
 
 use super::{ProbeFuture, Protocol, Session, scheme};
 use crate::connection::Connection;
@@ -44,7 +44,7 @@ impl Session for TcpSession {
         Box::pin(async { Ok(()) })
     }
 
-    /// A connection that proved to come about has done its work.
+    /// The connection itself is what is measured, so it is never reused.
     fn is_open(&self) -> bool {
         false
     }

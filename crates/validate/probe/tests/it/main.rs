@@ -1,4 +1,4 @@
-//! The list of protocols and findings that people read.
+//! Generates `docs/PROBES.md` from the tables of protocols and rules.
 
 use probe::{PROTOCOLS, RULES};
 use std::fmt::Write as _;
@@ -42,7 +42,7 @@ fn the_list_of_probes_is_up_to_date() {
     testkit::expect_file(env!("CARGO_MANIFEST_DIR"), "../../../docs/PROBES.md", &page);
 }
 
-/// Gives what the tests with real servers recorded, by the name of the server.
+/// Returns the output that the tests with real servers recorded, by server name.
 fn answers() -> Vec<(String, String)> {
     let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../cli/tests/probe");
     let files =

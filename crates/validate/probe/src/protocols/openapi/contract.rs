@@ -1,26 +1,24 @@
-//! What of a new OpenAPI document breaks clients that were written for an old one.
+//! Finds breaking changes between two OpenAPI documents.
 
 use object::Value;
 use std::collections::BTreeSet;
 
-/// The methods of a path.
 const METHODS: [&str; 7] = ["get", "put", "post", "delete", "patch", "head", "options"];
-/// How deep schemas are followed.
 const DEPTH_MAX: usize = 32;
 
-/// Who writes a value: what one side may leave out, the other must not miss.
+/// The side that produces a value. The other side must accept everything that it may send or omit.
 #[derive(Clone, Copy, PartialEq)]
 enum Writer {
     Client,
     Server,
 }
 
-/// Gives what a map holds; of anything else nothing.
+/// Returns the entries of a map, or nothing for any other value.
 pub(super) fn entries(value: &Value) -> impl Iterator<Item = (&str, &Value)> {
     value.as_map().into_iter().flat_map(|map| map.iter()).map(|(key, value)| (key.as_str(), value))
 }
 
-/// Follows a reference within a document, as far as it leads.
+/// Follows `$ref` within a document.
 pub(super) fn resolve<'a>(document: &'a Value, value: &'a Value) -> &'a Value {
     let mut value = value;
     for _ in 0..DEPTH_MAX {
@@ -30,7 +28,7 @@ pub(super) fn resolve<'a>(document: &'a Value, value: &'a Value) -> &'a Value {
     value
 }
 
-/// Gives the types of a schema: one in OpenAPI 3.0, several in 3.1.
+/// Returns the types of a schema: one in OpenAPI 3.0, several in 3.1.
 pub(super) fn types(schema: &Value) -> BTreeSet<&str> {
     let one = schema["type"].as_str();
     let nullable = (schema["nullable"] == true).then_some("null");
@@ -43,7 +41,7 @@ struct Comparison<'a> {
     breaks: Vec<String>,
 }
 
-/// Gives what breaks, each in a sentence that names the request.
+/// Returns one message per breaking change, each naming its operation.
 pub(super) fn breaks(old: &Value, new: &Value) -> Vec<String> {
     let mut comparison = Comparison { old, new, breaks: Vec::new() };
     for (path, item) in entries(&old["paths"]) {
@@ -112,7 +110,7 @@ impl<'a> Comparison<'a> {
         }
         let (old, new) = (resolve(self.old, old), resolve(self.new, new));
         let (before, now) = (types(old), types(new));
-        // What one side writes, the other must be able to read.
+        // The reader must accept every type that the writer may send.
         let (written, read) = if writer == Writer::Client { (&before, &now) } else { (&now, &before) };
         let is_read = |kind: &&&str| read.contains(**kind) || **kind == "integer" && read.contains("number");
         if !read.is_empty() && (written.is_empty() || written.iter().filter(is_read).count() < written.len())

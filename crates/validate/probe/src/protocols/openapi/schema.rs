@@ -1,12 +1,11 @@
-//! Whether a value has the shape that a schema gives it.
+//! Validates a JSON value against an OpenAPI schema.
 
 use super::contract::{entries, resolve, types};
 use object::Value;
 
-/// How deep values are looked into.
 const DEPTH_MAX: usize = 64;
 
-/// Gives the first thing in which a value is not what its schema says, in words that follow "the answer".
+/// Returns the first violation, worded to follow "the answer".
 pub(super) fn first_violation(document: &Value, schema: &Value, value: &Value) -> Option<String> {
     look(document, schema, value, "", 0)
 }
