@@ -1,122 +1,107 @@
-//! Checks that act: they start pods, write volumes and set policies of their own, and take all of it away again.
+//! Checks that create pods, volumes and NetworkPolicies in a live cluster, and remove them again.
 //!
-//! A cluster may show everything green and not do its work. What it does is seen by asking for it: does each node start a
-//! pod, do pods reach each other, does a volume keep what was written, does a policy deny? Each check is a module under
-//! [`checks`], and a row of [`CHECKS`] that says beforehand what it makes.
+//! A cluster can report that it is healthy and still not work. These checks exercise it: each node must start a pod, pods
+//! must reach each other, a volume must keep its data, and a NetworkPolicy must deny traffic. To add a check, write a module
+//! below [`checks`] and list it in [`CHECKS`], with a description of the objects that it creates.
 //!
-//! Everything lies in a namespace of its own, or has the label [`LABEL`]. [`run`] ends with a look that nothing with that
-//! label is left, also when it is broken off; what a run that was killed left behind, the next one removes first.
+//! The pods run this same binary; [`canary`] is their side. [`run_remote_job`] runs any other command of the binary in a pod.
 //!
-//! The pods run this same program: what it does there is [`inside`].
+//! # Invariants
 //!
-//! This crate must never change an object that it did not make, or judge what the objects of a cluster say.
+//! - Every created object is in the run's own namespace or has the label [`LABEL`].
+//! - [`run`] returns only after it has verified that nothing with that label remains, or reports what does. This also holds
+//!   after SIGINT or SIGTERM. The next run removes the objects of a run that was killed.
+//! - The crate never changes an object that it did not create, and does not evaluate the cluster's existing objects.
 
 pub mod canary;
 pub mod checks;
+mod error;
 mod pod;
 mod remote_job;
 mod resources;
 
 pub use checks::{CHECKS, Check};
-pub use pod::{USER, lacks_image, why};
-pub use remote_job::{FOLDER, run_in};
+pub use error::ActiveCheckError;
+pub use pod::{USER, lacks_image, status_summary};
+pub use remote_job::{FILES_DIRECTORY, run_remote_job};
 pub use resources::LABEL;
+// TRANSITION
+pub use pod::status_summary as why;
 
+use api::rbac::PolicyRule;
 use futures_util::future::{Either, join_all, select};
-use report::{Chapter, CheckResult};
-use resources::Scratch;
-use source::{Access, Connection};
+use kubeclient::{Client, ClientConfig};
+use report::Chapter;
+use resources::TestResources;
 use std::pin::pin;
 use std::time::Duration;
 
-/// What is to be done.
+/// Settings for the pods of a run.
 #[derive(Clone, Copy, Debug)]
 pub struct Options<'a> {
-    /// The image with this program, as the cluster's nodes can pull it.
+    /// The image that contains this binary, in a registry that the nodes can pull from.
     pub image: &'a str,
-    /// How long one step may take, such as the start of a pod.
-    pub limit: Duration,
+    /// The timeout of one step, such as the start of a pod.
+    pub step_timeout: Duration,
 }
 
-/// What active checks need to be allowed: the group, its resources, and the verbs.
-pub const RIGHTS: [(&str, &str, &str); 9] = [
-    ("", "namespaces", "get, list, create, patch, delete"),
-    ("", "pods", "get, list, create, delete"),
-    ("", "pods/log", "get"),
-    ("", "nodes", "list"),
-    ("", "services, persistentvolumeclaims", "list, create"),
-    ("", "persistentvolumes", "list, patch"),
-    ("apps", "deployments", "get, create, patch"),
-    ("networking.k8s.io", "networkpolicies", "list, create"),
-    ("storage.k8s.io", "storageclasses", "list"),
-];
+/// Returns the RBAC permissions that active checks need.
+pub fn rbac_rules() -> Vec<PolicyRule> {
+    vec![
+        PolicyRule::new("", &["namespaces"], &["get", "list", "create", "patch", "delete"]),
+        PolicyRule::new("", &["pods"], &["get", "list", "create", "delete"]),
+        PolicyRule::new("", &["pods/log"], &["get"]),
+        PolicyRule::new("", &["nodes"], &["list"]),
+        PolicyRule::new("", &["services", "persistentvolumeclaims"], &["list", "create"]),
+        PolicyRule::new("", &["persistentvolumes"], &["list", "patch"]),
+        PolicyRule::new("apps", &["deployments"], &["get", "create", "patch"]),
+        PolicyRule::new("networking.k8s.io", &["networkpolicies"], &["list", "create"]),
+        PolicyRule::new("storage.k8s.io", &["storageclasses"], &["list"]),
+    ]
+}
 
-/// Is told what happens.
-pub type Say<'a> = &'a dyn Fn(&str);
+/// Receives progress messages for the user.
+pub type Progress<'a> = &'a dyn Fn(&str);
 
-/// Runs checks on a live cluster until they are done or somebody breaks them off, and cleans up in any case.
+/// Runs checks until they finish or the process gets SIGINT or SIGTERM, and always cleans up.
 ///
 /// # Errors
-/// When the cluster cannot be reached, or nothing may be made there.
-pub fn run(
-    access: &Access,
+/// If the cluster is unreachable or earlier runs cannot be cleaned up. Later errors are part of the chapter.
+pub async fn run(
+    config: &ClientConfig,
     checks: &[&'static Check],
     options: Options<'_>,
-    say: Say<'_>,
-) -> Result<Chapter, String> {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-    runtime.map_err(|error| error.to_string())?.block_on(async {
-        let connection = Connection::open(access).await.map_err(|error| error.to_string())?;
-        let scratch = Scratch::new(&connection, options);
-        scratch.clear_old(say).await?;
-        say(&format!("in namespace {}, gone at the end:", scratch.namespace));
-        for check in checks {
-            say(&format!("  {}: {}", check.name, check.makes));
-        }
-        let work = async {
-            scratch.begin().await?;
-            Ok(join_all(checks.iter().map(|check| check.run(&scratch))).await)
-        };
-        // Who ends this wants it to end, not to leave its things behind.
-        let ended = async {
-            select(pin!(broken_off()), pin!(scratch.renew())).await;
-        };
-        let done: Option<Result<Vec<CheckResult>, String>> = match select(pin!(work), pin!(ended)).await {
-            Either::Left((done, _)) => Some(done),
-            Either::Right(_) => None,
-        };
-        say("cleaning up");
-        let left = scratch.clear().await;
-        let mut chapter = match done {
-            Some(Ok(results)) => Chapter::of_checks("active", "Active checks", results),
-            Some(Err(reason)) => {
-                let mut chapter = Chapter::new("active", "Active checks");
-                chapter.errors.push(reason);
-                chapter
-            }
-            None => {
-                let mut chapter = Chapter::new("active", "Active checks");
-                chapter.errors.push("it was broken off".to_owned());
-                chapter
-            }
-        };
-        match left {
-            Ok(said) => chapter.headline = said,
-            Err(reason) => chapter.errors.push(reason),
-        }
-        Ok(chapter)
-    })
-}
-
-/// Waits until somebody wants this program to end: by Ctrl-C, or as a pod is ended.
-async fn broken_off() {
-    #[cfg(unix)]
-    {
-        use tokio::signal::unix::{SignalKind, signal};
-        if let Ok(mut ended) = signal(SignalKind::terminate()) {
-            select(pin!(tokio::signal::ctrl_c()), pin!(ended.recv())).await;
-            return;
-        }
+    progress: Progress<'_>,
+) -> Result<Chapter, ActiveCheckError> {
+    let client = Client::open(config).await?;
+    let resources = TestResources::new(&client, options);
+    resources.remove_abandoned_runs(progress).await?;
+    progress(&format!("in namespace {}, gone at the end:", resources.namespace));
+    for check in checks {
+        progress(&format!("  {}: {}", check.name, check.makes));
     }
-    drop(tokio::signal::ctrl_c().await);
+    let shutdown = host::shutdown::requested();
+    let work = async {
+        resources.set_up().await?;
+        Ok::<_, ActiveCheckError>(join_all(checks.iter().map(|check| check.run(&resources))).await)
+    };
+    let interrupted = async {
+        select(pin!(shutdown), pin!(resources.send_heartbeats())).await;
+    };
+    let failed = |error: String| {
+        let mut chapter = Chapter::new("active", "Active checks");
+        chapter.errors.push(error);
+        chapter
+    };
+    let mut chapter = match select(pin!(work), pin!(interrupted)).await {
+        Either::Left((Ok(results), _)) => Chapter::of_checks("active", "Active checks", results),
+        Either::Left((Err(error), _)) => failed(error.to_string()),
+        Either::Right(_) => failed("it was broken off".to_owned()),
+    };
+    progress("cleaning up");
+    match resources.clean_up().await {
+        Ok(summary) => chapter.headline = summary,
+        Err(error) => chapter.errors.push(error.to_string()),
+    }
+    Ok(chapter)
 }

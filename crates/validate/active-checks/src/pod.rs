@@ -8,10 +8,10 @@ const PROGRAM: &str = "/usr/bin/seaworthy";
 pub const USER: i64 = 65532;
 
 /// A pod to be made.
-pub(crate) struct Pod<'a> {
+pub(crate) struct CanaryPod<'a> {
     pub name: &'a str,
     /// What this program is told to do there.
-    pub words: Vec<String>,
+    pub args: Vec<String>,
     /// The node on which it must run.
     pub node: Option<&'a str>,
     /// What policies and Services know it by.
@@ -22,16 +22,16 @@ pub(crate) struct Pod<'a> {
     pub user: Option<i64>,
 }
 
-impl<'a> Pod<'a> {
+impl<'a> CanaryPod<'a> {
     /// Makes one that does what [`crate::canary`] knows.
-    pub(crate) fn new(name: &'a str, words: &[&str]) -> Self {
-        let words = ["canary"].iter().chain(words).map(|word| (*word).to_owned()).collect();
-        Self { name, words, node: None, role: name, claims: Vec::new(), user: None }
+    pub(crate) fn new(name: &'a str, args: &[&str]) -> Self {
+        let args = ["canary"].iter().chain(args).map(|word| (*word).to_owned()).collect();
+        Self { name, args, node: None, role: name, claims: Vec::new(), user: None }
     }
 
     /// Writes it as the API wants it. It passes Pod Security's level restricted.
     pub(crate) fn object(&self, image: &str) -> Value {
-        let command: Vec<&str> = [PROGRAM].into_iter().chain(self.words.iter().map(String::as_str)).collect();
+        let command: Vec<&str> = [PROGRAM].into_iter().chain(self.args.iter().map(String::as_str)).collect();
         let user = self.user.unwrap_or(USER);
         let volume = |&(claim, reads): &(&str, bool)| {
             let source = value!({"claimName": claim, "readOnly": reads});
@@ -79,19 +79,26 @@ impl<'a> Pod<'a> {
 }
 
 /// Says why a pod has not got further, as far as it is known.
-pub fn why(pod: &Value) -> String {
+pub fn status_summary(pod: &Value) -> String {
+    let phase = pod["status"]["phase"].as_str().unwrap_or("not looked at by any scheduler");
+    status_reason(pod).unwrap_or_else(|| format!("it is {phase}"))
+}
+
+/// Returns whether a pod is running and its status reports no problem.
+pub(crate) fn is_running_normally(pod: &Value) -> bool {
+    pod.phase() == "Running" && status_reason(pod).is_none()
+}
+
+fn status_reason(pod: &Value) -> Option<String> {
     let status = &pod["status"];
     let scheduled = Some(pod.condition("PodScheduled")).filter(|condition| condition["status"] == "False");
     let waiting = &status["containerStatuses"].items().first().unwrap_or(&Value::Null)["state"]["waiting"];
     let of = |value: &Value| {
-        let words = [value["reason"].str(), value["message"].str()];
-        words.into_iter().filter(|word| !word.is_empty()).collect::<Vec<_>>().join(": ")
+        let parts = [value["reason"].str(), value["message"].str()];
+        parts.into_iter().filter(|word| !word.is_empty()).collect::<Vec<_>>().join(": ")
     };
-    let said = [scheduled.map(of).unwrap_or_default(), of(waiting), of(status)];
-    let first = said.into_iter().find(|text| !text.is_empty());
-    first.unwrap_or_else(|| {
-        format!("it is {}", status["phase"].as_str().unwrap_or("not looked at by any scheduler"))
-    })
+    let reasons = [scheduled.map(of).unwrap_or_default(), of(waiting), of(status)];
+    reasons.into_iter().find(|text| !text.is_empty())
 }
 
 /// Tells whether a pod waits for an image that does not come.

@@ -1,14 +1,15 @@
 //! One command of this program, run in a namespace of the cluster, where policies may forbid what they allow elsewhere.
 
 use crate::Options;
-use crate::pod::Pod;
-use crate::resources::{JOBS, SECRETS, Scratch};
+use crate::error::ActiveCheckError;
+use crate::pod::CanaryPod;
+use crate::resources::{JOBS, SECRETS, TestResources};
 use base64ct::{Base64, Encoding};
 use object::{ObjectExt, Value, value};
-use source::{Access, Connection};
+use kubeclient::{Client, ClientConfig};
 
 /// Where the pod finds its files.
-pub const FOLDER: &str = "/errand";
+pub const FILES_DIRECTORY: &str = "/errand";
 
 /// Runs this program in a pod and gives what it wrote. Its files are kept in a Secret for as long as it runs.
 ///
@@ -17,50 +18,42 @@ pub const FOLDER: &str = "/errand";
 ///
 /// # Errors
 /// When it cannot be run there.
-pub fn run_in(
-    access: &Access,
+pub async fn run_remote_job(
+    config: &ClientConfig,
     namespace: &str,
     labels: &[(String, String)],
     options: Options<'_>,
-    words: &[String],
+    args: &[String],
     files: &[(String, Vec<u8>)],
-) -> Result<String, String> {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-    runtime.map_err(|error| error.to_string())?.block_on(async {
-        let connection = Connection::open(access).await.map_err(|error| error.to_string())?;
-        let scratch = Scratch::new(&connection, options);
-        let name = scratch.namespace.as_str();
-        let job = scratch.create(JOBS, namespace, job(&scratch, labels, words)).await?;
+) -> Result<String, ActiveCheckError> {
+    let client = Client::open(config).await?;
+let resources = TestResources::new(&client, options);
+        let name = resources.namespace.as_str();
+        let job = resources.create(JOBS, namespace, job(&resources, labels, args)).await?;
         let done = async {
-            scratch.create(SECRETS, namespace, secret(&job, files)).await?;
-            scratch.change(JOBS, namespace, name, &value!({"spec": {"suspend": false}})).await?;
-            scratch.answer_of_any(namespace).await
+            resources.create(SECRETS, namespace, secret(&job, files)).await?;
+            resources.patch(JOBS, namespace, name, &value!({"spec": {"suspend": false}})).await?;
+            resources.job_output(namespace).await
         };
         let done = done.await;
-        let gone = scratch.delete(JOBS, &job).await;
+        let gone = resources.delete(JOBS, &job).await;
         let text = done?;
-        gone.map_err(|refusal| {
-            format!(
-                "Job {namespace}/{name} could not be deleted, and will be in a minute: {}",
-                refusal.reason
-            )
-        })?;
-        Ok(text)
-    })
+        gone.map_err(|error| ActiveCheckError::DeleteJob { job: format!("{namespace}/{name}"), source: error.into() })?;
+Ok(text)
 }
 
-fn job(scratch: &Scratch<'_>, labels: &[(String, String)], words: &[String]) -> Value {
-    let mut pod = scratch.template(&Pod { words: words.to_vec(), ..Pod::new("errand", &[]) });
+fn job(resources: &TestResources<'_>, labels: &[(String, String)], args: &[String]) -> Value {
+    let mut pod = resources.template(&CanaryPod { args: args.to_vec(), ..CanaryPod::new("errand", &[]) });
     pod.set(&["spec", "restartPolicy"], "Never");
     for (key, text) in labels {
         pod.set(&["metadata", "labels", key], text.as_str());
     }
-    pod.set(&["metadata", "labels", crate::LABEL], scratch.run());
+    pod.set(&["metadata", "labels", crate::LABEL], resources.run_id());
     // A condition that nobody ever sets: Services pass the pod by.
     pod.set(&["spec", "readinessGates"], value!([{"conditionType": "canary.seaworthy.dev/never"}]));
-    let name = scratch.namespace.as_str();
+    let name = resources.namespace.as_str();
     pod.set(&["spec", "volumes"], value!([{"name": "files", "secret": {"secretName": name}}]));
-    let mounts = value!([{"name": "files", "mountPath": FOLDER, "readOnly": true}]);
+    let mounts = value!([{"name": "files", "mountPath": FILES_DIRECTORY, "readOnly": true}]);
     if let Some([container]) = pod.slot(&["spec", "containers"]).items_mut() {
         container.set(&["volumeMounts"], mounts);
     }
@@ -68,7 +61,7 @@ fn job(scratch: &Scratch<'_>, labels: &[(String, String)], words: &[String]) -> 
         "apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": name},
         "spec": {
             "suspend": true, "backoffLimit": 0, "ttlSecondsAfterFinished": 60,
-            "activeDeadlineSeconds": scratch.seconds(), "template": pod,
+            "activeDeadlineSeconds": resources.deadline_seconds(), "template": pod,
         },
     })
 }

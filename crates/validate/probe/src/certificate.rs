@@ -1,9 +1,9 @@
 //! Checks the expiry of a server's certificates, whether or not TLS verified them.
 
-use crate::format::span;
+use report::duration::largest_unit;
 use crate::result::ProbeResult;
 use object::Time;
-use report::Outcome;
+use report::{Code, Outcome};
 use rustls::pki_types::CertificateDer;
 use std::time::Duration;
 use x509_cert::Certificate;
@@ -35,19 +35,19 @@ pub(crate) fn examine(chain: &[CertificateDer<'_>], now: Time, is_verified: bool
         format!("the certificate of {subject}")
     };
     if until <= now {
-        let title = format!("{what} expired {} ago", span(now.since(until)));
+        let title = format!("{what} expired {} ago", largest_unit(now.since(until)));
         let outcome = if is_verified { Outcome::Fail } else { Outcome::Warn };
-        return result.add_finding_as("SERVER_CERTIFICATE_EXPIRES", outcome, title);
+        return result.add_finding_as(Code::SERVER_CERTIFICATE_EXPIRES, outcome, title);
     }
     let (left, life) = (until.since(now), until.since(from));
     let near = LIMITS.iter().find(|(_, limit, share)| left < (*limit).min(life / *share));
     match near {
         Some((outcome, ..)) => {
-            let title = format!("{what} expires in {}, at {until}", span(left));
+            let title = format!("{what} expires in {}, at {until}", largest_unit(left));
             let outcome = if is_verified { *outcome } else { Outcome::Warn };
-            result.add_finding_as("SERVER_CERTIFICATE_EXPIRES", outcome, title);
+            result.add_finding_as(Code::SERVER_CERTIFICATE_EXPIRES, outcome, title);
         }
-        None => result.add_fact(format!("its certificates hold for {}", span(left))),
+        None => result.add_fact(format!("its certificates hold for {}", largest_unit(left))),
     }
 }
 

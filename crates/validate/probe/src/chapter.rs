@@ -2,9 +2,10 @@
 
 use crate::format::short;
 use crate::result::{Phase, ProbeFinding, ProbeResult};
+use crate::rules;
 use crate::target::Target;
 use report::{Chapter, CheckResult, Finding, ObjectRef, Table};
-use std::time::Duration;
+use report::duration::milliseconds;
 
 /// The report layer of all probed servers.
 pub(crate) const LAYER: &str = "dependencies";
@@ -48,7 +49,7 @@ pub(crate) fn finding(target: &Target, found: &ProbeFinding) -> Finding {
 }
 
 pub(crate) fn finding_on(object: ObjectRef, found: &ProbeFinding) -> Finding {
-    found.rule.finding(found.outcome, object, found.title.clone())
+    Finding { outcome: found.outcome, ..rules::find(found.code).finding(object, found.title.clone()) }
 }
 
 fn check(name: &str, target: &Target, result: &ProbeResult) -> CheckResult {
@@ -57,6 +58,4 @@ fn check(name: &str, target: &Target, result: &ProbeResult) -> CheckResult {
         .with_errors(result.unknown.iter().cloned())
 }
 
-fn milliseconds(time: Duration) -> String {
-    format!("{:.1} ms", time.as_secs_f64() * 1000.0)
-}
+

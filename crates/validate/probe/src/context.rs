@@ -1,5 +1,6 @@
 //! The state of one probe: its timed phases, its deadline and its result.
 
+use report::Code;
 use crate::certificate;
 use crate::connection::{self, Connection};
 use crate::error::ProbeError;
@@ -75,7 +76,7 @@ impl ProbeContext {
                     self.result.failed = None;
                     if let Some(error) = last_error {
                         let title = format!("a host that is named does not answer: {error}");
-                        self.result.add_finding("SERVER_ADDRESS_DEAD", title);
+                        self.result.add_finding(Code::SERVER_ADDRESS_DEAD, title);
                     }
                     return Ok(connection);
                 }
@@ -98,7 +99,7 @@ impl ProbeContext {
             if let Some((address, reason)) = dead.first() {
                 let count = format!("{} of {} addresses", dead.len(), addresses.len());
                 self.result.add_finding(
-                    "SERVER_ADDRESS_DEAD",
+                    Code::SERVER_ADDRESS_DEAD,
                     format!("{count} do not answer: {address}: {reason}"),
                 );
             }
@@ -140,7 +141,7 @@ impl ProbeContext {
         };
         let secured = self.phase(Phase::Tls, handshake).await?;
         if let Some(chain) = secured.get_ref().1.peer_certificates() {
-            certificate::examine(chain, source::clock(), tls_mode == TlsMode::Verified, &mut self.result);
+            certificate::examine(chain, host::clock::now(), tls_mode == TlsMode::Verified, &mut self.result);
         }
         Ok(Connection::new(secured))
     }

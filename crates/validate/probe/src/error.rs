@@ -1,5 +1,7 @@
 //! Errors that end a probe, and the finding code of each.
 
+use host::http::ConnectError;
+use report::Code;
 use crate::connection::RESPONSE_BYTES_MAX;
 use crate::protocols::{
     AmqpError, DnsError, GrpcError, HttpError, KafkaError, MySqlError, NatsError, OpenApiError,
@@ -8,7 +10,7 @@ use crate::protocols::{
 use crate::result::Phase;
 use bytes::TryGetError;
 use std::io;
-use std::sync::Arc;
+
 use std::time::Duration;
 
 /// The reason why a probe stopped. Errors of a single protocol are declared in its module.
@@ -21,11 +23,11 @@ pub(crate) enum ProbeError {
     Timeout { phase: Phase, limit: Duration },
     /// An error response, in the server's own words.
     #[error("{message}")]
-    Server { code: Option<&'static str>, message: String },
+    Server { code: Option<Code>, message: String },
 
     #[error("no address is known for {host}")]
     UnknownHost { host: String },
-    #[error("{}", source::reason(.0))]
+    #[error("{}", ConnectError::from_error(.0))]
     Io(#[from] io::Error),
     #[error("the connection was closed before the answer had come")]
     ConnectionClosed,
@@ -33,14 +35,14 @@ pub(crate) enum ProbeError {
     #[error("{}", document::unknown(.option, .value, &crate::target::TLS_MODES.map(|(name, _)| name)))]
     UnknownTlsMode { option: &'static str, value: String },
     #[error(transparent)]
-    TlsConfig(Arc<source::tls::TlsError>),
+    TlsConfig(host::tls::TlsConfigError),
     #[error("its name is none that a certificate could have")]
     InvalidServerName,
     #[error("it offers no encryption")]
     TlsNotOffered,
     #[error("it speaks before it is asked")]
     UnexpectedData,
-    #[error("{}", source::reason(.0))]
+    #[error("{}", ConnectError::from_error(.0))]
     InvalidCertificate(#[source] io::Error),
 
     #[error("it does not speak {protocol}")]
@@ -98,15 +100,15 @@ pub(crate) enum ProbeError {
 
 impl ProbeError {
     /// Returns the finding code, or `None` if the code of the current phase applies.
-    pub(crate) fn code(&self) -> Option<&'static str> {
+    pub(crate) fn code(&self) -> Option<Code> {
         match self {
             Self::InPhase { phase, source } => source.code().or(Some(phase.code())),
-            Self::Timeout { phase, .. } => (*phase > Phase::Connect).then_some("SERVER_SILENT"),
+            Self::Timeout { phase, .. } => (*phase > Phase::Connect).then_some(Code::SERVER_SILENT),
             Self::Server { code, .. } => *code,
-            Self::TlsNotOffered => Some("SERVER_TLS"),
-            Self::InvalidCertificate(_) => Some("SERVER_CERTIFICATE"),
-            Self::WrongProtocol { .. } => Some("SERVER_ANSWER"),
-            Self::Http(HttpError::Unauthorized { .. }) => Some("SERVER_LOGIN"),
+            Self::TlsNotOffered => Some(Code::SERVER_TLS),
+            Self::InvalidCertificate(_) => Some(Code::SERVER_CERTIFICATE),
+            Self::WrongProtocol { .. } => Some(Code::SERVER_ANSWER),
+            Self::Http(HttpError::Unauthorized { .. }) => Some(Code::SERVER_LOGIN),
             Self::Amqp(error) => Some(error.code()),
             Self::Dns(error) => error.code(),
             _ => None,
@@ -128,10 +130,10 @@ mod tests {
     fn the_innermost_code_wins() {
         let within = |phase, error| ProbeError::InPhase { phase, source: Box::new(error) };
         assert_eq!(ProbeError::Truncated.code(), None);
-        assert_eq!(within(Phase::Login, ProbeError::TlsNotOffered).code(), Some("SERVER_TLS"));
+        assert_eq!(within(Phase::Login, ProbeError::TlsNotOffered).code(), Some(Code::SERVER_TLS));
         // An HTTP session reconnects in the middle of a query.
         let reconnect = within(Phase::Query, within(Phase::Connect, ProbeError::ConnectionClosed));
-        assert_eq!(reconnect.code(), Some("SERVER_UNREACHABLE"));
+        assert_eq!(reconnect.code(), Some(Code::SERVER_UNREACHABLE));
         assert_eq!(reconnect.to_string(), ProbeError::ConnectionClosed.to_string());
     }
 }

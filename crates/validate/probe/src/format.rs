@@ -1,14 +1,6 @@
 //! Formats values for messages.
 
-use std::time::Duration;
 
-/// Formats a duration in its largest unit.
-pub(crate) fn span(duration: Duration) -> String {
-    const UNITS: [(u64, &str); 4] = [(86400, "day"), (3600, "hour"), (60, "minute"), (1, "second")];
-    let seconds = duration.as_secs();
-    let (size, unit) = UNITS.into_iter().find(|(size, _)| seconds >= *size).unwrap_or((1, "second"));
-    counted(seconds / size, unit)
-}
 
 /// Formats a count with a singular or plural noun.
 pub(crate) fn counted(count: u64, noun: &str) -> String {
@@ -39,10 +31,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn figures_and_answers_are_short() {
-        assert_eq!(
-            (short(&"ä".repeat(90)).chars().count(), span(Duration::from_secs(7200)).as_str()),
-            (81, "2 hours")
-        );
+    fn long_responses_are_truncated() {
+        assert_eq!(short(&"ä".repeat(90)).chars().count(), 81);
     }
 }

@@ -10,7 +10,7 @@ use crate::chapter::{FACTS_TABLE, finding_on};
 use crate::format::{bytes, counted};
 use crate::result::{ProbeFinding, ProbeResult};
 use driver::{Driver, DriverError};
-use report::{Chapter, CheckResult, Figure, ObjectRef, Outcome, Table};
+use report::{Code, Chapter, CheckResult, Figure, ObjectRef, Outcome, Table};
 use std::sync::Arc;
 use std::sync::mpsc::channel;
 use std::time::{Duration, Instant};
@@ -67,7 +67,7 @@ pub fn chapter(wanted: Option<u64>, limit: Duration) -> Chapter {
     if count < wanted.unwrap_or(1) {
         let title = format!("{} of {} can be seen here", count, counted(wanted.unwrap_or(1), "device"));
         let mut result = ProbeResult::default();
-        result.add_finding("DEVICE_UNUSABLE", title);
+        result.add_finding(Code::DEVICE_UNUSABLE, title);
         checks.push(check(devices.len(), &Device { name: "missing".to_owned(), result, time: None }));
     }
     let mut chapter = Chapter::of_checks("gpu", "Accelerators", checks);
@@ -103,17 +103,17 @@ fn probe_device(driver: &Arc<Driver>, number: i32, known: &Arc<Vec<u32>>, limit:
             device.time = Some(time);
             if wrong > 0 {
                 let all = u64::from(THREADS) * ROUNDS as u64;
-                device.result.add_finding("DEVICE_WRONG", format!("{wrong} of {all} answers are wrong"));
+                device.result.add_finding(Code::DEVICE_WRONG, format!("{wrong} of {all} answers are wrong"));
             } else {
                 device
                     .result
                     .add_fact(format!("{} right", counted(u64::from(THREADS) * ROUNDS as u64, "answer")));
             }
         }
-        Ok(Err(error)) => device.result.add_finding("DEVICE_UNUSABLE", error.to_string()),
+        Ok(Err(error)) => device.result.add_finding(Code::DEVICE_UNUSABLE, error.to_string()),
         Err(_) => device
             .result
-            .add_finding("DEVICE_UNUSABLE", format!("it has not answered within {} s", limit.as_secs_f64())),
+            .add_finding(Code::DEVICE_UNUSABLE, format!("it has not answered within {} s", limit.as_secs_f64())),
     }
     device
 }
@@ -146,7 +146,7 @@ fn compare(devices: &mut [Device]) {
         if time.as_secs_f64() > middle.as_secs_f64() * SLOWER {
             let share = (time.as_secs_f64() / middle.as_secs_f64() - 1.0) * 100.0;
             device.result.add_finding_as(
-                "DEVICE_SLOW",
+                Code::DEVICE_SLOW,
                 Outcome::Warn,
                 format!("it takes {share:.0} % longer than the others here"),
             );

@@ -47,13 +47,14 @@ pub use load::{Block, LoadOptions, RATE_MAX, run_load};
 pub use measurement::Measurement;
 pub use protocols::{ContractError, PROTOCOLS, Protocol};
 pub use result::{Phase, ProbeFinding, ProbeResult};
-pub use rules::{RULES, Rule, fails, warns};
+pub use rules::RULES;
 pub use spec::{EXPORT_FILE, ProbeSpec, ResolveError, SecretRef, SpecError};
 // TRANSITION
 pub use spec::ProbeSpec as Request;
 pub use target::{Expected, Target, TargetError};
 pub use writes::check_writes;
 
+use report::Code;
 use context::ProbeContext;
 use error::ProbeError;
 use futures_util::{StreamExt, stream};
@@ -99,7 +100,7 @@ async fn run_session(target: &Target, context: &mut ProbeContext) -> Result<(), 
         Ok(answer) => {
             if let Some(expected) = target.expected.as_ref().filter(|expected| !expected.is_met_by(&answer)) {
                 context.result.add_finding(
-                    "SERVER_ANSWER",
+                    Code::SERVER_ANSWER,
                     format!("it answers {:?}, not {expected}", format::short(&answer)),
                 );
                 context.result.failed = Some(Phase::Query);

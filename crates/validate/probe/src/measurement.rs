@@ -5,9 +5,8 @@ use crate::compare::{MetricComparison, Verdict, compare};
 use crate::format::counted;
 use crate::load::{BLOCKS, Block, LoadOptions, QUANTILES};
 use crate::result::ProbeFinding;
-use crate::rules;
 use crate::target::Target;
-use report::{Chapter, Chart, ChartKind, Figure, Outcome, Report, Table};
+use report::{Code, Chapter, Chart, ChartKind, Figure, Outcome, Report, Table};
 
 /// The chapter id by which measurements are found in an earlier report.
 const LOAD: &str = "load";
@@ -80,7 +79,7 @@ impl Measurement {
             let title = format!("{failed} of {requests} failed, the first because {reason}");
             chapter.findings.push(finding(
                 target,
-                &ProbeFinding { rule: rules::find("SERVER_ANSWER"), outcome: Outcome::Fail, title },
+                &ProbeFinding { code: Code::SERVER_ANSWER, outcome: Outcome::Fail, title },
             ));
         }
         if let Some(before) = before {
@@ -131,7 +130,7 @@ impl Measurement {
             Verdict::Fine => {}
             Verdict::Regressed => {
                 let title = format!("it is slower, or fails more often, than before: {}", named(worst));
-                chapter.findings.push(finding(target, &ProbeFinding { rule: rules::find("SERVER_SLOWER"), outcome: Outcome::Fail, title }));
+                chapter.findings.push(finding(target, &ProbeFinding { code: Code::SERVER_SLOWER, outcome: Outcome::Fail, title }));
             }
             Verdict::Inconclusive => chapter.errors.push(format!(
                 "whether it is slower than before: the noise is larger than what is looked for ({}); measure for longer, or with nothing beside it",

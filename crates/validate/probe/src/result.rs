@@ -1,8 +1,8 @@
 //! The result of probing one server.
 
 use crate::format::counted;
-use crate::rules::{self, Rule};
-use report::Outcome;
+
+use report::{Code, Outcome};
 use std::fmt;
 use std::time::Duration;
 
@@ -36,13 +36,13 @@ impl Phase {
     }
 
     /// Returns the finding code for a failure in this phase.
-    pub(crate) const fn code(self) -> &'static str {
+    pub(crate) const fn code(self) -> Code {
         match self {
-            Self::Resolve => "SERVER_NAME_UNKNOWN",
-            Self::Connect => "SERVER_UNREACHABLE",
-            Self::Tls => "SERVER_TLS",
-            Self::Login => "SERVER_LOGIN",
-            Self::Query => "SERVER_ANSWER",
+            Self::Resolve => Code::SERVER_NAME_UNKNOWN,
+            Self::Connect => Code::SERVER_UNREACHABLE,
+            Self::Tls => Code::SERVER_TLS,
+            Self::Login => Code::SERVER_LOGIN,
+            Self::Query => Code::SERVER_ANSWER,
         }
     }
 }
@@ -56,7 +56,7 @@ impl fmt::Display for Phase {
 /// A problem of a server.
 #[derive(Clone, Debug)]
 pub struct ProbeFinding {
-    pub rule: &'static Rule,
+    pub code: Code,
     pub outcome: Outcome,
     pub title: String,
 }
@@ -94,12 +94,12 @@ impl ProbeResult {
     }
 
     /// Adds a finding with the outcome of its rule.
-    pub(crate) fn add_finding(&mut self, code: &'static str, title: impl Into<String>) {
-        self.add_finding_as(code, rules::find(code).outcome, title);
+    pub(crate) fn add_finding(&mut self, code: Code, title: impl Into<String>) {
+        self.add_finding_as(code, code.outcome(), title);
     }
 
-    pub(crate) fn add_finding_as(&mut self, code: &'static str, outcome: Outcome, title: impl Into<String>) {
-        self.findings.push(ProbeFinding { rule: rules::find(code), outcome, title: title.into() });
+    pub(crate) fn add_finding_as(&mut self, code: Code, outcome: Outcome, title: impl Into<String>) {
+        self.findings.push(ProbeFinding { code, outcome, title: title.into() });
     }
 
     /// Fails if less than 5 % of a connection limit is left, and warns below 20 %.
@@ -107,8 +107,8 @@ impl ProbeResult {
         let left = limit.saturating_sub(used);
         let text = format!("{left} of {} left{whose}", counted(limit, "connection"));
         match left * 100 {
-            few if few < limit * 5 => self.add_finding("SERVER_CONNECTIONS", text),
-            few if few < limit * 20 => self.add_finding_as("SERVER_CONNECTIONS", Outcome::Warn, text),
+            few if few < limit * 5 => self.add_finding(Code::SERVER_CONNECTIONS, text),
+            few if few < limit * 20 => self.add_finding_as(Code::SERVER_CONNECTIONS, Outcome::Warn, text),
             _ => self.add_fact(text),
         }
     }

@@ -5,8 +5,8 @@ use crate::protocols::{self, ContractError, Protocol, Scheme};
 use object::Value;
 use redact::Secret;
 use rustls::ClientConfig;
-use source::tls::{Pair, TlsError, Trust};
-use source::{Url, unescape};
+use host::tls::{ClientCertificate, TlsConfigError, Trust};
+use host::url::{Url, unescape};
 use std::fmt;
 use std::sync::{Arc, OnceLock};
 
@@ -119,8 +119,8 @@ pub struct Target {
     via: Option<HostPort>,
     trust: Option<Vec<u8>>,
     skips_verification: bool,
-    pair: Option<Pair>,
-    tls: Arc<OnceLock<Result<Arc<ClientConfig>, Arc<TlsError>>>>,
+    pair: Option<ClientCertificate>,
+    tls: Arc<OnceLock<Result<Arc<ClientConfig>, TlsConfigError>>>,
 }
 
 impl Target {
@@ -238,7 +238,7 @@ impl Target {
 
     /// Sets the client certificate and its key, both in PEM.
     pub fn set_client_certificate(&mut self, certificate: Vec<u8>, key: Vec<u8>) {
-        self.pair = Some(Pair { certificate, key });
+        self.pair = Some(ClientCertificate { certificate, key });
     }
 
     /// Returns the environment variable from which this protocol's usual clients read the password.
@@ -321,10 +321,10 @@ impl Target {
 
     /// Returns the TLS client configuration, which is built once.
     pub(crate) fn tls(&self, tls_mode: TlsMode) -> Result<Arc<ClientConfig>, ProbeError> {
-        let anybody = self.skips_verification || tls_mode != TlsMode::Verified;
-        let trust = || Trust { authorities: self.trust.clone(), anybody };
+        let insecure_skip_verify = self.skips_verification || tls_mode != TlsMode::Verified;
+        let trust = || Trust { ca_bundle: self.trust.clone(), insecure_skip_verify };
         let made =
-            self.tls.get_or_init(|| source::tls::client(&trust(), self.pair.as_ref()).map_err(Arc::new));
+            self.tls.get_or_init(|| host::tls::client(&trust(), self.pair.as_ref()));
         made.clone().map_err(ProbeError::TlsConfig)
     }
 

@@ -1,14 +1,14 @@
 //! Writes to a database during a failover, and verifies that no acknowledged write is lost.
 
+use report::duration::largest_unit;
 use crate::chapter::{LAYER, finding};
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
-use crate::format::{counted, span};
+use crate::format::counted;
 use crate::protocols::Session;
 use crate::result::ProbeFinding;
-use crate::rules;
 use crate::target::Target;
-use report::{Chapter, CheckResult, Figure, Outcome};
+use report::{Code, Chapter, CheckResult, Figure, Outcome};
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -44,19 +44,19 @@ pub async fn check_writes(target: &Target, pause_max: Duration, is_over: &Atomic
             Chapter::of_checks("writes", "Writes", vec![check])
         }
         Ok(ledger) => {
-            let found = |code, title| ProbeFinding { rule: rules::find(code), outcome: Outcome::Fail, title };
+            let found = |code, title| ProbeFinding { code, outcome: Outcome::Fail, title };
             let lost = (ledger.missing > 0).then(|| {
                 let title =
                     format!("{} of {} that it took are gone", ledger.missing, counted(ledger.taken, "write"));
-                found("SERVER_WRITES_LOST", title)
+                found(Code::SERVER_WRITES_LOST, title)
             });
             let late = (ledger.longest_pause > pause_max).then(|| {
                 let title = format!(
                     "it took no write for {}, and may for {}",
-                    span(ledger.longest_pause),
-                    span(pause_max)
+                    largest_unit(ledger.longest_pause),
+                    largest_unit(pause_max)
                 );
-                found("SERVER_WRITES_PAUSED", title)
+                found(Code::SERVER_WRITES_PAUSED, title)
             });
             check = check.with_findings(lost.into_iter().chain(late).map(|found| finding(&target, &found)));
             let mut chapter = Chapter::of_checks("writes", "Writes", vec![check]);

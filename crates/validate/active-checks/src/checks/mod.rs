@@ -6,10 +6,10 @@ mod policies;
 mod rollout;
 mod volumes;
 
-use crate::resources::{NODES, Scratch};
+use crate::resources::{NODES, TestResources};
 use object::{ObjectExt, Value};
-use probe::Rule;
-use report::{CheckResult, Finding, ObjectRef};
+use crate::error::ActiveCheckError;
+use report::{CheckResult, Code, Finding, ObjectRef, Rule};
 use std::pin::Pin;
 
 /// One check that acts.
@@ -24,10 +24,10 @@ pub struct Check {
     pub makes: &'static str,
     /// What can be wrong.
     pub rules: &'static [Rule],
-    run: for<'a> fn(&'a Scratch<'a>, Look) -> Looking<'a>,
+    run: for<'a> fn(&'a TestResources<'a>, CheckResults) -> CheckFuture<'a>,
 }
 
-type Looking<'a> = Pin<Box<dyn Future<Output = Look> + 'a>>;
+type CheckFuture<'a> = Pin<Box<dyn Future<Output = CheckResults> + 'a>>;
 
 /// Every check, in the order in which they are shown. A static, so that no other crate compiles them again.
 pub static CHECKS: &[&Check] =
@@ -35,42 +35,42 @@ pub static CHECKS: &[&Check] =
 
 impl Check {
     /// Does what it does.
-    pub(crate) async fn run<'a>(&'static self, scratch: &'a Scratch<'a>) -> CheckResult {
-        let look =
-            Look { check: self, found: Vec::new(), errors: Vec::new(), notes: Vec::new(), skipped: None };
-        let look = (self.run)(scratch, look).await;
+    pub(crate) async fn run<'a>(&'static self, resources: &'a TestResources<'a>) -> CheckResult {
+        let results =
+            CheckResults { check: self, findings: Vec::new(), errors: Vec::new(), notes: Vec::new(), skipped: None };
+        let results = (self.run)(resources, results).await;
         let result = CheckResult::new(&format!("active-{}", self.name), self.layer, self.proves)
-            .with_findings(look.found)
-            .with_errors(look.errors)
-            .with_notes(look.notes);
-        look.skipped.map_or(result.clone(), |reason| result.with_skipped(reason))
+            .with_findings(results.findings)
+            .with_errors(results.errors)
+            .with_notes(results.notes);
+        results.skipped.map_or(result.clone(), |reason| result.with_skipped(reason))
     }
 }
 
 /// What a check has found so far.
-pub(crate) struct Look {
+pub(crate) struct CheckResults {
     check: &'static Check,
-    found: Vec<Finding>,
+    findings: Vec<Finding>,
     errors: Vec<String>,
     notes: Vec<String>,
     skipped: Option<String>,
 }
 
-impl Look {
+impl CheckResults {
     /// Notes something that is wrong, as bad as its rule says.
-    fn find(&mut self, code: &str, object: ObjectRef, title: impl Into<String>) {
+    fn add_finding(&mut self, code: Code, object: ObjectRef, title: impl Into<String>) {
         let rule = self
             .check
             .rules
             .iter()
             .find(|rule| rule.code == code)
             .expect("a check finds what its rules name");
-        self.found.push(rule.finding(rule.outcome, object, title));
+        self.findings.push(rule.finding(object, title));
     }
 
     /// Notes what could not be found out.
-    fn miss(mut self, reason: impl Into<String>) -> Self {
-        self.errors.push(reason.into());
+    fn fail(mut self, error: &ActiveCheckError) -> Self {
+self.errors.push(error.to_string());
         self
     }
 
@@ -81,7 +81,7 @@ impl Look {
 }
 
 /// Gives the nodes that take any pod, at most so many of them, from the whole length of the list.
-async fn nodes(scratch: &Scratch<'_>, count_max: usize) -> Result<Vec<String>, String> {
+async fn nodes(resources: &TestResources<'_>, count_max: usize) -> Result<Vec<String>, ActiveCheckError> {
     let takes_pods = |node: &Value| {
         let is_ready = node.condition("Ready")["status"] == "True";
         let keeps_off = |taint: &Value| taint["effect"] != "PreferNoSchedule";
@@ -89,7 +89,7 @@ async fn nodes(scratch: &Scratch<'_>, count_max: usize) -> Result<Vec<String>, S
             && !node["spec"]["unschedulable"].bool()
             && !node["spec"]["taints"].items().iter().any(keeps_off)
     };
-    let nodes = scratch.list(NODES, "").await?;
+    let nodes = resources.list(NODES, "").await?;
     let names: Vec<String> =
         nodes.iter().filter(|node| takes_pods(node)).map(|node| node.name().to_owned()).collect();
     let step = names.len().div_ceil(count_max.max(1)).max(1);
@@ -101,6 +101,6 @@ fn node(name: &str) -> ObjectRef {
 }
 
 /// Gives the answers of a pod that was asked several things, line by line: the question and `ok`, or the reason.
-fn answers(text: &str) -> impl Iterator<Item = (&str, &str)> {
+fn parse_lines(text: &str) -> impl Iterator<Item = (&str, &str)> {
     text.lines().filter_map(|line| line.split_once('\t'))
 }

@@ -1,13 +1,13 @@
 //! Whether NetworkPolicies deny what they must, and nothing else.
 
-use super::{Check, Look, answers};
+use super::{Check, CheckResults, parse_lines};
 use crate::canary::{OK, PORT};
-use crate::pod::Pod;
-use crate::resources::{POLICIES, Scratch};
+use crate::error::ActiveCheckError;
+use crate::pod::CanaryPod;
+use crate::resources::{POLICIES, TestResources};
 use futures_util::future::join_all;
 use object::{Value, value};
-use probe::{fails, warns};
-use report::ObjectRef;
+use report::{Code, ObjectRef, Rule};
 
 pub(super) static CHECK: Check = Check {
     name: "policies",
@@ -15,26 +15,11 @@ pub(super) static CHECK: Check = Check {
     proves: "NetworkPolicies deny what they must, in both directions, and nothing else",
     makes: "seven pods and two NetworkPolicies",
     rules: &[
-        fails(
-            "ACTIVE_POLICY_NOT_ENFORCED",
-            "a NetworkPolicy denies a connection, and it comes about",
-            "policies of this cluster are only written down: every pod reaches every other",
-            "the network plugin must know policies: Calico, Cilium and others do; flannel alone does not",
-        ),
-        warns(
-            "ACTIVE_POLICY_UNKNOWN_HERE",
-            "NetworkPolicies are not enforced here, and there are none",
-            "who adds one will believe to be protected",
-            "choose a network plugin that knows policies before you rely on them",
-        ),
-        fails(
-            "ACTIVE_POLICY_BLOCKS_ALLOWED",
-            "a NetworkPolicy allows a connection, and it does not come about",
-            "applications with policies lose connections that they need",
-            "look at the network plugin's agents on the nodes of both pods",
-        ),
+        Rule::new(Code::ACTIVE_POLICY_NOT_ENFORCED).matters("policies of this cluster are only written down: every pod reaches every other", &["the network plugin must know policies: Calico, Cilium and others do; flannel alone does not"]),
+        Rule::new(Code::ACTIVE_POLICY_UNKNOWN_HERE).matters("who adds one will believe to be protected", &["choose a network plugin that knows policies before you rely on them"]),
+        Rule::new(Code::ACTIVE_POLICY_BLOCKS_ALLOWED).matters("applications with policies lose connections that they need", &["look at the network plugin's agents on the nodes of both pods"]),
     ],
-    run: |scratch, look| Box::pin(run(scratch, look)),
+    run: |resources, results| Box::pin(run(resources, results)),
 };
 
 /// Only `friend` may reach `guarded`; `mute` may reach nobody.
@@ -51,50 +36,38 @@ fn policies() -> [Value; 2] {
     ]
 }
 
-async fn run(scratch: &Scratch<'_>, look: Look) -> Look {
-    match judge(scratch, look).await {
-        Ok(look) => look,
-        Err((look, reason)) => look.miss(reason),
+async fn run(resources: &TestResources<'_>, mut results: CheckResults) -> CheckResults {
+    match evaluate(resources, &mut results).await {
+        Ok(()) => results,
+        Err(error) => results.fail(&error),
     }
 }
 
-async fn judge(scratch: &Scratch<'_>, mut look: Look) -> Result<Look, (Look, String)> {
-    let are_used = match scratch.list(POLICIES, "").await {
-        Ok(policies) => !policies.is_empty(),
-        Err(reason) => return Err((look, reason)),
-    };
+async fn evaluate(resources: &TestResources<'_>, results: &mut CheckResults) -> Result<(), ActiveCheckError> {
+    let are_used = !resources.list(POLICIES, "").await?.is_empty();
     let servers =
-        ["guarded", "open"].map(async |name| scratch.serve(&Pod::new(name, &["serve", name])).await);
+        ["guarded", "open"].map(async |name| resources.start_server(&CanaryPod::new(name, &["serve", name])).await);
     let mut urls = Vec::new();
     for started in join_all(servers).await {
-        match started {
-            Ok(pod) => urls.push(format!("http://{}:{PORT}/", host(&pod))),
-            Err(why) => return Err((look, format!("a pod did not start: {why}"))),
-        }
+        let pod = started.map_err(|error| ActiveCheckError::ServerPod(error.into()))?;
+urls.push(format!("http://{}:{PORT}/", host(&pod)));
     }
     let ask = async |name: &str, role: &str, question: String| {
-        let pod = Pod { role, ..Pod::new(name, &["ask", &question]) };
-        let text = scratch.answer(&scratch.namespace, &pod).await?;
-        let reason = answers(&text).next().map(|(_, reason)| reason.to_owned());
-        reason.ok_or_else(|| "a pod said nothing".to_owned())
+        let pod = CanaryPod { role, ..CanaryPod::new(name, &["ask", &question]) };
+        let text = resources.run_pod(&resources.namespace, &pod).await?;
+        let reason = parse_lines(&text).next().map(|(_, reason)| reason.to_owned());
+        reason.ok_or(ActiveCheckError::EmptyLog)
     };
     let (guarded, open) = (&urls[0], &urls[1]);
     // The control: without a policy all of this works, or its end would prove nothing.
     let before = [("before-stranger", "stranger", guarded), ("before-mute", "mute", open)];
     let before = before.map(async |(name, role, url)| ask(name, role, format!("reach={url}")).await);
     for answer in join_all(before).await {
-        match answer.as_deref() {
-            Ok(OK) => {}
-            Ok(reason) => {
-                return Err((look, format!("pods do not reach each other without any policy: {reason}")));
-            }
-            Err(reason) => return Err((look, reason.to_owned())),
-        }
+        let reason = answer?;
+if reason != OK { return Err(ActiveCheckError::NoConnectivity { reason }); }
     }
     for policy in policies() {
-        if let Err(reason) = scratch.make(POLICIES, policy).await {
-            return Err((look, reason));
-        }
+        resources.create_in_namespace(POLICIES, policy).await?;
     }
     let after = [
         ("friend", format!("reach={guarded}")),
@@ -109,22 +82,22 @@ async fn judge(scratch: &Scratch<'_>, mut look: Look) -> Result<Look, (Look, Str
             (_, Ok(reason)) if reason == OK => {}
             ("friend", Ok(reason)) => {
                 let title = format!("who is allowed in is kept out: {reason}");
-                look.find("ACTIVE_POLICY_BLOCKS_ALLOWED", object("guarded"), title);
+                results.add_finding(Code::ACTIVE_POLICY_BLOCKS_ALLOWED, object("guarded"), title);
             }
             ("stranger", Ok(_)) => passed.push("ingress"),
             (_, Ok(_)) => passed.push("egress"),
-            (_, Err(reason)) => look.errors.push(reason),
+            (_, Err(error)) => results.errors.push(error.to_string()),
         }
     }
     if !passed.is_empty() {
-        let code = if are_used { "ACTIVE_POLICY_NOT_ENFORCED" } else { "ACTIVE_POLICY_UNKNOWN_HERE" };
+        let code = if are_used { Code::ACTIVE_POLICY_NOT_ENFORCED } else { Code::ACTIVE_POLICY_UNKNOWN_HERE };
         let title = format!(
             "not enforced here: connections that policies deny come about ({})",
             passed.join(" and ")
         );
-        look.find(code, object("*"), title);
+        results.add_finding(code, object("*"), title);
     }
-    Ok(look)
+    Ok(())
 }
 
 fn host(pod: &Value) -> String {

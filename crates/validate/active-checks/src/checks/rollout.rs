@@ -1,36 +1,30 @@
 //! Whether a Deployment is rolled out and scaled.
 
-use super::{Check, Look};
-use crate::pod::Pod;
-use crate::resources::{DEPLOYMENTS, Scratch};
+use super::{Check, CheckResults};
+use crate::pod::CanaryPod;
+use crate::resources::{DEPLOYMENTS, TestResources};
 use object::{Value, value};
-use probe::fails;
-use report::ObjectRef;
+use report::{Code, ObjectRef, Rule};
 
 pub(super) static CHECK: Check = Check {
     name: "rollout",
     layer: "compute",
     proves: "a Deployment becomes available, is rolled out again and scaled",
     makes: "a Deployment of two pods, later three",
-    rules: &[fails(
-        "ACTIVE_ROLLOUT_STUCK",
-        "a Deployment does not get where it must",
-        "releases, repairs and autoscaling all wait in the same place",
-        "look at the controller manager and the scheduler, and at quotas and webhooks that refuse pods",
-    )],
-    run: |scratch, look| Box::pin(run(scratch, look)),
+    rules: &[Rule::new(Code::ACTIVE_ROLLOUT_STUCK).matters("releases, repairs and autoscaling all wait in the same place", &["look at the controller manager and the scheduler, and at quotas and webhooks that refuse pods"])],
+    run: |resources, results| Box::pin(run(resources, results)),
 };
 
 const NAME: &str = "rollout";
 
-async fn run(scratch: &Scratch<'_>, mut look: Look) -> Look {
-    let template = scratch.template(&Pod::new(NAME, &["serve", NAME]));
+async fn run(resources: &TestResources<'_>, mut results: CheckResults) -> CheckResults {
+    let template = resources.template(&CanaryPod::new(NAME, &["serve", NAME]));
     let deployment = value!({
         "apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": NAME},
         "spec": {"replicas": 2, "selector": {"matchLabels": {"role": NAME}}, "template": template},
     });
-    if let Err(reason) = scratch.make(DEPLOYMENTS, deployment).await {
-        return look.miss(reason);
+    if let Err(error) = resources.create_in_namespace(DEPLOYMENTS, deployment).await {
+        return results.fail(&error);
     }
     let again = value!({"spec": {"template": {"metadata": {"annotations": {"again": "yes"}}}}});
     let steps = [
@@ -40,22 +34,22 @@ async fn run(scratch: &Scratch<'_>, mut look: Look) -> Look {
         ("be scaled down", value!({"spec": {"replicas": 0}}), 0),
     ];
     for (step, patch, wanted) in steps {
-        if let Err(reason) = scratch.change(DEPLOYMENTS, &scratch.namespace, NAME, &patch).await {
-            return look.miss(reason);
+        if let Err(error) = resources.patch(DEPLOYMENTS, &resources.namespace, NAME, &patch).await {
+            return results.fail(&error);
         }
         let is_there = |deployment: &Value| {
             let (status, number) = (&deployment["status"], |name: &str| deployment["status"][name].int());
             let is_seen = status["observedGeneration"] == deployment["metadata"]["generation"];
             let counts = ["replicas", "updatedReplicas", "availableReplicas"];
-            (is_seen && counts.iter().all(|name| number(name) == wanted)).then_some(())
+            is_seen && counts.iter().all(|name| number(name) == wanted)
         };
-        if let Err(last) = scratch.wait((DEPLOYMENTS, &scratch.namespace, NAME), is_there).await {
+        if let Err(last) = resources.wait_for((DEPLOYMENTS, &resources.namespace, NAME), is_there).await {
             let conditions = last["status"]["conditions"].items().iter();
-            let said: Vec<&str> = conditions.map(|condition| condition["message"].str()).collect();
-            let title = format!("a Deployment does not {step}: {}", said.join(" "));
-            look.find("ACTIVE_ROLLOUT_STUCK", ObjectRef::new("apps/v1", "Deployment", "", NAME), title);
-            return look;
+            let output: Vec<&str> = conditions.map(|condition| condition["message"].str()).collect();
+            let title = format!("a Deployment does not {step}: {}", output.join(" "));
+            results.add_finding(Code::ACTIVE_ROLLOUT_STUCK, ObjectRef::new("apps/v1", "Deployment", "", NAME), title);
+            return results;
         }
     }
-    look
+    results
 }

@@ -1,13 +1,13 @@
 //! Whether a volume of each class can be made, written, and read by the next pod.
 
-use super::{Check, Look};
+use super::{Check, CheckResults};
 use crate::canary::OK;
-use crate::pod::Pod;
-use crate::resources::{CLAIMS, CLASSES, Scratch, VOLUMES};
+use crate::error::ActiveCheckError;
+use crate::pod::CanaryPod;
+use crate::resources::{CLAIMS, CLASSES, TestResources, VOLUMES};
 use futures_util::future::join_all;
 use object::{ObjectExt, Value, value};
-use probe::fails;
-use report::ObjectRef;
+use report::{Code, ObjectRef, Rule};
 
 pub(super) static CHECK: Check = Check {
     name: "volumes",
@@ -15,43 +15,28 @@ pub(super) static CHECK: Check = Check {
     proves: "a volume of each class is made, takes what a pod writes, and gives it to the next one",
     makes: "a claim of 1 GiB and two pods for each StorageClass, of at most 5",
     rules: &[
-        fails(
-            "ACTIVE_VOLUME_NOT_MADE",
-            "a claim gets no volume, or a pod cannot mount it",
-            "the next pod with a new claim waits for ever",
-            "look at the class's provisioner and at the driver on the node; kubectl get csinodes shows which drivers are there",
-        ),
-        fails(
-            "ACTIVE_VOLUME_NOT_WRITTEN",
-            "a new volume takes no data",
-            "databases stop when their disk does",
-            "free or enlarge the disk behind the class",
-        ),
-        fails(
-            "ACTIVE_VOLUME_LOST",
-            "the next pod does not find what was written",
-            "a restart loses data",
-            "do not use the class for anything that must last, and look at how its driver mounts",
-        ),
+        Rule::new(Code::ACTIVE_VOLUME_NOT_MADE).matters("the next pod with a new claim waits for ever", &["look at the class's provisioner and at the driver on the node; kubectl get csinodes shows which drivers are there"]),
+        Rule::new(Code::ACTIVE_VOLUME_NOT_WRITTEN).matters("databases stop when their disk does", &["free or enlarge the disk behind the class"]),
+        Rule::new(Code::ACTIVE_VOLUME_LOST).matters("a restart loses data", &["do not use the class for anything that must last, and look at how its driver mounts"]),
     ],
-    run: |scratch, look| Box::pin(run(scratch, look)),
+    run: |resources, results| Box::pin(run(resources, results)),
 };
 
 const CLASSES_MAX: usize = 5;
 
-async fn run(scratch: &Scratch<'_>, mut look: Look) -> Look {
-    let classes = match scratch.list(CLASSES, "").await {
+async fn run(resources: &TestResources<'_>, mut results: CheckResults) -> CheckResults {
+    let classes = match resources.list(CLASSES, "").await {
         Ok(classes) => classes,
-        Err(reason) => return look.miss(reason),
+        Err(error) => return results.fail(&error),
     };
     // Who has no provisioner waits for volumes that people make.
     let is_made = |class: &&Value| class["provisioner"] != "kubernetes.io/no-provisioner";
     let classes: Vec<&str> = classes.iter().filter(is_made).map(ObjectExt::name).collect();
     if classes.is_empty() {
-        return look.skip("no StorageClass makes volumes");
+        return results.skip("no StorageClass makes volumes");
     }
     if classes.len() > CLASSES_MAX {
-        look.errors.push(format!(
+        results.errors.push(format!(
             "{} of {} classes were not tried",
             classes.len() - CLASSES_MAX,
             classes.len()
@@ -59,23 +44,22 @@ async fn run(scratch: &Scratch<'_>, mut look: Look) -> Look {
     }
     let tried = (0..)
         .zip(classes.into_iter().take(CLASSES_MAX))
-        .map(async |(nth, class)| (class, keep(scratch, nth, class).await));
-    for (class, kept) in join_all(tried).await {
-        match kept {
-            Ok(()) => {}
-            Err(("", reason)) => look.errors.push(reason),
-            Err((code, reason)) => {
+        .map(async |(nth, class)| (class, write_and_read(resources, nth, class).await));
+    for (class, outcome) in join_all(tried).await {
+        match outcome {
+            Ok(None) => {}
+Err(error) => results.errors.push(error.to_string()),
+Ok(Some((code, reason))) => {
                 let object = ObjectRef::new("storage.k8s.io/v1", "StorageClass", "", class);
-                look.find(code, object, reason);
+                results.add_finding(code, object, reason);
             }
         }
     }
-    look
+    results
 }
 
 /// Writes into a new volume and reads it in another pod; gives the code of what is wrong, or none if that is unknown.
-async fn keep(scratch: &Scratch<'_>, nth: usize, class: &str) -> Result<(), (&'static str, String)> {
-    let unknown = |reason: String| ("", reason);
+async fn write_and_read(resources: &TestResources<'_>, nth: usize, class: &str) -> Result<Option<(Code, String)>, ActiveCheckError> {
     let claim = format!("volume-{nth}");
     let object = value!({
         "apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": claim.as_str()},
@@ -84,37 +68,35 @@ async fn keep(scratch: &Scratch<'_>, nth: usize, class: &str) -> Result<(), (&'s
             "resources": {"requests": {"storage": "1Gi"}},
         },
     });
-    scratch.make(CLAIMS, object).await.map_err(unknown)?;
-    let (folder, text) = (format!("/volumes/{claim}"), format!("{} {class}", scratch.namespace));
-    let ran = async |name: &str, words: &[&str]| {
+    resources.create_in_namespace(CLAIMS, object).await?;
+    let (directory, text) = (format!("/volumes/{claim}"), format!("{} {class}", resources.namespace));
+    let ran = async |name: &str, args: &[&str]| {
         let name = format!("{name}-{nth}");
-        let pod = Pod { claims: vec![(&claim, false)], ..Pod::new(&name, words) };
-        scratch.answer(&scratch.namespace, &pod).await
+        let pod = CanaryPod { claims: vec![(&claim, false)], ..CanaryPod::new(&name, args) };
+        resources.run_pod(&resources.namespace, &pod).await
     };
-    let written = ran("writes", &["write", &folder, &text]).await;
+    let written = ran("writes", &["write", &directory, &text]).await;
     // Of a class that keeps volumes, this one is not to be kept.
-    if let Ok(volumes) = scratch.list(VOLUMES, "").await {
+    if let Ok(volumes) = resources.list(VOLUMES, "").await {
         let is_own = |volume: &&Value| {
             let of = &volume["spec"]["claimRef"];
-            of["namespace"] == scratch.namespace.as_str() && of["name"] == claim.as_str()
+            of["namespace"] == resources.namespace.as_str() && of["name"] == claim.as_str()
         };
         if let Some(volume) = volumes.iter().find(is_own) {
-            let given = scratch.give_back(volume).await;
-            given.map_err(|refusal| {
-                unknown(format!("volume {} would be kept: {}", volume.name(), refusal.reason))
-            })?;
+            let given = resources.release_volume(volume).await;
+            given.map_err(|error| ActiveCheckError::VolumeRetained { name: volume.name().to_owned(), source: error.into() })?;
         }
     }
     match written.as_deref().map(str::trim) {
         Ok(OK) => {}
-        Ok(said) => return Err(("ACTIVE_VOLUME_NOT_WRITTEN", format!("a new volume takes no data: {said}"))),
-        Err(why) => {
-            return Err(("ACTIVE_VOLUME_NOT_MADE", format!("a pod with a new claim does not run: {why}")));
+        Ok(output) => return Ok(Some((Code::ACTIVE_VOLUME_NOT_WRITTEN, format!("a new volume takes no data: {output}")))),
+        Err(error) => {
+            return Ok(Some((Code::ACTIVE_VOLUME_NOT_MADE, format!("a pod with a new claim does not run: {error}"))));
         }
     }
-    match ran("reads", &["read", &folder]).await.as_deref().map(str::trim) {
-        Ok(said) if said == text => Ok(()),
-        Ok(said) => Err(("ACTIVE_VOLUME_LOST", format!("the next pod reads {said:?}, not {text:?}"))),
-        Err(why) => Err(("ACTIVE_VOLUME_LOST", format!("the next pod does not run with the claim: {why}"))),
+    match ran("reads", &["read", &directory]).await.as_deref().map(str::trim) {
+        Ok(output) if output == text => Ok(None),
+        Ok(output) => Ok(Some((Code::ACTIVE_VOLUME_LOST, format!("the next pod reads {output:?}, not {text:?}")))),
+        Err(error) => Ok(Some((Code::ACTIVE_VOLUME_LOST, format!("the next pod does not run with the claim: {error}")))),
     }
 }

@@ -11,7 +11,7 @@ use crate::target::{Target, TlsMode};
 use ::bytes::Buf;
 use object::{Value, json};
 use redact::Secret;
-use report::Outcome;
+use report::{Code, Outcome};
 use std::sync::Arc;
 
 pub(super) static PROTOCOL: Protocol = Protocol {
@@ -52,11 +52,11 @@ const RETURN: (u16, u16) = (60, 50);
 
 /// The cluster-wide health checks of the management API, each with the code and outcome of its failure.
 /// <https://www.rabbitmq.com/docs/management#http-api-endpoints>
-const HEALTH: [(&str, &str, Outcome); 3] = [
-    ("alarms", "SERVER_DISK", Outcome::Fail),
-    ("virtual-hosts", "SERVER_MEMBERS", Outcome::Fail),
+const HEALTH: [(&str, Code, Outcome); 3] = [
+    ("alarms", Code::SERVER_DISK, Outcome::Fail),
+    ("virtual-hosts", Code::SERVER_MEMBERS, Outcome::Fail),
     // A single node is always critical.
-    ("node-is-quorum-critical", "SERVER_MEMBERS", Outcome::Warn),
+    ("node-is-quorum-critical", Code::SERVER_MEMBERS, Outcome::Warn),
 ];
 
 struct Amqp {
@@ -73,12 +73,12 @@ pub(crate) enum AmqpError {
 }
 
 impl AmqpError {
-    pub(crate) fn code(&self) -> &'static str {
+    pub(crate) fn code(&self) -> Code {
         match self {
-            Self::UnsupportedVersion => "SERVER_ANSWER",
+            Self::UnsupportedVersion => Code::SERVER_ANSWER,
             // RabbitMQ names the alarm only in the text of `connection.blocked`.
-            Self::Blocked { reason } if reason.contains("memory") => "SERVER_MEMORY",
-            Self::Blocked { .. } => "SERVER_DISK",
+            Self::Blocked { reason } if reason.contains("memory") => Code::SERVER_MEMORY,
+            Self::Blocked { .. } => Code::SERVER_DISK,
         }
     }
 }
@@ -114,7 +114,7 @@ impl Amqp {
         // Disables heartbeats, because the connection is short-lived.
         self.send(0, TUNE_OK, &[limits.get(..6).unwrap_or_default(), &[0, 0]].concat()).await?;
         // `/` is the default virtual host. A URL selects it with an empty path or with %2F.
-        let host = if target.path.is_empty() { "/".to_owned() } else { source::unescape(&target.path) };
+        let host = if target.path.is_empty() { "/".to_owned() } else { host::url::unescape(&target.path) };
         self.send(0, OPEN, &[short(&host), vec![0, 0]].concat()).await?;
         self.wait(OPEN_OK).await?;
         self.send(1, CHANNEL_OPEN, &[0]).await?;
@@ -236,7 +236,7 @@ fn reason(message: &Value) -> String {
 }
 
 fn server_error(code: u16, text: &str) -> ProbeError {
-    ProbeError::Server { code: (code == 403).then_some("SERVER_LOGIN"), message: text.to_owned() }
+    ProbeError::Server { code: (code == 403).then_some(Code::SERVER_LOGIN), message: text.to_owned() }
 }
 
 impl Session for Amqp {

@@ -1,5 +1,6 @@
 //! DNS (RFC 1035), with the URL syntax of RFC 4501.
 
+use report::Code;
 use super::codec::take;
 use super::{ProbeFuture, Protocol, Session, scheme};
 use crate::connection::{self, Connection};
@@ -71,10 +72,10 @@ pub(crate) enum DnsError {
 }
 
 impl DnsError {
-    pub(crate) fn code(&self) -> Option<&'static str> {
+    pub(crate) fn code(&self) -> Option<Code> {
         match self {
-            Self::NxDomain | Self::NoRecords { .. } => Some("SERVER_NAME_UNKNOWN"),
-            Self::FormErr | Self::ServFail | Self::NotImp | Self::Refused => Some("SERVER_ANSWER"),
+            Self::NxDomain | Self::NoRecords { .. } => Some(Code::SERVER_NAME_UNKNOWN),
+            Self::FormErr | Self::ServFail | Self::NotImp | Self::Refused => Some(Code::SERVER_ANSWER),
             _ => None,
         }
     }
@@ -165,7 +166,7 @@ impl DnsSession {
             && let Err(error) = self.lookup(&self.kind, false).await
         {
             let title = format!("it answers by UDP and not by TCP, which long answers need: {error}");
-            context.result.add_finding_as("SERVER_ANSWER", report::Outcome::Warn, title);
+            context.result.add_finding_as(Code::SERVER_ANSWER, report::Outcome::Warn, title);
         }
         Ok(())
     }
@@ -281,6 +282,6 @@ mod tests {
         assert_eq!(records(&circle, 1).unwrap_err().to_string(), "a name in its answer does not end");
         assert!(records(&answer[..30], 1).is_err());
         let unknown = [&[0, 7, 0x81, 0x83][..], &head[4..]].concat();
-        assert_eq!(records(&unknown, 1).unwrap_err().code(), Some("SERVER_NAME_UNKNOWN"));
+        assert_eq!(records(&unknown, 1).unwrap_err().code(), Some(Code::SERVER_NAME_UNKNOWN));
     }
 }

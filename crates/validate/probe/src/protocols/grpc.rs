@@ -1,5 +1,6 @@
 //! The gRPC health checking protocol: <https://github.com/grpc/grpc/blob/master/doc/health-checking.md>.
 
+use report::Code;
 use super::http::{HttpError, Transport};
 use super::{ProbeFuture, Protocol, Session, scheme};
 use crate::context::ProbeContext;
@@ -86,7 +87,7 @@ impl Grpc {
             }
             Some("16" | "7") => {
                 return Err(ProbeError::Server {
-                    code: Some("SERVER_LOGIN"),
+                    code: Some(Code::SERVER_LOGIN),
                     message: message.unwrap_or_default(),
                 });
             }

@@ -4,6 +4,8 @@ mod transport;
 
 pub(super) use transport::Transport;
 
+use host::http::ConnectError;
+use report::Code;
 use super::{ProbeFuture, Protocol, Session, scheme};
 use crate::connection::RESPONSE_BYTES_MAX;
 use crate::context::ProbeContext;
@@ -38,9 +40,9 @@ const RECONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum HttpError {
-    #[error("{}", source::reason(.0))]
+    #[error("{}", ConnectError::from_error(.0))]
     Protocol(#[source] hyper::Error),
-    #[error("{}", source::reason(.0.as_ref()))]
+    #[error("{}", ConnectError::from_error(.0.as_ref()))]
     Body(#[source] Box<dyn std::error::Error + Send + Sync>),
     #[error("the host is none that HTTP can name")]
     InvalidHost,
@@ -267,7 +269,7 @@ fn describe(reply: &HttpResponse, result: &mut ProbeResult) {
         let dropped = accepted.saturating_sub(*handled);
         let text = format!("{} of {accepted} dropped", counted(dropped, "connection"));
         if dropped > 0 {
-            result.add_finding_as("SERVER_CONNECTIONS", report::Outcome::Warn, text);
+            result.add_finding_as(Code::SERVER_CONNECTIONS, report::Outcome::Warn, text);
         } else {
             result.add_fact(text);
         }

@@ -13,7 +13,7 @@ use crate::target::{HostPort, Target, TlsMode};
 use ::bytes::Buf;
 use futures_util::future::join_all;
 use redact::Secret;
-use report::Outcome;
+use report::{Code, Outcome};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tokio::time::timeout;
@@ -146,7 +146,7 @@ impl Kafka {
         let code = rest.try_get_i16()?;
         let message = text(&mut rest)?;
         if code != 0 {
-            return Err(ProbeError::Server { code: Some("SERVER_LOGIN"), message });
+            return Err(ProbeError::Server { code: Some(Code::SERVER_LOGIN), message });
         }
         let length = usize::try_from(rest.try_get_i32()?).unwrap_or_default();
         Ok(String::from_utf8_lossy(take(&mut rest, length)?).into_owned())
@@ -223,17 +223,17 @@ impl Kafka {
         let count = self.metadata.partitions.len() as u64;
         result.add_fact(format!("{}, {}", counted(brokers, "broker"), counted(count, "partition")));
         if let Some(wanted) = target.number("brokers")?.filter(|wanted| brokers < *wanted) {
-            result.add_finding("SERVER_MEMBERS", format!("{brokers} of {wanted} brokers are there"));
+            result.add_finding(Code::SERVER_MEMBERS, format!("{brokers} of {wanted} brokers are there"));
         }
         if self.metadata.controller < 0 {
-            result.add_finding("SERVER_MEMBERS", "it has no controller: no partition gets a new leader");
+            result.add_finding(Code::SERVER_MEMBERS, "it has no controller: no partition gets a new leader");
         }
         let (offline, rest): (Vec<&Partition>, Vec<&Partition>) =
             self.metadata.partitions.iter().partition(|partition| partition.leader < 0);
         let lacking: Vec<&Partition> =
             rest.into_iter().filter(|partition| partition.in_sync < partition.replicas).collect();
         if !offline.is_empty() {
-            result.add_finding("SERVER_PARTITIONS", describe_partitions(&offline, "no leader"));
+            result.add_finding(Code::SERVER_PARTITIONS, describe_partitions(&offline, "no leader"));
         }
         if !lacking.is_empty() {
             let mut topics: Vec<&str> = lacking.iter().map(|partition| partition.topic.as_str()).collect();
@@ -267,7 +267,7 @@ async fn reach(brokers: &BTreeMap<i32, HostPort>, target: &Target, result: &mut 
         ))
     });
     for title in join_all(attempts).await.into_iter().flatten() {
-        result.add_finding("SERVER_UNREACHABLE", title);
+        result.add_finding(Code::SERVER_UNREACHABLE, title);
     }
 }
 
@@ -292,10 +292,10 @@ fn inspect_replication(
             "{} take no confirmed writes, with fewer copies than min.insync.replicas",
             counted(blocked, "partition")
         );
-        result.add_finding("SERVER_PARTITIONS", title);
+        result.add_finding(Code::SERVER_PARTITIONS, title);
     } else {
         let count = counted(lacking.len() as u64, "partition");
-        result.add_finding_as("SERVER_PARTITIONS", Outcome::Warn, format!("{count} lack copies, {first}"));
+        result.add_finding_as(Code::SERVER_PARTITIONS, Outcome::Warn, format!("{count} lack copies, {first}"));
     }
 }
 

@@ -1,15 +1,15 @@
 //! The MySQL and MariaDB protocol: <https://dev.mysql.com/doc/dev/mysql-server/latest/PAGE_PROTOCOL.html>.
 
+use report::duration::largest_unit;
 use super::codec::{ROWS_MAX, rows, take, text};
 use super::{ProbeFuture, Protocol, Session, scheme};
 use crate::connection::Connection;
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
-use crate::format::span;
 use crate::result::{Phase, ProbeResult};
 use crate::target::{Target, TlsMode};
 use ::bytes::Buf;
-use report::Outcome;
+use report::{Code, Outcome};
 use ring::digest::{Algorithm, SHA1_FOR_LEGACY_USE_ONLY, SHA256, digest};
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -142,7 +142,7 @@ impl MySql {
         let first = proof(&plugin, password, &salt).unwrap_or_default();
         let length = u8::try_from(first.len()).expect("a hash is short");
         let mut packet = [&head(flags)[..], user.as_bytes(), &[0, length], &first].concat();
-        let database = source::unescape(&target.path);
+        let database = host::url::unescape(&target.path);
         for word in [&database, &plugin].into_iter().filter(|word| !word.is_empty()) {
             packet.extend(word.as_bytes());
             packet.push(0);
@@ -227,7 +227,7 @@ impl MySql {
         let name = if version.contains("MariaDB") { "" } else { "MySQL " };
         result.add_fact(format!("{name}{version}{}", if is_reading { ", only reads" } else { "" }));
         if wants_writes && is_reading {
-            result.add_finding("SERVER_READ_ONLY", "it only reads, and one for writes is asked for");
+            result.add_finding(Code::SERVER_READ_ONLY, "it only reads, and one for writes is asked for");
         }
         let used = self.facts("show global status like 'Threads_connected'").await?;
         let number = |text: String| text.parse::<u64>().unwrap_or_default();
@@ -269,14 +269,14 @@ impl MySql {
         if stopped {
             let error = [either("last_io_error", ""), either("last_sql_error", "")].concat();
             let why = if error.is_empty() { "somebody stopped it" } else { &error };
-            result.add_finding("SERVER_REPLICATION", format!("it does not follow its source: {why}"));
+            result.add_finding(Code::SERVER_REPLICATION, format!("it does not follow its source: {why}"));
         } else if let Ok(behind) = behind
             && behind > LAG_MAX
         {
             result.add_finding_as(
-                "SERVER_REPLICATION",
+                Code::SERVER_REPLICATION,
                 Outcome::Warn,
-                format!("it is {} behind its source", span(behind)),
+                format!("it is {} behind its source", largest_unit(behind)),
             );
         }
         Ok(())
@@ -337,11 +337,11 @@ fn server_error(packet: &[u8]) -> ProbeError {
     let message = text.strip_prefix('#').and_then(|text| text.get(5..)).unwrap_or(&text);
     let code = match number {
         // `ER_CON_COUNT_ERROR`, `ER_TOO_MANY_USER_CONNECTIONS`, `ER_USER_LIMIT_REACHED`.
-        1040 | 1203 | 1226 => Some("SERVER_CONNECTIONS"),
-        1053 => Some("SERVER_NOT_READY"),
-        1021 | 1114 => Some("SERVER_DISK"),
-        1044 | 1045 | 1130 | 1698 => Some("SERVER_LOGIN"),
-        1049 => Some("SERVER_ANSWER"),
+        1040 | 1203 | 1226 => Some(Code::SERVER_CONNECTIONS),
+        1053 => Some(Code::SERVER_NOT_READY),
+        1021 | 1114 => Some(Code::SERVER_DISK),
+        1044 | 1045 | 1130 | 1698 => Some(Code::SERVER_LOGIN),
+        1049 => Some(Code::SERVER_ANSWER),
         _ => None,
     };
     ProbeError::Server { code, message: message.to_owned() }

@@ -1,5 +1,6 @@
 //! NATS: <https://docs.nats.io/reference/reference-protocols/nats-protocol>.
 
+use report::Code;
 use super::http::HttpClient;
 use super::{ProbeFuture, Protocol, Session, scheme};
 use crate::connection::Connection;
@@ -136,7 +137,7 @@ impl Nats {
                 ),
                 None => context
                     .result
-                    .add_finding("SERVER_MEMBERS", "its JetStream answers nobody: it has no leader"),
+                    .add_finding(Code::SERVER_MEMBERS, "its JetStream answers nobody: it has no leader"),
             }
         }
         let Some(port) = context.target.number("monitoring")? else { return Ok(()) };
@@ -146,7 +147,7 @@ impl Nats {
         let health = json::parse(&api.get("/healthz").await?.body).unwrap_or_default();
         if health["status"] != "ok" {
             let why = [health["status"].str(), health["error"].str()].join(" ");
-            context.result.add_finding("SERVER_ANSWER", format!("it says of its health: {}", why.trim()));
+            context.result.add_finding(Code::SERVER_ANSWER, format!("it says of its health: {}", why.trim()));
         }
         let state = json::parse(&api.get("/varz").await?.body).unwrap_or_default();
         if let (Some(used), Some(limit)) = (state["connections"].as_i64(), state["max_connections"].as_i64())
@@ -167,11 +168,11 @@ fn inspect_jetstream(message: &Value, result: &mut ProbeResult) {
     }
     if !error.is_null() {
         return result.add_finding(
-            "SERVER_MEMBERS",
+            Code::SERVER_MEMBERS,
             format!("its JetStream refuses requests: {}", error["description"].str()),
         );
     }
-    for (kind, code) in [("memory", "SERVER_MEMORY"), ("storage", "SERVER_DISK")] {
+    for (kind, code) in [("memory", Code::SERVER_MEMORY), ("storage", Code::SERVER_DISK)] {
         let (used, limit) =
             (message[kind].int().unsigned_abs(), message["limits"][&*format!("max_{kind}")].int());
         // A limit below 1 means unlimited.
@@ -185,11 +186,11 @@ fn server_error(text: &str) -> ProbeError {
     let text = text.trim().trim_matches('\'');
     let lower = text.to_lowercase();
     let code = match () {
-        () if lower.contains("authoriz") || lower.contains("authentic") => Some("SERVER_LOGIN"),
+        () if lower.contains("authoriz") || lower.contains("authentic") => Some(Code::SERVER_LOGIN),
         () if lower.contains("maximum connections") || lower.contains("maximum account") => {
-            Some("SERVER_CONNECTIONS")
+            Some(Code::SERVER_CONNECTIONS)
         }
-        () if lower.contains("secure connection") => Some("SERVER_TLS"),
+        () if lower.contains("secure connection") => Some(Code::SERVER_TLS),
         () => None,
     };
     ProbeError::Server { code, message: text.to_owned() }

@@ -4,6 +4,7 @@
 mod contract;
 mod schema;
 
+use report::Code;
 use super::http::{HttpClient, path};
 use super::{ProbeFuture, Protocol, Session};
 use crate::context::ProbeContext;
@@ -94,13 +95,13 @@ impl OpenApiSession {
         if let Some(contract) = &self.target.contract {
             let breaks = contract::breaks(contract, &self.document);
             for broken in breaks.iter().take(BREAKS_MAX) {
-                result.add_finding("SERVER_CONTRACT", broken.clone());
+                result.add_finding(Code::SERVER_CONTRACT, broken.clone());
             }
             match breaks.len().saturating_sub(BREAKS_MAX) {
                 0 if breaks.is_empty() => result.add_fact("it breaks with nothing of the contract"),
                 0 => {}
                 more => {
-                    result.add_finding("SERVER_CONTRACT", format!("{} more", counted(more as u64, "break")))
+                    result.add_finding(Code::SERVER_CONTRACT, format!("{} more", counted(more as u64, "break")))
                 }
             }
         }
@@ -133,7 +134,7 @@ impl OpenApiSession {
             // Unauthenticated requests may be rejected everywhere, documented or not.
             if !matches!(reply.status, 401 | 403) {
                 result.add_finding(
-                    "SERVER_CONTRACT",
+                    Code::SERVER_CONTRACT,
                     format!("GET {url} answers {status}, of which its document knows nothing"),
                 );
             }
@@ -147,7 +148,7 @@ impl OpenApiSession {
         }
         if !kinds.iter().any(|kind| kind.eq_ignore_ascii_case(&media) || kind.contains('*')) {
             let title = format!("GET {url} answers in {media:?}, and must in {}", kinds.join(" or "));
-            result.add_finding("SERVER_CONTRACT", title);
+            result.add_finding(Code::SERVER_CONTRACT, title);
         } else if media.ends_with("json") {
             let body = json::parse(&reply.body);
             let schema = &content[&*media]["schema"];
@@ -156,7 +157,7 @@ impl OpenApiSession {
                 |body| schema::first_violation(&self.document, schema, &body),
             );
             if let Some(wrong) = wrong {
-                result.add_finding("SERVER_CONTRACT", format!("GET {url}: the answer {wrong}"));
+                result.add_finding(Code::SERVER_CONTRACT, format!("GET {url}: the answer {wrong}"));
             }
         }
         Ok(())
@@ -190,9 +191,9 @@ fn readable(document: &Value) -> Vec<(String, Value)> {
             let text = value.map(|value| value.as_str().map_or_else(|| value.to_string(), str::to_owned));
             let name = parameter["name"].str();
             match (parameter["in"].str(), text) {
-                ("path", text) => url = url.replace(&format!("{{{name}}}"), &source::escape(&text?)),
+                ("path", text) => url = url.replace(&format!("{{{name}}}"), &host::url::escape(&text?)),
                 ("query", Some(text)) if parameter["required"] == true => {
-                    url_query.push(format!("{}={}", source::escape(name), source::escape(&text)));
+                    url_query.push(format!("{}={}", host::url::escape(name), host::url::escape(&text)));
                 }
                 _ if parameter["required"] == true => return None,
                 _ => {}

@@ -1,18 +1,19 @@
 //! The PostgreSQL protocol 3.0: <https://www.postgresql.org/docs/current/protocol-message-formats.html>.
 
+use report::duration::largest_unit;
 use super::codec::{ROWS_MAX, rows, take, text};
 use super::scram::{SHA_256, Scram};
 use super::{ProbeFuture, Protocol, Session, scheme};
 use crate::connection::Connection;
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
-use crate::format::{bytes, span};
+use crate::format::bytes;
 use crate::result::{Phase, ProbeResult};
 use crate::target::{Target, TlsMode};
 use ::bytes::Buf;
 use md5::{Digest, Md5};
 use redact::Secret;
-use report::Outcome;
+use report::{Code, Outcome};
 use std::time::Duration;
 
 pub(super) static PROTOCOL: Protocol = Protocol {
@@ -85,7 +86,7 @@ async fn open(context: &mut ProbeContext) -> Result<Box<dyn Session>, ProbeError
 impl Postgres {
     async fn login(&mut self, target: &Target) -> Result<(), ProbeError> {
         let user = if target.user.is_empty() { "postgres" } else { &target.user };
-        let database = if target.path.is_empty() { user.to_owned() } else { source::unescape(&target.path) };
+        let database = if target.path.is_empty() { user.to_owned() } else { host::url::unescape(&target.path) };
         let mut start = VERSION_3.to_vec();
         for word in ["user", user, "database", &database, "application_name", "seaworthy", ""] {
             start.extend(word.as_bytes());
@@ -206,7 +207,7 @@ impl Postgres {
             .is_some_and(|requested| requested == "read-write" || requested == "primary");
         if wants_writes && (is_replica || text(2) == "on") {
             result.add_finding(
-                "SERVER_READ_ONLY",
+                Code::SERVER_READ_ONLY,
                 "it is a replica or only reads, and one for writes is asked for",
             );
         }
@@ -222,7 +223,7 @@ impl Postgres {
                 "its oldest transaction is {} million numbers old; at 2,000 it stops",
                 number(9) / 1_000_000
             );
-            result.add_finding("SERVER_AGE", title);
+            result.add_finding(Code::SERVER_AGE, title);
         }
         if is_replica {
             self.inspect_replica(result).await
@@ -238,10 +239,10 @@ impl Postgres {
         let behind = Duration::try_from_secs_f64(text(2).parse().unwrap_or_default()).unwrap_or_default();
         if text(0) != "streaming" {
             result
-                .add_finding("SERVER_REPLICATION", "it is a replica that receives nothing from its primary");
+                .add_finding(Code::SERVER_REPLICATION, "it is a replica that receives nothing from its primary");
         } else if text(1) == "f" && behind > LAG_MAX {
-            let title = format!("it has not applied what it received for {}", span(behind));
-            result.add_finding_as("SERVER_REPLICATION", Outcome::Warn, title);
+            let title = format!("it has not applied what it received for {}", largest_unit(behind));
+            result.add_finding_as(Code::SERVER_REPLICATION, Outcome::Warn, title);
         }
         Ok(())
     }
@@ -252,7 +253,7 @@ impl Postgres {
         let streaming = followers.iter().filter(|row| text(row, 1) == "streaming").count();
         let wanted = target.number("replicas")?.unwrap_or_default();
         if (streaming as u64) < wanted {
-            result.add_finding("SERVER_REPLICATION", format!("{streaming} of {wanted} replicas follow it"));
+            result.add_finding(Code::SERVER_REPLICATION, format!("{streaming} of {wanted} replicas follow it"));
         } else if streaming > 0 {
             result.add_fact(format!("followed by {}", crate::format::counted(streaming as u64, "replica")));
         }
@@ -260,14 +261,14 @@ impl Postgres {
             let behind =
                 Duration::try_from_secs_f64(text(row, 2).parse().unwrap_or_default()).unwrap_or_default();
             if behind > LAG_MAX {
-                let title = format!("replica {} is {} behind", text(row, 0), span(behind));
-                result.add_finding_as("SERVER_REPLICATION", Outcome::Warn, title);
+                let title = format!("replica {} is {} behind", text(row, 0), largest_unit(behind));
+                result.add_finding_as(Code::SERVER_REPLICATION, Outcome::Warn, title);
             }
         }
         let waits = self.facts(SYNCHRONOUS).await?;
         if text(&waits, 0) == "t" {
             let title = "it waits for a synchronous replica at each commit, and none follows";
-            result.add_finding("SERVER_REPLICATION", title);
+            result.add_finding(Code::SERVER_REPLICATION, title);
         }
         for row in self.run(SLOTS).await? {
             let retained = text(&row, 1).parse::<f64>().unwrap_or_default() as i64;
@@ -275,7 +276,7 @@ impl Postgres {
                 let size = bytes(retained.unsigned_abs());
                 let title =
                     format!("it keeps {size} of its log for slot {}, which nobody reads", text(&row, 0));
-                result.add_finding("SERVER_LOG_RETAINED", title);
+                result.add_finding(Code::SERVER_LOG_RETAINED, title);
             }
         }
         Ok(())
@@ -386,12 +387,12 @@ fn server_error(body: &[u8]) -> ProbeError {
     }
     // The classes of `errcodes.txt`.
     let code = match state.as_str() {
-        "53300" => Some("SERVER_CONNECTIONS"),
-        "57P01" | "57P02" | "57P03" => Some("SERVER_NOT_READY"),
-        "53100" => Some("SERVER_DISK"),
-        "53200" => Some("SERVER_MEMORY"),
-        "28000" | "28P01" => Some("SERVER_LOGIN"),
-        "3D000" | "42501" => Some("SERVER_ANSWER"),
+        "53300" => Some(Code::SERVER_CONNECTIONS),
+        "57P01" | "57P02" | "57P03" => Some(Code::SERVER_NOT_READY),
+        "53100" => Some(Code::SERVER_DISK),
+        "53200" => Some(Code::SERVER_MEMORY),
+        "28000" | "28P01" => Some(Code::SERVER_LOGIN),
+        "3D000" | "42501" => Some(Code::SERVER_ANSWER),
         _ => None,
     };
     ProbeError::Server { code, message }

@@ -7,7 +7,7 @@ use crate::error::ProbeError;
 use crate::format::bytes;
 use crate::result::{Phase, ProbeResult};
 use crate::target::{Target, TlsMode};
-use report::Outcome;
+use report::{Code, Outcome};
 use std::collections::BTreeMap;
 
 pub(super) static PROTOCOL: Protocol = Protocol {
@@ -159,7 +159,7 @@ impl Redis {
             let state = self.run(&["CLUSTER", "INFO"]).await?.text();
             if !state.contains("cluster_state:ok") {
                 result.add_finding(
-                    "SERVER_MEMBERS",
+                    Code::SERVER_MEMBERS,
                     "its cluster does not serve all keys (cluster_state is not ok)",
                 );
             }
@@ -197,25 +197,25 @@ fn inspect_info<'a>(text: &dyn Fn(&str) -> &'a str, replicas_wanted: u64, result
     let share = (used * 100).checked_div(limit);
     let memory = share.map(|share| format!("{share} % of {} in use, {policy}", bytes(limit)));
     match (share, memory) {
-        (Some(100..), Some(memory)) if policy == "noeviction" => result.add_finding("SERVER_MEMORY", memory),
+        (Some(100..), Some(memory)) if policy == "noeviction" => result.add_finding(Code::SERVER_MEMORY, memory),
         (Some(90..), Some(memory)) if policy == "noeviction" => {
-            result.add_finding_as("SERVER_MEMORY", Outcome::Warn, memory);
+            result.add_finding_as(Code::SERVER_MEMORY, Outcome::Warn, memory);
         }
         (_, Some(memory)) => result.add_fact(memory),
         _ => result.add_fact(format!("{} in use, no limit", bytes(used))),
     }
     if text("role") == "slave" && text("master_link_status") != "up" {
         let title = format!("it is a replica without a link to its master {}", text("master_host"));
-        result.add_finding("SERVER_REPLICATION", title);
+        result.add_finding(Code::SERVER_REPLICATION, title);
     }
     if number("connected_slaves") < replicas_wanted {
         let title = format!("{} of {replicas_wanted} replicas follow it", number("connected_slaves"));
-        result.add_finding("SERVER_REPLICATION", title);
+        result.add_finding(Code::SERVER_REPLICATION, title);
     }
     let written = ["rdb_last_bgsave_status", "aof_last_write_status", "aof_last_bgrewrite_status"];
     for name in written.into_iter().filter(|name| text(name) == "err") {
         result.add_finding(
-            "SERVER_DISK",
+            Code::SERVER_DISK,
             format!("the last time, it could not write what it keeps ({name} is err)"),
         );
     }
@@ -248,12 +248,12 @@ fn wrong_protocol() -> ProbeError {
 /// Maps an error reply to a finding code by its prefix.
 fn server_error(text: &str) -> ProbeError {
     let code = match text.split(' ').next().unwrap_or_default() {
-        "LOADING" | "MASTERDOWN" | "BUSY" => Some("SERVER_NOT_READY"),
-        "NOAUTH" | "WRONGPASS" | "NOPERM" => Some("SERVER_LOGIN"),
-        "OOM" => Some("SERVER_MEMORY"),
-        "MISCONF" => Some("SERVER_DISK"),
-        "CLUSTERDOWN" => Some("SERVER_MEMBERS"),
-        _ if text.contains("max number of clients") => Some("SERVER_CONNECTIONS"),
+        "LOADING" | "MASTERDOWN" | "BUSY" => Some(Code::SERVER_NOT_READY),
+        "NOAUTH" | "WRONGPASS" | "NOPERM" => Some(Code::SERVER_LOGIN),
+        "OOM" => Some(Code::SERVER_MEMORY),
+        "MISCONF" => Some(Code::SERVER_DISK),
+        "CLUSTERDOWN" => Some(Code::SERVER_MEMBERS),
+        _ if text.contains("max number of clients") => Some(Code::SERVER_CONNECTIONS),
         _ => None,
     };
     ProbeError::Server { code, message: text.to_owned() }

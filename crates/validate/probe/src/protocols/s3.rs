@@ -1,11 +1,11 @@
 //! S3-compatible object stores, with Signature Version 4:
 //! <https://docs.aws.amazon.com/AmazonS3/latest/API/sig-v4-header-based-auth.html>.
 
+use report::duration::largest_unit;
 use super::http::{HttpClient, HttpResponse};
 use super::{ProbeFuture, Protocol, Session, scheme};
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
-use crate::format::span;
 use crate::result::ProbeResult;
 use crate::target::{Target, TlsMode};
 use http::Method;
@@ -13,11 +13,12 @@ use http::header::{DATE, HeaderMap, HeaderValue, SERVER};
 use hyper::body::Bytes;
 use object::Time;
 use redact::Secret;
-use report::Outcome;
+use report::{Code, Outcome};
 use ring::digest::{SHA256, digest};
 use ring::hmac;
 use ring::rand::{SecureRandom, SystemRandom};
-use source::{clock, escape};
+use host::clock;
+use host::url::escape;
 use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
 
@@ -125,7 +126,7 @@ impl S3Session {
         body: &[u8],
     ) -> Result<HeaderMap, ProbeError> {
         let Some(password) = &self.password else { return Ok(HeaderMap::new()) };
-        let time: String = clock().rfc3339().chars().filter(|character| !"-:".contains(*character)).collect();
+        let time: String = clock::now().rfc3339().chars().filter(|character| !"-:".contains(*character)).collect();
         let body = hex(digest(&SHA256, body).as_ref());
         let names = "host;x-amz-content-sha256;x-amz-date";
         let canonical = format!(
@@ -169,7 +170,7 @@ impl S3Session {
         if read?.body == text.as_bytes() {
             result.add_fact("an object came back as it was written");
         } else {
-            result.add_finding("SERVER_DISK", "an object came back otherwise than it was written");
+            result.add_finding(Code::SERVER_DISK, "an object came back otherwise than it was written");
         }
         gone.map(drop).map_err(|error| S3Error::CleanupFailed { key, source: Box::new(error) }.into())
     }
@@ -179,14 +180,14 @@ impl S3Session {
             context.result.add_fact(self.server.clone());
         }
         if let Some(date) = self.date {
-            let now = clock();
+            let now = clock::now();
             let apart = now.since(date).max(date.since(now));
             let outcome = if apart > SKEW_MAX { Outcome::Fail } else { Outcome::Warn };
             if apart > SKEW_MAX / 3 {
                 context.result.add_finding_as(
-                    "SERVER_CLOCK",
+                    Code::SERVER_CLOCK,
                     outcome,
-                    format!("both clocks are {} apart", span(apart)),
+                    format!("both clocks are {} apart", largest_unit(apart)),
                 );
             }
         }
@@ -197,7 +198,7 @@ impl S3Session {
             // <https://min.io/docs/minio/linux/operations/monitoring/healthcheck-probe.html>
             let health = self.http.get("/minio/health/cluster").await?;
             if health.status == 503 {
-                context.result.add_finding("SERVER_MEMBERS", "it has no quorum for writes");
+                context.result.add_finding(Code::SERVER_MEMBERS, "it has no quorum for writes");
             }
         }
         Ok(())
@@ -230,9 +231,9 @@ fn server_error(reply: &HttpResponse) -> ProbeError {
     };
     let (name, message) = (part("Code").unwrap_or_default(), part("Message").unwrap_or_default());
     let code = match name.as_str() {
-        "AccessDenied" | "InvalidAccessKeyId" | "SignatureDoesNotMatch" => Some("SERVER_LOGIN"),
-        "RequestTimeTooSkewed" => Some("SERVER_CLOCK"),
-        "SlowDown" | "ServiceUnavailable" => Some("SERVER_NOT_READY"),
+        "AccessDenied" | "InvalidAccessKeyId" | "SignatureDoesNotMatch" => Some(Code::SERVER_LOGIN),
+        "RequestTimeTooSkewed" => Some(Code::SERVER_CLOCK),
+        "SlowDown" | "ServiceUnavailable" => Some(Code::SERVER_NOT_READY),
         _ => None,
     };
     if name.is_empty() {
