@@ -11,5 +11,6 @@ pub(crate) struct CanaryArgs {
 }
 
 pub(super) fn run(args: &CanaryArgs) -> Result<Answer, Failure> {
-    active_checks::canary::run(&args.words).map(Answer::Text).map_err(Failure::usage)
+    let output = active_checks::canary::run(&args.words, crate::runtime::handle());
+    output.map(Answer::Text).map_err(|error| Failure::usage(error.to_string()))
 }

@@ -9,9 +9,10 @@ use crate::console::Console;
 use crate::failure::Failure;
 use crate::files;
 use crate::output::OutputArgs;
+use crate::runtime::block_on;
 use crate::sources::{SourceArgs, parse_duration};
 use clap::Args;
-use probe::{Kept, PROTOCOLS, Protocol, Request, Seen, Target};
+use probe::{PROTOCOLS, ProbeResult, ProbeSpec, Protocol, ResolveError, SecretRef, SpecError, Target};
 use report::{Draft, Source};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -102,7 +103,7 @@ pub(crate) struct ProbeArgs {
     insecure: bool,
 
     #[command(flatten)]
-    inside: remote::InsideArgs,
+    remote: remote::RemoteArgs,
 
     #[command(flatten)]
     load: load::LoadArgs,
@@ -128,38 +129,38 @@ pub(super) fn run(args: &ProbeArgs, console: &Console) -> Result<Answer, Failure
         args.targets.iter().partition(|target| is_gpu(target));
     if let Some(devices) = devices.first() {
         return if servers.is_empty() {
-            ask_devices(devices, args.timeout)
+            probe_devices(devices, args.timeout)
         } else {
             Err(Failure::usage("gpu is asked alone, in a pod that was given a device"))
         };
     }
-    let requests = requests(args, console)?;
-    let fetch = |place: &Kept| fetch(place, &args.source);
-    let made = requests.iter().map(|request| request.target(&fetch).map_err(|error| refused(&error)));
+    let specs = specs(args, console)?;
+    let fetch = |reference: &SecretRef| fetch(reference, &args.source);
+    let made = specs.iter().map(|spec| spec.target(&fetch).map_err(spec_failure));
     let targets: Vec<Target> = made.collect::<Result<_, _>>()?;
     let names: Vec<String> = targets.iter().map(Target::to_string).collect();
     let mut draft = Draft::new("probe", Source::new("servers", names.join(", ")));
-    if let Some(namespace) = args.inside.namespace() {
+    if let Some(namespace) = args.remote.namespace() {
         let options =
-            [vec!["--timeout".to_owned(), format!("{}ms", args.timeout.as_millis())], args.load.words()];
-        let count = u32::try_from(requests.len()).unwrap_or(u32::MAX);
+            [vec!["--timeout".to_owned(), format!("{}ms", args.timeout.as_millis())], args.load.arguments()];
+        let count = u32::try_from(specs.len()).unwrap_or(u32::MAX);
         let lasts = args.timeout.saturating_add(args.load.lasts()).saturating_mul(count);
-        let files = Request::carry(&requests, active_checks::FOLDER, &fetch).map_err(Failure::usage)?;
-        let report = args.inside.ask(namespace, &files, options.concat(), lasts, &args.source)?;
+        let files =
+            ProbeSpec::export(&specs, active_checks::FILES_DIRECTORY, &fetch).map_err(spec_failure)?;
+        let report = args.remote.run(namespace, &files, options.concat(), lasts, &args.source)?;
         draft.source.name += &format!(", from namespace {namespace}");
         (draft.chapters, draft.problems) = (report.chapters, report.problems);
         return Ok(Answer::Report(Box::new(draft.conclude())));
     }
-    let asked = probe::ask_all(&targets, args.timeout);
-    let mut seen = asked.map_err(|error| Failure::internal(format!("no sockets can be had: {error}")))?;
+    let mut results = block_on(probe::probe_all(&targets, args.timeout));
     if let Some(path) = &args.remember {
-        remember(path, &names, &mut seen)?;
+        remember(path, &names, &mut results)?;
     }
-    let chapter = probe::chapter(&targets, &seen);
+    let chapter = probe::chapter(&targets, &results);
     let under_load = args.load.chapters(
         &targets,
-        &seen,
-        &|url| requests[0].at(url).target(&fetch).map_err(|error| refused(&error)),
+        &results,
+        &|url| specs[0].at(url).target(&fetch).map_err(spec_failure),
         args.timeout,
         console,
     )?;
@@ -169,10 +170,10 @@ pub(super) fn run(args: &ProbeArgs, console: &Console) -> Result<Answer, Failure
 }
 
 /// Judges servers by which of them a file says have answered, and writes down those that do now.
-fn remember(path: &Path, names: &[String], seen: &mut [Seen]) -> Result<(), Failure> {
+fn remember(path: &Path, names: &[String], results: &mut [ProbeResult]) -> Result<(), Failure> {
     let known = if path.exists() { files::read(path, FILE_BYTES_MAX)? } else { String::new() };
     let before: BTreeSet<String> = known.lines().map(str::to_owned).collect();
-    let answered = probe::remember(names, seen, &before);
+    let answered = probe::remember(names, results, &before);
     let text: String = answered.iter().map(|name| format!("{name}\n")).collect();
     files::write(path, &text)
 }
@@ -182,7 +183,7 @@ fn is_gpu(target: &str) -> bool {
 }
 
 /// Asks the accelerators of this machine.
-fn ask_devices(target: &str, limit: Duration) -> Result<Answer, Failure> {
+fn probe_devices(target: &str, limit: Duration) -> Result<Answer, Failure> {
     let wanted = match target.split_once('?') {
         Some((_, option)) => {
             let count = option.strip_prefix("devices=").and_then(|count| count.parse().ok());
@@ -195,9 +196,9 @@ fn ask_devices(target: &str, limit: Duration) -> Result<Answer, Failure> {
     Ok(Answer::Report(Box::new(draft.conclude())))
 }
 
-fn refused(error: &str) -> Failure {
-    let failure = Failure::usage(error);
-    if error.contains("a password in an address") {
+fn spec_failure(error: SpecError) -> Failure {
+    let failure = Failure::usage(error.to_string());
+    if matches!(error, SpecError::PasswordInUrl { .. }) {
         return failure.hint(
             "leave it out, and say where it is kept: --password env:NAME, or the whole address: env:NAME",
         );
@@ -206,25 +207,26 @@ fn refused(error: &str) -> Failure {
 }
 
 /// Gathers what is to be asked.
-fn requests(args: &ProbeArgs, console: &Console) -> Result<Vec<Request>, Failure> {
-    let file = |text: &Option<String>| text.as_deref().map(Kept::of_file);
-    let mut own = Request::default();
-    own.password = args.password.as_deref().map(Kept::of_password).transpose().map_err(Failure::usage)?;
+fn specs(args: &ProbeArgs, console: &Console) -> Result<Vec<ProbeSpec>, Failure> {
+    let file = |text: &Option<String>| text.as_deref().map(SecretRef::parse_file);
+    let mut own = ProbeSpec::default();
+    own.password =
+        args.password.as_deref().map(SecretRef::parse_password).transpose().map_err(spec_failure)?;
     (own.query, own.expect) = (args.query.clone(), args.expect.clone());
     (own.connect_to, own.insecure) = (args.connect_to.clone(), args.insecure);
     (own.ca, own.cert, own.key) = (file(&args.ca), file(&args.cert), file(&args.key));
     own.contract = file(&args.contract);
-    let mut requests: Vec<Request> = args.targets.iter().map(|url| own.at(url)).collect();
+    let mut specs: Vec<ProbeSpec> = args.targets.iter().map(|url| own.at(url)).collect();
     for path in &args.targets_from {
         let text = files::read(path, FILE_BYTES_MAX)?;
-        let read = Request::read_all(&path.display().to_string(), &text);
+        let read = ProbeSpec::read_all(&path.display().to_string(), &text);
         let read = read.map_err(|error| Failure::usage(error.to_string()))?;
-        requests.extend(read.into_iter().map(|request| request.connected_as(&own)));
+        specs.extend(read.into_iter().map(|spec| spec.with_connection_defaults(&own)));
     }
     if args.services {
         let loaded = args.source.load(console, Some(&["services"]))?;
-        let named = loaded.view.list("services").filter_map(Request::of_service);
-        let named: Vec<Request> = named.collect::<Result<_, _>>().map_err(Failure::usage)?;
+        let named = loaded.view.list("services").filter_map(ProbeSpec::from_service);
+        let named: Vec<ProbeSpec> = named.collect::<Result<_, _>>().map_err(spec_failure)?;
         if named.is_empty() {
             let what = format!(
                 "none of {} Services has the annotation probe.seaworthy.dev/url",
@@ -232,40 +234,39 @@ fn requests(args: &ProbeArgs, console: &Console) -> Result<Vec<Request>, Failure
             );
             return Err(Failure::usage(what));
         }
-        requests.extend(named.into_iter().map(|request| request.connected_as(&own)));
+        specs.extend(named.into_iter().map(|spec| spec.with_connection_defaults(&own)));
     }
     if args.ingresses {
         let loaded = args.source.load(console, Some(&["ingresses.networking.k8s.io"]))?;
         let found = loaded.view.list("ingresses.networking.k8s.io");
-        for mut request in found.flat_map(Request::of_ingress) {
-            request.connect_to = own.connect_to.clone().or(request.connect_to);
-            requests.push(request.connected_as(&own));
+        for mut spec in found.flat_map(ProbeSpec::from_ingress) {
+            spec.connect_to = own.connect_to.clone().or(spec.connect_to);
+            specs.push(spec.with_connection_defaults(&own));
         }
-        if requests.is_empty() {
+        if specs.is_empty() {
             return Err(Failure::usage("no Ingress has a route with a host or an address"));
         }
     }
-    if requests.is_empty() {
+    if specs.is_empty() {
         return Err(Failure::usage("nothing to ask")
             .hint("name a server, as in postgres://app@db.shop/orders; --list has all protocols"));
     }
-    Ok(requests)
+    Ok(specs)
 }
 
 /// Brings what is kept elsewhere.
-pub(super) fn fetch(place: &Kept, source: &SourceArgs) -> Result<Vec<u8>, String> {
-    match place {
-        Kept::Variable(name) => {
+pub(super) fn fetch(reference: &SecretRef, source: &SourceArgs) -> Result<Vec<u8>, ResolveError> {
+    match reference {
+        SecretRef::Variable(name) => {
             let text = std::env::var(name)
                 .map_err(|_| format!("the variable {name} is not set, or holds no text"))?;
             Ok(text.into_bytes())
         }
-        Kept::File(path) => files::read(Path::new(path), FILE_BYTES_MAX)
+        SecretRef::File(path) => files::read(Path::new(path), FILE_BYTES_MAX)
             .map(String::into_bytes)
-            .map_err(|failure| failure.message),
-        Kept::Secret { namespace, name, key } => {
-            crate::runtime::block_on(source::read_secret(&source.access(), namespace, name, key))
-                .map_err(|error| error.to_string())
+            .map_err(|failure| failure.message.into()),
+        SecretRef::Secret { namespace, name, key } => {
+            Ok(block_on(source::read_secret(&source.access(), namespace, name, key))?)
         }
     }
 }
@@ -274,5 +275,5 @@ fn listed(protocol: &Protocol) -> String {
     let names: Vec<&str> = protocol.names().collect();
     let options = protocol.options.iter().map(|(name, meaning)| format!("  ?{name}= {meaning}\n"));
     let options: String = options.collect();
-    format!("{}\n  {}\n  --query {}\n{options}\n", names.join(", "), protocol.proves, protocol.question)
+    format!("{}\n  {}\n  --query {}\n{options}\n", names.join(", "), protocol.proves, protocol.query)
 }

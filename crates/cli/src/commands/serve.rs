@@ -4,10 +4,10 @@ use super::{Answer, Command};
 use crate::args::Cli;
 use crate::failure::Failure;
 use crate::files;
-use crate::output::print;
+use crate::runtime::block_on;
 use crate::sources::SourceArgs;
-use clap::{Args, FromArgMatches};
-use daemon::{Config, Options, Surroundings, Testkube};
+use clap::{Args,  FromArgMatches};
+use daemon::{Config, ParseContext, ServeOptions, TestkubeOptions};
 use std::cell::RefCell;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -16,7 +16,7 @@ use std::time::Duration;
 const FILE_BYTES_MAX: u64 = 4 << 20;
 
 /// The tasks where no file is given.
-const DEFAULT: &str = "
+const DEFAULT_TASKS: &str = "
 apiVersion: seaworthy.dev/v1alpha1
 kind: Tasks
 tasks:
@@ -54,7 +54,7 @@ const COMMANDS: [&str; 11] = [
 ];
 
 /// Options that the server sets, or with which there is no report.
-const TAKEN: [&str; 12] = [
+const RESERVED_OPTIONS: [&str; 12] = [
     "--format",
     "--output",
     "-o",
@@ -149,49 +149,48 @@ pub(super) fn run(args: &ServeArgs) -> Result<Answer, Failure> {
     }
     let (name, text) = match &args.file {
         Some(path) => (path.display().to_string(), files::read(path, FILE_BYTES_MAX)?),
-        None => (String::new(), DEFAULT.to_owned()),
+        None => (String::new(), DEFAULT_TASKS.to_owned()),
     };
     let here = Path::new(".");
-    let folder = args.file.as_deref().and_then(Path::parent).filter(|folder| folder.is_dir()).unwrap_or(here);
+    let directory =
+        args.file.as_deref().and_then(Path::parent).filter(|directory| directory.is_dir()).unwrap_or(here);
     let parser = RefCell::new(crate::args::command());
-    let surroundings = Surroundings {
-        check: &|words| check_command(&mut parser.borrow_mut(), words),
-        look_up: &|place| secret(place, folder).map_err(|failure| failure.message),
+    let context = ParseContext {
+        check_command: &|words| Ok(check_command(&mut parser.borrow_mut(), words)?),
+        resolve_secret: &|place| secret(place, directory).map_err(|failure| failure.message.into()),
     };
     let mut config =
-        Config::parse(&name, &text, surroundings).map_err(|error| Failure::usage(error.to_string()))?;
+        Config::parse(&name, &text, context).map_err(|error| Failure::usage(error.to_string()))?;
     let options = vec![format!("--runner={}", args.runner), format!("--image={}", args.image)];
-    config.testkube = Testkube { namespaces: args.testkube.clone(), options };
+    config.testkube = TestkubeOptions { namespaces: args.testkube.clone(), options };
     if let Some(path) = args.pages.iter().find(|path| !path.is_dir()) {
         return Err(Failure::usage(format!("--pages {}: there is no such folder", path.display())));
     }
     if args.dry_run {
-        return Ok(Answer::Text(redact::text(&config.describe(source::clock()))));
+        return Ok(Answer::Text(redact::text(&config.describe(host::clock::now()))));
     }
     let token = |place: &Option<String>| place.as_deref().map(|place| secret(place, here)).transpose();
-    let options = Options {
+    let options = ServeOptions {
         state: args.state.clone(),
-        folder: folder.to_owned(),
+        directory: directory.to_owned(),
         files_bytes_max: u64::from(args.files_mib) << 20,
         listen: args.listen,
         token: token(&args.token)?,
         admin_token: token(&args.admin_token)?,
         pages: args.pages.clone(),
-        access: SourceArgs::cluster(
+        client_config: SourceArgs::cluster(
             args.context.as_deref(),
             args.kubeconfig.as_deref(),
             Duration::from_secs(60),
         )
         .access(),
-        // A log that cannot be written stops no run.
-        say: |line| drop(print(&format!("{line}\n"))),
     };
-    daemon::serve(config, &options).map_err(Failure::usage)?;
+    block_on(daemon::serve(config, &options)).map_err(|error| Failure::usage(error.to_string()))?;
     Ok(Answer::Text(String::new()))
 }
 
-fn secret(place: &str, folder: &Path) -> Result<redact::Secret, Failure> {
-    files::kept_at(place, folder).map(|secret| redact::Secret::new(secret.expose().trim()))
+fn secret(place: &str, directory: &Path) -> Result<redact::Secret, Failure> {
+    files::kept_at(place, directory).map(|secret| redact::Secret::new(secret.expose().trim()))
 }
 
 /// Says now what a run would say of its command line in the night, and gives it the server's cluster if it needs one.
@@ -204,7 +203,7 @@ fn check_command(parser: &mut clap::Command, mut words: Vec<String>) -> Result<V
         ));
     }
     if let Some(option) =
-        words.iter().filter_map(|word| word.split('=').next()).find(|word| TAKEN.contains(word))
+        words.iter().filter_map(|word| word.split('=').next()).find(|word| RESERVED_OPTIONS.contains(word))
     {
         return Err(format!(
             "leave out {option}: the server needs a report of each run, and keeps it itself"
@@ -214,11 +213,12 @@ fn check_command(parser: &mut clap::Command, mut words: Vec<String>) -> Result<V
     let parsed = parser.try_get_matches_from_mut(line).and_then(|matches| Cli::from_arg_matches(&matches));
     let parsed = parsed.map_err(|error| {
         let text = error.to_string();
-        let said = text
+        let lines = text
             .lines()
             .map(str::trim)
             .take_while(|line| !line.starts_with("Usage:") && !line.starts_with("For more"));
-        said.filter(|line| !line.is_empty())
+        lines
+            .filter(|line| !line.is_empty())
             .collect::<Vec<_>>()
             .join("; ")
             .replacen("error: ", "", 1)

@@ -2,13 +2,13 @@
 
 use futures_util::future::join_all;
 use probe::{Phase, Target};
-use tokio::runtime::Handle;
 use std::fs::{self, File};
 use std::io::{self, Read, Write};
 use std::net::{TcpListener, TcpStream};
-use std::path::Path;
 use std::ops::ControlFlow;
+use std::path::Path;
 use std::time::Duration;
+use tokio::runtime::Handle;
 
 /// The port on which canaries listen.
 pub const PORT: u16 = 8080;
@@ -46,11 +46,14 @@ pub fn run(args: &[String], runtime: &Handle) -> Result<String, CanaryError> {
     match &args[..] {
         ["serve", name] => serve(name).map(|()| String::new()).map_err(CanaryError::Listen),
         ["ask", queries @ ..] => Ok(runtime.block_on(probe_all(queries))),
-        ["write", directory, text] => Ok(result_line(write(Path::new(directory), text).map(|()| OK.to_owned()))),
-        ["read", directory] => Ok(result_line(fs::read_to_string(Path::new(directory).join(FILE)))),
-        ["look", directories @ ..] => {
-            Ok(directories.iter().map(|directory| format!("{directory}\t{}", result_line(inspect_volume(Path::new(directory))))).collect())
+        ["write", directory, text] => {
+            Ok(result_line(write(Path::new(directory), text).map(|()| OK.to_owned())))
         }
+        ["read", directory] => Ok(result_line(fs::read_to_string(Path::new(directory).join(FILE)))),
+        ["look", directories @ ..] => Ok(directories
+            .iter()
+            .map(|directory| format!("{directory}\t{}", result_line(inspect_volume(Path::new(directory)))))
+            .collect()),
         _ => Err(CanaryError::UnknownCommand),
     }
 }
@@ -91,8 +94,13 @@ async fn probe_until_expected(query: &str) -> String {
     };
     let waited = kubeclient::wait(CONVERGENCE_TIMEOUT, PAUSE, async || {
         let results = probe::probe_all(&target, CONNECT_TIMEOUT).await;
-        let failure = results.into_iter().flat_map(|result| result.findings).next().map(|finding| finding.title);
-        if failure.is_some() == (expectation == "miss") { ControlFlow::Break(()) } else { ControlFlow::Continue(failure) }
+        let failure =
+            results.into_iter().flat_map(|result| result.findings).next().map(|finding| finding.title);
+        if failure.is_some() == (expectation == "miss") {
+            ControlFlow::Break(())
+        } else {
+            ControlFlow::Continue(failure)
+        }
     });
     match waited.await {
         Ok(()) => OK.to_owned(),

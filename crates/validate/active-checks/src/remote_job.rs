@@ -5,8 +5,8 @@ use crate::error::ActiveCheckError;
 use crate::pod::CanaryPod;
 use crate::resources::{JOBS, SECRETS, TestResources};
 use base64ct::{Base64, Encoding};
-use object::{ObjectExt, Value, value};
 use kubeclient::{Client, ClientConfig};
+use object::{ObjectExt, Value, value};
 
 /// Where the pod finds its files.
 pub const FILES_DIRECTORY: &str = "/errand";
@@ -27,19 +27,22 @@ pub async fn run_remote_job(
     files: &[(String, Vec<u8>)],
 ) -> Result<String, ActiveCheckError> {
     let client = Client::open(config).await?;
-let resources = TestResources::new(&client, options);
-        let name = resources.namespace.as_str();
-        let job = resources.create(JOBS, namespace, job(&resources, labels, args)).await?;
-        let done = async {
-            resources.create(SECRETS, namespace, secret(&job, files)).await?;
-            resources.patch(JOBS, namespace, name, &value!({"spec": {"suspend": false}})).await?;
-            resources.job_output(namespace).await
-        };
-        let done = done.await;
-        let gone = resources.delete(JOBS, &job).await;
-        let text = done?;
-        gone.map_err(|error| ActiveCheckError::DeleteJob { job: format!("{namespace}/{name}"), source: error.into() })?;
-Ok(text)
+    let resources = TestResources::new(&client, options);
+    let name = resources.namespace.as_str();
+    let job = resources.create(JOBS, namespace, job(&resources, labels, args)).await?;
+    let done = async {
+        resources.create(SECRETS, namespace, secret(&job, files)).await?;
+        resources.patch(JOBS, namespace, name, &value!({"spec": {"suspend": false}})).await?;
+        resources.job_output(namespace).await
+    };
+    let done = done.await;
+    let gone = resources.delete(JOBS, &job).await;
+    let text = done?;
+    gone.map_err(|error| ActiveCheckError::DeleteJob {
+        job: format!("{namespace}/{name}"),
+        source: error.into(),
+    })?;
+    Ok(text)
 }
 
 fn job(resources: &TestResources<'_>, labels: &[(String, String)], args: &[String]) -> Value {

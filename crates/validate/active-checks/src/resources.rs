@@ -78,26 +78,49 @@ impl<'a> TestResources<'a> {
     // ----- objects -----
 
     /// Lists objects. An empty `namespace` means all namespaces.
-    pub(crate) async fn list(&self, resource: Resource, namespace: &str) -> Result<Vec<Value>, ActiveCheckError> {
+    pub(crate) async fn list(
+        &self,
+        resource: Resource,
+        namespace: &str,
+    ) -> Result<Vec<Value>, ActiveCheckError> {
         let listed = self.client.list(&path(resource, namespace, None)).await;
         listed.map_err(|error| ActiveCheckError::List { resource: resource.2, source: error.into() })
     }
 
     /// Creates an object with the label of this run.
-    pub(crate) async fn create(&self, resource: Resource, namespace: &str, mut object: Value) -> Result<Value, ActiveCheckError> {
+    pub(crate) async fn create(
+        &self,
+        resource: Resource,
+        namespace: &str,
+        mut object: Value,
+    ) -> Result<Value, ActiveCheckError> {
         object.set(&["metadata", "labels", LABEL], self.run_id.as_str());
         let created = self.client.create(&path(resource, namespace, None), &object).await;
         self.created.set(self.created.get() + usize::from(created.is_ok()));
-        created.map_err(|error| ActiveCheckError::Create { kind: object.kind().to_owned(), name: object.name().to_owned(), source: error.into() })
+        created.map_err(|error| ActiveCheckError::Create {
+            kind: object.kind().to_owned(),
+            name: object.name().to_owned(),
+            source: error.into(),
+        })
     }
 
     /// Creates an object in the namespace of this run.
-    pub(crate) async fn create_in_namespace(&self, resource: Resource, object: Value) -> Result<Value, ActiveCheckError> {
+    pub(crate) async fn create_in_namespace(
+        &self,
+        resource: Resource,
+        object: Value,
+    ) -> Result<Value, ActiveCheckError> {
         self.create(resource, &self.namespace, object).await
     }
 
     /// Applies a merge patch to an object of this run.
-    pub(crate) async fn patch(&self, resource: Resource, namespace: &str, name: &str, patch: &Value) -> Result<Value, ActiveCheckError> {
+    pub(crate) async fn patch(
+        &self,
+        resource: Resource,
+        namespace: &str,
+        name: &str,
+        patch: &Value,
+    ) -> Result<Value, ActiveCheckError> {
         let patched = self.client.patch(&path(resource, namespace, Some(name)), MERGE_PATCH, patch).await;
         patched.map_err(|error| ActiveCheckError::Patch { name: name.to_owned(), source: error.into() })
     }
@@ -148,13 +171,18 @@ impl<'a> TestResources<'a> {
     /// Starts a long-running pod and waits until it is ready and has an IP address.
     pub(crate) async fn start_server(&self, pod: &CanaryPod<'_>) -> Result<Value, ActiveCheckError> {
         self.create_pod(&self.namespace, pod).await?;
-        let is_ready = |pod: &Value| pod.condition("Ready")["status"] == "True" && !pod["status"]["podIP"].is_null();
+        let is_ready =
+            |pod: &Value| pod.condition("Ready")["status"] == "True" && !pod["status"]["podIP"].is_null();
         let ready = self.wait_for((PODS, &self.namespace, pod.name), is_ready).await;
         ready.map_err(|pod| ActiveCheckError::PodTimeout { pod })
     }
 
     /// Runs a pod to completion and returns its log.
-    pub(crate) async fn run_pod(&self, namespace: &str, pod: &CanaryPod<'_>) -> Result<String, ActiveCheckError> {
+    pub(crate) async fn run_pod(
+        &self,
+        namespace: &str,
+        pod: &CanaryPod<'_>,
+    ) -> Result<String, ActiveCheckError> {
         self.create_pod(namespace, pod).await?;
         let finished = self.wait_for((PODS, namespace, pod.name), ObjectExt::is_finished).await;
         finished.map_err(|pod| ActiveCheckError::PodTimeout { pod })?;
@@ -231,7 +259,8 @@ impl<'a> TestResources<'a> {
         for pod in pods.iter().filter(|pod| pod["metadata"]["ownerReferences"].items().is_empty()) {
             earlier.entry(run_id(pod)).or_default();
         }
-        let is_recent = |last: &String| clock::now().since(Time::parse(last).unwrap_or_default()) < HEARTBEAT_TIMEOUT;
+        let is_recent =
+            |last: &String| clock::now().since(Time::parse(last).unwrap_or_default()) < HEARTBEAT_TIMEOUT;
         if earlier.values().any(is_recent) {
             progress("waiting whether an earlier run goes on");
             sleep(HEARTBEAT_TIMEOUT).await;
@@ -253,7 +282,10 @@ impl<'a> TestResources<'a> {
     pub(crate) async fn clean_up(&self) -> Result<String, ActiveCheckError> {
         self.remove(&self.run_id, &self.namespace).await?;
         let created = self.created.get();
-        Ok(format!("{created} objects were made with the label {LABEL}={}, and none of them is left.", self.run_id))
+        Ok(format!(
+            "{created} objects were made with the label {LABEL}={}, and none of them is left.",
+            self.run_id
+        ))
     }
 
     /// Sets a PersistentVolume's reclaim policy to `Delete`. Deleting the object directly would leak the disk.
@@ -267,11 +299,15 @@ impl<'a> TestResources<'a> {
 
     /// Deletes the objects of a run and waits until they are gone.
     async fn remove(&self, run_id: &str, namespace: &str) -> Result<(), ActiveCheckError> {
-        let waited = wait(CLEANUP_TIMEOUT, POLL_INTERVAL, async || match self.delete_remaining(run_id, namespace).await {
-            Ok(remaining) if !remaining.is_empty() => Continue(remaining),
-            done => Break(done.map(drop)),
+        let waited = wait(CLEANUP_TIMEOUT, POLL_INTERVAL, async || {
+            match self.delete_remaining(run_id, namespace).await {
+                Ok(remaining) if !remaining.is_empty() => Continue(remaining),
+                done => Break(done.map(drop)),
+            }
         });
-        waited.await.map_err(|remaining| ActiveCheckError::CleanupTimeout { timeout: CLEANUP_TIMEOUT, remaining })?
+        waited
+            .await
+            .map_err(|remaining| ActiveCheckError::CleanupTimeout { timeout: CLEANUP_TIMEOUT, remaining })?
     }
 
     /// Requests the deletion of a run's remaining objects, and returns their names.
@@ -286,7 +322,10 @@ impl<'a> TestResources<'a> {
             } else {
                 self.delete(resource, &object).await
             };
-            deleted.map_err(|error| ActiveCheckError::Remove { name: object.full_name(), source: error.into() })?;
+            deleted.map_err(|error| ActiveCheckError::Remove {
+                name: object.full_name(),
+                source: error.into(),
+            })?;
         }
         tracing::debug!(run_id, remaining = names.len(), "cleaning up test resources");
         Ok(names)
@@ -294,7 +333,11 @@ impl<'a> TestResources<'a> {
 
     /// Lists a run's remaining objects. Deleting the namespace removes its contents, but not the pods that read PVCs in
     /// other namespaces, nor PersistentVolumes with the policy `Retain`.
-    async fn remaining(&self, run_id: &str, namespace: &str) -> Result<Vec<(Resource, Value)>, ActiveCheckError> {
+    async fn remaining(
+        &self,
+        run_id: &str,
+        namespace: &str,
+    ) -> Result<Vec<(Resource, Value)>, ActiveCheckError> {
         let mut remaining = Vec::new();
         for resource in [NAMESPACES, PODS] {
             let labelled = self.list_labelled(resource, &format!("{LABEL}={run_id}")).await?;
@@ -308,8 +351,15 @@ impl<'a> TestResources<'a> {
     }
 
     /// Lists the objects in all namespaces that match a selector on [`LABEL`].
-    async fn list_labelled(&self, resource: Resource, selector: &str) -> Result<Vec<Value>, ActiveCheckError> {
-        let listed = self.client.list(&format!("{}?labelSelector={}", path(resource, "", None), escape(selector))).await;
+    async fn list_labelled(
+        &self,
+        resource: Resource,
+        selector: &str,
+    ) -> Result<Vec<Value>, ActiveCheckError> {
+        let listed = self
+            .client
+            .list(&format!("{}?labelSelector={}", path(resource, "", None), escape(selector)))
+            .await;
         let mut objects = listed.map_err(|error| ActiveCheckError::ListLeftovers(error.into()))?;
         // A server that ignores selectors would otherwise get all of its objects deleted.
         objects.retain(|object| object.label(LABEL).is_some());

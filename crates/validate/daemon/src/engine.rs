@@ -2,33 +2,48 @@
 //!
 //! It is one future that spawns nothing. Nothing in its memory is needed after a restart, which is a turn like any other.
 
-use crate::platform::Host;
-use crate::queue::Skip;
-use crate::store::{Store, Stored};
+use crate::log;
+use crate::platform::Platform;
+use crate::queue::SkipReason;
+use crate::store::{DbResult, Store};
 use crate::task::{Config, Task};
-use crate::testkube::Objects;
-use crate::trigger::{Target, Trigger};
+use crate::testkube::TestkubeObjects;
+use crate::trigger::{Trigger, WatchTarget};
 use futures::StreamExt;
 use futures::future::{AbortHandle, LocalBoxFuture, abortable};
 use futures::stream::FuturesUnordered;
 use object::Time;
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Display;
 use std::rc::Rc;
 use std::time::Duration;
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep};
 
 /// The wall clock is read at least this often: it jumps, and laptops sleep.
-const TURN_MAX: Duration = Duration::from_secs(10);
-const WRITE_AGAIN: Duration = Duration::from_secs(2);
+const RECONCILE_INTERVAL_MAX: Duration = Duration::from_secs(10);
+const WRITE_RETRY_INTERVAL: Duration = Duration::from_secs(2);
 /// The runs of a task that is gone are kept so long.
 const REMOVED_SECONDS_MAX: i64 = 30 * 86_400;
 const DATABASE: &str = "the database";
 
+/// A resource limit or storage failure, shown as a problem of the server.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum EngineError {
+    #[error("it is full; runs wait until there is room")]
+    DiskFull,
+    #[error("{0}; runs wait until it can be written")]
+    Database(#[source] rusqlite::Error),
+    #[error("only {limit} of its triggers and schedules are taken")]
+    TooManyTasks { limit: usize },
+    #[error("only {limit} of its series are shown; split the tasks among several servers")]
+    TooManySeries { limit: usize },
+}
+
 /// Runs tasks when they are due.
 pub struct Engine {
-    pub(crate) host: Rc<dyn Host>,
+    pub(crate) platform: Rc<dyn Platform>,
     pub(crate) store: Store,
     pub(crate) config: Config,
     /// Those of the file, and those of Testkube's objects.
@@ -36,13 +51,13 @@ pub struct Engine {
     triggers: RefCell<BTreeMap<String, Rc<Trigger>>>,
     /// Whether the tasks have to be gathered anew.
     pub(crate) is_outdated: Cell<bool>,
-    pub(crate) testkube: RefCell<Objects>,
+    pub(crate) testkube: RefCell<TestkubeObjects>,
     /// The versions of kubelets, by the uids of their nodes.
     pub(crate) kubelets: RefCell<BTreeMap<String, String>>,
     /// When versions were last compared, or else the start. An upgrade that is seen now may have begun then.
     pub(crate) versions_seen: Cell<i64>,
     /// What has been listed and is watched now, and since when.
-    pub(crate) listed: RefCell<BTreeMap<Target, Instant>>,
+    pub(crate) listed: RefCell<BTreeMap<WatchTarget, Instant>>,
     /// What does not work now, and why.
     pub(crate) problems: RefCell<BTreeMap<String, String>>,
     pub(crate) wake: Notify,
@@ -52,7 +67,7 @@ pub struct Engine {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Worker {
     /// With the keys of its triggers: a new one needs a list.
-    Watch(Target, Vec<String>),
+    Watch(WatchTarget, Vec<String>),
     Versions(Vec<String>),
     Probes(i64, String),
     Run(i64),
@@ -61,12 +76,12 @@ enum Worker {
 
 impl Engine {
     /// Makes one; nothing happens before [`Engine::run`].
-    pub fn new(host: Rc<dyn Host>, store: Store, config: Config) -> Rc<Self> {
+    pub fn new(platform: Rc<dyn Platform>, store: Store, config: Config) -> Rc<Self> {
         Rc::new(Self {
-            versions_seen: Cell::new(host.now().unix_seconds()),
-            host,
+            versions_seen: Cell::new(platform.now().unix_seconds()),
+            platform,
             store,
-            testkube: RefCell::new(Objects::of(&config.testkube)),
+            testkube: RefCell::new(TestkubeObjects::of(&config.testkube)),
             config,
             tasks: RefCell::default(),
             triggers: RefCell::default(),
@@ -84,24 +99,25 @@ impl Engine {
         let mut workers = FuturesUnordered::new();
         let mut clocks = (self.now(), Instant::now());
         loop {
-            let mut pause = WRITE_AGAIN;
+            let mut pause = WRITE_RETRY_INTERVAL;
             if self.is_outdated.get() {
-                self.is_outdated.set(!self.write(&mut || self.gather()));
+                self.is_outdated.set(!self.write(&mut || self.reload_tasks()));
             }
             let jump = self.now() - clocks.0 - clocks.1.elapsed().as_secs() as i64;
-            if self.write(&mut || self.turn(jump).map(|next| pause = next)) {
+            if self.write(&mut || self.reconcile(jump).map(|next| pause = next)) {
                 clocks = (self.now(), Instant::now());
             }
-            if let Ok(wanted) = self.wanted() {
+            if let Ok(desired_workers) = self.desired_workers() {
                 // A run stops by itself, and cleans up first.
-                let is_over = |worker: &Worker| !wanted.contains(worker) && !matches!(worker, Worker::Run(_));
+                let is_over =
+                    |worker: &Worker| !desired_workers.contains(worker) && !matches!(worker, Worker::Run(_));
                 for (worker, handle) in handles.extract_if(.., |worker, _| is_over(worker)) {
                     handle.abort();
                     if let Worker::Watch(target, _) = worker {
-                        self.problems.borrow_mut().remove(&target.part());
+                        self.problems.borrow_mut().remove(&target.component());
                     }
                 }
-                for worker in wanted {
+                for worker in desired_workers {
                     if !handles.contains_key(&worker)
                         && let Some((work, handle)) = self.work(&worker).map(abortable)
                     {
@@ -120,7 +136,7 @@ impl Engine {
     }
 
     /// Moves on what is due, and gives how long nothing else is.
-    fn turn(&self, jump_seconds: i64) -> Stored<Duration> {
+    fn reconcile(&self, jump_seconds: i64) -> DbResult<Duration> {
         if jump_seconds.abs() > 2 {
             // A jump of the clock is no time that an event has waited.
             self.store
@@ -129,17 +145,19 @@ impl Engine {
         let began = self.now();
         self.queue_due()?;
         self.queue_events()?;
-        if self.note("the disk", self.host.has_room()).is_some() {
+        let disk = self.platform.has_disk_space().then_some(()).ok_or(EngineError::DiskFull);
+        if self.track_problem("the disk", disk).is_some() {
             self.start_queued()?;
         }
         let due = self.store.value("SELECT min(due) FROM tasks WHERE due > ?", &[&began])?;
-        let until_due = due.map_or(TURN_MAX, |due| Time::from_unix_seconds(due).since(self.host.now()));
+        let until_due =
+            due.map_or(RECONCILE_INTERVAL_MAX, |due| Time::from_unix_seconds(due).since(self.platform.now()));
         let has_events = self.store.number("SELECT count(*) FROM events", &[])? > 0;
-        Ok(until_due.min(if has_events { Duration::from_secs(1) } else { TURN_MAX }))
+        Ok(until_due.min(if has_events { Duration::from_secs(1) } else { RECONCILE_INTERVAL_MAX }))
     }
 
-    fn wanted(&self) -> Stored<BTreeSet<Worker>> {
-        let mut watches: BTreeMap<Target, Vec<String>> =
+    fn desired_workers(&self) -> DbResult<BTreeSet<Worker>> {
+        let mut watches: BTreeMap<WatchTarget, Vec<String>> =
             self.testkube.borrow().targets().map(|target| (target.clone(), Vec::new())).collect();
         let mut upgrades = Vec::new();
         for trigger in self.triggers.borrow().values() {
@@ -148,36 +166,36 @@ impl Engine {
                 upgrades.push(trigger.key.clone());
             }
         }
-        let mut wanted: BTreeSet<Worker> =
+        let mut desired_workers: BTreeSet<Worker> =
             watches.into_iter().map(|(target, keys)| Worker::Watch(target, keys)).collect();
-        wanted.extend((!upgrades.is_empty()).then_some(Worker::Versions(upgrades)));
+        desired_workers.extend((!upgrades.is_empty()).then_some(Worker::Versions(upgrades)));
         let probed = self
             .store
             .rows::<(i64, String)>("SELECT id, trigger FROM events WHERE waits_for = 'probes'", &[])?;
-        wanted.extend(probed.into_iter().map(|(id, trigger)| Worker::Probes(id, trigger)));
-        wanted.extend(self.running()?.iter().map(|run| Worker::Run(run.id)));
-        wanted.extend((0..self.config.receivers.len()).map(Worker::Delivery));
-        Ok(wanted)
+        desired_workers.extend(probed.into_iter().map(|(id, trigger)| Worker::Probes(id, trigger)));
+        desired_workers.extend(self.running()?.iter().map(|run| Worker::Run(run.id)));
+        desired_workers.extend((0..self.config.receivers.len()).map(Worker::Delivery));
+        Ok(desired_workers)
     }
 
     fn work(self: &Rc<Self>, worker: &Worker) -> Option<LocalBoxFuture<'static, ()>> {
         let triggers = |keys: &[String]| keys.iter().filter_map(|key| Some(self.trigger(key)?.1)).collect();
         let engine = self.clone();
         Some(match worker {
-            Worker::Watch(target, keys) => Box::pin(engine.follow(target.clone(), keys.clone())),
-            Worker::Versions(keys) => Box::pin(engine.follow_versions(triggers(keys))),
+            Worker::Watch(target, keys) => Box::pin(engine.watch_forever(target.clone(), keys.clone())),
+            Worker::Versions(keys) => Box::pin(engine.poll_versions(triggers(keys))),
             Worker::Probes(id, key) => Box::pin(engine.probe(*id, self.trigger(key)?.1)),
             Worker::Run(id) => {
                 let run = self.running().ok()?.into_iter().find(|run| run.id == *id)?;
                 let task = self.task(&run.task)?;
-                Box::pin(engine.make(run, task))
+                Box::pin(engine.execute(run, task))
             }
             Worker::Delivery(at) => Box::pin(engine.deliver(*at)),
         })
     }
 
     /// Takes the tasks that there are now.
-    fn gather(&self) -> Stored<()> {
+    fn reload_tasks(&self) -> DbResult<()> {
         let theirs = self.testkube_tasks();
         let tasks = self.config.tasks.iter().chain(&theirs);
         let triggers = tasks.clone().flat_map(|task| &task.triggers);
@@ -189,37 +207,38 @@ impl Engine {
     }
 
     /// Tells whether a task is only away for now: its object is not listed yet, or lacks its workflow.
-    fn is_away(&self, task: &str) -> bool {
-        self.testkube.borrow().may_hide(task) || self.problems.borrow().contains_key(task)
+    fn is_temporarily_missing(&self, task: &str) -> bool {
+        self.testkube.borrow().may_be_unlisted(task) || self.problems.borrow().contains_key(task)
     }
 
     /// Ends what belongs to tasks and triggers that are gone. Their history stays for a while: the wrong file may have been given.
-    fn remove_others(&self) -> Stored<()> {
+    fn remove_others(&self) -> DbResult<()> {
         let (store, now) = (&self.store, self.now());
         let is_gone = |key: &str| {
-            self.trigger(key).is_none() && !self.is_away(key.split(' ').next().unwrap_or_default())
+            self.trigger(key).is_none()
+                && !self.is_temporarily_missing(key.split(' ').next().unwrap_or_default())
         };
         let sql = "SELECT trigger FROM triggers UNION SELECT DISTINCT trigger FROM records UNION SELECT trigger FROM events";
         for (key,) in store.rows::<(String,)>(sql, &[])?.iter().filter(|(key,)| is_gone(key)) {
             for (task,) in
                 store.rows::<(String,)>("DELETE FROM events WHERE trigger = ? RETURNING task", &[key])?
             {
-                self.skip(&task, Skip::Removed, 1)?;
+                self.skip(&task, SkipReason::Removed, 1)?;
             }
             store.execute("DELETE FROM records WHERE trigger = ?", &[key])?;
             store.execute("DELETE FROM triggers WHERE trigger = ?", &[key])?;
         }
         for (name,) in store.rows::<(String,)>("SELECT task FROM tasks WHERE removed IS NULL", &[])? {
-            if self.task(&name).is_none() && !self.is_away(&name) {
+            if self.task(&name).is_none() && !self.is_temporarily_missing(&name) {
                 let sql = "UPDATE runs SET state = 'stopped', summary = 'its task was removed', ended = ? WHERE task = ? AND ended IS NULL";
-                self.skip(&name, Skip::Removed, store.execute(sql, &[&now, &name])?)?;
+                self.skip(&name, SkipReason::Removed, store.execute(sql, &[&now, &name])?)?;
                 store.execute("UPDATE tasks SET removed = ?, due = NULL WHERE task = ?", &[&now, &name])?;
             }
         }
         let sql = "DELETE FROM tasks WHERE removed < ? RETURNING task";
         for (name,) in store.rows::<(String,)>(sql, &[&(now - REMOVED_SECONDS_MAX)])? {
             for (id,) in store.rows::<(i64,)>("DELETE FROM runs WHERE task = ? RETURNING id", &[&name])? {
-                self.host.forget(id);
+                self.platform.delete_run_files(id);
             }
             store.execute("DELETE FROM checks WHERE task = ?", &[&name])?;
             store.execute("DELETE FROM findings WHERE task = ?", &[&name])?;
@@ -229,7 +248,7 @@ impl Engine {
     }
 
     pub(crate) fn now(&self) -> i64 {
-        self.host.now().unix_seconds()
+        self.platform.now().unix_seconds()
     }
 
     pub(crate) fn task(&self, name: &str) -> Option<Rc<Task>> {
@@ -242,34 +261,41 @@ impl Engine {
     }
 
     /// Keeps whether a part works, for the page and the metrics, and logs when that changes.
-    pub(crate) fn note<T>(&self, part: &str, result: Result<T, String>) -> Option<T> {
+    pub(crate) fn track_problem<T>(&self, component: &str, result: Result<T, impl Display>) -> Option<T> {
         let mut problems = self.problems.borrow_mut();
         match &result {
-            Ok(_) if problems.remove(part).is_some() => self.host.say(&format!("{part} works again")),
-            Err(why) if problems.insert(part.to_owned(), why.clone()).as_ref() != Some(why) => {
-                self.host.say(&format!("{part}: {why}"));
+            Ok(_) => {
+                if problems.remove(component).is_some() {
+                    tracing::info!(component, "{}", self.log_line(format!("{component} works again")));
+                }
             }
-            _ => {}
+            Err(error) => {
+                let error = error.to_string();
+                if problems.insert(component.to_owned(), error.clone()).as_ref() != Some(&error) {
+                    tracing::warn!(component, error, "{}", self.log_line(format!("{component}: {error}")));
+                }
+            }
         }
         result.ok()
     }
 
+    pub(crate) fn log_line(&self, message: impl Display) -> String {
+        log::line(self.platform.now(), message)
+    }
+
     /// Makes one transaction; tells whether it was committed.
-    pub(crate) fn write(&self, write: &mut dyn FnMut() -> Stored<()>) -> bool {
+    pub(crate) fn write(&self, write: &mut dyn FnMut() -> DbResult<()>) -> bool {
         match self.store.transaction(write) {
             // Writing nothing works on a full disk, too.
             Ok(false) => true,
-            written => {
-                let words = |error| format!("{error}; runs wait until it can be written");
-                self.note(DATABASE, written.map_err(words)).is_some()
-            }
+            written => self.track_problem(DATABASE, written.map_err(EngineError::Database)).is_some(),
         }
     }
 
     /// Tries a transaction until it is committed.
-    pub(crate) async fn insist(&self, write: &mut dyn FnMut() -> Stored<()>) {
+    pub(crate) async fn write_with_retry(&self, write: &mut dyn FnMut() -> DbResult<()>) {
         while !self.write(write) {
-            sleep(WRITE_AGAIN).await;
+            sleep(WRITE_RETRY_INTERVAL).await;
         }
     }
 }

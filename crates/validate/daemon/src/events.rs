@@ -2,12 +2,12 @@
 //! store, never in a watch, so it holds up no other.
 
 use crate::engine::Engine;
-use crate::queue::{Request, Skip};
-use crate::store::{Stored, row};
+use crate::queue::{RunRequest, SkipReason};
+use crate::store::{DbResult, row};
 use crate::trigger::Trigger;
+use host::http::Request;
 use object::{ObjectExt, Value};
 use report::ObjectRef;
-use source::Outgoing;
 use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::time::Duration;
@@ -19,7 +19,7 @@ const CATCH_UP: Duration = Duration::from_secs(10);
 
 row! {
     /// An event that no run has taken yet.
-    Waiting {
+    PendingEvent {
         id: i64,
         trigger: String,
         cause: String,
@@ -31,19 +31,19 @@ row! {
 }
 
 impl Engine {
-    pub(crate) fn record(&self, trigger: &Trigger, uid: &str) -> Stored<Option<String>> {
+    pub(crate) fn record(&self, trigger: &Trigger, uid: &str) -> DbResult<Option<String>> {
         self.store
             .value("SELECT generation FROM records WHERE trigger = ? AND uid = ?", &[&trigger.key, &uid])
     }
 
-    pub(crate) fn set_record(&self, trigger: &Trigger, uid: &str, generation: &str) -> Stored<()> {
+    pub(crate) fn set_record(&self, trigger: &Trigger, uid: &str, generation: &str) -> DbResult<()> {
         self.store
             .execute("REPLACE INTO records VALUES (?, ?, ?)", &[&trigger.key, &uid, &generation])
             .map(drop)
     }
 
     /// Takes an object from a list or a watch.
-    pub(crate) fn observe(&self, trigger: &Trigger, object: &Value) -> Stored<()> {
+    pub(crate) fn observe(&self, trigger: &Trigger, object: &Value) -> DbResult<()> {
         let Some(task) = self.task(&trigger.task).filter(|_| trigger.covers(object)) else { return Ok(()) };
         let (uid, before) = (object.uid(), self.record(trigger, object.uid())?);
         let has_begun = self.has_begun(trigger)?;
@@ -66,7 +66,7 @@ impl Engine {
                 self.add_event(trigger, uid, &cause(), &task.variables_of(object))?;
             }
         }
-        if !trigger.conditions.is_empty() && trigger.is_met(object, self.host.now()) {
+        if !trigger.conditions.is_empty() && trigger.is_met(object, self.platform.now()) {
             let sql = "UPDATE events SET waits_for = ?, since = ? WHERE trigger = ? AND uid = ? AND waits_for = 'conditions'";
             self.store.execute(sql, &[&after_conditions(trigger), &self.now(), &trigger.key, &uid])?;
         }
@@ -78,7 +78,7 @@ impl Engine {
     }
 
     /// Takes note that an object is gone.
-    pub(crate) fn observe_gone(&self, trigger: &Trigger, uid: &str) -> Stored<()> {
+    pub(crate) fn observe_gone(&self, trigger: &Trigger, uid: &str) -> DbResult<()> {
         let Some(record) = self.record(trigger, uid)? else { return Ok(()) };
         self.store.execute("DELETE FROM records WHERE trigger = ? AND uid = ?", &[&trigger.key, &uid])?;
         match record.split_once('\n') {
@@ -88,7 +88,7 @@ impl Engine {
     }
 
     /// Ends a list that had these objects.
-    pub(crate) fn observe_all(&self, trigger: &Trigger, uids: &BTreeSet<String>) -> Stored<()> {
+    pub(crate) fn observe_all(&self, trigger: &Trigger, uids: &BTreeSet<String>) -> DbResult<()> {
         for (uid,) in
             self.store.rows::<(String,)>("SELECT uid FROM records WHERE trigger = ?", &[&trigger.key])?
         {
@@ -100,21 +100,21 @@ impl Engine {
     }
 
     /// Lets what a trigger sees from now on count. What its first list shows was there before it.
-    pub(crate) fn begin(&self, trigger: &Trigger) -> Stored<()> {
+    pub(crate) fn begin(&self, trigger: &Trigger) -> DbResult<()> {
         self.store.execute("INSERT OR IGNORE INTO triggers VALUES (?)", &[&trigger.key]).map(drop)
     }
 
-    fn has_begun(&self, trigger: &Trigger) -> Stored<bool> {
+    fn has_begun(&self, trigger: &Trigger) -> DbResult<bool> {
         Ok(self.store.number("SELECT count(*) FROM triggers WHERE trigger = ?", &[&trigger.key])? > 0)
     }
 
-    fn add_event(&self, trigger: &Trigger, uid: &str, cause: &str, variables: &str) -> Stored<()> {
+    fn add_event(&self, trigger: &Trigger, uid: &str, cause: &str, variables: &str) -> DbResult<()> {
         let older =
             self.store.execute("DELETE FROM events WHERE trigger = ? AND uid = ?", &[&trigger.key, &uid])?;
-        self.skip(&trigger.task, Skip::Merged, older)?;
+        self.skip(&trigger.task, SkipReason::Merged, older)?;
         if self.store.number("SELECT count(*) FROM events WHERE trigger = ?", &[&trigger.key])? >= WAITING_MAX
         {
-            return self.skip(&trigger.task, Skip::Overflow, 1);
+            return self.skip(&trigger.task, SkipReason::Overflow, 1);
         }
         let waits_for = if trigger.conditions.is_empty() { after_conditions(trigger) } else { "conditions" };
         let sql = "INSERT INTO events (task, trigger, uid, cause, variables, waits_for, since) VALUES (?, ?, ?, ?, ?, ?, ?)";
@@ -127,8 +127,8 @@ impl Engine {
     }
 
     /// Queues the runs of events that have waited enough, and gives up those that have waited too long.
-    pub(crate) fn queue_events(&self) -> Stored<()> {
-        for event in self.store.rows::<Waiting>("SELECT * FROM events ORDER BY id", &[])? {
+    pub(crate) fn queue_events(&self) -> DbResult<()> {
+        for event in self.store.rows::<PendingEvent>("SELECT * FROM events ORDER BY id", &[])? {
             let Some((task, trigger)) = self.trigger(&event.trigger) else { continue };
             // A clock that went back between two starts must not make it wait for that long.
             let waited = Duration::from_secs(self.now().abs_diff(event.since));
@@ -136,13 +136,13 @@ impl Engine {
             let is_seen =
                 self.listed.borrow().get(&trigger.target).is_some_and(|since| since.elapsed() >= CATCH_UP);
             let is_late = waited > trigger.timeout && is_seen;
-            let request = Request {
+            let request = RunRequest {
                 cause: &event.cause,
                 variables: &event.variables,
                 upgrade_began: event.upgrade_began,
             };
             let is_over = match event.waits_for.as_str() {
-                "conditions" if is_late => self.skip(&task.name, Skip::Timeout, 1).map(|()| true)?,
+                "conditions" if is_late => self.skip(&task.name, SkipReason::Timeout, 1).map(|()| true)?,
                 "kubelets" if is_late => self.queue(&task, &request)?,
                 "delay" if waited >= trigger.delay => self.queue(&task, &request)?,
                 _ => false,
@@ -167,14 +167,14 @@ impl Engine {
             }
         };
         let passed = tokio::time::timeout(seconds("timeout", 60), asking).await.is_ok();
-        self.insist(&mut || {
+        self.write_with_retry(&mut || {
             if passed {
                 let sql = "UPDATE events SET waits_for = 'delay', since = ? WHERE id = ?";
                 return self.store.execute(sql, &[&self.now(), &id]).map(drop);
             }
             self.skip(
                 &trigger.task,
-                Skip::Timeout,
+                SkipReason::Timeout,
                 self.store.execute("DELETE FROM events WHERE id = ?", &[&id])?,
             )
         })
@@ -198,8 +198,8 @@ impl Engine {
             let headers = probe["headers"]
                 .entries()
                 .map(|(name, text)| (name.as_str().to_owned(), text.str().to_owned()));
-            let request = Outgoing { url, headers: headers.collect(), ..Outgoing::default() };
-            if host.is_empty() || !self.host.send(request).await.is_ok_and(|status| status < 400) {
+            let request = Request { url, headers: headers.collect(), ..Request::default() };
+            if host.is_empty() || !self.platform.send(request).await.is_ok_and(|status| status < 400) {
                 return false;
             }
         }

@@ -1,9 +1,9 @@
 //! Findings over time: what a run changes of them. A finding is gone only when a run has looked for it.
 
 use crate::queue::Run;
-use crate::store::{Store, Stored, row};
+use crate::store::{DbResult, Store, row};
 use crate::trigger::digest;
-use report::{CheckResult, Finding, ObjectRef, Outcome, Report, Standing};
+use report::{CheckResult, Code, Finding, ObjectRef, Outcome, Report, Standing};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The check under which the problems of a whole run stand.
@@ -12,11 +12,11 @@ const RUN: &str = "run";
 const GONE_MAX: i64 = 20_000;
 /// What was found for one object is forgotten if it triggers no run for so long: it may not exist any more.
 const SCOPE_SECONDS_MAX: i64 = 7 * 86_400;
-const TEXT_LETTERS_MAX: usize = 1_000;
+const TEXT_CHARS_MAX: usize = 1_000;
 
 row! {
     /// A finding from its first run to its end.
-    Entry {
+    FindingRow {
         id: i64,
         task: String,
         identity: String,
@@ -40,17 +40,15 @@ row! {
 
 /// What a run has changed of one finding.
 #[derive(Debug)]
-pub(crate) struct Change {
+pub(crate) struct FindingChange {
     /// `regression`, `new`, `worse`, `better`, `accepted` or `gone`.
     pub what: &'static str,
     /// The finding's row.
     pub id: i64,
 }
 
-pub(crate) fn shortened(text: &str, letters_max: usize) -> String {
-    text.char_indices()
-        .nth(letters_max)
-        .map_or_else(|| text.to_owned(), |(at, _)| format!("{}…", &text[..at]))
+pub(crate) fn truncated(text: &str, chars_max: usize) -> String {
+    text.char_indices().nth(chars_max).map_or_else(|| text.to_owned(), |(at, _)| format!("{}…", &text[..at]))
 }
 
 /// Gives all that a report says as checks of different names. What a check could not look at is a finding, too, so that it is
@@ -86,7 +84,7 @@ pub(crate) fn checks_of(report: &Report) -> BTreeMap<String, CheckResult> {
     }
     for check in checks.values_mut().filter(|check| !check.errors.is_empty()) {
         let finding =
-            Finding::new("COULD_NOT_LOOK", Outcome::Error, ObjectRef::default(), check.errors.join("; "));
+            Finding::new(Code::COULD_NOT_LOOK, Outcome::Error, ObjectRef::default(), check.errors.join("; "));
         let hints = report.problems.iter().filter_map(|problem| problem.hint.clone());
         check.findings.push(hints.fold(finding.about([check.name.as_str()]), Finding::remedy));
     }
@@ -110,10 +108,10 @@ pub(crate) fn update(
     scope: &str,
     report: &Report,
     now: i64,
-) -> Stored<Vec<Change>> {
+) -> DbResult<Vec<FindingChange>> {
     let history = History { store, run, scope, now, checks: checks_of(report) };
     let open = history.open()?;
-    let mut open: BTreeMap<&str, &Entry> =
+    let mut open: BTreeMap<&str, &FindingRow> =
         open.iter().map(|entry| (entry.identity.as_str(), entry)).collect();
     let mut found: Vec<(&CheckResult, &Finding)> = history
         .checks
@@ -135,14 +133,14 @@ pub(crate) fn update(
             Some(_) if finding.outcome == Outcome::Fail => "worse",
             Some(_) => "better",
         };
-        changes.push(Change { what, id });
+        changes.push(FindingChange { what, id });
     }
-    for entry in open.into_values().filter(|entry| history.has_looked_for(entry, report)) {
+    for entry in open.into_values().filter(|entry| history.was_checked(entry, report)) {
         store.execute(
             "UPDATE findings SET gone = ?, last_run = ? WHERE id = ?",
             &[&now, &run.id, &entry.id],
         )?;
-        changes.extend((entry.standing == "counted").then_some(Change { what: "gone", id: entry.id }));
+        changes.extend((entry.standing == "counted").then_some(FindingChange { what: "gone", id: entry.id }));
     }
     if let Some(began) = run.upgrade_began {
         // Without a run before the upgrade, nobody knows what is older.
@@ -151,7 +149,7 @@ pub(crate) fn update(
                    AND NOT is_regression AND standing = 'counted' RETURNING id";
         let marked = BTreeSet::from_iter(store.rows::<(i64,)>(sql, &[&run.task, &began])?);
         changes.retain(|change| !marked.contains(&(change.id,)));
-        changes.splice(..0, marked.into_iter().map(|(id,)| Change { what: "regression", id }));
+        changes.splice(..0, marked.into_iter().map(|(id,)| FindingChange { what: "regression", id }));
     }
     history.set_checks()?;
     history.prune(!changes.is_empty())?;
@@ -173,9 +171,9 @@ fn errors_of(check: &CheckResult) -> String {
 impl History<'_> {
     /// Gives the open findings. One of several objects is known by the first of them: if another has come before that, it goes on
     /// under its new identity.
-    fn open(&self) -> Stored<Vec<Entry>> {
+    fn open(&self) -> DbResult<Vec<FindingRow>> {
         let sql = "SELECT * FROM findings WHERE task = ? AND scope = ? AND gone IS NULL";
-        let mut open = self.store.rows::<Entry>(sql, &[&self.run.task, &self.scope])?;
+        let mut open = self.store.rows::<FindingRow>(sql, &[&self.run.task, &self.scope])?;
         let findings = self.checks.values().flat_map(|check| &check.findings);
         let mut new: BTreeMap<&str, &Finding> =
             findings.map(|finding| (finding.identity.as_str(), finding)).collect();
@@ -201,7 +199,7 @@ impl History<'_> {
         self.checks.get(RUN).is_none_or(|check| check.errors.is_empty())
     }
 
-    fn has_looked_for(&self, entry: &Entry, report: &Report) -> bool {
+    fn was_checked(&self, entry: &FindingRow, report: &Report) -> bool {
         let Some(check) = self.checks.get(&entry.check_name) else { return self.is_whole() };
         let is_left_out = match self.run.command.as_str() {
             // A check is skipped when there is nothing of its kind.
@@ -215,7 +213,7 @@ impl History<'_> {
         !is_left_out && (check.errors.is_empty() || errors_of(check) == entry.errors)
     }
 
-    fn set_finding(&self, check: &CheckResult, finding: &Finding) -> Stored<i64> {
+    fn set_finding(&self, check: &CheckResult, finding: &Finding) -> DbResult<i64> {
         let sql = "INSERT INTO findings (task, scope, identity, check_name, code, namespace, subject, stages, why,
                                          outcome, standing, title, remedy, errors, first_seen, last_seen, first_run, last_run)
                    VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?10, ?11, ?12, ?13, ?14, ?15, ?15, ?16, ?16)
@@ -228,7 +226,7 @@ impl History<'_> {
             _ if object.name.is_empty() => finding.subject.clone(),
             _ => object.to_string(),
         };
-        let short = |text: &str| shortened(text, TEXT_LETTERS_MAX);
+        let short = |text: &str| truncated(text, TEXT_CHARS_MAX);
         let values = rusqlite::params![
             self.run.task,
             self.scope,
@@ -250,7 +248,7 @@ impl History<'_> {
         self.store.number(sql, values)
     }
 
-    fn set_checks(&self) -> Stored<()> {
+    fn set_checks(&self) -> DbResult<()> {
         let Self { store, run, scope, now, checks } = self;
         for (name,) in store
             .rows::<(String,)>("SELECT name FROM checks WHERE task = ? AND scope = ?", &[&run.task, scope])?
@@ -278,7 +276,7 @@ impl History<'_> {
         Ok(())
     }
 
-    fn prune(&self, has_changes: bool) -> Stored<()> {
+    fn prune(&self, has_changes: bool) -> DbResult<()> {
         for sql in [
             "DELETE FROM checks WHERE task = ? AND scope != ? AND last_seen < ?",
             "DELETE FROM findings WHERE task = ? AND scope != ? AND last_seen < ? AND gone IS NULL",

@@ -8,13 +8,14 @@
 //!                      schedule ┘
 //! ```
 //!
-//! All it needs of the world is behind [`Host`], so the same engine runs on a machine ([`serve`]) and in the simulation.
+//! All it needs of the world is behind [`Platform`], so the same engine runs on a machine ([`serve`]) and in the simulation.
 //!
 //! This crate must never judge a cluster: it starts commands and keeps what their reports say.
 
 mod engine;
 mod events;
 mod history;
+mod log;
 mod metrics;
 mod notify;
 mod platform;
@@ -32,8 +33,9 @@ mod watch;
 mod web;
 
 pub use engine::Engine;
-pub use platform::{Chunks, Host, Launch, Refused};
-pub use server::{Options, serve, token_file};
-pub use store::Store;
-pub use task::{Config, Surroundings};
-pub use testkube::Testkube;
+pub use platform::{ClusterError, Platform, RunSpec, WatchStream};
+pub use runner::RunError;
+pub use server::{ServeError, ServeOptions, StateError, serve, token_file};
+pub use store::{Store, StoreError};
+pub use task::{CallbackError, Config, ParseContext};
+pub use testkube::TestkubeOptions;

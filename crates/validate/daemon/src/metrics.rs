@@ -1,7 +1,7 @@
 //! Metrics. They are read from the store at each scrape, so a series ends with its finding.
 
-use crate::engine::Engine;
-use crate::store::Stored;
+use crate::engine::{Engine, EngineError};
+use crate::store::DbResult;
 use report::write::Metrics;
 use rusqlite::Row;
 
@@ -99,10 +99,10 @@ struct Series(Vec<(String, String)>, f64);
 impl TryFrom<&Row<'_>> for Series {
     type Error = rusqlite::Error;
 
-    fn try_from(row: &Row<'_>) -> Stored<Self> {
+    fn try_from(row: &Row<'_>) -> DbResult<Self> {
         let last = row.as_ref().column_count() - 1;
         let labels = (0..last).map(|at| Ok((row.as_ref().column_name(at)?.to_owned(), row.get(at)?)));
-        Ok(Self(labels.collect::<Stored<_>>()?, row.get(last)?))
+        Ok(Self(labels.collect::<DbResult<_>>()?, row.get(last)?))
     }
 }
 
@@ -112,10 +112,8 @@ impl Engine {
         let mut metrics = Metrics::of_version(env!("CARGO_PKG_VERSION"));
         for (name, help, sql) in FAMILIES {
             let all = self.store.rows::<Series>(&format!("{sql} LIMIT {}", SERIES_MAX + 1), &[])?;
-            let cut = || {
-                format!("only {SERIES_MAX} of its series are shown; split the tasks among several servers")
-            };
-            self.note(name, (all.len() <= SERIES_MAX).then_some(()).ok_or_else(cut));
+            let cut = EngineError::TooManySeries { limit: SERIES_MAX };
+            self.track_problem(name, (all.len() <= SERIES_MAX).then_some(()).ok_or(cut));
             metrics.family(name, help);
             for Series(labels, value) in all.iter().take(SERIES_MAX) {
                 let labels: Vec<(&str, &str)> =

@@ -1,14 +1,15 @@
 //! Notifications. One is stored with the end of a run that changed something, and sent until its receiver takes it.
 
 use crate::engine::Engine;
-use crate::history::{Change, Entry, shortened};
+use crate::history::{FindingChange, FindingRow, truncated};
 use crate::queue::Run;
-use crate::store::Stored;
-use crate::task::{Surroundings, read_name};
+use crate::store::DbResult;
+use crate::task::{ParseContext, read_name};
 use document::{Node, Read};
+use host::http::{HttpError, Method, Request};
+use host::url::Url;
 use object::{Value, json, value};
 use redact::Secret;
-use source::{Outgoing, Url};
 use std::rc::Rc;
 use std::time::Duration;
 use tokio::sync::Notify;
@@ -18,9 +19,20 @@ const WAITING_MAX: i64 = 10_000;
 const CHANGES_MAX: usize = 100;
 /// Slack asks for texts of at most 4,000 characters, and one message a second: <https://docs.slack.dev/apis/web-api/rate-limits>.
 const LINES_MAX: usize = 10;
-const LINE_LETTERS_MAX: usize = 300;
+const LINE_CHARS_MAX: usize = 300;
 const PAUSE_MIN: Duration = Duration::from_secs(1);
 const PAUSE_MAX: Duration = Duration::from_mins(5);
+
+/// The reason why a receiver did not accept a notification.
+#[derive(Debug, thiserror::Error)]
+enum DeliveryError {
+    #[error("it refused a notification with {status}")]
+    Rejected { status: u16 },
+    #[error("it answers {status}; notifications wait")]
+    Status { status: u16 },
+    #[error("{0}; notifications wait")]
+    Http(#[source] HttpError),
+}
 
 /// Who is told of changes.
 #[derive(Debug)]
@@ -34,19 +46,21 @@ pub(crate) struct Receiver {
 }
 
 impl Receiver {
-    pub(crate) fn read(node: &Node<'_>, surroundings: Surroundings<'_>) -> Read<Self> {
+    pub(crate) fn read(node: &Node<'_>, context: ParseContext<'_>) -> Read<Self> {
         let mut fields = node.fields()?;
-        let look_up = |node: &Node<'_>| (surroundings.look_up)(node.text()?).map_err(|why| node.error(why));
+        let resolve_secret = |node: &Node<'_>| {
+            (context.resolve_secret)(node.text()?).map_err(|error| node.error(error.to_string()))
+        };
         let (slack, webhook) = (fields.get("slack"), fields.get("webhook"));
         let name =
             fields.or("name", if slack.is_some() { "slack" } else { "webhook" }.to_owned(), read_name)?;
-        let (is_slack, authorization) = (slack.is_some(), fields.maybe("authorization", look_up)?);
+        let (is_slack, authorization) = (slack.is_some(), fields.maybe("authorization", resolve_secret)?);
         fields.finish()?;
-        let place = slack.xor(webhook).ok_or_else(|| node.error("give either slack or webhook"))?;
-        let is_kept = ["env:", "file:"].iter().any(|prefix| place.value.str().starts_with(prefix));
-        let url = if is_kept { look_up(&place)? } else { Secret::new(place.text()?) };
-        if !Url::parse(url.expose()).is_some_and(|url| matches!(url.scheme.as_str(), "http" | "https")) {
-            return Err(place.error("this is no address; give one with https:// or http://, or env:NAME or file:PATH that holds one"));
+        let address = slack.xor(webhook).ok_or_else(|| node.error("give either slack or webhook"))?;
+        let is_reference = ["env:", "file:"].iter().any(|prefix| address.value.str().starts_with(prefix));
+        let url = if is_reference { resolve_secret(&address)? } else { Secret::new(address.text()?) };
+        if !Url::parse(url.expose()).is_some_and(|url| url.is_http()) {
+            return Err(address.error("this is no address; give one with https:// or http://, or env:NAME or file:PATH that holds one"));
         }
         Ok(Self { name, is_slack, url, authorization, wake: Notify::new() })
     }
@@ -54,7 +68,7 @@ impl Receiver {
 
 impl Engine {
     /// Stores a notification for each receiver, if anything changed.
-    pub(crate) fn notify(&self, run: &Run, state: &str, changes: &[Change]) -> Stored<()> {
+    pub(crate) fn notify(&self, run: &Run, state: &str, changes: &[FindingChange]) -> DbResult<()> {
         if changes.is_empty() {
             return Ok(());
         }
@@ -74,7 +88,7 @@ impl Engine {
         Ok(())
     }
 
-    fn message(&self, run: &Run, state: &str, changes: &[Change]) -> Stored<Value> {
+    fn message(&self, run: &Run, state: &str, changes: &[FindingChange]) -> DbResult<Value> {
         let counts = ["regression", "new", "worse", "better", "accepted", "gone"]
             .map(|what| (changes.iter().filter(|of| of.what == what).count(), what));
         let counts: Vec<String> = counts
@@ -86,16 +100,16 @@ impl Engine {
         let on = if cluster.is_empty() { "" } else { " on " };
         let mut lines =
             vec![format!("Seaworthy, task {}{on}{cluster}: {} ({})", run.task, counts.join(", "), run.cause)];
-        let mut told = Vec::new();
-        for Change { what, id } in changes.iter().take(CHANGES_MAX) {
-            for of in self.store.rows::<Entry>("SELECT * FROM findings WHERE id = ?", &[id])? {
+        let mut details = Vec::new();
+        for FindingChange { what, id } in changes.iter().take(CHANGES_MAX) {
+            for of in self.store.rows::<FindingRow>("SELECT * FROM findings WHERE id = ?", &[id])? {
                 let line = format!(
                     "{what} [{}] {} {}, {}: {}",
                     of.outcome, of.check_name, of.code, of.subject, of.title
                 );
-                lines.push(shortened(&line.replace('\n', " "), LINE_LETTERS_MAX));
+                lines.push(truncated(&line.replace('\n', " "), LINE_CHARS_MAX));
                 let (what, remedy) = (*what, of.remedy.lines().map(Value::from).collect::<Value>());
-                told.push(value!({
+                details.push(value!({
                     "change": what, "check": of.check_name, "code": of.code, "severity": of.outcome, "subject": of.subject,
                     "title": of.title, "remedy": remedy, "identity": of.identity,
                 }));
@@ -105,15 +119,16 @@ impl Engine {
         lines.extend((changes.len() > LINES_MAX).then(|| format!("and {} more", changes.len() - LINES_MAX)));
         let url = if page.is_empty() { String::new() } else { format!("{page}/runs/{}", run.id) };
         lines.extend((!url.is_empty()).then(|| url.clone()));
-        let (omitted, told) = ((changes.len() - told.len()) as i64, told.into_iter().collect::<Value>());
+        let (omitted, details) =
+            ((changes.len() - details.len()) as i64, details.into_iter().collect::<Value>());
         Ok(value!({
             "run": run.id, "task": run.task.as_str(), "cluster": cluster.as_str(), "cause": run.cause.as_str(), "result": state,
-            "time": self.host.now().rfc3339(), "url": url, "text": lines.join("\n"), "changes": told, "omitted": omitted,
+            "time": self.platform.now().rfc3339(), "url": url, "text": lines.join("\n"), "changes": details, "omitted": omitted,
         }))
     }
 
     /// Drops what waits for receivers that are gone.
-    pub(crate) fn drop_undeliverable(&self) -> Stored<()> {
+    pub(crate) fn drop_undeliverable(&self) -> DbResult<()> {
         for (name,) in self.store.rows::<(String,)>("SELECT DISTINCT receiver FROM outbox", &[])? {
             if self.config.receivers.iter().all(|receiver| receiver.name != name) {
                 let dropped = self.store.execute("DELETE FROM outbox WHERE receiver = ?", &[&name])?;
@@ -140,22 +155,27 @@ impl Engine {
                 continue;
             };
             let (url, headers) = (receiver.url.expose().to_owned(), headers.clone());
-            let request =
-                Outgoing { method: http::Method::POST, url, headers, media_type: "application/json", body };
-            let (result, problem) = match self.host.send(request).await {
-                Ok(200..300) => (Some("sent"), None),
-                // It will never take this one, which must not hold up the others.
-                Ok(status @ (400 | 413 | 422)) => {
-                    (Some("dropped"), Some(format!("it refused a notification with {status}")))
+            let request = Request { method: Method::POST, url, headers, ..Request::default() }
+                .body("application/json", body);
+            let (result, problem) = match self.platform.send(request).await {
+                Ok(status @ 200..300) => {
+                    let message = format!("a notification was sent to the receiver {}", receiver.name);
+                    tracing::info!(receiver = receiver.name, status, "{}", self.log_line(message));
+                    (Some("sent"), None)
                 }
-                Ok(status) => (None, Some(format!("it answers {status}; notifications wait"))),
-                Err(why) => (None, Some(format!("{why}; notifications wait"))),
+                // It will never take this one, which must not hold up the others.
+                Ok(status @ (400 | 413 | 422)) => (Some("dropped"), Some(DeliveryError::Rejected { status })),
+                Ok(status) => (None, Some(DeliveryError::Status { status })),
+                Err(error) => (None, Some(DeliveryError::Http(error))),
             };
-            self.note(&format!("the receiver {}", receiver.name), problem.map_or(Ok(()), Err));
+            self.track_problem(&format!("the receiver {}", receiver.name), problem.map_or(Ok(()), Err));
             pause = if result.is_some() { PAUSE_MIN } else { (pause * 2).min(PAUSE_MAX) };
             if let Some(result) = result {
                 let take = || self.store.execute("DELETE FROM outbox WHERE id = ?", &[&id]);
-                self.insist(&mut || self.store.count("notifications", &receiver.name, result, take()?)).await;
+                self.write_with_retry(&mut || {
+                    self.store.count("notifications", &receiver.name, result, take()?)
+                })
+                .await;
             }
             if receiver.is_slack || result.is_none() {
                 tokio::time::sleep(pause).await;

@@ -1,59 +1,89 @@
-//! What the engine needs of the world.
+//! The engine's interface to the outside world.
 
+use crate::runner::RunError;
 use bytes::Bytes;
 use futures::future::LocalBoxFuture;
 use futures::stream::LocalBoxStream;
+use host::http::{HttpError, Request};
+use kubeclient::RequestError;
 use object::{Time, Value};
 use report::Report;
-use source::Outgoing;
 
-/// The body of a watch, as it arrives.
-pub type Chunks = LocalBoxStream<'static, Bytes>;
+/// The body of a watch response, chunk by chunk.
+pub type WatchStream = LocalBoxStream<'static, Bytes>;
 
-/// Why the API server gave nothing.
-#[derive(Clone, Debug)]
-pub struct Refused {
-    /// The status of its answer; 0 if there was none.
-    pub code: u16,
-    /// Why, in words.
-    pub reason: String,
+/// The reason why a request, list or watch failed.
+#[derive(Debug, thiserror::Error)]
+pub enum ClusterError {
+    #[error(transparent)]
+    Request(Box<RequestError>),
+    #[error("there is no kubeconfig")]
+    NoKubeconfig,
+    #[error("no answer")]
+    Timeout,
+    #[error("the cluster does not serve this kind; it is watched as soon as it does")]
+    KindNotServed,
+    #[error("the answer is no list")]
+    NotAList,
+    #[error("an event has more than {bytes_max} bytes")]
+    EventTooLarge { bytes_max: usize },
+    /// An `ERROR` event, or an event that cannot be parsed.
+    #[error("{}", .message.as_deref().unwrap_or("an event cannot be read"))]
+    WatchEvent { code: u16, message: Option<String> },
+    /// `/version` has no `gitVersion`.
+    #[error("it is not told")]
+    MissingVersion,
 }
 
-/// A run that is to be made.
-pub struct Launch {
-    /// Its number.
+impl ClusterError {
+    /// Returns the HTTP status that the error corresponds to, or `None` if there was no usable response.
+    pub(crate) fn status(&self) -> Option<u16> {
+        match self {
+            Self::Request(error) => error.code(),
+            Self::KindNotServed => Some(404),
+            Self::EventTooLarge { .. } => Some(500),
+            Self::WatchEvent { code, .. } => Some(*code),
+            Self::NoKubeconfig | Self::Timeout | Self::NotAList | Self::MissingVersion => None,
+        }
+    }
+}
+
+impl From<RequestError> for ClusterError {
+    fn from(error: RequestError) -> Self {
+        Self::Request(Box::new(error))
+    }
+}
+
+/// A run to execute.
+pub struct RunSpec {
     pub id: i64,
     /// The arguments of `seaworthy`.
     pub command: Vec<String>,
-    /// Workflows and templates that the command gets as a file.
+    /// Workflows and templates, which the command receives as a file.
     pub workflows: Vec<Value>,
-    /// Ends, with the reason, when the run must stop.
-    pub stop: LocalBoxFuture<'static, String>,
+    /// Completes with the reason when the run must stop.
+    pub stop: LocalBoxFuture<'static, RunError>,
 }
 
-/// A machine, or a simulation.
-pub trait Host {
-    /// Reads the wall clock, which may jump.
+/// The clock, the cluster and the process runner: either those of a real machine, or simulated ones in tests.
+pub trait Platform {
+    /// Returns the wall-clock time, which may jump.
     fn now(&self) -> Time;
 
-    /// Asks the API server once.
-    fn get<'a>(&'a self, path: &'a str) -> LocalBoxFuture<'a, Result<Value, Refused>>;
+    /// Sends one GET request to the API server.
+    fn get<'a>(&'a self, path: &'a str) -> LocalBoxFuture<'a, Result<Value, ClusterError>>;
 
-    /// Begins a watch.
-    fn watch<'a>(&'a self, path: &'a str) -> LocalBoxFuture<'a, Result<Chunks, Refused>>;
+    /// Starts a watch.
+    fn watch<'a>(&'a self, path: &'a str) -> LocalBoxFuture<'a, Result<WatchStream, ClusterError>>;
 
-    /// Makes a run. After a restart it is asked again for those that had begun: one that came to its end is not made twice.
-    fn run(&self, launch: Launch) -> LocalBoxFuture<'_, Result<Report, String>>;
+    /// Executes a run. After a restart, it is called again for runs that had started; a finished run must not be repeated.
+    fn run(&self, spec: RunSpec) -> LocalBoxFuture<'_, Result<Report, RunError>>;
 
-    /// Says why no run can leave its files now.
-    fn has_room(&self) -> Result<(), String>;
+    /// Returns whether there is disk space for the files of a new run.
+    fn has_disk_space(&self) -> bool;
 
-    /// Removes what is kept of a run.
-    fn forget(&self, id: i64);
+    fn delete_run_files(&self, id: i64);
 
-    /// Sends a request to another server, and gives the status of the answer.
-    fn send(&self, request: Outgoing) -> LocalBoxFuture<'_, Result<u16, String>>;
-
-    /// Writes a line to the log.
-    fn say(&self, line: &str);
+    /// Sends an HTTP request to a server other than the API server, and returns the response's status.
+    fn send(&self, request: Request) -> LocalBoxFuture<'_, Result<u16, HttpError>>;
 }

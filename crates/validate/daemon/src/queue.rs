@@ -2,10 +2,11 @@
 
 use crate::engine::Engine;
 use crate::history;
-use crate::platform::Launch;
-use crate::store::{Stored, row};
+use crate::platform::RunSpec;
+use crate::runner::RunError;
+use crate::store::{DbResult, row};
 use crate::task::{Concurrency, Task};
-use object::GoDuration;
+
 use report::{Draft, Problem, ProblemKind, Report, Source};
 use std::rc::Rc;
 use std::time::Duration;
@@ -13,7 +14,7 @@ use tokio::time::{Instant, sleep};
 
 /// Why a time or an event got no run of its own.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Skip {
+pub(crate) enum SkipReason {
     Missed,
     Merged,
     Busy,
@@ -23,7 +24,7 @@ pub(crate) enum Skip {
 }
 
 /// What a run is asked for with.
-pub(crate) struct Request<'a> {
+pub(crate) struct RunRequest<'a> {
     pub cause: &'a str,
     pub variables: &'a str,
     pub upgrade_began: Option<i64>,
@@ -47,22 +48,22 @@ row! {
 }
 
 impl Engine {
-    pub(crate) fn skip(&self, task: &str, reason: Skip, count: usize) -> Stored<()> {
+    pub(crate) fn skip(&self, task: &str, reason: SkipReason, count: usize) -> DbResult<()> {
         self.store.count("skips", task, &format!("{reason:?}").to_lowercase(), count)
     }
 
     /// Queues a run or counts why not. Gives false if the request has to wait: the queued run is for another object, or it is
     /// an upgrade, which is never dropped.
-    pub(crate) fn queue(&self, task: &Task, request: &Request<'_>) -> Stored<bool> {
+    pub(crate) fn queue(&self, task: &Task, request: &RunRequest<'_>) -> DbResult<bool> {
         let (store, name) = (&self.store, &task.name);
-        let Request { mut cause, variables, mut upgrade_began } = *request;
+        let RunRequest { mut cause, variables, mut upgrade_began } = *request;
         let open = store.rows::<Run>("SELECT * FROM runs WHERE task = ? AND ended IS NULL", &[name])?;
         let replaces = task.concurrency == Concurrency::Replace;
         if task.concurrency == Concurrency::Forbid && !open.is_empty() {
             return if upgrade_began.is_some() {
                 Ok(false)
             } else {
-                self.skip(name, Skip::Busy, 1).map(|()| true)
+                self.skip(name, SkipReason::Busy, 1).map(|()| true)
             };
         }
         if let Some(running) = open.iter().find(|run| replaces && run.state == "running") {
@@ -85,24 +86,24 @@ impl Engine {
                 // An upgrade stays the cause, whatever comes after it.
                 let sql = "UPDATE runs SET cause = ?, variables = ?, upgrade_began = ? WHERE id = ? AND upgrade_began IS NULL";
                 store.execute(sql, &[&cause, &variables, &upgrade_began, &queued.id])?;
-                self.skip(name, Skip::Merged, 1)?;
+                self.skip(name, SkipReason::Merged, 1)?;
             }
         }
         Ok(true)
     }
 
-    pub(crate) fn stop(&self, id: i64, why: &str) -> Stored<()> {
+    pub(crate) fn stop(&self, id: i64, why: &str) -> DbResult<()> {
         let sql = "UPDATE runs SET state = 'stopping', summary = ? WHERE id = ? AND state = 'running'";
         self.store.execute(sql, &[&why, &id]).map(drop)
     }
 
     /// Gives the runs that have begun and not ended.
-    pub(crate) fn running(&self) -> Stored<Vec<Run>> {
+    pub(crate) fn running(&self) -> DbResult<Vec<Run>> {
         self.store.rows("SELECT * FROM runs WHERE state IN ('running', 'stopping') ORDER BY id", &[])
     }
 
     /// Lets the oldest queued runs begin, as far as there is room.
-    pub(crate) fn start_queued(&self) -> Stored<()> {
+    pub(crate) fn start_queued(&self) -> DbResult<()> {
         let running = self.running()?;
         let room = self
             .config
@@ -123,41 +124,50 @@ impl Engine {
     }
 
     /// Makes a run and stores what came of it.
-    pub(crate) async fn make(self: Rc<Self>, run: Run, task: Rc<Task>) {
-        self.host.say(&format!("run {} of {} begins: {}", run.id, run.task, run.cause));
-        let stop = Box::pin(self.clone().must_stop(run.id, task.timeout));
-        let made = match task.command_with(&run.variables) {
+    pub(crate) async fn execute(self: Rc<Self>, run: Run, task: Rc<Task>) {
+        let message = format!("run {} of {} begins: {}", run.id, run.task, run.cause);
+        tracing::info!(run = run.id, task = run.task, cause = run.cause, "{}", self.log_line(message));
+        let stop = Box::pin(self.clone().stop_signal(run.id, task.timeout));
+        let result = match task.command_with(&run.variables) {
             Ok(command) => {
-                self.host.run(Launch { id: run.id, command, workflows: task.workflows.clone(), stop }).await
+                self.platform
+                    .run(RunSpec { id: run.id, command, workflows: task.workflows.clone(), stop })
+                    .await
             }
-            Err(why) => Err(why),
+            Err(error) => Err(error),
         };
-        let has_report = made.is_ok();
-        let report = made.unwrap_or_else(|why| {
+        let has_report = result.is_ok();
+        let report = result.unwrap_or_else(|error| {
             let mut draft = Draft::new(&run.command, Source::default());
-            draft.problems.push(Problem::new(ProblemKind::CouldNotLook, why));
+            draft.problems.push(Problem::new(ProblemKind::CouldNotLook, error.to_string()));
             draft.conclude()
         });
         let mut state = "";
-        self.insist(&mut || self.end(&run, &task, &report, has_report).map(|ended| state = ended)).await;
-        self.host.say(&format!("run {} of {}: {state}: {}", run.id, run.task, summary(&report)));
+        self.write_with_retry(&mut || self.end(&run, &task, &report, has_report).map(|ended| state = ended))
+            .await;
+        let message = self.log_line(format!("run {} of {}: {state}: {}", run.id, run.task, summary(&report)));
+        if state == "error" {
+            tracing::warn!(run = run.id, task = run.task, state, "{message}");
+        } else {
+            tracing::info!(run = run.id, task = run.task, state, "{message}");
+        }
     }
 
-    async fn must_stop(self: Rc<Self>, id: i64, timeout: Duration) -> String {
+    async fn stop_signal(self: Rc<Self>, id: i64, timeout: Duration) -> RunError {
         let began = Instant::now();
         while began.elapsed() < timeout {
-            if let Ok(Some(why)) =
+            if let Ok(Some(reason)) =
                 self.store.value("SELECT summary FROM runs WHERE id = ? AND state != 'running'", &[&id])
             {
-                return why;
+                return RunError::Stopped { reason };
             }
             sleep(Duration::from_secs(1)).await;
         }
-        format!("it took longer than {}, the task's timeout", GoDuration::from(timeout))
+        RunError::Timeout { timeout }
     }
 
     /// Ends a run, and gives its state.
-    fn end(&self, run: &Run, task: &Task, report: &Report, has_report: bool) -> Stored<&'static str> {
+    fn end(&self, run: &Run, task: &Task, report: &Report, has_report: bool) -> DbResult<&'static str> {
         let (store, now, code) = (&self.store, self.now(), report.verdict.exit_code);
         let before = store.value::<String>("SELECT state FROM runs WHERE id = ?", &[&run.id])?;
         let state = match (before.as_deref(), code) {
@@ -185,14 +195,14 @@ impl Engine {
     }
 
     /// Keeps the last runs of a task, and as many of those that changed something or followed an upgrade.
-    fn prune(&self, task: &str) -> Stored<()> {
+    fn prune(&self, task: &str) -> DbResult<()> {
         let sql = "DELETE FROM runs WHERE task = ?1 AND ended NOT NULL
                    AND id NOT IN (SELECT id FROM runs WHERE task = ?1 AND ended NOT NULL ORDER BY id DESC LIMIT ?2)
                    AND id NOT IN (SELECT id FROM runs WHERE task = ?1 AND (changes OR upgrade_began) ORDER BY id DESC LIMIT ?2)
                    RETURNING id";
         // Files go before the commit, which makes room for it on a full disk.
         for (id,) in self.store.rows::<(i64,)>(sql, &[&task, &self.config.keep])? {
-            self.host.forget(id);
+            self.platform.delete_run_files(id);
         }
         Ok(())
     }
@@ -203,6 +213,6 @@ fn summary(report: &Report) -> String {
     if verdict.reasons.is_empty() {
         verdict.words.clone()
     } else {
-        history::shortened(&verdict.reasons.join("; "), 300)
+        history::truncated(&verdict.reasons.join("; "), 300)
     }
 }

@@ -3,9 +3,10 @@
 //! The report's file is locked, and is the standard output of the process. So whoever comes after a crash can tell whether a run
 //! still goes on, has ended, or has to be made again.
 
-use crate::platform::Launch;
-use crate::server::Options;
+use crate::platform::RunSpec;
+use crate::server::ServeOptions;
 use crate::store::Store;
+use object::GoDuration;
 use report::Report;
 use rustix::fs::statvfs;
 use rustix::process::{Pid, Signal, kill_process_group};
@@ -36,12 +37,36 @@ const OUTPUT_BYTES_MAX: u64 = 64 << 20;
 const GRACE: Duration = Duration::from_secs(20);
 const POLL: Duration = Duration::from_millis(20);
 
-pub(crate) struct Children {
+/// The reason why a run produced no report.
+#[derive(Debug, thiserror::Error)]
+pub enum RunError {
+    /// `reason` is the summary stored with the run.
+    #[error("{reason}")]
+    Stopped { reason: String },
+    #[error("it took longer than {}, the task's timeout", GoDuration::from(*.timeout))]
+    Timeout { timeout: Duration },
+    #[error("{value:?} would be taken for an option; write --OPTION={template}")]
+    ValueLooksLikeOption { value: String, template: String },
+    #[error("it could not be started: {0}")]
+    Start(#[from] io::Error),
+    #[error("the server went down {} times during this run; does it have enough memory?", STARTS_MAX)]
+    TooManyStarts,
+    #[error("it wrote more than {} bytes of output", OUTPUT_BYTES_MAX)]
+    OutputTooLarge,
+    #[error("its report has more than {} bytes; let the task look at less", REPORT_BYTES_MAX)]
+    ReportTooLarge,
+    #[error("it left no report; see its output, its memory and the disk")]
+    NoReport,
+    #[error("{source} ({status})")]
+    Exited { status: ExitStatus, source: Box<Self> },
+}
+
+pub(crate) struct ProcessRunner {
     runs: PathBuf,
     program: PathBuf,
-    folder: PathBuf,
+    directory: PathBuf,
     kubeconfigs: OsString,
-    living: RefCell<BTreeMap<PathBuf, Child>>,
+    running: RefCell<BTreeMap<PathBuf, Child>>,
     /// The bytes of the folder of each run that has ended, and how many all may have.
     sizes: RefCell<BTreeMap<i64, u64>>,
     bytes_max: u64,
@@ -60,133 +85,127 @@ fn append(path: &Path) -> io::Result<File> {
     File::options().create(true).append(true).open(path)
 }
 
-pub(crate) fn read_report(folder: &Path) -> Result<Report, String> {
-    let path = folder.join(REPORT);
+pub(crate) fn read_report(directory: &Path) -> Result<Report, RunError> {
+    let path = directory.join(REPORT);
     if size(&path) > REPORT_BYTES_MAX {
-        return Err(format!("its report has more than {REPORT_BYTES_MAX} bytes; let the task look at less"));
+        return Err(RunError::ReportTooLarge);
     }
     let text = std::fs::read_to_string(path).unwrap_or_default();
-    report::write::from_json(&text)
-        .map_err(|_| "it left no report; see its output, its memory and the disk".to_owned())
+    report::write::from_json(&text).map_err(|_| RunError::NoReport)
 }
 
-impl Children {
+impl ProcessRunner {
     pub(crate) fn new(
         runs: &Path,
-        options: &Options,
+        options: &ServeOptions,
         kubeconfigs: &[PathBuf],
         store: &Store,
     ) -> io::Result<Self> {
-        let children = Self {
+        let runner = Self {
             runs: runs.to_owned(),
             program: std::env::current_exe()?,
-            folder: options.folder.clone(),
+            directory: options.directory.clone(),
             kubeconfigs: std::env::join_paths(kubeconfigs).map_err(io::Error::other)?,
-            living: RefCell::default(),
+            running: RefCell::default(),
             sizes: RefCell::default(),
             bytes_max: options.files_bytes_max,
         };
         for entry in runs.read_dir()? {
             let Ok(id) = entry?.file_name().to_string_lossy().parse::<i64>() else { continue };
-            let folder = runs.join(id.to_string());
+            let directory = runs.join(id.to_string());
             match store
                 .value("SELECT ended NOT NULL FROM runs WHERE id = ? AND started", &[&id])
                 .map_err(io::Error::other)?
             {
                 Some(has_ended) => {
-                    children.sizes.borrow_mut().extend(bool::then(has_ended, || (id, size(&folder))))
+                    runner.sizes.borrow_mut().extend(bool::then(has_ended, || (id, size(&directory))))
                 }
                 // After the database was restored or deleted, an old report must not pass for that of a new run with its number.
                 None => std::fs::rename(
-                    &folder,
-                    folder.with_extension(format!("before-{}", source::clock().unix_seconds())),
+                    &directory,
+                    directory.with_extension(format!("before-{}", host::clock::now().unix_seconds())),
                 )?,
             }
         }
-        children.make_room(0);
-        Ok(children)
+        runner.evict_old_files(0);
+        Ok(runner)
     }
 
-    pub(crate) fn has_room(&self) -> Result<(), String> {
-        let is_full = statvfs(&self.runs)
-            .is_ok_and(|disk| disk.f_blocks > 0 && disk.f_bavail * disk.f_frsize < FREE_BYTES_MIN);
-        if is_full { Err("it is full; runs wait until there is room".to_owned()) } else { Ok(()) }
+    pub(crate) fn has_disk_space(&self) -> bool {
+        !statvfs(&self.runs)
+            .is_ok_and(|disk| disk.f_blocks > 0 && disk.f_bavail * disk.f_frsize < FREE_BYTES_MIN)
     }
 
-    pub(crate) fn forget(&self, id: i64) {
+    pub(crate) fn delete_run_files(&self, id: i64) {
         self.sizes.borrow_mut().remove(&id);
         // A run that never began has no folder.
         drop(std::fs::remove_dir_all(self.runs.join(id.to_string())));
     }
 
     /// Removes the files of the oldest runs until so many more bytes fit.
-    fn make_room(&self, bytes: u64) {
+    fn evict_old_files(&self, bytes: u64) {
         let mut taken = bytes + self.sizes.borrow().values().sum::<u64>();
         while taken > self.bytes_max {
             let Some((id, bytes)) = self.sizes.borrow_mut().pop_first() else { break };
-            self.forget(id);
+            self.delete_run_files(id);
             taken -= bytes;
         }
     }
 
-    pub(crate) async fn run(&self, launch: Launch) -> Result<Report, String> {
-        let id = launch.id;
-        let made = self.run_until_stopped(launch).await;
+    pub(crate) async fn run(&self, spec: RunSpec) -> Result<Report, RunError> {
+        let id = spec.id;
+        let result = self.run_until_stopped(spec).await;
         let bytes = size(&self.runs.join(id.to_string()));
-        self.make_room(bytes);
+        self.evict_old_files(bytes);
         self.sizes.borrow_mut().insert(id, bytes);
-        made
+        result
     }
 
-    async fn run_until_stopped(&self, launch: Launch) -> Result<Report, String> {
-        let Launch { id, command, workflows, stop } = launch;
-        let folder = self.runs.join(id.to_string());
+    async fn run_until_stopped(&self, spec: RunSpec) -> Result<Report, RunError> {
+        let RunSpec { id, command, workflows, stop } = spec;
+        let directory = self.runs.join(id.to_string());
         let making = async {
             loop {
-                match self.make(&folder, &command, &workflows).await {
-                    Err(error) if error.kind() == io::ErrorKind::StorageFull => sleep(GRACE / 10).await,
-                    made => {
-                        return made.unwrap_or_else(|error| Err(format!("it could not be started: {error}")));
+                match self.start_or_adopt(&directory, &command, &workflows).await {
+                    Err(RunError::Start(error)) if error.kind() == io::ErrorKind::StorageFull => {
+                        sleep(GRACE / 10).await
                     }
+                    result => return result,
                 }
             }
         };
         let flooding = async {
-            while size(&folder.join(OUTPUT)) <= OUTPUT_BYTES_MAX {
+            while size(&directory.join(OUTPUT)) <= OUTPUT_BYTES_MAX {
                 sleep(POLL * 5).await;
             }
         };
-        let why = tokio::select! {
+        let error = tokio::select! {
             biased;
-            why = stop => why,
-            () = flooding => format!("it wrote more than {OUTPUT_BYTES_MAX} bytes of output"),
-            made = making => return made,
+            error = stop => error,
+            () = flooding => RunError::OutputTooLarge,
+            result = making => return result,
         };
-        self.end(&folder).await;
-        Err(why)
+        self.end(&directory).await;
+        Err(error)
     }
 
-    async fn make(
+    async fn start_or_adopt(
         &self,
-        folder: &Path,
-        words: &[String],
+        directory: &Path,
+        args: &[String],
         workflows: &[object::Value],
-    ) -> io::Result<Result<Report, String>> {
-        std::fs::create_dir_all(folder)?;
-        let report = append(&folder.join(REPORT))?;
+    ) -> Result<Report, RunError> {
+        std::fs::create_dir_all(directory)?;
+        let report = append(&directory.join(REPORT))?;
         while report.try_lock().is_err() {
             sleep(POLL).await;
         }
-        let starts = std::fs::read_to_string(folder.join(STARTS)).unwrap_or_default().lines().count();
-        let mut output = append(&folder.join(OUTPUT))?;
-        match read_report(folder) {
-            Ok(report) => return Ok(Ok(report)),
-            Err(_) if starts >= STARTS_MAX => {
-                return Ok(Err(format!(
-                    "the server went down {STARTS_MAX} times during this run; does it have enough memory?"
-                )));
-            }
-            Err(_) if size(&folder.join(OUTPUT)) > 0 => {
+        let starts = std::fs::read_to_string(directory.join(STARTS)).unwrap_or_default().lines().count();
+        let mut output = append(&directory.join(OUTPUT))?;
+        match read_report(directory) {
+            Ok(report) => return Ok(report),
+            Err(_) if starts >= STARTS_MAX => return Err(RunError::TooManyStarts),
+            Err(_) if size(&directory.join(OUTPUT)) > 0 => {
                 writeln!(output, "\nThe run was interrupted, and begins again.")?
             }
             Err(_) => {}
@@ -194,54 +213,57 @@ impl Children {
         report.set_len(0)?;
         let mut command = Command::new(&self.program);
         command
-            .args(words)
+            .args(args)
             .arg("--format=json")
-            .current_dir(&self.folder)
+            .current_dir(&self.directory)
             .env("KUBECONFIG", &self.kubeconfigs);
-        match words[0].as_str() {
-            "trial" | "explore" => command.arg("--output").arg(folder.join(FILES)),
-            "workflow" | "catalog" => command.arg("--artifacts").arg(folder.join(FILES)),
+        match args[0].as_str() {
+            "trial" | "explore" => command.arg("--output").arg(directory.join(FILES)),
+            "workflow" | "catalog" => command.arg("--artifacts").arg(directory.join(FILES)),
             _ => &mut command,
         };
         if !workflows.is_empty() {
-            let file = folder.join("workflows.yaml");
+            let file = directory.join("workflows.yaml");
             let text = object::yaml::to_string_all(workflows);
             host::files::write(&file, text.as_bytes(), host::files::Readers::Owner)?;
             command.arg(file);
         }
-        let mut starts = append(&folder.join(STARTS))?;
+        let mut starts = append(&directory.join(STARTS))?;
         writeln!(starts)?;
         // In a group of its own, Ctrl-C does not reach it before us.
         let child = command.stdin(Stdio::null()).stdout(report).stderr(output).process_group(0).spawn()?;
         drop(command);
-        drop(std::fs::write(folder.join("pid"), child.id().to_string()));
-        self.living.borrow_mut().insert(folder.to_owned(), child);
-        let status = self.wait(folder).await.map(|status| format!(" ({status})")).unwrap_or_default();
-        Ok(read_report(folder).map_err(|why| why + &status))
+        drop(std::fs::write(directory.join("pid"), child.id().to_string()));
+        self.running.borrow_mut().insert(directory.to_owned(), child);
+        let status = self.wait(directory).await;
+        read_report(directory).map_err(|error| match status {
+            Some(status) => RunError::Exited { status, source: Box::new(error) },
+            None => error,
+        })
     }
 
-    async fn wait(&self, folder: &Path) -> Option<ExitStatus> {
-        while matches!(self.living.borrow_mut().get_mut(folder)?.try_wait(), Ok(None)) {
+    async fn wait(&self, directory: &Path) -> Option<ExitStatus> {
+        while matches!(self.running.borrow_mut().get_mut(directory)?.try_wait(), Ok(None)) {
             sleep(POLL).await;
         }
-        self.living.borrow_mut().remove(folder)?.wait().ok()
+        self.running.borrow_mut().remove(directory)?.wait().ok()
     }
 
     /// Ends a run and the programs that it started, be it our child or that of the server before. What it reports then does not
     /// count.
-    async fn end(&self, folder: &Path) {
-        let own = self.living.borrow().get(folder).map(Pid::from_child);
+    async fn end(&self, directory: &Path) {
+        let own = self.running.borrow().get(directory).map(Pid::from_child);
         let left = || {
             Pid::from_raw(
-                std::fs::read_to_string(folder.join("pid")).ok()?.parse::<u32>().ok()?.try_into().ok()?,
+                std::fs::read_to_string(directory.join("pid")).ok()?.parse::<u32>().ok()?.try_into().ok()?,
             )
         };
-        if let Ok(report) = File::open(folder.join(REPORT))
+        if let Ok(report) = File::open(directory.join(REPORT))
             && report.try_lock().is_err()
             && let Some(pid) = own.or_else(left)
         {
             for name in [REPORT, STARTS] {
-                drop(std::fs::remove_file(folder.join(name)));
+                drop(std::fs::remove_file(directory.join(name)));
             }
             let ended = async {
                 while report.try_lock().is_err() {
@@ -253,12 +275,12 @@ impl Children {
                 let _ = kill_process_group(pid, Signal::KILL);
             }
         }
-        drop(timeout(GRACE, self.wait(folder)).await);
+        drop(timeout(GRACE, self.wait(directory)).await);
     }
 
     /// Ends all runs. They are made again after the next start.
     pub(crate) async fn end_all(&self) {
-        let folders: Vec<PathBuf> = self.living.borrow().keys().cloned().collect();
-        futures::future::join_all(folders.iter().map(|folder| self.end(folder))).await;
+        let directories: Vec<PathBuf> = self.running.borrow().keys().cloned().collect();
+        futures::future::join_all(directories.iter().map(|directory| self.end(directory))).await;
     }
 }

@@ -1,8 +1,8 @@
 //! Schedules. The next time of each is stored, and moves on in the transaction that queues its run.
 
 use crate::engine::Engine;
-use crate::queue::{Request, Skip};
-use crate::store::Stored;
+use crate::queue::{RunRequest, SkipReason};
+use crate::store::DbResult;
 use crate::task::Task;
 use crate::trigger::digest;
 use document::{Fields, Read};
@@ -18,6 +18,21 @@ const BACK_SECONDS_MAX: i64 = 3 * 3_600;
 /// So many missed times are counted one by one; the rest is worked out from their distance.
 const COUNTED_MAX: i64 = 1_000;
 
+/// The reason why a schedule is invalid.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum ScheduleError {
+    #[error("there is no time zone {name:?}; write it as in Europe/Berlin")]
+    UnknownZone { name: String },
+    #[error("the time zone has a field of its own")]
+    InlineZone,
+    #[error("an interval is a second or more")]
+    IntervalTooShort,
+    #[error("{0}; write it as in \"30 2 * * *\" or \"@every 10m\"")]
+    Syntax(#[source] Box<dyn std::error::Error>),
+    #[error("{schedule:?} is never due")]
+    NeverDue { schedule: String },
+}
+
 /// A task's schedule.
 #[derive(Debug)]
 pub(crate) struct Cron {
@@ -30,21 +45,22 @@ pub(crate) struct Cron {
 }
 
 impl Cron {
-    pub(crate) fn new(schedule: &str, zone_name: &str, runs_missed: bool) -> Result<Self, String> {
+    pub(crate) fn new(schedule: &str, zone_name: &str, runs_missed: bool) -> Result<Self, ScheduleError> {
         let zone = Zone::named(zone_name).filter(|_| zone_name != "Local");
-        let zone =
-            zone.ok_or_else(|| format!("there is no time zone {zone_name:?}; write it as in Europe/Berlin"))?;
+        let zone = zone.ok_or_else(|| ScheduleError::UnknownZone { name: zone_name.to_owned() })?;
         if schedule.contains("TZ=") {
-            return Err("the time zone has a field of its own".to_owned());
+            return Err(ScheduleError::InlineZone);
         }
         let schedule = schedule.trim();
         let interval = schedule.strip_prefix("@every ").and_then(|interval| GoDuration::parse(interval).ok());
         if interval.is_some_and(|interval| interval.to_std().as_secs() == 0) {
-            return Err("an interval is a second or more".to_owned());
+            return Err(ScheduleError::IntervalTooShort);
         }
         let times = Schedule::parse(&format!("TZ={zone_name} {schedule}"))
-            .map_err(|why| format!("{why}; write it as in \"30 2 * * *\" or \"@every 10m\""))?;
-        times.next_once(Time::UNIX_EPOCH).ok_or_else(|| format!("{schedule:?} is never due"))?;
+            .map_err(|error| ScheduleError::Syntax(error.into()))?;
+        times
+            .next_once(Time::UNIX_EPOCH)
+            .ok_or_else(|| ScheduleError::NeverDue { schedule: schedule.to_owned() })?;
         let text = if schedule.starts_with("@every") {
             schedule.to_owned()
         } else {
@@ -62,7 +78,9 @@ impl Cron {
         let runs_missed = missed.map_or(Ok(true), |node| node.word(&[("run", true), ("skip", false)]))?;
         let zone_name = zone.as_ref().map_or(Ok("UTC"), |node| node.text())?;
         let wrong = zone.as_ref().filter(|_| Zone::named(zone_name).is_none()).unwrap_or(&schedule);
-        Self::new(schedule.text()?, zone_name, runs_missed).map(Some).map_err(|why| wrong.error(why))
+        Self::new(schedule.text()?, zone_name, runs_missed)
+            .map(Some)
+            .map_err(|error| wrong.error(error.to_string()))
     }
 
     pub(crate) fn after(&self, time: i64) -> Option<i64> {
@@ -92,7 +110,7 @@ impl Cron {
 
 impl Engine {
     /// Stores a task that is new, or has another schedule.
-    pub(crate) fn plan(&self, task: &Task) -> Stored<()> {
+    pub(crate) fn plan(&self, task: &Task) -> DbResult<()> {
         let (now, cron) = (self.now(), task.cron.as_ref());
         let sql = "INSERT INTO tasks (task, schedule, due, planned, added) VALUES (?1, ?2, ?3, ?4, ?4)
                    ON CONFLICT DO UPDATE SET schedule = ?2, due = ?3, planned = ?4, added = ?4, removed = NULL
@@ -107,7 +125,7 @@ impl Engine {
     }
 
     /// Queues the runs that are due.
-    pub(crate) fn queue_due(&self) -> Stored<()> {
+    pub(crate) fn queue_due(&self) -> DbResult<()> {
         let now = self.now();
         let sql = "SELECT task, due FROM tasks WHERE due <= ?1 OR due NOT NULL AND planned > ?1 + iif(schedule LIKE '@every%', 0, ?2)
                    ORDER BY due, task";
@@ -122,15 +140,15 @@ impl Engine {
     }
 
     /// Queues the last of the times that have come, counts the others, and gives the next.
-    fn queue_last(&self, task: &Task, cron: &Cron, due: i64, now: i64) -> Stored<Option<i64>> {
+    fn queue_last(&self, task: &Task, cron: &Cron, due: i64, now: i64) -> DbResult<Option<i64>> {
         let (last, before) = cron.last(due, now);
         let is_run = cron.runs_missed || now - last <= LATE_SECONDS_MAX;
-        self.skip(&task.name, Skip::Missed, before as usize + usize::from(!is_run))?;
+        self.skip(&task.name, SkipReason::Missed, before as usize + usize::from(!is_run))?;
         let cause = format!("due at {}", cron.zone.rfc3339(Time::from_unix_seconds(last)));
         let request =
-            Request { cause: &cause, variables: &task.variables_of(&Value::Null), upgrade_began: None };
+            RunRequest { cause: &cause, variables: &task.variables_of(&Value::Null), upgrade_began: None };
         if is_run && !self.queue(task, &request)? {
-            self.skip(&task.name, Skip::Busy, 1)?;
+            self.skip(&task.name, SkipReason::Busy, 1)?;
         }
         Ok(cron.after(last))
     }

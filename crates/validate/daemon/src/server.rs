@@ -1,34 +1,35 @@
 //! The engine on a real machine: its folder, its cluster, its port, and the signals that end it.
 
 use crate::engine::Engine;
-use crate::platform::{Chunks, Host, Launch, Refused};
-use crate::runner::Children;
-use crate::store::Store;
+use crate::log;
+use crate::platform::{ClusterError, Platform, RunSpec, WatchStream};
+use crate::runner::{ProcessRunner, RunError};
+use crate::store::{Store, StoreError};
 use crate::task::Config;
-use crate::web::{Site, Tokens};
+use crate::web::{Tokens, WebServer};
 use futures::future::LocalBoxFuture;
+use host::http::{HttpError, Request};
+use kubeclient::{Client, ClientConfig, OpenError};
 use object::{Time, Value, value};
 use redact::Secret;
 use report::Report;
 use ring::rand::{SystemRandom, generate};
-use source::{Access, Connection, Outgoing, Refusal};
 use std::fs::{DirBuilder, File};
-use std::io::Write;
+use std::io::{self, Write};
 use std::net::SocketAddr;
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
-use tokio::signal::unix::{SignalKind, signal};
 
 /// How [`serve`] is set up.
 #[derive(Debug)]
-pub struct Options {
+pub struct ServeOptions {
     /// The folder in which everything is kept.
     pub state: PathBuf,
     /// How much the files of runs may take.
     pub files_bytes_max: u64,
     /// The folder in which commands run.
-    pub folder: PathBuf,
+    pub directory: PathBuf,
     /// Where the page and the metrics are served.
     pub listen: SocketAddr,
     /// The token for reading, instead of the one in the state folder.
@@ -38,74 +39,90 @@ pub struct Options {
     /// Folders with reports and bugs that were made elsewhere.
     pub pages: Vec<PathBuf>,
     /// How the cluster is reached.
-    pub access: Access,
-    /// Writes a line of the log.
-    pub say: fn(&str),
+    pub client_config: ClientConfig,
 }
 
-struct Machine {
+/// The reason why the server cannot start.
+#[derive(Debug, thiserror::Error)]
+pub enum ServeError {
+    #[error("{0}; name the cluster by --kubeconfig and --context")]
+    Cluster(#[from] OpenError),
+    #[error("{} cannot be used: {source}; mend that, or name another folder by --state", .path.display())]
+    State { path: PathBuf, source: StateError },
+    #[error("this state is of the context {stored}, not of {current}; give that --context or another --state, or delete {} if the cluster is the same", .path.display())]
+    ContextChanged { stored: String, current: String, path: PathBuf },
+    #[error("this machine gives no random numbers")]
+    NoRandomness,
+    #[error("a token needs {chars_min} characters or more; openssl rand -hex 32 makes one")]
+    TokenTooShort { chars_min: usize },
+    #[error("{address} cannot be listened on: {source}; name another address by --listen")]
+    Listen { address: SocketAddr, source: io::Error },
+}
+
+/// The reason why a path in the state directory cannot be used.
+#[derive(Debug, thiserror::Error)]
+pub enum StateError {
+    #[error(transparent)]
+    Io(#[from] io::Error),
+    #[error(transparent)]
+    Store(#[from] StoreError),
+    #[error("another seaworthy serve has it")]
+    Locked,
+}
+
+struct LocalPlatform {
     /// None where there is no kubeconfig and nothing is watched.
-    cluster: Option<Connection>,
-    children: Children,
-    say: fn(&str),
+    cluster: Option<Client>,
+    runner: ProcessRunner,
+    http: host::http::Client,
 }
 
-impl From<Refusal> for Refused {
-    fn from(refusal: Refusal) -> Self {
-        Self { code: refusal.code, reason: refusal.reason }
+impl LocalPlatform {
+    fn cluster(&self) -> Result<&Client, ClusterError> {
+        self.cluster.as_ref().ok_or(ClusterError::NoKubeconfig)
     }
 }
 
-impl Machine {
-    fn cluster(&self) -> Result<&Connection, Refused> {
-        self.cluster.as_ref().ok_or_else(|| Refused { code: 0, reason: "there is no kubeconfig".to_owned() })
-    }
-}
-
-impl Host for Machine {
+impl Platform for LocalPlatform {
     fn now(&self) -> Time {
-        source::clock()
+        host::clock::now()
     }
 
-    fn get<'a>(&'a self, path: &'a str) -> LocalBoxFuture<'a, Result<Value, Refused>> {
-        Box::pin(async { Ok(self.cluster()?.send(http::Method::GET, path, None).await?) })
+    fn get<'a>(&'a self, path: &'a str) -> LocalBoxFuture<'a, Result<Value, ClusterError>> {
+        Box::pin(async { Ok(self.cluster()?.get(path).await?) })
     }
 
-    fn watch<'a>(&'a self, path: &'a str) -> LocalBoxFuture<'a, Result<Chunks, Refused>> {
+    fn watch<'a>(&'a self, path: &'a str) -> LocalBoxFuture<'a, Result<WatchStream, ClusterError>> {
         Box::pin(async {
             let body = self.cluster()?.watch(path).await?;
             Ok(Box::pin(futures::stream::unfold(body, async |mut body| Some((body.next().await?, body))))
-                as Chunks)
+                as WatchStream)
         })
     }
 
-    fn run(&self, launch: Launch) -> LocalBoxFuture<'_, Result<Report, String>> {
-        Box::pin(self.children.run(launch))
+    fn run(&self, spec: RunSpec) -> LocalBoxFuture<'_, Result<Report, RunError>> {
+        Box::pin(self.runner.run(spec))
     }
 
-    fn has_room(&self) -> Result<(), String> {
-        self.children.has_room()
+    fn has_disk_space(&self) -> bool {
+        self.runner.has_disk_space()
     }
 
-    fn forget(&self, id: i64) {
-        self.children.forget(id);
+    fn delete_run_files(&self, id: i64) {
+        self.runner.delete_run_files(id);
     }
 
-    fn send(&self, request: Outgoing) -> LocalBoxFuture<'_, Result<u16, String>> {
-        request.send()
-    }
-
-    fn say(&self, line: &str) {
-        (self.say)(&format!("{} {}", self.now(), line.replace(char::is_control, " ")));
+    fn send(&self, request: Request) -> LocalBoxFuture<'_, Result<u16, HttpError>> {
+        Box::pin(async { Ok(self.http.open(request).await?.status.as_u16()) })
     }
 }
 
-fn unusable(path: &Path, why: impl std::fmt::Display) -> String {
-    format!("{} cannot be used: {why}; mend that, or name another folder by --state", path.display())
+fn unusable(path: &Path, error: impl Into<StateError>) -> ServeError {
+    ServeError::State { path: path.to_owned(), source: error.into() }
 }
 
 /// Gives what a file holds, which is written if it is not there yet. Only its owner may read it.
-fn kept(path: &Path, first: &str) -> Result<String, String> {
+fn read_or_create(path: &Path, first: &str) -> Result<String, ServeError> {
     let keep = || {
         if path.metadata().is_ok_and(|about| about.len() > 0) {
             return std::fs::read_to_string(path);
@@ -122,49 +139,42 @@ pub fn token_file(state: &Path) -> PathBuf {
     state.join("token")
 }
 
-fn own_token(state: &Path) -> Result<Secret, String> {
-    let random: [u8; 32] =
-        generate(&SystemRandom::new()).map_err(|_| "this machine gives no random numbers")?.expose();
-    Ok(Secret::new(kept(&token_file(state), &object::sha256::hex(&random))?.trim()))
+fn stored_token(state: &Path) -> Result<Secret, ServeError> {
+    let random: [u8; 32] = generate(&SystemRandom::new()).map_err(|_| ServeError::NoRandomness)?.expose();
+    Ok(Secret::new(read_or_create(&token_file(state), &object::sha256::hex(&random))?.trim()))
 }
 
 /// Gives the kubeconfigs of commands. The first names the context, so that `kubectl config use-context` does not turn them to
 /// another cluster.
-fn kubeconfigs(state: &Path, access: &Access, cluster: Option<&Connection>) -> Result<Vec<PathBuf>, String> {
-    let given = access.kubeconfigs.iter().filter_map(|path| std::path::absolute(path).ok());
+fn kubeconfigs(
+    state: &Path,
+    client_config: &ClientConfig,
+    cluster: Option<&Client>,
+) -> Result<Vec<PathBuf>, ServeError> {
+    let given = client_config.kubeconfigs.iter().filter_map(|path| std::path::absolute(path).ok());
     let context =
-        cluster.map(Connection::context).filter(|context| !access.in_cluster || *context != "in-cluster");
+        cluster.map(Client::context).filter(|context| !client_config.in_cluster || *context != "in-cluster");
     let Some(context) = context else { return Ok(given.collect()) };
     let path = state.join("context.yaml");
     let chosen = value!({"apiVersion": "v1", "kind": "Config", "current-context": context});
-    let before = object::yaml::parse(&kept(&path, &object::yaml::to_string(&chosen))?).unwrap_or_default();
+    let before =
+        object::yaml::parse(&read_or_create(&path, &object::yaml::to_string(&chosen))?).unwrap_or_default();
     if before != chosen {
-        return Err(format!(
-            "this state is of the context {}, not of {context}; give that --context or another --state, or delete {} if the cluster is the same",
-            before["current-context"].str(),
-            path.display()
-        ));
+        return Err(ServeError::ContextChanged {
+            stored: before["current-context"].str().to_owned(),
+            current: context.to_owned(),
+            path,
+        });
     }
     Ok(std::iter::once(path).chain(given).collect())
 }
 
 /// Runs tasks and serves the page until SIGTERM or Ctrl-C.
-pub fn serve(config: Config, options: &Options) -> Result<(), String> {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-    tokio::task::LocalSet::new().block_on(&runtime.map_err(|error| error.to_string())?, run(config, options))
-}
-
-async fn run(config: Config, options: &Options) -> Result<(), String> {
-    let Options { access, listen, say, .. } = options;
-    let cluster = match Connection::open(access).await {
-        Err(source::SourceError::Open(source::OpenError::NoKubeconfig { .. }))
-            if !config.watches() && !access.all_must_exist =>
-        {
-            None
-        }
-        opened => {
-            Some(opened.map_err(|error| format!("{error}; name the cluster by --kubeconfig and --context"))?)
-        }
+pub async fn serve(config: Config, options: &ServeOptions) -> Result<(), ServeError> {
+    let ServeOptions { client_config, listen, .. } = options;
+    let cluster = match Client::open(client_config).await {
+        Err(OpenError::NoKubeconfig { .. }) if !config.watches() && !client_config.all_must_exist => None,
+        opened => Some(opened?),
     };
     let state = std::path::absolute(&options.state).map_err(|error| unusable(&options.state, error))?;
     let (runs, database) = (state.join("runs"), state.join("state.db"));
@@ -174,41 +184,40 @@ async fn run(config: Config, options: &Options) -> Result<(), String> {
         .create(&runs)
         .and_then(|()| File::options().create(true).append(true).open(state.join("lock")));
     let lock = lock.map_err(|error| unusable(&state, error))?;
-    lock.try_lock().map_err(|_| unusable(&state, "another seaworthy serve has it"))?;
-    let store = Store::open(&database).map_err(|why| unusable(&database, why))?;
+    lock.try_lock().map_err(|_| unusable(&state, StateError::Locked))?;
+    let store = Store::open(&database).map_err(|error| unusable(&database, error))?;
     let tokens = Tokens::new(
-        options.token.clone().map_or_else(|| own_token(&state), Ok)?,
+        options.token.clone().map_or_else(|| stored_token(&state), Ok)?,
         options.admin_token.clone(),
     )?;
-    let children = Children::new(&runs, options, &kubeconfigs(&state, access, cluster.as_ref())?, &store);
-    let machine =
-        Rc::new(Machine { cluster, children: children.map_err(|error| unusable(&runs, error))?, say: *say });
+    let runner =
+        ProcessRunner::new(&runs, options, &kubeconfigs(&state, client_config, cluster.as_ref())?, &store);
+    let platform = Rc::new(LocalPlatform {
+        cluster,
+        runner: runner.map_err(|error| unusable(&runs, error))?,
+        http: host::http::Client::default(),
+    });
 
-    let unbound =
-        |error| format!("{listen} cannot be listened on: {error}; name another address by --listen");
+    let unbound = |source| ServeError::Listen { address: *listen, source };
     let listener = tokio::net::TcpListener::bind(listen).await.map_err(unbound)?;
-    let [ended, interrupted] = [SignalKind::terminate(), SignalKind::interrupt()]
-        .map(|kind| signal(kind).map_err(|error| error.to_string()));
-    let (mut ended, mut interrupted) = (ended?, interrupted?);
-    machine.say(&format!(
-        "{}; the page is at http://{}",
-        report::plural(config.tasks.len(), "task"),
-        listener.local_addr().map_err(unbound)?
-    ));
+    let shutdown = host::shutdown::requested();
+    let address = listener.local_addr().map_err(unbound)?;
+    let message = format!("{}; the page is at http://{address}", report::plural(config.tasks.len(), "task"));
+    tracing::info!(%address, "{}", log::line(platform.now(), message));
     if options.token.is_none() {
-        machine.say(&format!("its token is in {}", token_file(&options.state).display()));
+        let message = format!("its token is in {}", token_file(&options.state).display());
+        tracing::info!("{}", log::line(platform.now(), message));
     }
-    let engine = Engine::new(machine.clone(), store, config);
-    tokio::task::spawn_local(engine.clone().offer_testkube());
-    let site = Rc::new(Site { engine: engine.clone(), tokens, runs, pages: options.pages.clone() });
+    let engine = Engine::new(platform.clone(), store, config);
+    tokio::task::spawn_local(engine.clone().suggest_testkube());
+    let web = Rc::new(WebServer { engine: engine.clone(), tokens, runs, pages: options.pages.clone() });
     tokio::select! {
         biased;
-        _ = ended.recv() => {}
-        _ = interrupted.recv() => {}
+        () = shutdown => {}
         () = engine.run() => {}
-        () = site.serve(listener) => {}
+        () = web.serve(listener) => {}
     }
-    machine.children.end_all().await;
-    machine.say("stopped");
+    platform.runner.end_all().await;
+    tracing::info!("{}", log::line(platform.now(), "stopped"));
     Ok(())
 }

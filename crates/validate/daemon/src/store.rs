@@ -8,7 +8,18 @@ use std::rc::Rc;
 /// The `user_version` of `schema.sql`.
 const FORMAT: i64 = 1;
 
-pub(crate) type Stored<T> = rusqlite::Result<T>;
+pub(crate) type DbResult<T> = rusqlite::Result<T>;
+
+/// The reason why a database cannot be opened.
+#[derive(Debug, thiserror::Error)]
+pub enum StoreError {
+    #[error(transparent)]
+    Sqlite(#[from] rusqlite::Error),
+    #[error("it is the database of another program")]
+    ForeignDatabase,
+    #[error("it has format {format}, and this release reads format {}", FORMAT)]
+    UnsupportedFormat { format: i64 },
+}
 
 /// All that outlasts the process.
 #[derive(Clone, Debug)]
@@ -34,34 +45,31 @@ pub(crate) use row;
 
 impl Store {
     /// Opens a file, or makes it. A commit is on the disk when it returns.
-    pub fn open(path: &Path) -> Result<Self, String> {
-        let store = Self::new(Rc::new(Connection::open(path).map_err(|error| error.to_string())?))?;
+    pub fn open(path: &Path) -> Result<Self, StoreError> {
+        let store = Self::new(Rc::new(Connection::open(path)?))?;
         let settings = "PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA temp_store = MEMORY;";
-        store.0.execute_batch(settings).map_err(|error| error.to_string())?;
+        store.0.execute_batch(settings)?;
         Ok(store)
     }
 
     /// Takes a database, and makes the tables if it is empty. Any other than ours is left as it is.
-    pub fn new(connection: Rc<Connection>) -> Result<Self, String> {
+    pub fn new(connection: Rc<Connection>) -> Result<Self, StoreError> {
         connection.set_prepared_statement_cache_capacity(128);
         let store = Self(connection);
-        let number = |sql| store.number(sql, &[]).map_err(|error| error.to_string());
+        let number = |sql| store.number(sql, &[]);
         match (number("PRAGMA user_version")?, number("SELECT count(*) FROM sqlite_schema")?) {
             (FORMAT, _) => {}
             (0, 0) => {
-                let made = store.transaction(&mut || store.0.execute_batch(include_str!("schema.sql")));
-                made.map_err(|error| error.to_string())?;
+                store.transaction(&mut || store.0.execute_batch(include_str!("schema.sql")))?;
             }
-            (0, _) => return Err("it is the database of another program".to_owned()),
-            (other, _) => {
-                return Err(format!("it has format {other}, and this release reads format {FORMAT}"));
-            }
+            (0, _) => return Err(StoreError::ForeignDatabase),
+            (format, _) => return Err(StoreError::UnsupportedFormat { format }),
         }
         Ok(store)
     }
 
     /// Writes all or nothing; tells whether a row changed.
-    pub(crate) fn transaction(&self, write: &mut dyn FnMut() -> Stored<()>) -> Stored<bool> {
+    pub(crate) fn transaction(&self, write: &mut dyn FnMut() -> DbResult<()>) -> DbResult<bool> {
         let (before, transaction) = (self.0.total_changes(), self.0.unchecked_transaction()?);
         write()?;
         transaction.commit()?;
@@ -69,11 +77,11 @@ impl Store {
     }
 
     /// Gives how many rows a statement changed.
-    pub(crate) fn execute(&self, sql: &str, values: &[&dyn ToSql]) -> Stored<usize> {
+    pub(crate) fn execute(&self, sql: &str, values: &[&dyn ToSql]) -> DbResult<usize> {
         self.0.prepare_cached(sql)?.execute(values)
     }
 
-    pub(crate) fn rows<T>(&self, sql: &str, values: &[&dyn ToSql]) -> Stored<Vec<T>>
+    pub(crate) fn rows<T>(&self, sql: &str, values: &[&dyn ToSql]) -> DbResult<Vec<T>>
     where
         T: for<'a> TryFrom<&'a Row<'a>, Error = rusqlite::Error>,
     {
@@ -81,16 +89,16 @@ impl Store {
     }
 
     /// Gives the first column of the first row, unless there is none or it is null.
-    pub(crate) fn value<T: FromSql>(&self, sql: &str, values: &[&dyn ToSql]) -> Stored<Option<T>> {
+    pub(crate) fn value<T: FromSql>(&self, sql: &str, values: &[&dyn ToSql]) -> DbResult<Option<T>> {
         Ok(self.0.prepare_cached(sql)?.query_row(values, |row| row.get(0)).optional()?.flatten())
     }
 
-    pub(crate) fn number(&self, sql: &str, values: &[&dyn ToSql]) -> Stored<i64> {
+    pub(crate) fn number(&self, sql: &str, values: &[&dyn ToSql]) -> DbResult<i64> {
         Ok(self.value(sql, values)?.unwrap_or_default())
     }
 
     /// Adds to a counter.
-    pub(crate) fn count(&self, name: &str, owner: &str, label: &str, more: usize) -> Stored<()> {
+    pub(crate) fn count(&self, name: &str, owner: &str, label: &str, more: usize) -> DbResult<()> {
         if more > 0 {
             let sql =
                 "INSERT INTO counters VALUES (?, ?, ?, ?4) ON CONFLICT DO UPDATE SET count = count + ?4";
@@ -111,7 +119,7 @@ mod tests {
         {
             let connection = Connection::open_in_memory().unwrap();
             connection.execute_batch(sql).unwrap();
-            assert!(Store::new(Rc::new(connection)).unwrap_err().contains(said));
+            assert!(Store::new(Rc::new(connection)).unwrap_err().to_string().contains(said));
         }
     }
 }

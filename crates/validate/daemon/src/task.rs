@@ -1,8 +1,9 @@
 //! Tasks, and the file that names them.
 
 use crate::notify::Receiver;
+use crate::runner::RunError;
 use crate::schedule::Cron;
-use crate::testkube::Testkube;
+use crate::testkube::TestkubeOptions;
 use crate::trigger::{self, Trigger};
 use api_formats::JsonPath;
 use document::{Document, Node, Read};
@@ -36,16 +37,19 @@ pub struct Config {
     /// How many runs of a task are kept.
     pub(crate) keep: i64,
     /// Which of Testkube's objects are taken.
-    pub testkube: Testkube,
+    pub testkube: TestkubeOptions,
 }
+
+/// The error of a callback in [`ParseContext`]. It is reported with its position in the file.
+pub type CallbackError = Box<dyn std::error::Error>;
 
 /// What a file of tasks cannot tell by itself.
 #[derive(Clone, Copy)]
-pub struct Surroundings<'a> {
+pub struct ParseContext<'a> {
     /// Gives a command as it is to be run, or what is wrong with it.
-    pub check: &'a dyn Fn(Vec<String>) -> Result<Vec<String>, String>,
+    pub check_command: &'a dyn Fn(Vec<String>) -> Result<Vec<String>, CallbackError>,
     /// Gives what is kept at `env:NAME` or `file:PATH`.
-    pub look_up: &'a dyn Fn(&str) -> Result<redact::Secret, String>,
+    pub resolve_secret: &'a dyn Fn(&str) -> Result<redact::Secret, CallbackError>,
 }
 
 /// A command, and when it is run.
@@ -54,7 +58,7 @@ pub(crate) struct Task {
     pub name: String,
     pub command: Vec<String>,
     /// What `$(NAME)` in the command stands for.
-    pub variables: Vec<(String, Vec<Piece>)>,
+    pub variables: Vec<(String, Vec<TemplatePart>)>,
     /// Workflows and templates from the cluster.
     pub workflows: Vec<Value>,
     pub cron: Option<Cron>,
@@ -65,14 +69,14 @@ pub(crate) struct Task {
 
 /// A part of a variable's value.
 #[derive(Clone, Debug)]
-pub(crate) enum Piece {
+pub(crate) enum TemplatePart {
     Text(String),
     Field(JsonPath),
     /// The kind in small letters.
     Resource,
 }
 
-impl Piece {
+impl TemplatePart {
     /// Makes one of a path that stands in this program.
     pub(crate) fn field(path: &str) -> Self {
         Self::Field(JsonPath::parse(path).expect("it is a path"))
@@ -93,10 +97,10 @@ impl Task {
         if self.variables.is_empty() {
             return String::new();
         }
-        let text = |piece: &Piece| match piece {
-            Piece::Text(text) => text.clone(),
-            Piece::Resource => object["kind"].str().to_lowercase(),
-            Piece::Field(path) => trigger::text_at(path, object).unwrap_or_default(),
+        let text = |piece: &TemplatePart| match piece {
+            TemplatePart::Text(text) => text.clone(),
+            TemplatePart::Resource => object["kind"].str().to_lowercase(),
+            TemplatePart::Field(path) => trigger::text_at(path, object).unwrap_or_default(),
         };
         let values = self.variables.iter();
         let values = values
@@ -106,7 +110,10 @@ impl Task {
 
     /// Tells whether its command depends on the object that triggered it.
     pub(crate) fn needs_event(&self) -> bool {
-        self.variables.iter().flat_map(|(_, pieces)| pieces).any(|piece| !matches!(piece, Piece::Text(_)))
+        self.variables
+            .iter()
+            .flat_map(|(_, pieces)| pieces)
+            .any(|piece| !matches!(piece, TemplatePart::Text(_)))
     }
 
     /// Gives what runs have in common that look at the same things, so that one can find gone what another has found.
@@ -116,7 +123,7 @@ impl Task {
         }
         // Every TestTrigger hands over its object. That counts only if parameters of its own depend on it.
         let own = self.variables.iter().filter(|(name, _)| !name.starts_with("WATCHER_EVENT_"));
-        if !own.flat_map(|(_, pieces)| pieces).any(|piece| matches!(piece, Piece::Field(_))) {
+        if !own.flat_map(|(_, pieces)| pieces).any(|piece| matches!(piece, TemplatePart::Field(_))) {
             return String::new();
         }
         let values = json::parse(variables.as_bytes()).unwrap_or_default();
@@ -141,20 +148,23 @@ impl Task {
     }
 
     /// Gives its command with the values filled in.
-    pub(crate) fn command_with(&self, variables: &str) -> Result<Vec<String>, String> {
+    pub(crate) fn command_with(&self, variables: &str) -> Result<Vec<String>, RunError> {
         let values = json::parse(variables.as_bytes()).unwrap_or_default();
         let fill = |word: &String| {
             let filled =
                 VARIABLE.replace_all(word, |found: &Captures<'_>| values[&found[1]].str().to_owned());
             if filled.starts_with('-') && !word.starts_with('-') {
-                return Err(format!("{filled:?} would be taken for an option; write --OPTION={word}"));
+                return Err(RunError::ValueLooksLikeOption {
+                    value: filled.into_owned(),
+                    template: word.clone(),
+                });
             }
             Ok(filled.into_owned())
         };
         self.command.iter().map(fill).collect()
     }
 
-    fn read(node: &Node<'_>, surroundings: Surroundings<'_>) -> Read<Self> {
+    fn read(node: &Node<'_>, context: ParseContext<'_>) -> Read<Self> {
         let mut fields = node.fields()?;
         let name = read_name(&fields.require("name")?)?;
         let run = fields.require("run")?;
@@ -165,7 +175,7 @@ impl Task {
             .map(|found| found[1].to_owned())
             .collect();
         let variable = |name: String| match VARIABLES.iter().find(|(known, _)| *known == name) {
-            Some((_, path)) => Ok((name, vec![Piece::field(path)])),
+            Some((_, path)) => Ok((name, vec![TemplatePart::field(path)])),
             None => Err(run.error(document::unknown("variable", &name, &VARIABLES.map(|(name, _)| name)))),
         };
         let mut triggers = Vec::new();
@@ -179,7 +189,7 @@ impl Task {
         ];
         let task = Self {
             name,
-            command: (surroundings.check)(command).map_err(|why| run.error(why))?,
+            command: (context.check_command)(command).map_err(|error| run.error(error.to_string()))?,
             variables: used.into_iter().map(variable).collect::<Read<_>>()?,
             workflows: Vec::new(),
             cron: Cron::read(&mut fields)?,
@@ -232,24 +242,20 @@ fn named<T>(nodes: &[Node<'_>], read: impl Fn(&Node<'_>) -> Read<T>, name: fn(&T
 
 impl Config {
     /// Reads the text of a file.
-    pub fn parse(file: &str, text: &str, surroundings: Surroundings<'_>) -> Read<Self> {
+    pub fn parse(file: &str, text: &str, context: ParseContext<'_>) -> Read<Self> {
         let (document, value) = Document::parse(file, text)?;
         let mut fields = document.root(&value).fields()?;
         fields.header("Tasks")?;
         let tasks = fields.require("tasks")?.items()?;
         let receivers = fields.or("notifications", Vec::new(), Node::items)?;
         let config = Self {
-            tasks: named(&tasks, |node| Task::read(node, surroundings).map(Rc::new), |task| &task.name)?,
-            receivers: named(
-                &receivers,
-                |node| Receiver::read(node, surroundings),
-                |receiver| &receiver.name,
-            )?,
+            tasks: named(&tasks, |node| Task::read(node, context).map(Rc::new), |task| &task.name)?,
+            receivers: named(&receivers, |node| Receiver::read(node, context), |receiver| &receiver.name)?,
             cluster: fields.or("cluster", "", Node::text)?.to_owned(),
             url: fields.or("url", "", Node::text)?.trim_end_matches('/').to_owned(),
             parallel: fields.or("parallel", 4, |node| node.int(1, 256))? as usize,
             keep: fields.or("keep", 20, |node| node.int(1, 10_000))?,
-            testkube: Testkube::default(),
+            testkube: TestkubeOptions::default(),
         };
         fields.finish()?;
         Ok(config)

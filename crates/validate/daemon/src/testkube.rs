@@ -2,13 +2,15 @@
 //!
 //! What could never fire here is refused with its reason, not taken in silence.
 
+mod error;
 mod parameters;
 mod trigger;
 
-use crate::engine::Engine;
+use crate::engine::{Engine, EngineError};
 use crate::schedule::Cron;
-use crate::task::{Concurrency, Piece, TASKS_MAX, TIMEOUT, Task};
-use crate::trigger::{Target, digest};
+use crate::task::{Concurrency, TASKS_MAX, TIMEOUT, Task, TemplatePart};
+use crate::trigger::{WatchTarget, digest};
+use error::TestkubeError;
 use object::{GoDuration, ObjectExt, Selector, Value, json, value};
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -23,7 +25,7 @@ const PREFIXES: [&str; 2] = ["testtrigger/", "testworkflow/"];
 
 /// Which of Testkube's objects are taken.
 #[derive(Debug, Default)]
-pub struct Testkube {
+pub struct TestkubeOptions {
     /// Their namespaces. Whoever may write a workflow there has it run with the rights of this program.
     pub namespaces: Vec<String>,
     /// Options of `workflow run`.
@@ -34,30 +36,30 @@ type ByName = BTreeMap<String, Value>;
 
 /// Testkube's objects as they were last seen.
 #[derive(Debug)]
-pub(crate) struct Objects {
-    kept: BTreeMap<Target, ByName>,
+pub(crate) struct TestkubeObjects {
+    cache: BTreeMap<WatchTarget, ByName>,
     /// What has been asked for, with whether the kind is served.
-    listed: BTreeMap<Target, bool>,
+    listed: BTreeMap<WatchTarget, bool>,
 }
 
-impl Objects {
-    pub(crate) fn of(testkube: &Testkube) -> Self {
+impl TestkubeObjects {
+    pub(crate) fn of(testkube: &TestkubeOptions) -> Self {
         let targets = testkube
             .namespaces
             .iter()
-            .flat_map(|name| [TRIGGER, WORKFLOW, TEMPLATE].map(|kind| Target::new(kind, name)));
-        Self { kept: targets.map(|target| (target, ByName::new())).collect(), listed: BTreeMap::new() }
+            .flat_map(|name| [TRIGGER, WORKFLOW, TEMPLATE].map(|kind| WatchTarget::new(kind, name)));
+        Self { cache: targets.map(|target| (target, ByName::new())).collect(), listed: BTreeMap::new() }
     }
 
-    pub(crate) fn targets(&self) -> impl Iterator<Item = &Target> {
-        self.kept.keys()
+    pub(crate) fn targets(&self) -> impl Iterator<Item = &WatchTarget> {
+        self.cache.keys()
     }
 
     /// Tells whether the object of a task may be there without being seen.
-    pub(crate) fn may_hide(&self, task: &str) -> bool {
+    pub(crate) fn may_be_unlisted(&self, task: &str) -> bool {
         let Some(namespace) = task.split('/').nth(1) else { return false };
         let kind = if task.starts_with(PREFIXES[0]) { TRIGGER } else { WORKFLOW };
-        !self.has(namespace) || self.listed.get(&Target::new(kind, namespace)) == Some(&false)
+        !self.has(namespace) || self.listed.get(&WatchTarget::new(kind, namespace)) == Some(&false)
     }
 
     /// Tells whether all of a namespace is listed. One that may not be read holds up no other.
@@ -66,7 +68,7 @@ impl Objects {
     }
 
     fn all(&self, kind: (&str, &str), namespace: &str) -> impl Iterator<Item = &Value> {
-        self.kept.get(&Target::new(kind, namespace)).into_iter().flat_map(ByName::values)
+        self.cache.get(&WatchTarget::new(kind, namespace)).into_iter().flat_map(ByName::values)
     }
 
     /// Adds the templates and workflows that a part of a workflow names. Others stay out, for a mistake in one would stop the run.
@@ -94,45 +96,45 @@ impl Objects {
 
 impl Engine {
     /// Says that there are kinds of Testkube which nobody has asked for.
-    pub(crate) async fn offer_testkube(self: Rc<Self>) {
+    pub(crate) async fn suggest_testkube(self: Rc<Self>) {
         if self.config.testkube.namespaces.is_empty()
             && self.config.watches()
             && self.get(&format!("/apis/{}", TRIGGER.0)).await.is_ok()
         {
-            self.host.say(
-                "the cluster has Testkube's kinds; --testkube NAMESPACE takes its triggers and schedules",
-            );
+            let message =
+                "the cluster has Testkube's kinds; --testkube NAMESPACE takes its triggers and schedules";
+            tracing::info!("{}", self.log_line(message));
         }
     }
 
     /// Changes what is kept of a kind, if that is one of Testkube's. The end of a list tells whether it is served.
-    pub(crate) fn keep_testkube(
+    pub(crate) fn update_testkube_cache(
         &self,
-        target: &Target,
+        target: &WatchTarget,
         change: impl FnOnce(&mut ByName),
         is_served: Option<bool>,
     ) {
         let mut objects = self.testkube.borrow_mut();
-        if objects.kept.get_mut(target).map(change).is_some() {
+        if objects.cache.get_mut(target).map(change).is_some() {
             objects.listed.extend(is_served.map(|is_served| (target.clone(), is_served)));
             self.is_outdated.set(true);
             self.wake.notify_one();
         }
     }
 
-    pub(crate) fn take_testkube(&self, target: &Target, object: &Value, is_gone: bool) {
+    pub(crate) fn observe_testkube(&self, target: &WatchTarget, object: &Value, is_gone: bool) {
         let change = |objects: &mut ByName| {
-            let mut kept = object.clone();
-            kept.remove(&["status"]);
-            kept.remove(&["metadata", "managedFields"]);
-            kept.remove(&["metadata", "annotations", "kubectl.kubernetes.io/last-applied-configuration"]);
+            let mut cache = object.clone();
+            cache.remove(&["status"]);
+            cache.remove(&["metadata", "managedFields"]);
+            cache.remove(&["metadata", "annotations", "kubectl.kubernetes.io/last-applied-configuration"]);
             drop(if is_gone {
                 objects.remove(object.name())
             } else {
-                objects.insert(object.name().to_owned(), kept)
+                objects.insert(object.name().to_owned(), cache)
             });
         };
-        self.keep_testkube(target, change, None);
+        self.update_testkube_cache(target, change, None);
     }
 
     pub(crate) fn testkube_tasks(&self) -> Vec<Rc<Task>> {
@@ -171,24 +173,27 @@ impl Engine {
         }
         let is_theirs = |part: &str| PREFIXES.iter().any(|prefix| part.starts_with(prefix));
         self.problems.borrow_mut().retain(|part, _| !is_theirs(part) || made.contains_key(part));
-        let too_many = || format!("only {TASKS_MAX} of its triggers and schedules are taken");
-        self.note("Testkube", (made.len() <= TASKS_MAX).then_some(()).ok_or_else(too_many));
+        let too_many = EngineError::TooManyTasks { limit: TASKS_MAX };
+        self.track_problem("Testkube", (made.len() <= TASKS_MAX).then_some(()).ok_or(too_many));
         made.into_iter()
             .take(TASKS_MAX)
-            .filter_map(|(name, task)| self.note(&name, task).map(Rc::new))
+            .filter_map(|(name, task)| self.track_problem(&name, task).map(Rc::new))
             .collect()
     }
 
-    fn triggered(&self, name: String, object: &Value, objects: &Objects) -> Result<Task, String> {
+    fn triggered(
+        &self,
+        name: String,
+        object: &Value,
+        objects: &TestkubeObjects,
+    ) -> Result<Task, TestkubeError> {
         let spec = &object["spec"];
         let triggers = trigger::read(&name, object)?;
         let wanted = &spec["testSelector"];
         let namespace =
             wanted["namespace"].as_str().filter(|name| !name.is_empty()).unwrap_or(object.namespace());
         if !self.config.testkube.namespaces.iter().any(|taken| taken == namespace) {
-            return Err(format!(
-                "its workflows are in the namespace {namespace}; add --testkube {namespace}"
-            ));
+            return Err(TestkubeError::NamespaceNotEnabled { namespace: namespace.to_owned() });
         }
         let (pattern, selector) =
             (trigger::pattern(wanted, "name")?, trigger::selector(&wanted["labelSelector"])?);
@@ -198,14 +203,14 @@ impl Engine {
         };
         let workflows: Vec<Value> = objects.all(WORKFLOW, namespace).filter(is_wanted).cloned().collect();
         if workflows.is_empty() {
-            return Err(format!("testSelector finds no TestWorkflow in the namespace {namespace}"));
+            return Err(TestkubeError::NoWorkflow { namespace: namespace.to_owned() });
         }
         let concurrency = match spec["concurrencyPolicy"].str() {
             "" | "allow" => Concurrency::Queue,
             "forbid" => Concurrency::Forbid,
             "replace" => Concurrency::Replace,
             other => {
-                return Err(document::unknown("concurrencyPolicy", other, &["allow", "forbid", "replace"]));
+                return Err(TestkubeError::UnknownConcurrencyPolicy { policy: other.to_owned() });
             }
         };
         Ok(Task { triggers, concurrency, ..self.task_of(name, workflows, parameters::read(spec)?, objects) })
@@ -216,12 +221,12 @@ impl Engine {
         name: String,
         workflow: &Value,
         cronjob: &Value,
-        objects: &Objects,
-    ) -> Result<Task, String> {
+        objects: &TestkubeObjects,
+    ) -> Result<Task, TestkubeError> {
         let cron = Cron::new(cronjob["cron"].str(), cronjob["timezone"].as_str().unwrap_or("UTC"), true)?;
-        let given = cronjob["config"]
-            .entries()
-            .map(|(name, value)| (name.as_str().to_owned(), vec![Piece::Text(crate::trigger::plain(value))]));
+        let given = cronjob["config"].entries().map(|(name, value)| {
+            (name.as_str().to_owned(), vec![TemplatePart::Text(crate::trigger::plain(value))])
+        });
         Ok(Task { cron: Some(cron), ..self.task_of(name, vec![workflow.clone()], given.collect(), objects) })
     }
 
@@ -230,8 +235,8 @@ impl Engine {
         &self,
         name: String,
         mut workflows: Vec<Value>,
-        variables: Vec<(String, Vec<Piece>)>,
-        objects: &Objects,
+        variables: Vec<(String, Vec<TemplatePart>)>,
+        objects: &TestkubeObjects,
     ) -> Task {
         let namespace = workflows[0].namespace().to_owned();
         let mut command = vec!["workflow".to_owned(), "run".to_owned(), format!("--namespace={namespace}")];

@@ -9,14 +9,14 @@ use std::time::Duration;
 
 /// What is listed and watched.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Target {
+pub(crate) struct WatchTarget {
     pub api_version: String,
     pub kind: String,
     /// Empty for all.
     pub namespace: String,
 }
 
-impl Target {
+impl WatchTarget {
     pub(crate) fn new((api_version, kind): (&str, &str), namespace: &str) -> Self {
         Self { api_version: api_version.to_owned(), kind: kind.to_owned(), namespace: namespace.to_owned() }
     }
@@ -24,7 +24,7 @@ impl Target {
 
 /// Something that happens to objects.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Event {
+pub(crate) struct EventType {
     pub name: &'static str,
     /// What is said of the object.
     pub words: &'static str,
@@ -38,7 +38,7 @@ pub(crate) struct Event {
     pub counts_first: bool,
 }
 
-impl Event {
+impl EventType {
     /// Makes the event that a part of an object has changed.
     pub(crate) const fn change(name: &'static str, of: fn(&Value) -> Option<Value>) -> Self {
         Self { name, words: "was modified", kinds: &[], of, of_old: None, counts_first: false }
@@ -49,13 +49,14 @@ impl Event {
     }
 }
 
-pub(crate) const CREATED: Event = Event { counts_first: true, ..Event::plain("created", "was created") };
-pub(crate) const DELETED: Event = Event::plain("deleted", "was deleted");
-const CHANGED: Event = Event::plain("changed", "changed");
-const UPGRADED: Event = Event { kinds: &[("v1", "Node")], ..Event::plain("upgraded", "") };
+pub(crate) const CREATED: EventType =
+    EventType { counts_first: true, ..EventType::plain("created", "was created") };
+pub(crate) const DELETED: EventType = EventType::plain("deleted", "was deleted");
+const CHANGED: EventType = EventType::plain("changed", "changed");
+const UPGRADED: EventType = EventType { kinds: &[("v1", "Node")], ..EventType::plain("upgraded", "") };
 
-const EVENTS: [Event; 9] = [
-    Event {
+const EVENTS: [EventType; 9] = [
+    EventType {
         name: "rolled-out",
         words: "was rolled out",
         kinds: &[("apps/v1", "Deployment"), ("apps/v1", "StatefulSet"), ("apps/v1", "DaemonSet")],
@@ -63,7 +64,7 @@ const EVENTS: [Event; 9] = [
         of_old: Some(updated_template),
         counts_first: true,
     },
-    Event {
+    EventType {
         name: "node-added",
         words: "was added",
         kinds: &[("v1", "Node")],
@@ -71,7 +72,7 @@ const EVENTS: [Event; 9] = [
         of_old: Some(|_| Some(Value::Null)),
         counts_first: true,
     },
-    Event {
+    EventType {
         name: "claim-bound",
         words: "was bound",
         kinds: &[("v1", "PersistentVolumeClaim")],
@@ -79,7 +80,7 @@ const EVENTS: [Event; 9] = [
         of_old: None,
         counts_first: true,
     },
-    Event {
+    EventType {
         name: "certificate-renewed",
         words: "was renewed",
         kinds: &[("cert-manager.io/v1", "Certificate"), ("v1", "Secret")],
@@ -94,7 +95,7 @@ const EVENTS: [Event; 9] = [
     },
     UPGRADED,
     CREATED,
-    Event::change("modified", without_status),
+    EventType::change("modified", without_status),
     DELETED,
     CHANGED,
 ];
@@ -140,7 +141,7 @@ fn without_status(object: &Value) -> Option<Value> {
 
 /// What is asked of a field.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Test {
+pub(crate) enum MatchOperator {
     Equals,
     NotEquals,
     Exists,
@@ -150,16 +151,16 @@ pub(crate) enum Test {
     ChangedFrom,
 }
 
-impl Test {
+impl MatchOperator {
     pub(crate) fn needs_past(self) -> bool {
         matches!(self, Self::Changed | Self::ChangedTo | Self::ChangedFrom)
     }
 }
 
 #[derive(Clone, Debug)]
-pub(crate) struct Match {
+pub(crate) struct FieldMatch {
     pub path: JsonPath,
-    pub test: Test,
+    pub test: MatchOperator,
     pub value: String,
 }
 
@@ -169,12 +170,12 @@ pub(crate) struct Trigger {
     /// What its records are stored under: its task and a digest. It stays as long as they mean the same.
     pub key: String,
     pub task: String,
-    pub event: Event,
-    pub target: Target,
+    pub event: EventType,
+    pub target: WatchTarget,
     pub name: Option<Regex>,
     pub namespace: Option<Regex>,
     pub selector: Selector,
-    pub matches: Vec<Match>,
+    pub matches: Vec<FieldMatch>,
     /// Conditions by `type`, `status`, `reason`, and their greatest age as `ttl`.
     pub conditions: Vec<Value>,
     /// How long conditions, or the kubelets of an upgrade, are waited for.
@@ -208,8 +209,8 @@ pub(crate) fn scalar(node: &Node<'_>) -> Read<String> {
 
 impl Trigger {
     /// Makes one that takes every object and waits for nothing. `narrowed` is all else that its records depend on.
-    pub(crate) fn new(task: &str, event: Event, target: Target, narrowed: &Value) -> Self {
-        let Target { api_version, kind, namespace } = &target;
+    pub(crate) fn new(task: &str, event: EventType, target: WatchTarget, narrowed: &Value) -> Self {
+        let WatchTarget { api_version, kind, namespace } = &target;
         let narrowed = json::to_string(narrowed);
         Self {
             key: format!(
@@ -252,8 +253,9 @@ impl Trigger {
     pub(crate) fn generation(&self, object: &Value, has_begun: bool) -> Option<String> {
         let of = self.event.of_old.filter(|_| !has_begun).unwrap_or(self.event.of);
         let own = digest(&json::to_string(&of(object)?));
-        let past =
-            |of: &Match| text_at(&of.path, object).filter(|_| of.test.needs_past()).map(|text| digest(&text));
+        let past = |of: &FieldMatch| {
+            text_at(&of.path, object).filter(|_| of.test.needs_past()).map(|text| digest(&text))
+        };
         Some(self.matches.iter().fold(own, |all, of| format!("{all} {}", past(of).unwrap_or_default())))
     }
 
@@ -267,18 +269,18 @@ impl Trigger {
             labels.set(&[&format!("testkube.io/resource-{label}")], Value::from(text));
         }
         let mut past = before.split(' ').skip(1);
-        let holds = |of: &Match| {
+        let holds = |of: &FieldMatch| {
             let (now, before) = (text_at(&of.path, object), past.next().unwrap_or_default());
             let (is_equal, has_changed) =
                 (now.as_ref() == Some(&of.value), now.as_deref().map(digest).unwrap_or_default() != before);
             match of.test {
-                Test::Equals => is_equal,
-                Test::NotEquals => !is_equal,
-                Test::Exists => now.is_some(),
-                Test::NotExists => now.is_none(),
-                Test::Changed => has_changed,
-                Test::ChangedTo => has_changed && is_equal,
-                Test::ChangedFrom => has_changed && before == digest(&of.value),
+                MatchOperator::Equals => is_equal,
+                MatchOperator::NotEquals => !is_equal,
+                MatchOperator::Exists => now.is_some(),
+                MatchOperator::NotExists => now.is_none(),
+                MatchOperator::Changed => has_changed,
+                MatchOperator::ChangedTo => has_changed && is_equal,
+                MatchOperator::ChangedFrom => has_changed && before == digest(&of.value),
             }
         };
         self.selector.matches(&labels) && self.matches.iter().all(holds)
@@ -353,19 +355,21 @@ impl Trigger {
             let (from, to) = (fields.maybe("from", scalar)?, fields.maybe("to", scalar)?);
             // An object may have got there before it is first seen.
             self.event.counts_first = to.is_some();
-            for (test, value) in
-                [(Test::Changed, Some(String::new())), (Test::ChangedFrom, from), (Test::ChangedTo, to)]
-            {
-                self.matches.extend(value.map(|value| Match { path: path.clone(), test, value }));
+            for (test, value) in [
+                (MatchOperator::Changed, Some(String::new())),
+                (MatchOperator::ChangedFrom, from),
+                (MatchOperator::ChangedTo, to),
+            ] {
+                self.matches.extend(value.map(|value| FieldMatch { path: path.clone(), test, value }));
             }
         }
         Ok(())
     }
 }
 
-fn targets(event: Event, fields: &mut Fields<'_>) -> Read<Vec<Target>> {
+fn targets(event: EventType, fields: &mut Fields<'_>) -> Read<Vec<WatchTarget>> {
     if let [node @ (_, "Node")] = event.kinds {
-        return Ok(vec![Target::new(*node, "")]);
+        return Ok(vec![WatchTarget::new(*node, "")]);
     }
     let namespace = fields.or("namespace", String::new(), crate::task::read_name)?;
     if event.kinds.is_empty() {
@@ -373,13 +377,16 @@ fn targets(event: Event, fields: &mut Fields<'_>) -> Read<Vec<Target>> {
         if !is_api_version(api_version.text()?) {
             return Err(api_version.error("write it as a manifest does: v1, apps/v1"));
         }
-        return Ok(vec![Target::new((api_version.text()?, fields.require("kind")?.text()?), &namespace)]);
+        return Ok(vec![WatchTarget::new(
+            (api_version.text()?, fields.require("kind")?.text()?),
+            &namespace,
+        )]);
     }
     let known: Vec<(&str, &str)> = event.kinds.iter().map(|(_, kind)| (*kind, *kind)).collect();
     let only = fields.maybe("kind", |node| node.word_for("kind", &known))?;
     // Secrets are read only where somebody asks for it.
     let kinds = event.kinds.iter().filter(|(_, kind)| only.map_or(*kind != "Secret", |only| only == *kind));
-    Ok(kinds.map(|kind| Target::new(*kind, &namespace)).collect())
+    Ok(kinds.map(|kind| WatchTarget::new(*kind, &namespace)).collect())
 }
 
 pub(crate) fn is_api_version(text: &str) -> bool {

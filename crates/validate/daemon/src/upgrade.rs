@@ -2,8 +2,9 @@
 //! version of the API server, or until none has followed for the trigger's `timeout`.
 
 use crate::engine::Engine;
-use crate::queue::Skip;
-use crate::store::Stored;
+use crate::platform::ClusterError;
+use crate::queue::SkipReason;
+use crate::store::DbResult;
 use crate::trigger::Trigger;
 use std::rc::Rc;
 use std::time::Duration;
@@ -28,15 +29,12 @@ fn numbers(version: &str) -> Vec<u32> {
 }
 
 impl Engine {
-    pub(crate) async fn follow_versions(self: Rc<Self>, triggers: Vec<Rc<Trigger>>) {
+    pub(crate) async fn poll_versions(self: Rc<Self>, triggers: Vec<Rc<Trigger>>) {
         loop {
-            let version = match self.get("/version").await {
-                Ok(answer) => {
-                    answer["gitVersion"].as_str().map(str::to_owned).ok_or("it is not told".to_owned())
-                }
-                Err(refused) => Err(refused.reason),
-            };
-            if let Some(version) = self.note("the cluster's version", version) {
+            let version = self.get("/version").await.and_then(|response| {
+                response["gitVersion"].as_str().map(str::to_owned).ok_or(ClusterError::MissingVersion)
+            });
+            if let Some(version) = self.track_problem("the cluster's version", version) {
                 self.write(&mut || {
                     triggers.iter().try_for_each(|trigger| self.observe_versions(trigger, &version))
                 });
@@ -46,7 +44,7 @@ impl Engine {
         }
     }
 
-    fn observe_versions(&self, trigger: &Trigger, server: &str) -> Stored<()> {
+    fn observe_versions(&self, trigger: &Trigger, server: &str) -> DbResult<()> {
         let (kubelets, key, now) = (self.kubelets.borrow(), &trigger.key, self.now());
         let others =
             kubelets.values().filter(|kubelet| !kubelet.is_empty() && numbers(kubelet) < numbers(server));
@@ -73,7 +71,7 @@ impl Engine {
             .unwrap_or((before, self.versions_seen.get().min(now)));
         if from == generation {
             // Another API server has answered, which is not upgraded yet.
-            return self.skip(&trigger.task, Skip::Merged, 1);
+            return self.skip(&trigger.task, SkipReason::Merged, 1);
         }
         let cause = format!("the cluster went from {from} to {generation}");
         let sql = "INSERT INTO events (task, trigger, uid, cause, variables, waits_for, since, upgrade_began, upgrade_from, kubelets_behind)

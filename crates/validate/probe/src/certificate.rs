@@ -1,8 +1,8 @@
 //! Checks the expiry of a server's certificates, whether or not TLS verified them.
 
-use report::duration::largest_unit;
 use crate::result::ProbeResult;
 use object::Time;
+use report::duration::largest_unit;
 use report::{Code, Outcome};
 use rustls::pki_types::CertificateDer;
 use std::time::Duration;

@@ -4,8 +4,8 @@ use crate::format::short;
 use crate::result::{Phase, ProbeFinding, ProbeResult};
 use crate::rules;
 use crate::target::Target;
-use report::{Chapter, CheckResult, Finding, ObjectRef, Table};
 use report::duration::milliseconds;
+use report::{Chapter, CheckResult, Finding, ObjectRef, Table};
 
 /// The report layer of all probed servers.
 pub(crate) const LAYER: &str = "dependencies";
@@ -57,5 +57,3 @@ fn check(name: &str, target: &Target, result: &ProbeResult) -> CheckResult {
         .with_findings(result.findings.iter().map(|found| finding(target, found)))
         .with_errors(result.unknown.iter().cloned())
 }
-
-

@@ -1,9 +1,9 @@
 //! Name resolution, TCP connections, and reads with a size limit.
 
-use host::http::ConnectError;
 use crate::error::ProbeError;
 use crate::target::HostPort;
 use futures_util::future::{join_all, select_ok};
+use host::http::ConnectError;
 use std::io::ErrorKind;
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -112,7 +112,9 @@ pub(crate) async fn dead(addresses: &[SocketAddr], reached: SocketAddr) -> Vec<(
     let others = addresses.iter().filter(|other| **other != reached && other.is_ipv4() == reached.is_ipv4());
     let attempts = others.map(async |address| {
         match timeout(OTHER_ADDRESSES_TIMEOUT, TcpStream::connect(*address)).await {
-            Ok(outcome) => outcome.err().map(|error| (*address, ConnectError::from_error(&error).to_string())),
+            Ok(outcome) => {
+                outcome.err().map(|error| (*address, ConnectError::from_error(&error).to_string()))
+            }
             Err(_) => Some((*address, format!("no answer within {} s", OTHER_ADDRESSES_TIMEOUT.as_secs()))),
         }
     });

@@ -1,11 +1,11 @@
 //! The state of one probe: its timed phases, its deadline and its result.
 
-use report::Code;
 use crate::certificate;
 use crate::connection::{self, Connection};
 use crate::error::ProbeError;
 use crate::result::{Phase, ProbeResult};
 use crate::target::{HostPort, Target, TlsMode};
+use report::Code;
 use rustls::pki_types::ServerName;
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,7 +1,5 @@
 //! Errors that end a probe, and the finding code of each.
 
-use host::http::ConnectError;
-use report::Code;
 use crate::connection::RESPONSE_BYTES_MAX;
 use crate::protocols::{
     AmqpError, DnsError, GrpcError, HttpError, KafkaError, MySqlError, NatsError, OpenApiError,
@@ -9,6 +7,8 @@ use crate::protocols::{
 };
 use crate::result::Phase;
 use bytes::TryGetError;
+use host::http::ConnectError;
+use report::Code;
 use std::io;
 
 use std::time::Duration;

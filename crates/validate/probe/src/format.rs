@@ -1,7 +1,5 @@
 //! Formats values for messages.
 
-
-
 /// Formats a count with a singular or plural noun.
 pub(crate) fn counted(count: u64, noun: &str) -> String {
     format!("{count} {noun}{}", if count == 1 { "" } else { "s" })

@@ -10,7 +10,7 @@ use crate::chapter::{FACTS_TABLE, finding_on};
 use crate::format::{bytes, counted};
 use crate::result::{ProbeFinding, ProbeResult};
 use driver::{Driver, DriverError};
-use report::{Code, Chapter, CheckResult, Figure, ObjectRef, Outcome, Table};
+use report::{Chapter, CheckResult, Code, Figure, ObjectRef, Outcome, Table};
 use std::sync::Arc;
 use std::sync::mpsc::channel;
 use std::time::{Duration, Instant};
@@ -111,9 +111,10 @@ fn probe_device(driver: &Arc<Driver>, number: i32, known: &Arc<Vec<u32>>, limit:
             }
         }
         Ok(Err(error)) => device.result.add_finding(Code::DEVICE_UNUSABLE, error.to_string()),
-        Err(_) => device
-            .result
-            .add_finding(Code::DEVICE_UNUSABLE, format!("it has not answered within {} s", limit.as_secs_f64())),
+        Err(_) => device.result.add_finding(
+            Code::DEVICE_UNUSABLE,
+            format!("it has not answered within {} s", limit.as_secs_f64()),
+        ),
     }
     device
 }

@@ -54,10 +54,10 @@ pub use spec::ProbeSpec as Request;
 pub use target::{Expected, Target, TargetError};
 pub use writes::check_writes;
 
-use report::Code;
 use context::ProbeContext;
 use error::ProbeError;
 use futures_util::{StreamExt, stream};
+use report::Code;
 
 use std::sync::Arc;
 use std::time::Duration;

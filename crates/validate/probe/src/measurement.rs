@@ -6,7 +6,7 @@ use crate::format::counted;
 use crate::load::{BLOCKS, Block, LoadOptions, QUANTILES};
 use crate::result::ProbeFinding;
 use crate::target::Target;
-use report::{Code, Chapter, Chart, ChartKind, Figure, Outcome, Report, Table};
+use report::{Chapter, Chart, ChartKind, Code, Figure, Outcome, Report, Table};
 
 /// The chapter id by which measurements are found in an earlier report.
 const LOAD: &str = "load";

@@ -63,11 +63,7 @@ pub enum SecretRef {
     /// A file path.
     File(String),
     /// A key of a Secret in the cluster.
-    Secret {
-        namespace: String,
-        name: String,
-        key: String,
-    },
+    Secret { namespace: String, name: String, key: String },
 }
 
 impl SecretRef {

@@ -2,11 +2,11 @@
 
 use crate::error::ProbeError;
 use crate::protocols::{self, ContractError, Protocol, Scheme};
+use host::tls::{ClientCertificate, TlsConfigError, Trust};
+use host::url::{Url, unescape};
 use object::Value;
 use redact::Secret;
 use rustls::ClientConfig;
-use host::tls::{ClientCertificate, TlsConfigError, Trust};
-use host::url::{Url, unescape};
 use std::fmt;
 use std::sync::{Arc, OnceLock};
 
@@ -323,8 +323,7 @@ impl Target {
     pub(crate) fn tls(&self, tls_mode: TlsMode) -> Result<Arc<ClientConfig>, ProbeError> {
         let insecure_skip_verify = self.skips_verification || tls_mode != TlsMode::Verified;
         let trust = || Trust { ca_bundle: self.trust.clone(), insecure_skip_verify };
-        let made =
-            self.tls.get_or_init(|| host::tls::client(&trust(), self.pair.as_ref()));
+        let made = self.tls.get_or_init(|| host::tls::client(&trust(), self.pair.as_ref()));
         made.clone().map_err(ProbeError::TlsConfig)
     }
 

@@ -1,6 +1,5 @@
 //! Writes to a database during a failover, and verifies that no acknowledged write is lost.
 
-use report::duration::largest_unit;
 use crate::chapter::{LAYER, finding};
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
@@ -8,7 +7,8 @@ use crate::format::counted;
 use crate::protocols::Session;
 use crate::result::ProbeFinding;
 use crate::target::Target;
-use report::{Code, Chapter, CheckResult, Figure, Outcome};
+use report::duration::largest_unit;
+use report::{Chapter, CheckResult, Code, Figure, Outcome};
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

@@ -3,8 +3,10 @@
 use crate::console::Console;
 use crate::failure::Failure;
 use crate::output::complain;
+use crate::runtime::block_on;
 use crate::sources::{SourceArgs, parse_duration};
-use active_checks::{CHECKS, Check, Options, RIGHTS};
+use active_checks::{CHECKS, Check, Options};
+use api::rbac::PolicyRule;
 use clap::Args;
 use report::Chapter;
 use std::time::Duration;
@@ -34,16 +36,12 @@ pub(super) struct ActiveArgs {
     step_timeout: Duration,
 }
 
-/// Writes what the role needs beside the rights to list, if it is to act.
-pub(super) fn rights(checks: &[&'static Check]) -> String {
-    let rule = |(group, resources, verbs): &(&str, &str, &str)| {
-        let group = if group.is_empty() { "\"\"" } else { group };
-        format!("- apiGroups: [{group}]\n  resources: [{resources}]\n  verbs: [{verbs}]\n")
-    };
-    if checks.is_empty() { String::new() } else { RIGHTS.iter().map(rule).collect() }
-}
-
 impl ActiveArgs {
+    /// Returns the RBAC permissions that the selected checks need in addition to read access.
+    pub(super) fn rbac_rules(&self) -> Vec<PolicyRule> {
+        if self.active.is_empty() { Vec::new() } else { active_checks::rbac_rules() }
+    }
+
     /// Acts, if that was asked for.
     pub(super) fn run(
         &self,
@@ -54,15 +52,15 @@ impl ActiveArgs {
         if checks.is_empty() {
             return Ok(None);
         }
-        let say = |text: &str| {
+        let progress = |text: &str| {
             if !console.quiet {
                 complain(text);
             }
         };
-        let options = Options { image: &self.image, limit: self.step_timeout };
-        let chapter = active_checks::run(&source.access(), checks, options, &say);
-        chapter.map(Some).map_err(|reason| {
-            let failure = Failure::usage(format!("the active checks could not begin: {reason}"));
+        let options = Options { image: &self.image, step_timeout: self.step_timeout };
+        let chapter = block_on(active_checks::run(&source.access(), checks, options, &progress));
+        chapter.map(Some).map_err(|error| {
+            let failure = Failure::usage(format!("the active checks could not begin: {error}"));
             Failure { kind: report::ProblemKind::CouldNotLook, ..failure }
         })
     }

@@ -2,9 +2,12 @@
 
 use crate::commands::serve::parse_name;
 use crate::failure::Failure;
+use crate::runtime::block_on;
 use crate::sources::SourceArgs;
+use api::rbac::PolicyRule;
 use clap::{ArgGroup, Args};
 use daemon::publish;
+use host::url::Url;
 use report::{Draft, ProblemKind, Report};
 use std::time::Duration;
 
@@ -33,13 +36,13 @@ pub(in crate::commands) struct PublishArgs {
 }
 
 fn parse_url(text: &str) -> Result<String, String> {
-    let url = source::Url::parse(text).filter(|url| matches!(url.scheme.as_str(), "http" | "https"));
+    let url = Url::parse(text).filter(Url::is_http);
     url.map(|_| text.to_owned()).ok_or_else(|| "write it as in http://pushgateway.monitoring:9091".to_owned())
 }
 
 impl PublishArgs {
-    pub(super) fn rights(&self) -> String {
-        self.reports.as_deref().map(publish::rights).unwrap_or_default()
+    pub(super) fn rbac_rules(&self) -> Vec<PolicyRule> {
+        self.reports.as_deref().map(publish::rbac_rules).unwrap_or_default()
     }
 
     /// Gives the code with which the process ends.
@@ -58,19 +61,19 @@ impl PublishArgs {
             ..Failure::usage(message).hint(hint)
         };
         let reports = self.reports.iter().map(|name| {
-            let written = publish::write_reports(
+            let written = block_on(publish::write_reports(
                 &source.access(),
                 name,
                 self.reports_owner.as_deref(),
                 run.map(|(report, _)| report),
-            );
-            written.map_err(|why| {
-                failed(format!("Reports: {why}"), "with --rbac, this command writes the role that it needs")
+            ));
+            written.map_err(|error| {
+                failed(format!("Reports: {error}"), "with --rbac, this command writes the role that it needs")
             })
         });
-        let metrics = self.push.iter().map(|url| match publish::push(url, run) {
+        let metrics = self.push.iter().map(|url| match block_on(publish::push(url, run)) {
             Ok(()) => Ok(format!("metrics were {}", if run.is_some() { "pushed" } else { "deleted" })),
-            Err(why) => Err(failed(format!("the Pushgateway: {why}"), "is the address of --push right?")),
+            Err(error) => Err(failed(format!("the Pushgateway: {error}"), "is the address of --push right?")),
         });
         reports.chain(metrics).collect()
     }
@@ -92,7 +95,7 @@ impl PublishArgs {
     }
 
     pub(super) fn take_back(&self, source: &SourceArgs) -> Result<String, Failure> {
-        let bear = |failure: Failure| if self.exit_zero { Ok(failure.message) } else { Err(failure) };
-        self.send(source, None).into_iter().map(|done| Ok(done.or_else(bear)? + "\n")).collect()
+        let tolerate = |failure: Failure| if self.exit_zero { Ok(failure.message) } else { Err(failure) };
+        self.send(source, None).into_iter().map(|done| Ok(done.or_else(tolerate)? + "\n")).collect()
     }
 }

@@ -3,9 +3,10 @@
 use crate::console::Console;
 use crate::failure::Failure;
 use crate::files;
+use crate::runtime::block_on;
 use crate::sources::parse_duration;
 use clap::Args;
-use probe::{Load, Measured, RATE_MAX, Seen, Target};
+use probe::{LoadOptions, Measurement, ProbeResult, RATE_MAX, Target};
 use report::Chapter;
 use std::path::Path;
 use std::time::Duration;
@@ -42,7 +43,7 @@ impl LoadArgs {
     }
 
     /// Gives the options by which another run of this program does the same.
-    pub(super) fn words(&self) -> Vec<String> {
+    pub(super) fn arguments(&self) -> Vec<String> {
         let Some(rate) = self.load else { return Vec::new() };
         ["--load".to_owned(), rate.to_string(), "--for".to_owned(), format!("{}ms", self.lasts.as_millis())]
             .into()
@@ -52,18 +53,18 @@ impl LoadArgs {
     pub(super) fn chapters(
         &self,
         targets: &[Target],
-        seen: &[Seen],
+        results: &[ProbeResult],
         target: &dyn Fn(&str) -> Result<Target, Failure>,
         limit: Duration,
         console: &Console,
     ) -> Result<Vec<Chapter>, Failure> {
         let Some(rate) = self.load else { return Ok(Vec::new()) };
-        if let Some((target, _)) = targets.iter().zip(seen).find(|(_, seen)| seen.failed.is_some()) {
+        if let Some((target, _)) = targets.iter().zip(results).find(|(_, results)| results.failed.is_some()) {
             let mut chapter = Chapter::new("load", "Under load");
             chapter.skipped = Some(format!("{target} does not answer as it is"));
             return Ok(vec![chapter]);
         }
-        let load = Load { rate, lasts: self.lasts, limit };
+        let load = LoadOptions { rate, lasts: self.lasts, limit };
         let (mut asked, mut earlier) = (targets.to_vec(), Vec::new());
         match self.against.as_deref() {
             Some(url) if url.contains("://") => {
@@ -76,12 +77,12 @@ impl LoadArgs {
             None => {}
         }
         let bar = console.progress("blocks");
-        let measured = probe::load(&asked, &load, &|block| bar.set_position(block as u64));
+        let measured = block_on(probe::run_load(&asked, &load, &|block| bar.set_position(block as u64)));
         bar.finish_and_clear();
         let measured =
             measured.map_err(|error| Failure::internal(format!("no load can be made: {error}")))?;
-        let measured: Vec<Measured> =
-            measured.into_iter().map(|blocks| Measured::new(&load, blocks)).collect();
+        let measured: Vec<Measurement> =
+            measured.into_iter().map(|blocks| Measurement::new(&load, blocks)).collect();
         let (own, other) = measured.split_at(targets.len());
         let before = if other.is_empty() { &earlier } else { other };
         let mut chapters: Vec<Chapter> = (0..)
@@ -98,12 +99,12 @@ impl LoadArgs {
     }
 }
 
-fn read(path: &Path, wanted: usize) -> Result<Vec<Measured>, Failure> {
+fn read(path: &Path, wanted: usize) -> Result<Vec<Measurement>, Failure> {
     let shown = path.display();
     let text = files::read(path, REPORT_BYTES_MAX)?;
     let report = report::write::from_json(&text);
     let report = report.map_err(|error| Failure::usage(format!("{shown} is no report: {error}")))?;
-    let measured = Measured::read_all(&report);
+    let measured = Measurement::read_all(&report);
     if measured.len() == wanted {
         return Ok(measured);
     }

@@ -1,10 +1,11 @@
 //! `seaworthy probe --from`: the same questions, asked from inside the cluster.
 
 use crate::failure::Failure;
+use crate::runtime::block_on;
 use crate::sources::SourceArgs;
-use active_checks::{FOLDER, Options};
+use active_checks::{FILES_DIRECTORY, Options};
 use clap::Args;
-use probe::CARRIED;
+use probe::EXPORT_FILE;
 use report::{ProblemKind, Report};
 use std::time::Duration;
 
@@ -13,7 +14,7 @@ const START_MAX: Duration = Duration::from_mins(2);
 
 #[derive(Args, Debug)]
 #[command(next_help_heading = "From inside the cluster")]
-pub(super) struct InsideArgs {
+pub(super) struct RemoteArgs {
     /// Ask from a pod in this namespace, where a policy may forbid it
     #[arg(long, value_name = "NAMESPACE", conflicts_with_all = ["manifests", "against"])]
     from: Option<String>,
@@ -32,14 +33,14 @@ fn parse_label(text: &str) -> Result<(String, String), String> {
     Ok((key.to_owned(), value.to_owned()))
 }
 
-impl InsideArgs {
+impl RemoteArgs {
     /// Gives the namespace from which to ask, if there is one.
     pub(super) fn namespace(&self) -> Option<&str> {
         self.from.as_deref()
     }
 
     /// Lets a pod ask what stands in the files, and gives its report.
-    pub(super) fn ask(
+    pub(super) fn run(
         &self,
         namespace: &str,
         files: &[(String, Vec<u8>)],
@@ -47,14 +48,15 @@ impl InsideArgs {
         lasts: Duration,
         source: &SourceArgs,
     ) -> Result<Report, Failure> {
-        let probes = format!("{FOLDER}/{CARRIED}");
-        let words = ["probe", "--format", "json", "--targets-from", &probes].map(str::to_owned);
-        let words = [&words[..], &options].concat();
-        let options = Options { image: &self.image, limit: START_MAX.saturating_add(lasts) };
+        let probes = format!("{FILES_DIRECTORY}/{EXPORT_FILE}");
+        let arguments = ["probe", "--format", "json", "--targets-from", &probes].map(str::to_owned);
+        let arguments = [&arguments[..], &options].concat();
+        let options = Options { image: &self.image, step_timeout: START_MAX.saturating_add(lasts) };
         let could_not =
             |reason: String| Failure { kind: ProblemKind::CouldNotLook, ..Failure::usage(reason) };
-        let text = active_checks::run_in(&source.access(), namespace, &self.labels, options, &words, files)
-            .map_err(could_not)?;
+        let config = source.access();
+        let job = active_checks::run_remote_job(&config, namespace, &self.labels, options, &arguments, files);
+        let text = block_on(job).map_err(|error| could_not(error.to_string()))?;
         report::write::from_json(&text).map_err(|error| {
             let begin: String = text.chars().take(200).collect();
             could_not(format!("the pod in namespace {namespace} wrote no report ({error}): {begin}"))

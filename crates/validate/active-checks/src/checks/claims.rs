@@ -28,13 +28,13 @@ const CLAIMS_PER_POD_MAX: usize = 10;
 /// The room that must be left, in hundredths (`KubePersistentVolumeFillingUp` of kubernetes-mixin).
 const FREE_PERCENT_MIN: u64 = 3;
 
-
-
 /// Where claims are mounted: a namespace, a node and the user of the pod that has them.
 type MountGroup = (String, String, Option<i64>);
 
 async fn run(resources: &TestResources<'_>, mut results: CheckResults) -> CheckResults {
-    let listed = async { Ok::<_, ActiveCheckError>((resources.list(PODS, "").await?, resources.list(CLAIMS, "").await?)) };
+    let listed = async {
+        Ok::<_, ActiveCheckError>((resources.list(PODS, "").await?, resources.list(CLAIMS, "").await?))
+    };
     let (pods, claims) = match listed.await {
         Ok(listed) => listed,
         Err(error) => return results.fail(&error),
@@ -70,10 +70,11 @@ async fn run(resources: &TestResources<'_>, mut results: CheckResults) -> CheckR
                     evaluate(&mut results, namespace, directory, "reading does not end");
                 }
             }
-            Ok(text) => parse_lines(&text).for_each(|(directory, output)| evaluate(&mut results, namespace, directory, output)),
-            Err(error) => {
-                results.errors.push(format!("claims of namespace {namespace}: no pod beside them runs: {error}"))
-            }
+            Ok(text) => parse_lines(&text)
+                .for_each(|(directory, output)| evaluate(&mut results, namespace, directory, output)),
+            Err(error) => results
+                .errors
+                .push(format!("claims of namespace {namespace}: no pod beside them runs: {error}")),
         }
     }
     results
@@ -94,9 +95,11 @@ fn evaluate(results: &mut CheckResults, namespace: &str, directory: &str, output
         Some(_) => {}
         // The folder is there, and belongs to somebody else.
         None if output.contains("Permission denied") => {}
-        None => {
-            results.add_finding(Code::ACTIVE_CLAIM_UNREADABLE, claim, format!("it is mounted and cannot be read: {output}"))
-        }
+        None => results.add_finding(
+            Code::ACTIVE_CLAIM_UNREADABLE,
+            claim,
+            format!("it is mounted and cannot be read: {output}"),
+        ),
     }
 }
 

@@ -6,9 +6,9 @@ mod policies;
 mod rollout;
 mod volumes;
 
+use crate::error::ActiveCheckError;
 use crate::resources::{NODES, TestResources};
 use object::{ObjectExt, Value};
-use crate::error::ActiveCheckError;
 use report::{CheckResult, Code, Finding, ObjectRef, Rule};
 use std::pin::Pin;
 
@@ -36,8 +36,13 @@ pub static CHECKS: &[&Check] =
 impl Check {
     /// Does what it does.
     pub(crate) async fn run<'a>(&'static self, resources: &'a TestResources<'a>) -> CheckResult {
-        let results =
-            CheckResults { check: self, findings: Vec::new(), errors: Vec::new(), notes: Vec::new(), skipped: None };
+        let results = CheckResults {
+            check: self,
+            findings: Vec::new(),
+            errors: Vec::new(),
+            notes: Vec::new(),
+            skipped: None,
+        };
         let results = (self.run)(resources, results).await;
         let result = CheckResult::new(&format!("active-{}", self.name), self.layer, self.proves)
             .with_findings(results.findings)
@@ -70,7 +75,7 @@ impl CheckResults {
 
     /// Notes what could not be found out.
     fn fail(mut self, error: &ActiveCheckError) -> Self {
-self.errors.push(error.to_string());
+        self.errors.push(error.to_string());
         self
     }
 

@@ -1,12 +1,12 @@
 //! Whether pods start on each node and reach each other, a Service and the names of the cluster.
 
-use super::{Check, CheckResults, parse_lines, node, nodes};
+use super::{Check, CheckResults, node, nodes, parse_lines};
 use crate::canary::{OK, PORT, failed_in};
-use probe::Phase;
 use crate::pod::CanaryPod;
 use crate::resources::{SERVICES, TestResources};
 use futures_util::future::join_all;
 use object::{Value, value};
+use probe::Phase;
 use report::{Code, ObjectRef, Rule};
 use std::collections::BTreeMap;
 
@@ -16,10 +16,22 @@ pub(super) static CHECK: Check = Check {
     proves: "each node starts a pod; pods reach each other across nodes, a Service and the names of the cluster",
     makes: "two pods on each node, of at most 12 nodes, and a Service",
     rules: &[
-        Rule::new(Code::ACTIVE_POD_NOT_STARTED).matters("whatever is scheduled there waits, though the node says that it is ready", &["kubectl describe node, and the log of its kubelet, say more"]),
-        Rule::new(Code::ACTIVE_POD_UNREACHABLE).matters("some requests to a Service fail, depending on where both pods run", &["look at the network plugin on both nodes, at firewalls and routes between them"]),
-        Rule::new(Code::ACTIVE_SERVICE_UNREACHABLE).matters("pods are well, and whoever calls them by their Service fails", &["look at kube-proxy, or what stands in its place, on that node"]),
-        Rule::new(Code::ACTIVE_NAME_UNKNOWN).matters("nearly every program calls others by their names", &["look at the pods of the cluster's DNS, and at the way to them"]),
+        Rule::new(Code::ACTIVE_POD_NOT_STARTED).matters(
+            "whatever is scheduled there waits, though the node says that it is ready",
+            &["kubectl describe node, and the log of its kubelet, say more"],
+        ),
+        Rule::new(Code::ACTIVE_POD_UNREACHABLE).matters(
+            "some requests to a Service fail, depending on where both pods run",
+            &["look at the network plugin on both nodes, at firewalls and routes between them"],
+        ),
+        Rule::new(Code::ACTIVE_SERVICE_UNREACHABLE).matters(
+            "pods are well, and whoever calls them by their Service fails",
+            &["look at kube-proxy, or what stands in its place, on that node"],
+        ),
+        Rule::new(Code::ACTIVE_NAME_UNKNOWN).matters(
+            "nearly every program calls others by their names",
+            &["look at the pods of the cluster's DNS, and at the way to them"],
+        ),
     ],
     run: |resources, results| Box::pin(run(resources, results)),
 };
@@ -53,9 +65,11 @@ async fn run(resources: &TestResources<'_>, mut results: CheckResults) -> CheckR
             Ok(pod) => {
                 there.insert(url(&pod["status"]["podIP"], PORT), name);
             }
-            Err(error) => {
-                results.add_finding(Code::ACTIVE_POD_NOT_STARTED, node(name), format!("no pod becomes ready there: {error}"))
-            }
+            Err(error) => results.add_finding(
+                Code::ACTIVE_POD_NOT_STARTED,
+                node(name),
+                format!("no pod becomes ready there: {error}"),
+            ),
         }
     }
     if there.is_empty() {
@@ -72,7 +86,8 @@ async fn run(resources: &TestResources<'_>, mut results: CheckResults) -> CheckR
         (*name, resources.run_pod(&resources.namespace, &pod).await)
     }));
     // Who or what is not reached, from which nodes and why.
-    let (mut pods, mut services, mut names) = (BTreeMap::<&str, Failures<'_>>::new(), Failures::new(), Failures::new());
+    let (mut pods, mut services, mut names) =
+        (BTreeMap::<&str, Failures<'_>>::new(), Failures::new(), Failures::new());
     for (from, answer) in asked.await {
         let text = match answer {
             Ok(text) => text,
@@ -121,7 +136,13 @@ async fn run(resources: &TestResources<'_>, mut results: CheckResults) -> CheckR
 type Failures<'a> = BTreeMap<&'a str, String>;
 
 /// What fails on every node is one finding, about what all of them need.
-fn report_failures(results: &mut CheckResults, code: Code, failures: Failures<'_>, all: &[&str], needed: ObjectRef) {
+fn report_failures(
+    results: &mut CheckResults,
+    code: Code,
+    failures: Failures<'_>,
+    all: &[&str],
+    needed: ObjectRef,
+) {
     if failures.len() == all.len() && all.len() > 1 {
         let reason = failures.into_values().next().unwrap_or_default();
         return results.add_finding(code, needed, format!("on every node: {reason}"));

@@ -15,9 +15,18 @@ pub(super) static CHECK: Check = Check {
     proves: "NetworkPolicies deny what they must, in both directions, and nothing else",
     makes: "seven pods and two NetworkPolicies",
     rules: &[
-        Rule::new(Code::ACTIVE_POLICY_NOT_ENFORCED).matters("policies of this cluster are only written down: every pod reaches every other", &["the network plugin must know policies: Calico, Cilium and others do; flannel alone does not"]),
-        Rule::new(Code::ACTIVE_POLICY_UNKNOWN_HERE).matters("who adds one will believe to be protected", &["choose a network plugin that knows policies before you rely on them"]),
-        Rule::new(Code::ACTIVE_POLICY_BLOCKS_ALLOWED).matters("applications with policies lose connections that they need", &["look at the network plugin's agents on the nodes of both pods"]),
+        Rule::new(Code::ACTIVE_POLICY_NOT_ENFORCED).matters(
+            "policies of this cluster are only written down: every pod reaches every other",
+            &["the network plugin must know policies: Calico, Cilium and others do; flannel alone does not"],
+        ),
+        Rule::new(Code::ACTIVE_POLICY_UNKNOWN_HERE).matters(
+            "who adds one will believe to be protected",
+            &["choose a network plugin that knows policies before you rely on them"],
+        ),
+        Rule::new(Code::ACTIVE_POLICY_BLOCKS_ALLOWED).matters(
+            "applications with policies lose connections that they need",
+            &["look at the network plugin's agents on the nodes of both pods"],
+        ),
     ],
     run: |resources, results| Box::pin(run(resources, results)),
 };
@@ -45,12 +54,12 @@ async fn run(resources: &TestResources<'_>, mut results: CheckResults) -> CheckR
 
 async fn evaluate(resources: &TestResources<'_>, results: &mut CheckResults) -> Result<(), ActiveCheckError> {
     let are_used = !resources.list(POLICIES, "").await?.is_empty();
-    let servers =
-        ["guarded", "open"].map(async |name| resources.start_server(&CanaryPod::new(name, &["serve", name])).await);
+    let servers = ["guarded", "open"]
+        .map(async |name| resources.start_server(&CanaryPod::new(name, &["serve", name])).await);
     let mut urls = Vec::new();
     for started in join_all(servers).await {
         let pod = started.map_err(|error| ActiveCheckError::ServerPod(error.into()))?;
-urls.push(format!("http://{}:{PORT}/", host(&pod)));
+        urls.push(format!("http://{}:{PORT}/", host(&pod)));
     }
     let ask = async |name: &str, role: &str, question: String| {
         let pod = CanaryPod { role, ..CanaryPod::new(name, &["ask", &question]) };
@@ -64,7 +73,9 @@ urls.push(format!("http://{}:{PORT}/", host(&pod)));
     let before = before.map(async |(name, role, url)| ask(name, role, format!("reach={url}")).await);
     for answer in join_all(before).await {
         let reason = answer?;
-if reason != OK { return Err(ActiveCheckError::NoConnectivity { reason }); }
+        if reason != OK {
+            return Err(ActiveCheckError::NoConnectivity { reason });
+        }
     }
     for policy in policies() {
         resources.create_in_namespace(POLICIES, policy).await?;

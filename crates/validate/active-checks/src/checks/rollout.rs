@@ -11,7 +11,10 @@ pub(super) static CHECK: Check = Check {
     layer: "compute",
     proves: "a Deployment becomes available, is rolled out again and scaled",
     makes: "a Deployment of two pods, later three",
-    rules: &[Rule::new(Code::ACTIVE_ROLLOUT_STUCK).matters("releases, repairs and autoscaling all wait in the same place", &["look at the controller manager and the scheduler, and at quotas and webhooks that refuse pods"])],
+    rules: &[Rule::new(Code::ACTIVE_ROLLOUT_STUCK).matters(
+        "releases, repairs and autoscaling all wait in the same place",
+        &["look at the controller manager and the scheduler, and at quotas and webhooks that refuse pods"],
+    )],
     run: |resources, results| Box::pin(run(resources, results)),
 };
 
@@ -47,7 +50,11 @@ async fn run(resources: &TestResources<'_>, mut results: CheckResults) -> CheckR
             let conditions = last["status"]["conditions"].items().iter();
             let output: Vec<&str> = conditions.map(|condition| condition["message"].str()).collect();
             let title = format!("a Deployment does not {step}: {}", output.join(" "));
-            results.add_finding(Code::ACTIVE_ROLLOUT_STUCK, ObjectRef::new("apps/v1", "Deployment", "", NAME), title);
+            results.add_finding(
+                Code::ACTIVE_ROLLOUT_STUCK,
+                ObjectRef::new("apps/v1", "Deployment", "", NAME),
+                title,
+            );
             return results;
         }
     }

@@ -48,8 +48,8 @@ async fn run(resources: &TestResources<'_>, mut results: CheckResults) -> CheckR
     for (class, outcome) in join_all(tried).await {
         match outcome {
             Ok(None) => {}
-Err(error) => results.errors.push(error.to_string()),
-Ok(Some((code, reason))) => {
+            Err(error) => results.errors.push(error.to_string()),
+            Ok(Some((code, reason))) => {
                 let object = ObjectRef::new("storage.k8s.io/v1", "StorageClass", "", class);
                 results.add_finding(code, object, reason);
             }
@@ -59,7 +59,11 @@ Ok(Some((code, reason))) => {
 }
 
 /// Writes into a new volume and reads it in another pod; gives the code of what is wrong, or none if that is unknown.
-async fn write_and_read(resources: &TestResources<'_>, nth: usize, class: &str) -> Result<Option<(Code, String)>, ActiveCheckError> {
+async fn write_and_read(
+    resources: &TestResources<'_>,
+    nth: usize,
+    class: &str,
+) -> Result<Option<(Code, String)>, ActiveCheckError> {
     let claim = format!("volume-{nth}");
     let object = value!({
         "apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": claim.as_str()},
@@ -84,19 +88,34 @@ async fn write_and_read(resources: &TestResources<'_>, nth: usize, class: &str) 
         };
         if let Some(volume) = volumes.iter().find(is_own) {
             let given = resources.release_volume(volume).await;
-            given.map_err(|error| ActiveCheckError::VolumeRetained { name: volume.name().to_owned(), source: error.into() })?;
+            given.map_err(|error| ActiveCheckError::VolumeRetained {
+                name: volume.name().to_owned(),
+                source: error.into(),
+            })?;
         }
     }
     match written.as_deref().map(str::trim) {
         Ok(OK) => {}
-        Ok(output) => return Ok(Some((Code::ACTIVE_VOLUME_NOT_WRITTEN, format!("a new volume takes no data: {output}")))),
+        Ok(output) => {
+            return Ok(Some((
+                Code::ACTIVE_VOLUME_NOT_WRITTEN,
+                format!("a new volume takes no data: {output}"),
+            )));
+        }
         Err(error) => {
-            return Ok(Some((Code::ACTIVE_VOLUME_NOT_MADE, format!("a pod with a new claim does not run: {error}"))));
+            return Ok(Some((
+                Code::ACTIVE_VOLUME_NOT_MADE,
+                format!("a pod with a new claim does not run: {error}"),
+            )));
         }
     }
     match ran("reads", &["read", &directory]).await.as_deref().map(str::trim) {
         Ok(output) if output == text => Ok(None),
-        Ok(output) => Ok(Some((Code::ACTIVE_VOLUME_LOST, format!("the next pod reads {output:?}, not {text:?}")))),
-        Err(error) => Ok(Some((Code::ACTIVE_VOLUME_LOST, format!("the next pod does not run with the claim: {error}")))),
+        Ok(output) => {
+            Ok(Some((Code::ACTIVE_VOLUME_LOST, format!("the next pod reads {output:?}, not {text:?}"))))
+        }
+        Err(error) => {
+            Ok(Some((Code::ACTIVE_VOLUME_LOST, format!("the next pod does not run with the claim: {error}"))))
+        }
     }
 }

@@ -16,7 +16,14 @@ fn the_list_of_active_checks_is_up_to_date() {
     }
     page.push_str("\n| finding | at worst | says | what to do |\n|---|---|---|---|\n");
     for rule in CHECKS.iter().flat_map(|check| check.rules) {
-        let _ = writeln!(page, "| `{}` | {} | {} | {} |", rule.code, rule.code.outcome(), rule.code.meaning(), rule.remedy.join(" "));
+        let _ = writeln!(
+            page,
+            "| `{}` | {} | {} | {} |",
+            rule.code,
+            rule.code.outcome(),
+            rule.code.meaning(),
+            rule.remedy.join(" ")
+        );
     }
     testkit::expect_file(env!("CARGO_MANIFEST_DIR"), "../../../docs/ACTIVE-CHECKS.md", &page);
 }

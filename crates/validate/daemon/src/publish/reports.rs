@@ -1,9 +1,9 @@
 //! A report as the contents of OpenReports (<https://openreports.io>), within a budget: reports have filled etcd elsewhere
 //! (aquasecurity/trivy-operator#2335). Summaries count all results, also those that are left out.
 
-use crate::history::{checks_of, shortened};
+use crate::history::{checks_of, truncated};
 use object::{Key, ObjectExt, Time, Value, json, value};
-use report::{CheckResult, Finding, ObjectRef, Outcome, Report};
+use report::{CheckResult, Code, Finding, ObjectRef, Outcome, Report};
 use std::collections::{BTreeMap, BTreeSet};
 
 const BYTES_MAX: usize = 5 << 20;
@@ -13,7 +13,7 @@ const RESULTS_MAX: usize = 200;
 const REPORTS_MAX: usize = 500;
 /// What a stored Report takes beside its results, managed fields included.
 const HEAD_BYTES: usize = 2 << 10;
-const LETTERS_MAX: usize = 500;
+const CHARS_MAX: usize = 500;
 
 /// Gives the contents of Reports by their namespaces; that of the ClusterReport has none. Results of the Reports `before` stay
 /// as long as their check cannot look.
@@ -34,7 +34,7 @@ pub(super) fn of(report: &Report, before: &[&Value]) -> BTreeMap<String, Value> 
         for lacking in &check.not_given {
             let message =
                 format!("{} were not read, so what depends on them was not judged", lacking.resource);
-            let finding = Finding::new("NOT_JUDGED", Outcome::Skip, ObjectRef::default(), message)
+            let finding = Finding::new(Code::NOT_JUDGED, Outcome::Skip, ObjectRef::default(), message)
                 .about([check.name.as_str(), &lacking.resource]);
             all.push(("", result(check, &finding, &finding.object)));
         }
@@ -52,18 +52,18 @@ pub(super) fn of(report: &Report, before: &[&Value]) -> BTreeMap<String, Value> 
     all.sort_by_cached_key(|(_, result)| {
         ["error", "skip", "fail", "warn"].iter().position(|of| *of == result["result"].str())
     });
-    let mut places: BTreeMap<&str, Vec<Value>> = BTreeMap::from([("", Vec::new())]);
+    let mut groups: BTreeMap<&str, Vec<Value>> = BTreeMap::from([("", Vec::new())]);
     for (namespace, result) in all {
-        let has_room = places.len() < REPORTS_MAX || places.contains_key(namespace);
-        places.entry(if has_room { namespace } else { "" }).or_default().push(result);
+        let has_room = groups.len() < REPORTS_MAX || groups.contains_key(namespace);
+        groups.entry(if has_room { namespace } else { "" }).or_default().push(result);
     }
     // The small ones first: what they do not need of their share is left to the others.
-    let mut places = Vec::from_iter(places);
-    places.sort_by_key(|(_, found)| found.len());
+    let mut groups = Vec::from_iter(groups);
+    groups.sort_by_key(|(_, found)| found.len());
     let (mut left, mut contents) = (BYTES_MAX, BTreeMap::new());
-    for (at, (namespace, found)) in places.iter().enumerate() {
+    for (at, (namespace, found)) in groups.iter().enumerate() {
         let (share, mut bytes, mut results) =
-            ((left / (places.len() - at)).min(REPORT_BYTES_MAX), HEAD_BYTES, Vec::new());
+            ((left / (groups.len() - at)).min(REPORT_BYTES_MAX), HEAD_BYTES, Vec::new());
         for result in found.iter().take(RESULTS_MAX).cloned() {
             let size = stored_size(&result);
             if bytes + size > share {
@@ -112,8 +112,8 @@ fn result(check: &CheckResult, finding: &Finding, object: &ObjectRef) -> Value {
     let severity = if finding.outcome == Outcome::Fail { "high" } else { "medium" };
     let mut result = value!({
         "source": "seaworthy", "category": check.layer.as_str(), "policy": check.name.as_str(), "rule": finding.code.as_str(),
-        "result": finding.outcome.as_str(), "severity": severity, "message": shortened(&finding.title, LETTERS_MAX),
-        "properties": {"identity": finding.identity.as_str(), "remedy": shortened(&finding.remedy.join("\n"), LETTERS_MAX)},
+        "result": finding.outcome.as_str(), "severity": severity, "message": truncated(&finding.title, CHARS_MAX),
+        "properties": {"identity": finding.identity.as_str(), "remedy": truncated(&finding.remedy.join("\n"), CHARS_MAX)},
     });
     if !object.name.is_empty() {
         result.set(&["resources"], object::to_value(object).into_iter().collect::<Value>());
@@ -146,9 +146,10 @@ mod tests {
     #[test]
     fn a_finding_stands_once_in_each_namespace_that_it_affects() {
         let claim = |(namespace, name)| ObjectRef::new("v1", "PersistentVolumeClaim", namespace, name);
-        let finding = Finding::new("CLAIM_DRIVER_MISSING", Outcome::Fail, claim(("bank", "a")), "pending")
-            .affecting([("bank", "a"), ("shop", "b"), ("shop", "c")].map(claim))
-            .affecting([ObjectRef::new("storage.k8s.io/v1", "StorageClass", "", "fast")]);
+        let finding =
+            Finding::new(Code::CLAIM_DRIVER_MISSING, Outcome::Fail, claim(("bank", "a")), "pending")
+                .affecting([("bank", "a"), ("shop", "b"), ("shop", "c")].map(claim))
+                .affecting([ObjectRef::new("storage.k8s.io/v1", "StorageClass", "", "fast")]);
         let mut draft = Draft::new("check", Source::default());
         let check = CheckResult::new("volumes", "storage", "").with_findings([finding]);
         draft.chapters.push(Chapter::of_checks("check", "", [check]));
@@ -165,7 +166,7 @@ mod tests {
             let finding = |at: usize| {
                 let pod =
                     ObjectRef::new("v1", "Pod", &format!("team-{}", at % namespaces), &format!("pod-{at}"));
-                Finding::new("POD_CRASH_LOOP", Outcome::Fail, pod, "ü".repeat(900))
+                Finding::new(Code::POD_CRASH_LOOP, Outcome::Fail, pod, "ü".repeat(900))
                     .remedy("look ".repeat(200))
             };
             let check = CheckResult::new("pod-health", "compute", "").with_findings((0..10_000).map(finding));

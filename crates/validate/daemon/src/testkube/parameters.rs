@@ -1,6 +1,7 @@
 //! What a `TestTrigger` hands to its workflows.
 
-use crate::task::Piece;
+use super::error::TestkubeError;
+use crate::task::TemplatePart;
 use api_formats::JsonPath;
 use object::Value;
 use regex::Regex;
@@ -10,27 +11,25 @@ use std::sync::LazyLock;
 static INDEX: LazyLock<Regex> =
     LazyLock::new(|| Regex::new(r"\(?index +([\w.]+) +(\d+)\)?").expect("it is a pattern"));
 
-pub(super) fn read(spec: &Value) -> Result<Vec<(String, Vec<Piece>)>, String> {
+pub(super) fn read(spec: &Value) -> Result<Vec<(String, Vec<TemplatePart>)>, TestkubeError> {
     let event =
         spec["event"].as_str().filter(|event| !event.starts_with("deployment-")).unwrap_or("modified");
     let own = [
-        ("RESOURCE", Piece::Resource),
-        ("NAME", Piece::field(".metadata.name")),
-        ("NAMESPACE", Piece::field(".metadata.namespace")),
-        ("EVENT_TYPE", Piece::Text(event.to_owned())),
+        ("RESOURCE", TemplatePart::Resource),
+        ("NAME", TemplatePart::field(".metadata.name")),
+        ("NAMESPACE", TemplatePart::field(".metadata.namespace")),
+        ("EVENT_TYPE", TemplatePart::Text(event.to_owned())),
     ];
     let mut all = Vec::from(own.map(|(name, piece)| (format!("WATCHER_EVENT_{name}"), vec![piece])));
     for (name, value) in spec["actionParameters"]["config"].entries() {
         let (name, text) = (name.as_str(), crate::trigger::plain(value));
-        let wrong = || {
-            format!("the parameter {name} can only name fields; write it as in jsonpath={{.metadata.name}}")
-        };
+        let wrong = || TestkubeError::UnsupportedParameter { name: name.to_owned() };
         all.push((name.to_owned(), pieces(&text).ok_or_else(wrong)?));
     }
     Ok(all)
 }
 
-fn pieces(text: &str) -> Option<Vec<Piece>> {
+fn pieces(text: &str) -> Option<Vec<TemplatePart>> {
     let (mut rest, open, close) =
         text.strip_prefix("jsonpath=").map_or((text, "{{", "}}"), |rest| (rest, "{", "}"));
     let mut pieces = Vec::new();
@@ -42,10 +41,10 @@ fn pieces(text: &str) -> Option<Vec<Piece>> {
             of_template(field.trim())?
         };
         let path = JsonPath::parse(&path).filter(|_| path.starts_with('.'))?;
-        pieces.extend([Piece::Text(before.to_owned()), Piece::Field(path)]);
+        pieces.extend([TemplatePart::Text(before.to_owned()), TemplatePart::Field(path)]);
         rest = after;
     }
-    pieces.push(Piece::Text(rest.to_owned()));
+    pieces.push(TemplatePart::Text(rest.to_owned()));
     Some(pieces)
 }
 

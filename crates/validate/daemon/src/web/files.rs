@@ -2,7 +2,7 @@
 //! served in a sandbox, and no link leads out of their folder.
 
 use super::page::{Block, Item, ROWS, text};
-use super::{Answer, HTML, Refusal, TEXT, Visit, body, missing, runs};
+use super::{ErrorResponse, HTML, RequestContext, TEXT, WebResult, body, not_found, runs};
 use crate::queue::Run;
 use crate::runner::{FILES, OUTPUT, REPORT, read_report};
 use http::header::CONTENT_SECURITY_POLICY;
@@ -34,14 +34,14 @@ pub(super) fn tail(path: &Path) -> std::io::Result<String> {
 }
 
 /// Gives the paths of the files in a folder and below it.
-pub(super) fn below(folder: &Path) -> Vec<String> {
-    let (mut folders, mut files, mut left) = (vec![String::new()], Vec::new(), ENTRIES_MAX);
-    while let Some(way) = folders.pop() {
-        for entry in folder.join(&way).read_dir().into_iter().flatten().flatten().take(left) {
+pub(super) fn below(directory: &Path) -> Vec<String> {
+    let (mut directories, mut files, mut left) = (vec![String::new()], Vec::new(), ENTRIES_MAX);
+    while let Some(way) = directories.pop() {
+        for entry in directory.join(&way).read_dir().into_iter().flatten().flatten().take(left) {
             left -= 1;
             let path = format!("{way}{}", entry.file_name().to_string_lossy());
             match entry.file_type() {
-                Ok(kind) if kind.is_dir() => folders.push(path + "/"),
+                Ok(kind) if kind.is_dir() => directories.push(path + "/"),
                 Ok(kind) if kind.is_file() => files.push(path),
                 _ => {}
             }
@@ -52,29 +52,31 @@ pub(super) fn below(folder: &Path) -> Vec<String> {
 }
 
 pub(super) fn link(root: &str, path: &str) -> Item {
-    text(path)
-        .link(path.split('/').fold(root.to_owned(), |link, part| format!("{link}/{}", source::escape(part))))
+    text(path).link(
+        path.split('/').fold(root.to_owned(), |link, part| format!("{link}/{}", host::url::escape(part))),
+    )
 }
 
 fn is_page(path: &str) -> bool {
     Path::new(path).extension().is_some_and(|extension| extension == "html")
 }
 
-fn sandboxed(media_type: &'static str, bytes: Vec<u8>) -> Answer {
-    let mut answer = body(media_type, bytes)?;
+fn sandboxed(media_type: &'static str, bytes: Vec<u8>) -> WebResult {
+    let mut response = body(media_type, bytes)?;
     let policy = "sandbox; default-src 'none'; style-src 'unsafe-inline'; img-src data:";
-    answer.headers_mut().insert(CONTENT_SECURITY_POLICY, HeaderValue::from_static(policy));
-    Ok(answer)
+    response.headers_mut().insert(CONTENT_SECURITY_POLICY, HeaderValue::from_static(policy));
+    Ok(response)
 }
 
-fn file(folder: &Path, path: &str) -> Answer {
-    let found = folder.canonicalize().and_then(|folder| Ok((folder.join(path).canonicalize()?, folder)));
+fn file(directory: &Path, path: &str) -> WebResult {
+    let found =
+        directory.canonicalize().and_then(|directory| Ok((directory.join(path).canonicalize()?, directory)));
     let (path, _) = found
         .ok()
-        .filter(|(path, folder)| path.starts_with(folder) && path.is_file())
-        .ok_or_else(|| missing("file"))?;
+        .filter(|(path, directory)| path.starts_with(directory) && path.is_file())
+        .ok_or_else(|| not_found("file"))?;
     if path.metadata()?.len() > FILE_BYTES_MAX {
-        return Err(Refusal(
+        return Err(ErrorResponse(
             StatusCode::FORBIDDEN,
             format!("It has more than {FILE_BYTES_MAX} bytes. Take it from the server's disk."),
         ));
@@ -84,47 +86,47 @@ fn file(folder: &Path, path: &str) -> Answer {
     sandboxed(known.map_or(TEXT, |(_, media_type)| media_type), std::fs::read(path)?)
 }
 
-impl Visit<'_> {
-    pub(super) async fn file_of_run(&self, id: &str, path: &[&str]) -> Answer {
+impl RequestContext<'_> {
+    pub(super) async fn file_of_run(&self, id: &str, path: &[&str]) -> WebResult {
         /// One report at a time is in memory.
         static WRITING: Mutex<()> = Mutex::const_new(());
-        let folder = self.site.runs.join(self.find_run(id)?.id.to_string());
+        let directory = self.server.runs.join(self.find_run(id)?.id.to_string());
         match path {
-            [name @ (REPORT | OUTPUT)] => file(&folder, name),
-            [FILES, path @ ..] => file(&folder.join(FILES), &path.join("/")),
+            [name @ (REPORT | OUTPUT)] => file(&directory, name),
+            [FILES, path @ ..] => file(&directory.join(FILES), &path.join("/")),
             ["report.html"] => {
                 let turn = WRITING.lock().await;
-                let write = move || (read_report(&folder).map(|report| report::write::html(&report)), turn).0;
+                let write =
+                    move || (read_report(&directory).map(|report| report::write::html(&report)), turn).0;
                 sandboxed(
                     HTML,
-                    tokio::task::spawn_blocking(write).await?.map_err(|_| missing("report"))??.into_bytes(),
+                    tokio::task::spawn_blocking(write).await?.map_err(|_| not_found("report"))??.into_bytes(),
                 )
             }
-            _ => Err(missing("file")),
+            _ => Err(not_found("file")),
         }
     }
 
-    pub(super) fn file_of_pages(&self, at: &str, path: &[&str]) -> Answer {
-        let (folder, path) = (at.parse().ok().and_then(|at: usize| self.site.pages.get(at)), path.join("/"));
-        file(folder.filter(|_| is_page(&path)).ok_or_else(|| missing("file"))?, &path)
+    pub(super) fn file_of_pages(&self, at: &str, path: &[&str]) -> WebResult {
+        let (directory, path) =
+            (at.parse().ok().and_then(|at: usize| self.server.pages.get(at)), path.join("/"));
+        file(directory.filter(|_| is_page(&path)).ok_or_else(|| not_found("file"))?, &path)
     }
 
-    pub(super) fn rehearsals(&self) -> Answer {
+    pub(super) fn rehearsals(&self) -> WebResult {
         let sql = "SELECT * FROM runs WHERE command IN ('rehearse', 'trial', 'simulate', 'explore') ORDER BY id DESC LIMIT ?";
-        let made = self.site.engine.store.rows::<Run>(sql, &[&ROWS])?;
+        let made = self.server.engine.store.rows::<Run>(sql, &[&ROWS])?;
         let searches = made.iter().filter(|run| run.command == "explore").map(|Run { id, task, .. }| {
             let from = text(format!("{task} #{id}")).link(format!("/runs/{id}"));
-            (self.site.runs.join(id.to_string()).join(FILES), format!("/runs/{id}/{FILES}"), from)
+            (self.server.runs.join(id.to_string()).join(FILES), format!("/runs/{id}/{FILES}"), from)
         });
-        let given = self
-            .site
-            .pages
-            .iter()
-            .enumerate()
-            .map(|(at, folder)| (folder.clone(), format!("/pages/{at}"), text(folder.display())));
+        let given =
+            self.server.pages.iter().enumerate().map(|(at, directory)| {
+                (directory.clone(), format!("/pages/{at}"), text(directory.display()))
+            });
         let mut rows = Vec::new();
-        for (folder, root, from) in searches.chain(given) {
-            let pages = below(&folder)
+        for (directory, root, from) in searches.chain(given) {
+            let pages = below(&directory)
                 .into_iter()
                 .filter(|path| is_page(path) && (path.contains('/') || from.link.is_empty()));
             rows.extend(pages.map(|path| {

@@ -1,12 +1,12 @@
 //! The overview with its matrix, and findings with their history.
 
 use super::page::{Block, Item, ROWS, badge, task, text, time};
-use super::{Answer, Visit, missing};
-use crate::history::Entry;
-use crate::store::Stored;
+use super::{RequestContext, WebResult, not_found};
+use crate::history::FindingRow;
+use crate::store::DbResult;
+use host::url::escape;
 use report::write::{STAGES, matrix};
 use report::{CheckResult, Finding, ObjectRef, Outcome, plural};
-use source::escape;
 
 /// What `state` may ask for.
 const STATES: [(&str, &str); 4] = [
@@ -18,7 +18,7 @@ const STATES: [(&str, &str); 4] = [
 
 const WORST_FIRST: &str = "gone DESC, standing != 'counted', outcome != 'fail', outcome, first_run DESC, id";
 
-impl Entry {
+impl FindingRow {
     fn state(&self) -> Item {
         let state = if self.gone.is_some() {
             "gone"
@@ -36,8 +36,8 @@ impl Entry {
     }
 }
 
-pub(super) fn table(entries: &[Entry], empty: &str) -> Block {
-    let row = |of: &Entry| {
+pub(super) fn table(entries: &[FindingRow], empty: &str) -> Block {
+    let row = |of: &FindingRow| {
         let finding = text(&of.subject).link(format!("/findings/{}", of.id)).detail(&of.title);
         let check = text(&of.code).class("code").detail(format!("{}, task {}", of.check_name, of.task));
         vec![finding, badge(&of.outcome), of.state(), check, time(of.gone.or(Some(of.first_seen)))]
@@ -49,9 +49,9 @@ pub(super) fn table(entries: &[Entry], empty: &str) -> Block {
     )
 }
 
-impl Visit<'_> {
-    pub(super) fn overview(&self) -> Answer {
-        let (engine, store) = (&self.site.engine, &self.site.engine.store);
+impl RequestContext<'_> {
+    pub(super) fn overview(&self) -> WebResult {
+        let (engine, store) = (&self.server.engine, &self.server.engine.store);
         let sql = "SELECT count(DISTINCT identity) FROM shown_findings WHERE gone IS NULL AND standing = 'counted' AND outcome = ?";
         let count = |outcome: &str| store.number(sql, &[&outcome]).map(|count| count as usize);
         let problems: Vec<_> = engine
@@ -92,8 +92,8 @@ impl Visit<'_> {
         self.page(&title, &sections)
     }
 
-    fn matrix(&self) -> Stored<Option<Block>> {
-        let (store, mut checks) = (&self.site.engine.store, Vec::new());
+    fn matrix(&self) -> DbResult<Option<Block>> {
+        let (store, mut checks) = (&self.server.engine.store, Vec::new());
         let sql = "SELECT name, layer, group_concat(DISTINCT stages), max(errors), min(outcome = 'skip') FROM shown_checks
                    WHERE stages != '' AND layer != '' GROUP BY layer, name";
         for (name, layer, stages, has_errors, is_skipped) in
@@ -131,8 +131,8 @@ impl Visit<'_> {
         }))
     }
 
-    pub(super) fn findings(&self) -> Answer {
-        let store = &self.site.engine.store;
+    pub(super) fn findings(&self) -> WebResult {
+        let store = &self.server.engine.store;
         let [state, words, layer, stage] = ["state", "q", "layer", "stage"].map(|name| self.field(name));
         let (state, chosen) = STATES.into_iter().find(|(name, _)| *name == state).unwrap_or(STATES[0]);
         let from = "FROM shown_findings WHERE (?1 = '' OR instr(lower(concat_ws(' ', task, check_name, code, namespace, subject, title)), lower(?1)))
@@ -164,12 +164,12 @@ impl Visit<'_> {
         )
     }
 
-    pub(super) fn finding(&self, id: &str) -> Answer {
-        let store = &self.site.engine.store;
+    pub(super) fn finding(&self, id: &str) -> WebResult {
+        let store = &self.server.engine.store;
         let entry = store
-            .rows::<Entry>("SELECT * FROM findings WHERE id = ?", &[&id])?
+            .rows::<FindingRow>("SELECT * FROM findings WHERE id = ?", &[&id])?
             .pop()
-            .ok_or_else(|| missing("finding"))?;
+            .ok_or_else(|| not_found("finding"))?;
         let facts = vec![
             ("What", text(&entry.title)),
             ("Severity", badge(&entry.outcome)),
@@ -185,7 +185,7 @@ impl Visit<'_> {
             Ok(Some(cause)) if seconds.is_some() => time(seconds).link(format!("/runs/{run}")).detail(cause),
             _ => time(seconds),
         };
-        let row = |of: &Entry| {
+        let row = |of: &FindingRow| {
             let last = if of.gone.is_some() {
                 time(Some(of.last_seen))
             } else {

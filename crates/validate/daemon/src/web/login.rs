@@ -1,7 +1,8 @@
 //! Who may look, and who may start and stop runs. A cookie holds the end of its session, signed by the token: it outlasts a
 //! restart, and ends when the token is changed.
 
-use super::{Answer, Refusal, Visit, redirect};
+use super::{ErrorResponse, RequestContext, WebResult, redirect};
+use crate::server::ServeError;
 use http::header::{AUTHORIZATION, COOKIE, SET_COOKIE};
 use http::{HeaderMap, StatusCode};
 use object::sha256::{hex, sha256};
@@ -9,7 +10,7 @@ use redact::Secret;
 use ring::hmac;
 
 const SESSION_SECONDS: i64 = 12 * 3_600;
-const TOKEN_LETTERS_MIN: usize = 16;
+const TOKEN_CHARS_MIN: usize = 16;
 
 /// Each token, with whether it may change anything.
 pub(crate) struct Tokens(Vec<(Secret, bool)>);
@@ -30,12 +31,10 @@ fn signed(token: &Secret, text: &str) -> String {
 }
 
 impl Tokens {
-    pub(crate) fn new(reader: Secret, admin: Option<Secret>) -> Result<Self, String> {
+    pub(crate) fn new(reader: Secret, admin: Option<Secret>) -> Result<Self, ServeError> {
         let tokens: Vec<_> = admin.map(|token| (token, true)).into_iter().chain([(reader, false)]).collect();
-        if tokens.iter().any(|(token, _)| token.expose().len() < TOKEN_LETTERS_MIN) {
-            return Err(format!(
-                "a token needs {TOKEN_LETTERS_MIN} characters or more; openssl rand -hex 32 makes one"
-            ));
+        if tokens.iter().any(|(token, _)| token.expose().len() < TOKEN_CHARS_MIN) {
+            return Err(ServeError::TokenTooShort { chars_min: TOKEN_CHARS_MIN });
         }
         Ok(Self(tokens))
     }
@@ -60,11 +59,11 @@ impl Tokens {
     }
 }
 
-impl Visit<'_> {
-    pub(super) fn log_in(&self) -> Answer {
-        let wrong = || Refusal(StatusCode::UNAUTHORIZED, "That is not the token.".to_owned());
-        let (token, _) = self.site.tokens.find(&self.field("token")).ok_or_else(wrong)?;
-        let (end, next) = ((self.site.engine.now() + SESSION_SECONDS).to_string(), self.field("next"));
+impl RequestContext<'_> {
+    pub(super) fn log_in(&self) -> WebResult {
+        let wrong = || ErrorResponse(StatusCode::UNAUTHORIZED, "That is not the token.".to_owned());
+        let (token, _) = self.server.tokens.find(&self.field("token")).ok_or_else(wrong)?;
+        let (end, next) = ((self.server.engine.now() + SESSION_SECONDS).to_string(), self.field("next"));
         let is_here = next.starts_with('/')
             && !next.starts_with("//")
             && next.chars().all(|c| c.is_ascii_graphic() && c != '\\');
@@ -75,20 +74,20 @@ impl Visit<'_> {
         )
     }
 
-    pub(super) fn log_out(&self) -> Answer {
+    pub(super) fn log_out(&self) -> WebResult {
         self.set_cookie("/", "", 0)
     }
 
-    fn set_cookie(&self, next: &str, value: &str, seconds: i64) -> Answer {
+    fn set_cookie(&self, next: &str, value: &str, seconds: i64) -> WebResult {
         let is_secure = self.head.headers.get("x-forwarded-proto").is_some_and(|scheme| scheme == "https");
         let secure = if is_secure { "; Secure" } else { "" };
-        let mut answer = redirect(next)?;
+        let mut response = redirect(next)?;
         let cookie = format!("seaworthy={value}; Max-Age={seconds}; Path=/; HttpOnly; SameSite=Lax{secure}");
-        answer.headers_mut().insert(SET_COOKIE, cookie.parse()?);
-        Ok(answer)
+        response.headers_mut().insert(SET_COOKIE, cookie.parse()?);
+        Ok(response)
     }
 
-    pub(super) fn may_change(&self) -> Result<(), Refusal> {
+    pub(super) fn require_admin(&self) -> Result<(), ErrorResponse> {
         let why = match self.user.as_ref().filter(|user| user.is_admin) {
             None => "This token only reads. Runs are started and stopped with the one of --admin-token.",
             Some(user) if !is_same(&user.proof, &self.field("proof")) => {
@@ -96,6 +95,6 @@ impl Visit<'_> {
             }
             Some(_) => return Ok(()),
         };
-        Err(Refusal(StatusCode::FORBIDDEN, why.to_owned()))
+        Err(ErrorResponse(StatusCode::FORBIDDEN, why.to_owned()))
     }
 }

@@ -27,12 +27,12 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::net::TcpListener;
 use tokio::sync::Semaphore;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 const CONNECTIONS_MAX: usize = 256;
 const FORM_BYTES_MAX: usize = 16 << 10;
-const REQUEST_MAX: Duration = Duration::from_secs(10);
-const CONNECTION_MAX: Duration = Duration::from_mins(5);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
+const CONNECTION_TIMEOUT: Duration = Duration::from_mins(5);
 
 const HTML: &str = "text/html; charset=utf-8";
 const TEXT: &str = "text/plain; charset=utf-8";
@@ -48,7 +48,7 @@ const HEADERS: [(&str, &str); 4] = [
     ("cache-control", "no-store"),
 ];
 
-pub(crate) struct Site {
+pub(crate) struct WebServer {
     pub engine: Rc<Engine>,
     pub tokens: Tokens,
     /// Holds a folder for each run.
@@ -58,8 +58,8 @@ pub(crate) struct Site {
 }
 
 /// One request.
-struct Visit<'a> {
-    site: &'a Site,
+struct RequestContext<'a> {
+    server: &'a WebServer,
     head: &'a Parts,
     /// The query, or the body of a form.
     form: &'a str,
@@ -67,29 +67,29 @@ struct Visit<'a> {
 }
 
 /// Why a request gets no page.
-struct Refusal(StatusCode, String);
+struct ErrorResponse(StatusCode, String);
 
-impl<E: std::error::Error> From<E> for Refusal {
+impl<E: std::error::Error> From<E> for ErrorResponse {
     fn from(error: E) -> Self {
         Self(StatusCode::INTERNAL_SERVER_ERROR, format!("The state could not be read: {error}."))
     }
 }
 
-type Answer = Result<Response<Full<Bytes>>, Refusal>;
+type WebResult = Result<Response<Full<Bytes>>, ErrorResponse>;
 
-fn missing(what: &str) -> Refusal {
-    Refusal(StatusCode::NOT_FOUND, format!("There is no such {what}, or it is not kept any more."))
+fn not_found(what: &str) -> ErrorResponse {
+    ErrorResponse(StatusCode::NOT_FOUND, format!("There is no such {what}, or it is not kept any more."))
 }
 
-fn body(media_type: &'static str, bytes: impl Into<Bytes>) -> Answer {
+fn body(media_type: &'static str, bytes: impl Into<Bytes>) -> WebResult {
     Ok(Response::builder().header(CONTENT_TYPE, media_type).body(Full::new(bytes.into()))?)
 }
 
-fn redirect(to: &str) -> Answer {
+fn redirect(to: &str) -> WebResult {
     Ok(Response::builder().status(StatusCode::SEE_OTHER).header(LOCATION, to).body(Full::default())?)
 }
 
-impl Site {
+impl WebServer {
     pub(crate) async fn serve(self: Rc<Self>, listener: TcpListener) {
         let room = Arc::new(Semaphore::new(CONNECTIONS_MAX));
         loop {
@@ -98,58 +98,64 @@ impl Site {
                 sleep(Duration::from_millis(100)).await;
                 continue;
             };
-            let site = self.clone();
+            let server = self.clone();
             tokio::task::spawn_local(async move {
-                let service = service_fn(|request| async { Ok::<_, Infallible>(site.answer(request).await) });
+                let service =
+                    service_fn(|request| async { Ok::<_, Infallible>(server.response(request).await) });
                 let mut builder = http1::Builder::new();
-                builder.timer(TokioTimer::new()).header_read_timeout(REQUEST_MAX).keep_alive(false);
+                builder.timer(TokioTimer::new()).header_read_timeout(REQUEST_TIMEOUT).keep_alive(false);
                 // A browser that goes away is no fault of ours.
                 drop((
-                    timeout(CONNECTION_MAX, builder.serve_connection(TokioIo::new(stream), service)).await,
+                    timeout(CONNECTION_TIMEOUT, builder.serve_connection(TokioIo::new(stream), service))
+                        .await,
                     place,
                 ));
             });
         }
     }
 
-    async fn answer(&self, request: Request<Incoming>) -> Response<Full<Bytes>> {
+    async fn response(&self, request: Request<Incoming>) -> Response<Full<Bytes>> {
+        let began = Instant::now();
         let (head, sent) = request.into_parts();
-        let sent = timeout(REQUEST_MAX, Limited::new(sent, FORM_BYTES_MAX).collect())
+        let sent = timeout(REQUEST_TIMEOUT, Limited::new(sent, FORM_BYTES_MAX).collect())
             .await
             .ok()
             .and_then(Result::ok);
         let sent = sent.map(|sent| String::from_utf8_lossy(&sent.to_bytes()).into_owned());
         let form = if head.method == "POST" { sent.as_deref() } else { head.uri.query() };
         let user = self.tokens.user(&head.headers, self.engine.now());
-        let visit = Visit { site: self, head: &head, form: form.unwrap_or_default(), user };
-        let answer = match sent {
-            Some(_) => visit.route().await,
-            None => Err(Refusal(
+        let context = RequestContext { server: self, head: &head, form: form.unwrap_or_default(), user };
+        let response = match sent {
+            Some(_) => context.route().await,
+            None => Err(ErrorResponse(
                 StatusCode::PAYLOAD_TOO_LARGE,
                 "The form is too large, or did not arrive.".to_owned(),
             )),
         };
-        let mut answer = answer.unwrap_or_else(|refusal| visit.refuse(&refusal));
+        let mut response = response.unwrap_or_else(|error| context.error_page(&error));
         for (name, value) in HEADERS {
-            answer.headers_mut().entry(name).or_insert(HeaderValue::from_static(value));
+            response.headers_mut().entry(name).or_insert(HeaderValue::from_static(value));
         }
-        answer
+        // The query is not logged, because it may contain anything that a user has typed.
+        let (status, duration_ms) = (response.status().as_u16(), began.elapsed().as_millis() as u64);
+        tracing::debug!(method = %head.method, path = head.uri.path(), status, duration_ms, "web request");
+        response
     }
 }
 
-impl Visit<'_> {
-    async fn route(&self) -> Answer {
-        let path: Vec<String> = self.head.uri.path().split('/').skip(1).map(source::unescape).collect();
+impl RequestContext<'_> {
+    async fn route(&self) -> WebResult {
+        let path: Vec<String> = self.head.uri.path().split('/').skip(1).map(host::url::unescape).collect();
         let path: Vec<&str> = path.iter().map(String::as_str).collect();
         let method = if self.head.method == "HEAD" { "GET" } else { self.head.method.as_str() };
         match (method, &path[..]) {
             ("GET", ["healthz"]) => body(TEXT, "ok\n"),
-            ("GET", ["metrics"]) => body(Metrics::MEDIA_TYPE, self.site.engine.metrics()?),
+            ("GET", ["metrics"]) => body(Metrics::MEDIA_TYPE, self.server.engine.metrics()?),
             ("GET", ["style.css"]) => {
                 body("text/css", [STYLE, include_str!("../../templates/site.css")].concat())
             }
             ("POST", ["login"]) => self.log_in(),
-            _ if self.user.is_none() => Err(Refusal(StatusCode::UNAUTHORIZED, String::new())),
+            _ if self.user.is_none() => Err(ErrorResponse(StatusCode::UNAUTHORIZED, String::new())),
             ("GET", ["login"]) => redirect("/"),
             ("POST", ["logout"]) => self.log_out(),
             ("GET", [""]) => self.overview(),
@@ -163,26 +169,26 @@ impl Visit<'_> {
             ("GET", ["rehearsals"]) => self.rehearsals(),
             ("GET", ["pages", at, file @ ..]) => self.file_of_pages(at, file),
             ("GET", ["tasks"]) => self.tasks(),
-            _ => Err(missing("page")),
+            _ => Err(not_found("page")),
         }
     }
 
     /// Gives a field of the query or the form; empty if it is not there.
     fn field(&self, name: &str) -> String {
         let found = self.form.split('&').find_map(|pair| pair.strip_prefix(name)?.strip_prefix('='));
-        source::unescape(&found.unwrap_or_default().replace('+', " "))
+        host::url::unescape(&found.unwrap_or_default().replace('+', " "))
     }
 
     /// Changes the state for somebody who may.
-    fn change(&self, write: &mut dyn FnMut() -> crate::store::Stored<()>) -> Result<(), Refusal> {
-        self.may_change()?;
-        self.site.engine.wake.notify_one();
+    fn change(&self, write: &mut dyn FnMut() -> crate::store::DbResult<()>) -> Result<(), ErrorResponse> {
+        self.require_admin()?;
+        self.server.engine.wake.notify_one();
         let refused = || {
-            Refusal(
+            ErrorResponse(
                 StatusCode::SERVICE_UNAVAILABLE,
                 "The database cannot be written; nothing was changed.".to_owned(),
             )
         };
-        self.site.engine.write(write).then_some(()).ok_or_else(refused)
+        self.server.engine.write(write).then_some(()).ok_or_else(refused)
     }
 }

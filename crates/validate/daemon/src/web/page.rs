@@ -1,12 +1,12 @@
 //! What all pages share: the frame, tables, and how times are written. Only the template writes HTML, and escapes every text.
 
-use super::{Answer, HTML, Refusal, Visit, body};
+use super::{ErrorResponse, HTML, RequestContext, WebResult, body};
 use askama::Template;
 use bytes::Bytes;
+use host::url::escape;
 use http::{HeaderValue, Response, StatusCode};
 use http_body_util::Full;
 use object::Time;
-use source::escape;
 
 /// How many rows of a long table one page has.
 pub(super) const ROWS: i64 = 100;
@@ -106,12 +106,12 @@ struct Page<'a> {
     sections: &'a [Section],
 }
 
-impl Visit<'_> {
-    pub(super) fn page(&self, title: &str, sections: &[Section]) -> Answer {
+impl RequestContext<'_> {
+    pub(super) fn page(&self, title: &str, sections: &[Section]) -> WebResult {
         let user = self.user.as_ref();
         let page = Page {
             title,
-            cluster: user.map_or("", |_| &self.site.engine.config.cluster),
+            cluster: user.map_or("", |_| &self.server.engine.config.cluster),
             open: MENU
                 .iter()
                 .map(|(path, _)| *path)
@@ -125,7 +125,7 @@ impl Visit<'_> {
         body(HTML, page.render()?)
     }
 
-    pub(super) fn refuse(&self, Refusal(status, why): &Refusal) -> Response<Full<Bytes>> {
+    pub(super) fn error_page(&self, ErrorResponse(status, why): &ErrorResponse) -> Response<Full<Bytes>> {
         let (mut title, needs_token) =
             (status.canonical_reason().unwrap_or_default(), *status == StatusCode::UNAUTHORIZED);
         let mut blocks =
@@ -138,12 +138,12 @@ impl Visit<'_> {
                 self.head.uri.to_string()
             }));
         }
-        let mut answer = self.page(title, &[("", blocks)]).unwrap_or_default();
-        *answer.status_mut() = *status;
-        answer.headers_mut().extend(
+        let mut response = self.page(title, &[("", blocks)]).unwrap_or_default();
+        *response.status_mut() = *status;
+        response.headers_mut().extend(
             needs_token.then(|| (http::header::WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"))),
         );
-        answer
+        response
     }
 
     /// Gives how many rows come before those of this page.

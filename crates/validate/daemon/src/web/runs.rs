@@ -1,8 +1,8 @@
 //! Runs, with their output while they go on.
 
 use super::page::{Block, Item, ROWS, badge, task, text, time};
-use super::{Answer, Refusal, Visit, files, findings, missing, redirect};
-use crate::queue::{Request, Run};
+use super::{ErrorResponse, RequestContext, WebResult, files, findings, not_found, redirect};
+use crate::queue::{Run, RunRequest};
 use crate::runner::{FILES, OUTPUT, REPORT};
 use http::{HeaderValue, StatusCode};
 use object::{GoDuration, Value};
@@ -29,9 +29,9 @@ fn took(run: &Run) -> Item {
         .unwrap_or_default()
 }
 
-impl Visit<'_> {
-    pub(super) fn runs(&self) -> Answer {
-        let (store, task) = (&self.site.engine.store, self.field("task"));
+impl RequestContext<'_> {
+    pub(super) fn runs(&self) -> WebResult {
+        let (store, task) = (&self.server.engine.store, self.field("task"));
         let runs = store.rows(
             "SELECT * FROM runs WHERE ? IN ('', task) ORDER BY id DESC LIMIT ? OFFSET ?",
             &[&task, &ROWS, &self.offset()],
@@ -41,18 +41,18 @@ impl Visit<'_> {
         self.page(&title, &[("", vec![table(&runs), self.pager(all)])])
     }
 
-    pub(super) fn find_run(&self, id: &str) -> Result<Run, Refusal> {
-        self.site
+    pub(super) fn find_run(&self, id: &str) -> Result<Run, ErrorResponse> {
+        self.server
             .engine
             .store
             .rows("SELECT * FROM runs WHERE id = ?", &[&id])?
             .pop()
-            .ok_or_else(|| missing("run"))
+            .ok_or_else(|| not_found("run"))
     }
 
-    pub(super) fn run(&self, id: &str) -> Answer {
+    pub(super) fn run(&self, id: &str) -> WebResult {
         let run = self.find_run(id)?;
-        let (folder, here) = (self.site.runs.join(run.id.to_string()), format!("/runs/{}", run.id));
+        let (directory, here) = (self.server.runs.join(run.id.to_string()), format!("/runs/{}", run.id));
         let facts = vec![
             ("Result", badge(&run.state).detail(&run.summary)),
             ("Task", task(&run.task)),
@@ -65,7 +65,7 @@ impl Visit<'_> {
         let mut actions = match run.ended {
             None if is_live => vec![text("Pause the live output").link("?paused=1")],
             None => vec![text("Follow the output").link(&here)],
-            Some(_) if !folder.join(REPORT).metadata().is_ok_and(|about| about.len() > 0) => Vec::new(),
+            Some(_) if !directory.join(REPORT).metadata().is_ok_and(|about| about.len() > 0) => Vec::new(),
             Some(_) => vec![
                 text("The whole report").link(format!("{here}/report.html")),
                 text("As JSON").link(format!("{here}/{REPORT}")),
@@ -79,12 +79,12 @@ impl Visit<'_> {
         let sql =
             "SELECT * FROM findings WHERE first_run = ?1 OR last_run = ?1 AND gone ORDER BY id LIMIT ?2";
         let changed =
-            if run.changes > 0 { self.site.engine.store.rows(sql, &[&run.id, &ROWS])? } else { Vec::new() };
+            if run.changes > 0 { self.server.engine.store.rows(sql, &[&run.id, &ROWS])? } else { Vec::new() };
         sections.extend(
             (!changed.is_empty())
                 .then(|| ("Findings that came or went", vec![findings::table(&changed, "")])),
         );
-        let output = files::tail(&folder.join(OUTPUT)).unwrap_or_default();
+        let output = files::tail(&directory.join(OUTPUT)).unwrap_or_default();
         if !output.is_empty() {
             sections.push((
                 "Output",
@@ -94,24 +94,29 @@ impl Visit<'_> {
                 ],
             ));
         }
-        let rows: Vec<_> = files::below(&folder.join(FILES))
+        let rows: Vec<_> = files::below(&directory.join(FILES))
             .iter()
             .map(|name| vec![files::link(&format!("{here}/{FILES}"), name)])
             .collect();
         sections.extend((!rows.is_empty()).then(|| ("Files", vec![Block::table(&["File"], rows, "")])));
-        let mut answer = self.page(&format!("Run {} of {}", run.id, run.task), &sections)?;
-        answer.headers_mut().extend(is_live.then(|| (http::header::REFRESH, HeaderValue::from_static("2"))));
-        Ok(answer)
+        let mut response = self.page(&format!("Run {} of {}", run.id, run.task), &sections)?;
+        response
+            .headers_mut()
+            .extend(is_live.then(|| (http::header::REFRESH, HeaderValue::from_static("2"))));
+        Ok(response)
     }
 
-    pub(super) fn start(&self) -> Answer {
-        let engine = &self.site.engine;
-        self.may_change()?;
-        let task = engine.task(&self.field("task")).ok_or_else(|| missing("task"))?;
+    pub(super) fn start(&self) -> WebResult {
+        let engine = &self.server.engine;
+        self.require_admin()?;
+        let task = engine.task(&self.field("task")).ok_or_else(|| not_found("task"))?;
         if task.needs_event() {
-            return Err(Refusal(StatusCode::CONFLICT, "This task needs the object of an event.".to_owned()));
+            return Err(ErrorResponse(
+                StatusCode::CONFLICT,
+                "This task needs the object of an event.".to_owned(),
+            ));
         }
-        let request = Request {
+        let request = RunRequest {
             cause: "started by hand",
             variables: &task.variables_of(&Value::Null),
             upgrade_began: None,
@@ -123,9 +128,9 @@ impl Visit<'_> {
         ))
     }
 
-    pub(super) fn stop(&self, id: &str) -> Answer {
+    pub(super) fn stop(&self, id: &str) -> WebResult {
         let id = self.find_run(id)?.id;
-        self.change(&mut || self.site.engine.stop(id, "it was stopped by hand"))?;
+        self.change(&mut || self.server.engine.stop(id, "it was stopped by hand"))?;
         redirect(&format!("/runs/{id}"))
     }
 }

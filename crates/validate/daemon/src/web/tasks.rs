@@ -1,20 +1,20 @@
 //! Tasks with their schedules and triggers, and the events that wait.
 
 use super::page::{self, Block, Item, ROWS, badge, text, time};
-use super::{Answer, Visit};
+use super::{RequestContext, WebResult};
 use crate::queue::Run;
-use crate::store::Stored;
+use crate::store::DbResult;
 use crate::task::Task;
 
-impl Visit<'_> {
-    pub(super) fn tasks(&self) -> Answer {
-        let tasks = self.site.engine.tasks.borrow();
+impl RequestContext<'_> {
+    pub(super) fn tasks(&self) -> WebResult {
+        let tasks = self.server.engine.tasks.borrow();
         let shown = tasks.values().skip(self.offset() as usize).take(ROWS as usize);
         let head = ["Task", "When", "Next", "Last run", "Skipped", "Start"];
         let head = &head[..head.len() - usize::from(!self.user.as_ref().is_some_and(|user| user.is_admin))];
-        let table = Block::table(head, shown.map(|task| self.task(task)).collect::<Stored<_>>()?, "None.");
+        let table = Block::table(head, shown.map(|task| self.task(task)).collect::<DbResult<_>>()?, "None.");
         let sql = "SELECT cause, task, iif(waits_for = 'delay', 'its delay or its turn', waits_for), since FROM events ORDER BY id LIMIT ?";
-        let events = self.site.engine.store.rows::<(String, String, String, i64)>(sql, &[&ROWS])?;
+        let events = self.server.engine.store.rows::<(String, String, String, i64)>(sql, &[&ROWS])?;
         let events = events.iter().map(|(cause, task, what, since)| {
             vec![text(cause), page::task(task), text(what), time(Some(*since))]
         });
@@ -25,8 +25,8 @@ impl Visit<'_> {
         )
     }
 
-    fn task(&self, task: &Task) -> Stored<Vec<Item>> {
-        let (store, name) = (&self.site.engine.store, &task.name);
+    fn task(&self, task: &Task) -> DbResult<Vec<Item>> {
+        let (store, name) = (&self.server.engine.store, &task.name);
         let last =
             store.rows::<Run>("SELECT * FROM runs WHERE task = ? ORDER BY id DESC LIMIT 1", &[name])?.pop();
         let sql = "SELECT group_concat(count || ' ' || label, ', ') FROM counters WHERE name = 'skips' AND owner = ?";

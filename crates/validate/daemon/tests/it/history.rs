@@ -11,7 +11,7 @@ const CRASHES: &str = "[fail] pod-health POD_CRASH_LOOP, Pod shop/&lt;!channel&g
 /// Waits for some runs, and gives the lines below the heads of the messages.
 async fn told(world: &World) -> Vec<String> {
     wait(600).await;
-    let texts = world.sent.take().into_iter().map(|of| json::parse(of.body.as_bytes()).unwrap());
+    let texts = world.sent.take().into_iter().map(|of| json::parse(&of.body).unwrap());
     texts.map(|of| of["text"].str().split_once('\n').unwrap().1.to_owned()).collect()
 }
 

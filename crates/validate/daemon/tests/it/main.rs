@@ -3,6 +3,7 @@
 mod defects;
 mod events;
 mod history;
+mod log;
 mod schedules;
 mod testkube;
 mod world;

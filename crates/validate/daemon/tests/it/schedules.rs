@@ -58,8 +58,8 @@ fn killed_at_every_write_of_a_week_every_schedule_runs_once_and_the_upgrade_fire
         assert_eq!(world.take_ran(), [vec!["hourly"; 168], vec!["nightly"; 8], vec!["weekly"]].concat());
         assert!(world.metric("skips_total").is_empty());
         assert_eq!(world.metric("regressions"), ["{task=nightly,check=pod-health} 1"]);
-        assert!(world.sent.borrow().iter().any(|of| of.body.contains("1 regression (the cluster went from")));
-        let told: BTreeSet<i64> = world.sent.take().iter().map(|of| json::parse(of.body.as_bytes()).unwrap()["run"].int()).collect();
+        assert!(world.sent.borrow().iter().any(|of| String::from_utf8_lossy(&of.body).contains("1 regression (the cluster went from")));
+        let told: BTreeSet<i64> = world.sent.take().iter().map(|of| json::parse(&of.body).unwrap()["run"].int()).collect();
         assert_eq!(told.len(), 5, "the first run of each task, and two after the upgrade");
         println!("killed {} times", world.kills.get());
         assert!(world.kills.get() > 4 * 168);

@@ -1,19 +1,22 @@
 //! A simulated cluster with the engine in it.
 
-use daemon::{Chunks, Config, Engine, Host, Launch, Refused, Store, Surroundings};
+use crate::log::Log;
+use daemon::{ClusterError, Config, Engine, ParseContext, Platform, RunError, RunSpec, Store, WatchStream};
 use futures::future::LocalBoxFuture;
 use futures::{StreamExt, future};
+use host::http::{ConnectError, HttpError, Request};
 use http_body_util::BodyExt;
+use kubeclient::RequestError;
 use object::{ObjectExt, Time, Value, json, yaml};
 use report::{Chapter, CheckResult, Draft, Finding, ObjectRef, Outcome, Report, Source};
 use rusqlite::Connection;
 use send_wrapper::SendWrapper;
 use simtest::{Program, Setup, Sim};
-use source::Outgoing;
 use std::cell::{Cell, OnceCell, RefCell};
 use std::collections::BTreeMap;
 use std::rc::{Rc, Weak};
 use std::time::Duration;
+use tracing::subscriber::DefaultGuard;
 
 /// What outlasts the program, and what a test sets of its surroundings.
 #[derive(Default)]
@@ -25,10 +28,10 @@ pub struct Outside {
     /// The pods that runs find crashing.
     pub sick: RefCell<Vec<&'static str>>,
     pub is_blind: Cell<bool>,
-    pub sent: RefCell<Vec<Outgoing>>,
+    pub sent: RefCell<Vec<Request>>,
     pub refuses: Cell<bool>,
     pub watched: RefCell<Vec<String>>,
-    pub log: RefCell<Vec<String>>,
+    pub log: Log,
     pub clock_ahead_seconds: Cell<i64>,
     pub is_disk_full: Cell<bool>,
     /// Whether each write kills the program twice: once before its commit, and once after.
@@ -49,33 +52,38 @@ async fn ask(
     client: &kube::Client,
     request: http::request::Builder,
     body: &Value,
-) -> Result<kube::client::Body, Refused> {
+) -> Result<kube::client::Body, ClusterError> {
     let body = if body.is_null() { Vec::new() } else { json::to_vec(body) };
     let answer = client.send(request.body(body.into()).unwrap()).await.map_err(lost)?;
     match answer.status().as_u16() {
         200..300 => Ok(answer.into_body()),
-        code => Err(Refused { code, reason: read(answer.into_body()).await?["message"].str().to_owned() }),
+        code => {
+            let status = read(answer.into_body()).await?;
+            let message = status["message"].str().to_owned();
+            Err(RequestError::Status { code, message, status, credential_problem: None, retry_after: None }
+                .into())
+        }
     }
 }
 
-fn lost(error: kube::Error) -> Refused {
-    Refused { code: 0, reason: error.to_string() }
+fn lost(error: kube::Error) -> ClusterError {
+    RequestError::from(ConnectError::Io { message: error.to_string() }).into()
 }
 
-async fn read(body: kube::client::Body) -> Result<Value, Refused> {
+async fn read(body: kube::client::Body) -> Result<Value, ClusterError> {
     Ok(json::parse(&body.collect().await.map_err(lost)?.to_bytes()).unwrap_or_default())
 }
 
-impl Host for Simulated {
+impl Platform for Simulated {
     fn now(&self) -> Time {
-        Time::from_unix_seconds(source::clock().unix_seconds() + self.1.clock_ahead_seconds.get())
+        Time::from_unix_seconds(host::clock::now().unix_seconds() + self.1.clock_ahead_seconds.get())
     }
 
-    fn get<'a>(&'a self, path: &'a str) -> LocalBoxFuture<'a, Result<Value, Refused>> {
+    fn get<'a>(&'a self, path: &'a str) -> LocalBoxFuture<'a, Result<Value, ClusterError>> {
         Box::pin(async move { read(ask(&self.0, http::Request::get(path), &Value::Null).await?).await })
     }
 
-    fn watch<'a>(&'a self, path: &'a str) -> LocalBoxFuture<'a, Result<Chunks, Refused>> {
+    fn watch<'a>(&'a self, path: &'a str) -> LocalBoxFuture<'a, Result<WatchStream, ClusterError>> {
         self.1.watched.borrow_mut().extend(path.split('?').next().map(str::to_owned));
         Box::pin(async move {
             let chunks = ask(&self.0, http::Request::get(path), &Value::Null).await?.into_data_stream();
@@ -84,25 +92,25 @@ impl Host for Simulated {
     }
 
     /// As on a machine, a run dies with the program and leaves its report if it has ended.
-    fn run(&self, launch: Launch) -> LocalBoxFuture<'_, Result<Report, String>> {
+    fn run(&self, spec: RunSpec) -> LocalBoxFuture<'_, Result<Report, RunError>> {
         let outside = &self.1;
         Box::pin(async move {
-            if let Some(report) = outside.reports.borrow().get(&launch.id) {
+            if let Some(report) = outside.reports.borrow().get(&spec.id) {
                 return Ok(report.clone());
             }
             tokio::select! {
                 biased;
-                why = launch.stop => return Err(why),
+                why = spec.stop => return Err(why),
                 () = wait(outside.run_seconds.get().max(1)) => {}
             }
-            outside.ran.borrow_mut().push(launch.command.join(" "));
-            outside.workflows.replace(launch.workflows);
+            outside.ran.borrow_mut().push(spec.command.join(" "));
+            outside.workflows.replace(spec.workflows);
             if outside.is_blind.get() {
-                return Err("no answer".to_owned());
+                return Err(RunError::Stopped { reason: "no answer".to_owned() });
             }
             let finding = |name: &&str| {
                 Finding::new(
-                    "POD_CRASH_LOOP",
+                    report::Code::POD_CRASH_LOOP,
                     Outcome::Fail,
                     ObjectRef::new("v1", "Pod", "shop", name),
                     "it crashes",
@@ -112,28 +120,24 @@ impl Host for Simulated {
                 .with_findings(outside.sick.borrow().iter().map(finding));
             let mut draft = Draft::new("check", Source::default());
             draft.chapters.push(Chapter::of_checks("check", "", [check]));
-            Ok(outside.reports.borrow_mut().entry(launch.id).or_insert(draft.conclude()).clone())
+            Ok(outside.reports.borrow_mut().entry(spec.id).or_insert(draft.conclude()).clone())
         })
     }
 
-    fn has_room(&self) -> Result<(), String> {
-        Ok(())
+    fn has_disk_space(&self) -> bool {
+        true
     }
 
-    fn forget(&self, id: i64) {
+    fn delete_run_files(&self, id: i64) {
         self.1.reports.borrow_mut().remove(&id);
     }
 
-    fn send(&self, request: Outgoing) -> LocalBoxFuture<'_, Result<u16, String>> {
+    fn send(&self, request: Request) -> LocalBoxFuture<'_, Result<u16, HttpError>> {
         Box::pin(async {
             wait(1).await;
             self.1.sent.borrow_mut().extend((!self.1.refuses.get()).then_some(request));
             Ok(if self.1.refuses.get() { 503 } else { 200 })
         })
-    }
-
-    fn say(&self, line: &str) {
-        self.1.log.borrow_mut().push(line.to_owned());
     }
 }
 
@@ -160,10 +164,11 @@ pub struct World {
     user: kube::Client,
     database: Rc<Connection>,
     outside: Rc<Outside>,
+    _logging: DefaultGuard,
 }
 
 impl std::ops::Deref for World {
-    type Target = Outside;
+    type WatchTarget = Outside;
 
     fn deref(&self) -> &Outside {
         &self.outside
@@ -202,7 +207,8 @@ impl World {
         let (writes, commits) = (SendWrapper::new(outside.clone()), SendWrapper::new(outside.clone()));
         database.update_hook(Some(move |_, _: &str, _: &str, _| writes.is_dirty.set(true))).unwrap();
         database.commit_hook(Some(move || commits.at_commit())).unwrap();
-        Self { user: sim.client("user"), sim, database: Rc::new(database), outside }
+        let logging = tracing::subscriber::set_default(outside.log.clone());
+        Self { _logging: logging, user: sim.client("user"), sim, database: Rc::new(database), outside }
     }
 
     /// Starts the program with the fields of a file of tasks, and lets it make its first lists.
@@ -214,8 +220,9 @@ impl World {
             outside.is_dead.set(false);
             let text =
                 format!("{{apiVersion: seaworthy.dev/v1alpha1, kind: Tasks, {}}}", outside.file.borrow());
-            let surroundings = Surroundings { check: &Ok, look_up: &|_| Ok(redact::Secret::new("")) };
-            let mut config = Config::parse("tasks.yaml", &text, surroundings).unwrap();
+            let context =
+                ParseContext { check_command: &Ok, resolve_secret: &|_| Ok(redact::Secret::new("")) };
+            let mut config = Config::parse("tasks.yaml", &text, context).unwrap();
             config.testkube.namespaces = outside.testkube.borrow().clone();
             let engine = Engine::new(
                 Rc::new(Simulated(client, outside.clone())),

@@ -1,6 +1,5 @@
 //! DNS (RFC 1035), with the URL syntax of RFC 4501.
 
-use report::Code;
 use super::codec::take;
 use super::{ProbeFuture, Protocol, Session, scheme};
 use crate::connection::{self, Connection};
@@ -9,6 +8,7 @@ use crate::error::ProbeError;
 use crate::result::Phase;
 use crate::target::{HostPort, TlsMode};
 use ::bytes::Buf;
+use report::Code;
 use ring::rand::{SecureRandom, SystemRandom};
 use std::net::SocketAddr;
 use std::time::Duration;

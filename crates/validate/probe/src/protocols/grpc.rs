@@ -1,6 +1,5 @@
 //! The gRPC health checking protocol: <https://github.com/grpc/grpc/blob/master/doc/health-checking.md>.
 
-use report::Code;
 use super::http::{HttpError, Transport};
 use super::{ProbeFuture, Protocol, Session, scheme};
 use crate::context::ProbeContext;
@@ -10,6 +9,7 @@ use ::bytes::{Buf, Bytes};
 use http::header::{CONTENT_TYPE, TE};
 use http::{HeaderMap, Request, StatusCode, Version};
 use http_body_util::Full;
+use report::Code;
 
 pub(super) static PROTOCOL: Protocol = Protocol {
     prefix: "",
@@ -92,9 +92,11 @@ impl Grpc {
                 });
             }
             Some(code) => {
-                return Err(
-                    GrpcError::Status { code: code.to_owned(), message: message.unwrap_or_default() }.into()
-                );
+                return Err(GrpcError::Status {
+                    code: code.to_owned(),
+                    message: message.unwrap_or_default(),
+                }
+                .into());
             }
             None => {
                 return Err(GrpcError::NotGrpc {

@@ -4,8 +4,6 @@ mod transport;
 
 pub(super) use transport::Transport;
 
-use host::http::ConnectError;
-use report::Code;
 use super::{ProbeFuture, Protocol, Session, scheme};
 use crate::connection::RESPONSE_BYTES_MAX;
 use crate::context::ProbeContext;
@@ -15,10 +13,12 @@ use crate::result::ProbeResult;
 use crate::target::{HostPort, Target, TlsMode};
 use base64ct::{Base64, Encoding};
 use bytes::Bytes;
+use host::http::ConnectError;
 use http::header::{AUTHORIZATION, HOST, HeaderMap, HeaderValue, LOCATION, SERVER, USER_AGENT};
 use http::{Method, Request, Version};
 use http_body_util::Full;
 use object::{Pointer, json};
+use report::Code;
 use std::sync::Arc;
 use std::time::Duration;
 

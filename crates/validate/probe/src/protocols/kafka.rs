@@ -295,7 +295,11 @@ fn inspect_replication(
         result.add_finding(Code::SERVER_PARTITIONS, title);
     } else {
         let count = counted(lacking.len() as u64, "partition");
-        result.add_finding_as(Code::SERVER_PARTITIONS, Outcome::Warn, format!("{count} lack copies, {first}"));
+        result.add_finding_as(
+            Code::SERVER_PARTITIONS,
+            Outcome::Warn,
+            format!("{count} lack copies, {first}"),
+        );
     }
 }
 

@@ -1,6 +1,5 @@
 //! The MySQL and MariaDB protocol: <https://dev.mysql.com/doc/dev/mysql-server/latest/PAGE_PROTOCOL.html>.
 
-use report::duration::largest_unit;
 use super::codec::{ROWS_MAX, rows, take, text};
 use super::{ProbeFuture, Protocol, Session, scheme};
 use crate::connection::Connection;
@@ -9,6 +8,7 @@ use crate::error::ProbeError;
 use crate::result::{Phase, ProbeResult};
 use crate::target::{Target, TlsMode};
 use ::bytes::Buf;
+use report::duration::largest_unit;
 use report::{Code, Outcome};
 use ring::digest::{Algorithm, SHA1_FOR_LEGACY_USE_ONLY, SHA256, digest};
 use std::collections::BTreeMap;

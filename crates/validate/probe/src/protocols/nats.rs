@@ -1,6 +1,5 @@
 //! NATS: <https://docs.nats.io/reference/reference-protocols/nats-protocol>.
 
-use report::Code;
 use super::http::HttpClient;
 use super::{ProbeFuture, Protocol, Session, scheme};
 use crate::connection::Connection;
@@ -10,6 +9,7 @@ use crate::format::bytes;
 use crate::result::{Phase, ProbeResult};
 use crate::target::{Target, TlsMode};
 use object::{Value, json, value};
+use report::Code;
 
 pub(super) static PROTOCOL: Protocol = Protocol {
     prefix: "",

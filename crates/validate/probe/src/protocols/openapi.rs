@@ -4,7 +4,6 @@
 mod contract;
 mod schema;
 
-use report::Code;
 use super::http::{HttpClient, path};
 use super::{ProbeFuture, Protocol, Session};
 use crate::context::ProbeContext;
@@ -13,6 +12,7 @@ use crate::format::counted;
 use crate::result::ProbeResult;
 use crate::target::Target;
 use object::{Value, json, yaml};
+use report::Code;
 use std::sync::Arc;
 
 pub(super) static PROTOCOL: Protocol = Protocol {
@@ -100,9 +100,8 @@ impl OpenApiSession {
             match breaks.len().saturating_sub(BREAKS_MAX) {
                 0 if breaks.is_empty() => result.add_fact("it breaks with nothing of the contract"),
                 0 => {}
-                more => {
-                    result.add_finding(Code::SERVER_CONTRACT, format!("{} more", counted(more as u64, "break")))
-                }
+                more => result
+                    .add_finding(Code::SERVER_CONTRACT, format!("{} more", counted(more as u64, "break"))),
             }
         }
         let mut tried = 0;

@@ -1,6 +1,5 @@
 //! The PostgreSQL protocol 3.0: <https://www.postgresql.org/docs/current/protocol-message-formats.html>.
 
-use report::duration::largest_unit;
 use super::codec::{ROWS_MAX, rows, take, text};
 use super::scram::{SHA_256, Scram};
 use super::{ProbeFuture, Protocol, Session, scheme};
@@ -13,6 +12,7 @@ use crate::target::{Target, TlsMode};
 use ::bytes::Buf;
 use md5::{Digest, Md5};
 use redact::Secret;
+use report::duration::largest_unit;
 use report::{Code, Outcome};
 use std::time::Duration;
 
@@ -86,7 +86,8 @@ async fn open(context: &mut ProbeContext) -> Result<Box<dyn Session>, ProbeError
 impl Postgres {
     async fn login(&mut self, target: &Target) -> Result<(), ProbeError> {
         let user = if target.user.is_empty() { "postgres" } else { &target.user };
-        let database = if target.path.is_empty() { user.to_owned() } else { host::url::unescape(&target.path) };
+        let database =
+            if target.path.is_empty() { user.to_owned() } else { host::url::unescape(&target.path) };
         let mut start = VERSION_3.to_vec();
         for word in ["user", user, "database", &database, "application_name", "seaworthy", ""] {
             start.extend(word.as_bytes());
@@ -238,8 +239,10 @@ impl Postgres {
         // On an idle primary, the last replayed transaction is old although there is no lag.
         let behind = Duration::try_from_secs_f64(text(2).parse().unwrap_or_default()).unwrap_or_default();
         if text(0) != "streaming" {
-            result
-                .add_finding(Code::SERVER_REPLICATION, "it is a replica that receives nothing from its primary");
+            result.add_finding(
+                Code::SERVER_REPLICATION,
+                "it is a replica that receives nothing from its primary",
+            );
         } else if text(1) == "f" && behind > LAG_MAX {
             let title = format!("it has not applied what it received for {}", largest_unit(behind));
             result.add_finding_as(Code::SERVER_REPLICATION, Outcome::Warn, title);
@@ -253,7 +256,8 @@ impl Postgres {
         let streaming = followers.iter().filter(|row| text(row, 1) == "streaming").count();
         let wanted = target.number("replicas")?.unwrap_or_default();
         if (streaming as u64) < wanted {
-            result.add_finding(Code::SERVER_REPLICATION, format!("{streaming} of {wanted} replicas follow it"));
+            result
+                .add_finding(Code::SERVER_REPLICATION, format!("{streaming} of {wanted} replicas follow it"));
         } else if streaming > 0 {
             result.add_fact(format!("followed by {}", crate::format::counted(streaming as u64, "replica")));
         }

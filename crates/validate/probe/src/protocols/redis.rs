@@ -197,7 +197,9 @@ fn inspect_info<'a>(text: &dyn Fn(&str) -> &'a str, replicas_wanted: u64, result
     let share = (used * 100).checked_div(limit);
     let memory = share.map(|share| format!("{share} % of {} in use, {policy}", bytes(limit)));
     match (share, memory) {
-        (Some(100..), Some(memory)) if policy == "noeviction" => result.add_finding(Code::SERVER_MEMORY, memory),
+        (Some(100..), Some(memory)) if policy == "noeviction" => {
+            result.add_finding(Code::SERVER_MEMORY, memory)
+        }
         (Some(90..), Some(memory)) if policy == "noeviction" => {
             result.add_finding_as(Code::SERVER_MEMORY, Outcome::Warn, memory);
         }

@@ -1,24 +1,24 @@
 //! S3-compatible object stores, with Signature Version 4:
 //! <https://docs.aws.amazon.com/AmazonS3/latest/API/sig-v4-header-based-auth.html>.
 
-use report::duration::largest_unit;
 use super::http::{HttpClient, HttpResponse};
 use super::{ProbeFuture, Protocol, Session, scheme};
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
 use crate::result::ProbeResult;
 use crate::target::{Target, TlsMode};
+use host::clock;
+use host::url::escape;
 use http::Method;
 use http::header::{DATE, HeaderMap, HeaderValue, SERVER};
 use hyper::body::Bytes;
 use object::Time;
 use redact::Secret;
+use report::duration::largest_unit;
 use report::{Code, Outcome};
 use ring::digest::{SHA256, digest};
 use ring::hmac;
 use ring::rand::{SecureRandom, SystemRandom};
-use host::clock;
-use host::url::escape;
 use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
 
@@ -126,7 +126,8 @@ impl S3Session {
         body: &[u8],
     ) -> Result<HeaderMap, ProbeError> {
         let Some(password) = &self.password else { return Ok(HeaderMap::new()) };
-        let time: String = clock::now().rfc3339().chars().filter(|character| !"-:".contains(*character)).collect();
+        let time: String =
+            clock::now().rfc3339().chars().filter(|character| !"-:".contains(*character)).collect();
         let body = hex(digest(&SHA256, body).as_ref());
         let names = "host;x-amz-content-sha256;x-amz-date";
         let canonical = format!(

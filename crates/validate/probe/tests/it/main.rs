@@ -21,7 +21,14 @@ fn the_list_of_probes_is_up_to_date() {
     }
     page.push_str("\n| finding | at worst | says | what to do |\n|---|---|---|---|\n");
     for rule in RULES {
-        let _ = writeln!(page, "| `{}` | {} | {} | {} |", rule.code, rule.code.outcome(), rule.code.meaning(), rule.remedy.join(" "));
+        let _ = writeln!(
+            page,
+            "| `{}` | {} | {} | {} |",
+            rule.code,
+            rule.code.outcome(),
+            rule.code.meaning(),
+            rule.remedy.join(" ")
+        );
     }
     page.push_str(
         "\n## What real servers say\n\nEach was made sick on purpose, and asked by the built program: `cargo test -p seaworthy --test probe`. `N` \
