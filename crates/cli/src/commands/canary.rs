@@ -1,4 +1,4 @@
-//! `seaworthy canary`: what this program does in the pods of `check --active`.
+//! `seaworthy canary`: the hidden command that the pods of `check --active` run.
 
 use super::Answer;
 use crate::failure::Failure;

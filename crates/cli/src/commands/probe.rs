@@ -1,4 +1,4 @@
-//! `seaworthy probe`: what a cluster depends on, asked as its clients ask.
+//! `seaworthy probe`: probes the services that a cluster depends on.
 
 mod load;
 mod remote;
@@ -115,7 +115,6 @@ pub(crate) struct ProbeArgs {
     pub output: OutputArgs,
 }
 
-/// Runs the command.
 pub(super) fn run(args: &ProbeArgs, console: &Console) -> Result<Answer, Failure> {
     if args.list {
         return Ok(Answer::Text(PROTOCOLS.iter().map(|protocol| listed(protocol)).collect()));
@@ -169,7 +168,7 @@ pub(super) fn run(args: &ProbeArgs, console: &Console) -> Result<Answer, Failure
     Ok(Answer::Report(Box::new(draft.conclude())))
 }
 
-/// Judges servers by which of them a file says have answered, and writes down those that do now.
+/// Applies `--remember`, and updates its file with the servers that have responded.
 fn remember(path: &Path, names: &[String], results: &mut [ProbeResult]) -> Result<(), Failure> {
     let known = if path.exists() { files::read(path, FILE_BYTES_MAX)? } else { String::new() };
     let before: BTreeSet<String> = known.lines().map(str::to_owned).collect();
@@ -182,7 +181,7 @@ fn is_gpu(target: &str) -> bool {
     target.split('?').next() == Some("gpu")
 }
 
-/// Asks the accelerators of this machine.
+/// Probes this machine's GPUs.
 fn probe_devices(target: &str, limit: Duration) -> Result<Answer, Failure> {
     let wanted = match target.split_once('?') {
         Some((_, option)) => {
@@ -206,7 +205,7 @@ fn spec_failure(error: SpecError) -> Failure {
     failure
 }
 
-/// Gathers what is to be asked.
+/// Collects the probes from arguments, files, Services and Ingresses.
 fn specs(args: &ProbeArgs, console: &Console) -> Result<Vec<ProbeSpec>, Failure> {
     let file = |text: &Option<String>| text.as_deref().map(SecretRef::parse_file);
     let mut own = ProbeSpec::default();
@@ -254,7 +253,7 @@ fn specs(args: &ProbeArgs, console: &Console) -> Result<Vec<ProbeSpec>, Failure>
     Ok(specs)
 }
 
-/// Brings what is kept elsewhere.
+/// Returns the content of an environment variable, a file or a Secret key.
 pub(super) fn fetch(reference: &SecretRef, source: &SourceArgs) -> Result<Vec<u8>, ResolveError> {
     match reference {
         SecretRef::Variable(name) => {

@@ -1,4 +1,4 @@
-//! `seaworthy serve`: runs that start by themselves, and a page that shows them.
+//! `seaworthy serve`: runs tasks on schedules and triggers, and serves a web UI.
 
 use super::{Answer, Command};
 use crate::args::Cli;
@@ -15,7 +15,6 @@ use std::time::Duration;
 
 const FILE_BYTES_MAX: u64 = 4 << 20;
 
-/// The tasks where no file is given.
 const DEFAULT_TASKS: &str = "
 apiVersion: seaworthy.dev/v1alpha1
 kind: Tasks
@@ -38,7 +37,7 @@ A file of tasks; docs/IN-CLUSTER.md has all fields:
     timeZone: Europe/Berlin
     triggers: [{event: upgraded}]";
 
-/// The commands that end in a report.
+/// The commands that produce a report.
 const COMMANDS: [&str; 11] = [
     "check",
     "drift",
@@ -53,7 +52,7 @@ const COMMANDS: [&str; 11] = [
     "explore",
 ];
 
-/// Options that the server sets, or with which there is no report.
+/// Options that the server sets itself, or that suppress the report.
 const RESERVED_OPTIONS: [&str; 12] = [
     "--format",
     "--output",
@@ -132,7 +131,7 @@ pub(crate) struct ServeArgs {
     image: String,
 }
 
-/// Takes the name of an object.
+/// Validates the name of a Kubernetes object.
 pub(super) fn parse_name(text: &str) -> Result<String, String> {
     let is_name = object::names::dns1123_subdomain_errors(text).is_empty();
     is_name
@@ -193,7 +192,8 @@ fn secret(place: &str, directory: &Path) -> Result<redact::Secret, Failure> {
     files::kept_at(place, directory).map(|secret| redact::Secret::new(secret.expose().trim()))
 }
 
-/// Says now what a run would say of its command line in the night, and gives it the server's cluster if it needs one.
+/// Validates a task's command line at startup instead of at its first run, and adds `--current-cluster` where
+/// needed.
 fn check_command(parser: &mut clap::Command, mut words: Vec<String>) -> Result<Vec<String>, String> {
     let is_it = |command: &&str| words.iter().take(command.split(' ').count()).eq(command.split(' '));
     if !COMMANDS.iter().any(is_it) {

@@ -1,4 +1,5 @@
-//! What this program does in the pods of active checks. It says what came of it in a line for each thing asked.
+//! The commands that run inside the pods of active checks. Each prints one line per query, which the check
+//! reads from the pod's log.
 
 use futures_util::future::join_all;
 use probe::{Phase, Target};
@@ -10,16 +11,15 @@ use std::path::Path;
 use std::time::Duration;
 use tokio::runtime::Handle;
 
-/// The port on which canaries listen.
+/// The port of `canary serve`.
 pub const PORT: u16 = 8080;
-/// The file that a canary writes into a volume.
+/// The file that `canary write` creates in a volume.
 const FILE: &str = "seaworthy-canary";
-/// What a line ends with where all is as it must be.
+/// The result of a successful query.
 pub const OK: &str = "ok";
 
-/// How long something may take to become as it must: a policy, a Service, a name.
+/// How long a NetworkPolicy, a Service or a DNS record may take to become effective.
 const CONVERGENCE_TIMEOUT: Duration = Duration::from_secs(30);
-/// How long one connection may take.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 const PAUSE: Duration = Duration::from_millis(500);
 
@@ -37,10 +37,7 @@ pub(crate) fn failed_in(result: &str, phase: Phase) -> bool {
     result.split_once(": ").is_some_and(|(name, _)| name == phase.as_str())
 }
 
-/// Does what the words of a pod's command say, and gives the lines to write.
-///
-/// # Errors
-/// When the words are none of ours.
+/// Runs a canary command and returns its output. `serve` blocks forever.
 pub fn run(args: &[String], runtime: &Handle) -> Result<String, CanaryError> {
     let args: Vec<&str> = args.iter().map(String::as_str).collect();
     match &args[..] {
@@ -62,29 +59,29 @@ fn result_line(done: io::Result<String>) -> String {
     done.unwrap_or_else(|error| format!("error: {error}")) + "\n"
 }
 
-/// Answers whoever connects with a name, for ever.
+/// Responds to every HTTP request with `name`.
 fn serve(name: &str) -> io::Result<()> {
     let listener = TcpListener::bind(("::", PORT)).or_else(|_| TcpListener::bind(("0.0.0.0", PORT)))?;
     let answer = |mut stream: TcpStream| {
         stream.set_read_timeout(Some(CONNECT_TIMEOUT))?;
-        // The question is known; reading it lets the connection end in peace.
+        // Closing a socket with an unread request would reset the connection.
         let _ = stream.read(&mut [0; 4096])?;
         write!(stream, "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: {}\r\n\r\n{name}", name.len())
     };
     for stream in listener.incoming() {
-        // One that goes away before it is answered concerns nobody else.
+        // A client that disconnects early does not affect the others.
         drop(stream.and_then(answer));
     }
     Ok(())
 }
 
-/// Asks everything at the same time, for each question may take all of our patience.
+/// Runs all queries concurrently, because each may take the whole timeout.
 async fn probe_all(queries: &[&str]) -> String {
     let results = join_all(queries.iter().map(|query| probe_until_expected(query))).await;
     queries.iter().zip(results).map(|(query, result)| format!("{query}\t{result}\n")).collect()
 }
 
-/// Asks until the answer is what the question says: `reach=URL` must answer, `miss=URL` must not.
+/// Probes a URL until the expectation holds: `reach=URL` must respond, and `miss=URL` must not.
 async fn probe_until_expected(query: &str) -> String {
     let (expectation, url) = query.split_once('=').unwrap_or(("reach", query));
     let target = Target::parse(url);
@@ -111,18 +108,18 @@ async fn probe_until_expected(query: &str) -> String {
 fn write(directory: &Path, text: &str) -> io::Result<()> {
     let mut file = File::create(directory.join(FILE))?;
     file.write_all(text.as_bytes())?;
-    // What lies in a cache is not written yet.
+    // Data in the page cache has not reached the volume yet.
     file.sync_all()
 }
 
-/// Reads the beginning of a folder and of a file in it; gives how many bytes are free, and of how many.
+/// Reads the start of a directory and of one file in it. Returns the free and total bytes.
 fn inspect_volume(directory: &Path) -> io::Result<String> {
     let mut entries = fs::read_dir(directory)?;
     let first = entries
         .find_map(|entry| entry.ok().filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_file())));
     if let Some(entry) = first {
         match File::open(entry.path()).and_then(|mut file| file.read(&mut [0; 4096])) {
-            // Whose file it is may keep it to himself.
+            // The file may belong to another user.
             Err(error) if error.kind() != io::ErrorKind::PermissionDenied => return Err(error),
             _ => {}
         }
@@ -133,11 +130,11 @@ fn inspect_volume(directory: &Path) -> io::Result<String> {
 
 #[cfg(unix)]
 fn disk_space(directory: &Path) -> io::Result<(u64, u64)> {
-    let disk_space = rustix::fs::statvfs(directory)?;
-    Ok((disk_space.f_bavail * disk_space.f_frsize, disk_space.f_blocks * disk_space.f_frsize))
+    let stats = rustix::fs::statvfs(directory)?;
+    Ok((stats.f_bavail * stats.f_frsize, stats.f_blocks * stats.f_frsize))
 }
 
-/// Nobody asks for it here: the image is one for Linux.
+/// Never called, because the image is for Linux.
 #[cfg(not(unix))]
 fn disk_space(_: &Path) -> io::Result<(u64, u64)> {
     Ok((0, 0))

@@ -1,35 +1,34 @@
-//! The pods of active checks: this program, with the least rights, for a limited time.
+//! The pods of active checks, which run this binary with minimal privileges.
 
 use object::{ObjectExt, Value, value};
 
-/// Where the image has this program.
+/// The path of the binary in the image.
 const PROGRAM: &str = "/usr/bin/seaworthy";
-/// Who runs there unless somebody else must: nobody, as in the image.
+/// The image's non-root user.
 pub const USER: i64 = 65532;
 
-/// A pod to be made.
 pub(crate) struct CanaryPod<'a> {
     pub name: &'a str,
-    /// What this program is told to do there.
+    /// The arguments of the binary.
     pub args: Vec<String>,
     /// The node on which it must run.
     pub node: Option<&'a str>,
-    /// What policies and Services know it by.
+    /// The `role` label, which NetworkPolicies and Services select.
     pub role: &'a str,
-    /// The claims that it mounts, below `/volumes`, and whether only to read.
+    /// The PVCs to mount below `/volumes`, each with whether it is read-only.
     pub claims: Vec<(&'a str, bool)>,
-    /// The user as whom it runs, if not nobody.
+    /// The user id, instead of [`USER`].
     pub user: Option<i64>,
 }
 
 impl<'a> CanaryPod<'a> {
-    /// Makes one that does what [`crate::canary`] knows.
+    /// Creates a pod that runs a command of [`crate::canary`].
     pub(crate) fn new(name: &'a str, args: &[&str]) -> Self {
         let args = ["canary"].iter().chain(args).map(|word| (*word).to_owned()).collect();
         Self { name, args, node: None, role: name, claims: Vec::new(), user: None }
     }
 
-    /// Writes it as the API wants it. It passes Pod Security's level restricted.
+    /// Returns the Pod object. It meets the `restricted` Pod Security Standard.
     pub(crate) fn object(&self, image: &str) -> Value {
         let command: Vec<&str> = [PROGRAM].into_iter().chain(self.args.iter().map(String::as_str)).collect();
         let user = self.user.unwrap_or(USER);
@@ -64,7 +63,7 @@ impl<'a> CanaryPod<'a> {
             },
         });
         if self.claims.iter().any(|(_, reads)| !reads) {
-            // A new volume belongs to root until somebody says otherwise.
+            // Without `fsGroup`, only root can write to a new volume.
             pod.set(&["spec", "securityContext", "fsGroup"], USER);
         }
         if let Some(node) = self.node {
@@ -78,7 +77,7 @@ impl<'a> CanaryPod<'a> {
     }
 }
 
-/// Says why a pod has not got further, as far as it is known.
+/// Describes why a pod is stuck: the reason from its status, or else its phase.
 pub fn status_summary(pod: &Value) -> String {
     let phase = pod["status"]["phase"].as_str().unwrap_or("not looked at by any scheduler");
     status_reason(pod).unwrap_or_else(|| format!("it is {phase}"))
@@ -101,7 +100,7 @@ fn status_reason(pod: &Value) -> Option<String> {
     reasons.into_iter().find(|text| !text.is_empty())
 }
 
-/// Tells whether a pod waits for an image that does not come.
+/// Returns whether a pod's image cannot be pulled.
 pub fn lacks_image(pod: &Value) -> bool {
     let waiting = |status: &Value| status["state"]["waiting"]["reason"].str().to_owned();
     let reasons = ["ErrImagePull", "ImagePullBackOff", "ErrImageNeverPull", "InvalidImageName"];

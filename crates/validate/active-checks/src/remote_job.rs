@@ -1,4 +1,4 @@
-//! One command of this program, run in a namespace of the cluster, where policies may forbid what they allow elsewhere.
+//! Runs a command of this binary as a Job, so that the namespace's NetworkPolicies apply to it.
 
 use crate::Options;
 use crate::error::ActiveCheckError;
@@ -8,16 +8,14 @@ use base64ct::{Base64, Encoding};
 use kubeclient::{Client, ClientConfig};
 use object::{ObjectExt, Value, value};
 
-/// Where the pod finds its files.
+/// The mount path of the job's files.
 pub const FILES_DIRECTORY: &str = "/errand";
 
-/// Runs this program in a pod and gives what it wrote. Its files are kept in a Secret for as long as it runs.
+/// Runs this binary in a pod and returns its log. `files` are mounted from a Secret that the Job owns.
 ///
-/// The pod has the labels by which policies know others, and gets none of their requests: it never becomes ready, and a Job
-/// owns it, so that no ReplicaSet takes it for its own. The Job takes itself away, even if this program is killed.
-///
-/// # Errors
-/// When it cannot be run there.
+/// The pod has the given labels, so NetworkPolicies treat it like the workload, but it receives no traffic:
+/// it never becomes ready, and no ReplicaSet adopts it because the Job owns it. The Job deletes itself even
+/// if this process is killed.
 pub async fn run_remote_job(
     config: &ClientConfig,
     namespace: &str,
@@ -52,7 +50,7 @@ fn job(resources: &TestResources<'_>, labels: &[(String, String)], args: &[Strin
         pod.set(&["metadata", "labels", key], text.as_str());
     }
     pod.set(&["metadata", "labels", crate::LABEL], resources.run_id());
-    // A condition that nobody ever sets: Services pass the pod by.
+    // This condition is never set, so Services never route to the pod.
     pod.set(&["spec", "readinessGates"], value!([{"conditionType": "canary.seaworthy.dev/never"}]));
     let name = resources.namespace.as_str();
     pod.set(&["spec", "volumes"], value!([{"name": "files", "secret": {"secretName": name}}]));

@@ -1,6 +1,7 @@
-//! The engine: each turn moves on what is due in the store, and then keeps those workers going that the store asks for.
+//! The reconcile loop. Each pass advances the work that is due in the store, and then starts and stops
+//! workers to match it.
 //!
-//! It is one future that spawns nothing. Nothing in its memory is needed after a restart, which is a turn like any other.
+//! The engine is a single future that spawns no tasks. It needs no in-memory state after a restart.
 
 use crate::log;
 use crate::platform::Platform;
@@ -21,10 +22,10 @@ use std::time::Duration;
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep};
 
-/// The wall clock is read at least this often: it jumps, and laptops sleep.
+/// The wall clock is read at least this often, because it can jump and machines can be suspended.
 const RECONCILE_INTERVAL_MAX: Duration = Duration::from_secs(10);
 const WRITE_RETRY_INTERVAL: Duration = Duration::from_secs(2);
-/// The runs of a task that is gone are kept so long.
+/// How long the runs of a removed task are kept.
 const REMOVED_SECONDS_MAX: i64 = 30 * 86_400;
 const DATABASE: &str = "the database";
 
@@ -46,27 +47,28 @@ pub struct Engine {
     pub(crate) platform: Rc<dyn Platform>,
     pub(crate) store: Store,
     pub(crate) config: Config,
-    /// Those of the file, and those of Testkube's objects.
+    /// The tasks from the file and from Testkube objects.
     pub(crate) tasks: RefCell<BTreeMap<String, Rc<Task>>>,
     triggers: RefCell<BTreeMap<String, Rc<Trigger>>>,
-    /// Whether the tasks have to be gathered anew.
+    /// Whether the tasks must be reloaded.
     pub(crate) is_outdated: Cell<bool>,
     pub(crate) testkube: RefCell<TestkubeObjects>,
-    /// The versions of kubelets, by the uids of their nodes.
+    /// Kubelet versions by node UID.
     pub(crate) kubelets: RefCell<BTreeMap<String, String>>,
-    /// When versions were last compared, or else the start. An upgrade that is seen now may have begun then.
+    /// When versions were last compared, or the start time. It is the earliest possible start of a newly
+    /// detected upgrade.
     pub(crate) versions_seen: Cell<i64>,
-    /// What has been listed and is watched now, and since when.
+    /// The targets that are listed and being watched, and since when.
     pub(crate) listed: RefCell<BTreeMap<WatchTarget, Instant>>,
-    /// What does not work now, and why.
+    /// The error message of each failing component.
     pub(crate) problems: RefCell<BTreeMap<String, String>>,
     pub(crate) wake: Notify,
 }
 
-/// Something that goes on between turns.
+/// Work that continues between reconcile passes.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Worker {
-    /// With the keys of its triggers: a new one needs a list.
+    /// The keys of its triggers are part of its identity, because a new trigger needs a new list.
     Watch(WatchTarget, Vec<String>),
     Versions(Vec<String>),
     Probes(i64, String),
@@ -75,7 +77,7 @@ enum Worker {
 }
 
 impl Engine {
-    /// Makes one; nothing happens before [`Engine::run`].
+    /// Creates an engine, which does nothing until [`Engine::run`] is polled.
     pub fn new(platform: Rc<dyn Platform>, store: Store, config: Config) -> Rc<Self> {
         Rc::new(Self {
             versions_seen: Cell::new(platform.now().unix_seconds()),
@@ -93,7 +95,7 @@ impl Engine {
         })
     }
 
-    /// Goes on until it is dropped.
+    /// Runs until the future is dropped.
     pub async fn run(self: Rc<Self>) {
         let mut handles: BTreeMap<Worker, AbortHandle> = BTreeMap::new();
         let mut workers = FuturesUnordered::new();
@@ -108,7 +110,7 @@ impl Engine {
                 clocks = (self.now(), Instant::now());
             }
             if let Ok(desired_workers) = self.desired_workers() {
-                // A run stops by itself, and cleans up first.
+                // A run is not aborted: it stops itself after cleaning up.
                 let is_over =
                     |worker: &Worker| !desired_workers.contains(worker) && !matches!(worker, Worker::Run(_));
                 for (worker, handle) in handles.extract_if(.., |worker, _| is_over(worker)) {
@@ -135,10 +137,10 @@ impl Engine {
         }
     }
 
-    /// Moves on what is due, and gives how long nothing else is.
+    /// Advances all due work, and returns the time until the next pass.
     fn reconcile(&self, jump_seconds: i64) -> DbResult<Duration> {
         if jump_seconds.abs() > 2 {
-            // A jump of the clock is no time that an event has waited.
+            // A clock jump does not count as time that an event has waited.
             self.store
                 .execute("UPDATE events SET since = min(since + ?, ?)", &[&jump_seconds, &self.now()])?;
         }
@@ -194,7 +196,6 @@ impl Engine {
         })
     }
 
-    /// Takes the tasks that there are now.
     fn reload_tasks(&self) -> DbResult<()> {
         let theirs = self.testkube_tasks();
         let tasks = self.config.tasks.iter().chain(&theirs);
@@ -206,12 +207,13 @@ impl Engine {
         self.remove_others()
     }
 
-    /// Tells whether a task is only away for now: its object is not listed yet, or lacks its workflow.
+    /// Returns whether a task may come back: its object is not listed yet, or its workflow is missing.
     fn is_temporarily_missing(&self, task: &str) -> bool {
         self.testkube.borrow().may_be_unlisted(task) || self.problems.borrow().contains_key(task)
     }
 
-    /// Ends what belongs to tasks and triggers that are gone. Their history stays for a while: the wrong file may have been given.
+    /// Removes the state of deleted tasks and triggers. Their history is kept for a while, in case the wrong
+    /// file was given.
     fn remove_others(&self) -> DbResult<()> {
         let (store, now) = (&self.store, self.now());
         let is_gone = |key: &str| {
@@ -260,7 +262,7 @@ impl Engine {
         Some((self.task(&trigger.task)?, trigger))
     }
 
-    /// Keeps whether a part works, for the page and the metrics, and logs when that changes.
+    /// Records whether a component works, for the web UI and the metrics, and logs each change.
     pub(crate) fn track_problem<T>(&self, component: &str, result: Result<T, impl Display>) -> Option<T> {
         let mut problems = self.problems.borrow_mut();
         match &result {
@@ -283,16 +285,16 @@ impl Engine {
         log::line(self.platform.now(), message)
     }
 
-    /// Makes one transaction; tells whether it was committed.
+    /// Runs one transaction, and returns whether it was committed.
     pub(crate) fn write(&self, write: &mut dyn FnMut() -> DbResult<()>) -> bool {
         match self.store.transaction(write) {
-            // Writing nothing works on a full disk, too.
+            // An empty transaction also succeeds on a full disk, so it does not clear the problem.
             Ok(false) => true,
             written => self.track_problem(DATABASE, written.map_err(EngineError::Database)).is_some(),
         }
     }
 
-    /// Tries a transaction until it is committed.
+    /// Retries a transaction until it is committed.
     pub(crate) async fn write_with_retry(&self, write: &mut dyn FnMut() -> DbResult<()>) {
         while !self.write(write) {
             sleep(WRITE_RETRY_INTERVAL).await;

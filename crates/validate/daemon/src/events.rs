@@ -1,5 +1,7 @@
-//! From what a trigger sees to a queued run. A record changes in the transaction that stores the event; an event waits in the
-//! store, never in a watch, so it holds up no other.
+//! Turns observed objects into events, and events into queued runs.
+//!
+//! A trigger's record of an object changes in the same transaction that stores the event. Events wait in the
+//! store, never in a watch, so they do not block each other.
 
 use crate::engine::Engine;
 use crate::queue::{RunRequest, SkipReason};
@@ -12,13 +14,13 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::time::Duration;
 
-/// So many events of one trigger may wait.
+/// The limit on pending events per trigger.
 const WAITING_MAX: i64 = 1_000;
-/// How long a watch may take to tell what happened while it was away.
+/// How long a restarted watch may take to deliver the events that it missed.
 const CATCH_UP: Duration = Duration::from_secs(10);
 
 row! {
-    /// An event that no run has taken yet.
+    /// An event that has not become a run yet.
     PendingEvent {
         id: i64,
         trigger: String,
@@ -42,14 +44,14 @@ impl Engine {
             .map(drop)
     }
 
-    /// Takes an object from a list or a watch.
+    /// Processes an object from a list or a watch.
     pub(crate) fn observe(&self, trigger: &Trigger, object: &Value) -> DbResult<()> {
         let Some(task) = self.task(&trigger.task).filter(|_| trigger.covers(object)) else { return Ok(()) };
         let (uid, before) = (object.uid(), self.record(trigger, object.uid())?);
         let has_begun = self.has_begun(trigger)?;
         let cause = || format!("{} {}", ObjectRef::of(object), trigger.event.words);
         let generation = match trigger.is_deletion() {
-            // A list only shows that the object is gone, so its record holds the event.
+            // A list does not return a deleted object, so its record stores the event's data in advance.
             true if trigger.selects(object, "") => {
                 Some(format!("{}\n{}", task.variables_of(object), cause()))
             }
@@ -77,7 +79,7 @@ impl Engine {
         Ok(())
     }
 
-    /// Takes note that an object is gone.
+    /// Processes the deletion of an object.
     pub(crate) fn observe_gone(&self, trigger: &Trigger, uid: &str) -> DbResult<()> {
         let Some(record) = self.record(trigger, uid)? else { return Ok(()) };
         self.store.execute("DELETE FROM records WHERE trigger = ? AND uid = ?", &[&trigger.key, &uid])?;
@@ -87,7 +89,7 @@ impl Engine {
         }
     }
 
-    /// Ends a list that had these objects.
+    /// Processes the end of a list: recorded objects that are not in `uids` were deleted.
     pub(crate) fn observe_all(&self, trigger: &Trigger, uids: &BTreeSet<String>) -> DbResult<()> {
         for (uid,) in
             self.store.rows::<(String,)>("SELECT uid FROM records WHERE trigger = ?", &[&trigger.key])?
@@ -99,7 +101,7 @@ impl Engine {
         self.begin(trigger)
     }
 
-    /// Lets what a trigger sees from now on count. What its first list shows was there before it.
+    /// Activates a trigger. Objects in its first list existed before it, and cause no events.
     pub(crate) fn begin(&self, trigger: &Trigger) -> DbResult<()> {
         self.store.execute("INSERT OR IGNORE INTO triggers VALUES (?)", &[&trigger.key]).map(drop)
     }
@@ -126,13 +128,13 @@ impl Engine {
         Ok(())
     }
 
-    /// Queues the runs of events that have waited enough, and gives up those that have waited too long.
+    /// Queues runs for events that are ready, and drops those that have timed out.
     pub(crate) fn queue_events(&self) -> DbResult<()> {
         for event in self.store.rows::<PendingEvent>("SELECT * FROM events ORDER BY id", &[])? {
             let Some((task, trigger)) = self.trigger(&event.trigger) else { continue };
-            // A clock that went back between two starts must not make it wait for that long.
+            // If the clock went back across a restart, the event must not wait for the difference.
             let waited = Duration::from_secs(self.now().abs_diff(event.since));
-            // Who does not see the object does not know that it is late.
+            // A timeout counts only while the object is being watched.
             let is_seen =
                 self.listed.borrow().get(&trigger.target).is_some_and(|since| since.elapsed() >= CATCH_UP);
             let is_late = waited > trigger.timeout && is_seen;
@@ -154,7 +156,7 @@ impl Engine {
         Ok(())
     }
 
-    /// Asks the probes of an event until all pass, or their time is up. The defaults are Testkube's.
+    /// Runs an event's HTTP probes until all pass or time out. The defaults are Testkube's.
     pub(crate) async fn probe(self: Rc<Self>, id: i64, trigger: Rc<Trigger>) {
         let seconds = |field: &str, usual| {
             Duration::from_secs(
@@ -211,7 +213,7 @@ fn after_conditions(trigger: &Trigger) -> &'static str {
     if trigger.probes.is_null() { "delay" } else { "probes" }
 }
 
-/// Gives where a probe goes that names no host.
+/// Returns the default host of a probe.
 fn address(object: &Value) -> String {
     match object.kind() {
         "Service" => format!("{}.{}.svc", object.name(), object.namespace()),

@@ -1,4 +1,4 @@
-//! Findings over time: what a run changes of them. A finding is gone only when a run has looked for it.
+//! The history of findings across runs. A finding is resolved only when a run has checked for it.
 
 use crate::queue::Run;
 use crate::store::{DbResult, Store, row};
@@ -6,16 +6,16 @@ use crate::trigger::digest;
 use report::{CheckResult, Code, Finding, ObjectRef, Outcome, Report, Standing};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The check under which the problems of a whole run stand.
+/// The name of the pseudo-check for problems of a whole run.
 const RUN: &str = "run";
-/// So many findings that are gone are kept.
+/// The number of resolved findings that are kept.
 const GONE_MAX: i64 = 20_000;
-/// What was found for one object is forgotten if it triggers no run for so long: it may not exist any more.
+/// The findings for a triggering object expire after this long without a run, because the object may be gone.
 const SCOPE_SECONDS_MAX: i64 = 7 * 86_400;
 const TEXT_CHARS_MAX: usize = 1_000;
 
 row! {
-    /// A finding from its first run to its end.
+    /// A finding from its first occurrence to its resolution.
     FindingRow {
         id: i64,
         task: String,
@@ -38,12 +38,12 @@ row! {
     }
 }
 
-/// What a run has changed of one finding.
+/// A change that a run made to one finding.
 #[derive(Debug)]
 pub(crate) struct FindingChange {
     /// `regression`, `new`, `worse`, `better`, `accepted` or `gone`.
     pub what: &'static str,
-    /// The finding's row.
+    /// The id of the [`FindingRow`].
     pub id: i64,
 }
 
@@ -51,8 +51,8 @@ pub(crate) fn truncated(text: &str, chars_max: usize) -> String {
     text.char_indices().nth(chars_max).map_or_else(|| text.to_owned(), |(at, _)| format!("{}…", &text[..at]))
 }
 
-/// Gives all that a report says as checks of different names. What a check could not look at is a finding, too, so that it is
-/// told when it begins and when it ends.
+/// Returns a report's checks, merged by name. A check's errors also become a finding, so that their start and
+/// end are notified.
 pub(crate) fn checks_of(report: &Report) -> BTreeMap<String, CheckResult> {
     let mut problems: Vec<String> = report.problems.iter().map(|problem| problem.message.clone()).collect();
     problems.extend(report.chapters.iter().flat_map(|chapter| chapter.errors.clone()));
@@ -91,7 +91,7 @@ pub(crate) fn checks_of(report: &Report) -> BTreeMap<String, CheckResult> {
     checks
 }
 
-/// Gives the stages under which a result stands in the matrix. What was found on a copy stands under none.
+/// Returns a result's stages in the overview matrix. Results from a copy of the cluster have none.
 fn stages(command: &str, own: &[String]) -> String {
     match command {
         "check" => own.join(" "),
@@ -101,7 +101,7 @@ fn stages(command: &str, own: &[String]) -> String {
     }
 }
 
-/// Stores what a run has found, and gives what that changes, the worst first.
+/// Stores a run's findings and returns the changes, worst first.
 pub(crate) fn update(
     store: &Store,
     run: &Run,
@@ -118,7 +118,7 @@ pub(crate) fn update(
         .values()
         .flat_map(|check| check.findings.iter().map(move |finding| (check, finding)))
         .collect();
-    // What a trial has planted says nothing of the cluster.
+    // Problems that `trial` injected say nothing about the cluster.
     found.retain(|(_, finding)| finding.standing != Standing::Expected);
     found.sort_by_key(|(_, finding)| std::cmp::Reverse(finding.outcome));
     let (mut changes, mut seen) = (Vec::new(), BTreeSet::new());
@@ -143,7 +143,7 @@ pub(crate) fn update(
         changes.extend((entry.standing == "counted").then_some(FindingChange { what: "gone", id: entry.id }));
     }
     if let Some(began) = run.upgrade_began {
-        // Without a run before the upgrade, nobody knows what is older.
+        // Without a run before the upgrade, a finding may be older than the upgrade.
         let sql = "UPDATE findings SET is_regression = 1 WHERE task = ?1 AND gone IS NULL AND outcome = 'fail' AND first_seen >= ?2
                    AND (SELECT first_succeeded FROM tasks WHERE task = ?1) < ?2
                    AND NOT is_regression AND standing = 'counted' RETURNING id";
@@ -169,8 +169,8 @@ fn errors_of(check: &CheckResult) -> String {
 }
 
 impl History<'_> {
-    /// Gives the open findings. One of several objects is known by the first of them: if another has come before that, it goes on
-    /// under its new identity.
+    /// Returns the open findings. A finding that affects several objects is identified by the first; if that
+    /// changes, its row takes the new identity.
     fn open(&self) -> DbResult<Vec<FindingRow>> {
         let sql = "SELECT * FROM findings WHERE task = ? AND scope = ? AND gone IS NULL";
         let mut open = self.store.rows::<FindingRow>(sql, &[&self.run.task, &self.scope])?;
@@ -202,14 +202,14 @@ impl History<'_> {
     fn was_checked(&self, entry: &FindingRow, report: &Report) -> bool {
         let Some(check) = self.checks.get(&entry.check_name) else { return self.is_whole() };
         let is_left_out = match self.run.command.as_str() {
-            // A check is skipped when there is nothing of its kind.
+            // A check is skipped only if there are no objects of its kind.
             "check" => false,
-            // A probe ends with the phase that fails.
+            // A probe stops at the first failed phase.
             "probe" => check.outcome == Outcome::Fail && entry.outcome != "error",
-            // A step is skipped when one before it fails.
+            // A step is skipped after an earlier step fails.
             _ => check.skipped.is_some() && report.verdict.exit_code != 0,
         };
-        // What did not hide it then does not hide it now.
+        // Errors that did not hide the finding earlier do not hide it now.
         !is_left_out && (check.errors.is_empty() || errors_of(check) == entry.errors)
     }
 

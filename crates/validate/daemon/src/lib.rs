@@ -1,16 +1,25 @@
-//! Runs that nobody starts by hand.
+//! The server behind `seaworthy serve`, and the publishing of a CronJob's results ([`publish`]).
 //!
-//! A task is a command of Seaworthy with a schedule, triggers or both. The [`Engine`] moves work along one line, and each move
-//! is one transaction of the [`Store`]:
+//! A task is a Seaworthy command with a schedule, triggers or both. The [`Engine`] moves work through this
+//! pipeline:
 //!
 //! ```text
 //! list, watch → record → event ─┬→ queued run → run → findings → notification
 //!                      schedule ┘
 //! ```
 //!
-//! All it needs of the world is behind [`Platform`], so the same engine runs on a machine ([`serve`]) and in the simulation.
+//! The engine reaches the outside world only through [`Platform`]. [`serve`] implements it with child
+//! processes and a real cluster, and adds the web UI. The tests run the same engine under `simtest`. The Helm
+//! chart is in `chart/`.
 //!
-//! This crate must never judge a cluster: it starts commands and keeps what their reports say.
+//! # Invariants
+//!
+//! - Each step of the pipeline is one SQLite transaction in the [`Store`]. No in-memory state is needed after
+//!   a restart.
+//! - A watch never waits for a run, a condition or a receiver, and a list finds the changes that a watch has
+//!   missed.
+//! - The crate does not evaluate a cluster: it runs commands and stores their reports. It defines no CRDs,
+//!   and caches no objects other than Testkube's.
 
 mod engine;
 mod events;

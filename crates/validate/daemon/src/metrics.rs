@@ -1,11 +1,12 @@
-//! Metrics. They are read from the store at each scrape, so a series ends with its finding.
+//! Prometheus metrics. They are computed from the store at each scrape, so a series disappears with its
+//! finding.
 
 use crate::engine::{Engine, EngineError};
 use crate::store::DbResult;
 use report::write::Metrics;
 use rusqlite::Row;
 
-/// A name, what it means, and a query: its last column is the value, the others are labels.
+/// A metric's name, help text and SQL query. The last column is the value, and the others are labels.
 type Family = (&'static str, &'static str, &'static str);
 
 const FAMILIES: [Family; 14] = [
@@ -91,7 +92,7 @@ pub(crate) const DURATION: (&str, &str) = ("seaworthy_run_duration_seconds", "Ho
 pub(crate) const TIMESTAMP: (&str, &str) =
     ("seaworthy_run_timestamp_seconds", "When a run last finished, and when one last came to a verdict.");
 
-/// A family has no more series than this.
+/// The limit on series per metric.
 const SERIES_MAX: usize = 20_000;
 
 struct Series(Vec<(String, String)>, f64);
@@ -107,7 +108,7 @@ impl TryFrom<&Row<'_>> for Series {
 }
 
 impl Engine {
-    /// Writes the metrics in Prometheus's text format.
+    /// Returns the metrics in Prometheus's text format.
     pub fn metrics(&self) -> rusqlite::Result<String> {
         let mut metrics = Metrics::of_version(env!("CARGO_PKG_VERSION"));
         for (name, help, sql) in FAMILIES {

@@ -1,4 +1,5 @@
-//! Notifications. One is stored with the end of a run that changed something, and sent until its receiver takes it.
+//! Notifications. Each is stored in the transaction that ends its run, and retried until the receiver accepts
+//! it.
 
 use crate::engine::Engine;
 use crate::history::{FindingChange, FindingRow, truncated};
@@ -14,10 +15,11 @@ use std::rc::Rc;
 use std::time::Duration;
 use tokio::sync::Notify;
 
-/// So many wait for one receiver; of more, the oldest are dropped.
+/// The limit on pending notifications per receiver. The oldest are dropped.
 const WAITING_MAX: i64 = 10_000;
 const CHANGES_MAX: usize = 100;
-/// Slack asks for texts of at most 4,000 characters, and one message a second: <https://docs.slack.dev/apis/web-api/rate-limits>.
+/// Slack allows 4,000 characters per message and one message per second:
+/// <https://docs.slack.dev/apis/web-api/rate-limits>.
 const LINES_MAX: usize = 10;
 const LINE_CHARS_MAX: usize = 300;
 const PAUSE_MIN: Duration = Duration::from_secs(1);
@@ -34,12 +36,12 @@ enum DeliveryError {
     Http(#[source] HttpError),
 }
 
-/// Who is told of changes.
+/// A Slack or generic webhook.
 #[derive(Debug)]
 pub(crate) struct Receiver {
     pub name: String,
     is_slack: bool,
-    /// A secret: it is neither stored nor shown.
+    /// Never stored or shown.
     url: Secret,
     authorization: Option<Secret>,
     wake: Notify,
@@ -73,7 +75,8 @@ impl Engine {
             return Ok(());
         }
         let message = redact::value(&self.message(run, state, changes)?);
-        // So no text of a cluster mentions anybody or hides a link: https://docs.slack.dev/messaging/formatting-message-text.
+        // Escaping prevents mentions and hidden links in text from the cluster:
+        // <https://docs.slack.dev/messaging/formatting-message-text>.
         let text = message["text"].str().replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;");
         let for_slack = value!({"text": text, "mrkdwn": false, "unfurl_links": false, "unfurl_media": false});
         for receiver in &self.config.receivers {
@@ -127,7 +130,7 @@ impl Engine {
         }))
     }
 
-    /// Drops what waits for receivers that are gone.
+    /// Drops the pending notifications of removed receivers.
     pub(crate) fn drop_undeliverable(&self) -> DbResult<()> {
         for (name,) in self.store.rows::<(String,)>("SELECT DISTINCT receiver FROM outbox", &[])? {
             if self.config.receivers.iter().all(|receiver| receiver.name != name) {
@@ -138,7 +141,7 @@ impl Engine {
         Ok(())
     }
 
-    /// Sends the notifications of one receiver in their order, for ever.
+    /// Sends one receiver's notifications in order, forever.
     pub(crate) async fn deliver(self: Rc<Self>, at: usize) {
         let (receiver, mut pause) = (&self.config.receivers[at], PAUSE_MIN);
         let headers: Vec<_> = receiver
@@ -163,7 +166,7 @@ impl Engine {
                     tracing::info!(receiver = receiver.name, status, "{}", self.log_line(message));
                     (Some("sent"), None)
                 }
-                // It will never take this one, which must not hold up the others.
+                // A permanent rejection must not block later notifications.
                 Ok(status @ (400 | 413 | 422)) => (Some("dropped"), Some(DeliveryError::Rejected { status })),
                 Ok(status) => (None, Some(DeliveryError::Status { status })),
                 Err(error) => (None, Some(DeliveryError::Http(error))),

@@ -1,4 +1,4 @@
-//! Where a run without a server leaves its result: as Reports in the cluster, and as metrics in a Pushgateway.
+//! Publishes the result of a single run as Reports in the cluster and as metrics in a Pushgateway.
 
 mod reports;
 
@@ -12,14 +12,14 @@ use report::{Report, plural};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// The group of OpenReports and the one before it, each with its kind in a namespace.
+/// The API versions of OpenReports and its predecessor, each with its namespaced kind.
 const GROUPS: [(&str, &str); 2] =
     [("openreports.io/v1alpha1", "Report"), ("wgpolicyk8s.io/v1alpha2", "PolicyReport")];
 /// The API server is briefly unavailable at the first list of a custom resource.
 const RETRY: Retry = Retry::transient(10).when(|error| matches!(error.code(), Some(429 | 503)));
 const MANAGED_BY: &str = "app.kubernetes.io/managed-by";
 
-/// The path of a group of metrics in a Pushgateway begins so.
+/// The prefix of a Pushgateway group's path.
 const GROUP_PATH: &str = "/metrics/job";
 
 /// The reason why a result could not be published.
@@ -41,7 +41,8 @@ pub enum PublishError {
     PushStatus { status: u16 },
 }
 
-/// Replaces a group of a Pushgateway by the metrics of a run, so that what was mended has no series. Without a run, deletes it.
+/// Replaces a Pushgateway group with the metrics of a run, so that resolved findings have no series. Deletes
+/// the group if `run` is `None`.
 pub async fn push(url: &str, run: Option<(&Report, Duration)>) -> Result<(), PublishError> {
     let group = if url.contains(GROUP_PATH) { String::new() } else { format!("{GROUP_PATH}/seaworthy") };
     let mut request = http::Request::new(Method::DELETE, format!("{}{group}", url.trim_end_matches('/')));
@@ -57,7 +58,7 @@ pub async fn push(url: &str, run: Option<(&Report, Duration)>) -> Result<(), Pub
             }
             Method::PUT
         } else {
-            // POST keeps the families that it does not name: the findings of the last verdict, and its time.
+            // POST keeps the metrics that it omits: the findings and the time of the last complete run.
             body = body.split_inclusive('\n').filter(|line| !line.contains("seaworthy_findings")).collect();
             Method::POST
         };
@@ -69,7 +70,7 @@ pub async fn push(url: &str, run: Option<(&Report, Duration)>) -> Result<(), Pub
     }
 }
 
-/// Writes the rules that a role needs for [`write_reports`].
+/// Returns the RBAC permissions that [`write_reports`] needs.
 pub fn rbac_rules(name: &str) -> Vec<PolicyRule> {
     let rule = |(api_version, kind): (&str, &str)| {
         let (group, plural) = (api_version.split('/').next().unwrap_or_default(), kind.to_lowercase() + "s");
@@ -83,8 +84,8 @@ pub fn rbac_rules(name: &str) -> Vec<PolicyRule> {
     GROUPS.map(rule).into()
 }
 
-/// Brings the Reports of this name up to date, in the newest kind that is installed; without a report, deletes them. They go
-/// with the ClusterRole `owner`. Gives what was done, in words.
+/// Updates the Reports with this name, using the newest installed API, or deletes them if `report` is `None`.
+/// The ClusterRole `owner` becomes their owner for garbage collection. Returns a summary for the user.
 pub async fn write_reports(
     config: &ClientConfig,
     name: &str,
@@ -120,7 +121,7 @@ pub async fn write_reports(
     Ok(done.into_iter().next().unwrap_or_else(none))
 }
 
-/// Asks again while the server is busy, as it is at the first list of a custom kind. Applying and deleting bear that.
+/// Sends a request with retries, which is safe for server-side apply and deletion.
 async fn send(
     cluster: &Client,
     method: Method,
@@ -134,7 +135,7 @@ async fn send(
     Ok(cluster.request(request).await?)
 }
 
-/// Lists by name, which a role with `resourceNames` allows.
+/// Lists with a field selector on the name, which a role with `resourceNames` allows.
 async fn list_by_name(cluster: &Client, path: &str, name: &str) -> Result<Vec<Value>, PublishError> {
     let path = format!("{path}?fieldSelector={}", escape(&format!("metadata.name={name}")));
     Ok(send(cluster, Method::GET, &path, None).await?["items"].items().to_vec())
@@ -152,7 +153,7 @@ struct ReportWriter<'a> {
 }
 
 impl ReportWriter<'_> {
-    /// A Report that is refused does not keep the others from being written.
+    /// Writes and deletes Reports. One rejected write does not stop the others.
     async fn write(&self, report: Option<&Report>) -> Result<String, PublishError> {
         let Self { cluster, api_version, kind, metadata } = *self;
         let (name, resource) = (metadata["name"].str(), kind.to_lowercase() + "s");
@@ -198,7 +199,7 @@ impl ReportWriter<'_> {
                 Ok(_) if object.is_some() => written += 1,
                 Ok(_) => deleted += 1,
                 Err(error) if error.code().is_none() => return Err(error.into()),
-                // Its namespace is gone, or on its way.
+                // The namespace is gone or terminating.
                 Err(error)
                     if error.code() == Some(404) || error.status().is_some_and(is_namespace_terminating) => {}
                 Err(error) => refused.push(error.into()),

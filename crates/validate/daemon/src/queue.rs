@@ -1,4 +1,4 @@
-//! Runs, from the queue to their end. A task has one run at a time, and at most one more that is queued.
+//! The lifecycle of runs. A task has at most one active run and one queued run.
 
 use crate::engine::Engine;
 use crate::history;
@@ -12,7 +12,7 @@ use std::rc::Rc;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
-/// Why a time or an event got no run of its own.
+/// The reason why a scheduled time or an event got no run of its own. The lowercase name is a metric label.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum SkipReason {
     Missed,
@@ -23,7 +23,6 @@ pub(crate) enum SkipReason {
     Removed,
 }
 
-/// What a run is asked for with.
 pub(crate) struct RunRequest<'a> {
     pub cause: &'a str,
     pub variables: &'a str,
@@ -52,8 +51,8 @@ impl Engine {
         self.store.count("skips", task, &format!("{reason:?}").to_lowercase(), count)
     }
 
-    /// Queues a run or counts why not. Gives false if the request has to wait: the queued run is for another object, or it is
-    /// an upgrade, which is never dropped.
+    /// Queues a run or counts a skip. Returns false if the request must wait, because the queued run is for
+    /// another object or because it is for an upgrade, which is never dropped.
     pub(crate) fn queue(&self, task: &Task, request: &RunRequest<'_>) -> DbResult<bool> {
         let (store, name) = (&self.store, &task.name);
         let RunRequest { mut cause, variables, mut upgrade_began } = *request;
@@ -83,7 +82,7 @@ impl Engine {
             }
             Some(queued) if queued.variables != variables && !replaces => return Ok(false),
             Some(queued) => {
-                // An upgrade stays the cause, whatever comes after it.
+                // Later events do not replace an upgrade as the cause.
                 let sql = "UPDATE runs SET cause = ?, variables = ?, upgrade_began = ? WHERE id = ? AND upgrade_began IS NULL";
                 store.execute(sql, &[&cause, &variables, &upgrade_began, &queued.id])?;
                 self.skip(name, SkipReason::Merged, 1)?;
@@ -97,12 +96,11 @@ impl Engine {
         self.store.execute(sql, &[&why, &id]).map(drop)
     }
 
-    /// Gives the runs that have begun and not ended.
     pub(crate) fn running(&self) -> DbResult<Vec<Run>> {
         self.store.rows("SELECT * FROM runs WHERE state IN ('running', 'stopping') ORDER BY id", &[])
     }
 
-    /// Lets the oldest queued runs begin, as far as there is room.
+    /// Starts the oldest queued runs, up to the `parallel` limit.
     pub(crate) fn start_queued(&self) -> DbResult<()> {
         let running = self.running()?;
         let room = self
@@ -123,7 +121,7 @@ impl Engine {
         Ok(())
     }
 
-    /// Makes a run and stores what came of it.
+    /// Executes a run and stores its result.
     pub(crate) async fn execute(self: Rc<Self>, run: Run, task: Rc<Task>) {
         let message = format!("run {} of {} begins: {}", run.id, run.task, run.cause);
         tracing::info!(run = run.id, task = run.task, cause = run.cause, "{}", self.log_line(message));
@@ -166,12 +164,12 @@ impl Engine {
         RunError::Timeout { timeout }
     }
 
-    /// Ends a run, and gives its state.
+    /// Stores the result of a run, and returns its final state.
     fn end(&self, run: &Run, task: &Task, report: &Report, has_report: bool) -> DbResult<&'static str> {
         let (store, now, code) = (&self.store, self.now(), report.verdict.exit_code);
         let before = store.value::<String>("SELECT state FROM runs WHERE id = ?", &[&run.id])?;
         let state = match (before.as_deref(), code) {
-            // Its task is gone.
+            // The task was removed.
             (None | Some("stopped"), _) => return Ok("stopped"),
             (Some("stopping"), _) if !has_report => "stopped",
             (_, 0) if report.verdict.counts.warnings > 0 => "warn",
@@ -194,13 +192,13 @@ impl Engine {
         Ok(state)
     }
 
-    /// Keeps the last runs of a task, and as many of those that changed something or followed an upgrade.
+    /// Keeps a task's latest runs, and the same number of runs that changed a finding or followed an upgrade.
     fn prune(&self, task: &str) -> DbResult<()> {
         let sql = "DELETE FROM runs WHERE task = ?1 AND ended NOT NULL
                    AND id NOT IN (SELECT id FROM runs WHERE task = ?1 AND ended NOT NULL ORDER BY id DESC LIMIT ?2)
                    AND id NOT IN (SELECT id FROM runs WHERE task = ?1 AND (changes OR upgrade_began) ORDER BY id DESC LIMIT ?2)
                    RETURNING id";
-        // Files go before the commit, which makes room for it on a full disk.
+        // Deleting the files first frees space for the commit on a full disk.
         for (id,) in self.store.rows::<(i64,)>(sql, &[&task, &self.config.keep])? {
             self.platform.delete_run_files(id);
         }

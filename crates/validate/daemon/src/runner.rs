@@ -1,7 +1,9 @@
-//! Runs as processes: this program again, with a folder for its output and its report. What a run takes of memory goes with it.
+//! Executes each run as a child process of this binary, with a directory for its output and report. The run's
+//! memory is released when the process exits.
 //!
-//! The report's file is locked, and is the standard output of the process. So whoever comes after a crash can tell whether a run
-//! still goes on, has ended, or has to be made again.
+//! The report file is the process's stdout and is locked. After a crash, the next server can therefore tell
+//! whether a run is still active, has finished, or must be restarted. A run has to survive such a crash, so
+//! it does not use `host::process::Child`, which kills its process group when the parent exits.
 
 use crate::platform::RunSpec;
 use crate::server::ServeOptions;
@@ -23,17 +25,17 @@ use tokio::time::{sleep, timeout};
 
 pub(crate) const REPORT: &str = "report.json";
 pub(crate) const OUTPUT: &str = "output.txt";
-/// Where artifacts and the folders of bugs go.
+/// The subdirectory for artifacts and bug reports.
 pub(crate) const FILES: &str = "files";
-/// Has a line for each process that was started.
+/// A file with one line per start of the run.
 const STARTS: &str = "starts";
 
-/// A run that takes the whole container down must not do so for ever.
+/// Limits the restarts of a run that crashes the whole container.
 const STARTS_MAX: usize = 3;
 const REPORT_BYTES_MAX: u64 = 256 << 20;
 const FREE_BYTES_MIN: u64 = 1 << 20;
 const OUTPUT_BYTES_MAX: u64 = 64 << 20;
-/// How long a run may clean up; a pod has 30 s for all.
+/// The time between SIGTERM and SIGKILL. It fits within a pod's default grace period of 30 s.
 const GRACE: Duration = Duration::from_secs(20);
 const POLL: Duration = Duration::from_millis(20);
 
@@ -67,7 +69,7 @@ pub(crate) struct ProcessRunner {
     directory: PathBuf,
     kubeconfigs: OsString,
     running: RefCell<BTreeMap<PathBuf, Child>>,
-    /// The bytes of the folder of each run that has ended, and how many all may have.
+    /// The directory size of each finished run. `bytes_max` limits their sum.
     sizes: RefCell<BTreeMap<i64, u64>>,
     bytes_max: u64,
 }
@@ -120,7 +122,8 @@ impl ProcessRunner {
                 Some(has_ended) => {
                     runner.sizes.borrow_mut().extend(bool::then(has_ended, || (id, size(&directory))))
                 }
-                // After the database was restored or deleted, an old report must not pass for that of a new run with its number.
+                // After the database was restored or deleted, an old report must not be mistaken for that of
+                // a new run with the same id.
                 None => std::fs::rename(
                     &directory,
                     directory.with_extension(format!("before-{}", host::clock::now().unix_seconds())),
@@ -138,11 +141,11 @@ impl ProcessRunner {
 
     pub(crate) fn delete_run_files(&self, id: i64) {
         self.sizes.borrow_mut().remove(&id);
-        // A run that never began has no folder.
+        // A run that never started has no directory.
         drop(std::fs::remove_dir_all(self.runs.join(id.to_string())));
     }
 
-    /// Removes the files of the oldest runs until so many more bytes fit.
+    /// Deletes the files of the oldest runs until `bytes` more fit.
     fn evict_old_files(&self, bytes: u64) {
         let mut taken = bytes + self.sizes.borrow().values().sum::<u64>();
         while taken > self.bytes_max {
@@ -230,7 +233,7 @@ impl ProcessRunner {
         }
         let mut starts = append(&directory.join(STARTS))?;
         writeln!(starts)?;
-        // In a group of its own, Ctrl-C does not reach it before us.
+        // In its own process group, the run does not get Ctrl-C before the server does.
         let child = command.stdin(Stdio::null()).stdout(report).stderr(output).process_group(0).spawn()?;
         drop(command);
         drop(std::fs::write(directory.join("pid"), child.id().to_string()));
@@ -249,8 +252,7 @@ impl ProcessRunner {
         self.running.borrow_mut().remove(directory)?.wait().ok()
     }
 
-    /// Ends a run and the programs that it started, be it our child or that of the server before. What it reports then does not
-    /// count.
+    /// Terminates a run's process group, even if a previous server started it. Its report is discarded.
     async fn end(&self, directory: &Path) {
         let own = self.running.borrow().get(directory).map(Pid::from_child);
         let left = || {
@@ -271,14 +273,14 @@ impl ProcessRunner {
                 }
             };
             if kill_process_group(pid, Signal::TERM).is_ok() && timeout(GRACE, ended).await.is_err() {
-                // It may have ended just now.
+                // The process may have just exited.
                 let _ = kill_process_group(pid, Signal::KILL);
             }
         }
         drop(timeout(GRACE, self.wait(directory)).await);
     }
 
-    /// Ends all runs. They are made again after the next start.
+    /// Terminates all runs. The next server restarts them.
     pub(crate) async fn end_all(&self) {
         let directories: Vec<PathBuf> = self.running.borrow().keys().cloned().collect();
         futures::future::join_all(directories.iter().map(|directory| self.end(directory))).await;

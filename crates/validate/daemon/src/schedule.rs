@@ -1,4 +1,4 @@
-//! Schedules. The next time of each is stored, and moves on in the transaction that queues its run.
+//! Cron schedules. The next due time of each is stored, and advances in the transaction that queues its run.
 
 use crate::engine::Engine;
 use crate::queue::{RunRequest, SkipReason};
@@ -8,14 +8,14 @@ use crate::trigger::digest;
 use document::{Fields, Read};
 use object::{GoDuration, Schedule, Time, Value, Zone};
 
-/// A time that is longer ago than this was missed.
+/// A due time that is older than this counts as missed.
 const LATE_SECONDS_MAX: i64 = 300;
 
-/// A clock that goes back by more was wrong before, and the new time counts; by less, nothing runs twice. So does cron(8).
-/// An interval always begins anew.
+/// If the clock goes back by more than this, the new time is trusted; after a smaller step, nothing runs
+/// twice. cron(8) does the same. An `@every` interval always restarts.
 const BACK_SECONDS_MAX: i64 = 3 * 3_600;
 
-/// So many missed times are counted one by one; the rest is worked out from their distance.
+/// Missed times are counted exactly up to this number, and extrapolated beyond it.
 const COUNTED_MAX: i64 = 1_000;
 
 /// The reason why a schedule is invalid.
@@ -36,10 +36,10 @@ pub(crate) enum ScheduleError {
 /// A task's schedule.
 #[derive(Debug)]
 pub(crate) struct Cron {
-    /// The schedule with its zone, for people.
+    /// The schedule and its zone, for display.
     pub text: String,
     pub zone: Zone,
-    /// Whether one run makes up for the times that were missed.
+    /// Whether one catch-up run replaces missed times.
     pub runs_missed: bool,
     times: Schedule,
 }
@@ -69,7 +69,7 @@ impl Cron {
         Ok(Self { text, zone, runs_missed, times })
     }
 
-    /// Reads the fields of a task that say when it is due.
+    /// Reads a task's `schedule`, `timeZone` and `missed` fields.
     pub(crate) fn read(fields: &mut Fields<'_>) -> Read<Option<Self>> {
         let (zone, missed) = (fields.get("timeZone"), fields.get("missed"));
         let Some(schedule) = fields.get("schedule") else {
@@ -87,12 +87,12 @@ impl Cron {
         self.times.next_once(Time::from_unix_seconds(time)).map(Time::unix_seconds)
     }
 
-    /// Gives the first time of a new schedule: an interval begins at once.
+    /// Returns the first due time of a new schedule. An interval is due immediately.
     pub(crate) fn first(&self, now: i64) -> Option<i64> {
         if self.text.starts_with("@every") { Some(now) } else { self.after(now) }
     }
 
-    /// Gives the last time from `due` up to `now`, and how many came before it.
+    /// Returns the last due time from `due` to `now`, and the number of earlier ones.
     fn last(&self, due: i64, now: i64) -> (i64, i64) {
         let (mut last, mut before) = (due, 0);
         while let Some(next) = self.after(last).filter(|next| *next <= now) {
@@ -109,7 +109,7 @@ impl Cron {
 }
 
 impl Engine {
-    /// Stores a task that is new, or has another schedule.
+    /// Stores a task that is new or whose schedule has changed.
     pub(crate) fn plan(&self, task: &Task) -> DbResult<()> {
         let (now, cron) = (self.now(), task.cron.as_ref());
         let sql = "INSERT INTO tasks (task, schedule, due, planned, added) VALUES (?1, ?2, ?3, ?4, ?4)
@@ -118,7 +118,7 @@ impl Engine {
         let (mut text, first) =
             (cron.map_or(String::new(), |cron| cron.text.clone()), cron.and_then(|cron| cron.first(now)));
         if text.starts_with("@every") {
-            // With another command, an interval begins anew.
+            // Changing the command restarts an interval.
             text += &format!(" {}", digest(&task.command.join("\0")));
         }
         self.store.execute(sql, &[&task.name, &text, &first, &now]).map(drop)
@@ -139,7 +139,7 @@ impl Engine {
         Ok(())
     }
 
-    /// Queues the last of the times that have come, counts the others, and gives the next.
+    /// Queues a run for the latest due time, counts earlier ones as missed, and returns the next.
     fn queue_last(&self, task: &Task, cron: &Cron, due: i64, now: i64) -> DbResult<Option<i64>> {
         let (last, before) = cron.last(due, now);
         let is_run = cron.runs_missed || now - last <= LATE_SECONDS_MAX;

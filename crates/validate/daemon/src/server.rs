@@ -1,4 +1,4 @@
-//! The engine on a real machine: its folder, its cluster, its port, and the signals that end it.
+//! Runs the engine and the web UI on a real machine.
 
 use crate::engine::Engine;
 use crate::log;
@@ -21,24 +21,22 @@ use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
-/// How [`serve`] is set up.
 #[derive(Debug)]
 pub struct ServeOptions {
-    /// The folder in which everything is kept.
+    /// The state directory, with the database and the files of runs.
     pub state: PathBuf,
-    /// How much the files of runs may take.
+    /// The size limit of all runs' files together.
     pub files_bytes_max: u64,
-    /// The folder in which commands run.
+    /// The working directory of runs.
     pub directory: PathBuf,
-    /// Where the page and the metrics are served.
+    /// The address of the web UI and the metrics.
     pub listen: SocketAddr,
-    /// The token for reading, instead of the one in the state folder.
+    /// The read-only token, instead of the generated one in the state directory.
     pub token: Option<Secret>,
     /// The token for starting and stopping runs.
     pub admin_token: Option<Secret>,
-    /// Folders with reports and bugs that were made elsewhere.
+    /// Directories with HTML reports and bug reports from elsewhere.
     pub pages: Vec<PathBuf>,
-    /// How the cluster is reached.
     pub client_config: ClientConfig,
 }
 
@@ -71,7 +69,7 @@ pub enum StateError {
 }
 
 struct LocalPlatform {
-    /// None where there is no kubeconfig and nothing is watched.
+    /// `None` if there is no kubeconfig and nothing needs to be watched.
     cluster: Option<Client>,
     runner: ProcessRunner,
     http: host::http::Client,
@@ -121,7 +119,8 @@ fn unusable(path: &Path, error: impl Into<StateError>) -> ServeError {
     ServeError::State { path: path.to_owned(), source: error.into() }
 }
 
-/// Gives what a file holds, which is written if it is not there yet. Only its owner may read it.
+/// Returns a file's content. A missing or empty file is first written with `first`, readable only by its
+/// owner.
 fn read_or_create(path: &Path, first: &str) -> Result<String, ServeError> {
     let keep = || {
         if path.metadata().is_ok_and(|about| about.len() > 0) {
@@ -134,7 +133,7 @@ fn read_or_create(path: &Path, first: &str) -> Result<String, ServeError> {
     keep().map_err(|error| unusable(path, error))
 }
 
-/// Gives the file of a state folder that holds the token for reading.
+/// Returns the path of the generated read-only token.
 pub fn token_file(state: &Path) -> PathBuf {
     state.join("token")
 }
@@ -144,8 +143,8 @@ fn stored_token(state: &Path) -> Result<Secret, ServeError> {
     Ok(Secret::new(read_or_create(&token_file(state), &object::sha256::hex(&random))?.trim()))
 }
 
-/// Gives the kubeconfigs of commands. The first names the context, so that `kubectl config use-context` does not turn them to
-/// another cluster.
+/// Returns the kubeconfigs for runs. The first pins the context, so that `kubectl config use-context` cannot
+/// redirect runs to another cluster.
 fn kubeconfigs(
     state: &Path,
     client_config: &ClientConfig,
@@ -169,7 +168,7 @@ fn kubeconfigs(
     Ok(std::iter::once(path).chain(given).collect())
 }
 
-/// Runs tasks and serves the page until SIGTERM or Ctrl-C.
+/// Runs tasks and serves the web UI until SIGTERM or SIGINT. Must run inside a `tokio::task::LocalSet`.
 pub async fn serve(config: Config, options: &ServeOptions) -> Result<(), ServeError> {
     let ServeOptions { client_config, listen, .. } = options;
     let cluster = match Client::open(client_config).await {

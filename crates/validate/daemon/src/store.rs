@@ -1,4 +1,4 @@
-//! The database. `schema.sql` has its tables; each module writes its own statements.
+//! The SQLite database. `schema.sql` defines the tables, and each module contains its own statements.
 
 use rusqlite::types::FromSql;
 use rusqlite::{Connection, OptionalExtension, Row, ToSql};
@@ -21,11 +21,11 @@ pub enum StoreError {
     UnsupportedFormat { format: i64 },
 }
 
-/// All that outlasts the process.
+/// All persistent state of the server.
 #[derive(Clone, Debug)]
 pub struct Store(Rc<Connection>);
 
-/// Declares a struct whose fields are read from the columns of their names.
+/// Declares a struct whose fields are read from the columns of the same names.
 macro_rules! row {
     ($(#[$about:meta])* $name:ident { $($field:ident: $type:ty,)* }) => {
         $(#[$about])*
@@ -44,7 +44,7 @@ macro_rules! row {
 pub(crate) use row;
 
 impl Store {
-    /// Opens a file, or makes it. A commit is on the disk when it returns.
+    /// Opens or creates a database file. Commits are durable when they return.
     pub fn open(path: &Path) -> Result<Self, StoreError> {
         let store = Self::new(Rc::new(Connection::open(path)?))?;
         let settings = "PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA temp_store = MEMORY;";
@@ -52,7 +52,8 @@ impl Store {
         Ok(store)
     }
 
-    /// Takes a database, and makes the tables if it is empty. Any other than ours is left as it is.
+    /// Wraps a connection, and creates the tables if the database is empty. A foreign database is not
+    /// modified.
     pub fn new(connection: Rc<Connection>) -> Result<Self, StoreError> {
         connection.set_prepared_statement_cache_capacity(128);
         let store = Self(connection);
@@ -68,7 +69,7 @@ impl Store {
         Ok(store)
     }
 
-    /// Writes all or nothing; tells whether a row changed.
+    /// Runs `write` in a transaction, and returns whether any row changed.
     pub(crate) fn transaction(&self, write: &mut dyn FnMut() -> DbResult<()>) -> DbResult<bool> {
         let (before, transaction) = (self.0.total_changes(), self.0.unchecked_transaction()?);
         write()?;
@@ -76,7 +77,7 @@ impl Store {
         Ok(self.0.total_changes() != before)
     }
 
-    /// Gives how many rows a statement changed.
+    /// Runs a statement and returns the number of changed rows.
     pub(crate) fn execute(&self, sql: &str, values: &[&dyn ToSql]) -> DbResult<usize> {
         self.0.prepare_cached(sql)?.execute(values)
     }
@@ -88,7 +89,7 @@ impl Store {
         self.0.prepare_cached(sql)?.query_map(values, |row| T::try_from(row))?.collect()
     }
 
-    /// Gives the first column of the first row, unless there is none or it is null.
+    /// Returns the first column of the first row, or `None` if it is missing or null.
     pub(crate) fn value<T: FromSql>(&self, sql: &str, values: &[&dyn ToSql]) -> DbResult<Option<T>> {
         Ok(self.0.prepare_cached(sql)?.query_row(values, |row| row.get(0)).optional()?.flatten())
     }

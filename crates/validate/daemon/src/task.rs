@@ -1,4 +1,4 @@
-//! Tasks, and the file that names them.
+//! Tasks and their configuration file.
 
 use crate::notify::Receiver;
 use crate::runner::RunError;
@@ -17,47 +17,46 @@ use std::time::Duration;
 pub(crate) const TASKS_MAX: usize = 10_000;
 pub(crate) const TIMEOUT: Duration = Duration::from_hours(1);
 
-/// What a command may say of the object that triggered it.
+/// The fields of the triggering object that a command may use as variables.
 const VARIABLES: [(&str, &str); 3] =
     [("KIND", ".kind"), ("NAMESPACE", ".metadata.namespace"), ("NAME", ".metadata.name")];
 
 static VARIABLE: LazyLock<Regex> = LazyLock::new(|| Regex::new(r"\$\(([\w.-]+)\)").expect("it is a pattern"));
 
-/// What is to be run, and who is told.
+/// The server's tasks and notification receivers.
 #[derive(Debug)]
 pub struct Config {
     pub(crate) tasks: Vec<Rc<Task>>,
     pub(crate) receivers: Vec<Receiver>,
-    /// What notifications and the page call the cluster.
+    /// The cluster's name in notifications and the web UI.
     pub(crate) cluster: String,
-    /// Where people reach the page.
+    /// The external URL of the web UI.
     pub(crate) url: String,
-    /// How many runs are made at once.
+    /// The number of concurrent runs.
     pub(crate) parallel: usize,
-    /// How many runs of a task are kept.
+    /// The number of runs that are kept per task.
     pub(crate) keep: i64,
-    /// Which of Testkube's objects are taken.
     pub testkube: TestkubeOptions,
 }
 
 /// The error of a callback in [`ParseContext`]. It is reported with its position in the file.
 pub type CallbackError = Box<dyn std::error::Error>;
 
-/// What a file of tasks cannot tell by itself.
+/// Callbacks that [`Config::parse`] needs from the command line.
 #[derive(Clone, Copy)]
 pub struct ParseContext<'a> {
-    /// Gives a command as it is to be run, or what is wrong with it.
+    /// Validates a task's command and returns it as it will be run.
     pub check_command: &'a dyn Fn(Vec<String>) -> Result<Vec<String>, CallbackError>,
-    /// Gives what is kept at `env:NAME` or `file:PATH`.
+    /// Resolves `env:NAME` or `file:PATH`.
     pub resolve_secret: &'a dyn Fn(&str) -> Result<redact::Secret, CallbackError>,
 }
 
-/// A command, and when it is run.
+/// A command with its schedule and triggers.
 #[derive(Debug)]
 pub(crate) struct Task {
     pub name: String,
     pub command: Vec<String>,
-    /// What `$(NAME)` in the command stands for.
+    /// The templates for `$(NAME)` in the command.
     pub variables: Vec<(String, Vec<TemplatePart>)>,
     /// Workflows and templates from the cluster.
     pub workflows: Vec<Value>,
@@ -72,18 +71,18 @@ pub(crate) struct Task {
 pub(crate) enum TemplatePart {
     Text(String),
     Field(JsonPath),
-    /// The kind in small letters.
+    /// The object's kind in lowercase.
     Resource,
 }
 
 impl TemplatePart {
-    /// Makes one of a path that stands in this program.
+    /// Creates a part from a constant path, which must be valid.
     pub(crate) fn field(path: &str) -> Self {
         Self::Field(JsonPath::parse(path).expect("it is a path"))
     }
 }
 
-/// What happens when a task is due while it runs.
+/// The policy for a task that becomes due while it is running.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Concurrency {
     Queue,
@@ -92,7 +91,7 @@ pub(crate) enum Concurrency {
 }
 
 impl Task {
-    /// Gives the values of its variables for an object, as they are stored.
+    /// Returns the variables' values for an object, as the JSON that is stored.
     pub(crate) fn variables_of(&self, object: &Value) -> String {
         if self.variables.is_empty() {
             return String::new();
@@ -108,7 +107,7 @@ impl Task {
         json::to_string(&values.collect())
     }
 
-    /// Tells whether its command depends on the object that triggered it.
+    /// Returns whether the command depends on the triggering object.
     pub(crate) fn needs_event(&self) -> bool {
         self.variables
             .iter()
@@ -116,12 +115,13 @@ impl Task {
             .any(|piece| !matches!(piece, TemplatePart::Text(_)))
     }
 
-    /// Gives what runs have in common that look at the same things, so that one can find gone what another has found.
+    /// Returns the scope of a run. A run can resolve only findings of earlier runs with the same scope.
     pub(crate) fn scope(&self, variables: &str) -> String {
         if self.workflows.is_empty() {
             return variables.to_owned();
         }
-        // Every TestTrigger hands over its object. That counts only if parameters of its own depend on it.
+        // Every TestTrigger passes its object, but that affects the scope only if the trigger's own
+        // parameters use it.
         let own = self.variables.iter().filter(|(name, _)| !name.starts_with("WATCHER_EVENT_"));
         if !own.flat_map(|(_, pieces)| pieces).any(|piece| matches!(piece, TemplatePart::Field(_))) {
             return String::new();
@@ -132,7 +132,7 @@ impl Task {
             .join("/")
     }
 
-    /// Says when it runs.
+    /// Describes the schedule and the triggers.
     pub(crate) fn when(&self) -> Vec<String> {
         let schedule = self
             .cron
@@ -147,7 +147,7 @@ impl Task {
         if all.is_empty() { vec!["only by hand".to_owned()] } else { all }
     }
 
-    /// Gives its command with the values filled in.
+    /// Returns the command with its variables substituted.
     pub(crate) fn command_with(&self, variables: &str) -> Result<Vec<String>, RunError> {
         let values = json::parse(variables.as_bytes()).unwrap_or_default();
         let fill = |word: &String| {
@@ -220,7 +220,7 @@ pub(crate) fn read_name(node: &Node<'_>) -> Read<String> {
     Ok(name.to_owned())
 }
 
-/// Reads a list whose items must differ in their names.
+/// Reads a list whose items must have unique names.
 fn named<T>(nodes: &[Node<'_>], read: impl Fn(&Node<'_>) -> Read<T>, name: fn(&T) -> &str) -> Read<Vec<T>> {
     if let Some(node) = nodes.get(TASKS_MAX) {
         return Err(
@@ -241,7 +241,7 @@ fn named<T>(nodes: &[Node<'_>], read: impl Fn(&Node<'_>) -> Read<T>, name: fn(&T
 }
 
 impl Config {
-    /// Reads the text of a file.
+    /// Parses a file with `kind: Tasks`.
     pub fn parse(file: &str, text: &str, context: ParseContext<'_>) -> Read<Self> {
         let (document, value) = Document::parse(file, text)?;
         let mut fields = document.root(&value).fields()?;
@@ -261,7 +261,7 @@ impl Config {
         Ok(config)
     }
 
-    /// Says for each task when it would run.
+    /// Describes when each task would run, for `--dry-run`.
     pub fn describe(&self, now: Time) -> String {
         let line = |task: &Rc<Task>| {
             let first = task.cron.as_ref().and_then(|cron| {
@@ -277,7 +277,7 @@ impl Config {
         self.tasks.iter().map(line).collect()
     }
 
-    /// Tells whether anything has to be watched.
+    /// Returns whether any task needs a watch.
     pub(crate) fn watches(&self) -> bool {
         !self.testkube.namespaces.is_empty() || self.tasks.iter().any(|task| !task.triggers.is_empty())
     }

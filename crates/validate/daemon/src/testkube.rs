@@ -1,6 +1,7 @@
-//! Testkube's `TestTrigger` and the schedules of its workflows, as tasks: <https://docs.testkube.io/articles/test-triggers>.
+//! Converts Testkube's `TestTrigger`s and scheduled `TestWorkflow`s to tasks:
+//! <https://docs.testkube.io/articles/test-triggers>.
 //!
-//! What could never fire here is refused with its reason, not taken in silence.
+//! An object that could never fire is reported as a problem, not silently ignored.
 
 mod error;
 mod parameters;
@@ -20,13 +21,13 @@ const TRIGGER: (&str, &str) = ("tests.testkube.io/v1", "TestTrigger");
 const WORKFLOW: (&str, &str) = ("testworkflows.testkube.io/v1", "TestWorkflow");
 const TEMPLATE: (&str, &str) = ("testworkflows.testkube.io/v1", "TestWorkflowTemplate");
 
-/// What the names of these tasks begin with. No task of a file has a slash in its name.
+/// The name prefixes of these tasks. Tasks from a file cannot have a slash in their name.
 const PREFIXES: [&str; 2] = ["testtrigger/", "testworkflow/"];
 
-/// Which of Testkube's objects are taken.
+/// Selects the Testkube objects that become tasks.
 #[derive(Debug, Default)]
 pub struct TestkubeOptions {
-    /// Their namespaces. Whoever may write a workflow there has it run with the rights of this program.
+    /// Anyone who can write a workflow in these namespaces can run it with the server's permissions.
     pub namespaces: Vec<String>,
     /// Options of `workflow run`.
     pub options: Vec<String>,
@@ -34,11 +35,11 @@ pub struct TestkubeOptions {
 
 type ByName = BTreeMap<String, Value>;
 
-/// Testkube's objects as they were last seen.
+/// A cache of Testkube objects.
 #[derive(Debug)]
 pub(crate) struct TestkubeObjects {
     cache: BTreeMap<WatchTarget, ByName>,
-    /// What has been asked for, with whether the kind is served.
+    /// The targets that have been listed, each with whether the cluster serves its kind.
     listed: BTreeMap<WatchTarget, bool>,
 }
 
@@ -55,14 +56,15 @@ impl TestkubeObjects {
         self.cache.keys()
     }
 
-    /// Tells whether the object of a task may be there without being seen.
+    /// Returns whether a task's object may exist without having been listed.
     pub(crate) fn may_be_unlisted(&self, task: &str) -> bool {
         let Some(namespace) = task.split('/').nth(1) else { return false };
         let kind = if task.starts_with(PREFIXES[0]) { TRIGGER } else { WORKFLOW };
         !self.has(namespace) || self.listed.get(&WatchTarget::new(kind, namespace)) == Some(&false)
     }
 
-    /// Tells whether all of a namespace is listed. One that may not be read holds up no other.
+    /// Returns whether all kinds of a namespace are listed. An unreadable namespace does not block the
+    /// others.
     fn has(&self, namespace: &str) -> bool {
         self.targets().all(|target| target.namespace != namespace || self.listed.contains_key(target))
     }
@@ -71,7 +73,8 @@ impl TestkubeObjects {
         self.cache.get(&WatchTarget::new(kind, namespace)).into_iter().flat_map(ByName::values)
     }
 
-    /// Adds the templates and workflows that a part of a workflow names. Others stay out, for a mistake in one would stop the run.
+    /// Adds the templates and workflows that a part of a workflow refers to. Others are left out, because an
+    /// error in one would fail the run.
     fn add_used(&self, part: &Value, namespace: &str, all: &mut Vec<Value>) {
         let templates = part["use"].items().iter().chain([&part["template"]]).map(|named| (TEMPLATE, named));
         let workflows = part["execute"]["workflows"].items().iter().map(|named| (WORKFLOW, named));
@@ -95,7 +98,7 @@ impl TestkubeObjects {
 }
 
 impl Engine {
-    /// Says that there are kinds of Testkube which nobody has asked for.
+    /// Logs a hint if the cluster has Testkube's CRDs and `--testkube` is not given.
     pub(crate) async fn suggest_testkube(self: Rc<Self>) {
         if self.config.testkube.namespaces.is_empty()
             && self.config.watches()
@@ -107,7 +110,7 @@ impl Engine {
         }
     }
 
-    /// Changes what is kept of a kind, if that is one of Testkube's. The end of a list tells whether it is served.
+    /// Changes the cached objects if `target` is a Testkube kind. `is_served` is set at the end of a list.
     pub(crate) fn update_testkube_cache(
         &self,
         target: &WatchTarget,
@@ -160,7 +163,7 @@ impl Engine {
                     .chain([workflow])
                     .flat_map(|of| of["spec"]["events"].items());
                 for cronjob in events.filter_map(|event| event.get("cronjob")) {
-                    // The same schedule may stand twice, with other parameters.
+                    // The same schedule may appear twice with different parameters.
                     let name = format!(
                         "{}{}/{}",
                         PREFIXES[1],
@@ -230,7 +233,7 @@ impl Engine {
         Ok(Task { cron: Some(cron), ..self.task_of(name, vec![workflow.clone()], given.collect(), objects) })
     }
 
-    /// Makes a task that runs workflows of one namespace, one after the other.
+    /// Creates a task that runs workflows of one namespace in sequence.
     fn task_of(
         &self,
         name: String,
@@ -244,7 +247,7 @@ impl Engine {
         command.extend(workflows.iter().map(|workflow| format!("--only={}", workflow.name())));
         command.extend(variables.iter().map(|(name, _)| format!("--config={name}=$({name})")));
         let timeout = workflows.iter().map(|workflow| TIMEOUT + longest(&workflow["spec"])).sum();
-        // Testkube hands over parameters that a workflow does not declare, and the event in the environment, too.
+        // Testkube also passes undeclared parameters, and exposes the event as environment variables.
         for workflow in &mut workflows {
             let names = variables
                 .iter()
@@ -278,7 +281,7 @@ impl Engine {
     }
 }
 
-/// Gives how long a workflow says that it may take.
+/// Returns the longest duration that a workflow's own timeouts allow.
 fn longest(spec: &Value) -> Duration {
     let steps = spec["steps"].items().iter().filter_map(|step| GoDuration::parse(step["timeout"].str()).ok());
     let deadline = spec["job"]["activeDeadlineSeconds"].int().clamp(0, i32::MAX.into());

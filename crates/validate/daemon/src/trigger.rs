@@ -1,5 +1,6 @@
-//! Triggers. Each reduces an object to a *generation*, a short text that changes when its event has happened. So a list tells
-//! as much as a watch, and scaling a Deployment is no roll-out.
+//! Triggers. Each reduces an object to a *generation*: a short digest that changes when the trigger's event
+//! occurs. A list therefore detects the same events as a watch, and scaling a Deployment does not count as a
+//! rollout.
 
 use api_formats::JsonPath;
 use document::{Fields, Node, Read};
@@ -7,12 +8,12 @@ use object::{ObjectExt, Selector, Time, Value, json, names, sha256, value};
 use regex::Regex;
 use std::time::Duration;
 
-/// What is listed and watched.
+/// A kind and namespace to list and watch.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct WatchTarget {
     pub api_version: String,
     pub kind: String,
-    /// Empty for all.
+    /// Empty for all namespaces.
     pub namespace: String,
 }
 
@@ -22,24 +23,26 @@ impl WatchTarget {
     }
 }
 
-/// Something that happens to objects.
+/// A type of event, such as `rolled-out`.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct EventType {
     pub name: &'static str,
-    /// What is said of the object.
+    /// The phrase that follows the object's name in a run's cause.
     pub words: &'static str,
-    /// The kinds to which it happens; empty for any.
+    /// The kinds that the event applies to; empty for all.
     pub kinds: &'static [(&'static str, &'static str)],
-    /// What of an object makes its generation; none while it is on its way.
+    /// Returns the part of an object that determines its generation, or `None` while the object is in
+    /// transition.
     pub of: fn(&Value) -> Option<Value>,
-    /// The same in a trigger's first list, if it differs: an old object that is sick just then is not new when it recovers.
+    /// Replaces `of` in a trigger's first list, so that an existing object that is unhealthy then does not
+    /// count as new when it recovers.
     pub of_old: Option<fn(&Value) -> Option<Value>>,
-    /// Whether an object's first generation counts.
+    /// Whether an object's first generation causes an event.
     pub counts_first: bool,
 }
 
 impl EventType {
-    /// Makes the event that a part of an object has changed.
+    /// Creates an event type for changes to one part of an object.
     pub(crate) const fn change(name: &'static str, of: fn(&Value) -> Option<Value>) -> Self {
         Self { name, words: "was modified", kinds: &[], of, of_old: None, counts_first: false }
     }
@@ -100,7 +103,7 @@ const EVENTS: [EventType; 9] = [
     CHANGED,
 ];
 
-/// Gives how many pods a workload wants, has, has updated, and has ready.
+/// Returns a workload's desired, current, updated and available replicas.
 fn pod_counts(workload: &Value) -> [i64; 4] {
     let count = |field: &str| workload["status"][field].int();
     if workload.kind() == "DaemonSet" {
@@ -120,7 +123,7 @@ fn pod_counts(workload: &Value) -> [i64; 4] {
     ]
 }
 
-/// Gives the pod template of a workload that has no pods of another.
+/// Returns a workload's pod template once all of its pods use it.
 fn updated_template(workload: &Value) -> Option<Value> {
     let [_, all, updated, _] = pod_counts(workload);
     (all == updated && workload["status"]["observedGeneration"].int() >= workload.generation())
@@ -139,7 +142,6 @@ fn without_status(object: &Value) -> Option<Value> {
     Some(rest)
 }
 
-/// What is asked of a field.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum MatchOperator {
     Equals,
@@ -164,10 +166,11 @@ pub(crate) struct FieldMatch {
     pub value: String,
 }
 
-/// An event on the objects of one kind, and what is waited for before the run.
+/// An event on the objects of one kind, and the conditions to wait for before the run.
 #[derive(Clone, Debug)]
 pub(crate) struct Trigger {
-    /// What its records are stored under: its task and a digest. It stays as long as they mean the same.
+    /// The key of its stored records: the task's name and a digest. It is stable as long as the records keep
+    /// their meaning.
     pub key: String,
     pub task: String,
     pub event: EventType,
@@ -176,9 +179,9 @@ pub(crate) struct Trigger {
     pub namespace: Option<Regex>,
     pub selector: Selector,
     pub matches: Vec<FieldMatch>,
-    /// Conditions by `type`, `status`, `reason`, and their greatest age as `ttl`.
+    /// The required conditions: `type`, `status`, `reason`, and the maximum age as `ttl`.
     pub conditions: Vec<Value>,
-    /// How long conditions, or the kubelets of an upgrade, are waited for.
+    /// How long to wait for the conditions, or for the kubelets of an upgrade.
     pub timeout: Duration,
     /// Testkube's `probeSpec`.
     pub probes: Value,
@@ -193,12 +196,13 @@ pub(crate) fn plain(value: &Value) -> String {
     value.as_str().map_or_else(|| json::to_string(value), str::to_owned)
 }
 
-/// Gives a field as kubectl prints it.
+/// Returns a field formatted as kubectl prints it.
 pub(crate) fn text_at(path: &JsonPath, object: &Value) -> Option<String> {
     path.all(object).iter().filter(|value| !value.is_null()).map(plain).reduce(|all, next| all + " " + &next)
 }
 
-/// Reads a text, or a number as one. `True` without quotes is refused: YAML does not keep how it was spelt.
+/// Reads a string or an integer as text. Other scalars are rejected, because YAML does not preserve their
+/// spelling.
 pub(crate) fn scalar(node: &Node<'_>) -> Read<String> {
     match node.value {
         Value::Map(_) | Value::List(_) => Err(node.error("this must be one word; put it in quotes")),
@@ -208,7 +212,8 @@ pub(crate) fn scalar(node: &Node<'_>) -> Read<String> {
 }
 
 impl Trigger {
-    /// Makes one that takes every object and waits for nothing. `narrowed` is all else that its records depend on.
+    /// Creates a trigger that matches every object and waits for nothing. `narrowed` holds all other settings
+    /// that its records depend on.
     pub(crate) fn new(task: &str, event: EventType, target: WatchTarget, narrowed: &Value) -> Self {
         let WatchTarget { api_version, kind, namespace } = &target;
         let narrowed = json::to_string(narrowed);
@@ -239,17 +244,19 @@ impl Trigger {
         self.event.name == DELETED.name
     }
 
-    /// Tells whether an object gets a record. Labels do not decide that: an object that gets a label is not new.
+    /// Returns whether an object gets a record. Labels are ignored here, because adding a label does not make
+    /// an object new.
     pub(crate) fn covers(&self, object: &Value) -> bool {
         let fits =
             |pattern: &Option<Regex>, text| pattern.as_ref().is_none_or(|pattern| pattern.is_match(text));
-        // The pods of a run must not trigger the next.
+        // The pods of a run must not trigger another run.
         let is_own =
             object.labels().entries().any(|(label, _)| label.as_str().ends_with(".seaworthy.dev/run"));
         !is_own && fits(&self.name, object.name()) && fits(&self.namespace, object.namespace())
     }
 
-    /// Gives the digest of what the event looks at, followed by one for each match. So no value of a Secret is stored.
+    /// Returns the digest of the event's input, followed by one digest per field match. Only digests are
+    /// stored, never the values of a Secret.
     pub(crate) fn generation(&self, object: &Value, has_begun: bool) -> Option<String> {
         let of = self.event.of_old.filter(|_| !has_begun).unwrap_or(self.event.of);
         let own = digest(&json::to_string(&of(object)?));
@@ -259,7 +266,7 @@ impl Trigger {
         Some(self.matches.iter().fold(own, |all, of| format!("{all} {}", past(of).unwrap_or_default())))
     }
 
-    /// Tells whether an object is meant whose generation was `before`.
+    /// Returns whether an object matches the selector and field matches, given its previous generation.
     pub(crate) fn selects(&self, object: &Value, before: &str) -> bool {
         let mut labels = object.labels().clone();
         let kind = object.kind().to_lowercase();
@@ -286,7 +293,7 @@ impl Trigger {
         self.selector.matches(&labels) && self.matches.iter().all(holds)
     }
 
-    /// Tells whether the conditions hold. Those of an older generation do not count.
+    /// Returns whether the conditions hold. Conditions with an outdated `observedGeneration` do not count.
     pub(crate) fn is_met(&self, object: &Value, now: Time) -> bool {
         let is_current =
             |of: &Value| of["observedGeneration"].as_i64().is_none_or(|seen| seen >= object.generation());
@@ -303,7 +310,7 @@ impl Trigger {
         })
     }
 
-    /// Reads an entry of `triggers`, which is one trigger for each kind.
+    /// Reads an entry of `triggers`, and returns one trigger per kind.
     pub(crate) fn read(task: &str, node: &Node<'_>) -> Read<Vec<Self>> {
         let mut fields = node.fields()?;
         let event = fields.require("event")?.word_for("event", &EVENTS.map(|event| (event.name, event)))?;
@@ -353,7 +360,7 @@ impl Trigger {
             let path =
                 path.ok_or_else(|| field.error("this is no JSONPath; write it as in .status.phase"))?;
             let (from, to) = (fields.maybe("from", scalar)?, fields.maybe("to", scalar)?);
-            // An object may have got there before it is first seen.
+            // An object may already have the target value when it is first observed.
             self.event.counts_first = to.is_some();
             for (test, value) in [
                 (MatchOperator::Changed, Some(String::new())),
@@ -384,7 +391,7 @@ fn targets(event: EventType, fields: &mut Fields<'_>) -> Read<Vec<WatchTarget>> 
     }
     let known: Vec<(&str, &str)> = event.kinds.iter().map(|(_, kind)| (*kind, *kind)).collect();
     let only = fields.maybe("kind", |node| node.word_for("kind", &known))?;
-    // Secrets are read only where somebody asks for it.
+    // Secrets are watched only if the trigger names that kind.
     let kinds = event.kinds.iter().filter(|(_, kind)| only.map_or(*kind != "Secret", |only| only == *kind));
     Ok(kinds.map(|kind| WatchTarget::new(*kind, &namespace)).collect())
 }

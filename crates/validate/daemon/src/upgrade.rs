@@ -1,5 +1,5 @@
-//! The event that the cluster was upgraded. An upgrade has many steps and is one event: it waits until all kubelets have the
-//! version of the API server, or until none has followed for the trigger's `timeout`.
+//! Detects cluster upgrades. A whole upgrade is one event, which waits until all kubelets have the API
+//! server's version, or until no kubelet has been upgraded for the trigger's `timeout`.
 
 use crate::engine::Engine;
 use crate::platform::ClusterError;
@@ -12,13 +12,14 @@ use std::time::Duration;
 /// `/version` cannot be watched.
 const POLL: Duration = Duration::from_secs(30);
 
-/// What stands for the cluster in records and events.
+/// The UID that represents the cluster in records and events.
 const UID: &str = "cluster";
 
-/// What stands between the versions of the API server and of the oldest kubelet.
+/// The separator between the versions of the API server and of the oldest kubelet in a record.
 const BEHIND: &str = " with kubelets of ";
 
-/// Gives the numbers of `v1.36.3-eks-4f2a`: the builds of API server and kubelet may differ.
+/// Returns the major, minor and patch numbers of a version such as `v1.36.3-eks-4f2a`. Build suffixes may
+/// differ between components.
 fn numbers(version: &str) -> Vec<u32> {
     version
         .trim_start_matches('v')
@@ -57,7 +58,7 @@ impl Engine {
             return self.set_record(trigger, UID, &generation);
         };
         let oldest = |generation: &str| numbers(generation.rsplit(BEHIND).next().unwrap_or_default());
-        // An older kubelet that joins, as of a pool that grows from nothing, is no upgrade. Nor is it one when it goes.
+        // An older kubelet that joins or leaves, as when a node pool scales from zero, is not an upgrade.
         if before.split(BEHIND).next() == Some(server) && oldest(&generation) <= oldest(&before) {
             let sql = "UPDATE events SET kubelets_behind = ?1, since = ? WHERE trigger = ? AND kubelets_behind > ?1";
             return self.store.execute(sql, &[&behind, &now, key]).map(drop);
@@ -70,7 +71,7 @@ impl Engine {
             .pop()
             .unwrap_or((before, self.versions_seen.get().min(now)));
         if from == generation {
-            // Another API server has answered, which is not upgraded yet.
+            // The response came from another API server that is not upgraded yet.
             return self.skip(&trigger.task, SkipReason::Merged, 1);
         }
         let cause = format!("the cluster went from {from} to {generation}");

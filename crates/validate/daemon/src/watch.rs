@@ -1,4 +1,4 @@
-//! Lists and watches: one for each kind and namespace that a trigger names, and no other. Objects are not kept.
+//! One list and watch for each kind and namespace that a trigger names. Objects are not cached.
 
 use crate::engine::Engine;
 use crate::platform::ClusterError;
@@ -13,19 +13,20 @@ use tokio::time::{Instant, sleep_until, timeout, timeout_at};
 
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 const WATCH: Duration = Duration::from_mins(5);
-/// After etcd was restored, a watch may wait for a revision that never comes. A list finds out.
+/// After an etcd restore, a watch may wait forever for its resourceVersion. A periodic list recovers from
+/// that.
 const LIST_EVERY: Duration = Duration::from_hours(1);
 /// The page size of kubectl.
 const PAGE_OBJECTS: usize = 500;
 const PAUSE_MIN: Duration = Duration::from_secs(1);
 const PAUSE_MAX: Duration = Duration::from_secs(30);
-/// The API server stores no object of more than 3 MiB.
+/// The API server stores no object larger than 3 MiB.
 const LINE_BYTES_MAX: usize = 16 << 20;
-/// So much of what has already arrived goes into one transaction.
+/// Events that have already arrived are batched into one transaction up to this size.
 const BATCH_BYTES_MAX: usize = 1 << 20;
 
 impl WatchTarget {
-    /// Gives what its watch is called where it has a problem.
+    /// Returns the watch's name in the list of problems.
     pub(crate) fn component(&self) -> String {
         let within = if self.namespace.is_empty() { "" } else { " in " };
         format!("the watch of {} {}{within}{}", self.api_version, self.kind, self.namespace)
@@ -37,7 +38,7 @@ impl Engine {
         timeout(REQUEST_TIMEOUT, self.platform.get(path)).await.unwrap_or(Err(ClusterError::Timeout))
     }
 
-    /// Tells triggers of the objects of a kind, for ever.
+    /// Lists and watches a target, and passes its objects to the triggers.
     pub(crate) async fn watch_forever(self: Rc<Self>, target: WatchTarget, keys: Vec<String>) {
         self.listed.borrow_mut().remove(&target);
         let watch = Watch { engine: &self, target: &target, keys: &keys };
@@ -48,7 +49,8 @@ impl Engine {
                 Ok(()) => pause = PAUSE_MIN,
                 Err(error) if error.status() == Some(410) => cursor = None,
                 Err(error) => {
-                    // Where the server was only away, the watch goes on: it shows objects that came and went meanwhile.
+                    // After a connection failure the watch resumes, so it still sees objects that were
+                    // created and deleted meanwhile.
                     cursor = cursor.filter(|_| error.status().is_none());
                     pause = (pause * 2).min(PAUSE_MAX);
                     self.listed.borrow_mut().remove(&target);
@@ -66,7 +68,7 @@ struct Watch<'a> {
     keys: &'a [String],
 }
 
-/// How far a watch has come.
+/// The position from which a watch resumes.
 struct WatchCursor {
     path: String,
     revision: String,
@@ -74,7 +76,7 @@ struct WatchCursor {
 }
 
 impl Watch<'_> {
-    /// Gives its triggers as they are now: one may change and keep its key.
+    /// Returns the current triggers. A trigger may change and keep its key.
     fn triggers(&self) -> impl Iterator<Item = Rc<Trigger>> {
         self.keys
             .iter()
@@ -90,7 +92,7 @@ impl Watch<'_> {
         self.watch(cursor.insert(known)).await
     }
 
-    /// Asks where the kind is served.
+    /// Returns the resource's path, using discovery.
     async fn find(&self) -> Result<String, ClusterError> {
         let WatchTarget { api_version, kind, namespace } = self.target;
         let root = format!("/{}/{api_version}", if api_version.contains('/') { "apis" } else { "api" });
@@ -101,7 +103,8 @@ impl Watch<'_> {
         let is_it =
             |of: &&Value| of["kind"].str().eq_ignore_ascii_case(kind) && !of["name"].str().contains('/');
         let Some(resource) = served["resources"].items().iter().find(is_it) else {
-            // There are none, so those that come with the kind are new. Records stay: a server that starts may not know all kinds.
+            // No objects exist yet, so those that appear with the kind are new. Records are kept, because a
+            // starting API server may not serve all kinds yet.
             self.engine
                 .write_with_retry(&mut || self.triggers().try_for_each(|trigger| self.engine.begin(&trigger)))
                 .await;
@@ -113,7 +116,7 @@ impl Watch<'_> {
         Ok(format!("{root}{within}/{}", escape(resource["name"].str())))
     }
 
-    /// Lists without a `resourceVersion`, so that no lagging server turns a record back.
+    /// Lists without a `resourceVersion`, so that a lagging API server cannot revert a record.
     async fn list(&self, path: String) -> Result<WatchCursor, ClusterError> {
         let (engine, mut uids, mut next) = (self.engine, BTreeSet::new(), String::new());
         loop {
@@ -202,11 +205,11 @@ impl Watch<'_> {
         *self.target == WatchTarget::new(("v1", "Node"), "")
     }
 
-    /// Takes objects, each with whether it is gone.
+    /// Processes objects, each with whether it was deleted.
     async fn take(&self, mut objects: Vec<(Value, bool)>) {
         let engine = self.engine;
         for (object, is_gone) in &mut objects {
-            // Items of a list do not say what they are.
+            // List items have no `apiVersion` or `kind`.
             object.set(&["apiVersion"], Value::from(&self.target.api_version));
             object.set(&["kind"], Value::from(&self.target.kind));
             if self.is_of_nodes() {

@@ -13,13 +13,13 @@ pub(crate) const LAYER: &str = "dependencies";
 /// The title of the table of facts that servers and devices report.
 pub(crate) const FACTS_TABLE: &str = "What they say of themselves";
 
-/// Builds the chapter. `result` has one entry per target, in the same order.
-pub fn chapter(targets: &[Target], result: &[ProbeResult]) -> Chapter {
+/// Builds the chapter. `results` has one entry per target, in the same order.
+pub fn chapter(targets: &[Target], results: &[ProbeResult]) -> Chapter {
     let columns = ["server"].into_iter().chain(Phase::ALL.map(Phase::as_str));
     let mut phases = Table::new("How long each phase took", columns);
     let mut facts = Table::new(FACTS_TABLE, ["server", "says"]);
     let mut checks = Vec::new();
-    for (target, result) in targets.iter().zip(result) {
+    for (target, result) in targets.iter().zip(results) {
         let name = target.to_string();
         let times = Phase::ALL.map(|phase| {
             let took =
@@ -38,8 +38,8 @@ pub fn chapter(targets: &[Target], result: &[ProbeResult]) -> Chapter {
         checks.push(check(&name, target, result));
     }
     let mut chapter = Chapter::of_checks("probe", "What was asked", checks);
-    let well = result.iter().filter(|result| result.findings.is_empty() && result.unknown.is_empty()).count();
-    chapter.headline = format!("{well} of {} well", crate::format::counted(result.len() as u64, "server"));
+    let well = results.iter().filter(|result| result.findings.is_empty() && result.unknown.is_empty()).count();
+    chapter.headline = format!("{well} of {} well", crate::format::counted(results.len() as u64, "server"));
     chapter.tables.extend([phases, facts].into_iter().filter(|table| !table.rows.is_empty()));
     chapter
 }

@@ -1,4 +1,4 @@
-//! `seaworthy check --active`: checks that act, on a live cluster.
+//! `seaworthy check --active`: checks that create test resources in a live cluster.
 
 use crate::console::Console;
 use crate::failure::Failure;
@@ -42,7 +42,7 @@ impl ActiveArgs {
         if self.active.is_empty() { Vec::new() } else { active_checks::rbac_rules() }
     }
 
-    /// Acts, if that was asked for.
+    /// Runs the selected checks. Returns `None` if there are none.
     pub(super) fn run(
         &self,
         checks: &[&'static Check],
@@ -65,7 +65,7 @@ impl ActiveArgs {
         })
     }
 
-    /// Gives the checks that were asked for.
+    /// Returns the checks that `--active` selects.
     pub(super) fn wanted(&self) -> Result<Vec<&'static Check>, Failure> {
         let names: Vec<&str> = CHECKS.iter().map(|check| check.name).collect();
         if let Some(unknown) =

@@ -1,4 +1,4 @@
-//! `seaworthy check` where nobody reads its output: the result goes to the cluster and to a Pushgateway.
+//! `seaworthy check` in a CronJob: publishes the result as OpenReports and to a Pushgateway.
 
 use crate::commands::serve::parse_name;
 use crate::failure::Failure;
@@ -45,7 +45,7 @@ impl PublishArgs {
         self.reports.as_deref().map(publish::rbac_rules).unwrap_or_default()
     }
 
-    /// Gives the code with which the process ends.
+    /// Returns the exit code, taking `--exit-zero` into account.
     pub(in crate::commands) fn exit_code(&self, report: &Report) -> u8 {
         match report.verdict.exit_code {
             1 if self.exit_zero && report.problems.is_empty() && report.verdict.counts.errors == 0 => 0,
@@ -54,7 +54,7 @@ impl PublishArgs {
         }
     }
 
-    /// Publishes a run or takes the last one back; gives for each place what was done.
+    /// Publishes a run, or withdraws the last one if `run` is `None`. Returns one result per destination.
     fn send(&self, source: &SourceArgs, run: Option<(&Report, Duration)>) -> Vec<Result<String, Failure>> {
         let failed = |message: String, hint| Failure {
             kind: ProblemKind::CouldNotLook,
@@ -78,7 +78,7 @@ impl PublishArgs {
         reports.chain(metrics).collect()
     }
 
-    /// Concludes a report that says where it was published.
+    /// Publishes the draft, and concludes it with a note or a problem for each destination.
     pub(super) fn conclude(&self, mut draft: Draft, source: &SourceArgs, took: Duration) -> Report {
         if self.reports.is_some() || self.push.is_some() {
             for done in self.send(source, Some((&draft.clone().conclude(), took))) {

@@ -1,4 +1,4 @@
-//! `seaworthy probe --load`: how fast a server answers, and whether that was faster before.
+//! `seaworthy probe --load`: measures latency and compares it with an earlier run or another server.
 
 use crate::console::Console;
 use crate::failure::Failure;
@@ -11,7 +11,7 @@ use report::Chapter;
 use std::path::Path;
 use std::time::Duration;
 
-/// The largest report that is compared with.
+/// The size limit of the report that `--against` names.
 const REPORT_BYTES_MAX: u64 = 64 << 20;
 
 #[derive(Args, Debug)]
@@ -37,19 +37,19 @@ fn parse_rate(text: &str) -> Result<f64, String> {
 }
 
 impl LoadArgs {
-    /// Gives how long all of it takes beside the questions.
+    /// Returns the duration of the load per target, or zero without `--load`.
     pub(super) fn lasts(&self) -> Duration {
         if self.load.is_some() { self.lasts } else { Duration::ZERO }
     }
 
-    /// Gives the options by which another run of this program does the same.
+    /// Returns the arguments that request the same load from a remote run.
     pub(super) fn arguments(&self) -> Vec<String> {
         let Some(rate) = self.load else { return Vec::new() };
         ["--load".to_owned(), rate.to_string(), "--for".to_owned(), format!("{}ms", self.lasts.as_millis())]
             .into()
     }
 
-    /// Puts servers under load, if that was asked for; `target` makes one of another address.
+    /// Runs the load test if `--load` is given. `target` builds the target for `--against URL`.
     pub(super) fn chapters(
         &self,
         targets: &[Target],

@@ -1,4 +1,4 @@
-//! `seaworthy probe --from`: the same questions, asked from inside the cluster.
+//! `seaworthy probe --from`: runs the probes from a pod in the cluster.
 
 use crate::failure::Failure;
 use crate::runtime::block_on;
@@ -9,7 +9,7 @@ use probe::EXPORT_FILE;
 use report::{ProblemKind, Report};
 use std::time::Duration;
 
-/// What the pod needs beside its questions: an image to pull, a node to start on.
+/// The time allowed for scheduling the pod and pulling its image.
 const START_MAX: Duration = Duration::from_mins(2);
 
 #[derive(Args, Debug)]
@@ -34,12 +34,12 @@ fn parse_label(text: &str) -> Result<(String, String), String> {
 }
 
 impl RemoteArgs {
-    /// Gives the namespace from which to ask, if there is one.
+    /// Returns the namespace of `--from`.
     pub(super) fn namespace(&self) -> Option<&str> {
         self.from.as_deref()
     }
 
-    /// Lets a pod ask what stands in the files, and gives its report.
+    /// Runs the probes in `files` from a pod, and returns its report.
     pub(super) fn run(
         &self,
         namespace: &str,

@@ -1,4 +1,4 @@
-//! Whether the claims that pods use can be read where they are mounted.
+//! Checks that the PVCs in use are readable on their nodes and have free space.
 
 use super::{Check, CheckResults, parse_lines};
 use crate::error::ActiveCheckError;
@@ -21,14 +21,12 @@ pub(super) static CHECK: Check = Check {
     run: |resources, results| Box::pin(run(resources, results)),
 };
 
-/// So many claims are read.
 const CLAIMS_MAX: usize = 200;
-/// So many of them in one pod.
 const CLAIMS_PER_POD_MAX: usize = 10;
-/// The room that must be left, in hundredths (`KubePersistentVolumeFillingUp` of kubernetes-mixin).
+/// The threshold of `KubePersistentVolumeFillingUp` in kubernetes-mixin.
 const FREE_PERCENT_MIN: u64 = 3;
 
-/// Where claims are mounted: a namespace, a node and the user of the pod that has them.
+/// The namespace, node and user of the pod that mounts a PVC.
 type MountGroup = (String, String, Option<i64>);
 
 async fn run(resources: &TestResources<'_>, mut results: CheckResults) -> CheckResults {
@@ -64,7 +62,7 @@ async fn run(resources: &TestResources<'_>, mut results: CheckResults) -> CheckR
     });
     for (namespace, directories, answer) in join_all(asked).await {
         match answer {
-            // It has started with all of them, and hangs in one.
+            // The pod has mounted all of its PVCs, and hangs while reading one.
             Err(ActiveCheckError::PodTimeout { pod }) if is_running_normally(&pod) => {
                 for directory in &directories {
                     evaluate(&mut results, namespace, directory, "reading does not end");
@@ -87,13 +85,13 @@ fn evaluate(results: &mut CheckResults, namespace: &str, directory: &str, output
         .split_once(' ')
         .and_then(|(free, all)| Some((free.parse::<u64>().ok()?, all.parse::<u64>().ok()?)));
     match numbers {
-        // A file system that knows no size says nothing of its room.
+        // A file system that reports no size is not considered full.
         Some((free, all)) if all > 0 && free.saturating_mul(100) < all.saturating_mul(FREE_PERCENT_MIN) => {
             let title = format!("{} of {} MiB are free", free >> 20, all >> 20);
             results.add_finding(Code::ACTIVE_CLAIM_FULL, claim, title);
         }
         Some(_) => {}
-        // The folder is there, and belongs to somebody else.
+        // The volume is mounted, but belongs to another user.
         None if output.contains("Permission denied") => {}
         None => results.add_finding(
             Code::ACTIVE_CLAIM_UNREADABLE,
@@ -103,7 +101,7 @@ fn evaluate(results: &mut CheckResults, namespace: &str, directory: &str, output
     }
 }
 
-/// Gives the claims that running pods have mounted, by place, and says which of them can have no second pod.
+/// Returns the PVCs that running pods have mounted, and a note for each PVC that a second pod cannot mount.
 fn mounted(pods: &[Value], claims: &[Value]) -> (BTreeMap<MountGroup, Vec<String>>, Vec<String>) {
     let known: BTreeMap<(&str, &str), &Value> =
         claims.iter().map(|claim| ((claim.namespace(), claim.name()), claim)).collect();

@@ -1,4 +1,4 @@
-//! The checks, one module each: what it makes, what can be wrong, and how that is found out.
+//! The active checks, one per module.
 
 mod claims;
 mod network;
@@ -12,29 +12,27 @@ use object::{ObjectExt, Value};
 use report::{CheckResult, Code, Finding, ObjectRef, Rule};
 use std::pin::Pin;
 
-/// One check that acts.
+/// The description and entry point of an active check.
 pub struct Check {
     /// The name, as in `--active=network`.
     pub name: &'static str,
-    /// The layer it looks at.
+    /// The report layer, such as `networking`.
     pub layer: &'static str,
-    /// What it proves.
+    /// What a pass proves.
     pub proves: &'static str,
-    /// What it makes.
+    /// The objects that the check creates, shown before it starts.
     pub makes: &'static str,
-    /// What can be wrong.
     pub rules: &'static [Rule],
     run: for<'a> fn(&'a TestResources<'a>, CheckResults) -> CheckFuture<'a>,
 }
 
 type CheckFuture<'a> = Pin<Box<dyn Future<Output = CheckResults> + 'a>>;
 
-/// Every check, in the order in which they are shown. A static, so that no other crate compiles them again.
+/// All checks, in report order. It is a static so that dependent crates do not instantiate their code again.
 pub static CHECKS: &[&Check] =
     &[&network::CHECK, &policies::CHECK, &rollout::CHECK, &volumes::CHECK, &claims::CHECK];
 
 impl Check {
-    /// Does what it does.
     pub(crate) async fn run<'a>(&'static self, resources: &'a TestResources<'a>) -> CheckResult {
         let results = CheckResults {
             check: self,
@@ -52,7 +50,7 @@ impl Check {
     }
 }
 
-/// What a check has found so far.
+/// The findings, errors and notes that a check has collected.
 pub(crate) struct CheckResults {
     check: &'static Check,
     findings: Vec<Finding>,
@@ -62,7 +60,7 @@ pub(crate) struct CheckResults {
 }
 
 impl CheckResults {
-    /// Notes something that is wrong, as bad as its rule says.
+    /// Adds a finding of one of the check's rules.
     fn add_finding(&mut self, code: Code, object: ObjectRef, title: impl Into<String>) {
         let rule = self
             .check
@@ -73,7 +71,7 @@ impl CheckResults {
         self.findings.push(rule.finding(object, title));
     }
 
-    /// Notes what could not be found out.
+    /// Ends the check with an error.
     fn fail(mut self, error: &ActiveCheckError) -> Self {
         self.errors.push(error.to_string());
         self
@@ -85,7 +83,7 @@ impl CheckResults {
     }
 }
 
-/// Gives the nodes that take any pod, at most so many of them, from the whole length of the list.
+/// Returns up to `count_max` ready and schedulable nodes, sampled evenly from the list.
 async fn nodes(resources: &TestResources<'_>, count_max: usize) -> Result<Vec<String>, ActiveCheckError> {
     let takes_pods = |node: &Value| {
         let is_ready = node.condition("Ready")["status"] == "True";
@@ -105,7 +103,7 @@ fn node(name: &str) -> ObjectRef {
     ObjectRef::new("v1", "Node", "", name)
 }
 
-/// Gives the answers of a pod that was asked several things, line by line: the question and `ok`, or the reason.
+/// Splits a canary pod's output into queries and their results. A result is `ok` or the reason for a failure.
 fn parse_lines(text: &str) -> impl Iterator<Item = (&str, &str)> {
     text.lines().filter_map(|line| line.split_once('\t'))
 }

@@ -1,4 +1,4 @@
-//! Whether pods start on each node and reach each other, a Service and the names of the cluster.
+//! Checks that each node starts pods, and that they reach each other, a Service and cluster DNS.
 
 use super::{Check, CheckResults, node, nodes, parse_lines};
 use crate::canary::{OK, PORT, failed_in};
@@ -36,7 +36,7 @@ pub(super) static CHECK: Check = Check {
     run: |resources, results| Box::pin(run(resources, results)),
 };
 
-/// So many nodes are tried; each asks each.
+/// The number of nodes that are tested. Every node probes every other.
 const NODES_MAX: usize = 12;
 const ROLE: &str = "network";
 
@@ -85,7 +85,7 @@ async fn run(resources: &TestResources<'_>, mut results: CheckResults) -> CheckR
         let pod = CanaryPod { node: Some(name), ..CanaryPod::new(&pod_name, &args) };
         (*name, resources.run_pod(&resources.namespace, &pod).await)
     }));
-    // Who or what is not reached, from which nodes and why.
+    // The failures by destination: pods on a node, the Service's IP address, and its DNS name.
     let (mut pods, mut services, mut names) =
         (BTreeMap::<&str, Failures<'_>>::new(), Failures::new(), Failures::new());
     for (from, answer) in asked.await {
@@ -105,7 +105,7 @@ async fn run(resources: &TestResources<'_>, mut results: CheckResults) -> CheckR
             let failures = match there.get(asked) {
                 Some(to) => pods.entry(to).or_default(),
                 None if asked == by_address => &mut services,
-                // A name that is known and leads to a Service that does not answer is well.
+                // If the name resolves, an unreachable Service is not a DNS problem.
                 None if failed_in(reason, Phase::Resolve) => &mut names,
                 None => continue,
             };
@@ -132,10 +132,10 @@ async fn run(resources: &TestResources<'_>, mut results: CheckResults) -> CheckR
     results
 }
 
-/// The nodes from which something is not reached, each with the reason.
+/// The nodes from which a destination is unreachable, each with the reason.
 type Failures<'a> = BTreeMap<&'a str, String>;
 
-/// What fails on every node is one finding, about what all of them need.
+/// Adds one finding per node, or a single finding on `needed` if all nodes fail.
 fn report_failures(
     results: &mut CheckResults,
     code: Code,

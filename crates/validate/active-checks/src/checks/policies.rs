@@ -1,4 +1,4 @@
-//! Whether NetworkPolicies deny what they must, and nothing else.
+//! Checks that NetworkPolicies deny the right connections and no others.
 
 use super::{Check, CheckResults, parse_lines};
 use crate::canary::{OK, PORT};
@@ -31,7 +31,7 @@ pub(super) static CHECK: Check = Check {
     run: |resources, results| Box::pin(run(resources, results)),
 };
 
-/// Only `friend` may reach `guarded`; `mute` may reach nobody.
+/// Only `friend` may connect to `guarded`, and `mute` may not connect to anything.
 fn policies() -> [Value; 2] {
     let of = |role: &str| value!({"matchLabels": {"role": role}});
     let friends = value!([{"from": [{"podSelector": of("friend")}]}]);
@@ -68,7 +68,7 @@ async fn evaluate(resources: &TestResources<'_>, results: &mut CheckResults) -> 
         reason.ok_or(ActiveCheckError::EmptyLog)
     };
     let (guarded, open) = (&urls[0], &urls[1]);
-    // The control: without a policy all of this works, or its end would prove nothing.
+    // These connections must work without a policy, or their later failure would prove nothing.
     let before = [("before-stranger", "stranger", guarded), ("before-mute", "mute", open)];
     let before = before.map(async |(name, role, url)| ask(name, role, format!("reach={url}")).await);
     for answer in join_all(before).await {

@@ -1,4 +1,4 @@
-//! Whether a Deployment is rolled out and scaled.
+//! Checks that a Deployment rolls out and scales.
 
 use super::{Check, CheckResults};
 use crate::pod::CanaryPod;

@@ -1,4 +1,4 @@
-//! Whether a volume of each class can be made, written, and read by the next pod.
+//! Checks that each StorageClass provisions a volume that keeps its data from one pod to the next.
 
 use super::{Check, CheckResults};
 use crate::canary::OK;
@@ -29,7 +29,7 @@ async fn run(resources: &TestResources<'_>, mut results: CheckResults) -> CheckR
         Ok(classes) => classes,
         Err(error) => return results.fail(&error),
     };
-    // Who has no provisioner waits for volumes that people make.
+    // A StorageClass without a provisioner needs manually created volumes.
     let is_made = |class: &&Value| class["provisioner"] != "kubernetes.io/no-provisioner";
     let classes: Vec<&str> = classes.iter().filter(is_made).map(ObjectExt::name).collect();
     if classes.is_empty() {
@@ -58,7 +58,7 @@ async fn run(resources: &TestResources<'_>, mut results: CheckResults) -> CheckR
     results
 }
 
-/// Writes into a new volume and reads it in another pod; gives the code of what is wrong, or none if that is unknown.
+/// Writes to a new volume and reads it from a second pod. Returns the code and title of a finding, if any.
 async fn write_and_read(
     resources: &TestResources<'_>,
     nth: usize,
@@ -80,7 +80,7 @@ async fn write_and_read(
         resources.run_pod(&resources.namespace, &pod).await
     };
     let written = ran("writes", &["write", &directory, &text]).await;
-    // Of a class that keeps volumes, this one is not to be kept.
+    // The test volume must be deleted even if its StorageClass retains volumes.
     if let Ok(volumes) = resources.list(VOLUMES, "").await {
         let is_own = |volume: &&Value| {
             let of = &volume["spec"]["claimRef"];

@@ -1,4 +1,4 @@
-//! The list of active checks that people read.
+//! Generates `docs/ACTIVE-CHECKS.md` from the table of checks.
 
 use active_checks::CHECKS;
 use std::fmt::Write as _;

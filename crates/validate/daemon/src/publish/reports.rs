@@ -1,5 +1,6 @@
-//! A report as the contents of OpenReports (<https://openreports.io>), within a budget: reports have filled etcd elsewhere
-//! (aquasecurity/trivy-operator#2335). Summaries count all results, also those that are left out.
+//! Converts a report to OpenReports (<https://openreports.io>) within a size budget, because reports have
+//! filled etcd in other projects (aquasecurity/trivy-operator#2335). Summaries also count the omitted
+//! results.
 
 use crate::history::{checks_of, truncated};
 use object::{Key, ObjectExt, Time, Value, json, value};
@@ -11,12 +12,12 @@ const REPORT_BYTES_MAX: usize = 256 << 10;
 const RESULTS_MAX: usize = 200;
 /// Findings of further namespaces go to the ClusterReport.
 const REPORTS_MAX: usize = 500;
-/// What a stored Report takes beside its results, managed fields included.
+/// The size of a stored Report without its results, including managed fields.
 const HEAD_BYTES: usize = 2 << 10;
 const CHARS_MAX: usize = 500;
 
-/// Gives the contents of Reports by their namespaces; that of the ClusterReport has none. Results of the Reports `before` stay
-/// as long as their check cannot look.
+/// Returns the content of each namespace's Report; the empty namespace stands for the ClusterReport. Results
+/// in `before` are kept while their check has errors.
 pub(super) fn of(report: &Report, before: &[&Value]) -> BTreeMap<String, Value> {
     let checks = checks_of(report);
     let found = checks.values().flat_map(|check| check.findings.iter().map(move |finding| (check, finding)));
@@ -48,7 +49,7 @@ pub(super) fn of(report: &Report, before: &[&Value]) -> BTreeMap<String, Value> 
                 .map(|result| (stored.namespace(), result.clone())),
         );
     }
-    // What could not be looked at is never left out.
+    // Errors come first, so they are never omitted.
     all.sort_by_cached_key(|(_, result)| {
         ["error", "skip", "fail", "warn"].iter().position(|of| *of == result["result"].str())
     });
@@ -57,7 +58,7 @@ pub(super) fn of(report: &Report, before: &[&Value]) -> BTreeMap<String, Value> 
         let has_room = groups.len() < REPORTS_MAX || groups.contains_key(namespace);
         groups.entry(if has_room { namespace } else { "" }).or_default().push(result);
     }
-    // The small ones first: what they do not need of their share is left to the others.
+    // Small Reports come first, so that their unused share of the budget goes to larger ones.
     let mut groups = Vec::from_iter(groups);
     groups.sort_by_key(|(_, found)| found.len());
     let (mut left, mut contents) = (BYTES_MAX, BTreeMap::new());
@@ -92,13 +93,13 @@ pub(super) fn of(report: &Report, before: &[&Value]) -> BTreeMap<String, Value> 
     contents
 }
 
-/// Gives the bytes that a result takes in a list. Go writes `<`, `>` and `&` with six each.
+/// Returns a result's size in a JSON list. Go escapes `<`, `>` and `&` with six bytes each.
 fn stored_size(result: &Value) -> usize {
     let text = json::to_string(result);
     text.len() + 5 * text.matches(['<', '>', '&']).count() + 1
 }
 
-/// Gives a result for each namespace in which a finding shows on an object of its kind.
+/// Returns one result per namespace in which the finding affects an object of its kind.
 fn results<'a>(check: &'a CheckResult, finding: &'a Finding) -> impl Iterator<Item = (&'a str, Value)> {
     let first = &finding.object;
     let mut objects = BTreeMap::from([(first.namespace.as_str(), finding.owner.as_ref().unwrap_or(first))]);

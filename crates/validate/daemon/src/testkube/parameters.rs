@@ -1,4 +1,4 @@
-//! What a `TestTrigger` hands to its workflows.
+//! The parameters that a `TestTrigger` passes to its workflows.
 
 use super::error::TestkubeError;
 use crate::task::TemplatePart;
@@ -48,7 +48,7 @@ fn pieces(text: &str) -> Option<Vec<TemplatePart>> {
     Some(pieces)
 }
 
-/// Gives the path of a field that a template names by the fields of Go's structs.
+/// Converts a Go template's struct field path to a JSONPath.
 fn of_template(field: &str) -> Option<String> {
     let field = INDEX.replace(field, "${1}[${2}]");
     let mut path = String::new();

@@ -1,4 +1,4 @@
-//! Which events a `TestTrigger` means. Where the manual is silent, `pkg/triggers` of kubeshop/testkube says it.
+//! Converts a `TestTrigger` to triggers. Undocumented behaviour follows `pkg/triggers` of kubeshop/testkube.
 
 use super::error::TestkubeError;
 use crate::trigger::{
@@ -13,7 +13,7 @@ use std::time::Duration;
 /// The label by which `selector` names a kind.
 const KIND: &str = "testkube.io/resource-kind";
 
-/// What `resource` may name.
+/// The kinds that `resource` may name.
 const KINDS: [(&str, &str); 8] = [
     ("v1", "Pod"),
     ("apps/v1", "Deployment"),
@@ -61,7 +61,7 @@ fn of_containers(deployment: &Value, field: &str) -> Option<Value> {
     Some(containers.filter_map(|of| Some((Key::new(of["name"].str()), of.get(field)?.clone()))).collect())
 }
 
-/// Reads `name` and `nameRegex`, or their like.
+/// Reads a field such as `name` and its variant `nameRegex` as one pattern.
 pub(super) fn pattern(selector: &Value, field: &'static str) -> Result<Option<Regex>, TestkubeError> {
     let pattern = match (selector[format!("{field}Regex").as_str()].str(), selector[field].str()) {
         ("", "") => return Ok(None),
@@ -78,7 +78,7 @@ pub(super) fn selector(written: &Value) -> Result<Selector, TestkubeError> {
     Ok(Selector::from_label_selector(written)?)
 }
 
-/// Reads a `TestTrigger`, which is one trigger for each kind.
+/// Returns one trigger per kind that a `TestTrigger` matches.
 pub(super) fn read(task: &str, object: &Value) -> Result<Vec<Rc<Trigger>>, TestkubeError> {
     let (spec, wanted) = (&object["spec"], &object["spec"]["resourceSelector"]);
     for (field, known) in [("execution", "testworkflow"), ("action", "run")] {
@@ -135,7 +135,7 @@ fn targets(
         return Ok(vec![WatchTarget::new((api_version, named["kind"].str()), namespace)]);
     }
     let is_meant = |(_, kind): &(&str, &str)| {
-        // Kinds are compared whatever their case.
+        // Kinds are compared case-insensitively.
         let allows = |of: &Requirement| {
             let spelt = of
                 .values()

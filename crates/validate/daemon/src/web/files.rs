@@ -1,5 +1,5 @@
-//! Files of runs and of `--pages`: reports, the pages of bugs, artifacts. Steps of workflows write some of them, so they are
-//! served in a sandbox, and no link leads out of their folder.
+//! Serves the files of runs and of `--pages`: reports, bug reports and artifacts. Workflow steps write some
+//! of them, so they get a sandbox CSP, and symlinks may not leave their directory.
 
 use super::page::{Block, Item, ROWS, text};
 use super::{ErrorResponse, HTML, RequestContext, TEXT, WebResult, body, not_found, runs};
@@ -25,7 +25,7 @@ const MEDIA_TYPES: [(&str, &str); 6] = [
     ("zip", "application/zip"),
 ];
 
-/// Gives the end of a text file.
+/// Returns the end of a text file.
 pub(super) fn tail(path: &Path) -> std::io::Result<String> {
     let (mut file, mut bytes) = (File::open(path)?, Vec::new());
     file.seek(SeekFrom::Start(file.metadata()?.len().saturating_sub(TAIL_BYTES)))?;
@@ -33,7 +33,7 @@ pub(super) fn tail(path: &Path) -> std::io::Result<String> {
     Ok(String::from_utf8_lossy(&bytes).into_owned())
 }
 
-/// Gives the paths of the files in a folder and below it.
+/// Returns the relative paths of all files below a directory.
 pub(super) fn below(directory: &Path) -> Vec<String> {
     let (mut directories, mut files, mut left) = (vec![String::new()], Vec::new(), ENTRIES_MAX);
     while let Some(way) = directories.pop() {
@@ -88,7 +88,7 @@ fn file(directory: &Path, path: &str) -> WebResult {
 
 impl RequestContext<'_> {
     pub(super) async fn file_of_run(&self, id: &str, path: &[&str]) -> WebResult {
-        /// One report at a time is in memory.
+        /// Only one report is rendered at a time, to limit memory use.
         static WRITING: Mutex<()> = Mutex::const_new(());
         let directory = self.server.runs.join(self.find_run(id)?.id.to_string());
         match path {

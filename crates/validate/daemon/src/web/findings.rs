@@ -1,4 +1,4 @@
-//! The overview with its matrix, and findings with their history.
+//! The overview page and the pages of findings.
 
 use super::page::{Block, Item, ROWS, badge, task, text, time};
 use super::{RequestContext, WebResult, not_found};
@@ -8,7 +8,7 @@ use host::url::escape;
 use report::write::{STAGES, matrix};
 use report::{CheckResult, Finding, ObjectRef, Outcome, plural};
 
-/// What `state` may ask for.
+/// The values of the `state` parameter, each with its SQL condition.
 const STATES: [(&str, &str); 4] = [
     ("open", "gone IS NULL"),
     ("new", "gone IS NULL AND first_run = last_run"),

@@ -1,5 +1,5 @@
-//! Who may look, and who may start and stop runs. A cookie holds the end of its session, signed by the token: it outlasts a
-//! restart, and ends when the token is changed.
+//! Authentication. A session cookie contains its expiry time, signed with the token, so it survives a restart
+//! and becomes invalid when the token changes.
 
 use super::{ErrorResponse, RequestContext, WebResult, redirect};
 use crate::server::ServeError;
@@ -12,16 +12,16 @@ use ring::hmac;
 const SESSION_SECONDS: i64 = 12 * 3_600;
 const TOKEN_CHARS_MIN: usize = 16;
 
-/// Each token, with whether it may change anything.
+/// Each token, with whether it is the admin token.
 pub(crate) struct Tokens(Vec<(Secret, bool)>);
 
 pub(super) struct User {
     pub is_admin: bool,
-    /// What forms must send along, since other sites can make a browser send its cookie. Empty for a bearer token.
+    /// The CSRF token that forms must include. Empty for a bearer token.
     pub proof: String,
 }
 
-/// Compares digests, so that the time it takes tells nothing of a secret.
+/// Compares digests, so that timing reveals nothing about the secret.
 fn is_same(one: &str, other: &str) -> bool {
     sha256(one.as_bytes()) == sha256(other.as_bytes())
 }

@@ -1,4 +1,5 @@
-//! The page and the metrics over HTTP. No answer holds a script, and browsers are told to run none.
+//! The HTTP server for the web UI and the metrics. No response contains a script, and the CSP forbids
+//! scripts.
 
 mod files;
 mod findings;
@@ -37,7 +38,7 @@ const CONNECTION_TIMEOUT: Duration = Duration::from_mins(5);
 const HTML: &str = "text/html; charset=utf-8";
 const TEXT: &str = "text/plain; charset=utf-8";
 
-/// What every answer has, unless it says otherwise.
+/// The default headers of every response.
 const HEADERS: [(&str, &str); 4] = [
     (
         "content-security-policy",
@@ -51,22 +52,21 @@ const HEADERS: [(&str, &str); 4] = [
 pub(crate) struct WebServer {
     pub engine: Rc<Engine>,
     pub tokens: Tokens,
-    /// Holds a folder for each run.
+    /// The directory with one subdirectory per run.
     pub runs: PathBuf,
-    /// Folders with reports and bugs that were made elsewhere.
+    /// The directories of `--pages`.
     pub pages: Vec<PathBuf>,
 }
 
-/// One request.
 struct RequestContext<'a> {
     server: &'a WebServer,
     head: &'a Parts,
-    /// The query, or the body of a form.
+    /// The query string, or the body of a POST request.
     form: &'a str,
     user: Option<login::User>,
 }
 
-/// Why a request gets no page.
+/// The status and message of an error page.
 struct ErrorResponse(StatusCode, String);
 
 impl<E: std::error::Error> From<E> for ErrorResponse {
@@ -104,7 +104,7 @@ impl WebServer {
                     service_fn(|request| async { Ok::<_, Infallible>(server.response(request).await) });
                 let mut builder = http1::Builder::new();
                 builder.timer(TokioTimer::new()).header_read_timeout(REQUEST_TIMEOUT).keep_alive(false);
-                // A browser that goes away is no fault of ours.
+                // Connection errors are the client's, and are ignored.
                 drop((
                     timeout(CONNECTION_TIMEOUT, builder.serve_connection(TokioIo::new(stream), service))
                         .await,
@@ -173,13 +173,13 @@ impl RequestContext<'_> {
         }
     }
 
-    /// Gives a field of the query or the form; empty if it is not there.
+    /// Returns a field of the query or form, or an empty string.
     fn field(&self, name: &str) -> String {
         let found = self.form.split('&').find_map(|pair| pair.strip_prefix(name)?.strip_prefix('='));
         host::url::unescape(&found.unwrap_or_default().replace('+', " "))
     }
 
-    /// Changes the state for somebody who may.
+    /// Runs a transaction on behalf of an admin.
     fn change(&self, write: &mut dyn FnMut() -> crate::store::DbResult<()>) -> Result<(), ErrorResponse> {
         self.require_admin()?;
         self.server.engine.wake.notify_one();

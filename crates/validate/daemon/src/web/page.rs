@@ -1,4 +1,4 @@
-//! What all pages share: the frame, tables, and how times are written. Only the template writes HTML, and escapes every text.
+//! The layout and components of all pages. Only the template writes HTML, and it escapes all text.
 
 use super::{ErrorResponse, HTML, RequestContext, WebResult, body};
 use askama::Template;
@@ -8,7 +8,7 @@ use http::{HeaderValue, Response, StatusCode};
 use http_body_util::Full;
 use object::Time;
 
-/// How many rows of a long table one page has.
+/// The page size of long tables.
 pub(super) const ROWS: i64 = 100;
 
 const MENU: [(&str, &str); 5] = [
@@ -19,15 +19,15 @@ const MENU: [(&str, &str); 5] = [
     ("/tasks", "Tasks"),
 ];
 
-/// A text, which may be a link or a button.
+/// A piece of text, which may be a link or a button.
 #[derive(Clone, Default)]
 pub(super) struct Item {
     pub text: String,
     pub class: String,
     pub link: String,
-    /// A line below it.
+    /// A second line of text.
     pub detail: String,
-    /// The task that it sends to `link`, if it is a button.
+    /// If set, the item is a button that posts this task name to `link`.
     pub posts: Option<String>,
 }
 
@@ -73,14 +73,14 @@ pub(super) enum Block {
         rows: Vec<Vec<Item>>,
     },
     Output(String),
-    /// A field for words, and the state that is kept.
+    /// A search field, with the current query and `state` filter.
     Search(String, String),
-    /// With the page that comes next.
+    /// The login form, with the path to redirect to.
     Login(String),
 }
 
 impl Block {
-    /// Makes a table, or says that it has no rows.
+    /// Creates a table, or the text `empty` if there are no rows.
     pub(super) fn table(head: &[&'static str], rows: Vec<Vec<Item>>, empty: &str) -> Self {
         if rows.is_empty() {
             Self::Line(vec![text(empty).class("muted")])
@@ -90,7 +90,7 @@ impl Block {
     }
 }
 
-/// A heading, and what stands below it.
+/// A heading and its content.
 pub(super) type Section = (&'static str, Vec<Block>);
 
 #[derive(Template)]
@@ -98,7 +98,7 @@ pub(super) type Section = (&'static str, Vec<Block>);
 struct Page<'a> {
     title: &'a str,
     cluster: &'a str,
-    /// The entry of the menu that is open.
+    /// The active menu entry.
     open: &'a str,
     is_inside: bool,
     is_admin: bool,
@@ -146,12 +146,12 @@ impl RequestContext<'_> {
         response
     }
 
-    /// Gives how many rows come before those of this page.
+    /// Returns the offset of this page's first row.
     pub(super) fn offset(&self) -> i64 {
         self.field("from").parse::<u32>().unwrap_or(0).into()
     }
 
-    /// Says which of so many rows are shown, and leads to the others.
+    /// Returns the pagination links for a table with `all` rows.
     pub(super) fn pager(&self, all: i64) -> Block {
         let kept: String = self
             .form

@@ -1,4 +1,4 @@
-//! Runs, with their output while they go on.
+//! The pages of runs, with live output.
 
 use super::page::{Block, Item, ROWS, badge, task, text, time};
 use super::{ErrorResponse, RequestContext, WebResult, files, findings, not_found, redirect};

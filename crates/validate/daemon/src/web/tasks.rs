@@ -1,4 +1,4 @@
-//! Tasks with their schedules and triggers, and the events that wait.
+//! The page of tasks and pending events.
 
 use super::page::{self, Block, Item, ROWS, badge, text, time};
 use super::{RequestContext, WebResult};

@@ -1,10 +1,10 @@
-//! Each event fires when it has happened, and not for what looks like it.
+//! Each event fires when it occurs, and not for similar changes.
 
 use crate::world::{World, deployment, quiet, settings, wait};
 use simtest::{Setup, Sim};
 use std::time::Duration;
 
-/// Applies one manifest after the other, and gives how many runs followed each.
+/// Applies the manifests in order, and returns the number of runs after each.
 async fn runs_after(world: &World, manifests: impl IntoIterator<Item = String>) -> Vec<usize> {
     let mut counts = Vec::new();
     for manifest in manifests {

@@ -1,4 +1,4 @@
-//! People are told of changes, and only of them.
+//! Notifications are sent for changes only.
 
 use crate::world::{World, quiet, wait};
 use object::json;
@@ -8,7 +8,7 @@ use std::time::Duration;
 const TASKS: &str = "keep: 2, tasks: [{name: t, run: [check], schedule: '@every 1m'}], notifications: [{slack: 'http://receiver.test'}]";
 const CRASHES: &str = "[fail] pod-health POD_CRASH_LOOP, Pod shop/&lt;!channel&gt;: it crashes";
 
-/// Waits for some runs, and gives the lines below the heads of the messages.
+/// Waits for several runs, and returns the notifications' lines without their headings.
 async fn told(world: &World) -> Vec<String> {
     wait(600).await;
     let texts = world.sent.take().into_iter().map(|of| json::parse(&of.body).unwrap());

@@ -1,4 +1,4 @@
-//! The engine as a program of the simulation, with its real database. Only commands and receivers are played by the test.
+//! Runs the engine in a simulated cluster, with its real database. Commands and receivers are faked.
 
 mod defects;
 mod events;

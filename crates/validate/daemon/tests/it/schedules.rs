@@ -1,4 +1,5 @@
-//! Every time of a schedule has one run, or is counted. The simulation begins on Thursday, 2026-01-01, at 00:00 UTC.
+//! Every due time gets one run or is counted as skipped. The simulation starts on Thursday, 2026-01-01, at
+//! 00:00 UTC.
 
 use crate::world::{World, quiet, wait};
 use object::{Time, json};
@@ -12,7 +13,7 @@ fn with_two_releases() -> Setup {
     quiet().cluster(|config| config.api_versions = vec![KubernetesVersion::V1_36, KubernetesVersion::V1_37])
 }
 
-/// Lets only one of the two API servers run, and gives its version.
+/// Leaves only one of the two API servers running, and returns its version.
 async fn switch_to(world: &World, server: usize) -> String {
     let control = world.sim.control();
     let find = |at| control.find(&format!("kube-apiserver-{at}")).unwrap();

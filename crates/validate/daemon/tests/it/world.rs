@@ -18,14 +18,14 @@ use std::rc::{Rc, Weak};
 use std::time::Duration;
 use tracing::subscriber::DefaultGuard;
 
-/// What outlasts the program, and what a test sets of its surroundings.
+/// The state that survives a crash of the engine, and the test's settings.
 #[derive(Default)]
 pub struct Outside {
-    /// The command of each run that came to its end, with its words joined.
+    /// The command line of each finished run.
     pub ran: RefCell<Vec<String>>,
     pub workflows: RefCell<Vec<Value>>,
     pub run_seconds: Cell<u64>,
-    /// The pods that runs find crashing.
+    /// The pods that runs report as crashing.
     pub sick: RefCell<Vec<&'static str>>,
     pub is_blind: Cell<bool>,
     pub sent: RefCell<Vec<Request>>,
@@ -91,7 +91,7 @@ impl Platform for Simulated {
         })
     }
 
-    /// As on a machine, a run dies with the program and leaves its report if it has ended.
+    /// A run dies with the engine, and leaves its report if it has finished.
     fn run(&self, spec: RunSpec) -> LocalBoxFuture<'_, Result<Report, RunError>> {
         let outside = &self.1;
         Box::pin(async move {
@@ -142,7 +142,7 @@ impl Platform for Simulated {
 }
 
 impl Outside {
-    /// Tells whether a commit fails.
+    /// Returns whether a commit fails.
     fn at_commit(&self) -> bool {
         if !self.is_dirty.take() {
             return false;
@@ -211,7 +211,7 @@ impl World {
         Self { _logging: logging, user: sim.client("user"), sim, database: Rc::new(database), outside }
     }
 
-    /// Starts the program with the fields of a file of tasks, and lets it make its first lists.
+    /// Starts the engine with the fields of a task file, and waits for its first lists.
     pub async fn serve(&self, file: &str) {
         self.file.replace(file.to_owned());
         let lasting = SendWrapper::new((self.outside.clone(), self.database.clone()));
@@ -240,7 +240,7 @@ impl World {
         self.outside.program.get().unwrap()
     }
 
-    /// Does something while the seed lets things go wrong for the program, and waits until it has caught up.
+    /// Runs `work` while faults are injected into the engine, and waits until it has caught up.
     pub async fn under_faults(&self, work: impl Future<Output = ()>) {
         future::join(self.sim.disturb(self.program(), Duration::from_secs(60)), work).await;
         wait(600).await;
@@ -307,20 +307,20 @@ impl World {
         wait(2).await;
     }
 
-    /// Gives the commands that came to their end since this was last asked, sorted.
+    /// Returns the commands that finished since the last call, sorted.
     pub fn take_ran(&self) -> Vec<String> {
         let mut ran = self.ran.take();
         ran.sort();
         ran
     }
 
-    /// Gives why the runs of a task were made.
+    /// Returns the causes of a task's runs.
     pub fn causes(&self, task: &str) -> Vec<String> {
         let mut query = self.database.prepare("SELECT cause FROM runs WHERE task = ? ORDER BY id").unwrap();
         query.query_map([task], |row| row.get(0)).unwrap().map(Result::unwrap).collect()
     }
 
-    /// Gives the series of a metric without its name and without quotes.
+    /// Returns the series of a metric, without its name and without quotes.
     pub fn metric(&self, name: &str) -> Vec<String> {
         let text = self.engine.borrow().upgrade().unwrap().metrics().unwrap().replace('"', "");
         text.lines()

@@ -52,7 +52,7 @@ pub(crate) enum HttpError {
     InvalidPath { path: String },
     #[error("it answers {status}")]
     Unauthorized { status: String },
-    #[error("it answers {status}{}{excerpt}", if excerpt.is_empty() { "" } else { ": " })]
+    #[error("it answers {status}{}{excerpt}", if .excerpt.is_empty() { "" } else { ": " })]
     Status { status: String, excerpt: String },
     #[error("{query:?} is neither status, a header nor a place in JSON: {source}")]
     InvalidQuery { query: String, source: object::PointerError },
