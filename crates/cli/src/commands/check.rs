@@ -195,9 +195,9 @@ pub(super) fn run(args: &CheckArgs, console: &Console) -> Result<Answer, Failure
     let mut reads: BTreeSet<&str> = wanted.iter().flat_map(|check| check.reads.iter().copied()).collect();
     reads.retain(|resource| *resource != "secrets" || !args.without_secrets);
     if args.rbac {
-        return Ok(Answer::Text(
-            role(reads.into_iter()).to_compact_yaml() + &active::rights(&active) + &args.publish.rights(),
-        ));
+        let mut role = role(reads.into_iter());
+        role.rules.extend(args.active.rbac_rules().into_iter().chain(args.publish.rbac_rules()));
+        return Ok(Answer::Text(role.to_compact_yaml()));
     }
     if args.list {
         return Ok(Answer::Text(catalogue::list(&wanted, args.output.format())?));

@@ -6,7 +6,7 @@ use crate::failure::Failure;
 use crate::files;
 use crate::runtime::block_on;
 use crate::sources::SourceArgs;
-use clap::{Args,  FromArgMatches};
+use clap::{Args, FromArgMatches};
 use daemon::{Config, ParseContext, ServeOptions, TestkubeOptions};
 use std::cell::RefCell;
 use std::net::SocketAddr;
@@ -189,7 +189,7 @@ pub(super) fn run(args: &ServeArgs) -> Result<Answer, Failure> {
 }
 
 fn secret(place: &str, directory: &Path) -> Result<redact::Secret, Failure> {
-    files::kept_at(place, directory).map(|secret| redact::Secret::new(secret.expose().trim()))
+    Ok(redact::Secret::new(host::secret::resolve(place, directory)?.expose().trim()))
 }
 
 /// Validates a task's command line at startup instead of at its first run, and adds `--current-cluster` where

@@ -12,7 +12,7 @@ use crate::sources::{SourceArgs, parse_duration};
 use api::rbac::Role;
 use clap::Args;
 use object::yaml;
-use probe::Request;
+use probe::ProbeSpec;
 use report::{Draft, ProblemKind, Source};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -117,14 +117,15 @@ fn run_file(
         }
     };
     let database = args.writes_to.as_deref().filter(|address| !address.is_empty()).map(|address| {
-        let request = Request::default().at(address);
-        request.target(&|place| fetch(place, &args.source)).map_err(Failure::usage)
+        let request = ProbeSpec::default().at(address);
+        request.target(&|place| fetch(place, &args.source)).map_err(|error| Failure::usage(error.to_string()))
     });
     let database = database.transpose()?;
     let is_over = AtomicBool::new(false);
     let (done, written) = std::thread::scope(|scope| {
-        let writing =
-            database.as_ref().map(|target| scope.spawn(|| probe::write(target, args.pause_max, &is_over)));
+        let writing = database
+            .as_ref()
+            .map(|target| scope.spawn(|| block_on(probe::check_writes(target, args.pause_max, &is_over))));
         let done = block_on(live_cluster::run_steps(
             &args.source.access(),
             &resources,
@@ -140,10 +141,7 @@ fn run_file(
         message: error.to_string(),
         hints: Vec::new(),
     })?;
-    let written = written.map(|written| {
-        let written = written.map_err(|_| Failure::internal("the writes broke off"))?;
-        written.map_err(|error| Failure::internal(format!("no sockets can be had: {error}")))
-    });
+    let written = written.map(|written| written.map_err(|_| Failure::internal("the writes broke off")));
     let mut draft = Draft::new("steps", Source::new("steps", file.name));
     draft.chapters.push(steps::chapter(file.name, steps, &done));
     draft.chapters.extend(written.transpose()?);

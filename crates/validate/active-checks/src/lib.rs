@@ -25,8 +25,6 @@ pub use error::ActiveCheckError;
 pub use pod::{USER, lacks_image, status_summary};
 pub use remote_job::{FILES_DIRECTORY, run_remote_job};
 pub use resources::LABEL;
-// TRANSITION
-pub use pod::status_summary as why;
 
 use api::rbac::PolicyRule;
 use futures_util::future::{Either, join_all, select};

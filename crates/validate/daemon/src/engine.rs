@@ -3,7 +3,7 @@
 //!
 //! The engine is a single future that spawns no tasks. It needs no in-memory state after a restart.
 
-use crate::log;
+use crate::log::log_line;
 use crate::platform::Platform;
 use crate::queue::SkipReason;
 use crate::store::{DbResult, Store};
@@ -282,7 +282,7 @@ impl Engine {
     }
 
     pub(crate) fn log_line(&self, message: impl Display) -> String {
-        log::line(self.platform.now(), message)
+        log_line(self.platform.now(), message)
     }
 
     /// Runs one transaction, and returns whether it was committed.

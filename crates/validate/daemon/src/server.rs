@@ -1,7 +1,7 @@
 //! Runs the engine and the web UI on a real machine.
 
 use crate::engine::Engine;
-use crate::log;
+use crate::log::log_line;
 use crate::platform::{ClusterError, Platform, RunSpec, WatchStream};
 use crate::runner::{ProcessRunner, RunError};
 use crate::store::{Store, StoreError};
@@ -140,7 +140,7 @@ pub fn token_file(state: &Path) -> PathBuf {
 
 fn stored_token(state: &Path) -> Result<Secret, ServeError> {
     let random: [u8; 32] = generate(&SystemRandom::new()).map_err(|_| ServeError::NoRandomness)?.expose();
-    Ok(Secret::new(read_or_create(&token_file(state), &object::sha256::hex(&random))?.trim()))
+    Ok(Secret::new(read_or_create(&token_file(state), &object::sha256::sha256_hex(&random))?.trim()))
 }
 
 /// Returns the kubeconfigs for runs. The first pins the context, so that `kubectl config use-context` cannot
@@ -202,10 +202,10 @@ pub async fn serve(config: Config, options: &ServeOptions) -> Result<(), ServeEr
     let shutdown = host::shutdown::requested();
     let address = listener.local_addr().map_err(unbound)?;
     let message = format!("{}; the page is at http://{address}", report::plural(config.tasks.len(), "task"));
-    tracing::info!(%address, "{}", log::line(platform.now(), message));
+    tracing::info!(%address, "{}", log_line(platform.now(), message));
     if options.token.is_none() {
         let message = format!("its token is in {}", token_file(&options.state).display());
-        tracing::info!("{}", log::line(platform.now(), message));
+        tracing::info!("{}", log_line(platform.now(), message));
     }
     let engine = Engine::new(platform.clone(), store, config);
     tokio::task::spawn_local(engine.clone().suggest_testkube());
@@ -217,6 +217,6 @@ pub async fn serve(config: Config, options: &ServeOptions) -> Result<(), ServeEr
         () = web.serve(listener) => {}
     }
     platform.runner.end_all().await;
-    tracing::info!("{}", log::line(platform.now(), "stopped"));
+    tracing::info!("{}", log_line(platform.now(), "stopped"));
     Ok(())
 }

@@ -189,7 +189,7 @@ pub(crate) struct Trigger {
 }
 
 pub(crate) fn digest(text: &str) -> String {
-    sha256::hex(text.as_bytes())[..20].to_owned()
+    sha256::sha256_hex(text.as_bytes())[..20].to_owned()
 }
 
 pub(crate) fn plain(value: &Value) -> String {

@@ -38,7 +38,8 @@ pub fn chapter(targets: &[Target], results: &[ProbeResult]) -> Chapter {
         checks.push(check(&name, target, result));
     }
     let mut chapter = Chapter::of_checks("probe", "What was asked", checks);
-    let well = results.iter().filter(|result| result.findings.is_empty() && result.unknown.is_empty()).count();
+    let well =
+        results.iter().filter(|result| result.findings.is_empty() && result.unknown.is_empty()).count();
     chapter.headline = format!("{well} of {} well", crate::format::counted(results.len() as u64, "server"));
     chapter.tables.extend([phases, facts].into_iter().filter(|table| !table.rows.is_empty()));
     chapter
@@ -49,7 +50,9 @@ pub(crate) fn finding(target: &Target, found: &ProbeFinding) -> Finding {
 }
 
 pub(crate) fn finding_on(object: ObjectRef, found: &ProbeFinding) -> Finding {
-    Finding { outcome: found.outcome, ..rules::find(found.code).finding(object, found.title.clone()) }
+    let mut finding = rules::find(found.code).finding(object, found.title.clone());
+    finding.outcome = found.outcome;
+    finding
 }
 
 fn check(name: &str, target: &Target, result: &ProbeResult) -> CheckResult {

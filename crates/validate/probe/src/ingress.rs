@@ -47,7 +47,11 @@ impl ProbeSpec {
 
 /// Keeps failures of servers that responded before, and downgrades other failures to warnings. Returns the
 /// names of all servers that have ever responded.
-pub fn remember(names: &[String], results: &mut [ProbeResult], before: &BTreeSet<String>) -> BTreeSet<String> {
+pub fn remember(
+    names: &[String],
+    results: &mut [ProbeResult],
+    before: &BTreeSet<String>,
+) -> BTreeSet<String> {
     let mut answered = before.clone();
     for (name, result) in names.iter().zip(results) {
         if result.findings.iter().all(|found| found.outcome < Outcome::Fail) && result.unknown.is_empty() {

@@ -49,8 +49,7 @@ pub use protocols::{ContractError, PROTOCOLS, Protocol};
 pub use result::{Phase, ProbeFinding, ProbeResult};
 pub use rules::RULES;
 pub use spec::{EXPORT_FILE, ProbeSpec, ResolveError, SecretRef, SpecError};
-// TRANSITION
-pub use spec::ProbeSpec as Request;
+
 pub use target::{Expected, Target, TargetError};
 pub use writes::check_writes;
 

@@ -5,7 +5,7 @@ use super::{ErrorResponse, RequestContext, WebResult, redirect};
 use crate::server::ServeError;
 use http::header::{AUTHORIZATION, COOKIE, SET_COOKIE};
 use http::{HeaderMap, StatusCode};
-use object::sha256::{hex, sha256};
+use object::sha256::{sha256, sha256_hex};
 use redact::Secret;
 use ring::hmac;
 
@@ -27,7 +27,9 @@ fn is_same(one: &str, other: &str) -> bool {
 }
 
 fn signed(token: &Secret, text: &str) -> String {
-    hex(hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, token.expose().as_bytes()), text.as_bytes()).as_ref())
+    sha256_hex(
+        hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, token.expose().as_bytes()), text.as_bytes()).as_ref(),
+    )
 }
 
 impl Tokens {

@@ -168,7 +168,7 @@ pub struct World {
 }
 
 impl std::ops::Deref for World {
-    type WatchTarget = Outside;
+    type Target = Outside;
 
     fn deref(&self) -> &Outside {
         &self.outside

@@ -104,8 +104,8 @@ fn kill_steps() -> std::io::Result<()> {
 }
 
 /// Returns whether a probe of the URL succeeds. Like the kubelet, it does not verify certificates.
-pub(crate) fn is_reachable(url: &str, limit: Duration, _runtime: &Handle) -> bool {
+pub(crate) fn is_reachable(url: &str, limit: Duration, runtime: &Handle) -> bool {
     let Ok(mut target) = Target::parse(url) else { return false };
-    target.trust_anybody();
-    probe::ask_all(&[target], limit).is_ok_and(|results| results.iter().all(|result| result.failed.is_none()))
+    target.skip_verification();
+    runtime.block_on(probe::probe_all(&[target], limit)).iter().all(|result| result.failed.is_none())
 }

@@ -11,7 +11,7 @@ pub use error::ClusterError;
 use super::output::from_exit_code;
 use super::sandbox::{ContainerTask, ExitOutcome, Runner, Sandbox, SandboxFiles, SandboxSpec};
 use super::{CancelReason, CancelToken, DEFAULT_IMAGE, SandboxError, parse_duration, random_hex};
-use active_checks::{lacks_image, why};
+use active_checks::{lacks_image, status_summary};
 use api::rbac::{PolicyRule, Role};
 use kubeclient::{Client, ClientConfig, Container, STRATEGIC_MERGE_PATCH, escape, path_of};
 use object::{GroupVersionResource, ObjectExt, Value, value};
@@ -140,9 +140,9 @@ impl JobGuard {
             match pod {
                 None => ClusterError::NoPod { namespace },
                 Some(pod) if lacks_image(&pod) => {
-                    ClusterError::ImageUnavailable { namespace, status: why(&pod) }
+                    ClusterError::ImageUnavailable { namespace, status: status_summary(&pod) }
                 }
-                Some(pod) => ClusterError::PodNotRunning { namespace, status: why(&pod) },
+                Some(pod) => ClusterError::PodNotRunning { namespace, status: status_summary(&pod) },
             }
         };
         let check = async || match api.client.list(&pods).await.map(|pods| pods.into_iter().next()) {
@@ -270,7 +270,7 @@ impl PodSandbox {
             }
             if object.is_finished() {
                 let is_late = object["status"]["reason"] == "DeadlineExceeded";
-                let reason = format!("ended with its pod: {}", why(&object));
+                let reason = format!("ended with its pod: {}", status_summary(&object));
                 return Ok(if is_late {
                     ExitOutcome::Stopped(CancelReason::TimedOut)
                 } else {
@@ -283,7 +283,10 @@ impl PodSandbox {
                 let as_pod = value!({"status": {"containerStatuses": [status.clone()], "phase": "Pending"}});
                 let reason = state["waiting"]["reason"].str();
                 if lacks_image(&as_pod) || reason.ends_with("Error") || started.elapsed() > START_TIMEOUT {
-                    return Ok(ExitOutcome::Error(format!("its container does not start: {}", why(&as_pod))));
+                    return Ok(ExitOutcome::Error(format!(
+                        "its container does not start: {}",
+                        status_summary(&as_pod)
+                    )));
                 }
                 if let Some(reason) = cancel.reason() {
                     return Ok(ExitOutcome::Stopped(reason));
