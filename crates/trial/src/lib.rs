@@ -1,7 +1,7 @@
 //! The main job: validates a cluster, simulates failures and rehearses its next upgrade. Each function
 //! returns chapters of one report.
 //!
-//! - [`validate`] runs the checks.
+//! - [`validate()`] runs the checks.
 //! - [`test_resilience`] simulates a stalled watch (kubernetes#129795) and the loss of a node, a zone and a
 //!   webhook.
 //! - [`rehearse_next`] rehearses the upgrade to the next minor version, and its rollback.
@@ -43,7 +43,3 @@ pub use new_manifests::try_manifests;
 pub use resilience::{ClusterOrigin, test_resilience};
 pub use upgrade::{merge_repeats, rehearse_demo, rehearse_next};
 pub use validate::{validate, validate_demo};
-
-pub use scenario::simulation::{
-    RealControllerManager as RealManager, Release, initial_state as ground, run_idle as idle,
-}; // TRANSITION

@@ -13,7 +13,8 @@ use report::{
 use rules::property::Outcome as PropertyOutcome;
 use scenario::simulation::{self, ControllerManagerLookup, RealControllerManager, SimulationError};
 use scenario::{
-    Course, FindingKind, InitialState, LeftOut, RecordOptions, RunResult, ScenarioFile, Settings, run_on,
+    FindingKind, InitialState, RecordOptions, RunResult, ScenarioFile, Settings, SkippedObjects, TimeSeries,
+    run_on,
 };
 use std::collections::{BTreeMap, BTreeSet};
 use view::View;
@@ -52,7 +53,7 @@ struct ScaleTarget<'a> {
 /// One run, with the feature gate on or off.
 struct GateRun {
     result: RunResult,
-    courses: Vec<Course>,
+    courses: Vec<TimeSeries>,
 }
 
 /// Simulates failures on a copy of a cluster. The stalled watch uses the real controller manager if it is
@@ -240,7 +241,7 @@ fn play(
 }
 
 /// Adds one sentence for each reason why objects were not simulated.
-fn report_left_out(chapter: &mut Chapter, left: &[LeftOut]) {
+fn report_left_out(chapter: &mut Chapter, left: &[SkippedObjects]) {
     let mut reasons: BTreeMap<&str, (usize, BTreeSet<&str>)> = BTreeMap::new();
     for left in left {
         let (count, kinds) = reasons.entry(&left.why).or_default();

@@ -105,7 +105,10 @@ fn a_copy_that_is_left_alone_for_a_day_has_no_new_finding() {
             known.iter().all(|known| known.identity != finding.identity)
                 && !explained.contains(&finding.object)
         };
-        let later = trial::idle(&trial::ground(&dump, 1).unwrap(), DAY, 1).unwrap().view();
+        let later =
+            scenario::simulation::run_idle(&scenario::simulation::initial_state(&dump, 1).unwrap(), DAY, 1)
+                .unwrap()
+                .view();
         let new = findings(&later).into_iter().filter(is_new);
         new.map(|of| format!("{}: {} {}: {}", name(path), of.code, of.object, of.title)).collect::<Vec<_>>()
     });

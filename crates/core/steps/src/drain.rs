@@ -3,7 +3,7 @@
 
 use crate::execute::eviction;
 use crate::{Client, DrainBlocker, StepError};
-use apiserver::{PatchType, Request};
+use api::{PatchType, Request};
 use object::{GroupVersionResource, ObjectExt, Value, value};
 use std::collections::BTreeSet;
 use std::time::Duration;

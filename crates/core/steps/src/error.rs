@@ -1,7 +1,7 @@
 //! Errors of steps and of the clients that run them.
 
 use crate::{Condition, Target};
-use apiserver::ApiError;
+use api::ApiError;
 use std::fmt;
 use std::time::Duration;
 

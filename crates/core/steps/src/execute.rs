@@ -3,7 +3,7 @@
 use crate::check::check;
 use crate::drain::drain;
 use crate::{Action, Client, Condition, Step, StepError, Target};
-use apiserver::{ApiError, PatchType, Request};
+use api::{ApiError, PatchType, Request};
 use object::{GroupVersionResource, Key, Map, ObjectExt, Value, value};
 use std::cell::Cell;
 use std::time::Duration;

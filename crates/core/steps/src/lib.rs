@@ -1,6 +1,6 @@
 //! The step language: create, patch and delete objects, drain nodes, and wait for conditions.
 //!
-//! [`read_steps`] and [`StepsFile`] parse steps, and [`execute`] runs an [`Action`] through a [`Client`]. The
+//! [`read_steps`] and [`StepsFile`] parse steps, and [`execute()`] runs an [`Action`] through a [`Client`]. The
 //! `scenario` crate implements the client for a simulated cluster and `live-cluster` for a real one, so a
 //! drain is the same code in both. [`roles`] computes the RBAC permissions that steps need.
 //!
@@ -33,9 +33,7 @@ pub use parse::{StepContext, actions, read_objects, read_plain_steps, read_steps
 pub use rbac::roles;
 pub use tracking::{CreatedObjects, TrackingClient};
 
-pub use {StepContext as Surroundings, crd_resources as defined, find_crds as definitions}; // TRANSITION
-
-use apiserver::{ApiError, Request};
+use api::{ApiError, Request};
 use object::Value;
 use std::time::Duration;
 use view::View;

@@ -1,6 +1,6 @@
 //! Steps and their actions.
 
-use apiserver::Request;
+use api::Request;
 use object::{GroupVersionResource, Value, value};
 use std::time::Duration;
 

@@ -1,7 +1,7 @@
 //! Tracks the objects that a run creates, so that its cleanup deletes nothing else.
 
 use crate::{Client, ClientError, Step, StepError, Target, execute};
-use apiserver::{ApiError, Request, Verb};
+use api::{ApiError, Request, Verb};
 use object::{ObjectExt, Value};
 use std::cell::RefCell;
 use std::collections::BTreeMap;

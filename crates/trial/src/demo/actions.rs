@@ -5,7 +5,7 @@
 use controlplane::behaviour::{self, Behaviour};
 use controlplane::{Cluster, NodeConfig};
 use object::{GroupVersionResource, ObjectExt, Value};
-use scenario::User;
+use scenario::SimulatedUser;
 use schema::Schema;
 use sim::CrashKind;
 use std::cell::RefCell;
@@ -127,7 +127,7 @@ impl ActionRunner {
             let (failures, action, world) = (failures.clone(), action.clone(), world.clone());
             async move {
                 if let Err(failure) =
-                    steps::execute(&User::new(ctx, client, world), &action, TIMEOUT, 0).await
+                    steps::execute(&SimulatedUser::new(ctx, client, world), &action, TIMEOUT, 0).await
                 {
                     failures.borrow_mut().push(failure.into());
                 }

@@ -15,7 +15,7 @@ mod steps_file;
 
 pub use steps_file::{CreatedFileError, run_steps};
 
-use apiserver::{ApiError, Request};
+use api::{ApiError, Request};
 use document::DocumentError;
 use kubeclient::{ClientConfig, OpenError, RequestError};
 use object::Value;

@@ -1,6 +1,6 @@
 //! Converts between the API types that steps use and HTTP requests and errors.
 
-use apiserver::{ApiError, PatchType, Request, Verb};
+use api::{ApiError, PatchType, Request, Verb};
 use kubeclient::{
     APPLY_PATCH, JSON, JSON_PATCH, MERGE_PATCH, Method, RequestError, STRATEGIC_MERGE_PATCH, escape, path_of,
 };

@@ -5,7 +5,7 @@ use crate::{PlanStep, Release, format};
 use object::{ObjectExt, Selector, Value};
 use report::{Code, Evidence, Finding, ObjectRef, Outcome};
 use rules::property::{Subject, Violation, is_ready};
-use scenario::{FindingKind, LostField, Run, Silence};
+use scenario::{FindingKind, LostField, Run, ServiceOutage};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use steps::DrainBlocker;
@@ -46,13 +46,13 @@ impl ControlBaseline {
     }
 
     /// Returns the noticeable Service outages that the control run does not have.
-    pub(crate) fn new_silences(&self, run: &Run) -> Vec<Silence> {
-        let is_new = |of: &&Silence| of.lasted > SILENCE && !self.0.contains(&service(of).to_string());
+    pub(crate) fn new_silences(&self, run: &Run) -> Vec<ServiceOutage> {
+        let is_new = |of: &&ServiceOutage| of.lasted > SILENCE && !self.0.contains(&service(of).to_string());
         run.silences.iter().filter(is_new).cloned().collect()
     }
 }
 
-pub(crate) fn service(silence: &Silence) -> ObjectRef {
+pub(crate) fn service(silence: &ServiceOutage) -> ObjectRef {
     ObjectRef::new("v1", "Service", &silence.namespace, &silence.service)
 }
 
@@ -268,7 +268,7 @@ pub(crate) fn last_replicas(view: &View) -> Option<Finding> {
 
 /// Returns the findings for Services that had no ready endpoints during the upgrade: one for those that
 /// recovered, and one for those that did not.
-pub(crate) fn silent(silences: Vec<Silence>, end: &View) -> Vec<Finding> {
+pub(crate) fn silent(silences: Vec<ServiceOutage>, end: &View) -> Vec<Finding> {
     let mut longest: BTreeMap<ObjectRef, Duration> = BTreeMap::new();
     for silence in silences {
         let known = longest.entry(service(&silence)).or_default();
@@ -310,9 +310,8 @@ pub(crate) fn silent(silences: Vec<Silence>, end: &View) -> Vec<Finding> {
 pub(crate) fn lost(unread: &Unreadable) -> Vec<Finding> {
     let objects = unread.objects.iter().map(|left| {
         let title = format!("{} cannot be read any more: {}", format::objects(left.count), left.why);
-        let (kind, api_version) = left.what.split_once(" (").unwrap_or((&left.what, ""));
         Finding::new(Code::UPGRADE_OBJECTS_LOST, Outcome::Fail, ObjectRef::new("", &left.what, "", ""), title)
-            .about([api_version.trim_end_matches(')'), kind])
+            .about([left.api_version.as_str(), left.kind.as_str()])
             .remedy("delete them before the upgrade, or move them to a version that stays")
     });
     let fields = unread.fields.iter().map(|lost| {

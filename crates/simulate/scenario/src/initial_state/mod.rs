@@ -44,6 +44,8 @@ struct Origin {
 pub struct SkippedObjects {
     /// Their kind, as in `BGPPeer (crd.projectcalico.org/v1)`.
     pub what: String,
+    pub kind: String,
+    pub api_version: String,
     pub why: String,
     pub count: usize,
 }
@@ -277,7 +279,7 @@ fn take_all<'a>(
     importer: &mut ObjectImporter,
     given: impl Iterator<Item = &'a Value>,
 ) -> (Vec<Value>, Vec<Value>, Vec<SkippedObjects>) {
-    let mut left: BTreeMap<(String, String), usize> = BTreeMap::new();
+    let mut left: BTreeMap<(String, String, String), usize> = BTreeMap::new();
     let (mut objects, mut rejected) = (Vec::new(), Vec::new());
     let mut nameless = BTreeSet::new();
     let mut waiting: Vec<&Value> = given.collect();
@@ -293,8 +295,8 @@ fn take_all<'a>(
                 }
                 Err(_) if !is_last => waiting.push(given),
                 Err(error) => {
-                    let what = format!("{} ({})", given.kind(), given.api_version());
-                    *left.entry((what, error.to_string())).or_default() += 1;
+                    let key = (given.kind().to_owned(), given.api_version().to_owned(), error.to_string());
+                    *left.entry(key).or_default() += 1;
                     rejected.push(given.clone());
                 }
             }
@@ -304,7 +306,15 @@ fn take_all<'a>(
     (
         objects,
         rejected,
-        left.into_iter().map(|((what, why), count)| SkippedObjects { what, why, count }).collect(),
+        left.into_iter()
+            .map(|((kind, api_version, why), count)| SkippedObjects {
+                what: format!("{kind} ({api_version})"),
+                kind,
+                api_version,
+                why,
+                count,
+            })
+            .collect(),
     )
 }
 

@@ -3,7 +3,7 @@
 use futures_util::future::{Either, select};
 use object::{GroupVersionResource, ObjectExt, Text, Value};
 use rules::property::is_ready;
-use scenario::{Answers, Silence};
+use scenario::{OutageTracker, ServiceOutage};
 use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::pin::pin;
@@ -18,7 +18,7 @@ const SHARE: u32 = 10;
 
 /// Polls the pods of a cluster.
 pub(super) struct AvailabilityMonitor {
-    answers: Answers,
+    answers: OutageTracker,
     pods: BTreeMap<Text, Value>,
     silent_since: Option<Duration>,
     unavailable: Duration,
@@ -26,7 +26,7 @@ pub(super) struct AvailabilityMonitor {
 
 pub(super) struct Outages {
     /// The periods in which a Service had no ready pod.
-    pub(super) silences: Vec<Silence>,
+    pub(super) silences: Vec<ServiceOutage>,
     /// The longest outage of the API server, if there was one.
     pub(super) unavailable: Option<Duration>,
 }
@@ -34,7 +34,7 @@ pub(super) struct Outages {
 impl AvailabilityMonitor {
     pub(super) fn begin(view: &View) -> Self {
         let pods = view.list("pods").map(|pod| (pod.uid().into(), pod.clone())).collect();
-        let answers = Answers::begin(view.snapshot());
+        let answers = OutageTracker::begin(view.snapshot());
         Self { answers, pods, silent_since: None, unavailable: Duration::ZERO }
     }
 
@@ -50,8 +50,7 @@ impl AvailabilityMonitor {
         let pods = GroupVersionResource::new("", "v1", "pods");
         loop {
             let asked = cluster.elapsed();
-            let list =
-                apiserver::Request::list(&pods, "").with(|options| options.resource_version = "0".into());
+            let list = api::Request::list(&pods, "").with(|options| options.resource_version = "0".into());
             let answer = cluster.request(list).await;
             let now = cluster.elapsed();
             match answer {

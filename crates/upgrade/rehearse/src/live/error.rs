@@ -1,7 +1,7 @@
 //! Errors of an upgrade on a live cluster.
 
 use crate::Release;
-use apiserver::ApiError;
+use api::ApiError;
 use document::DocumentError;
 use steps::{ClientError, StepError};
 

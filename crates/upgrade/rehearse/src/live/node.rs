@@ -2,7 +2,7 @@
 
 use super::{LiveClient, RETRY_TIMEOUT, UpgradeError, retry, retry_for};
 use crate::{LossyEviction, Plan, PlanStep, Release};
-use apiserver::Request;
+use api::Request;
 use object::{GroupVersionResource, ObjectExt, Value, value};
 use report::Finding;
 use std::cell::RefCell;

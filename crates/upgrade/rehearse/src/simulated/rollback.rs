@@ -6,7 +6,7 @@ use crate::simulated::runner::{ClusterCopy, Runner, UNDISTURBED, took, violation
 use crate::{PlanStep, Release, format};
 use object::{Value, value};
 use report::{Finding, Table, duration};
-use scenario::Silence;
+use scenario::ServiceOutage;
 use scenario::simulation::SimulationError;
 use std::time::Duration;
 
@@ -83,7 +83,7 @@ impl Runner<'_> {
         before: &ClusterCopy,
         baseline: &ControlBaseline,
         nodes: &[String],
-    ) -> Result<(ClusterCopy, Vec<Silence>), SimulationError> {
+    ) -> Result<(ClusterCopy, Vec<ServiceOutage>), SimulationError> {
         let timeout = duration_text(self.plan.drain_timeout);
         let steps = nodes.iter().flat_map(|node| {
             let drain = value!({"node": node.as_str(), "timeout": timeout.as_str()});

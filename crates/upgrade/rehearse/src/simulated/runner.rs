@@ -7,7 +7,7 @@ use object::{Value, value};
 use rules::property::Violation;
 use scenario::simulation::RealControllerManager;
 use scenario::simulation::{self, SimulationError};
-use scenario::{InitialState, LeftOut, LostField, RecordOptions, Run, ScenarioBuilder, Settings};
+use scenario::{InitialState, LostField, RecordOptions, Run, ScenarioBuilder, Settings, SkippedObjects};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use view::View;
@@ -35,7 +35,7 @@ pub(crate) struct ClusterCopy {
 
 /// The objects and fields that API servers of another version cannot read.
 pub(crate) struct Unreadable {
-    pub(crate) objects: Vec<LeftOut>,
+    pub(crate) objects: Vec<SkippedObjects>,
     pub(crate) fields: Vec<LostField>,
 }
 

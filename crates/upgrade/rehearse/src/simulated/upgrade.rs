@@ -8,7 +8,7 @@ use object::{ObjectExt, Value, value};
 use report::{Chapter, CheckResult, Code, Figure, Finding, Table, duration};
 use rules::Parameters;
 use scenario::simulation::{self, SimulationError};
-use scenario::{FindingKind, Run, Silence};
+use scenario::{FindingKind, Run, ServiceOutage};
 use schema::{KubernetesVersion, Resource, Schema};
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -50,7 +50,7 @@ struct MinorUpgrade<'a> {
     /// The steps that upgraded add-ons.
     addons: Vec<PlanStep>,
     blocked: BlockedDrains,
-    silences: Vec<Silence>,
+    silences: Vec<ServiceOutage>,
     findings: Vec<Finding>,
     errors: Vec<String>,
 }

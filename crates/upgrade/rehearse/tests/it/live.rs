@@ -1,11 +1,11 @@
 //! Tests live upgrades and rollbacks against a simulated cluster.
 
-use apiserver::{ApiError, PatchType, Request};
+use api::{ApiError, PatchType, Request};
 use controlplane::{Cluster, ClusterConfig, NodeConfig, World, kinds};
 use object::{Time, Value, value};
 use rehearse::{Direction, LiveClient, Plan, UpgradeResult, upgrade};
 use report::Chapter;
-use scenario::User;
+use scenario::SimulatedUser;
 use schema::KubernetesVersion;
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -32,7 +32,7 @@ tests:
 
 /// A simulated cluster with fake shell commands, which write the new version into the Node.
 struct FakeLiveCluster {
-    user: User,
+    user: SimulatedUser,
     world: Rc<World>,
     epoch: Time,
     commands: Rc<RefCell<Vec<String>>>,
@@ -154,7 +154,7 @@ fn upgrade_after(
     let (at_end, done) = (result.clone(), commands.clone());
     cluster.user("team", move |ctx, client| {
         let (plan, world, create) = (plan.clone(), world.clone(), create.clone());
-        let user = User::new(ctx, client, world.clone());
+        let user = SimulatedUser::new(ctx, client, world.clone());
         let team = FakeLiveCluster { user, world, epoch, commands: done.clone(), logs, broken };
         let (at_end, steps) = (at_end.clone(), steps.clone());
         async move {
