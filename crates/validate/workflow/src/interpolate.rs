@@ -25,17 +25,17 @@ pub(crate) fn interpolate(
 }
 
 fn interpolate_field(value: &Value, field_type: FieldType, scope: &Scope) -> Result<Value, FieldError> {
-    let by_name = |interpolate: &dyn Fn(&Value) -> Result<Value, FieldError>| {
+    let by_name = |apply: &dyn Fn(&Value) -> Result<Value, FieldError>| {
         // Keys may contain expressions too, for example label names.
         let entry = |(key, value): (&Key, &Value)| {
             let name = interpolate_string(key.as_str(), scope)?;
-            Ok((Key::new(name.str()), interpolate(value).map_err(|error| error.in_field(key.as_str()))?))
+            Ok((Key::new(name.str()), apply(value).map_err(|error| error.in_field(key.as_str()))?))
         };
         value.entries().map(entry).collect::<Result<Value, FieldError>>()
     };
-    let in_list = |interpolate: &dyn Fn(&Value) -> Result<Value, FieldError>| {
+    let in_list = |apply: &dyn Fn(&Value) -> Result<Value, FieldError>| {
         let items = value.items().iter().enumerate();
-        items.map(|(at, item)| interpolate(item).map_err(|error| error.in_item(at))).collect()
+        items.map(|(at, item)| apply(item).map_err(|error| error.in_item(at))).collect()
     };
     match field_type {
         FieldType::Plain | FieldType::Int(..) | FieldType::Bool => Ok(value.clone()),

@@ -231,7 +231,7 @@ mod tests {
 
     /// Checks that search the YAML text missed or wrongly rejected each of these cases.
     #[test]
-    fn what_searching_the_text_misses_is_seen() {
+    fn violations_are_found_regardless_of_yaml_syntax() {
         let cases = [
             ("  - run: {image: 'alpineDIGEST'}", vec![]),
             ("  - run: {image: '{{ config.image }}DIGEST'}", vec![Code::IMAGE_OPEN]),

@@ -1,4 +1,5 @@
 //! Integration tests of the workflow crate.
 
+mod errors;
 mod expressions;
 mod public;
