@@ -175,7 +175,7 @@ fn stall_watch(
         ),
     });
     compare(chapter, &subject, &runs);
-    let by_default = controlplane::Gates::of(version).enabled(GATE);
+    let by_default = controlplane::FeatureGates::of(version).enabled(GATE);
     judge(chapter, &subject, &runs, by_default, origin);
     Ok(None)
 }

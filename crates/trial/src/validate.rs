@@ -2,7 +2,7 @@
 
 use crate::demo::run::{DemoCluster, RouteResponse};
 use crate::demo::{Defect, Lookalike, names};
-use controlplane::dataplane::Status;
+use controlplane::dataplane::RouteStatus;
 use report::{Chapter, CheckResult, Code, Finding, ObjectRef, Outcome, Standing, Table};
 use rules::Parameters;
 use view::View;
@@ -132,7 +132,7 @@ fn routes(responses: &[RouteResponse], chapter: &mut Chapter) -> Table {
             .filter(|finding| finding.code.starts_with("ROUTE_") && names(finding).any(is_of))
             .map(|finding| finding.code.clone())
             .collect();
-        let answers = matches!(request.answer.status, Status::Answered | Status::Outside);
+        let answers = matches!(request.answer.status, RouteStatus::Answered | RouteStatus::Outside);
         if answers != found.is_empty() {
             chapter.errors.push(format!(
                 "{}: the check and the data plane disagree; the answer was {}",

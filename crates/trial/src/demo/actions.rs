@@ -30,7 +30,7 @@ pub(crate) enum PlannedAction {
     /// A user performs any other action.
     User(Action),
     /// Matching containers that start from now on have this behaviour.
-    Behave { target: behaviour::Target, behaviour: Behaviour },
+    Behave { target: behaviour::ContainerSelector, behaviour: Behaviour },
     /// The machine of a node fails permanently.
     LoseMachine { node: String },
     /// The machine of a pod fails, its Node is deleted, and a new node joins.

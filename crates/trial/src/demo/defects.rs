@@ -3,7 +3,7 @@
 use super::objects::{self, Pool, container, of_app};
 use super::{ExpectedFinding, PLATFORM, RELEASES, Shop, minutes};
 use crate::demo::actions::{PlannedAction, ScheduledAction};
-use controlplane::behaviour::{Behaviour, Course, Span, Target};
+use controlplane::behaviour::{Behaviour, ContainerSelector, DurationRange, ExitBehaviour};
 use controlplane::{NodeConfig, kinds};
 use object::{Value, value};
 use report::Code;
@@ -48,19 +48,21 @@ fn release(namespace: &str, name: &str, container: Value) -> PlannedAction {
     PlannedAction::patch(&kinds::DEPLOYMENTS, namespace, name, merge)
 }
 
-fn of_image(name: &str, version: &str) -> Target {
-    Target { image: objects::image(name, version).into(), ..Target::default() }
+fn of_image(name: &str, version: &str) -> ContainerSelector {
+    ContainerSelector { image: objects::image(name, version).into(), ..ContainerSelector::default() }
 }
 
-fn behave(target: Target, behaviour: Behaviour) -> PlannedAction {
+fn behave(target: ContainerSelector, behaviour: Behaviour) -> PlannedAction {
     PlannedAction::Behave { target, behaviour }
 }
 
 /// A new version leaks memory. It is OOMKilled repeatedly, and is Running and Ready in between.
 fn memory_leak(shop: &Shop) -> Defect {
     let name = shop.cart;
-    let leaks =
-        Behaviour { course: Course::OomKilled { after: Span::secs(88, 104) }, ..Behaviour::default() };
+    let leaks = Behaviour {
+        course: ExitBehaviour::OomKilled { after: DurationRange::secs(88, 104) },
+        ..Behaviour::default()
+    };
     Defect {
         name: "memory-leak",
         description: format!(
@@ -145,7 +147,7 @@ fn image_misspelt(shop: &Shop) -> Defect {
 
 fn crash_loop(shop: &Shop) -> Defect {
     let name = shop.search;
-    let ends = Course::Exits { after: Span::secs(1, 4), code: 1 };
+    let ends = ExitBehaviour::Exits { after: DurationRange::secs(1, 4), code: 1 };
     let crashes = Behaviour { course: ends, ready_after: None, ..Behaviour::default() };
     Defect {
         name: "crash-loop",
@@ -234,8 +236,10 @@ fn node_lost(shop: &Shop) -> Defect {
 
 fn job_fails(shop: &Shop) -> Defect {
     let name = shop.import;
-    let fails =
-        Behaviour { course: Course::Exits { after: Span::secs(2, 6), code: 2 }, ..Behaviour::default() };
+    let fails = Behaviour {
+        course: ExitBehaviour::Exits { after: DurationRange::secs(2, 6), code: 2 },
+        ..Behaviour::default()
+    };
     Defect {
         name: "job-fails",
         description: format!("what Job {name} reads is gone: it failed as often as it may be tried again"),

@@ -4,7 +4,7 @@ use super::defects::discover;
 use super::objects::{self, Pool, of_app};
 use super::{RELEASES, SNAPSHOT_AT, Shop, minutes};
 use crate::demo::actions::{PlannedAction, ScheduledAction};
-use controlplane::behaviour::{Behaviour, Course, Span};
+use controlplane::behaviour::{Behaviour, DurationRange, ExitBehaviour};
 use controlplane::kinds;
 use object::{ObjectExt, Value, value};
 use report::ObjectRef;
@@ -78,7 +78,7 @@ fn restarts(pod: &Value) -> i64 {
 
 fn restarts_long_ago(shop: &Shop) -> Lookalike {
     let (namespace, name) = (shop.namespace, shop.mailer);
-    let ends = Course::Exits { after: Span::secs(15, 30), code: 1 };
+    let ends = ExitBehaviour::Exits { after: DurationRange::secs(15, 30), code: 1 };
     let crashes = Behaviour { course: ends, ..Behaviour::default() };
     let deployment = objects::deployment(namespace, name, 1, objects::template(name, Pool::Files));
     let actions = vec![
@@ -106,8 +106,10 @@ fn restarts_long_ago(shop: &Shop) -> Lookalike {
 
 fn job_tried_again(shop: &Shop) -> Lookalike {
     let (namespace, name) = (shop.namespace, shop.reindex);
-    let ends =
-        |code| Behaviour { course: Course::Exits { after: Span::secs(3, 8), code }, ..Behaviour::default() };
+    let ends = |code| Behaviour {
+        course: ExitBehaviour::Exits { after: DurationRange::secs(3, 8), code },
+        ..Behaviour::default()
+    };
     let begins = minutes(20);
     let job = objects::job(namespace, name, 6, objects::template(name, Pool::Files));
     let actions = vec![
@@ -234,7 +236,7 @@ fn name_elsewhere(shop: &Shop) -> Lookalike {
 fn newborn(shop: &Shop) -> Lookalike {
     let (namespace, name) = (shop.namespace, shop.newcomer);
     let deployment = objects::deployment(namespace, name, 1, objects::template(name, Pool::General));
-    let slow = Behaviour { ready_after: Some(Span::secs(20, 40)), ..Behaviour::default() };
+    let slow = Behaviour { ready_after: Some(DurationRange::secs(20, 40)), ..Behaviour::default() };
     lookalike(
         "newborn",
         object(shop, "apps/v1", "Deployment", name),

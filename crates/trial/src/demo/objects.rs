@@ -1,6 +1,6 @@
 //! The manifests of the demo cluster.
 
-use controlplane::behaviour::Target;
+use controlplane::behaviour::ContainerSelector;
 use object::{Value, value};
 
 /// The CSI driver of node-local volumes.
@@ -56,8 +56,8 @@ pub(crate) fn container(name: &str, version: &str) -> Value {
 }
 
 /// Selects the containers of an app, in any version.
-pub(crate) fn of_app(name: &str) -> Target {
-    Target { label: Some(("app".into(), name.into())), ..Target::default() }
+pub(crate) fn of_app(name: &str) -> ContainerSelector {
+    ContainerSelector { label: Some(("app".into(), name.into())), ..ContainerSelector::default() }
 }
 
 /// Returns a pod template with one probed container.

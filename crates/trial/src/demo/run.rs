@@ -2,7 +2,7 @@
 
 use crate::demo::actions::{ActionError, ActionRunner, ScheduledAction};
 use crate::demo::{Defect, Lookalike, SNAPSHOT_AT, Shop};
-use controlplane::dataplane::{Answer, DataPlaneConfig};
+use controlplane::dataplane::{DataPlaneConfig, RouteResult};
 use controlplane::{Cluster, ClusterConfig, ClusterError};
 use object::{ObjectExt, Time, Value};
 use schema::{KubernetesVersion, Schema};
@@ -28,7 +28,7 @@ pub struct RouteResponse {
     pub url: String,
     /// The backend Service of the route.
     pub service: String,
-    pub answer: Answer,
+    pub answer: RouteResult,
 }
 
 /// A simulated cluster with known problems.

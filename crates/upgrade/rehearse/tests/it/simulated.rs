@@ -131,7 +131,7 @@ fn the_release_that_restarts_every_statefulset_is_told_from_the_next_one() {
 struct CrashingManager;
 
 impl controlplane::Program for CrashingManager {
-    fn run(&self, ctx: sim::Ctx, place: controlplane::Place) -> Pin<Box<dyn Future<Output = ()>>> {
+    fn run(&self, ctx: sim::Ctx, place: controlplane::ProgramContext) -> Pin<Box<dyn Future<Output = ()>>> {
         Box::pin(async move {
             let state = place.world.snapshot();
             if state.list("services", None).all(|service| !service["spec"]["ipFamilies"].is_empty()) {
@@ -139,7 +139,7 @@ impl controlplane::Program for CrashingManager {
             }
             let (process, why) = (ctx.process_name().to_string(), "exited with code 2".to_owned());
             let log = vec!["panic: index out of range [0] with length 0".to_owned()];
-            place.world.failures.borrow_mut().push(controlplane::Failure {
+            place.world.failures.borrow_mut().push(controlplane::ProgramFailure {
                 process,
                 at: ctx.now(),
                 why,
