@@ -1,20 +1,21 @@
-//! What a run's thread finds when it asks for entropy or the time, in place of the machine's.
+//! The entropy and clocks that a run's thread sees instead of the host's.
 //!
-//! Operators and the libraries under them ask the operating system, not us: for the keys of hash maps, for jitter, for
-//! timestamps. A run has a thread of its own, fresh from the start, and on it all of these are functions of the seed and
-//! of virtual time. Other threads notice nothing.
+//! Operators and their libraries call the operating system directly for hash map keys, jitter and timestamps.
+//! Each run has its own new thread, on which all of these are functions of the seed and of virtual time.
+//! Other threads are not affected.
 
 use std::cell::Cell;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// What the monotonic clock shows when a run begins. Programs subtract from it what they deem a while.
+/// The monotonic clock's value at the start of a run. It is not zero, because programs subtract durations
+/// from it.
 const MONOTONIC_START: Duration = Duration::from_hours(24);
 /// The step between two states of the generator (SplitMix64, Steele et al., OOPSLA 2014).
 const GAMMA: u64 = 0x9e37_79b9_7f4a_7c15;
 
 thread_local! {
-    // None of these has a destructor, so they can be read for as long as a thread lives, and by every thread.
+    // None of these has a destructor, so every thread can read them throughout its lifetime.
     static INSIDE: Cell<bool> = const { Cell::new(false) };
     static ENTROPY: Cell<u64> = const { Cell::new(0) };
     static BYTES: Cell<(u64, u8)> = const { Cell::new((0, 0)) };
@@ -24,7 +25,7 @@ thread_local! {
     static START: Cell<Option<Instant>> = const { Cell::new(None) };
 }
 
-/// Says that from now on this thread is a run's.
+/// Marks this thread as a run's thread.
 pub(crate) fn enter(seed: u64) {
     ENTROPY.set(seed);
     HASHERS.set(seed ^ GAMMA);
@@ -32,12 +33,12 @@ pub(crate) fn enter(seed: u64) {
     fastrand::seed(seed);
 }
 
-/// Tells whether this thread is a run's.
+/// Returns whether this is a run's thread.
 pub(crate) fn is_inside() -> bool {
     INSIDE.get()
 }
 
-/// Gives the next byte of a run's entropy.
+/// Returns the next byte of a run's entropy.
 pub(crate) fn next_byte() -> u8 {
     let (word, left) = BYTES.get();
     let (word, left) = if left == 0 { (draw(&ENTROPY), 8) } else { (word, left) };
@@ -45,7 +46,7 @@ pub(crate) fn next_byte() -> u8 {
     word as u8
 }
 
-/// Gives the next eight bytes of a run's entropy.
+/// Returns the next eight bytes of a run's entropy.
 pub(crate) fn next_word() -> u64 {
     draw(&ENTROPY)
 }
@@ -58,30 +59,31 @@ fn draw(state: &'static std::thread::LocalKey<Cell<u64>>) -> u64 {
     mixed ^ (mixed >> 31)
 }
 
-/// Gives the time of day since 1970, as a run's thread has it.
+/// Returns the run's wall-clock time since 1970.
 pub(crate) fn time_of_day() -> Duration {
     EPOCH.get() + ELAPSED.get()
 }
 
-/// Gives what the monotonic clock shows, as a run's thread has it.
+/// Returns the run's monotonic time.
 pub(crate) fn monotonic() -> Duration {
     MONOTONIC_START + ELAPSED.get()
 }
 
-/// Takes tokio's present as the beginning of the run's time; `epoch` is the time of day at it, since 1970.
+/// Starts the run's clocks at tokio's current instant. `epoch` is the wall-clock time since 1970 at that
+/// instant.
 pub(crate) fn begin(epoch: Duration) {
     EPOCH.set(epoch);
     START.set(Some(Instant::now()));
 }
 
-/// Moves the thread's clocks to where tokio's is; called whenever its runtime wakes up.
+/// Advances the thread's clocks to tokio's. Called whenever the runtime wakes up.
 pub(crate) fn follow_tokio() {
     if let Some(start) = START.get() {
         ELAPSED.set(start.elapsed());
     }
 }
 
-/// Where `ahash` gets the keys of its maps: on a run's thread from the seed, elsewhere from the operating system.
+/// The source of `ahash` keys: the seed on a run's thread, and the operating system elsewhere.
 pub(crate) struct Hashers;
 
 impl ahash::random_state::RandomSource for Hashers {
@@ -90,7 +92,7 @@ impl ahash::random_state::RandomSource for Hashers {
             return draw(&HASHERS) as usize;
         }
         use std::hash::{BuildHasher, Hasher};
-        // The standard library's maps have keys of their own each, drawn from the system.
+        // Every `RandomState` has its own keys, which come from the operating system.
         std::hash::RandomState::new().build_hasher().finish() as usize
     }
 }

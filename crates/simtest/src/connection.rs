@@ -1,7 +1,7 @@
-//! The operator's side of its connection to the simulated API servers: a [`kube::Client`] whose requests become orders
-//! for the run's cluster, and answers that come back.
+//! The operator's connection to the simulated API servers: a [`kube::Client`] that sends its requests as
+//! commands to the run's driver.
 //!
-//! This module must never know what a request means.
+//! This module does not interpret requests.
 
 use crate::process::Life;
 use apiserver::{HttpRequest, User};
@@ -23,63 +23,56 @@ use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender};
 use tokio::sync::oneshot;
 use tower::{BoxError, Service, retry::Retry};
 
-/// What programs want of the cluster.
+/// A command from a program to the driver.
 pub(crate) enum Order {
-    /// Answer a request.
+    /// Sends an API request.
     Ask {
-        /// Names the request.
+        /// Identifies the request.
         id: u64,
-        /// The program that asks.
         program: Arc<str>,
-        /// The request.
         request: Box<HttpRequest>,
-        /// Where the answer goes; dropped when the connection is lost.
+        /// Receives the response. Dropped if the connection is lost.
         answer: oneshot::Sender<Answer>,
     },
-    /// Whoever watches has taken events.
+    /// Grants a watch more events after the client has consumed some.
     Grant {
-        /// The request.
         id: u64,
-        /// How many.
         events: u64,
     },
-    /// Nobody waits for a request any more.
+    /// Cancels a request that the client is no longer waiting for.
     Cancel {
-        /// The request.
         id: u64,
     },
-    /// A program answers a webhook's question.
+    /// Delivers a program's response to a webhook call.
     Serve {
-        /// The question.
         id: u64,
-        /// The answer.
         replied: Replied,
     },
-    /// Something happened to a program that people should know of.
+    /// Adds a note about a program to the run's log.
     Note(String),
 }
 
-/// What the cluster answers.
+/// An API server's response.
 pub(crate) struct Answer {
     pub(crate) code: u16,
     pub(crate) headers: Vec<(&'static str, String)>,
     pub(crate) content: Content,
 }
 
-/// The body of an answer.
+/// The body of a response.
 pub(crate) enum Content {
-    /// All of it.
+    /// A complete body.
     Whole(Bytes),
-    /// The events of a watch as they come; the last is an error if the connection is lost.
+    /// The events of a watch. The last item is an error if the connection is lost.
     Events(UnboundedReceiver<io::Result<Bytes>>),
 }
 
-/// Gives the error of whoever waits on a connection that ends.
+/// Returns the error for a lost connection.
 pub(crate) fn lost() -> io::Error {
     io::Error::new(io::ErrorKind::ConnectionReset, "connection to the API server lost")
 }
 
-/// The way to the cluster, of which every program has a copy.
+/// The channel to the driver. Every program has a clone.
 #[derive(Clone)]
 pub(crate) struct Way {
     orders: UnboundedSender<Order>,
@@ -91,14 +84,15 @@ impl Way {
         Self { orders, next: Arc::default() }
     }
 
-    /// Makes a client as [`kube::Client::try_from`] makes it: requests that the server refuses for now are sent again.
+    /// Creates a client with the retry policy of [`kube::Client::try_from`], which retries temporary
+    /// rejections.
     pub(crate) fn client(&self, program: &str, user: User, life: Arc<Life>) -> kube::Client {
         let connector = Connector { way: self.clone(), program: program.into(), user, life };
         kube::Client::new(Retry::new(RetryPolicy::server_retry(), connector), "default")
     }
 
     pub(crate) fn order(&self, order: Order) {
-        // When the run has ended nobody takes orders, and nobody is left who would miss it.
+        // After the run has ended, the receiver is gone and the command is irrelevant.
         let _ = self.orders.send(order);
     }
 }
@@ -143,7 +137,7 @@ impl Connector {
         let (answer, answered) = oneshot::channel();
         let id = self.way.next.fetch_add(1, Ordering::Relaxed);
         self.way.order(Order::Ask { id, program: self.program, request: Box::new(request), answer });
-        // Whoever gives up waiting drops this future, and with it the guard.
+        // If the caller stops waiting, it drops this future and with it the guard.
         let mut interest = Interest { way: Some(self.way), id };
         let answer = answered.await;
         self.life.goes_on().await;
@@ -175,7 +169,7 @@ async fn read(body: Body) -> Result<Vec<u8>, BoxError> {
     Ok(bytes)
 }
 
-/// Tells the cluster that nobody waits any more for an answer, when it is dropped.
+/// Cancels a request when dropped.
 pub(crate) struct Interest {
     way: Option<Way>,
     id: u64,
@@ -189,17 +183,16 @@ impl Drop for Interest {
     }
 }
 
-/// The body of an answer as `kube` reads it.
+/// A response body in the form that `kube` reads.
 pub(crate) enum Answered {
-    /// All of it, until it is taken.
+    /// A complete body, until it is taken.
     Whole(Option<Bytes>),
     /// A watch.
     Watch {
-        /// Its events.
         events: UnboundedReceiver<io::Result<Bytes>>,
         /// Ends the watch when this is dropped.
         interest: Interest,
-        /// Events taken and not granted anew.
+        /// The number of events consumed since the last grant.
         taken: u64,
     },
 }

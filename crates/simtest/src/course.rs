@@ -1,4 +1,4 @@
-//! The course of one run on its own thread: from a seed to what came of it.
+//! Executes one run on its own thread, from a seed to a result.
 
 use crate::judge::{Judge, describe};
 use crate::report::Run;
@@ -17,10 +17,11 @@ use std::rc::Rc;
 use std::time::Duration;
 use tokio::time::{Instant, sleep_until, timeout};
 
-/// How long the cluster may take to answer.
+/// How long the API server may take to become ready.
 const START_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Plays a seed, and again without faults if that is to judge it; each on a thread of its own.
+/// Runs a seed, and runs it again without faults if the setup asks for that comparison. Each run has its own
+/// thread.
 pub(crate) fn judged(setup: &Setup, seed: u64, scenario: Scenario<'_>) -> Run {
     let once =
         |is_faultless| on_thread(&format!("seed {seed}"), || play(setup, seed, scenario, is_faultless));
@@ -39,9 +40,9 @@ pub(crate) fn judged(setup: &Setup, seed: u64, scenario: Scenario<'_>) -> Run {
     run
 }
 
-/// Plays a scenario with a seed. The thread must be fresh, and end with the run.
+/// Runs a scenario with a seed. The thread must be new, and must end with the run.
 ///
-/// Gives its tally, too, and whether a fault struck.
+/// Also returns the run's tally, and whether any fault had an effect.
 fn play(setup: &Setup, seed: u64, scenario: Scenario<'_>, is_faultless: bool) -> (Run, Tally, bool) {
     let tally = Rc::<RefCell<Tally>>::default();
     ambient::enter(seed);
@@ -85,11 +86,11 @@ fn play(setup: &Setup, seed: u64, scenario: Scenario<'_>, is_faultless: bool) ->
             played = played => played,
         }
     };
-    // What panics is a finding. Nothing of the run is used afterwards but its records.
+    // A panic is a finding. Only the run's records are used afterwards.
     let outcome = catch_unwind(AssertUnwindSafe(|| runtime.block_on(course)));
     let outcome =
         outcome.unwrap_or_else(|_| Err(panics::first().unwrap_or_else(|| "it panicked".to_owned())));
-    // A task may have panicked in the very moment at which the scenario ended.
+    // A task may have panicked at the instant at which the scenario ended.
     let failure = outcome.err().or_else(panics::first);
     let mut run = Run { seed, failure, ..Run::default() };
     if let Some(stage) = stage.get() {
@@ -97,7 +98,7 @@ fn play(setup: &Setup, seed: u64, scenario: Scenario<'_>, is_faultless: bool) ->
         run.virtual_time = stage.control().now().elapsed();
         verdicts = stage.judge().borrow_mut().finish(run.virtual_time, &stage.view_at(run.virtual_time));
     }
-    // A verdict says more than that there was a violation.
+    // A verdict is more detailed than the driver's report of a violation.
     run.failure = verdicts.iter().find_map(|verdict| describe(verdict, epoch)).or(run.failure);
     run.verdicts = verdicts;
     let stage = stage.get().filter(|_| setup.faultless.is_some());
@@ -105,7 +106,7 @@ fn play(setup: &Setup, seed: u64, scenario: Scenario<'_>, is_faultless: bool) ->
     (run, tally.unwrap_or_default(), stage.is_some_and(|stage| stage.has_struck()))
 }
 
-/// Ends the faults at the API and gives what must hold eventually its time.
+/// Ends all API faults, and waits for the deadlines of the `eventually` properties.
 async fn wind_down(stage: &Stage) {
     stage.world().faults.borrow_mut().clear();
     stage.world().holds.clear();

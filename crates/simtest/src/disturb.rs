@@ -1,4 +1,4 @@
-//! Faults that the seed picks: what befalls operators in production, in an order that nobody thought of.
+//! Random faults of the kinds that operators meet in production, chosen by the seed.
 
 use crate::process::Program;
 use crate::sim::Sim;
@@ -6,14 +6,15 @@ use controlplane::{Fault, FaultId, Relist, Target};
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-/// The most faults of one disturbance.
+/// The maximum number of faults in one call of [`Sim::disturb`].
 const FAULTS_MAX: u64 = 4;
-/// How often a request is refused, or its answer lost, while such a fault is in force: out of a million.
+/// The share of requests that are rejected or lose their response while such a fault is active, in parts per
+/// million.
 const REQUESTS_HIT_PPM: u64 = 300_000;
-/// With which statuses a server under load refuses.
+/// The status codes with which an overloaded API server rejects requests.
 const REFUSALS: [u16; 4] = [429, 500, 503, 504];
 
-/// One thing that goes wrong for a while.
+/// A temporary fault.
 enum Trouble {
     Api(Fault),
     Crash,
@@ -21,7 +22,7 @@ enum Trouble {
     Isolate,
 }
 
-/// What is to be done next.
+/// A scheduled start or end of a fault.
 enum Step {
     Begin(Trouble, Duration),
     End(FaultId),
@@ -30,10 +31,12 @@ enum Step {
 }
 
 impl Sim {
-    /// Lets up to four things go wrong for a program within a time, which the seed picks, and returns when all are over.
+    /// Injects up to four faults for a program within `length`, chosen by the seed, and returns when all have
+    /// ended.
     ///
-    /// Watches lag, stand still, break off and expire; answers get lost after the write was made; requests are refused;
-    /// the program crashes, stands still or is cut off. The report of a failed run says what it was.
+    /// Watches are delayed, stalled, closed or expired. Responses are lost after the write was committed.
+    /// Requests are rejected. The program crashes, is paused or is partitioned. The report of a failed run
+    /// lists the faults.
     pub async fn disturb(&self, program: &Program, length: Duration) {
         let end = self.now() + length;
         let mut steps: Vec<(Duration, Step)> = Vec::new();
@@ -42,7 +45,7 @@ impl Sim {
             let lasts = self.part_of(end.saturating_sub(begin), "how long a fault lasts");
             steps.push((begin, Step::Begin(self.draw(program, lasts), lasts)));
         }
-        // What is due first stands last, where it is taken from.
+        // The earliest step is sorted last, where it is popped.
         let next = |steps: &mut Vec<(Duration, Step)>| {
             steps.sort_by_key(|(at, _)| std::cmp::Reverse(*at));
             steps.pop()
@@ -63,7 +66,7 @@ impl Sim {
         tokio::time::sleep(end.saturating_sub(self.now())).await;
     }
 
-    /// Begins a trouble; gives what ends it, unless it ends by itself.
+    /// Starts a fault, and returns the step that ends it, unless it ends by itself.
     fn begin(&self, program: &Program, trouble: Trouble, lasts: Duration) -> Option<Step> {
         match trouble {
             Trouble::Api(fault) => Some(Step::End(self.fault(fault))),
@@ -89,7 +92,7 @@ impl Sim {
 
     fn draw(&self, program: &Program, lasts: Duration) -> Trouble {
         let watched = self.watched_by(program.name());
-        // One resource lags behind the others in most cases, and all of them together in some.
+        // Usually one resource lags behind the others. Sometimes all of them lag together.
         let picked = self.choose("which resource", watched.len() as u64 + 1) as usize;
         let target = Target::new(program.name(), watched.get(picked).map_or("*", String::as_str));
         let every = Target::new(program.name(), "*");
@@ -112,7 +115,7 @@ impl Sim {
         }
     }
 
-    /// Gives the resources that a program has watched lately, such as `jobs.batch`.
+    /// Returns the resources that a program has watched lately, such as `jobs.batch`.
     fn watched_by(&self, program: &str) -> Vec<String> {
         let log = self.stage.log();
         let own = log.recent().filter(|request| request.program == program);
@@ -121,7 +124,7 @@ impl Sim {
     }
 }
 
-/// Gives the resource that a request watches, if it does.
+/// Returns the resource that a request watches, if it does.
 fn watched_resource(target: &str) -> Option<String> {
     let (path, query) = target.split_once('?')?;
     if !query.split('&').any(|part| matches!(part, "watch=true" | "watch=1")) {

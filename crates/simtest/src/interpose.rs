@@ -1,10 +1,9 @@
-//! What it takes to keep entropy and time out of a run that its libraries draw by themselves.
+//! Intercepts the entropy and clock calls that libraries make during a run.
 //!
-//! The definitions of two functions of the C library here take the place of the library's in every program that is linked
-//! with this crate. Threads on which a run takes place get what [`crate::ambient`] says; all others are answered by the
-//! kernel as ever.
+//! The two functions defined here replace the C library's in every binary that links this crate. A run's
+//! thread gets its values from [`crate::ambient`]. Calls from other threads go to the kernel as usual.
 //!
-//! This module is the only one with unsafe code, and must never decide anything by itself.
+//! This is the crate's only module with unsafe code, and it must contain no logic of its own.
 
 use crate::ambient;
 use std::ptr::from_mut;
@@ -27,13 +26,13 @@ pub unsafe extern "C" fn getrandom(buffer: *mut c_void, length: size_t, flags: c
     }
     let bytes = buffer.cast::<u8>();
     for at in 0..length {
-        // SAFETY: the caller gives `length` bytes that may be written, and `at` is below that.
+        // SAFETY: the caller provides `length` writable bytes, and `at` is below `length`.
         unsafe { bytes.add(at).write(ambient::next_byte()) };
     }
     length as ssize_t
 }
 
-/// Tells the time, as `clock_gettime(2)`.
+/// Reads a clock, as `clock_gettime(2)`.
 ///
 /// # Safety
 /// `time` points to a `timespec` that may be written, as the C library demands it.
@@ -48,7 +47,7 @@ pub unsafe extern "C" fn clock_gettime(clock: clockid_t, time: *mut timespec) ->
         | libc::CLOCK_MONOTONIC_COARSE
         | libc::CLOCK_MONOTONIC_RAW
         | libc::CLOCK_BOOTTIME => Some(ambient::monotonic()),
-        // How long a processor worked is no time of the run.
+        // CPU-time clocks are not virtualized.
         _ => None,
     };
     let Some(now) = now else {
@@ -56,19 +55,20 @@ pub unsafe extern "C" fn clock_gettime(clock: clockid_t, time: *mut timespec) ->
         return unsafe { libc::syscall(SYS_clock_gettime, clock, time) } as c_int;
     };
     let told = timespec { tv_sec: now.as_secs() as _, tv_nsec: now.subsec_nanos().into() };
-    // SAFETY: the caller gives a place for one `timespec`.
+    // SAFETY: the caller provides a writable `timespec`.
     unsafe { time.write(told) };
     0
 }
 
-/// Sets the seed from which a runtime draws; `place` is its offset in the builder, as it was found.
+/// Overwrites the runtime's RNG seed, which is at byte offset `place` in the builder.
 pub(crate) fn seed_runtime(builder: &mut Builder, place: usize, seed: u64) {
     assert!(place + size_of::<u64>() <= size_of::<Builder>(), "the seed is within the builder");
-    // Two zeros are the one state that tokio's generator never leaves.
+    // tokio's generator never leaves the all-zero state.
     let seed = seed | 1;
     #[expect(unsafe_code, reason = "the setter for the seed exists only in builds with `tokio_unstable`")]
-    // SAFETY: the eight bytes lie within the builder, which nobody else can reach. A builder of the same build had there, bit
-    // for bit, the seed that tokio computes: two `u32`, of which every value is one.
+    // SAFETY: the eight bytes are within the builder, which is borrowed exclusively. In this binary, a
+    // builder had exactly tokio's computed seed at this offset: two `u32`, for which every bit pattern is
+    // valid.
     unsafe {
         from_mut(builder).cast::<u8>().add(place).cast::<u64>().write_unaligned(seed);
     }

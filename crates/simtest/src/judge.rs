@@ -1,4 +1,4 @@
-//! What must hold in a run: Seaworthy's properties, and rules that the author of a test wrote.
+//! Checks Seaworthy's properties and the test's own rules during a run.
 
 use crate::typed;
 use controlplane::{HotLoops, World};
@@ -11,23 +11,23 @@ use std::sync::Arc;
 use std::time::Duration;
 use view::View;
 
-/// A rule over what the cluster holds: an error says what is wrong.
+/// A user-defined rule over the cluster's state. The error describes the violation.
 pub(crate) type Rule = Arc<dyn Fn(&typed::View) -> Result<(), String> + Send + Sync>;
 
-/// A rule of the author's, judged anew whenever something changed that it looked at.
+/// A user-defined rule, which is evaluated again whenever a resource that it read changes.
 pub(crate) struct Always {
     name: Arc<str>,
     rule: Rule,
-    /// What it looked at last; everything, before the first time.
+    /// The resources that it read last time. `None` means all of them, as before the first evaluation.
     read: Option<BTreeSet<GroupResource>>,
 }
 
-/// Judges a run as it goes.
+/// Evaluates properties and rules after every commit.
 pub(crate) struct Judge {
     monitor: Monitor,
     always: Vec<Always>,
     hot_loops: HotLoops,
-    /// Whose writes are the test's own, and meant however many they are.
+    /// The test's own clients, which are exempt from hot loop detection.
     testers: BTreeSet<Box<str>>,
     violation: Option<String>,
 }
@@ -39,12 +39,12 @@ impl Judge {
         Self { monitor: Monitor::new(properties), always, hot_loops, testers, violation: None }
     }
 
-    /// Takes what a client of this name writes for the test's own.
+    /// Exempts a client of the test from hot loop detection.
     pub(crate) fn expect_writes_of(&mut self, tester: &str) {
         self.testers.insert(tester.into());
     }
 
-    /// Has every commit of a cluster judged from now on.
+    /// Subscribes the checker to every commit of a cluster.
     pub(crate) fn follow(judge: &Rc<RefCell<Self>>, world: &World) {
         let judging = judge.clone();
         world.observe(Box::new(move |commit| {
@@ -71,7 +71,7 @@ impl Judge {
         }));
     }
 
-    /// Begins with the state that a run starts from.
+    /// Initializes the properties with the run's initial state.
     pub(crate) fn begin(&mut self, view: &View) {
         self.monitor.begin(view);
     }
@@ -91,19 +91,19 @@ impl Judge {
         }
     }
 
-    /// Says what was violated first, if anything was.
+    /// Returns the first violation, if any.
     pub(crate) fn violation(&self) -> Option<String> {
         self.violation
             .clone()
             .or_else(|| self.monitor.is_violated().then(|| "a property is violated".to_owned()))
     }
 
-    /// Says that nothing disturbs the cluster any more: from here on runs the time of every `eventually`.
+    /// Records that all faults have ended, which starts the deadline of every `eventually` property.
     pub(crate) fn faults_stopped(&mut self, at: Duration) {
         self.monitor.faults_stopped(at);
     }
 
-    /// Gives the next time at which [`Judge::pass_time`] wants to be called.
+    /// Returns when [`Self::pass_time`] must be called next.
     pub(crate) fn next_deadline(&self) -> Option<Duration> {
         self.monitor.next_deadline()
     }
@@ -112,13 +112,13 @@ impl Judge {
         self.monitor.pass_time(at, view);
     }
 
-    /// Ends the run; gives the verdicts on Seaworthy's properties.
+    /// Ends the run; returns the verdicts on Seaworthy's properties.
     pub(crate) fn finish(&mut self, at: Duration, view: &View) -> Vec<Verdict> {
         std::mem::replace(&mut self.monitor, Monitor::new([])).finish(at, view)
     }
 }
 
-/// Says in a sentence what violated a property.
+/// Describes the violation of a property, if there is one.
 pub(crate) fn describe(verdict: &Verdict, epoch: Time) -> Option<String> {
     let violation = verdict.violation.as_ref().filter(|_| verdict.outcome == Outcome::Violated)?;
     let mut text = format!(

@@ -1,8 +1,8 @@
-//! Tests of operators written with kube-rs, on a simulated cluster with faults.
+//! Tests operators written with kube-rs on a simulated cluster with fault injection.
 //!
-//! A [`Setup`] plays a scenario once for each seed, on all cores. The scenario is an async function that gets a [`Sim`]: a
-//! cluster, its time, and what may go wrong in it. The operator is the one that is deployed; it gets an ordinary
-//! [`kube::Client`].
+//! A [`Setup`] runs a scenario once per seed, on all cores. The scenario is an async function that receives a
+//! [`Sim`], which provides the cluster, virtual time and faults. The operator is the production code, and
+//! gets an ordinary [`kube::Client`]. `docs/OPERATORS-RUST.md` is the user guide.
 //!
 //! ```
 //! use k8s_openapi::api::core::v1::ConfigMap;
@@ -32,7 +32,15 @@
 //! });
 //! ```
 //!
-//! This crate must never know what an operator does, nor ask it to be built in another way for its tests.
+//! The simulation follows tokio's paused clock, so an hour of virtual time costs only as much as the events
+//! in it.
+//!
+//! # Invariants
+//!
+//! - The operator is built as for production: it needs no extra features, no `cfg` and no other runtime. The
+//!   crate has no knowledge of what the operator does.
+//! - On a run's thread, entropy and time come from the seed and the virtual clock (`ambient`), through the C
+//!   library functions that `interpose` replaces. Other threads are not affected.
 
 mod ambient;
 mod connection;

@@ -1,42 +1,42 @@
-//! The record of a run: every request with its answer, and every event of every watch.
+//! The log of a run: every request, response and watch event.
 //!
-//! All of it goes into a hash, by which two runs are compared; the newest requests are kept for people.
+//! Everything is added to a hash, which is used to compare runs. The newest requests are also kept for
+//! reports.
 
 use object::fnv;
 use std::collections::VecDeque;
 use std::fmt;
 use std::time::Duration;
 
-/// How many requests of a run are kept, the newest.
+/// The number of recent requests that are kept.
 const REQUESTS_KEPT_MAX: usize = 400;
-/// How many notes are kept, the newest.
+/// The number of recent notes that are kept.
 const NOTES_KEPT_MAX: usize = 40;
 
-/// A request of a program, and what became of it.
+/// A program's request and its outcome.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Request {
     /// When it was sent, since the run began.
     pub at: Duration,
     /// The program that sent it.
     pub program: String,
-    /// The method.
     pub method: String,
     /// The path with its query.
     pub target: String,
-    /// What the program heard.
+    /// The outcome, as the program saw it.
     pub answer: Answer,
 }
 
-/// What a program heard of a request.
+/// The outcome of a request, as the program saw it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Answer {
-    /// Nothing so far.
+    /// No response yet.
     Awaited,
-    /// An answer with this HTTP status.
+    /// A response with this HTTP status.
     Status(u16),
-    /// A watch that has told of so many events.
+    /// A watch that has delivered this many events.
     Events(u64),
-    /// The connection ended; the request may have been carried out.
+    /// The connection was lost. The request may have been executed.
     Lost,
 }
 
@@ -53,7 +53,7 @@ impl fmt::Display for Request {
     }
 }
 
-/// The record of a run.
+/// The log of a run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Log {
     hash: u64,
@@ -71,32 +71,32 @@ impl Default for Log {
 }
 
 impl Log {
-    /// Gives the hash over all requests, answers and events, with their times and bodies.
+    /// Returns the hash of all requests, responses and events, including their times and bodies.
     pub fn hash(&self) -> u64 {
         self.hash
     }
 
-    /// Gives how many requests there were.
+    /// Returns the total number of requests.
     pub fn count(&self) -> u64 {
         self.count
     }
 
-    /// Gives the newest requests, in the order in which they were sent.
+    /// Returns the newest requests, in the order in which they were sent.
     pub fn recent(&self) -> impl DoubleEndedIterator<Item = &Request> {
         self.recent.iter()
     }
 
-    /// Forgets the requests that were kept for people.
+    /// Discards the requests that were kept for reports.
     pub(crate) fn forget(&mut self) {
         self.recent = VecDeque::new();
     }
 
-    /// Gives what was done to programs, and the faults that began and ended, with the time of each.
+    /// Returns the timestamped notes about what happened to programs, and about the start and end of faults.
     pub fn notes(&self) -> impl DoubleEndedIterator<Item = (Duration, &str)> {
         self.notes.iter().map(|(at, note)| (*at, note.as_str()))
     }
 
-    /// Notes something else that people should know of.
+    /// Records a note.
     pub(crate) fn note(&mut self, at: Duration, note: String) {
         self.fold("note", 0, at, note.as_bytes());
         if self.notes.len() == NOTES_KEPT_MAX {
@@ -105,7 +105,7 @@ impl Log {
         self.notes.push_back((at, note));
     }
 
-    /// Notes a request; gives its number.
+    /// Records a request, and returns its number.
     pub(crate) fn request(&mut self, request: Request, body: &[u8]) -> u64 {
         self.fold("request", self.count, request.at, request.program.as_bytes());
         self.bytes(request.method.as_bytes());
@@ -119,14 +119,14 @@ impl Log {
         self.count - 1
     }
 
-    /// Notes the answer to a request.
+    /// Records the response to a request.
     pub(crate) fn answer(&mut self, number: u64, at: Duration, code: u16, is_watch: bool, body: &[u8]) {
         self.fold("answer", number, at, &code.to_le_bytes());
         self.bytes(body);
         self.now(number, |_| if is_watch { Answer::Events(0) } else { Answer::Status(code) });
     }
 
-    /// Notes an event of a watch.
+    /// Records a watch event.
     pub(crate) fn event(&mut self, number: u64, at: Duration, body: &[u8]) {
         self.fold("event", number, at, body);
         self.now(number, |answer| match answer {
@@ -135,7 +135,7 @@ impl Log {
         });
     }
 
-    /// Notes the end of a watch, or of a connection.
+    /// Records the end of a watch or the loss of a connection.
     pub(crate) fn end(&mut self, number: u64, at: Duration, is_lost: bool) {
         self.fold(if is_lost { "lost" } else { "end" }, number, at, &[]);
         self.now(number, |answer| if is_lost { Answer::Lost } else { answer });
@@ -156,7 +156,7 @@ impl Log {
         self.bytes(detail);
     }
 
-    /// Takes bytes into the hash, closed by their number, so that what stands in one field cannot stand in the next.
+    /// Hashes bytes followed by their length, so that field boundaries are unambiguous.
     fn bytes(&mut self, bytes: &[u8]) {
         let length = (bytes.len() as u64).to_le_bytes();
         self.hash = fnv::extend(self.hash, bytes.iter().chain(&length));

@@ -1,7 +1,7 @@
-//! Panics on a run's thread: each is a finding, wherever it is caught.
+//! Records panics on a run's thread. Every panic is a finding, even if it is caught.
 //!
-//! tokio catches what a spawned task panics with, and hands it to whoever awaits the task. Operators mostly await
-//! nobody, so a run would go on with half of an operator.
+//! tokio catches a spawned task's panic and returns it through the `JoinHandle`. Operators rarely await their
+//! handles, so the run would otherwise continue with part of the operator dead.
 
 use std::cell::RefCell;
 use std::panic::{PanicHookInfo, set_hook, take_hook};
@@ -17,7 +17,7 @@ struct Watched {
     notify: Arc<Notify>,
 }
 
-/// Has panics of this thread kept from now on instead of printed; `notify` hears of each.
+/// Records this thread's panics from now on instead of printing them, and signals `notify` for each.
 pub(crate) fn watch(notify: Arc<Notify>) {
     static HOOK: Once = Once::new();
     HOOK.call_once(|| {
@@ -31,12 +31,12 @@ pub(crate) fn watch(notify: Arc<Notify>) {
     RUN.set(Some(Watched { first: None, notify }));
 }
 
-/// Gives the first panic of this thread since it was watched.
+/// Returns the first recorded panic of this thread.
 pub(crate) fn first() -> Option<String> {
     RUN.with_borrow(|run| run.as_ref().and_then(|run| run.first.clone()))
 }
 
-/// Keeps a panic; false if nobody watches this thread.
+/// Records a panic. Returns false if this thread is not being watched.
 fn keep(info: &PanicHookInfo<'_>) -> bool {
     let keep = |run: &RefCell<Option<Watched>>| {
         let mut run = run.try_borrow_mut().ok()?;
@@ -47,6 +47,6 @@ fn keep(info: &PanicHookInfo<'_>) -> bool {
         run.notify.notify_one();
         Some(())
     };
-    // A thread that is ending has nothing left to watch with.
+    // The thread-local is already destroyed on an exiting thread.
     RUN.try_with(keep).ok().flatten().is_some()
 }

@@ -1,7 +1,7 @@
-//! The operator as a process: what can happen to it as a whole, and how it comes back.
+//! Models the operator as a process that can crash, pause and restart.
 //!
-//! All of an operator runs on the run's one thread. That it is dead, or stands still, is made true where it could be
-//! noticed: at its connection, and in the task that drives it.
+//! The whole operator runs on the run's thread. Crashes and pauses are enforced where they are observable: at
+//! its connection, and in the task that polls it.
 
 use crate::connection::{Order, Way};
 use crate::stage::Stage;
@@ -16,19 +16,19 @@ use std::task::Poll;
 use std::time::Duration;
 use tokio::sync::watch;
 
-/// How long a program that ended by itself stays down: the first pause of a kubelet's back-off.
+/// The restart delay of a program that exits by itself. This is the kubelet's initial back-off.
 const RESTART_PAUSE: Duration = Duration::from_secs(10);
 
-/// What one life of a process is up to.
+/// The state of one incarnation of a process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum State {
     Running,
     Paused,
-    /// It was killed, and the next life begins after this time.
+    /// The process was killed, and restarts after this delay.
     Dead(Duration),
 }
 
-/// One life of a process, from its start to its end.
+/// One incarnation of a process, from its start to its exit or crash.
 pub(crate) struct Life(watch::Sender<State>);
 
 impl Life {
@@ -40,7 +40,8 @@ impl Life {
         *self.0.borrow() == State::Running
     }
 
-    /// Waits while the process is paused; for ever, once it is dead: tasks that it left behind must not act.
+    /// Waits while the process is paused. Never returns once it is dead, so that its leftover tasks cannot
+    /// act.
     pub(crate) async fn goes_on(&self) {
         if !self.is_running() {
             // The sender lives as long as this, so the wait cannot fail.
@@ -48,7 +49,7 @@ impl Life {
         }
     }
 
-    /// Waits until the process is killed; gives how long it stays down.
+    /// Waits until the process is killed, and returns its restart delay.
     async fn killed(&self) -> Duration {
         let mut states = self.0.subscribe();
         let state = states.wait_for(|state| matches!(state, State::Dead(_))).await;
@@ -58,7 +59,7 @@ impl Life {
         }
     }
 
-    /// Changes what it is up to, if it lives; tells whether it does.
+    /// Changes the state unless the process is dead, and returns whether it was alive.
     fn turn(&self, to: State) -> bool {
         self.0.send_if_modified(|state| {
             let lives = !matches!(state, State::Dead(_));
@@ -69,7 +70,7 @@ impl Life {
         })
     }
 
-    /// Drives a future only while the process goes on.
+    /// Polls a future only while the process is running.
     async fn drive<F: Future>(self: Arc<Self>, future: F) -> F::Output {
         let mut future = pin!(future);
         loop {
@@ -84,13 +85,13 @@ impl Life {
     }
 }
 
-/// The function by which a program begins; its future gives why it ended, if that was an error.
+/// A program's entry point. Its future returns the error with which it exited, if any.
 pub(crate) type Main =
     Box<dyn Fn(kube::Client) -> Pin<Box<dyn Future<Output = Option<String>> + Send>> + Send>;
 
-/// A program that was started, such as an operator: the handle by which a test does things to it.
+/// A handle to a running program, such as an operator, through which a test injects faults.
 ///
-/// It is started again when it ends or crashes, as a Deployment would have it.
+/// The program is restarted when it exits or crashes, as in a Deployment.
 #[derive(Clone)]
 pub struct Program {
     stage: Rc<Stage>,
@@ -105,18 +106,18 @@ impl fmt::Debug for Program {
 }
 
 impl Program {
-    /// Starts a program; `run` is called anew for each of its lives.
+    /// Starts a program. `run` is called at every start.
     pub(crate) fn start(stage: &Rc<Stage>, name: &str, user: User, run: Main) -> Self {
         let (begin, lives) = watch::channel(Life::begin());
         tokio::spawn(supervise(stage.way(), name.into(), user, run, begin));
         Self { stage: stage.clone(), name: name.into(), lives }
     }
 
-    /// Kills the program, as a container is killed that used too much memory, and starts it again after a while: what it
-    /// had in memory is gone, and what it had asked may have been carried out.
+    /// Kills the program, like an OOM kill, and restarts it after `down`. Its in-memory state is lost, and
+    /// its in-flight requests may have been executed.
     ///
-    /// Its `static`s stay as they were, since all its lives are in one process of the machine. Nothing happens to a program
-    /// that is down.
+    /// Its `static`s keep their values, because all incarnations share one OS process. Has no effect on a
+    /// program that is already down.
     pub fn crash(&self, down: Duration) {
         if self.stage.strikes() && self.lives.borrow().turn(State::Dead(down)) {
             let door = self.stage.door(&self.name);
@@ -125,7 +126,8 @@ impl Program {
         }
     }
 
-    /// Does the same, and has it start again at an API server, such as [`crate::SPARE_SERVER`] of a cluster that has one.
+    /// Like [`Self::crash`], but the restarted program connects to the given API server, such as
+    /// [`crate::SPARE_SERVER`] if the cluster has one.
     ///
     /// # Panics
     /// If there is no such server.
@@ -140,8 +142,8 @@ impl Program {
         }
     }
 
-    /// Stops the program in its tracks, as a machine does that is suspended. It hears nothing and says nothing until
-    /// [`Program::resume`], and then goes on with what it believed before.
+    /// Suspends the program, like a suspended machine. It sends and receives nothing until
+    /// [`Program::resume`], and then continues with its stale state.
     pub fn pause(&self) {
         if !self.stage.strikes() {
             return;
@@ -151,14 +153,14 @@ impl Program {
         self.stage.act(&format!("{} is paused", self.name), |control| control.pause(door));
     }
 
-    /// Lets a paused program go on.
+    /// Resumes a paused program.
     pub fn resume(&self) {
         self.lives.borrow().turn(State::Running);
         let door = self.stage.door(&self.name);
         self.stage.act(&format!("{} goes on", self.name), |control| control.resume(door));
     }
 
-    /// Cuts the program off from the API servers, without a word to either side.
+    /// Partitions the program from the API servers, without notifying either side.
     pub fn isolate(&self) {
         if !self.stage.strikes() {
             return;
@@ -167,16 +169,17 @@ impl Program {
         self.stage.act(&format!("{} is cut off", self.name), |control| control.isolate(door));
     }
 
-    /// Mends what [`Program::isolate`] cut.
+    /// Heals the partition that [`Program::isolate`] created.
     pub fn rejoin(&self) {
         let door = self.stage.door(&self.name);
         self.stage.act(&format!("{} is reachable again", self.name), |control| control.rejoin(door));
     }
 
-    /// Has the program answer the webhooks of a Service, by its namespace and name, as its server does: `answer` gets the path
-    /// and the review, and gives the review with its response. A program that is down answers nothing.
+    /// Serves the webhooks of a Service, given as namespace and name, from this program. `answer` receives
+    /// the request path and the review, and returns the review with its response. A program that is down does
+    /// not respond.
     ///
-    /// The configuration that names the Service, and the Service, are for the test to create.
+    /// The test must create the Service and the webhook configuration.
     pub fn answer_webhooks<F, Fut>(&self, service: (&str, &str), answer: F)
     where
         F: Fn(String, serde_json::Value) -> Fut + 'static,
@@ -191,18 +194,18 @@ impl Program {
         self.stage.serve(&self.name, service, Box::new(answer));
     }
 
-    /// Gives the name by which faults know the program.
+    /// Returns the name by which faults target the program.
     pub fn name(&self) -> &str {
         &self.name
     }
 }
 
-/// Runs one life after the other.
+/// Runs a program, and restarts it whenever it exits or crashes.
 async fn supervise(way: Way, name: Arc<str>, user: User, run: Main, lives: watch::Sender<Arc<Life>>) {
     loop {
         let life = lives.borrow().clone();
         let client = way.client(&name, user.clone(), life.clone());
-        // As a task of its own it is driven as in production, and can be dropped at whatever it awaits.
+        // In its own task, the program is polled as in production and can be dropped at any await point.
         let mut task = tokio::spawn(life.clone().drive(run(client)));
         let down = tokio::select! {
             biased;

@@ -1,4 +1,4 @@
-//! What came of runs, for people and for tests that ask more.
+//! The results of runs, and their reports.
 
 use crate::log::Log;
 use crate::sources;
@@ -7,42 +7,40 @@ use rules::property::{Outcome, Verdict};
 use std::fmt::{self, Write as _};
 use std::time::Duration;
 
-/// How many requests of a failed run are shown, the newest.
+/// The number of recent requests in the report of a failed run.
 const REQUESTS_SHOWN_MAX: usize = 30;
-/// How many notes of a failed run are shown, the newest.
+/// The number of recent notes in the report of a failed run.
 const NOTES_SHOWN_MAX: usize = 12;
 
-/// One run that came to its end.
+/// The result of one run.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Run {
-    /// The seed.
     pub seed: u64,
-    /// What went wrong, if anything did.
+    /// The failure message, or `None` if the run passed.
     pub failure: Option<String>,
     /// The requests, and what was done to programs.
     pub log: Log,
     /// How long the run lasted in virtual time.
     pub virtual_time: Duration,
-    /// What is said of each of Seaworthy's properties.
+    /// The verdict for each of Seaworthy's properties.
     pub verdicts: Vec<Verdict>,
 }
 
-/// What is said of many runs that all passed.
+/// A summary of runs that all passed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Summary {
-    /// How many there were.
     pub runs: usize,
-    /// How many requests programs made in all of them.
+    /// The total number of requests in all runs.
     pub requests: u64,
 }
 
 impl Summary {
-    /// Sums up runs; an error is the report of the first that failed.
+    /// Summarizes runs. Fails if a run failed, or if no run exercised a property.
     pub(crate) fn of(runs: &[Run]) -> Result<Self, String> {
         if let Some(at) = runs.iter().position(|run| run.failure.is_some()) {
             return Err(format!("{at} seeds passed, then {}", runs[at]));
         }
-        // Of one seed out of many nobody expects that it shows everything.
+        // A single selected seed is not expected to exercise every property.
         if let Some(untested) = untested(runs).filter(|_| !is_one_chosen()) {
             return Err(untested);
         }
@@ -50,7 +48,7 @@ impl Summary {
     }
 }
 
-/// Names a property of which the runs together say nothing.
+/// Finds a property that no run exercised.
 fn untested(runs: &[Run]) -> Option<String> {
     let first = runs.first()?;
     first.verdicts.iter().enumerate().find_map(|(at, verdict)| {
@@ -79,7 +77,7 @@ impl fmt::Display for Run {
         for (at, note) in notes {
             writeln!(out, "{:>10.3} s  {note}", at.as_secs_f64())?;
         }
-        // Whoever runs one seed wants to know all.
+        // When a single seed is selected, show every request that was kept.
         let shown = if is_one_chosen() { usize::MAX } else { REQUESTS_SHOWN_MAX };
         let mut requests: Vec<_> = self.log.recent().rev().take(shown).collect();
         requests.reverse();
@@ -89,7 +87,7 @@ impl fmt::Display for Run {
             writeln!(out, "  {:width$}{request}", request.program)?;
         }
         let mut again = format!("{SEED_VARIABLE}={} cargo test", self.seed);
-        // Tests run on threads of their name.
+        // The test harness names each thread after its test.
         if let Some(test) = std::thread::current().name().filter(|name| *name != "main") {
             let _ = write!(again, " {test}");
         }

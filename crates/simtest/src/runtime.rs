@@ -1,8 +1,12 @@
-//! The tokio runtime of a run: one thread, no input or output, and a clock that jumps to the next timer.
+//! The tokio runtime of a run: one thread, no I/O, and a paused clock that jumps to the next timer.
 //!
-//! `tokio::select!` begins with a branch by chance, and tokio seeds that chance with a count of all runtimes that its
-//! process ever had. A seed would mean something else each time. There is a setter for the seed, but only in builds with
-//! `--cfg tokio_unstable`, which are not what runs in production. So the place is looked for where the seed is kept.
+//! `tokio::select!` starts with a random branch, and tokio derives the seed for that from the number of
+//! runtimes that the process has created. To make runs reproducible, this module finds the seed in the
+//! builder's memory and overwrites it.
+//!
+//! `Builder::rng_seed` is not used, even where it is available. It needs `--cfg tokio_unstable`, which
+//! production builds do not set. It also accepts only a seed that has been hashed with `DefaultHasher`, so
+//! the same test seed would produce different runs with and without that flag.
 
 use crate::{ambient, interpose, sweep};
 use std::fs::File;
@@ -12,10 +16,11 @@ use std::os::unix::fs::FileExt;
 use std::sync::OnceLock;
 use tokio::runtime::{Builder, Runtime};
 
-/// How many runtimes a process may have had before its first run: the count is found by trying.
+/// The maximum number of runtimes that the process may have created before its first run. The actual number
+/// is found by brute force.
 const RUNTIMES_MAX: u32 = 1 << 20;
 
-/// Makes the runtime of a run on its thread.
+/// Creates the runtime of a run on its thread.
 pub(crate) fn make() -> Runtime {
     let mut builder = Builder::new_current_thread();
     if let Some(place) = seed_place() {
@@ -25,11 +30,12 @@ pub(crate) fn make() -> Runtime {
     builder.build().expect("a runtime without input and output needs nothing of the system")
 }
 
-/// Gives the offset in a [`Builder`] at which the seed of its runtimes is, if it is found.
+/// Returns the byte offset of the RNG seed in a [`Builder`], if it can be found.
 pub(crate) fn seed_place() -> Option<usize> {
     static PLACE: OnceLock<Option<usize>> = OnceLock::new();
     *PLACE.get_or_init(|| {
-        // The seed is a hash of the count. Two fresh threads with the same entropy have the same keys for their first.
+        // The seed is a hash of the runtime count. Two new threads with the same entropy have the same keys
+        // in their first `RandomState`.
         let keys = sweep::on_thread("keys", || {
             ambient::enter(0);
             RandomState::new()
@@ -49,7 +55,8 @@ pub(crate) fn seed_place() -> Option<usize> {
     })
 }
 
-/// Gives the bytes of a value. The kernel reads them, since those between two fields are nobody's.
+/// Returns the bytes of a value. They are read through the kernel, because Rust code must not read padding
+/// bytes.
 fn memory_of<T>(value: &T) -> io::Result<Vec<u8>> {
     let mut bytes = vec![0; size_of::<T>()];
     File::open("/proc/self/mem")?.read_exact_at(&mut bytes, std::ptr::from_ref(value).addr() as u64)?;

@@ -1,4 +1,4 @@
-//! What every run of a test is made of: seeds, cluster, and what must hold.
+//! The configuration of a test: its seeds, cluster and properties.
 
 use crate::judge::Rule;
 use crate::report::{Run, Summary};
@@ -18,12 +18,12 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// The longest that a scenario may last unless somebody says otherwise, in virtual time.
+/// The default time limit of a scenario, in virtual time.
 const TIME_LIMIT: Duration = Duration::from_hours(24);
 
-/// How a scenario or a program may end: with nothing, or with a `Result` whose error is a failure.
+/// The return type of a scenario or program: `()`, or a `Result` whose error is a failure.
 pub trait Ending {
-    /// Gives what went wrong, if anything did.
+    /// Returns the failure message, if any.
     fn failure(self) -> Option<String>;
 }
 
@@ -42,17 +42,17 @@ impl<T: Ending, E: fmt::Debug> Ending for Result<T, E> {
     }
 }
 
-/// A scenario without its type, so that what drives it is compiled once and not for each test.
+/// A type-erased scenario, so that the runner is compiled once instead of once per test.
 pub(crate) type Scenario<'a> = &'a (dyn Fn(Sim) -> Pin<Box<dyn Future<Output = Option<String>> + 'a>> + Sync);
 
-/// Waits for an end; gives what went wrong, if anything did.
+/// Awaits a future, and returns its failure message, if any.
 pub(crate) async fn ended(course: impl Future<Output: Ending>) -> Option<String> {
     course.await.failure()
 }
 
 type Change = Arc<dyn Fn(&mut ClusterConfig) + Send + Sync>;
 
-/// One of Seaworthy's properties, to be made anew for each run.
+/// The name and parameters of one of Seaworthy's properties, which is instantiated for each run.
 #[derive(Clone)]
 struct Named {
     rule: String,
@@ -60,15 +60,16 @@ struct Named {
     kind: Option<Kind>,
 }
 
-/// What every run of a test is made of.
+/// The configuration of a test.
 ///
-/// Without further words that is one seed and a cluster of one node with all controllers.
+/// The default is one seed and a single-node cluster with all controllers.
 #[derive(Clone)]
 pub struct Setup {
     pub(crate) seeds: RangeInclusive<u64>,
     pub(crate) time_limit: Duration,
     pub(crate) always: Vec<(Arc<str>, Rule)>,
-    /// How long after the scenario a run is compared with the one without faults, and what may differ.
+    /// How long after the scenario a run is compared with the fault-free run, and which differences are
+    /// allowed.
     pub(crate) faultless: Option<(Duration, Vec<Mask>)>,
     properties: Vec<Named>,
     version: KubernetesVersion,
@@ -97,19 +98,20 @@ impl fmt::Debug for Setup {
 }
 
 impl Setup {
-    /// Begins with the defaults.
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// Says which seeds are run. `SEAWORTHY_SEED` in the environment names others: `17`, or `1-10000`.
+    /// Sets the seeds to run. The environment variable `SEAWORTHY_SEED` overrides them, as in `17` or
+    /// `1-10000`.
     #[must_use]
     pub fn seeds(mut self, seeds: RangeInclusive<u64>) -> Self {
         self.seeds = seeds;
         self
     }
 
-    /// Adds a rule of your own, judged after every write to what it looks at. An error says what is wrong.
+    /// Adds a custom rule, which is evaluated after every write to a resource that it reads. Its error
+    /// describes the violation.
     #[must_use]
     pub fn always<R>(mut self, name: &str, rule: R) -> Self
     where
@@ -119,19 +121,19 @@ impl Setup {
         self
     }
 
-    /// Adds one of Seaworthy's properties by its name in [`rules::property::LIBRARY`], such as `no-orphans`, with its
-    /// parameters, or `()` for their defaults.
+    /// Adds one of Seaworthy's properties by its name in [`rules::property::LIBRARY`], such as `no-orphans`.
+    /// Pass `()` for the default parameters.
     ///
-    /// What must hold eventually has ten minutes from the end of the scenario, at which all faults at the API end.
+    /// All API faults end with the scenario. A property that must hold eventually then has ten minutes.
     ///
     /// # Panics
-    /// If there is no such property, or it has no such parameter.
+    /// If the property or one of the parameters does not exist.
     #[must_use]
     pub fn property(self, name: &str, parameters: impl Serialize) -> Self {
         self.with(name, &parameters, None)
     }
 
-    /// Adds one of Seaworthy's properties that must hold at the latest so long after the scenario.
+    /// Adds one of Seaworthy's properties, which must hold no later than `within` after the scenario ends.
     ///
     /// # Panics
     /// As [`Setup::property`].
@@ -140,10 +142,12 @@ impl Setup {
         self.with(name, &parameters, Some(Kind::Eventually { within }))
     }
 
-    /// Has the same seed without faults judge each run. Some time after the scenario has ended, both must have the same objects,
-    /// and must have created and deleted each of them equally often, but for what is masked.
+    /// Compares each run with a fault-free run of the same seed. At `after` past the end of the scenario,
+    /// both must have the same objects, and must have created and deleted each object equally often. `masks`
+    /// lists the allowed differences.
     ///
-    /// The scenario is played twice; the second time, the faults of [`Sim`] and [`crate::Program`] do nothing.
+    /// The scenario runs twice. In the second run, the faults of [`Sim`] and [`crate::Program`] have no
+    /// effect.
     #[must_use]
     pub fn same_as_faultless(mut self, after: Duration, masks: impl IntoIterator<Item = Mask>) -> Self {
         self.faultless = Some((after, masks.into_iter().collect()));
@@ -153,37 +157,37 @@ impl Setup {
     fn with(mut self, name: &str, parameters: &impl Serialize, kind: Option<Kind>) -> Self {
         let parameters = object::to_value(parameters).expect("parameters are written as JSON");
         let named = Named { rule: name.to_owned(), parameters, kind };
-        // A wrong name is told where it stands, not by a thread of a run.
+        // Report an invalid name at the call site, not on a run's thread.
         drop(named.make());
         self.properties.push(named);
         self
     }
 
-    /// Says which release of Kubernetes the cluster is of; 1.36 without it.
+    /// Sets the cluster's Kubernetes version. The default is 1.36.
     #[must_use]
     pub fn kubernetes_version(mut self, version: KubernetesVersion) -> Self {
         self.version = version;
         self
     }
 
-    /// Changes how the cluster is made: its nodes, controllers, feature gates, latencies.
+    /// Customizes the cluster: its nodes, controllers, feature gates and latencies.
     #[must_use]
     pub fn cluster(mut self, change: impl Fn(&mut ClusterConfig) + Send + Sync + 'static) -> Self {
         self.changes.push(Arc::new(change));
         self
     }
 
-    /// Says how long a scenario may last in virtual time; a day without it.
+    /// Sets the scenario's time limit, in virtual time. The default is one day.
     #[must_use]
     pub fn time_limit(mut self, limit: Duration) -> Self {
         self.time_limit = limit;
         self
     }
 
-    /// Runs a scenario once for each seed, on all cores, and stops at the first that fails.
+    /// Runs a scenario once per seed, on all cores, and stops at the first failure.
     ///
     /// # Panics
-    /// With a report of the failing run with the lowest seed; and when a property was never put to the test.
+    /// With the report of the failed run that has the lowest seed, or if no run exercised a property.
     pub fn run<F, Fut>(&self, scenario: F) -> Summary
     where
         F: Fn(Sim) -> Fut + Sync,
@@ -193,10 +197,11 @@ impl Setup {
         Summary::of(&runs).unwrap_or_else(|failure| panic!("{failure}"))
     }
 
-    /// Runs a scenario once for each seed, on all cores, whatever fails; gives all runs in the order of their seeds.
+    /// Runs a scenario once per seed, on all cores, without stopping at failures. Returns all runs in seed
+    /// order.
     ///
     /// # Panics
-    /// If runs cannot be repeated on this machine.
+    /// If runs are not reproducible on this machine.
     pub fn explore<F, Fut>(&self, scenario: F) -> Vec<Run>
     where
         F: Fn(Sim) -> Fut + Sync,
@@ -205,12 +210,12 @@ impl Setup {
         sweep::all(self, false, &|sim| Box::pin(ended(scenario(sim))))
     }
 
-    /// Makes the properties of one run.
+    /// Creates the properties of one run.
     pub(crate) fn properties(&self) -> Vec<Property> {
         self.properties.iter().map(Named::make).collect()
     }
 
-    /// Gives the cluster of one run.
+    /// Returns the cluster configuration of one run.
     pub(crate) fn config(&self, seed: u64) -> ClusterConfig {
         let mut config = ClusterConfig::new(self.version, sim::Config::with_seed(seed));
         let start = object::Time::from_nanos(config.sim.epoch_unix_ns);

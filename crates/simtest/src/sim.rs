@@ -1,4 +1,4 @@
-//! The handle of a run, by which a test looks at the cluster and does things to it.
+//! The handle through which a test inspects the cluster and injects faults.
 
 use crate::process::{Life, Program};
 use crate::setup::{Ending, ended};
@@ -14,12 +14,13 @@ use std::future::Future;
 use std::rc::Rc;
 use std::time::Duration;
 
-/// How long a definition may take to be served.
+/// How long a CRD may take to be served.
 const DEFINITION_PATIENCE: Duration = Duration::from_secs(60);
 
 /// One run: a simulated cluster, its time and its faults.
 ///
-/// Time is tokio's, and virtual: `tokio::time::sleep` of an hour takes as long as what happens in it.
+/// tokio's clock is virtual, so a one-hour `tokio::time::sleep` takes only as long as the events in that
+/// hour.
 #[derive(Clone)]
 pub struct Sim {
     pub(crate) stage: Rc<Stage>,
@@ -32,28 +33,29 @@ impl fmt::Debug for Sim {
 }
 
 impl Sim {
-    /// Gives the seed of this run.
+    /// Returns the seed of this run.
     pub fn seed(&self) -> u64 {
         self.stage.control().seed()
     }
 
-    /// Gives the time since the run began.
+    /// Returns the time since the run began.
     pub fn now(&self) -> Duration {
         self.stage.now()
     }
 
-    /// Makes a client that may do everything, for the test's own requests. Faults know it by the name given here.
+    /// Creates a client with cluster-admin permissions for the test's own requests. Faults target it by
+    /// `name`.
     pub fn client(&self, name: &str) -> Client {
         self.stage.judge().borrow_mut().expect_writes_of(name);
         self.stage.way().client(name, admin(), Life::begin())
     }
 
-    /// Makes a client of a service account, which may do what its roles allow.
+    /// Creates a client that authenticates as a ServiceAccount and is subject to RBAC.
     pub fn client_of(&self, name: &str, namespace: &str, service_account: &str) -> Client {
         self.stage.way().client(name, account(namespace, service_account), Life::begin())
     }
 
-    /// Starts a program, such as an operator, that may do everything; `run` is called anew whenever it starts again.
+    /// Starts a program, such as an operator, with cluster-admin permissions. `run` is called at every start.
     pub fn start<F, Fut>(&self, name: &str, run: F) -> Program
     where
         F: Fn(Client) -> Fut + Send + 'static,
@@ -62,7 +64,7 @@ impl Sim {
         Program::start(&self.stage, name, admin(), Box::new(move |client| Box::pin(ended(run(client)))))
     }
 
-    /// Starts a program as a service account, which may do what its roles allow.
+    /// Starts a program that authenticates as a ServiceAccount and is subject to RBAC.
     pub fn start_as<F, Fut>(&self, name: &str, (namespace, service_account): (&str, &str), run: F) -> Program
     where
         F: Fn(Client) -> Fut + Send + 'static,
@@ -76,10 +78,10 @@ impl Sim {
         )
     }
 
-    /// Applies the definition of a custom resource, such as `Ship::crd()`, and waits until it is served.
+    /// Applies a CRD, such as `Ship::crd()`, and waits until it is served.
     ///
     /// # Panics
-    /// If the server refuses it, or does not serve it within a minute.
+    /// If the API server rejects it, or does not serve it within a minute.
     pub async fn define(&self, definition: impl Serialize) {
         let definition = object::to_value(&definition).expect("a definition is an object");
         let name = definition["metadata"]["name"].str().to_owned();
@@ -101,15 +103,15 @@ impl Sim {
         .await;
     }
 
-    /// Looks at the cluster as it is now.
+    /// Returns the current state of the cluster.
     pub fn view(&self) -> View {
         View::new(self.stage.view())
     }
 
-    /// Waits until something holds, looked at after each change.
+    /// Waits until a condition holds, checking it after every change.
     ///
     /// # Panics
-    /// If it does not hold in time: the run fails with `what`.
+    /// If it does not hold in time. The run fails with the message `what`.
     pub async fn eventually(&self, what: &str, within: Duration, holds: impl Fn(&View) -> bool) {
         let wait = async {
             while !holds(&self.view()) {
@@ -120,33 +122,35 @@ impl Sim {
         assert!(held.is_ok(), "after {within:?} it does not hold that {what}");
     }
 
-    /// Puts a fault at the API in force, until [`Sim::end_fault`] or the end of the scenario.
+    /// Injects an API fault until [`Sim::end_fault`] or the end of the scenario.
     pub fn fault(&self, fault: Fault) -> FaultId {
         self.stage.fault(fault)
     }
 
-    /// Ends a fault; gives how many times it mattered.
+    /// Ends a fault, and returns how many times it fired.
     pub fn end_fault(&self, fault: FaultId) -> u64 {
         self.stage.end_fault(fault)
     }
 
-    /// Holds an object, requests, answers or a cache back, until that is ended or the scenario is.
+    /// Holds back an object, requests, responses or a cache until the hold or the scenario ends.
     pub fn hold(&self, target: Target, hold: Hold) -> Rc<Holding> {
         self.stage.hold(target, hold)
     }
 
-    /// Calls a function in the instant of an event, before anybody can act on it, unless what is given was dropped before.
+    /// Calls a function at the instant of an event, before any client can react to it. Dropping the returned
+    /// guard cancels the call.
     pub fn when(&self, event: &Trigger, then: impl FnOnce() + 'static) -> Armed {
         event.arm(self.stage.world(), self.stage.control(), Box::new(|_| then()))
     }
 
-    /// Tells whether this is the run in which faults do nothing, see [`crate::Setup::same_as_faultless`]. What a test does by
-    /// [`Self::control`] it has to leave out itself.
+    /// Returns whether this is the fault-free run of [`crate::Setup::same_as_faultless`]. In that run, the
+    /// test itself must skip the faults that it injects through [`Self::control`].
     pub fn is_faultless(&self) -> bool {
         self.stage.is_faultless
     }
 
-    /// Draws a number below `n` from the seed. `what` names the choice, so that others stay when one is taken out.
+    /// Draws a number below `n` from the seed. `what` names the choice, so that removing one choice does not
+    /// affect the others.
     ///
     /// # Panics
     /// If `n` is zero.
@@ -154,9 +158,10 @@ impl Sim {
         self.stage.control().choose("test", what, n)
     }
 
-    /// Gives the simulation below, for what has no method here: nodes that die, clocks that drift, slow links.
+    /// Returns the underlying simulation, for faults that have no method here: node crashes, clock drift and
+    /// slow links.
     ///
-    /// [`sim::Control::find`] finds a process by its name, such as `kube-apiserver-0` or that of a program.
+    /// [`sim::Control::find`] finds a process by name, such as `kube-apiserver-0` or a program's name.
     pub fn control(&self) -> &sim::Control {
         self.stage.control()
     }

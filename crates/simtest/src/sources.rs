@@ -1,7 +1,6 @@
-//! The check that runs can be repeated on this machine, made once by each program that has any.
+//! Checks once per test binary that runs are reproducible on this machine.
 //!
-//! Whether the C library's symbols are taken over is decided when a program is linked, so that it works here says
-//! nothing of there.
+//! The linker decides whether the C library's symbols are replaced, so every binary needs its own check.
 
 use crate::{ambient, runtime, sweep};
 use std::collections::HashSet;
@@ -9,10 +8,9 @@ use std::hash::{BuildHasher, Hasher};
 use std::sync::OnceLock;
 use std::time::{Instant, SystemTime};
 
-/// The seed of the check.
 const SEED: u64 = 42;
 
-/// Whether the C library's functions are taken over on this platform.
+/// Whether the C library's functions are replaced on this platform.
 const IS_SUPPORTED: bool = cfg!(all(target_os = "linux", target_pointer_width = "64"));
 const SELECT: &str = "the first branch of tokio::select!";
 const AHASH: &str = "the order of ahash's maps, as of the stores of kube-rs";
@@ -21,10 +19,10 @@ const TOLERATED: [&str; 2] = [SELECT, AHASH];
 
 static LEAKS: OnceLock<Vec<&'static str>> = OnceLock::new();
 
-/// Checks that everything that an operator could ask the machine for follows from the seed.
+/// Checks that every source of entropy and time that an operator can use is derived from the seed.
 ///
 /// # Panics
-/// If time or entropy do not where they should, with their names.
+/// If one is not, on a platform that supports this. The message names the sources.
 pub(crate) fn check() {
     let leaks = LEAKS.get_or_init(leaks);
     let is_as_it_should = !IS_SUPPORTED || leaks.iter().all(|leak| TOLERATED.contains(leak));
@@ -36,17 +34,18 @@ pub(crate) fn check() {
     );
 }
 
-/// Says why a seed may not give the same run again, if that is so.
+/// Returns a warning if a seed may not reproduce the same run.
 pub(crate) fn doubts() -> Option<String> {
     let leaks = LEAKS.get().filter(|leaks| !leaks.is_empty())?;
     Some(format!("this seed may not fail again, since these do not follow from it: {}", leaks.join(", ")))
 }
 
-/// Gives the names of the sources that say different things on two threads with the same seed.
+/// Returns the names of the sources that differ between two threads with the same seed.
 fn leaks() -> Vec<&'static str> {
     sweep::on_thread("sources", || {
         ambient::enter(SEED);
-        // The first map of a program decides on keys for all later ones, so it is made here, where they are known.
+        // The first ahash map fixes the keys of all later ones, so create it here, where the keys are
+        // deterministic.
         let _ = ahash::random_state::set_random_source(ambient::Hashers);
         ahash::RandomState::new()
     });
@@ -60,7 +59,7 @@ fn leaks() -> Vec<&'static str> {
     pairs.filter(|(one, other)| one != other).map(|((name, _), _)| name).collect()
 }
 
-/// Asks every source that operators and their libraries draw from.
+/// Samples every source that operators and their libraries use.
 fn draw() -> Vec<(&'static str, u128)> {
     let order: String = (0..32).collect::<HashSet<u8>>().iter().map(|number| format!("{number} ")).collect();
     let digest = order.bytes().fold(0_u128, |digest, byte| digest.wrapping_mul(257) + u128::from(byte));

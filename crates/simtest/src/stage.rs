@@ -1,7 +1,7 @@
-//! One run's cluster inside tokio's runtime: the simulation moves when tokio's clock does.
+//! Drives a run's simulated cluster from tokio's paused clock.
 //!
-//! tokio's paused clock leads. Whenever the runtime has nothing left to do it jumps to its next timer, and among those is
-//! always the next event of the simulation. So operator and cluster share one time, and neither waits for real.
+//! Whenever the runtime is idle, it jumps to its next timer, and one of its timers is always the simulation's
+//! next event. The operator and the cluster therefore share one clock, and neither waits in real time.
 
 use crate::connection::{Answer, Content, Order, Way, lost};
 use crate::judge::Judge;
@@ -25,19 +25,19 @@ use tokio::sync::{Notify, oneshot};
 use tokio::time::Instant;
 use view::View;
 
-/// How long the driver sleeps when nothing is left to happen in the cluster.
+/// How long the driver sleeps when the simulation has no more events.
 const IDLE: Duration = Duration::from_hours(1);
 
-/// How often it is asked whether the API answers.
+/// The interval for polling the API server's readiness.
 const READY_POLL: Duration = Duration::from_millis(100);
 
-/// Where an answer to a webhook's question goes.
+/// Receives the response to a webhook call.
 type Replying = sim::sync::oneshot::Sender<Replied>;
 
-/// Answers the questions of webhooks.
+/// Handles webhook calls.
 pub(crate) type Webhooks = Box<dyn Fn(Question) -> Pin<Box<dyn Future<Output = Replied> + Send>>>;
 
-/// One run's cluster, and all that is known of the run.
+/// A run's cluster, with its log, faults and property checker.
 pub(crate) struct Stage {
     cluster: RefCell<Cluster>,
     control: Control,
@@ -46,26 +46,26 @@ pub(crate) struct Stage {
     way: Way,
     log: Rc<RefCell<Log>>,
     judge: Rc<RefCell<Judge>>,
-    /// The faults in force, in words.
+    /// Descriptions of the active faults.
     faults: RefCell<BTreeMap<FaultId, String>>,
-    /// The questions of webhooks that programs have not answered yet.
+    /// The webhook calls that are waiting for a program's response.
     asked: Rc<RefCell<BTreeMap<u64, Replying>>>,
-    /// The wall clock at the beginning.
+    /// The wall-clock time at the start of the run.
     epoch: Time,
     start: Instant,
-    /// Wakes the driver when something outside of it changed what happens next.
+    /// Wakes the driver when an external action may have changed the next event.
     nudged: Arc<Notify>,
-    /// Wakes those who wait for the cluster to be in some state.
+    /// Wakes the tasks that are waiting for the cluster's state to change.
     committed: Rc<Notify>,
-    /// Whether faults do nothing.
+    /// Whether faults are disabled.
     pub(crate) is_faultless: bool,
-    /// Whether a fault has mattered that is over, or that befell a program.
+    /// Whether a fault that has ended had an effect, or a fault hit a program.
     struck: Cell<bool>,
     holds: RefCell<Vec<Rc<Holding>>>,
 }
 
 impl Stage {
-    /// Takes a cluster over, at the beginning of its time.
+    /// Takes ownership of a cluster that has not run yet.
     pub(crate) fn new(
         cluster: Cluster,
         epoch: Time,
@@ -100,11 +100,11 @@ impl Stage {
         (Rc::new(stage), orders)
     }
 
-    /// Moves the cluster with tokio's clock until something is wrong; gives what.
+    /// Advances the cluster with tokio's clock until the run fails, and returns the failure.
     pub(crate) async fn drive(&self, mut orders: UnboundedReceiver<Order>) -> String {
         let mut order = None;
         loop {
-            // What the cluster did up to this instant comes before what is asked of it now.
+            // The cluster's events up to this instant come before the commands of this instant.
             if let Some(wrong) = self.advance() {
                 return wrong;
             }
@@ -126,7 +126,7 @@ impl Stage {
         next.map_or_else(|| Instant::now() + IDLE, |next| self.start + next.elapsed())
     }
 
-    /// Runs everything up to tokio's present; gives what is wrong.
+    /// Runs the simulation up to tokio's current time, and returns the failure, if any.
     fn advance(&self) -> Option<String> {
         let until = sim::Instant::START + self.now();
         let outcome = self.cluster.borrow_mut().sim.run_until(until);
@@ -164,22 +164,22 @@ impl Stage {
         }
     }
 
-    /// Gives the time since the run began.
+    /// Returns the time since the run began.
     pub(crate) fn now(&self) -> Duration {
         self.start.elapsed()
     }
 
-    /// Looks at the cluster as it is now.
+    /// Returns the current state of the cluster.
     pub(crate) fn view(&self) -> View {
         View::new(self.world.snapshot(), self.epoch + self.now())
     }
 
-    /// Looks at the cluster as it was left, with no runtime to ask for the time.
+    /// Returns the cluster's state with an explicit time, for use outside the runtime.
     pub(crate) fn view_at(&self, at: Duration) -> View {
         View::new(self.world.snapshot(), self.epoch + at)
     }
 
-    /// Waits until the API answers.
+    /// Waits until the API server responds.
     pub(crate) async fn ready(&self, within: Duration) -> Result<(), String> {
         let client = self.way.client("simtest", User::new("admin", &["system:masters"]), Life::begin());
         let asks = async {
@@ -219,16 +219,16 @@ impl Stage {
         self.log.borrow().clone()
     }
 
-    /// Gives the process that stands for a program in the simulation.
+    /// Returns the simulated process that represents a program.
     pub(crate) fn door(&self, program: &str) -> ProcessId {
         self.gateway.process(program)
     }
 
-    /// Has a program answer the webhooks of a Service.
+    /// Routes a Service's webhook calls to a program.
     pub(crate) fn serve(&self, program: &str, service: (&str, &str), answer: Webhooks) {
         let (asked, way) = (self.asked.clone(), self.way.clone());
         let answerer = move |question: Question, sender: Replying| {
-            // All programs share these numbers.
+            // All programs share one ID space.
             let id = asked.borrow().last_key_value().map_or(0, |(id, _)| id + 1);
             asked.borrow_mut().insert(id, sender);
             let (replied, way) = (answer(question), way.clone());
@@ -238,14 +238,14 @@ impl Stage {
         self.nudged.notify_one();
     }
 
-    /// Does something to the simulation, and notes it.
+    /// Performs an action on the simulation, and logs it.
     pub(crate) fn act(&self, note: &str, action: impl FnOnce(&Control)) {
         self.note(note.to_owned());
         action(&self.control);
         self.nudged.notify_one();
     }
 
-    /// Puts a fault in force.
+    /// Activates a fault.
     pub(crate) fn fault(&self, fault: Fault) -> FaultId {
         let told = words::of(&fault);
         let id = self.world.faults.borrow_mut().add(fault, self.world.snapshot());
@@ -258,11 +258,11 @@ impl Stage {
         id
     }
 
-    /// Ends a fault; gives how many times it mattered.
+    /// Ends a fault, and returns how many times it fired.
     pub(crate) fn end_fault(&self, id: FaultId) -> u64 {
         self.world.faults.borrow_mut().remove(id);
         let fired = self.world.faults.borrow().fired(id);
-        // One that is ended twice is told of once.
+        // A fault that is ended twice is logged once.
         if let Some(told) = self.faults.borrow_mut().remove(&id) {
             self.act(&format!("no longer, after {fired} times: {told}"), |_| {});
         }
@@ -282,7 +282,7 @@ impl Stage {
         holding
     }
 
-    /// Tells whether something may befall a program, and takes note that it does.
+    /// Returns whether faults are enabled, and if so records that one hit a program.
     pub(crate) fn strikes(&self) -> bool {
         self.struck.set(!self.is_faultless);
         !self.is_faultless
@@ -299,7 +299,7 @@ impl Stage {
     }
 }
 
-/// Who waits for the answer to one request.
+/// The client side of one pending request.
 struct Caller {
     number: u64,
     answer: Option<oneshot::Sender<Answer>>,
@@ -321,7 +321,7 @@ impl Caller {
                     log.answer(self.number, at, code, false, &body);
                     Content::Whole(body)
                 };
-                // Whoever asked may have gone; the cancellation is on its way then.
+                // The client may have given up, in which case its cancellation is already queued.
                 let _ = self.answer.take().map(|answer| answer.send(Answer { code, headers, content }));
             }
             Heard::Event(event) => {

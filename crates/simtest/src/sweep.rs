@@ -1,4 +1,4 @@
-//! Many seeds on all cores: a thread for each run.
+//! Runs many seeds on all cores, with one thread per run.
 
 use crate::report::Run;
 use crate::setup::{Scenario, Setup};
@@ -8,12 +8,12 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 
-/// Names the seeds that are to be run instead of those of the test.
+/// The environment variable that overrides the test's seeds.
 pub(crate) const SEED_VARIABLE: &str = "SEAWORTHY_SEED";
-/// How much stack a run has. It is reserved and not used: scenarios keep large futures on it in debug builds.
+/// The stack size of a run. It is only reserved. Scenarios keep large futures on the stack in debug builds.
 const STACK_BYTES: usize = 16 << 20;
 
-/// Plays all seeds; gives the runs in the order of their seeds. With `stops`, seeds above one that failed may be missing.
+/// Runs all seeds, and returns the runs in seed order. With `stops`, seeds above a failed one may be missing.
 pub(crate) fn all(setup: &Setup, stops: bool, scenario: Scenario<'_>) -> Vec<Run> {
     sources::check();
     let seeds = Mutex::new(chosen(setup.seeds.clone()));
@@ -21,7 +21,7 @@ pub(crate) fn all(setup: &Setup, stops: bool, scenario: Scenario<'_>) -> Vec<Run
     let has_failed = AtomicBool::new(false);
     let work = || {
         loop {
-            // They are given out in their order, so whatever fails first, all below it are played to the end.
+            // Seeds are handed out in order, so all seeds below a failed one run to completion.
             let next = if has_failed.load(Ordering::Relaxed) { None } else { lock(&seeds).next() };
             let Some(seed) = next else { return };
             let mut run = course::judged(setup, seed, scenario);
@@ -44,7 +44,8 @@ pub(crate) fn all(setup: &Setup, stops: bool, scenario: Scenario<'_>) -> Vec<Run
     runs
 }
 
-/// Runs a function on a thread of its own, which is fresh: the keys of hash maps count up on one that was used.
+/// Runs a function on a new thread. A reused thread would have different hash map keys, because they are
+/// incremented per map.
 pub(crate) fn on_thread<T: Send>(name: &str, function: impl FnOnce() -> T + Send) -> T {
     thread::scope(|scope| {
         let builder = thread::Builder::new().name(name.to_owned()).stack_size(STACK_BYTES);
@@ -57,7 +58,7 @@ fn lock<T>(mutex: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(std::sync::PoisonError::into_inner)
 }
 
-/// Gives the seeds to run: those of the test, or those that the environment names, as `17` or `1-10000`.
+/// Returns the seeds to run: the test's, unless the environment overrides them, as in `17` or `1-10000`.
 fn chosen(seeds: RangeInclusive<u64>) -> RangeInclusive<u64> {
     match std::env::var(SEED_VARIABLE) {
         Ok(text) => parse(&text).unwrap_or_else(|| {
@@ -72,7 +73,7 @@ fn parse(text: &str) -> Option<RangeInclusive<u64>> {
     Some(first.parse().ok()?..=last.parse().ok()?)
 }
 
-/// Tells whether the environment names one seed to run.
+/// Returns whether the environment selects a single seed.
 pub(crate) fn is_one_chosen() -> bool {
     std::env::var(SEED_VARIABLE)
         .is_ok_and(|text| parse(&text).is_some_and(|seeds| seeds.start() == seeds.end()))

@@ -1,4 +1,4 @@
-//! The cluster as the author of a test sees it, in the types of his operator.
+//! Typed access to the cluster's objects.
 
 use kube::Resource;
 use object::{GroupResource, ObjectExt, Time, Value};
@@ -7,12 +7,12 @@ use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
 use std::fmt;
 
-/// All objects of the cluster at one moment.
+/// All objects of the cluster at one instant.
 ///
-/// It shows what etcd holds, whatever an operator has heard of.
+/// It shows the content of etcd, regardless of what an operator has observed.
 pub struct View {
     objects: view::View,
-    /// The resources that were looked at; a rule is judged anew when one of them changes.
+    /// The resources that were read. A rule is evaluated again when one of them changes.
     read: RefCell<BTreeSet<GroupResource>>,
     has_read_all: Cell<bool>,
 }
@@ -28,12 +28,12 @@ impl View {
         Self { objects, read: RefCell::default(), has_read_all: Cell::new(false) }
     }
 
-    /// Gives the resources that were looked at; nothing if all were.
+    /// Returns the resources that were read, or `None` for all of them.
     pub(crate) fn read(self) -> Option<BTreeSet<GroupResource>> {
         (!self.has_read_all.get()).then(|| self.read.into_inner())
     }
 
-    /// Gives the objects of a kind in all namespaces, in the order of an API server.
+    /// Returns the objects of a kind in all namespaces, in the API server's list order.
     ///
     /// # Panics
     /// If an object does not fit the type.
@@ -44,7 +44,7 @@ impl View {
         self.objects.list(&self.resource::<K>()).map(typed).collect()
     }
 
-    /// Gives one object; `namespace` is empty for one that has none.
+    /// Returns one object. `namespace` is empty for a cluster-scoped object.
     ///
     /// # Panics
     /// If the object does not fit the type.
@@ -55,13 +55,13 @@ impl View {
         self.objects.get(&self.resource::<K>(), namespace, name).map(typed)
     }
 
-    /// Gives the time of day.
+    /// Returns the wall-clock time.
     pub fn now(&self) -> Time {
         self.has_read_all.set(true);
         self.objects.now()
     }
 
-    /// Gives all objects as trees, for kinds without a type.
+    /// Returns all objects untyped, for kinds that have no Rust type.
     pub fn objects(&self) -> &view::View {
         self.has_read_all.set(true);
         &self.objects
@@ -75,7 +75,8 @@ impl View {
 }
 
 fn typed<K: DeserializeOwned>(object: &Value) -> K {
-    // Through text, as kube reads answers: the operator's types are compiled for that anyway, and are large.
+    // Go through JSON text, as kube does. The operator's types are large, and are already compiled for that
+    // deserializer.
     let text = object::json::to_string(object);
     let fitted = serde_json::from_str(&text);
     fitted.unwrap_or_else(|error| {

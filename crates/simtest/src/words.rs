@@ -1,9 +1,9 @@
-//! Faults in words, for the report of a run that failed.
+//! Describes faults for the report of a failed run.
 
 use controlplane::{Fault, Relist, Target};
 use std::time::Duration;
 
-/// Says what a fault does to whom.
+/// Describes a fault's effect and target.
 pub(crate) fn of(fault: &Fault) -> String {
     let Target { client, resource } = fault.target();
     let of = |what: &str| match &**resource {

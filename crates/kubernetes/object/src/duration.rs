@@ -1,30 +1,27 @@
-//! Durations as Go writes them: `1h2m3.5s`, the text form of `metav1.Duration`.
+//! Go's duration syntax (`1h2m3.5s`), the text form of `metav1.Duration`.
 
 use crate::Value;
 use std::fmt;
 use std::time::Duration;
 
-/// A duration of Go: nanoseconds, negative ones too.
+/// A Go `time.Duration`: a signed number of nanoseconds.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct GoDuration {
     nanos: i64,
 }
 
-/// Says why a text is no duration; the texts are Go's.
+/// An invalid duration. The messages are Go's.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum DurationError {
-    /// The text does not have the shape of a duration, or is beyond 292 years.
+    /// The syntax is invalid, or the duration exceeds 292 years.
     #[error("time: invalid duration {}", quoted(.0))]
     Invalid(String),
-    /// A number is followed by no unit.
     #[error("time: missing unit in duration {}", quoted(.0))]
     MissingUnit(String),
-    /// A number is followed by an unknown unit.
     #[error("time: unknown unit {} in duration {}", quoted(unit), quoted(text))]
     UnknownUnit {
-        /// The unit.
         unit: String,
-        /// The whole text.
+        /// The whole input.
         text: String,
     },
 }
@@ -41,15 +38,11 @@ const UNITS: &[(&str, u64)] = &[
 ];
 
 impl GoDuration {
-    /// Makes a duration of nanoseconds.
     pub const fn from_nanos(nanos: i64) -> Self {
         Self { nanos }
     }
 
-    /// Parses a duration: numbers with units `ns`, `us`, `ms`, `s`, `m`, `h` one after another, or `0`.
-    ///
-    /// # Errors
-    /// When the text is none.
+    /// Parses `0` or a sequence of numbers with the units `ns`, `us`, `ms`, `s`, `m` and `h`.
     pub fn parse(text: &str) -> Result<Self, DurationError> {
         let invalid = || DurationError::Invalid(text.to_owned());
         let unsigned = text.strip_prefix(['-', '+']).unwrap_or(text);
@@ -62,7 +55,7 @@ impl GoDuration {
         let (mut sum, mut rest) = (0_u64, unsigned);
         while !rest.is_empty() {
             let (nanos, after) = term(rest, text)?;
-            // Go lets the smallest number through, whose magnitude is one more than the largest's.
+            // Go accepts `i64::MIN`, whose magnitude is one more than `i64::MAX`.
             sum = sum.checked_add(nanos).filter(|sum| *sum <= 1 << 63).ok_or_else(invalid)?;
             rest = after;
         }
@@ -80,18 +73,17 @@ impl GoDuration {
         nanos.map(Duration::from_nanos).map_err(|_| DurationError::Invalid(text.to_owned()))
     }
 
-    /// Gives the nanoseconds.
     pub const fn as_nanos(self) -> i64 {
         self.nanos
     }
 
-    /// Gives the duration, zero for a negative one.
+    /// Converts to a [`Duration`]. A negative duration becomes zero.
     pub fn to_std(self) -> Duration {
         Duration::from_nanos(u64::try_from(self.nanos).unwrap_or(0))
     }
 }
 
-/// Reads one number with its unit and gives what follows.
+/// Parses one number with its unit, and returns the rest of the input.
 fn term<'a>(rest: &'a str, text: &str) -> Result<(u64, &'a str), DurationError> {
     let invalid = || DurationError::Invalid(text.to_owned());
     let digits_end = |text: &str| text.find(|letter: char| !letter.is_ascii_digit()).unwrap_or(text.len());
@@ -121,7 +113,7 @@ fn term<'a>(rest: &'a str, text: &str) -> Result<(u64, &'a str), DurationError> 
     Ok((nanos.ok_or_else(invalid)?, after))
 }
 
-/// Quotes a text the way Go's package `time` does, which escapes every byte that is not ASCII.
+/// Quotes a string like Go's `time` package, which escapes every non-ASCII byte.
 fn quoted(text: &str) -> String {
     let escaped = text.bytes().fold(String::new(), |escaped, byte| match byte {
         b'"' | b'\\' => escaped + "\\" + &char::from(byte).to_string(),
@@ -131,7 +123,7 @@ fn quoted(text: &str) -> String {
     format!("\"{escaped}\"")
 }
 
-/// Gives a decimal fraction of a unit in nanoseconds, in the same floating point steps as Go.
+/// Returns a decimal fraction of a unit in nanoseconds, in the same floating point steps as Go.
 fn fraction_nanos(fraction: &str, unit: u64) -> u64 {
     let (mut number, mut scale) = (0_u64, 1_f64);
     for digit in fraction.bytes().map(|byte| u64::from(byte - b'0')) {
@@ -160,7 +152,7 @@ impl std::str::FromStr for GoDuration {
     }
 }
 
-/// Writes the duration as Go does: `1h0m0.5s`, and below a second `1.5ms`.
+/// Formats the duration like Go: `1h0m0.5s`, or `1.5ms` below one second.
 impl fmt::Display for GoDuration {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (nanos, sign) = (self.nanos.unsigned_abs(), if self.nanos < 0 { "-" } else { "" });

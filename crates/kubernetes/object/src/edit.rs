@@ -1,10 +1,10 @@
-//! Path-copying edits: what lies beside the path is shared with the tree from before.
+//! Copy-on-write edits. Only the nodes on the edited path are copied; the rest stays shared.
 
 use crate::{List, Value};
 use std::sync::Arc;
 
 impl Value {
-    /// Gives the node at `path` of map keys to change; whatever is absent or no map on the way becomes a map.
+    /// Returns a mutable reference to the node at `path`. Missing or non-map nodes on the path become maps.
     pub fn slot(&mut self, path: &[&str]) -> &mut Value {
         let mut node = self;
         for key in path {
@@ -17,12 +17,12 @@ impl Value {
         node
     }
 
-    /// Sets what stands at `path` of map keys, making the maps on the way that are absent.
+    /// Sets the value at `path`, creating missing maps.
     pub fn set(&mut self, path: &[&str], value: impl Into<Value>) {
         *self.slot(path) = value.into();
     }
 
-    /// Gives this tree with `path` set: the form for building objects in one expression.
+    /// Like [`Value::set`], but chainable.
     #[must_use]
     pub fn with(mut self, path: &[&str], value: impl Into<Value>) -> Self {
         self.set(path, value);
@@ -40,7 +40,7 @@ impl Value {
         }
     }
 
-    /// Removes what stands at `path` and gives it; the maps on the way stay.
+    /// Removes and returns the value at `path`. Its parent maps are kept.
     pub fn remove(&mut self, path: &[&str]) -> Option<Value> {
         let (last, parents) = path.split_last()?;
         self.at(parents).get(last)?;
@@ -50,13 +50,13 @@ impl Value {
         }
     }
 
-    /// Appends to the list at `path`, making it when absent.
+    /// Appends to the list at `path`, creating it if necessary.
     pub fn push(&mut self, path: &[&str], item: impl Into<Value>) {
         let slot = self.slot(path);
         *slot = slot.items().iter().cloned().chain([item.into()]).collect();
     }
 
-    /// Gives the items of a list to change in place, `None` when this is no list.
+    /// Returns the items of a list as a mutable slice, or `None` if this is not a list.
     pub fn items_mut(&mut self) -> Option<&mut [Value]> {
         if let Self::List(List(items)) = self { Some(Arc::make_mut(items)) } else { None }
     }

@@ -1,25 +1,24 @@
-//! Fields and names as people write them in files.
+//! Field paths and name patterns, as users write them in files.
 
 use crate::Value;
 use std::fmt;
 
-/// A field, as in `spec.containers.0.image`; a dot within a key is written `\.`.
+/// A field path such as `spec.containers.0.image`. A dot within a key is written `\.`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct FieldPath(pub Vec<String>);
 
 impl FieldPath {
-    /// Reads a path.
     pub fn parse(text: &str) -> Self {
         let parts = text.replace("\\.", "\0");
         Self(parts.split('.').filter(|part| !part.is_empty()).map(|part| part.replace('\0', ".")).collect())
     }
 
-    /// Gives the path of a key or an index below this one.
+    /// Returns this path extended by a key or an index.
     pub fn child(&self, key: &str) -> Self {
         Self(self.0.iter().cloned().chain([key.to_owned()]).collect())
     }
 
-    /// Gives the field's value; null if it is not there.
+    /// Returns the field's value, or null if it is absent.
     pub fn get<'a>(&self, object: &'a Value) -> &'a Value {
         self.0.iter().fold(object, |value, key| match (value, key.parse::<usize>()) {
             (Value::List(_), Ok(index)) => &value[index],
@@ -27,12 +26,13 @@ impl FieldPath {
         })
     }
 
-    /// Gives an object with the field set, or removed if `to` is null. `*` stands for every key or index that is there.
+    /// Returns a copy of the object with the field set, or removed if `to` is null. `*` matches every
+    /// existing key or index.
     pub fn replace(&self, object: &Value, to: &Value) -> Value {
         replace(&self.0, object, to)
     }
 
-    /// Gives the deepest fields in which two values differ. Lists of different lengths differ as a whole.
+    /// Returns the deepest fields in which two values differ. Lists of different lengths differ as a whole.
     pub fn differences(&self, one: &Value, other: &Value) -> Vec<Self> {
         match (one, other) {
             _ if one == other => Vec::new(),
@@ -80,7 +80,8 @@ impl fmt::Display for FieldPath {
     }
 }
 
-/// Tells whether a name is meant: an empty pattern means all, and one that ends in `*` all that begin like it.
+/// Returns whether a name matches a pattern. An empty pattern matches every name, and a trailing `*` matches
+/// any suffix.
 pub fn name_fits(pattern: &str, name: &str) -> bool {
     pattern.is_empty() || pattern.strip_suffix('*').map_or(pattern == name, |start| name.starts_with(start))
 }

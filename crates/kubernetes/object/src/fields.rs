@@ -1,6 +1,6 @@
 //! Field selectors: `metadata.name=web,status.phase!=Running`.
 //!
-//! Upstream: `k8s.io/apimachinery/pkg/fields`. Which fields a kind supports is not known here.
+//! Upstream: `k8s.io/apimachinery/pkg/fields`. This module does not check which fields a kind supports.
 
 use crate::SelectorError;
 use std::fmt;
@@ -23,10 +23,10 @@ pub struct FieldRequirement {
 }
 
 impl FieldSelector {
-    /// Parses `field=value` terms separated by commas; `\`, `,` and `=` within a value are escaped by `\`.
+    /// Parses comma-separated `field=value` terms. In a value, `\`, `,` and `=` are escaped with `\`.
     ///
     /// # Errors
-    /// When a term has no operator or an escape is wrong; the text is the API server's.
+    /// If a term has no operator or an invalid escape. The message is the API server's.
     pub fn parse(text: &str) -> Result<Self, SelectorError> {
         let mut terms = split_terms(text);
         terms.sort_unstable();
@@ -36,7 +36,7 @@ impl FieldSelector {
                 SelectorError(format!("invalid selector: '{text}'; can't understand '{term}'"))
             })?;
             let value = unescape(value)?;
-            // Upstream drops terms that name nothing at all, such as `=`.
+            // Upstream ignores terms with an empty field and value, such as `=`.
             if !field.is_empty() || !value.is_empty() {
                 requirements.push(FieldRequirement { field: field.to_owned(), equal, value });
             }
@@ -44,24 +44,24 @@ impl FieldSelector {
         Ok(Self { requirements })
     }
 
-    /// Gives the requirements in the order of their texts.
+    /// Returns the requirements, sorted by their text.
     pub fn requirements(&self) -> &[FieldRequirement] {
         &self.requirements
     }
 
-    /// Tells whether there is no requirement.
+    /// Returns whether there are no requirements.
     pub fn is_everything(&self) -> bool {
         self.requirements.is_empty()
     }
 
-    /// Gives the value that `field` must equal, if one is demanded.
+    /// Returns the value that `field` is required to equal, if any.
     pub fn exact(&self, field: &str) -> Option<&str> {
         let found =
             self.requirements.iter().find(|requirement| requirement.equal && requirement.field == field);
         found.map(|requirement| requirement.value.as_str())
     }
 
-    /// Tells whether every requirement holds for the fields that `read` gives; an absent field is `""`.
+    /// Returns whether every requirement holds. `read` returns a field's value, or `""` if it is absent.
     pub fn matches<'a>(&self, read: impl Fn(&str) -> &'a str) -> bool {
         self.requirements
             .iter()
@@ -109,7 +109,7 @@ fn unescape(value: &str) -> Result<String, SelectorError> {
                 }
             },
             ',' | '=' => {
-                // Go prints the character as its number.
+                // Go prints the character's code point.
                 let number = u32::from(letter);
                 let text = format!("invalid field selector: unescaped character in value: {number}");
                 return Err(SelectorError(text));
@@ -128,7 +128,7 @@ impl std::str::FromStr for FieldSelector {
     }
 }
 
-/// Writes the syntax of list queries, escaped.
+/// Formats in query syntax, with escapes.
 impl fmt::Display for FieldSelector {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (at, requirement) in self.requirements.iter().enumerate() {
@@ -138,7 +138,7 @@ impl fmt::Display for FieldSelector {
     }
 }
 
-/// Writes the syntax of list queries, escaped.
+/// Formats in query syntax, with escapes.
 impl fmt::Display for FieldRequirement {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let operator = if self.equal { "=" } else { "!=" };

@@ -1,14 +1,13 @@
-//! FNV-1a of 64 bits (draft-eastlake-fnv): a quick digest that is the same everywhere, with every release of Rust.
+//! 64-bit FNV-1a (draft-eastlake-fnv): a fast hash that is stable across platforms and Rust releases.
 
-/// Where a digest begins.
+/// The initial hash value (offset basis).
 pub const OFFSET: u64 = 0xcbf2_9ce4_8422_2325;
 
-/// Gives the digest of bytes.
 pub fn digest<'a>(bytes: impl IntoIterator<Item = &'a u8>) -> u64 {
     extend(OFFSET, bytes)
 }
 
-/// Goes on with a digest.
+/// Adds bytes to an existing hash.
 pub fn extend<'a>(digest: u64, bytes: impl IntoIterator<Item = &'a u8>) -> u64 {
     bytes.into_iter().fold(digest, |digest, byte| (digest ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3))
 }

@@ -4,20 +4,20 @@
 
 use crate::Value;
 
-/// Says that a field holds neither a number nor a percentage; the text is upstream's.
+/// A value that is neither an integer nor a percentage. The message is upstream's.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("invalid value for IntOrString: {0}")]
 pub struct IntOrPercentError(String);
 
-/// Gives a number as it is, and a percentage of `total` rounded up or down; anything else gives 0.
+/// Like [`try_int_or_percent`], but returns 0 for an invalid value.
 pub fn int_or_percent(value: &Value, total: i64, round_up: bool) -> i64 {
     try_int_or_percent(value, total, round_up).unwrap_or(0)
 }
 
-/// Gives a number as it is, and a percentage of `total` rounded up or down.
+/// Returns an integer unchanged, or a percentage of `total` rounded up or down.
 ///
 /// # Errors
-/// When the value is absent, or a string that is no whole number followed by `%`.
+/// If the value is absent, or is a string other than an integer followed by `%`.
 pub fn try_int_or_percent(value: &Value, total: i64, round_up: bool) -> Result<i64, IntOrPercentError> {
     match value {
         Value::Int(number) => Ok(*number),

@@ -1,7 +1,7 @@
-//! JSON in and out.
+//! JSON parsing and serialization.
 //!
-//! Numbers stay exact: `1`, `1.0` and `18446744073709551615` are three classes, and each is written back as it was
-//! read. Of equal keys the last one wins, as in Go.
+//! Numbers are exact: `1`, `1.0` and `18446744073709551615` have different representations, and each is
+//! written back as it was read. For duplicate keys the last one wins, as in Go.
 
 mod parse;
 mod write;
@@ -9,20 +9,18 @@ mod write;
 use crate::Value;
 use std::cell::Cell;
 
-/// How deeply lists and maps may be nested unless a caller says otherwise.
+/// The default maximum nesting depth.
 ///
-/// The deepest objects seen in clusters, CustomResourceDefinitions' schemas, stay below 60.
+/// The deepest objects seen in clusters, CRD schemas, stay below 60.
 pub const DEPTH_MAX: usize = 128;
 
-/// How large a text may be unless a caller says otherwise: 256 MiB.
+/// The default maximum input size: 256 MiB.
 pub const BYTES_MAX: usize = 256 << 20;
 
-/// How much a text may ask of its reader.
+/// Limits on the parser's input.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limits {
-    /// The largest text accepted, in bytes.
     pub bytes_max: usize,
-    /// The deepest nesting of lists and maps accepted.
     pub depth_max: usize,
 }
 
@@ -41,50 +39,38 @@ impl Limits {
     }
 }
 
-/// Says why a text is no JSON that this reads.
+/// Invalid JSON, or JSON that exceeds the [`Limits`].
 #[derive(Debug, thiserror::Error)]
 pub enum JsonError {
-    /// The text is too large.
     #[error("text of {bytes} bytes is larger than the limit of {bytes_max}")]
     TooLarge {
-        /// The size of the text.
         bytes: usize,
-        /// The limit.
         bytes_max: usize,
     },
-    /// The text is malformed or nested too deeply; the message ends in its line and column.
+    /// The input is malformed or nested too deeply. The message ends with the line and column.
     #[error("{0}")]
     Syntax(#[from] serde_json::Error),
 }
 
 impl JsonError {
-    /// Gives line and column, both counted from 1, where the text went wrong.
+    /// Returns the 1-based line and column of the error.
     pub fn position(&self) -> Option<(usize, usize)> {
         if let Self::Syntax(error) = self { Some((error.line(), error.column())) } else { None }
     }
 }
 
-/// Parses one JSON text within the default limits.
-///
-/// # Errors
-/// When the text is malformed, too large or nested too deeply.
+/// Parses one JSON document with the default limits.
 pub fn parse(text: &[u8]) -> Result<Value, JsonError> {
     parse_within(text, Limits::default())
 }
 
-/// Parses one JSON text within limits.
-///
-/// # Errors
-/// When the text is malformed, too large or nested too deeply.
+/// Parses one JSON document with the given limits.
 pub fn parse_within(text: &[u8], limits: Limits) -> Result<Value, JsonError> {
     limits.check_size(text)?;
     parse::parse(text, limits.depth_max, None)
 }
 
-/// Parses one JSON text within limits, and tells whether any of its maps names a key twice.
-///
-/// # Errors
-/// When the text is malformed, too large or nested too deeply.
+/// Parses one JSON document, and also returns whether any map has a duplicate key.
 pub fn parse_noting_repeats(text: &[u8], limits: Limits) -> Result<(Value, bool), JsonError> {
     limits.check_size(text)?;
     let repeats = Cell::new(false);
@@ -94,7 +80,7 @@ pub fn parse_noting_repeats(text: &[u8], limits: Limits) -> Result<(Value, bool)
 
 /// Writes a value compactly, keys in ascending order.
 pub fn to_string(value: &Value) -> String {
-    // Room for a small object, so that writing one does not begin with growing four times.
+    // Fits a small object, which avoids the first four reallocations.
     const ROOM: usize = 512;
     let mut text = String::with_capacity(if matches!(value, Value::Map(_)) { ROOM } else { 0 });
     write::compact(value, &mut text);
@@ -106,7 +92,7 @@ pub fn to_vec(value: &Value) -> Vec<u8> {
     to_string(value).into_bytes()
 }
 
-/// Writes a value over several lines, indented by two blanks, as `jq` and `kubectl` do (by four there).
+/// Writes a value on several lines, indented by two spaces like `jq` (`kubectl` uses four).
 pub fn to_string_pretty(value: &Value) -> String {
     let mut text = String::new();
     write::pretty(value, 0, &mut text);

@@ -1,10 +1,10 @@
-//! Map keys: shared strings, compared by pointer and by their first letters before anything else.
+//! Map keys: shared strings that are compared by pointer and by an eight-byte prefix first.
 
 use std::cmp::Ordering;
 use std::sync::{Arc, LazyLock};
 
-/// The field names that occur in nearly every object; keys made from them share one allocation for the whole process,
-/// and so do keys of managed fields (`f:name`) made from them.
+/// Field names that occur in nearly every object. These keys, and their managed-fields forms (`f:name`), are
+/// interned for the whole process.
 const COMMON: &str = "
     apiVersion kind metadata spec status name namespace uid resourceVersion generation creationTimestamp
     deletionTimestamp deletionGracePeriodSeconds labels annotations ownerReferences finalizers generateName
@@ -31,17 +31,17 @@ const COMMON: &str = "
     reportingInstance regarding note app pod-template-hash .
 ";
 
-/// A key of a map in a [`crate::Value`].
+/// A map key in a [`crate::Value`].
 ///
-/// Cloning costs one reference count. Keys are ordered and compared by their text, never by where they live, so
-/// that nothing depends on the order in which they were made.
+/// Cloning increments a reference count. Keys are compared and ordered by their text, never by address, so no
+/// result depends on the order in which they were created.
 #[derive(Clone)]
 pub struct Key {
     prefix: Prefix,
     text: Arc<str>,
 }
 
-/// The first eight bytes of a key, which compare as numbers the way the text compares, and most often decide.
+/// The first eight bytes of a key as a number that sorts like the text. It decides most comparisons.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Prefix(u64);
 
@@ -56,7 +56,7 @@ impl Prefix {
     }
 }
 
-/// The common keys by hash: open addressing, so that a miss costs about as little as a hit.
+/// A hash table of the common keys. It uses open addressing, so a miss is about as cheap as a hit.
 struct Common {
     slots: Vec<Option<Key>>,
 }
@@ -102,7 +102,7 @@ impl Common {
 }
 
 impl Key {
-    /// Makes a key; common Kubernetes field names share one allocation for the whole process.
+    /// Creates a key; common Kubernetes field names share one allocation for the whole process.
     pub fn new(text: &str) -> Self {
         let prefix = Prefix::of(text);
         COMMON_KEYS.get(prefix, text).unwrap_or_else(|| Self::unshared(prefix, text))
@@ -112,7 +112,7 @@ impl Key {
         Self { prefix, text: Arc::from(text) }
     }
 
-    /// Tells whether both are one key in memory.
+    /// Returns whether both keys are the same allocation.
     pub(crate) fn is_identical(&self, other: &Self) -> bool {
         Arc::ptr_eq(&self.text, &other.text)
     }
@@ -122,32 +122,32 @@ impl Key {
         self.prefix
     }
 
-    /// Gives a number that is equal for equal keys, and mostly another for others.
+    /// Returns a cheap hash: equal for equal keys, and usually different otherwise.
     pub(crate) fn hint(&self) -> u64 {
         self.prefix.0 ^ self.text.len() as u64
     }
 
-    /// Tells whether this is a text whose prefix is known.
+    /// Returns whether the key equals `text`, whose prefix is precomputed.
     #[inline]
     pub(crate) fn is(&self, prefix: Prefix, text: &str) -> bool {
         let (own, other) = (self.text.as_bytes(), text.as_bytes());
         self.prefix == prefix
             && own.len() == other.len()
-            // Up to sixteen bytes the first eight and the last are all there is.
+            // Up to sixteen bytes, the first eight and the last eight cover the whole key.
             && (own.len() <= 8
                 || own.last_chunk::<8>() == other.last_chunk::<8>() && (own.len() <= 16 || own == other))
     }
 
-    /// Compares with a text whose prefix is known.
+    /// Compares the key with `text`, whose prefix is precomputed.
     pub(crate) fn compare(&self, prefix: Prefix, text: &str) -> Ordering {
-        // The prefixes of "a" and "a\0" are equal; then the texts decide, unless they are as short and as long.
+        // "a" and "a\0" have equal prefixes, so the texts are compared unless both are short and equally
+        // long.
         self.prefix.cmp(&prefix).then_with(|| {
             let is_decided = self.text.len() == text.len() && text.len() <= size_of::<Prefix>();
             if is_decided { Ordering::Equal } else { self.as_str().cmp(text) }
         })
     }
 
-    /// Gives the key's text.
     pub fn as_str(&self) -> &str {
         &self.text
     }
@@ -179,7 +179,7 @@ impl Ord for Key {
     }
 }
 
-/// Keys are compared and hashed as their texts are.
+/// Keys compare and hash like their text.
 impl std::borrow::Borrow<str> for Key {
     fn borrow(&self) -> &str {
         self.as_str()

@@ -1,7 +1,8 @@
-//! The tree in which Seaworthy holds every Kubernetes object.
+//! The in-memory representation of Kubernetes objects, and the value types that all kinds share.
 //!
-//! A [`Value`] is a persistent JSON tree: cloning one costs a reference count, changing one field copies the path
-//! from the root to it and shares the rest. Maps are sorted by key, so two trees that are equal are written alike.
+//! A [`Value`] is a persistent JSON tree. Cloning increments a reference count. Changing a field copies the
+//! path from the root to that field and shares everything else. [`value!`] builds literals, and [`ObjectExt`]
+//! reads metadata.
 //!
 //! ```
 //! use object::{Value, value};
@@ -14,7 +15,16 @@
 //! assert!(pod["metadata"].same(&before["metadata"]), "what did not change is shared");
 //! ```
 //!
-//! This crate must never know what a Kubernetes kind means, where objects come from, or what time it is.
+//! The crate also has the [`json`] and [`yaml`] codecs, serde conversion ([`to_value`], [`from_value`]),
+//! [`Quantity`], [`Time`], [`GoDuration`], cron schedules, label and field selectors, name validation
+//! ([`names`]) and [`diff`]. A [`Pool`] deduplicates equal subtrees across objects.
+//!
+//! # Invariants
+//!
+//! - Equal trees serialize to the same bytes: map keys are strictly ascending, and a number that fits an
+//!   `i64` is always a [`Value::Int`]. Keys compare by their text, never by address or interning order.
+//! - An edit never changes a tree that is referenced elsewhere.
+//! - The crate has no schemas of individual kinds, does no I/O and never reads a clock.
 
 mod convert;
 pub mod diff;

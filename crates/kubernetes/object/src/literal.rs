@@ -1,6 +1,6 @@
 //! The `value!` macro: JSON literals in Rust code.
 
-/// Builds a [`crate::Value`] from a JSON literal in which any expression that converts into a value may stand.
+/// Builds a [`crate::Value`] from a JSON literal. Any expression that converts into a value can be embedded.
 ///
 /// ```
 /// use object::value;

@@ -1,4 +1,4 @@
-//! Maps: the values in the order of their keys, and the keys in a shape that like maps share.
+//! Sorted maps. Maps with the same keys share one [`Shape`] and store only their values.
 
 use crate::shape::Shape;
 use crate::tree::NULL;
@@ -8,12 +8,13 @@ use std::sync::Arc;
 
 /// A shared map, sorted by key.
 ///
-/// Cloning costs one reference count. Maps with the same keys hold them together, so a map takes little more than its
-/// values, and finding a field rarely touches more of it than the field.
+/// Cloning increments a reference count. Maps with the same keys share their key list, so a map needs little
+/// more memory than its values, and a lookup rarely touches other entries.
 #[derive(Clone)]
 pub struct Map(Arc<[Slot]>);
 
-/// The first slot of a map holds its keys, each other one the value of a key, in their order. The empty map has none.
+/// A map's first slot holds its keys, and the other slots hold the values in key order. An empty map has no
+/// slots.
 #[derive(Clone)]
 enum Slot {
     Keys(Shape),
@@ -28,13 +29,13 @@ impl Slot {
     }
 }
 
-/// Sorts pairs by their keys; of equal keys the last one stays.
+/// Sorts pairs by key. For duplicate keys the last one wins.
 pub(crate) fn ascending<T>(mut pairs: Vec<T>, key: impl Fn(&T) -> &Key) -> Vec<T> {
     if pairs.windows(2).all(|two| key(&two[0]) < key(&two[1])) {
         return pairs;
     }
     pairs.sort_by(|a, b| key(a).cmp(key(b)));
-    // The sort is stable: of a run of equal keys the last stands last, and the earlier ones are dropped.
+    // The sort is stable, so the last of several equal keys is still last.
     let mut kept: Vec<T> = Vec::with_capacity(pairs.len());
     for pair in pairs {
         match kept.last_mut() {
@@ -46,23 +47,22 @@ pub(crate) fn ascending<T>(mut pairs: Vec<T>, key: impl Fn(&T) -> &Key) -> Vec<T
 }
 
 impl Map {
-    /// Gives an empty map.
     pub(crate) fn new() -> Self {
         Self(Arc::from([]))
     }
 
-    /// Builds a map; of equal keys the last one wins.
+    /// Builds a map. For duplicate keys the last one wins.
     pub fn from_pairs(pairs: Vec<(Key, Value)>) -> Self {
         Self::from_ascending(ascending(pairs, |(key, _)| key))
     }
 
-    /// Builds a map of pairs whose keys ascend.
+    /// Builds a map from pairs that are already sorted by key.
     pub(crate) fn from_ascending(pairs: Vec<(Key, Value)>) -> Self {
         let shape = Shape::of(pairs.iter().map(|(key, _)| key));
         Self::of(shape, pairs.into_iter().map(|(_, value)| value))
     }
 
-    /// Builds a map of its keys and their values, in their order.
+    /// Builds a map from its keys and the values in the same order.
     pub(crate) fn of(keys: Shape, values: impl Iterator<Item = Value>) -> Self {
         if keys.keys().is_empty() {
             return Self::new();
@@ -82,24 +82,22 @@ impl Map {
         self.0.get(1..).unwrap_or_default()
     }
 
-    /// Gives the value at `key`.
     pub fn get(&self, key: &str) -> Option<&Value> {
         let at = self.shape()?.find(key)?;
         self.0.get(at + 1).map(Slot::value)
     }
 
-    /// Gives the key and the value at `key`.
+    /// Returns the key and the value at `key`.
     pub(crate) fn entry(&self, key: &str) -> Option<(&Key, &Value)> {
         let at = self.position(key).ok()?;
         Some((&self.keys()[at], self.0[at + 1].value()))
     }
 
-    /// Tells where `key` stands, or where it would be inserted.
+    /// Returns the index of `key`, or the index at which it would be inserted.
     fn position(&self, key: &str) -> Result<usize, usize> {
         self.shape().map_or(Err(0), |shape| shape.position(key))
     }
 
-    /// Tells whether `key` is present.
     pub fn contains(&self, key: &str) -> bool {
         self.get(key).is_some()
     }
@@ -109,27 +107,25 @@ impl Map {
         self.keys().iter().zip(self.values().iter().map(Slot::value))
     }
 
-    /// Gives the number of entries.
     pub fn len(&self) -> usize {
         self.values().len()
     }
 
-    /// Tells whether there are no entries.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// Tells whether both are the same map in memory.
+    /// Returns whether both maps are the same allocation.
     pub(crate) fn is_identical(&self, other: &Self) -> bool {
         Arc::ptr_eq(&self.0, &other.0)
     }
 
-    /// Sets `key`, in place when nobody else holds this map.
+    /// Sets `key`, in place if the map is not shared.
     pub fn insert(&mut self, key: &str, value: Value) {
         *self.slot(key) = value;
     }
 
-    /// Gives the value at `key` to change, inserting null when it is absent.
+    /// Returns a mutable reference to the value at `key`, inserting null if it is absent.
     pub(crate) fn slot(&mut self, key: &str) -> &mut Value {
         let at = self.position(key).unwrap_or_else(|at| {
             let new = Key::new(key);
@@ -149,7 +145,7 @@ impl Map {
         }
     }
 
-    /// Removes `key` and gives what stood there.
+    /// Removes `key` and returns its value.
     pub fn remove(&mut self, key: &str) -> Option<Value> {
         let at = self.position(key).ok()?;
         let removed = self.0[at + 1].value().clone();
@@ -189,7 +185,7 @@ mod tests {
 
     #[test]
     fn keys_are_found_whatever_they_share() {
-        // Equal in their first eight bytes, and one that ends within them.
+        // Keys with the same first eight bytes, and keys that are shorter than that.
         let names = ["a", "a\0", "containe", "containerID", "containerStatuses", "containers", "z"];
         let map: Map = names.iter().rev().map(|name| (Key::new(name), Value::from(*name))).collect();
         for name in names {

@@ -1,40 +1,40 @@
-//! Accessors for what every Kubernetes object carries: `apiVersion`, `kind` and `metadata`.
+//! Accessors for `apiVersion`, `kind`, `metadata` and other common fields.
 
 use crate::Value;
 
-/// Reads and writes the parts that all Kubernetes objects share.
+/// Accessors for fields that many Kubernetes objects have.
 pub trait ObjectExt {
-    /// Gives `kind`, `""` when absent.
+    /// Returns `kind`, `""` when absent.
     fn kind(&self) -> &str;
-    /// Gives `apiVersion`, `""` when absent.
+    /// Returns `apiVersion`, `""` when absent.
     fn api_version(&self) -> &str;
-    /// Gives `metadata.name`, `""` when absent.
+    /// Returns `metadata.name`, `""` when absent.
     fn name(&self) -> &str;
-    /// Gives `metadata.namespace`, `""` when absent.
+    /// Returns `metadata.namespace`, `""` when absent.
     fn namespace(&self) -> &str;
-    /// Gives `metadata.uid`, `""` when absent.
+    /// Returns `metadata.uid`, `""` when absent.
     fn uid(&self) -> &str;
-    /// Gives `metadata.resourceVersion` as a number, 0 when absent or not decimal.
+    /// Returns `metadata.resourceVersion` as a number, 0 when absent or not decimal.
     fn revision(&self) -> u64;
-    /// Gives `metadata.generation`, 0 when absent.
+    /// Returns `metadata.generation`, 0 when absent.
     fn generation(&self) -> i64;
-    /// Gives the value of a label.
+    /// Returns the value of a label.
     fn label(&self, key: &str) -> Option<&str>;
-    /// Gives the value of an annotation.
+    /// Returns the value of an annotation.
     fn annotation(&self, key: &str) -> Option<&str>;
-    /// Gives `metadata.labels`, null when absent.
+    /// Returns `metadata.labels`, null when absent.
     fn labels(&self) -> &Value;
-    /// Tells whether `metadata.deletionTimestamp` is set.
+    /// Returns whether `metadata.deletionTimestamp` is set.
     fn is_deleting(&self) -> bool;
-    /// Tells whether a finalizer is present.
+    /// Returns whether a finalizer is present.
     fn has_finalizer(&self, finalizer: &str) -> bool;
-    /// Gives the owner that has `controller: true`.
+    /// Returns the owner that has `controller: true`.
     fn controller_of(&self) -> Option<OwnerReference<'_>>;
-    /// Gives all owners.
+    /// Returns all owners.
     fn owners(&self) -> impl Iterator<Item = OwnerReference<'_>>;
-    /// Gives the condition of `status.conditions` with this type, null when absent.
+    /// Returns the condition of `status.conditions` with this type, null when absent.
     fn condition(&self, kind: &str) -> &Value;
-    /// Gives `namespace/name`, or the name alone of a cluster-scoped object.
+    /// Returns `namespace/name`, or the name alone of a cluster-scoped object.
     fn full_name(&self) -> String;
     /// Returns `status.phase`, or an empty string.
     fn phase(&self) -> &str;
@@ -51,13 +51,9 @@ pub trait ObjectExt {
 /// One entry of `metadata.ownerReferences`, borrowed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct OwnerReference<'a> {
-    /// The owner's `apiVersion`.
     pub api_version: &'a str,
-    /// The owner's kind.
     pub kind: &'a str,
-    /// The owner's name.
     pub name: &'a str,
-    /// The owner's uid.
     pub uid: &'a str,
     /// Whether the owner is the managing controller.
     pub controller: bool,

@@ -1,7 +1,7 @@
-//! The syntax of names and labels, with the messages the API server gives for what breaks it.
+//! Validation of names and labels, with the API server's error messages.
 //!
-//! Upstream: `k8s.io/apimachinery/pkg/util/validation`. Each function gives one message per broken rule, none for a
-//! good text; the messages carry no field path.
+//! Upstream: `k8s.io/apimachinery/pkg/util/validation`. Each function returns one message per violated rule,
+//! and none for valid input. The messages have no field path.
 
 const QUALIFIED_LENGTH_MAX: usize = 63;
 const LABEL_LENGTH_MAX: usize = 63;
@@ -43,7 +43,7 @@ pub fn qualified_name_errors(text: &str) -> Vec<String> {
     errors
 }
 
-/// Checks a label value: empty, or at most 63 characters of the alphabet of names.
+/// Checks a label value: empty, or at most 63 of the characters allowed in names.
 pub fn label_value_errors(text: &str) -> Vec<String> {
     let mut errors = Vec::new();
     if text.len() > LABEL_LENGTH_MAX {
@@ -101,7 +101,7 @@ pub fn dns1123_subdomain_errors(text: &str) -> Vec<String> {
     subdomain_errors(text, "characters")
 }
 
-/// Upstream counts in `bytes` where it checks label keys and in `characters` elsewhere; it means bytes in both.
+/// Upstream's message says `bytes` for label keys and `characters` elsewhere. It counts bytes in both cases.
 fn subdomain_errors(text: &str, unit: &str) -> Vec<String> {
     let mut errors = Vec::new();
     if text.len() > SUBDOMAIN_LENGTH_MAX {
@@ -122,8 +122,8 @@ fn too_long(length_max: usize, unit: &str) -> String {
     format!("must be no more than {length_max} {unit}")
 }
 
-/// Writes a rule with its examples and its regular expression the way upstream's `RegexError` does, odd blanks
-/// included.
+/// Formats a rule with its examples and regular expression like upstream's `RegexError`, including its odd
+/// spacing.
 fn described(rule: &str, examples: &[&str], pattern: &str) -> String {
     let quoted: Vec<String> = examples.iter().map(|example| format!("'{example}', ")).collect();
     format!("{rule} (e.g. {}regex used for validation is '{pattern}')", quoted.join(" or "))

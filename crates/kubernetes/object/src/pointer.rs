@@ -11,10 +11,10 @@ pub struct Pointer {
     tokens: Vec<String>,
 }
 
-/// Says why a text is no JSON pointer.
+/// An invalid JSON pointer.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PointerError {
-    /// The text is neither empty nor begins with a slash.
+    /// The pointer is not empty and does not start with a slash.
     #[error("pointer {0:?} does not begin with a slash")]
     NoSlash(String),
     /// A tilde is followed by neither 0 nor 1.
@@ -29,10 +29,7 @@ impl Pointer {
         (text.is_empty() || text.starts_with('/')).then(|| Self::from_tokens(tokens))
     }
 
-    /// Parses a pointer; the empty text points to the whole.
-    ///
-    /// # Errors
-    /// When the text does not begin with a slash or has a wrong escape.
+    /// Parses a pointer. The empty string refers to the whole document.
     pub fn parse(text: &str) -> Result<Self, PointerError> {
         if text.is_empty() {
             return Ok(Self::default());
@@ -42,33 +39,32 @@ impl Pointer {
         Ok(Self { tokens: rest.split('/').map(token).collect::<Result<_, _>>()? })
     }
 
-    /// Makes a pointer of unescaped steps.
+    /// Creates a pointer from unescaped tokens.
     pub fn from_tokens<T: Into<String>>(tokens: impl IntoIterator<Item = T>) -> Self {
         Self { tokens: tokens.into_iter().map(Into::into).collect() }
     }
 
-    /// Gives the steps, unescaped.
+    /// Returns the unescaped tokens.
     pub fn tokens(&self) -> &[String] {
         &self.tokens
     }
 
-    /// Splits off the last step; `None` for the pointer to the whole.
+    /// Splits off the last token. Returns `None` for the root pointer.
     pub fn split_last(&self) -> Option<(Self, &str)> {
         let (last, parents) = self.tokens.split_last()?;
         Some((Self { tokens: parents.to_vec() }, last))
     }
 
-    /// Adds a step.
     pub fn push(&mut self, token: impl Into<String>) {
         self.tokens.push(token.into());
     }
 
-    /// Tells whether this points to `other` or something above it.
+    /// Returns whether this pointer is `other` or one of its ancestors.
     pub fn is_prefix_of(&self, other: &Self) -> bool {
         other.tokens.starts_with(&self.tokens)
     }
 
-    /// Gives what stands there, if anything.
+    /// Returns the value that the pointer refers to, if it exists.
     pub fn get<'a>(&self, value: &'a Value) -> Option<&'a Value> {
         self.tokens.iter().try_fold(value, |node, token| match node {
             Value::Map(map) => map.get(token),
@@ -78,7 +74,7 @@ impl Pointer {
     }
 }
 
-/// Reads a step into a list: decimal without leading zeros.
+/// Parses a list index: decimal, without leading zeros.
 pub(crate) fn index(token: &str) -> Option<usize> {
     let is_decimal = token.bytes().all(|byte| byte.is_ascii_digit());
     let is_canonical = token == "0" || !token.starts_with('0');
@@ -116,7 +112,7 @@ impl std::str::FromStr for Pointer {
 }
 
 impl Value {
-    /// Gives what stands at an RFC 6901 pointer, such as `/spec/containers/0/image`.
+    /// Returns the value at an RFC 6901 pointer, such as `/spec/containers/0/image`.
     pub fn pointer(&self, pointer: &str) -> Option<&Value> {
         Pointer::parse(pointer).ok()?.get(self)
     }

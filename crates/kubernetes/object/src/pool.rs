@@ -1,20 +1,20 @@
-//! Sharing of equal subtrees between trees.
+//! Deduplication of equal subtrees.
 //!
-//! Objects made from one template differ in a few fields; a [`Pool`] makes them share all the others.
+//! Objects created from one template differ in a few fields. A [`Pool`] lets them share all other fields.
 
 use crate::convert::Shared;
 use crate::shape::Shape;
 use crate::{Key, List, Map, Text, Value};
 use serde::de::{DeserializeSeed, Deserializer};
 
-/// How much a [`Pool`] remembers unless a caller says otherwise.
+/// The default capacity of a [`Pool`].
 pub const POOL_MAX: usize = 1 << 18;
 
-/// Remembers subtrees, so that equal ones need be held only once.
+/// A bounded cache of subtrees, strings and keys, used to store equal ones only once.
 ///
-/// It is bounded: it remembers at most as many subtrees, strings and keys as it was made for, and what is met again
-/// and again drives out what is not. What it forgets stays shared where it already is. Its memory is looked up by
-/// structural hash and never walked, so the trees it gives are equal to those it got whatever came before.
+/// Frequently seen entries evict rarely seen ones. An evicted entry stays shared in the trees that already
+/// use it. The cache is looked up by structural hash and never iterated, so the output always equals the
+/// input, whatever the pool saw before.
 #[derive(Debug)]
 pub struct Pool {
     values: Table<Value>,
@@ -27,7 +27,7 @@ impl Default for Pool {
     }
 }
 
-/// What was met, by hash: sets of a few places each, those met most often first.
+/// A set-associative cache. Within a set, the most frequently hit entries come first.
 #[derive(Debug)]
 struct Table<T> {
     places: Vec<Option<(u64, T)>>,
@@ -36,7 +36,7 @@ struct Table<T> {
 }
 
 impl<T: Clone> Table<T> {
-    /// How many places a set has.
+    /// The number of entries per set.
     const WAYS: usize = 4;
 
     fn new(places_max: usize) -> Self {
@@ -50,7 +50,7 @@ impl<T: Clone> Table<T> {
         &mut self.places[at..at + Self::WAYS]
     }
 
-    /// Gives what was met with this hash and is the same; that moves one place forward.
+    /// Returns the matching entry, and moves it one position forward in its set.
     fn get(&mut self, hash: u64, is_same: impl Fn(&T) -> bool) -> Option<T> {
         let set = self.set(hash);
         let at =
@@ -60,7 +60,7 @@ impl<T: Clone> Table<T> {
         found
     }
 
-    /// Remembers something new in the last place of its set that is free, or in the very last.
+    /// Adds an entry in a free position of its set, or replaces the set's last entry.
     fn add(&mut self, hash: u64, item: T) {
         if self.filled * 2 > self.places.len() && self.places.len() < self.places_max {
             self.grow();
@@ -81,38 +81,37 @@ impl<T: Clone> Table<T> {
 }
 
 impl Pool {
-    /// Makes a pool that remembers about `entries_max` subtrees and strings (the next power of two), and a quarter as
-    /// many keys.
+    /// Creates a pool for about `entries_max` subtrees and strings (rounded up to a power of two), and a
+    /// quarter as many keys.
     pub fn new(entries_max: usize) -> Self {
         Self { values: Table::new(entries_max), keys: Table::new(entries_max / 4) }
     }
 
-    /// Gives a tree equal to `value` that shares what this pool remembers, and remembers the rest.
+    /// Returns a tree equal to `value` that reuses pooled subtrees, and adds the new subtrees to the pool.
     #[must_use]
     pub fn share(&mut self, value: &Value) -> Value {
         self.node(value).0
     }
 
-    /// Reads a tree from any format that shares what this pool remembers; what is not new is never made.
+    /// Deserializes a tree, reusing pooled subtrees without allocating them first.
     ///
     /// # Errors
-    /// When the text is malformed, or nested more than [`crate::json::DEPTH_MAX`] deep.
+    /// If the input is malformed or nested deeper than [`crate::json::DEPTH_MAX`].
     pub fn read<'de, D: Deserializer<'de>>(&mut self, deserializer: D) -> Result<Value, D::Error> {
         let node = Shared { pool: self, depth_left: crate::json::DEPTH_MAX };
         node.deserialize(deserializer).map(|(value, _)| value)
     }
 
-    /// Gives the number of subtrees, strings and keys remembered.
+    /// Returns the number of pooled subtrees, strings and keys.
     pub fn len(&self) -> usize {
         self.values.filled + self.keys.filled
     }
 
-    /// Tells whether nothing is remembered.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
-    /// Shares one node and gives its structural hash.
+    /// Deduplicates one node, and returns it with its structural hash.
     pub(crate) fn node(&mut self, value: &Value) -> (Value, u64) {
         match value {
             Value::Null => (Value::Null, mix(1, 0)),
@@ -142,13 +141,14 @@ impl Pool {
         }
     }
 
-    /// Gives a string, which `make` makes if it was not met.
+    /// Returns the pooled string, calling `make` on a miss.
     pub(crate) fn text(&mut self, text: &str, make: impl FnOnce() -> Value) -> (Value, u64) {
         let hash = hash_text(6, text);
         (self.keep(hash, |met| met.as_str() == Some(text), make), hash)
     }
 
-    /// Gives a list of shared items with their hashes; `old` gives one that is equal and holds just these.
+    /// Returns the pooled list of the given pooled items. `old` may supply an existing list of exactly these
+    /// items.
     pub(crate) fn list(
         &mut self,
         items: Vec<(Value, u64)>,
@@ -156,13 +156,13 @@ impl Pool {
     ) -> (Value, u64) {
         let hash = items.iter().fold(mix(7, items.len() as u64), |hash, (_, of_item)| mix(hash, *of_item));
         let items: Vec<Value> = items.into_iter().map(|(item, _)| item).collect();
-        // What was met has shared items too, so this comparison is one of pointers.
+        // The items of a pooled list are pooled too, so this compares pointers.
         let is_same = |met: &Value| matches!(met, Value::List(met) if *met.0 == *items);
         let make = || old(&items).unwrap_or_else(|| Value::List(List(items.as_slice().into())));
         (self.keep(hash, is_same, make), hash)
     }
 
-    /// Gives a map of shared keys and values with their hashes, as [`Pool::list`] does.
+    /// Like [`Pool::list`], for a map of pooled keys and values.
     pub(crate) fn map(
         &mut self,
         pairs: Vec<((Key, u64), (Value, u64))>,
@@ -182,7 +182,7 @@ impl Pool {
         (self.keep(hash, is_same, make), hash)
     }
 
-    /// Gives a key, which `make` makes if it was not met.
+    /// Returns the pooled key, calling `make` on a miss.
     pub(crate) fn key(&mut self, text: &str, make: impl FnOnce() -> Key) -> (Key, u64) {
         let hash = hash_text(9, text);
         let met = self.keys.get(hash, |met| met.as_str() == text);
@@ -194,7 +194,7 @@ impl Pool {
         (kept, hash)
     }
 
-    /// Gives the subtree met before that is the same, or remembers the one that `make` gives.
+    /// Returns the matching pooled subtree, or adds the result of `make`.
     fn keep(&mut self, hash: u64, is_same: impl Fn(&Value) -> bool, make: impl FnOnce() -> Value) -> Value {
         self.values.get(hash, is_same).unwrap_or_else(|| {
             let kept = make();
@@ -204,12 +204,12 @@ impl Pool {
     }
 }
 
-/// Tells whether a map holds just these pairs.
+/// Returns whether a map consists of exactly these pairs.
 fn is_of(map: &Map, pairs: &[(Key, Value)]) -> bool {
     map.len() == pairs.len() && map.iter().zip(pairs).all(|((a, x), (b, y))| a == b && x == y)
 }
 
-/// Tells whether both are one node in memory, or equal scalars that take no memory of their own.
+/// Returns whether both values are the same allocation, or equal inline scalars.
 fn is_identical(a: &Value, b: &Value) -> bool {
     match (a, b) {
         (Value::Str(a), Value::Str(b)) => Text::ptr_eq(a, b),
@@ -235,9 +235,10 @@ fn hash_text(seed: u64, text: &str) -> u64 {
 }
 
 impl Value {
-    /// Gives a tree equal to this one that shares with `other` whatever is equal at the same place.
+    /// Returns an equal tree that shares every subtree that `other` has at the same path.
     ///
-    /// After a client has sent back a whole object, this makes the new version share what did not change with the old.
+    /// After a client sends back a whole object, this lets the new version share its unchanged parts with the
+    /// old one.
     #[must_use]
     pub fn shared_with(self, other: &Self) -> Self {
         if is_identical(&self, other) {

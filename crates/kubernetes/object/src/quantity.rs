@@ -1,6 +1,6 @@
-//! Amounts of resources: `500m`, `2Gi`, `1e3`.
+//! Resource quantities: `500m`, `2Gi`, `1e3`.
 //!
-//! Upstream: `k8s.io/apimachinery/pkg/api/resource`, whose rules of parsing, rounding and writing these are.
+//! Parsing, rounding and formatting follow `k8s.io/apimachinery/pkg/api/resource`.
 
 mod parse;
 
@@ -16,20 +16,20 @@ const NANOS_PER_MILLI: i128 = 1_000_000;
 /// The notation in which a quantity is written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
 pub enum Format {
-    /// Powers of ten by letter: `12M`.
+    /// A suffix for a power of ten: `12M`.
     #[default]
     DecimalSi,
-    /// Powers of 1024 by letter: `12Mi`.
+    /// A suffix for a power of 1024: `12Mi`.
     BinarySi,
-    /// Powers of ten by exponent: `12e6`.
+    /// A decimal exponent: `12e6`.
     DecimalExponent,
 }
 
-/// An exact amount of a resource, together with the notation it was written in.
+/// An exact resource quantity, with the notation in which it was written.
 ///
-/// It is held in units of 10⁻⁹, upstream's finest, as an `i128`: amounts up to 1.7·10²⁹ (170 billion E) are exact.
-/// Parsing refuses larger ones, where upstream knows no bound; sums beyond the bound stop at it. Comparison and
-/// equality look at the amount alone.
+/// The amount is an `i128` in units of 10⁻⁹, upstream's smallest, so amounts up to 1.7·10²⁹ (170 billion E)
+/// are exact. Unlike upstream, parsing rejects larger amounts, and sums saturate. Comparison and equality
+/// ignore the notation.
 #[derive(Clone, Copy, Default)]
 pub struct Quantity {
     nanos: i128,
@@ -37,25 +37,20 @@ pub struct Quantity {
 }
 
 impl Quantity {
-    /// Nothing, in decimal notation.
+    /// Zero, in decimal notation.
     pub const ZERO: Self = Self { nanos: 0, format: Format::DecimalSi };
 
-    /// Parses a quantity; what is finer than 10⁻⁹ is rounded away from zero, and a binary quantity is capped at
-    /// 2⁶³−1, both as upstream does.
-    ///
-    /// # Errors
-    /// When the text is no quantity (the error's text is upstream's), or is beyond what this type holds.
+    /// Parses a quantity. Like upstream, it rounds away from zero to a multiple of 10⁻⁹, and caps binary
+    /// quantities at 2⁶³−1.
     pub fn parse(text: &str) -> Result<Self, QuantityError> {
         let parsed = parse::parse(text)?;
         Ok(Self { nanos: parsed.nanos, format: parsed.format })
     }
 
-    /// Gives the text that the API server stores for `text`.
+    /// Returns the string that the API server stores for `text`.
     ///
-    /// That is the canonical form, except that upstream keeps some texts as they came, such as `1.500` and `+5`.
-    ///
-    /// # Errors
-    /// When the text is no quantity.
+    /// This is the canonical form, except that upstream keeps some inputs unchanged, such as `1.500` and
+    /// `+5`.
     pub fn stored_form(text: &str) -> Result<String, QuantityError> {
         let text = text.trim();
         let parsed = parse::parse(text)?;
@@ -65,10 +60,7 @@ impl Quantity {
         Ok(Self { nanos: parsed.nanos, format: parsed.format }.to_string())
     }
 
-    /// Reads a quantity from an object: a string, a number, or nothing, which is zero.
-    ///
-    /// # Errors
-    /// When it is none of these, or no quantity.
+    /// Reads a quantity from a field, which may be a string or a number. An absent field is zero.
     pub fn of(value: &Value) -> Result<Self, QuantityError> {
         match value {
             Value::Null => Ok(Self::ZERO),
@@ -77,58 +69,55 @@ impl Quantity {
         }
     }
 
-    /// Makes a quantity of whole units.
+    /// Creates a quantity of whole units.
     pub const fn from_units(units: i64, format: Format) -> Self {
         Self { nanos: units as i128 * NANOS, format }
     }
 
-    /// Makes a quantity of thousandths.
+    /// Creates a quantity of thousandths.
     pub const fn from_milli(milli: i64, format: Format) -> Self {
         Self { nanos: milli as i128 * NANOS_PER_MILLI, format }
     }
 
-    /// Gives the amount in whole units, rounded away from zero; beyond `i64` the nearest there is.
+    /// Returns the amount in whole units, rounded away from zero and clamped to `i64`.
     pub const fn value(self) -> i64 {
         scaled(self.nanos, NANOS)
     }
 
-    /// Gives the amount in thousandths, rounded away from zero; beyond `i64` the nearest there is.
+    /// Returns the amount in thousandths, rounded away from zero and clamped to `i64`.
     pub const fn milli_value(self) -> i64 {
         scaled(self.nanos, NANOS_PER_MILLI)
     }
 
-    /// Gives the amount in units of 10⁻⁹, exactly.
+    /// Returns the amount in units of 10⁻⁹, exactly.
     pub const fn nano_value(self) -> i128 {
         self.nanos
     }
 
-    /// Gives the amount as the nearest `f64`.
+    /// Returns the amount as the nearest `f64`.
     pub fn approximate(self) -> f64 {
         self.nanos as f64 / NANOS as f64
     }
 
-    /// Gives the notation.
     pub const fn format(self) -> Format {
         self.format
     }
 
-    /// Gives the same amount in another notation.
+    /// Returns the same amount in another notation.
     #[must_use]
     pub const fn in_format(self, format: Format) -> Self {
         Self { format, ..self }
     }
 
-    /// Tells whether the amount is zero.
     pub const fn is_zero(self) -> bool {
         self.nanos == 0
     }
 
-    /// Tells whether the amount is below zero.
     pub const fn is_negative(self) -> bool {
         self.nanos < 0
     }
 
-    /// Multiplies by a whole number, as for replicas.
+    /// Multiplies by an integer, such as a number of replicas.
     #[must_use]
     pub const fn times(self, factor: i64) -> Self {
         Self { nanos: self.nanos.saturating_mul(factor as i128), ..self }
@@ -140,7 +129,7 @@ impl Quantity {
     }
 }
 
-/// Divides, rounding away from zero, and stops at the bounds of `i64`.
+/// Divides, rounding away from zero, and clamps to `i64`.
 const fn scaled(nanos: i128, unit: i128) -> i64 {
     let rounded = nanos / unit + (nanos % unit).signum();
     if rounded > i64::MAX as i128 {
@@ -222,9 +211,10 @@ impl std::str::FromStr for Quantity {
     }
 }
 
-/// Writes the canonical form: no fraction, the largest suffix that loses nothing.
+/// Formats the canonical form: no fraction, and the largest suffix that loses no precision.
 ///
-/// Amounts in binary notation below 1024 or with a fraction are written in decimal notation, as upstream does.
+/// Amounts in binary notation below 1024 or with a fraction are written in decimal notation, as upstream
+/// does.
 impl fmt::Display for Quantity {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.nanos == 0 {
@@ -243,7 +233,7 @@ impl fmt::Display for Quantity {
         let suffix = usize::try_from(exponent / 3 + 3).ok().and_then(|at| SUFFIXES.get(at));
         match suffix {
             Some(suffix) if self.format != Format::DecimalExponent => write!(f, "{mantissa}{suffix}"),
-            // Beyond E there is no letter; upstream falls back to the exponent.
+            // There is no suffix above E, so upstream uses an exponent.
             _ if exponent == 0 => write!(f, "{mantissa}"),
             _ => write!(f, "{mantissa}e{exponent}"),
         }

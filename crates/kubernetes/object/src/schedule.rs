@@ -1,8 +1,8 @@
-//! When something is due by a schedule: the syntax, the words and the arithmetic of the library that upstream uses
+//! Cron schedules, with the syntax, error messages and arithmetic of upstream's library
 //! (`github.com/robfig/cron/v3`).
 //!
-//! Times of day are those of the clocks of the schedule's zone: one over which they are put forward is skipped, one over
-//! which they are put back comes twice.
+//! Times are local to the schedule's time zone. At a daylight saving transition, a skipped time does not fire
+//! and a repeated time fires twice.
 
 use crate::zone::SECONDS_PER_DAY;
 use crate::{GoDuration, Time, Zone};
@@ -10,10 +10,10 @@ use std::time::Duration;
 
 /// Set in a field that begins with a star.
 const STAR: u64 = 1 << 63;
-/// How many years ahead a schedule is looked for.
+/// How many years ahead to search for the next run.
 const YEARS_MAX: i64 = 5;
 
-/// A field of a schedule: its least and greatest number, and the names that numbers have.
+/// A cron field: its minimum, its maximum, and the names of its values.
 type Field = (u32, u32, &'static [&'static str]);
 
 const MONTHS: [&str; 12] =
@@ -23,7 +23,7 @@ const DAYS: [&str; 7] = ["sun", "mon", "tue", "wed", "thu", "fri", "sat"];
 /// Minutes, hours, days of the month, months and days of the week.
 const FIELDS: [Field; 5] = [(0, 59, &[]), (0, 23, &[]), (1, 31, &[]), (1, 12, &MONTHS), (0, 6, &DAYS)];
 
-/// What stands for five fields.
+/// Predefined schedules and their five-field equivalents.
 const DESCRIPTORS: [(&str, &str); 7] = [
     ("@yearly", "0 0 1 1 *"),
     ("@annually", "0 0 1 1 *"),
@@ -34,27 +34,24 @@ const DESCRIPTORS: [(&str, &str); 7] = [
     ("@hourly", "0 * * * *"),
 ];
 
-/// A schedule, as a CronJob has it.
+/// The schedule of a CronJob.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Schedule(Rule);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Rule {
-    /// The fields as bits, by the clocks of a zone.
+    /// The five fields as bit sets, and their time zone.
     Fields([u64; 5], Zone),
-    /// At the same distance.
+    /// A fixed interval.
     Every(Duration),
 }
 
 impl Schedule {
-    /// Reads a schedule.
-    ///
-    /// # Errors
-    /// With what is wrong, in upstream's words.
+    /// Parses a schedule.
     pub fn parse(text: &str) -> Result<Self, String> {
         let (mut text, mut zone) = (text, Zone::UTC);
         if text.starts_with("TZ=") || text.starts_with("CRON_TZ=") {
-            // The library slices the text there, and whoever calls it catches the panic.
+            // Upstream's library panics on a slice here, and its caller recovers.
             let (name, rest) = text
                 .split_once(' ')
                 .ok_or("invalid schedule format: runtime error: slice bounds out of range [:-1]")?;
@@ -85,13 +82,13 @@ impl Schedule {
         Ok(Self(Rule::Fields(fields, zone)))
     }
 
-    /// Gives the first time after `time` at which the schedule is due; none within five years if it never is.
+    /// Returns the first scheduled time after `time`, or `None` if there is none within five years.
     pub fn next(&self, time: Time) -> Option<Time> {
         self.find(time, false)
     }
 
-    /// Does the same as cron(8) would: a schedule that names its hours is due once where clocks are put back, and later where
-    /// they are put forward.
+    /// Like [`Self::next`], but handles daylight saving like cron(8): a schedule with explicit hours fires
+    /// once for a repeated time, and late for a skipped time.
     pub fn next_once(&self, time: Time) -> Option<Time> {
         self.find(time, true)
     }
@@ -123,7 +120,7 @@ impl Schedule {
                 Time::from_unix_seconds(midnight + i64::from(h) * 3_600 + i64::from(m) * 60 - before)
             };
             let is_ahead = |due: &Time| *due >= from;
-            // Where clocks are changed, what comes first by the clock need not come first.
+            // At a daylight saving transition, the earliest local time may not be the earliest instant.
             let due = if before == after {
                 clock.map(by_old_clocks).find(is_ahead)
             } else if is_once && hour & STAR == 0 {
@@ -142,17 +139,17 @@ impl Schedule {
     }
 }
 
-/// Tells whether a day is one of those that the fields for days and months name.
+/// Returns whether a day matches the day-of-month, month and day-of-week fields.
 fn falls_on([dom, month, dow]: [u64; 3], date: &Civil, day: i64) -> bool {
     // Day 0 was a Thursday.
     let weekday = (day + 4).rem_euclid(7);
     let (by_month, by_week) = (dom >> date.day & 1 == 1, dow >> weekday & 1 == 1);
-    // Two restrictions are alternatives; one restriction and a star are not.
+    // If both day fields are restricted, either may match. If one is a star, both must match.
     let by_day = if (dom | dow) & STAR != 0 { by_month && by_week } else { by_month || by_week };
     month >> date.month & 1 == 1 && by_day
 }
 
-/// Reads `*`, `?`, a number or a name, or a range of two, with a step or without.
+/// Parses `*`, `?`, a number, a name or a range, with an optional step.
 fn range(text: &str, (min, max, names): Field) -> Result<u64, String> {
     let steps: Vec<&str> = text.split('/').collect();
     let bounds: Vec<&str> = steps[0].split('-').collect();
@@ -173,7 +170,7 @@ fn range(text: &str, (min, max, names): Field) -> Result<u64, String> {
         [_] => 1,
         [_, step] => {
             if bounds.len() == 1 {
-                // "N/step" goes on to the end.
+                // "N/step" means from N to the maximum.
                 end = max;
             }
             number(step, 0, &[])?
@@ -221,7 +218,7 @@ struct Civil {
     day: i64,
 }
 
-/// Gives the date of a day since 1970, by counting eras of 400 years that begin on 1 March.
+/// Converts days since 1970 to a date, using 400-year eras that start on 1 March.
 fn civil(day: i64) -> Civil {
     let shifted = day + 719_468;
     let (era, of_era) = (shifted.div_euclid(146_097), shifted.rem_euclid(146_097));

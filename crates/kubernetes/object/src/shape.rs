@@ -1,4 +1,4 @@
-//! Shapes: the keys of maps, held once for all maps that have the same.
+//! Shapes: key lists that are shared by all maps with the same keys.
 
 use crate::Key;
 use crate::key::Prefix;
@@ -11,8 +11,8 @@ use std::sync::Arc;
 pub(crate) struct Shape(Arc<[Key]>);
 
 thread_local! {
-    /// The shapes met last on this thread, each in the place that its hash gives. A shape that is forgotten or unknown
-    /// to another thread is held twice, which nobody can tell.
+    /// A per-thread, direct-mapped cache of recent shapes. A miss only costs a duplicate allocation, which is
+    /// not observable.
     static MET: RefCell<Vec<Option<Shape>>> = const { RefCell::new(Vec::new()) };
 }
 
@@ -20,7 +20,7 @@ thread_local! {
 const PLACES: usize = 4096;
 
 impl Shape {
-    /// Gives the shape of keys that ascend.
+    /// Returns the shape for sorted keys.
     pub(crate) fn of<'k>(keys: impl Iterator<Item = &'k Key> + Clone) -> Self {
         let hash =
             keys.clone().fold(0, |hash: u64, key| (hash.rotate_left(9) ^ key.hint()).wrapping_mul(MIX));
@@ -44,17 +44,17 @@ impl Shape {
         Arc::ptr_eq(&self.0, &other.0)
     }
 
-    /// Tells where `key` stands.
+    /// Returns the index of `key`.
     pub(crate) fn find(&self, key: &str) -> Option<usize> {
         let prefix = Prefix::of(key);
-        // A few numbers are quicker to pass than to halve.
+        // For a few keys, a linear scan is faster than a binary search.
         let from =
             if self.0.len() <= 16 { 0 } else { self.0.partition_point(|other| other.prefix() < prefix) };
         let mut others = self.0[from..].iter().take_while(|other| other.prefix() <= prefix);
         others.position(|other| other.is(prefix, key)).map(|at| from + at)
     }
 
-    /// Tells where `key` stands, or where it would be inserted.
+    /// Returns the index of `key`, or the index at which it would be inserted.
     pub(crate) fn position(&self, key: &str) -> Result<usize, usize> {
         let prefix = Prefix::of(key);
         let mut at = self.0.partition_point(|other| other.prefix() < prefix);
@@ -69,7 +69,7 @@ impl Shape {
     }
 }
 
-/// An odd number whose bits are as if thrown: the golden ratio's.
+/// An odd multiplier with well-mixed bits, derived from the golden ratio.
 const MIX: u64 = 0x9e37_79b9_7f4a_7c15;
 
 #[cfg(test)]

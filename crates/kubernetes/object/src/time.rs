@@ -1,6 +1,6 @@
-//! Times as Kubernetes writes them: RFC 3339 in UTC, to the second or to the microsecond.
+//! Kubernetes timestamps: RFC 3339 in UTC, with second or microsecond precision.
 //!
-//! Nothing here asks what time it is.
+//! This module never reads a clock.
 
 use crate::Value;
 use jiff::civil::Date;
@@ -10,67 +10,65 @@ const NANOS_PER_SECOND: u32 = 1_000_000_000;
 const SECONDS_PER_DAY: i64 = 86_400;
 const EPOCH: Date = Date::constant(1970, 1, 1);
 
-/// A moment, to the nanosecond, in UTC.
+/// A UTC timestamp with nanosecond precision.
 ///
-/// Every time that RFC 3339 can write (years 0 to 9999) is held exactly.
+/// It represents every RFC 3339 time (years 0 to 9999) exactly.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct Time {
     unix_seconds: i64,
     nanos: u32,
 }
 
-/// Says that a text is no RFC 3339 time.
+/// An invalid RFC 3339 time.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("cannot read {0:?} as an RFC 3339 time")]
 pub struct TimeError(String);
 
 impl Time {
-    /// The beginning of 1970, UTC.
     pub const UNIX_EPOCH: Self = Self { unix_seconds: 0, nanos: 0 };
 
-    /// Parses an RFC 3339 time, with or without fractions of a second, with any offset.
+    /// Parses an RFC 3339 time with an optional fraction and any offset.
     ///
-    /// # Errors
-    /// When the text has another form or names no real moment. As Go's `time.RFC3339` it wants an upper-case `T`
-    /// and `Z`, knows no leap seconds, and lets a comma stand before the fraction and 24 hours and 60 minutes in the
-    /// offset. Digits below the nanosecond are dropped.
+    /// Like Go's `time.RFC3339`, it requires upper-case `T` and `Z`, rejects leap seconds, accepts a comma
+    /// before the fraction, and accepts 24 hours and 60 minutes in the offset. Digits below a nanosecond are
+    /// dropped.
     pub fn parse(text: &str) -> Result<Self, TimeError> {
         read(text.as_bytes()).ok_or_else(|| TimeError(text.to_owned()))
     }
 
-    /// Makes a time from whole seconds since 1970.
+    /// Creates a time from whole seconds since 1970.
     pub const fn from_unix_seconds(unix_seconds: i64) -> Self {
         Self { unix_seconds, nanos: 0 }
     }
 
-    /// Makes a time from nanoseconds since 1970.
+    /// Creates a time from nanoseconds since 1970.
     pub const fn from_nanos(nanos: i64) -> Self {
         let per_second = NANOS_PER_SECOND as i64;
         Self { unix_seconds: nanos.div_euclid(per_second), nanos: nanos.rem_euclid(per_second) as u32 }
     }
 
-    /// Gives whole seconds since 1970, rounded down.
+    /// Returns whole seconds since 1970, rounded down.
     pub const fn unix_seconds(self) -> i64 {
         self.unix_seconds
     }
 
-    /// Gives the nanoseconds within the second.
+    /// Returns the nanoseconds within the second.
     pub const fn subsec_nanos(self) -> u32 {
         self.nanos
     }
 
-    /// Gives nanoseconds since 1970; times before 1677 or after 2262 give the nearest number there is.
+    /// Returns nanoseconds since 1970, saturating for times before 1677 or after 2262.
     pub const fn as_nanos(self) -> i64 {
         self.unix_seconds.saturating_mul(NANOS_PER_SECOND as i64).saturating_add(self.nanos as i64)
     }
 
-    /// Gives this time without its fraction of a second, as it is after being written as `metav1.Time`.
+    /// Drops the fraction of a second, as serializing a `metav1.Time` does.
     #[must_use]
     pub const fn truncated_to_second(self) -> Self {
         Self { nanos: 0, ..self }
     }
 
-    /// Gives how long after `earlier` this is, zero when it is not.
+    /// Returns the time elapsed since `earlier`, or zero if `earlier` is later.
     pub fn since(self, earlier: Self) -> Duration {
         let nanos = self.nanos_since_year_zero() - earlier.nanos_since_year_zero();
         let nanos = u128::try_from(nanos).unwrap_or(0);
@@ -121,7 +119,7 @@ impl Time {
         self.write(digits.trim_end_matches('0').trim_end_matches('.'))
     }
 
-    /// Writes the time; beyond the years 0 to 9999, which RFC 3339 can write, the nearest second within.
+    /// Formats the time, clamped to the years 0 to 9999 that RFC 3339 allows.
     fn write(self, fraction: &str) -> String {
         const FIRST: i64 = -62_167_219_200;
         const LAST: i64 = 253_402_300_799;
@@ -164,7 +162,7 @@ fn number(digits: &[u8]) -> Option<i64> {
     digits.iter().try_fold(0, |sum, digit| digit.is_ascii_digit().then(|| sum * 10 + i64::from(digit - b'0')))
 }
 
-/// Splits off the fraction of a second and gives it in nanoseconds.
+/// Splits off the fraction of a second and returns it in nanoseconds.
 fn fraction(text: &[u8]) -> Option<(u32, &[u8])> {
     let [b'.' | b',', rest @ ..] = text else { return Some((0, text)) };
     let count = rest.iter().take_while(|byte| byte.is_ascii_digit()).count();
@@ -200,7 +198,7 @@ impl std::ops::Sub<Duration> for Time {
     }
 }
 
-/// Gives how long lies between, zero when the right side is later.
+/// Returns the difference, or zero if the right side is later.
 impl std::ops::Sub for Time {
     type Output = Duration;
 
@@ -238,7 +236,7 @@ impl From<Time> for Value {
 }
 
 impl Value {
-    /// Gives the time, if this is a string that holds one.
+    /// Parses the value as an RFC 3339 time, if it is such a string.
     pub fn as_time(&self) -> Option<Time> {
         self.as_str().and_then(|text| Time::parse(text).ok())
     }

@@ -1,4 +1,4 @@
-//! The tree itself: its variants, reading from it, and equality.
+//! The [`Value`] type, its accessors and equality.
 
 use crate::{Key, Map};
 use std::ops::Index;
@@ -7,16 +7,15 @@ use std::sync::Arc;
 /// A shared string.
 pub type Text = Arc<str>;
 
-/// One node of a persistent JSON tree.
+/// A node of a persistent JSON tree.
 ///
-/// Numbers keep their class: `1`, `18446744073709551615` and `1.0` are three different things, as they are for
-/// Kubernetes. A number that fits an `i64` is always [`Value::Int`], so [`Value::UInt`] only holds larger ones.
+/// As in Kubernetes, `1`, `18446744073709551615` and `1.0` have different number types. An integer that fits
+/// an `i64` is always a [`Value::Int`], so [`Value::UInt`] holds only larger ones.
 #[derive(Clone, Default)]
 pub enum Value {
-    /// JSON's `null`, and what reading an absent field gives.
+    /// JSON `null`, and the result of reading an absent field.
     #[default]
     Null,
-    /// A boolean.
     Bool(bool),
     /// An integer in the range of `i64`.
     Int(i64),
@@ -24,11 +23,8 @@ pub enum Value {
     UInt(u64),
     /// A number written with a fraction or an exponent.
     Float(f64),
-    /// A string.
     Str(Text),
-    /// A list.
     List(List),
-    /// A map.
     Map(Map),
 }
 
@@ -39,22 +35,18 @@ pub struct List(pub(crate) Arc<[Value]>);
 pub(crate) static NULL: Value = Value::Null;
 
 impl List {
-    /// Gives the items.
     pub fn as_slice(&self) -> &[Value] {
         &self.0
     }
 
-    /// Iterates over the items.
     pub fn iter(&self) -> std::slice::Iter<'_, Value> {
         self.0.iter()
     }
 
-    /// Gives the number of items.
     pub fn len(&self) -> usize {
         self.0.len()
     }
 
-    /// Tells whether there are no items.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
@@ -67,82 +59,77 @@ impl FromIterator<Value> for List {
 }
 
 impl Value {
-    /// Gives an empty map.
+    /// Returns an empty map.
     pub fn map() -> Self {
         Self::Map(Map::new())
     }
 
-    /// Gives an empty list.
+    /// Returns an empty list.
     pub fn list() -> Self {
         Self::List(List(Arc::from([])))
     }
 
-    /// Gives the field `key` of a map, `None` when absent or when this is no map.
+    /// Returns the field `key`, or `None` if it is absent or this is not a map.
     pub fn get(&self, key: &str) -> Option<&Value> {
         self.as_map().and_then(|map| map.get(key))
     }
 
-    /// Gives what stands at `path` of map keys; [`Value::Null`] when anything on the way is absent.
+    /// Returns the value at a path of map keys, or [`Value::Null`] if any of them is absent.
     pub fn at(&self, path: &[&str]) -> &Value {
         path.iter().fold(self, |node, key| node.get(key).unwrap_or(&NULL))
     }
 
-    /// Gives the map, if this is one.
     pub fn as_map(&self) -> Option<&Map> {
         if let Self::Map(map) = self { Some(map) } else { None }
     }
 
-    /// Gives the list, if this is one.
     pub fn as_list(&self) -> Option<&List> {
         if let Self::List(list) = self { Some(list) } else { None }
     }
 
-    /// Gives the items of a list; of anything else none.
+    /// Returns the items of a list, or an empty slice for any other value.
     pub fn items(&self) -> &[Value] {
         self.as_list().map_or(&[], List::as_slice)
     }
 
-    /// Gives the entries of a map; of anything else none.
+    /// Returns the entries of a map, or no entries for any other value.
     pub fn entries(&self) -> impl DoubleEndedIterator<Item = (&Key, &Value)> + Clone {
         self.as_map().into_iter().flat_map(Map::iter)
     }
 
-    /// Gives the string, if this is one.
     pub fn as_str(&self) -> Option<&str> {
         if let Self::Str(text) = self { Some(text) } else { None }
     }
 
-    /// Gives the string, `""` for anything else, as Go reads an absent string.
+    /// Returns the string, or Go's zero value `""` for any other value.
     pub fn str(&self) -> &str {
         self.as_str().unwrap_or("")
     }
 
-    /// Gives the shared string, if this is one.
     pub fn as_text(&self) -> Option<&Text> {
         if let Self::Str(text) = self { Some(text) } else { None }
     }
 
-    /// Gives the boolean, if this is one.
     pub fn as_bool(&self) -> Option<bool> {
         if let Self::Bool(flag) = self { Some(*flag) } else { None }
     }
 
-    /// Gives the boolean, `false` for anything else, as Go reads an absent one.
+    /// Returns the boolean, or Go's zero value `false` for any other value.
     pub fn bool(&self) -> bool {
         self.as_bool().unwrap_or(false)
     }
 
-    /// Gives the integer, if this is one in the range of `i64`.
+    /// Returns the integer, if this is one in the range of `i64`.
     pub fn as_i64(&self) -> Option<i64> {
         if let Self::Int(number) = self { Some(*number) } else { None }
     }
 
-    /// Gives the integer, `0` for anything else, as Go reads an absent one.
+    /// Returns the integer, or Go's zero value `0` for any other value.
     pub fn int(&self) -> i64 {
         self.as_i64().unwrap_or(0)
     }
 
-    /// Gives any number as `f64`.
+    /// Returns any number as `f64`.
     pub fn as_f64(&self) -> Option<f64> {
         match self {
             Self::Int(number) => Some(*number as f64),
@@ -152,12 +139,12 @@ impl Value {
         }
     }
 
-    /// Tells whether this is null, or an absent field.
+    /// Returns whether this is null, or an absent field.
     pub fn is_null(&self) -> bool {
         matches!(self, Self::Null)
     }
 
-    /// Tells whether this is null, an empty string, an empty list or an empty map.
+    /// Returns whether this is null, an empty string, an empty list or an empty map.
     pub fn is_empty(&self) -> bool {
         match self {
             Self::Null => true,
@@ -168,7 +155,8 @@ impl Value {
         }
     }
 
-    /// Tells whether both are the same node in memory, or equal scalars: a quick test that implies equality.
+    /// Returns whether both values are the same allocation or equal scalars. This is a fast check that
+    /// implies equality.
     pub fn same(&self, other: &Self) -> bool {
         match (self, other) {
             (Self::List(a), Self::List(b)) => Arc::ptr_eq(&a.0, &b.0),
@@ -231,7 +219,7 @@ impl Index<&str> for Value {
     }
 }
 
-/// Reads an item; one past the end is [`Value::Null`].
+/// Reads a list item. An index out of range returns [`Value::Null`].
 impl Index<usize> for Value {
     type Output = Value;
 

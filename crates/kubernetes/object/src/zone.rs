@@ -1,4 +1,4 @@
-//! Time zones by their names in the IANA database, which is built in: what a machine has installed does not matter.
+//! IANA time zones. The database is built in, so results do not depend on the host.
 
 use crate::Time;
 use jiff::Timestamp;
@@ -9,38 +9,36 @@ use jiff::{Span, ToSpan};
 pub(crate) const SECONDS_PER_DAY: i64 = 86_400;
 const EPOCH: Date = Date::constant(1970, 1, 1);
 
-/// A time zone.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Zone(TimeZone);
 
 impl Zone {
-    /// UTC.
     pub const UTC: Self = Self(TimeZone::UTC);
 
-    /// Finds a zone; `""` is UTC, as for Go's `time.LoadLocation`, and so is `Local` on the machines of a control plane. None
-    /// if there is no such zone.
+    /// Looks up a zone by name. `""` is UTC, as in Go's `time.LoadLocation`. `Local` is UTC too, as on
+    /// control plane nodes.
     pub fn named(name: &str) -> Option<Self> {
         if matches!(name, "" | "UTC" | "Local") {
             return Some(Self::UTC);
         }
-        // Go finds zones by the names of files, where capital letters count.
+        // Go looks zones up by file name, which is case-sensitive.
         let found = TimeZoneDatabase::bundled().get(name).ok();
         found.filter(|zone| zone.iana_name() == Some(name)).map(Self)
     }
 
-    /// Gives how many seconds the clocks of the zone are ahead of UTC at a moment.
+    /// Returns the zone's offset from UTC at a given time, in seconds.
     pub fn offset_seconds(&self, time: Time) -> i64 {
         let moment = Timestamp::from_second(time.unix_seconds());
         moment.map_or(0, |moment| i64::from(self.0.to_offset(moment).seconds()))
     }
 
-    /// Gives the day that a calendar in the zone shows at a moment, in days since 1970-01-01.
+    /// Returns the local date at a given time, in days since 1970-01-01.
     pub fn day_of(&self, time: Time) -> i64 {
         (time.unix_seconds() + self.offset_seconds(time)).div_euclid(SECONDS_PER_DAY)
     }
 
-    /// Gives the moments at which the clocks of the zone show a time of a day since 1970-01-01: one, or none when
-    /// they are put forward over it, or two when they are put back over it.
+    /// Returns the instants of a local time on a day since 1970-01-01. There is usually one. A daylight
+    /// saving transition can skip the time (none) or repeat it (two).
     pub fn moments_of(&self, day: i64, hour: i8, minute: i8) -> impl Iterator<Item = Time> {
         let shown = day * SECONDS_PER_DAY + i64::from(hour) * 3_600 + i64::from(minute) * 60;
         let span: Option<Span> = i32::try_from(day).ok().map(|day| day.days());
@@ -59,7 +57,7 @@ impl Zone {
         first.into_iter().chain(second).map(moment)
     }
 
-    /// Writes a moment as RFC 3339 with the zone's offset, to the second; `Z` stands for no offset.
+    /// Formats a time as RFC 3339 with the zone's offset (`Z` for zero), to the second.
     pub fn rfc3339(&self, time: Time) -> String {
         let offset = self.offset_seconds(time);
         if offset == 0 {

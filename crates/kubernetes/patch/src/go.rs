@@ -1,9 +1,9 @@
-//! Values as Go's `fmt` prints them, for messages that hold them.
+//! Formats values like Go's `fmt`, for error messages.
 
 use object::Value;
 use std::fmt::Write;
 
-/// Writes a text in quotes, as `%q` does.
+/// Quotes a string like `%q`.
 pub fn quoted(text: &str) -> String {
     let mut quoted = String::with_capacity(text.len() + 2);
     quoted.push('"');
@@ -31,12 +31,12 @@ pub fn quoted(text: &str) -> String {
     quoted
 }
 
-/// Writes a number as `%v` writes a float: with an exponent from a million on.
+/// Formats a float like `%v`: with an exponent from one million up.
 pub fn plain_number(number: f64) -> String {
     number_from(number, 1e6)
 }
 
-/// Writes a number as `%#v` writes a float: with an exponent from 10²¹ on.
+/// Formats a float like `%#v`: with an exponent from 10²¹ up.
 fn exact_number(number: f64) -> String {
     number_from(number, 1e21)
 }
@@ -52,7 +52,7 @@ fn number_from(number: f64, large: f64) -> String {
     format!("{digits}e{sign}{exponent:0>2}")
 }
 
-/// Names the type that a JSON value has in Go, as `%T` does.
+/// Returns the Go type of a JSON value, like `%T`.
 pub fn type_name(value: &Value) -> &'static str {
     match value {
         Value::Null => "<nil>",
@@ -64,7 +64,7 @@ pub fn type_name(value: &Value) -> &'static str {
     }
 }
 
-/// Writes a JSON value as `%v` does where whole numbers were read as such, which a strategic merge patch's are.
+/// Formats a JSON value like `%v`, with integers decoded as integers, as in a strategic merge patch.
 pub fn printed(value: &Value) -> String {
     match value {
         Value::Int(_) | Value::UInt(_) => value.to_string(),
@@ -77,7 +77,7 @@ pub fn printed(value: &Value) -> String {
     }
 }
 
-/// Writes a JSON value as `%v` does where all numbers were read as floats.
+/// Formats a JSON value like `%v`, with all numbers decoded as floats.
 pub fn plain(value: &Value) -> String {
     match value {
         Value::Null => "<nil>".to_owned(),
@@ -92,7 +92,7 @@ pub fn plain(value: &Value) -> String {
     }
 }
 
-/// Writes a JSON value as `%#v` does.
+/// Formats a JSON value like `%#v`.
 pub fn exact(value: &Value) -> String {
     match value {
         Value::Null => "interface {}(nil)".to_owned(),

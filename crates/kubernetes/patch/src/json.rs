@@ -1,28 +1,27 @@
 //! JSON patch (RFC 6902) as the API server applies it.
 //!
-//! Where the library behind the API server (github.com/evanphx/json-patch, fourth line) is laxer than the RFC, this
-//! is too: a negative index counts from the end, and `test` with `null` succeeds on an absent field.
+//! This is as lenient as the API server's library (github.com/evanphx/json-patch, v4): a negative index
+//! counts from the end, and `test` with `null` succeeds on an absent field.
 
 use object::Pointer;
 use object::{List, Value};
 use thiserror::Error;
 
-/// The most operations one patch may have, as in upstream `apiserver/pkg/endpoints/handlers/patch.go`.
+/// The maximum number of operations in a patch, as in upstream's `apiserver/pkg/endpoints/handlers/patch.go`.
 pub const MAX_OPERATIONS: usize = 10_000;
 
-/// The most bytes that the `copy` operations of one patch may copy, as the API server's default configuration.
+/// The maximum number of bytes that a patch's `copy` operations may copy. This is the API server's default.
 pub const MAX_COPIED_BYTES: usize = 3 * 1024 * 1024;
 
 /// Why a JSON patch was not applied.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum JsonPatchError {
-    /// The patch is no list of operations.
+    /// The patch is not a list of operations.
     #[error("patch is {0}, not a list of operations")]
     NoList(&'static str),
-    /// The patch has too many operations.
     #[error("patch has {0} operations, more than the {MAX_OPERATIONS} allowed")]
     TooManyOperations(usize),
-    /// The `copy` operations copy too much.
+    /// The `copy` operations exceed [`MAX_COPIED_BYTES`].
     #[error("copy operations exceed {MAX_COPIED_BYTES} bytes in all")]
     CopiesTooMuch,
     /// An operation lacks a member or has one of the wrong type.
@@ -33,45 +32,38 @@ pub enum JsonPatchError {
         /// The member: `op`, `path`, `from` or `value`.
         member: &'static str,
     },
-    /// A path is no JSON pointer.
+    /// A path is not a valid JSON pointer.
     #[error("operation {at}: path {path:?} does not start with '/'")]
     Pointer {
         /// The position of the operation in the patch.
         at: usize,
         path: String,
     },
-    /// The operation is none of the six.
+    /// `op` is not one of the six operations.
     #[error("operation {at}: unknown operation {op:?}")]
     UnknownOperation {
         /// The position of the operation in the patch.
         at: usize,
-        /// The operation asked for.
         op: String,
     },
-    /// The path leads nowhere, or to no possible place.
+    /// The path does not exist or is not a valid target.
     #[error("operation {at}: nothing to {op} at {path:?}")]
     NoSuchPath {
         /// The position of the operation in the patch.
         at: usize,
-        /// What was to be done there.
         op: &'static str,
-        /// The path.
         path: String,
     },
-    /// A `test` operation found something else.
+    /// A `test` operation found a different value.
     #[error("operation {at}: test at {path:?} failed")]
     TestFailed {
         /// The position of the operation in the patch.
         at: usize,
-        /// The path.
         path: String,
     },
 }
 
-/// Applies a JSON patch; the target itself is untouched, so a patch holds as a whole or not at all.
-///
-/// # Errors
-/// See [`JsonPatchError`]: the first operation that cannot be done ends the patch.
+/// Applies a JSON patch to a copy of `target`, and stops at the first operation that fails.
 pub fn json(target: &Value, patch: &Value) -> Result<Value, JsonPatchError> {
     let Some(operations) = patch.as_list() else { return Err(JsonPatchError::NoList(type_name(patch))) };
     if operations.len() > MAX_OPERATIONS {
@@ -191,7 +183,7 @@ impl Operation<'_> {
     }
 }
 
-/// Equality as RFC 6902 §4.6 wants it: numbers are equal when their values are.
+/// Equality per RFC 6902 §4.6: numbers are compared by value.
 fn alike(a: &Value, b: &Value) -> bool {
     match (a, b) {
         (Value::List(a), Value::List(b)) => {
@@ -205,7 +197,7 @@ fn alike(a: &Value, b: &Value) -> bool {
     }
 }
 
-/// Reads an index below `limit`; a negative one counts from the end, and leading zeros are refused.
+/// Parses an index below `limit`. A negative index counts from the end, and leading zeros are rejected.
 fn index(text: &str, limit: usize) -> Option<usize> {
     let digits = text.strip_prefix('-').unwrap_or(text);
     let plain = !digits.is_empty() && digits.bytes().all(|b| b.is_ascii_digit());
@@ -225,7 +217,7 @@ fn find<'a>(root: &'a Value, parts: &[String]) -> Option<&'a Value> {
     })
 }
 
-/// Finds a node to change. What is on the way is copied only once it is known to exist.
+/// Returns a mutable reference to a node. The path is copied only if the node exists.
 fn find_mut<'a>(root: &'a mut Value, parts: &[String]) -> Option<&'a mut Value> {
     find(root, parts)?;
     let mut node = root;

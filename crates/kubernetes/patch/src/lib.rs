@@ -1,8 +1,8 @@
-//! Patches of Kubernetes objects, as path-copying functions on [`object::Value`].
+//! The patch formats of the Kubernetes API, as copy-on-write functions on [`object::Value`].
 //!
-//! [`json`] is RFC 6902, [`merge`] is RFC 7386, and [`strategic`] is the merge that knows the types of the built-in
-//! kinds, all as the API server understands them. A patched tree shares with the original everything that the patch did
-//! not touch.
+//! [`json`] implements RFC 6902, [`merge`] RFC 7386, and [`strategic`] strategic merge patch, all with the
+//! API server's limits and error messages. [`apply`] implements server-side apply, which merges by schema and
+//! tracks field ownership.
 //!
 //! ```
 //! use object::value;
@@ -13,9 +13,11 @@
 //! assert!(patched["status"].same(&object["status"]));
 //! ```
 //!
-//! [`apply`] is server-side apply: it merges by the types of a schema and keeps account of who manages which fields.
+//! # Invariants
 //!
-//! This crate must never know who sends a patch or what is stored.
+//! - A patched tree shares every untouched subtree with the original.
+//! - A patch that fails changes nothing.
+//! - The crate has no knowledge of clients or storage.
 
 pub mod apply;
 pub mod go;

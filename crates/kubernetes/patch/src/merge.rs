@@ -2,10 +2,10 @@
 
 use object::{Map, Value};
 
-/// Applies a merge patch: maps are merged, `null` removes, and anything else replaces.
+/// Applies a merge patch: maps are merged, `null` removes a field, and any other value replaces it.
 ///
-/// A patch that is no map replaces the whole target, as the RFC says; whether the result is an object at all is for
-/// the caller to judge. A patch that changes nothing gives back the very same tree.
+/// As the RFC requires, a patch that is not a map replaces the whole target, so the caller must check that
+/// the result is an object. A no-op patch returns the same tree.
 pub fn merge(target: &Value, patch: &Value) -> Value {
     let Value::Map(changes) = patch else { return patch.clone() };
     let mut merged = match target {
@@ -19,7 +19,7 @@ pub fn merge(target: &Value, patch: &Value) -> Value {
         }
         let before = merged.get(key.as_str());
         let after = merge(before.unwrap_or(&Value::Null), change);
-        // An equal value is not written, so that what did not change stays shared.
+        // Equal values are not written, so that unchanged subtrees stay shared.
         if before.is_none_or(|before| *before != after) {
             merged.insert(key.as_str(), after);
         }

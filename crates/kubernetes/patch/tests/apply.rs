@@ -1,4 +1,4 @@
-//! Server-side apply: cases as text, and what holds for any objects.
+//! Server-side apply: text fixtures and property tests.
 
 use object::{Time, Value, json, value, yaml};
 use patch::apply::{ApplyError, Conflict, Reset, Type, Writer};
@@ -64,7 +64,7 @@ impl Object {
         self.held = new;
     }
 
-    /// Gives the object without its managed fields.
+    /// Returns the object without its managed fields.
     fn content(&self) -> Value {
         let mut content = self.held.clone();
         for field in ["managedFields", "uid"] {
@@ -133,7 +133,7 @@ fn some<T: std::fmt::Debug + Clone + 'static>(
     prop::collection::btree_map(prop::sample::select(keys), values, 0..4)
 }
 
-/// A part of a Pod: maps, lists by key and by two keys, sets, and what is replaced whole.
+/// Builds part of a Pod with maps, lists with one and two keys, sets and atomic values.
 fn config(
     containers: &'static [&'static str],
     words: &'static [&'static str],

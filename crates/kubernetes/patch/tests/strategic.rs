@@ -1,7 +1,8 @@
-//! Strategic merge patches beside what upstream's own code made of them.
+//! Compares strategic merge patches with upstream's results.
 //!
-//! `fixtures/strategic-1.36.3.jsonl` holds a case a line: kind, original and patch, and the result or the error of
-//! `k8s.io/apimachinery/pkg/util/strategicpatch` v0.36.3. The first cases were written by hand, the others drawn.
+//! `fixtures/strategic-1.36.3.jsonl` has one case per line: kind, original, patch, and the result or error of
+//! `k8s.io/apimachinery/pkg/util/strategicpatch` v0.36.3. The first cases are hand-written, and the others
+//! are randomly generated.
 
 use object::{Value, value};
 use schema::{KubernetesVersion, Schema};

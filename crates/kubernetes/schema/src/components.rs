@@ -1,6 +1,6 @@
-//! What components know: feature gates and metrics.
+//! The feature gates and metrics of each release.
 //!
-//! The form of `components.txt` is told in `xtask/src/codegen/components.rs`.
+//! `xtask/src/codegen/components.rs` documents the format of `components.txt`.
 
 use crate::table::lines;
 use crate::version::{KubernetesVersion, ReleaseSet};
@@ -8,16 +8,16 @@ use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 static TABLE: LazyLock<ComponentTable> = LazyLock::new(|| {
-    // The table is committed and tested, so it reads.
+    // A test checks that the committed table parses.
     read(include_str!("../tables/components.txt")).unwrap_or_default()
 });
 
-/// How a feature gate stands in one release.
+/// The state of a feature gate in one release.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct GateState {
-    /// Whether it is on unless somebody sets it.
+    /// Whether the gate is enabled by default.
     pub on: bool,
-    /// Whether a component that is told otherwise does not start.
+    /// Whether the gate is locked to its default. A component that overrides it fails to start.
     pub locked: bool,
 }
 
@@ -27,19 +27,19 @@ struct ComponentTable {
     metrics: BTreeMap<&'static str, ReleaseSet>,
 }
 
-/// Gives how a feature gate stands in a release; nothing if the release has none of that name, and a component that is told of
-/// it does not start.
+/// Returns the state of a feature gate, or `None` if the release has no such gate. A component fails to start
+/// with an unknown gate.
 pub fn feature_gate(name: &str, version: KubernetesVersion) -> Option<GateState> {
     let states = TABLE.gates.get(name)?;
     states.iter().find(|(_, releases)| releases.contains(version)).map(|(state, _)| *state)
 }
 
-/// Tells whether one of the releases has a feature gate: one that none has may be a vendor's.
+/// Returns whether any release has this feature gate. An unknown gate may be vendor-specific.
 pub fn is_feature_gate(name: &str) -> bool {
     TABLE.gates.contains_key(name)
 }
 
-/// Gives the metrics that the first of two releases exports and the second does not.
+/// Returns the metrics that `from` exports and `to` does not.
 pub fn metrics_gone(from: KubernetesVersion, to: KubernetesVersion) -> impl Iterator<Item = &'static str> {
     let is_gone = move |releases: &ReleaseSet| releases.contains(from) && !releases.contains(to);
     TABLE.metrics.iter().filter(move |(_, releases)| is_gone(releases)).map(|(name, _)| *name)

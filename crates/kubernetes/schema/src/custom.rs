@@ -1,7 +1,7 @@
-//! The types of custom resources, from the schemas of their definitions.
+//! Types of custom resources, built from CRD schemas.
 //!
-//! They have the same form as those of built-in kinds, so that whoever merges, applies or prints objects need not
-//! know the difference.
+//! They have the same representation as built-in types, so code that merges, applies or prints objects
+//! handles both alike.
 
 use crate::types::{
     Field, FieldData, Form, GoField, ListType, ObjectData, PatchStrategy, Scalar, Shape, TypeGraph, TypeRef,
@@ -9,7 +9,7 @@ use crate::types::{
 use object::{Key, Text, Value};
 use std::cmp::Reverse;
 
-/// The deepest schema that is read; what lies below is any value.
+/// The maximum schema depth. Deeper values are untyped.
 const DEPTH_MAX: usize = 64;
 
 /// The type of a custom resource's objects.
@@ -20,8 +20,7 @@ pub struct CustomType {
 }
 
 impl CustomType {
-    /// Reads the schema of a version (`openAPIV3Schema`). Metadata is that of built-in kinds, of which `metadata` is
-    /// the type.
+    /// Builds the type from a version's `openAPIV3Schema`. `metadata` is the built-in `ObjectMeta` type.
     pub fn read(kind: &str, schema: &Value, metadata: Option<TypeRef<'_>>) -> Self {
         let mut maker = Maker::default();
         let own = metadata.map_or(Shape::Scalar(Scalar::Raw), |metadata| maker.copy(metadata));
@@ -29,7 +28,6 @@ impl CustomType {
         Self { graph: TypeGraph { objects: maker.objects, ..TypeGraph::default() }, root }
     }
 
-    /// Gives the type.
     pub fn ty(&self) -> TypeRef<'_> {
         TypeRef::new(&self.graph, &self.root)
     }
@@ -38,12 +36,12 @@ impl CustomType {
 #[derive(Default)]
 struct Maker {
     objects: Vec<ObjectData>,
-    /// Names of copied types, in the order of their copies.
+    /// The names of copied built-in types, with the indexes of their copies.
     copied: Vec<(Text, usize)>,
 }
 
 impl Maker {
-    /// Copies a built-in type with all that it refers to.
+    /// Copies a built-in type and all types that it references.
     fn copy(&mut self, ty: TypeRef<'_>) -> Shape {
         match ty.form() {
             Form::Scalar(scalar) => Shape::Scalar(scalar),
@@ -87,7 +85,8 @@ impl Maker {
         }
     }
 
-    /// Makes an object type; `metadata` is given for whole objects, which have the fields of all objects.
+    /// Builds an object type. `metadata` is set for full resources, which also get the standard top-level
+    /// fields.
     fn object(&mut self, schema: &Value, name: &str, metadata: Option<Shape>, depth: usize) -> Shape {
         let required = schema["required"].items();
         let mut fields: Vec<FieldData> = Vec::new();
@@ -170,7 +169,8 @@ fn plain(name: &str, shape: Shape) -> FieldData {
     }
 }
 
-/// Ranks a version of an API: stable ones above beta above alpha, newer above older, all of these above other names.
+/// Ranks an API version: stable above beta above alpha, newer above older, and all of these above other
+/// names.
 ///
 /// Upstream: `CompareKubeAwareVersionStrings` in `k8s.io/apimachinery/pkg/version/helpers.go`.
 pub fn version_rank(version: &str) -> (u8, u64, u64, Reverse<&str>) {

@@ -1,5 +1,6 @@
-//! Reading `descriptions.txt`, whose form is told in `xtask/src/codegen/descriptions.rs`: what is said of types in the
-//! API's published documents.
+//! Parses `descriptions.txt`, the type and parameter descriptions of the published OpenAPI documents.
+//!
+//! `xtask/src/codegen/descriptions.rs` documents the format.
 
 use object::{Text, Value, json};
 
@@ -7,73 +8,69 @@ use crate::resource::split_api_version;
 use crate::table::lines;
 use crate::version::{KubernetesVersion, ReleaseSet};
 
-/// What a release says of its types and of the parameters of requests. Only documents need it.
+/// A release's descriptions of types and request parameters. Only the OpenAPI documents need them.
 #[derive(Debug, Default)]
 pub struct Descriptions {
-    /// By name.
+    /// Sorted by name.
     types: Vec<TypeDescription>,
-    /// In the order of the table: by use, place and name.
+    /// In table order: by use, location and name.
     parameters: Vec<Parameter>,
     /// Group and version.
     group_versions: Vec<[Text; 2]>,
 }
 
-/// What is said of one type.
 #[derive(Debug, Default)]
 pub struct TypeDescription {
     /// The type's name, as [`crate::TypeRef::name`] gives it.
     pub name: Text,
-    /// What it is, empty if upstream does not say.
+    /// The description, or empty if upstream has none.
     pub text: Text,
-    /// The required fields in upstream's order, empty if that is the order of their names.
+    /// The required fields in upstream's order, or empty if that order is alphabetical.
     pub required: Vec<Text>,
     /// The type's `x-kubernetes-unions`, null without any.
     pub unions: Value,
-    /// By name; fields of which nothing is said are missing.
+    /// Sorted by name. Fields without any information are omitted.
     fields: Vec<FieldDescription>,
 }
 
-/// What is said of one field.
 #[derive(Debug, Default)]
 pub struct FieldDescription {
-    /// The field's name.
     pub name: Text,
-    /// What it is, empty if upstream does not say.
+    /// The description, or empty if upstream has none.
     pub text: Text,
     /// Whether it is a struct that is never absent, so that its default is `{}`.
     pub defaults_to_empty: bool,
-    /// Whether it is declared an atomic list, which it would be anyhow.
+    /// Whether it is explicitly declared an atomic list, which is the default.
     pub declared_atomic: bool,
-    /// Whether it is declared a granular map, which it would be anyhow.
+    /// Whether it is explicitly declared a granular map, which is the default.
     pub declared_granular: bool,
-    /// The name of its type, if that is one whose values are kept as they are.
+    /// The name of its type, if values of that type are stored verbatim.
     pub kept_as: Option<Text>,
 }
 
-/// A parameter of requests.
+/// A request parameter.
 #[derive(Debug)]
 pub struct Parameter {
-    /// What it belongs to: `*`, `patch`, `log`, or the kind of a connection's options.
+    /// Where the parameter is used: `*`, `patch`, `log`, or the kind of a connect request's options.
     pub use_of: Text,
     /// Whether it is a part of the path rather than of the query.
     pub in_path: bool,
-    /// Its name.
     pub name: Text,
     /// Its type as OpenAPI names it: `string`, `integer` or `boolean`.
     pub type_name: Text,
-    /// What it does.
+    /// The description.
     pub text: Text,
 }
 
 impl Descriptions {
-    /// Finds what is said of a type by the type's short name.
+    /// Looks up a type's description by its short name.
     pub fn of_type(&self, name: &str) -> Option<&TypeDescription> {
         let found = self.types.binary_search_by(|known| (*known.name).cmp(name)).ok()?;
         Some(&self.types[found])
     }
 
-    /// Lists every group-version (group, version) that the release's programs know, also those no longer served: each
-    /// has kinds such as `DeleteOptions`.
+    /// Lists every group and version that the release's binaries register, including those no longer served.
+    /// Each has kinds such as `DeleteOptions`.
     pub fn group_versions(&self) -> impl Iterator<Item = [&str; 2]> {
         self.group_versions.iter().map(|[group, version]| [&**group, &**version])
     }
@@ -85,17 +82,13 @@ impl Descriptions {
 }
 
 impl TypeDescription {
-    /// Finds what is said of a field.
     pub fn field(&self, name: &str) -> Option<&FieldDescription> {
         let found = self.fields.binary_search_by(|known| (*known.name).cmp(name)).ok()?;
         Some(&self.fields[found])
     }
 }
 
-/// Reads what one release says.
-///
-/// # Errors
-/// Names the line that could not be read.
+/// Parses the descriptions of one release.
 pub(crate) fn read_descriptions(text: &str, version: KubernetesVersion) -> Result<Descriptions, String> {
     let mut read = Descriptions::default();
     let mut shared: Vec<Text> = Vec::new();
@@ -123,7 +116,7 @@ pub(crate) fn read_descriptions(text: &str, version: KubernetesVersion) -> Resul
     Ok(read)
 }
 
-/// Reads `RELEASES NAME …` and tells whether the release has the type.
+/// Reads `RELEASES NAME …` and returns whether the release has the type.
 fn read_type(
     rest: &str,
     version: KubernetesVersion,
@@ -148,7 +141,7 @@ fn read_type(
     Some(true)
 }
 
-/// Reads `[@RELEASES] NAME MARK… [DESCRIPTION]` unless the release has the field otherwise.
+/// Reads `[@RELEASES] NAME MARK… [DESCRIPTION]`, unless the line is for other releases.
 fn read_field(
     line: &str,
     version: KubernetesVersion,

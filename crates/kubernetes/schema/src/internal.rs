@@ -1,6 +1,6 @@
-//! Upstream's internal types, in whose form the API server's messages show whole structs.
+//! Upstream's internal Go types. The API server uses them when it prints whole structs in messages.
 //!
-//! The form of `internal.txt` is told in `xtask/src/codegen/internal.rs`.
+//! `xtask/src/codegen/internal.rs` documents the format of `internal.txt`.
 
 use crate::table::lines;
 use object::Text;
@@ -8,43 +8,37 @@ use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 static STRUCTS: LazyLock<BTreeMap<Text, Vec<InternalField>>> = LazyLock::new(|| {
-    // The table is committed and tested, so it reads.
+    // A test checks that the committed table parses.
     read(include_str!("../tables/internal.txt")).unwrap_or_default()
 });
 
 /// A field of a Go struct.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct InternalField {
-    /// The field's name in Go; `-` for a struct whose fields stand among those of this one.
+    /// The field's Go name, or `-` for an embedded struct.
     pub name: Text,
-    /// What it holds.
     pub shape: InternalShape,
 }
 
-/// What a Go field holds.
+/// The type of a Go field.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum InternalShape {
-    /// Something or nothing.
     Pointer(Box<InternalShape>),
     /// A slice.
     List(Box<InternalShape>),
-    /// A map with texts as keys.
+    /// A map with string keys.
     Map(Box<InternalShape>),
-    /// A text.
     Text,
-    /// A number.
     Number,
-    /// True or false.
     Bool,
-    /// The amount of a resource.
     Quantity,
-    /// What is written the same everywhere.
+    /// A value that has the same internal and external representation.
     Any,
     /// A struct, by its name.
     Struct(Text),
 }
 
-/// Gives the fields of one of upstream's internal structs, such as `core.PodSpec`, in their order.
+/// Returns the fields of one of upstream's internal structs, such as `core.PodSpec`, in their order.
 pub fn internal_struct(name: &str) -> Option<&'static [InternalField]> {
     STRUCTS.get(name).map(Vec::as_slice)
 }
@@ -106,7 +100,7 @@ mod tests {
                     shapes.push(inner);
                 }
                 InternalShape::Struct(name) => {
-                    // Whole kinds are left out; only StatefulSets hold another one.
+                    // Top-level kinds are not in the table. Only StatefulSet embeds one.
                     let is_left_out = name.starts_with("meta.") || **name == *"core.PersistentVolumeClaim";
                     assert!(structs.contains_key(name) || is_left_out, "{name}");
                 }

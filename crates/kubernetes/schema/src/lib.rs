@@ -1,7 +1,9 @@
-//! What each Kubernetes release serves: resources, and the rules by which their objects are merged and defaulted.
+//! The API of each supported Kubernetes release: resources, field types, and merge and defaulting rules.
 //!
-//! The tables in `tables/` are made by `cargo xtask codegen` from the Go module `k8s.io/kubernetes` and are read at
-//! first use; the Kubernetes version is a run-time value, because upgrades mix releases.
+//! Start with [`Schema::for_version`]. A [`KubernetesVersion`] is a supported release, and a
+//! [`ClusterVersion`] is the release that a cluster runs, supported or not. `cargo xtask codegen` generates
+//! the tables in `tables/` from the Go module `k8s.io/kubernetes`. They are committed, and parsed on first
+//! use.
 //!
 //! ```
 //! use schema::{KubernetesVersion, Schema};
@@ -18,7 +20,13 @@
 //! assert_eq!(spec.field("tolerations").expect("specs have them").list_type(), schema::ListType::Atomic);
 //! ```
 //!
-//! This crate must never know how requests are answered or objects are stored.
+//! # Invariants
+//!
+//! - The Kubernetes version is a run-time value. Nothing is compiled for a single release, because an upgrade
+//!   mixes releases in one cluster.
+//! - A committed table is unmodified generator output. It carries a digest, which `cargo xtask tidy` checks
+//!   without Go.
+//! - The crate contains data only. Request handling and storage belong to `apiserver`.
 
 mod components;
 mod custom;

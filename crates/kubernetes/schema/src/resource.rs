@@ -2,32 +2,27 @@
 
 use object::{GroupResource, GroupVersionKind, GroupVersionResource, Text};
 
-/// A resource of the API: its names, scope, verbs and sub-resources, built in or from a definition.
+/// A built-in or custom API resource: its names, scope, verbs and subresources.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Resource {
     /// The API group, empty for the core group.
     pub group: Text,
-    /// The version within the group.
     pub version: Text,
-    /// The kind of its objects.
     pub kind: Text,
-    /// The name in paths.
+    /// The name in request paths.
     pub plural: Text,
-    /// The name of one object.
     pub singular: Text,
-    /// The abbreviations that `kubectl` takes.
+    /// The short names that `kubectl` accepts.
     pub short_names: Vec<Text>,
-    /// The groups of resources, such as `all`, that `kubectl` takes.
+    /// The categories that `kubectl` accepts, such as `all`.
     pub categories: Vec<Text>,
-    /// Whether its objects lie in namespaces.
     pub namespaced: bool,
-    /// What may be done with it.
     pub verbs: Verbs,
-    /// Its sub-resources, by name.
+    /// Sorted by name.
     pub subresources: Vec<Subresource>,
 }
 
-/// A sub-resource, such as `status`, `scale` or `eviction`.
+/// A subresource, such as `status`, `scale` or `eviction`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Subresource {
     /// The last part of the path.
@@ -38,38 +33,34 @@ pub struct Subresource {
     pub version: Text,
     /// The kind of its body.
     pub kind: Text,
-    /// What may be done with it.
     pub verbs: Verbs,
 }
 
 impl Resource {
-    /// Gives the group and version as `apiVersion` holds them: `v1`, `apps/v1`.
+    /// Returns the `apiVersion`, such as `v1` or `apps/v1`.
     pub fn api_version(&self) -> String {
         api_version(&self.group, &self.version)
     }
 
-    /// Gives the full name of its kind.
     pub fn group_version_kind(&self) -> GroupVersionKind {
         GroupVersionKind { group: self.group.clone(), version: self.version.clone(), kind: self.kind.clone() }
     }
 
-    /// Gives its full name.
     pub fn group_version_resource(&self) -> GroupVersionResource {
         let (group, version) = (self.group.clone(), self.version.clone());
         GroupVersionResource { group, version, resource: self.plural.clone() }
     }
 
-    /// Gives its name whatever the version, as messages hold it.
+    /// Returns the name without the version, as used in messages.
     pub fn group_resource(&self) -> GroupResource {
         GroupResource { group: self.group.clone(), resource: self.plural.clone() }
     }
 
-    /// Finds a sub-resource by its name.
     pub fn subresource(&self, name: &str) -> Option<&Subresource> {
         self.subresources.iter().find(|sub| &*sub.name == name)
     }
 
-    /// Tells whether a name is the plural, the singular or a short name, or the kind in any case of letters.
+    /// Returns whether `name` is the plural, the singular, a short name, or the kind (case-insensitive).
     pub fn is_called(&self, name: &str) -> bool {
         *self.plural == *name
             || *self.singular == *name
@@ -79,13 +70,13 @@ impl Resource {
 }
 
 impl Subresource {
-    /// Gives its body's group and version as `apiVersion` holds them.
+    /// Returns the `apiVersion` of its body.
     pub fn api_version(&self) -> String {
         api_version(&self.group, &self.version)
     }
 }
 
-/// Joins a group and a version as `apiVersion` holds them.
+/// Joins a group and a version into an `apiVersion`.
 pub fn api_version(group: &str, version: &str) -> String {
     if group.is_empty() { version.to_owned() } else { format!("{group}/{version}") }
 }
@@ -95,7 +86,7 @@ pub fn split_api_version(api_version: &str) -> (&str, &str) {
     api_version.split_once('/').unwrap_or(("", api_version))
 }
 
-/// Something that may be done with a resource, in discovery's order.
+/// An API verb, in discovery order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[expect(missing_docs, reason = "each verb is its own name")]
 pub enum Verb {
@@ -122,7 +113,7 @@ impl Verb {
         Self::Watch,
     ];
 
-    /// Gives the verb as discovery writes it.
+    /// Returns the verb as discovery writes it.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Create => "create",
@@ -142,10 +133,9 @@ impl Verb {
 pub struct Verbs(u8);
 
 impl Verbs {
-    /// All eight verbs, what most resources have.
+    /// All eight verbs, which most resources support.
     pub const ALL: Self = Self(u8::MAX);
 
-    /// Tells whether the verb is in the set.
     pub fn contains(self, verb: Verb) -> bool {
         self.0 & (1 << verb as u8) != 0
     }

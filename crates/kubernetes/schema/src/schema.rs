@@ -16,7 +16,7 @@ const RESOURCES: &str = include_str!("../tables/resources.txt");
 const TYPES: &str = include_str!("../tables/types.txt");
 const DESCRIPTIONS: &str = include_str!("../tables/descriptions.txt");
 
-/// What one Kubernetes release serves. Immutable, and the same for the whole process.
+/// The API of one Kubernetes release. It is immutable and shared by the whole process.
 #[derive(Debug)]
 pub struct Schema {
     version: KubernetesVersion,
@@ -27,9 +27,9 @@ pub struct Schema {
     by_plural: Vec<usize>,
     /// Indexes into `resources`, by group, version and kind.
     by_kind: Vec<usize>,
-    /// Read at first use: who only asks for resources does not pay for it.
+    /// Parsed on first use, so that resource lookups do not pay for it.
     types: OnceLock<TypeGraph>,
-    /// As `types`.
+    /// Parsed on first use.
     descriptions: OnceLock<Descriptions>,
 }
 
@@ -46,7 +46,7 @@ static SCHEMAS: [LazyLock<Schema>; KubernetesVersion::SUPPORTED.len()] = [
 ];
 
 impl Schema {
-    /// Gives a release's schema, read from the tables at its first use.
+    /// Returns a release's schema, read from the tables at its first use.
     pub fn for_version(version: KubernetesVersion) -> &'static Self {
         &SCHEMAS[version.index()]
     }
@@ -75,12 +75,11 @@ impl Schema {
         }
     }
 
-    /// Gives the release.
     pub fn version(&self) -> KubernetesVersion {
         self.version
     }
 
-    /// Gives the patch release that the tables were made from: `v1.36.3`.
+    /// Returns the patch release from which the tables were generated, such as `v1.36.3`.
     pub fn patch_version(&self) -> &'static str {
         let minor = format!("# module v{}.", self.version);
         let line = RESOURCES.lines().find(|line| line.starts_with(&minor));
@@ -108,8 +107,7 @@ impl Schema {
         self.resource(&name.group, &name.version, &name.resource)
     }
 
-    /// Finds the resource whose objects are of a kind; kinds that only sub-resources have, such as `Scale`, and
-    /// lists have none.
+    /// Finds the resource for a kind. List kinds and subresource kinds such as `Scale` have none.
     pub fn resource_for_kind(&self, group: &str, version: &str, kind: &str) -> Option<&Resource> {
         self.search(&self.by_kind, kind_key, [group, version, kind])
     }
@@ -124,10 +122,11 @@ impl Schema {
         order.binary_search_by(compare).ok().map(|found| &self.resources[order[found]])
     }
 
-    /// Finds a resource as `kubectl` does, by plural, singular, short name or kind, optionally followed by `.GROUP`
-    /// or `.VERSION.GROUP`: `po`, `Deployment`, `events.events.k8s.io`, `deployments.v1.apps`.
+    /// Finds a resource like `kubectl`: by plural, singular, short name or kind, optionally followed by
+    /// `.GROUP` or `.VERSION.GROUP`. Examples: `po`, `Deployment`, `events.events.k8s.io`,
+    /// `deployments.v1.apps`.
     ///
-    /// Group-versions that are off by default are found only where nothing that is on is called so.
+    /// Group-versions that are disabled by default are used only if no enabled one matches.
     pub fn find(&self, name: &str) -> Option<&Resource> {
         let (word, qualifier) = name.split_once('.').map_or((name, None), |(word, rest)| (word, Some(rest)));
         let fits = |resource: &&Resource| {
@@ -142,18 +141,18 @@ impl Schema {
         self.resources_by_default().find(fits).or_else(|| self.resources.iter().find(fits))
     }
 
-    /// Gives the type of a kind, also of lists (`PodList`), of bodies of sub-resources (`Scale`) and of the options
-    /// and events that every group-version has (`DeleteOptions`, `WatchEvent`).
+    /// Returns the type of a kind. This includes lists (`PodList`), subresource bodies (`Scale`) and the
+    /// kinds that every group-version has (`DeleteOptions`, `WatchEvent`).
     pub fn type_for_kind(&self, group: &str, version: &str, kind: &str) -> Option<TypeRef<'_>> {
         self.types().kind([group, version, kind])
     }
 
-    /// Gives the type of a kind by the kind's full name.
+    /// Returns the type of a kind by the kind's full name.
     pub fn type_of(&self, kind: &GroupVersionKind) -> Option<TypeRef<'_>> {
         self.type_for_kind(&kind.group, &kind.version, &kind.kind)
     }
 
-    /// Gives a type by its name without what precedes its group, such as `core.v1.PodSpec` or `meta.v1.ObjectMeta`.
+    /// Returns a type by its short name, such as `core.v1.PodSpec` or `meta.v1.ObjectMeta`.
     pub fn type_named(&self, name: &str) -> Option<TypeRef<'_>> {
         self.types().named(name)
     }
@@ -162,7 +161,7 @@ impl Schema {
         self.types.get_or_init(|| committed(type_table::read_types(TYPES, self.version)))
     }
 
-    /// Gives what the release's published documents say of its types and parameters, read at the first call.
+    /// Returns the release's OpenAPI descriptions, which are parsed on first use.
     pub fn descriptions(&self) -> &Descriptions {
         self.descriptions
             .get_or_init(|| committed(descriptions::read_descriptions(DESCRIPTIONS, self.version)))
@@ -174,23 +173,23 @@ impl Schema {
         self.served.iter().map(|gv| (&*gv.group, &*gv.version, gv.by_default))
     }
 
-    /// Tells whether the release serves a group-version unless told otherwise.
+    /// Returns whether the release serves a group-version by default.
     ///
-    /// Read from `DefaultAPIResourceConfigSource` in upstream's `pkg/controlplane/instance.go`: stable versions are
-    /// on, since 1.24 (KEP-3136) new beta versions are off, alpha versions always were. No resource of a stable
-    /// version of these releases hangs on a feature gate that is off by default.
+    /// Source: `DefaultAPIResourceConfigSource` in upstream's `pkg/controlplane/instance.go`. Stable versions
+    /// are enabled, alpha versions are disabled, and new beta versions are disabled since 1.24 (KEP-3136). In
+    /// these releases, no stable resource depends on a feature gate that is disabled by default.
     pub fn served_by_default(&self, group: &str, version: &str) -> bool {
         self.group_versions().any(|listed| listed == (group, version, true))
     }
 
-    /// Gives the version of a group that clients prefer: the first that is on by default; none when the whole group
-    /// is off or unknown.
+    /// Returns a group's preferred version, which is the first one enabled by default. Returns `None` if the
+    /// group is disabled or unknown.
     pub fn preferred_version(&self, group: &str) -> Option<&str> {
         self.group_versions().find(|(named, _, on)| *named == group && *on).map(|(_, version, _)| version)
     }
 }
 
-/// Unwraps what was read from a committed table, which only a broken build could have spoilt.
+/// Unwraps a parsed table. The tables are compiled in, so an error means that the build is broken.
 fn committed<T>(read: Result<T, String>) -> T {
     read.unwrap_or_else(|fault| panic!("a committed table is broken: {fault}"))
 }
@@ -203,33 +202,33 @@ fn kind_key(resource: &Resource) -> [&str; 3] {
     [&resource.group, &resource.version, &resource.kind]
 }
 
-/// In which of the known releases a kind exists and is served.
+/// The supported releases in which a kind exists and is served.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Lifecycle {
-    /// The releases that know the kind, oldest first, be its group-version on by default or off; never empty.
+    /// The releases that have the kind, enabled by default or not, oldest first. Never empty.
     pub known: Vec<KubernetesVersion>,
-    /// Those of them that serve it by default.
+    /// The releases that serve the kind by default.
     pub by_default: Vec<KubernetesVersion>,
 }
 
 impl Lifecycle {
-    /// Gives the first known release; the oldest of the tables may not be the first of all.
+    /// Returns the first supported release with the kind. Older, unsupported releases may have it too.
     pub fn first(&self) -> KubernetesVersion {
         self.known[0]
     }
 
-    /// Gives the last known release; the newest of the tables says nothing of later ones.
+    /// Returns the last supported release with the kind. Newer, unsupported releases may have it too.
     pub fn last(&self) -> KubernetesVersion {
         self.known[self.known.len() - 1]
     }
 
-    /// Gives the release in which the kind is gone, unless the newest still has it.
+    /// Returns the release that removed the kind, or `None` if the newest release still has it.
     pub fn removed_in(&self) -> Option<KubernetesVersion> {
         self.last().next()
     }
 }
 
-/// Gives the life of a kind within the known releases, or nothing if none of them has a resource of that kind.
+/// Returns a kind's lifecycle, or `None` if no supported release has a resource of that kind.
 pub fn lifecycle(group: &str, version: &str, kind: &str) -> Option<Lifecycle> {
     let having = |default_only: bool| {
         let has = |release: &KubernetesVersion| {

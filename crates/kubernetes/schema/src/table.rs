@@ -1,4 +1,4 @@
-//! Reading the committed tables: lines of fields parted by spaces, comments after `#`.
+//! Parses the committed tables: lines of space-separated fields, and comment lines that start with `#`.
 
 use object::Text;
 
@@ -13,7 +13,7 @@ pub(crate) struct Served {
     pub(crate) by_default: bool,
 }
 
-/// What `resources.txt` says of one release.
+/// The content of `resources.txt` for one release.
 #[derive(Debug, Default)]
 pub(crate) struct ResourceTable {
     /// The group-versions in the order of `/apis`.
@@ -22,15 +22,12 @@ pub(crate) struct ResourceTable {
     pub(crate) resources: Vec<Resource>,
 }
 
-/// Gives the lines that hold something, with their numbers from 1.
+/// Returns the non-comment lines with their 1-based numbers.
 pub(crate) fn lines(text: &str) -> impl Iterator<Item = (usize, &str)> {
     text.lines().enumerate().map(|(index, line)| (index + 1, line)).filter(|(_, line)| !line.starts_with('#'))
 }
 
 /// Reads the rows of one release.
-///
-/// # Errors
-/// Names the line that could not be read.
 pub(crate) fn read_resources(text: &str, version: KubernetesVersion) -> Result<ResourceTable, String> {
     let mut table = ResourceTable::default();
     let mut current = false;

@@ -1,4 +1,4 @@
-//! Reading `types.txt`; its form is told in `xtask/src/codegen/types.rs`.
+//! Parses `types.txt`. `xtask/src/codegen/types.rs` documents the format.
 
 use object::{Key, Text, Value, json};
 
@@ -8,9 +8,6 @@ use crate::types::{FieldData, GoField, ListType, ObjectData, PatchStrategy, Scal
 use crate::version::{KubernetesVersion, ReleaseSet};
 
 /// Reads the types of one release.
-///
-/// # Errors
-/// Names the line that could not be read.
 pub(crate) fn read_types(text: &str, version: KubernetesVersion) -> Result<TypeGraph, String> {
     let fault = |number: usize, line: &str| format!("types.txt:{number}: {line}");
     let mut graph = TypeGraph::default();
@@ -23,7 +20,7 @@ pub(crate) fn read_types(text: &str, version: KubernetesVersion) -> Result<TypeG
             body.push((number, field));
         }
     }
-    // Fields name types that come later, so they are read when every type's place is known.
+    // Fields can refer to later types, so they are parsed after every type has its index.
     for (index, (_, body)) in bodies.iter().filter(|(here, _)| *here).enumerate() {
         let mut fields = Vec::with_capacity(body.len());
         for (number, line) in body {
@@ -44,7 +41,7 @@ pub(crate) fn read_types(text: &str, version: KubernetesVersion) -> Result<TypeG
     Ok(graph)
 }
 
-/// Reads `RELEASES NAME [atomic] [gvk=…]`; adds the type if the release has it and tells whether it does.
+/// Reads `RELEASES NAME [atomic] [gvk=…]`; adds the type if the release has it and returns whether it does.
 fn read_head(head: &str, version: KubernetesVersion, graph: &mut TypeGraph) -> Option<bool> {
     let mut words = head.split(' ');
     if !ReleaseSet::parse(words.next()?)?.contains(version) {

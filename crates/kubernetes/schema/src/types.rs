@@ -10,43 +10,38 @@ pub struct TypeRef<'a> {
     shape: &'a Shape,
 }
 
-/// What a type is made of.
+/// The structure of a type.
 #[derive(Clone, Copy, Debug)]
 pub enum Form<'a> {
-    /// A single value.
     Scalar(Scalar),
     /// An object with known fields.
     Object,
     /// A list of items of one type.
     List(TypeRef<'a>),
-    /// A map from text to values of one type.
+    /// A map from strings to values of one type.
     Map(TypeRef<'a>),
 }
 
-/// A value that is not taken apart further.
+/// A leaf type.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Scalar {
-    /// Text.
     String,
-    /// A whole number of 32 bits.
     Int32,
-    /// A whole number of 64 bits.
     Int64,
-    /// A number.
+    /// A floating-point number.
     Double,
-    /// True or false.
     Boolean,
-    /// Bytes, as base64 text.
+    /// Bytes, as a base64 string.
     Byte,
-    /// An amount such as `500m` or `1Gi`, as text or number.
+    /// A quantity such as `500m` or `1Gi`, as a string or a number.
     Quantity,
-    /// A whole number, or text such as `25%`.
+    /// An integer, or a string such as `25%`.
     IntOrString,
-    /// A moment to the second, as RFC 3339 text.
+    /// An RFC 3339 time with second precision.
     Time,
-    /// A moment to the microsecond, as RFC 3339 text.
+    /// An RFC 3339 time with microsecond precision.
     MicroTime,
-    /// An object whose fields are not known here and are kept as they are, such as an embedded one.
+    /// An object whose fields are unknown and preserved, such as an embedded object.
     Raw,
     /// Any JSON value.
     Any,
@@ -74,18 +69,18 @@ impl Scalar {
 /// How a list is merged when several managers own parts of it (`x-kubernetes-list-type`).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum ListType {
-    /// It is replaced whole. What upstream does not declare is so too.
+    /// The list is replaced as a whole. This is the default.
     #[default]
     Atomic,
-    /// Its items are scalars, each at most once.
+    /// The items are unique scalars.
     Set,
-    /// Its items are objects, told apart by the fields of [`TypeRef::map_keys`].
+    /// Its items are objects, identified by the fields of [`TypeRef::map_keys`].
     Map,
 }
 
 /// How strategic merge patch treats a field (`x-kubernetes-patch-strategy`).
 ///
-/// Without any, objects are merged and lists are replaced.
+/// By default, objects are merged and lists are replaced.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct PatchStrategy {
     /// A list is merged: by [`Field::merge_key`] if its items are objects, as a set otherwise.
@@ -108,7 +103,6 @@ impl<'a> TypeRef<'a> {
         Self { graph, shape }
     }
 
-    /// Tells what the type is made of.
     pub fn form(self) -> Form<'a> {
         match self.shape {
             Shape::Scalar(scalar) => Form::Scalar(*scalar),
@@ -134,12 +128,13 @@ impl<'a> TypeRef<'a> {
         self.graph.named(name)
     }
 
-    /// Gives an object type's name without what precedes its group, such as `core.v1.PodSpec` or `meta.v1.ObjectMeta`.
+    /// Returns an object type's short name, such as `core.v1.PodSpec` or `meta.v1.ObjectMeta`.
     pub fn name(self) -> Option<&'a str> {
         self.object().map(|object| &*object.name)
     }
 
-    /// Gives what Go writes for a value of which nothing is set: an object has the fields that are always written.
+    /// Returns the JSON of the type's Go zero value. For an object, it contains the fields that are never
+    /// omitted.
     pub fn zero(self) -> Value {
         match self.form() {
             Form::Object => {
@@ -157,7 +152,8 @@ impl<'a> TypeRef<'a> {
         }
     }
 
-    /// Gives the type as Go's messages name it, as far as the shape tells: a text of a type of its own is a `string`.
+    /// Returns the Go type name for messages, derived from the shape. A named string type appears as
+    /// `string`.
     pub fn go_type(self) -> Cow<'a, str> {
         let name = match self.form() {
             Form::List(items) => return Cow::Owned(format!("[]{}", items.go_type())),
@@ -171,14 +167,14 @@ impl<'a> TypeRef<'a> {
         Cow::Borrowed(name)
     }
 
-    /// Lists the kinds (group, version, kind) whose objects are of this type, in order; most have one or none.
+    /// Lists the kinds (group, version, kind) of this type, in order. Most types have one or none.
     pub fn kinds(self) -> impl Iterator<Item = [&'a str; 3]> {
         let index = self.object_index();
         let of_type = self.graph.kinds.iter().filter(move |(_, known)| index == Some(*known));
         of_type.map(|(names, _)| names.each_ref().map(|name| &**name))
     }
 
-    /// Gives the kind that every group-version has and whose objects are of this type, such as `DeleteOptions`.
+    /// Returns the kind of this type if every group-version has it, such as `DeleteOptions`.
     pub fn common_kind(self) -> Option<&'a str> {
         let index = self.object_index()?;
         let is_it = |shape: &Shape| matches!(shape, Shape::Object { index: known, .. } if *known == index);
@@ -192,7 +188,6 @@ impl<'a> TypeRef<'a> {
         }
     }
 
-    /// Gives the scalar, if it is one.
     pub fn scalar(self) -> Option<Scalar> {
         match self.shape {
             Shape::Scalar(scalar) => Some(*scalar),
@@ -207,7 +202,7 @@ impl<'a> TypeRef<'a> {
         Some(Field { graph: self.graph, data: &fields[found] })
     }
 
-    /// Lists the fields of an object type by name; of other types, nothing.
+    /// Lists the fields of an object type, sorted by name. Other types have none.
     pub fn fields(self) -> impl ExactSizeIterator<Item = Field<'a>> {
         let fields = self.object().map_or(&[][..], |object| &object.fields);
         fields.iter().map(move |data| Field { graph: self.graph, data })
@@ -225,7 +220,7 @@ impl<'a> TypeRef<'a> {
         order.iter().map(move |at| Field { graph: self.graph, data: &fields[*at] })
     }
 
-    /// Gives the type of a list's items.
+    /// Returns the type of a list's items.
     pub fn items(self) -> Option<Self> {
         match self.form() {
             Form::List(items) => Some(items),
@@ -233,7 +228,7 @@ impl<'a> TypeRef<'a> {
         }
     }
 
-    /// Gives the type of a map's values.
+    /// Returns the type of a map's values.
     pub fn values(self) -> Option<Self> {
         match self.form() {
             Form::Map(values) => Some(values),
@@ -241,7 +236,8 @@ impl<'a> TypeRef<'a> {
         }
     }
 
-    /// Follows a path: a part names a field of an object, any part leads into a list's items or a map's values.
+    /// Follows a path. In an object, a segment names a field. In a list or map, any segment selects the
+    /// element type.
     pub fn at(self, path: &[&str]) -> Option<Self> {
         path.iter().try_fold(self, |at, part| match at.form() {
             Form::List(inner) | Form::Map(inner) => Some(inner),
@@ -250,7 +246,7 @@ impl<'a> TypeRef<'a> {
         })
     }
 
-    /// Tells whether an object or a map is replaced whole when several managers own it
+    /// Returns whether an object or a map is replaced whole when several managers own it
     /// (`x-kubernetes-map-type: atomic`).
     pub fn is_atomic(self) -> bool {
         match self.shape {
@@ -260,7 +256,7 @@ impl<'a> TypeRef<'a> {
         }
     }
 
-    /// Tells how a list is merged; other types are answered as an atomic one.
+    /// Returns how a list is merged. Other types are reported as atomic.
     pub fn list_type(self) -> ListType {
         match self.shape {
             Shape::List { list_type, .. } => *list_type,
@@ -268,7 +264,7 @@ impl<'a> TypeRef<'a> {
         }
     }
 
-    /// Lists the fields that tell apart the items of a list of type [`ListType::Map`].
+    /// Returns the key fields of a list of type [`ListType::Map`].
     pub fn map_keys(self) -> &'a [Text] {
         match self.shape {
             Shape::List { keys, .. } => keys,
@@ -276,43 +272,43 @@ impl<'a> TypeRef<'a> {
         }
     }
 
-    /// Tells whether fields that are not known are kept rather than dropped. Custom resources may have known fields
-    /// beside them (`x-kubernetes-preserve-unknown-fields`).
+    /// Returns whether unknown fields are preserved (`x-kubernetes-preserve-unknown-fields`). A custom
+    /// resource may also declare fields there.
     pub fn preserves_unknown_fields(self) -> bool {
         matches!(self.scalar(), Some(Scalar::Raw | Scalar::Any)) || self.keeps_unknown_fields()
     }
 
-    /// Tells whether an object may have other fields beside the known ones.
+    /// Returns whether an object may have undeclared fields.
     pub fn keeps_unknown_fields(self) -> bool {
         self.object().is_some_and(|object| object.open)
     }
 }
 
 impl<'a> Field<'a> {
-    /// Gives the field's name.
     pub fn name(self) -> &'a str {
         self.data.name.as_str()
     }
 
-    /// Gives the field's name as objects hold it.
+    /// Returns the field's name as a map key.
     pub fn key(self) -> &'a Key {
         &self.data.name
     }
 
-    /// Gives the field's type.
     pub fn ty(self) -> TypeRef<'a> {
         TypeRef { graph: self.graph, shape: &self.data.shape }
     }
 
-    /// Tells whether upstream's OpenAPI requires it. Validation requires more, and less where there are defaults.
+    /// Returns whether upstream's OpenAPI marks the field as required. Validation requires more fields, but
+    /// not those with defaults.
     pub fn is_required(self) -> bool {
         self.data.required
     }
 
-    /// Gives the default of upstream's OpenAPI; most defaults are rules instead and are not here.
+    /// Returns the default in upstream's OpenAPI. Most defaults are implemented in code and are not listed
+    /// there.
     ///
-    /// Fields that Go's encoder never omits have the zero value of their type, `""`, `0` or `false`; that objects
-    /// default to `{}` is not held.
+    /// Fields that Go's encoder never omits default to their zero value: `""`, `0` or `false`. The `{}`
+    /// default of objects is not recorded.
     pub fn default(self) -> Option<&'a Value> {
         self.data.default.as_ref()
     }
@@ -322,12 +318,12 @@ impl<'a> Field<'a> {
         &self.data.enum_values
     }
 
-    /// Tells how strategic merge patch treats the field.
+    /// Returns how strategic merge patch treats the field.
     pub fn patch_strategy(self) -> PatchStrategy {
         self.data.patch
     }
 
-    /// Gives the field by which strategic merge patch tells apart a list's items.
+    /// Returns the merge key by which strategic merge patch identifies list items.
     pub fn merge_key(self) -> Option<&'a str> {
         self.data.merge_key.as_deref()
     }
@@ -336,38 +332,39 @@ impl<'a> Field<'a> {
         &self.data.go
     }
 
-    /// Tells whether Go holds a pointer, so that a zero is something else than nothing.
+    /// Returns whether the Go field is a pointer, so that its zero value differs from unset.
     pub fn is_pointer(self) -> bool {
         self.data.go.pointer
     }
 
-    /// Gives what Go writes for the field when it is not set; of one that it omits, what it would write.
+    /// Returns the JSON that Go writes for the unset field, or would write if it did not omit it.
     pub fn zero(self) -> Value {
         if self.is_pointer() { Value::Null } else { self.ty().zero() }
     }
 
-    /// Tells whether Go's encoder writes the field although it is zero or absent.
+    /// Returns whether Go's encoder writes the field even if it is zero or unset.
     pub fn is_always_written(self) -> bool {
         self.data.go.kept
     }
 
-    /// Gives the type as Go's messages name it, such as `[]v1.Container`; of a pointer, what it points to.
+    /// Returns the Go type name for messages, such as `[]v1.Container`. For a pointer, returns the target
+    /// type.
     pub fn go_type(self) -> Cow<'a, str> {
         self.data.go.ty.as_deref().map_or_else(|| self.ty().go_type(), Cow::Borrowed)
     }
 
-    /// Gives the numbers that lead to the field in its owner's protobuf message: mostly one, and two for a field that
-    /// lies in a message of its own there; none if it is not transmitted.
+    /// Returns the protobuf field numbers that lead to the field: usually one, two for a field in an embedded
+    /// message, and none if the field is not serialized.
     pub fn numbers(self) -> &'a [u32] {
         &self.data.go.numbers
     }
 
-    /// Tells how server-side apply merges the field, if it is a list.
+    /// Returns how server-side apply merges the field, if it is a list.
     pub fn list_type(self) -> ListType {
         self.ty().list_type()
     }
 
-    /// Lists the fields by which server-side apply tells apart the items of the list.
+    /// Returns the key fields by which server-side apply identifies list items.
     pub fn map_keys(self) -> &'a [Text] {
         self.ty().map_keys()
     }
@@ -390,16 +387,16 @@ impl std::fmt::Debug for Field<'_> {
     }
 }
 
-/// Object types that refer to each other by index, and which kinds they are.
+/// The object types of a release, which refer to each other by index, and their kinds.
 #[derive(Debug, Default)]
 pub(crate) struct TypeGraph {
-    /// By name.
+    /// Sorted by name.
     pub(crate) objects: Vec<ObjectData>,
     /// Group, version and kind with the index of the object type, in order.
     pub(crate) kinds: Vec<([Text; 3], usize)>,
     /// Kinds of every group-version, such as `DeleteOptions`.
     pub(crate) common_kinds: Vec<(Text, Shape)>,
-    /// What `kinds` points at: one shape per object type.
+    /// One shape per object type, indexed by `kinds`.
     pub(crate) shapes: Vec<Shape>,
 }
 
@@ -407,19 +404,19 @@ pub(crate) struct TypeGraph {
 pub(crate) struct ObjectData {
     pub(crate) name: Text,
     pub(crate) atomic: bool,
-    /// Whether it may have other fields beside these.
+    /// Whether undeclared fields are allowed.
     pub(crate) open: bool,
-    /// By name.
+    /// Sorted by name.
     pub(crate) fields: Vec<FieldData>,
-    /// The places of the fields in the order in which Go writes them.
+    /// The field indexes in Go's serialization order.
     pub(crate) order: Vec<usize>,
-    /// That order by name, where it is not that of the fields' numbers.
+    /// The serialization order by name, if it differs from the order of the protobuf numbers.
     pub(crate) named_order: Vec<Text>,
 }
 
 impl ObjectData {
-    /// Sets the fields, which are in the order of their names, and finds that in which Go writes them: as it is named,
-    /// or else that of their numbers.
+    /// Sets the fields, which must be sorted by name, and computes Go's serialization order from
+    /// `named_order` or else from the protobuf numbers.
     pub(crate) fn set_fields(&mut self, fields: Vec<FieldData>) {
         self.order = (0..fields.len()).collect();
         let named = &self.named_order;
@@ -453,12 +450,12 @@ pub(crate) struct FieldData {
     pub(crate) go: GoField,
 }
 
-/// What Go's declaration of a field adds to its description.
+/// Information from the field's Go declaration.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct GoField {
     pub(crate) pointer: bool,
     pub(crate) kept: bool,
-    /// The type's name, where the shape does not say it.
+    /// The Go type name, if it cannot be derived from the shape.
     pub(crate) ty: Option<Text>,
     pub(crate) numbers: Vec<u32>,
 }

@@ -1,40 +1,31 @@
-//! The Kubernetes releases the tables hold.
+//! The supported Kubernetes releases.
 
 use object::Value;
 
-/// A minor release of Kubernetes that the tables hold, written `1.36`.
+/// A supported minor release of Kubernetes, written `1.36`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct KubernetesVersion(u8);
 
-/// Says why a text is not a release that the tables hold.
+/// An invalid or unsupported Kubernetes version.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum VersionError {
     /// The text is not of the form `1.36`, `v1.36` or `v1.36.3`.
     #[error("{0:?} is not a Kubernetes version such as 1.36")]
     Malformed(String),
-    /// The release is older or newer than those of the tables.
+    /// The release is older or newer than the supported ones.
     #[error("Kubernetes 1.{0} is not known, only {first} to {last}", first = KubernetesVersion::OLDEST_SUPPORTED, last = KubernetesVersion::LATEST)]
     Unknown(u32),
 }
 
 impl KubernetesVersion {
-    /// Kubernetes 1.29.
     pub const V1_29: Self = Self(29);
-    /// Kubernetes 1.30.
     pub const V1_30: Self = Self(30);
-    /// Kubernetes 1.31.
     pub const V1_31: Self = Self(31);
-    /// Kubernetes 1.32.
     pub const V1_32: Self = Self(32);
-    /// Kubernetes 1.33.
     pub const V1_33: Self = Self(33);
-    /// Kubernetes 1.34.
     pub const V1_34: Self = Self(34);
-    /// Kubernetes 1.35.
     pub const V1_35: Self = Self(35);
-    /// Kubernetes 1.36.
     pub const V1_36: Self = Self(36);
-    /// Kubernetes 1.37.
     pub const V1_37: Self = Self(37);
     /// Every version that can be simulated, oldest first. It is a slice, so that versions can be added.
     pub const SUPPORTED: &'static [Self] = &[
@@ -54,18 +45,15 @@ impl KubernetesVersion {
     pub const ALL: [Self; 5] = [Self::V1_33, Self::V1_34, Self::V1_35, Self::V1_36, Self::V1_37];
     /// The first version of [`Self::ALL`].
     pub const OLDEST: Self = Self::ALL[0];
-    /// The newest release of the tables.
+    /// The newest supported release.
     pub const LATEST: Self = Self::ALL[Self::ALL.len() - 1];
 
-    /// Parses `1.36`, `v1.36` or, whatever the patch and build, `v1.36.3-gke.1`.
-    ///
-    /// # Errors
-    /// When the text is no version or the tables do not hold the release.
+    /// Parses `1.36`, `v1.36` or `v1.36.3-gke.1`. The patch version and build suffix are ignored.
     pub fn parse(text: &str) -> Result<Self, VersionError> {
         let malformed = || VersionError::Malformed(text.to_owned());
         let mut parts = text.strip_prefix('v').unwrap_or(text).splitn(3, '.');
         let (major, minor) = (parts.next(), parts.next().ok_or_else(malformed)?);
-        // Some vendors answer `36+` as the minor version.
+        // Some vendors report the minor version as `36+`.
         let digits = minor.strip_suffix('+').unwrap_or(minor);
         if major != Some("1") || !digits.bytes().all(|byte| byte.is_ascii_digit()) {
             return Err(malformed());
@@ -74,22 +62,22 @@ impl KubernetesVersion {
         Self::from_minor(minor).ok_or(VersionError::Unknown(minor))
     }
 
-    /// Gives the version with a minor number, if it is supported.
+    /// Returns the version with a minor number, if it is supported.
     pub fn from_minor(minor: u32) -> Option<Self> {
         Self::SUPPORTED.iter().copied().find(|known| u32::from(known.0) == minor)
     }
 
-    /// Gives the position in [`Self::SUPPORTED`].
+    /// Returns the position in [`Self::SUPPORTED`].
     pub fn index(self) -> usize {
         usize::from(self.0 - Self::OLDEST_SUPPORTED.0)
     }
 
-    /// Gives the minor number, 36 for 1.36.
+    /// Returns the minor number, 36 for 1.36.
     pub fn minor(self) -> u8 {
         self.0
     }
 
-    /// Gives the release after this one, unless it is the newest of the tables.
+    /// Returns the next release, or `None` if this is the newest supported one.
     pub fn next(self) -> Option<Self> {
         Self::from_minor(u32::from(self.0) + 1)
     }
@@ -129,7 +117,7 @@ impl ClusterVersion {
         Some(Self { minor, from_kubelets: false })
     }
 
-    /// Gives the version that the API server reported, or else that of the newest kubelet among the Nodes.
+    /// Returns the version that the API server reported, or else that of the newest kubelet among the Nodes.
     pub fn of<'a>(server: Option<&str>, nodes: impl IntoIterator<Item = &'a Value>) -> Option<Self> {
         server.and_then(Self::parse).or_else(|| {
             let kubelet = |node: &Value| Self::parse(node["status"]["nodeInfo"]["kubeletVersion"].str());
@@ -138,12 +126,13 @@ impl ClusterVersion {
         })
     }
 
-    /// Gives the same version, if it can be simulated.
+    /// Returns the same version, if it can be simulated.
     pub fn supported(self) -> Option<KubernetesVersion> {
         KubernetesVersion::from_minor(self.minor)
     }
 
-    /// Gives the closest version that can be simulated: the oldest for an older cluster, the newest for a newer one.
+    /// Returns the closest version that can be simulated: the oldest for an older cluster, the newest for a
+    /// newer one.
     pub fn nearest_supported(self) -> KubernetesVersion {
         let newer = KubernetesVersion::SUPPORTED.iter().find(|known| u32::from(known.0) >= self.minor);
         newer.copied().unwrap_or(KubernetesVersion::LATEST)

@@ -1,4 +1,4 @@
-//! The resource tables against what is known of Kubernetes, and against a real server's discovery.
+//! Checks the resource tables against known facts and a real API server's discovery.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -203,7 +203,7 @@ fn order_is_that_of_discovery() {
     }
 }
 
-/// Every answer that a real API server gave about its resources.
+/// Checks every recorded discovery response of a real API server.
 #[test]
 fn a_real_server_describes_its_resources_so() {
     let schema = Schema::for_version(KubernetesVersion::V1_36);

@@ -1,4 +1,4 @@
-//! The type tables against what is known of Kubernetes.
+//! Checks the type tables against known facts.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,7 +10,7 @@ fn release(minor: u8) -> &'static Schema {
     Schema::for_version(version.expect("a known release"))
 }
 
-/// Finds the field at the end of a path of dots below a kind: `v1/Pod spec.containers.*.ports`.
+/// Finds a field by kind and dotted path: `v1/Pod spec.containers.*.ports`.
 fn field(schema: &'static Schema, kind: &str, path: &str) -> Option<Field<'static>> {
     let (api_version, kind) = kind.rsplit_once('/').expect("a kind");
     let (group, version) = schema::split_api_version(api_version);
@@ -81,7 +81,7 @@ fn every_resource_has_a_type_in_every_release() {
                 assert_eq!(items.and_then(TypeRef::name), ty.name(), "{list} in {version}");
                 listed += 1;
             }
-            // What connects to a pod or a node has options in its query, which have no type.
+            // Connect subresources take their options from the query string, and these have no type.
             let typed = resource.subresources.iter().filter(|sub| !sub.kind.ends_with("Options"));
             for sub in typed {
                 let body = schema.type_for_kind(&sub.group, &sub.version, &sub.kind);
@@ -104,8 +104,8 @@ fn every_group_version_has_options_and_events() {
     assert!(release(36).type_for_kind("apps", "v1", "Gizmo").is_none());
 }
 
-/// Everything that strategic merge patch knows of the stable types, whole: a field, how it is merged, by which key, and
-/// how many types have it so. Upstream marks the same in `k8s.io/api` with `patchStrategy` and `patchMergeKey`.
+/// Lists all strategic merge metadata of the stable types: field, strategy, merge key and number of types.
+/// Upstream declares it in `k8s.io/api` with `patchStrategy` and `patchMergeKey`.
 #[test]
 fn strategic_merge_knows_these_fields_and_no_others() {
     let expected = "\
@@ -227,7 +227,7 @@ fn required_defaults_and_values() {
     assert!(!of("apps/v1/Deployment", "spec.replicas").is_required());
 }
 
-/// Fields that came, went or changed; each is in upstream's release notes.
+/// Fields that were added, removed or changed. Each is in upstream's release notes.
 #[test]
 fn fields_differ_between_releases() {
     let check = |kind: &str, path: &str, minors: &[u8]| {

@@ -1,6 +1,6 @@
-//! What the store costs with 150,000 pods, beside a `BTreeMap` of trees and one of `serde_json::Value`.
+//! Benchmarks the store with 150,000 pods against a `BTreeMap` of trees and one of `serde_json::Value`.
 //!
-//! `cargo bench -p seaworthy-store`. Allocations are counted, so the tables tell bytes as well as time.
+//! Run `cargo bench -p seaworthy-store`. The results include allocations as well as time.
 
 use divan::{Bencher, black_box};
 use object::{ObjectExt, Value, value};
@@ -41,7 +41,7 @@ fn key(pod: &Value) -> (String, String) {
     (pod.namespace().to_owned(), pod.name().to_owned())
 }
 
-/// Gives pods of 300 Deployments, 500 each, whose templates are shared, as they are after being read and deduplicated.
+/// Returns 500 pods for each of 300 Deployments, with shared templates as after deduplication.
 fn pods_of_a_cluster() -> impl Iterator<Item = Value> {
     let per_template = PODS / TEMPLATES;
     (0..TEMPLATES).flat_map(move |template| {
@@ -99,7 +99,7 @@ fn to_json(value: &Value) -> serde_json::Value {
     }
 }
 
-/// Gives the place of the `n`-th pod in a fixed disorder, so that no cache knows what comes next.
+/// Returns the key of the `n`-th pod in a fixed shuffled order, which defeats prefetching.
 fn place(n: usize) -> (String, String) {
     let number = n.wrapping_mul(2_654_435_761) % PODS;
     let (template, at) = (number / (PODS / TEMPLATES), number % (PODS / TEMPLATES));
@@ -158,7 +158,8 @@ mod get {
     }
 }
 
-/// Sets one field of a pod, stores it, and keeps the state before: what a simulation does all the time.
+/// Sets one field of a pod, stores it and keeps the previous state. This is a simulation's most common
+/// operation.
 mod put {
     use super::*;
     use std::cell::RefCell;
@@ -177,7 +178,7 @@ mod put {
             .bench_local_values(|update| store.borrow_mut().commit(update).unwrap().revision);
     }
 
-    /// The map alone, without a state before, an event, an index or a revision.
+    /// The map alone, without history, events, indexes or revisions.
     #[divan::bench(sample_count = 1000, sample_size = 20)]
     fn btree_map_of_json_in_place(bencher: Bencher<'_, '_>) {
         let (mut pods, next, mut count) = (JSON.clone(), places(), 0_i64);

@@ -1,4 +1,4 @@
-//! Events: what a commit changed.
+//! Events: the changes that a commit made.
 
 use crate::key::ObjectKey;
 use object::{GroupResource, Value};
@@ -6,11 +6,8 @@ use object::{GroupResource, Value};
 /// What happened to an object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum EventKind {
-    /// It came to be.
     Created,
-    /// Its content changed.
     Updated,
-    /// It is gone.
     Deleted,
 }
 
@@ -19,25 +16,21 @@ pub enum EventKind {
 pub struct Event {
     /// The revision of the commit; the operations of one transaction share it.
     pub revision: u64,
-    /// What happened.
     pub kind: EventKind,
-    /// The object's resource.
     pub resource: GroupResource,
-    /// The object's place within the resource.
     pub key: ObjectKey,
-    /// The object after the change; of a deletion the last state, with the revision of the deletion stamped on it.
+    /// The object after the change. For a deletion, its last state with the revision of the deletion.
     pub object: Value,
     /// The object before the change.
     pub previous: Option<Value>,
 }
 
 impl Event {
-    /// Gives the object's namespace, `""` for one in none.
+    /// Returns the object's namespace, or `""` if it is cluster-scoped.
     pub fn namespace(&self) -> &str {
         self.key.namespace()
     }
 
-    /// Gives the object's name.
     pub fn name(&self) -> &str {
         self.key.name()
     }

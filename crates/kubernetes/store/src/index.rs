@@ -1,4 +1,4 @@
-//! Indexes: which ones a resource has, and the persistent sets that hold them.
+//! Secondary indexes: their declarations and the persistent sets that store them.
 
 use crate::ResourceName;
 use crate::key::{ObjectKey, Position};
@@ -9,10 +9,10 @@ use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-/// What objects can be found by, beside their key.
+/// The attribute by which an index finds objects.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum IndexBy {
-    /// The uids in `metadata.ownerReferences`.
+    /// The UIDs in `metadata.ownerReferences`.
     Owner,
     /// The value of a label.
     Label(Text),
@@ -21,17 +21,15 @@ pub enum IndexBy {
 }
 
 impl IndexBy {
-    /// Names a label.
     pub fn label(key: &str) -> Self {
         Self::Label(key.into())
     }
 
-    /// Names a field by its path.
     pub fn field(path: &[&str]) -> Self {
         Self::Field(path.iter().map(|step| Text::from(*step)).collect())
     }
 
-    /// Gives the strings under which `object` is found.
+    /// Returns the values under which `object` is indexed.
     pub(crate) fn values<'a>(&'a self, object: &'a Value) -> impl Iterator<Item = &'a Text> {
         let (owners, one) = match self {
             Self::Owner => (object["metadata"]["ownerReferences"].items(), None),
@@ -41,18 +39,18 @@ impl IndexBy {
             }
         };
         let uids = owners.iter().filter_map(|owner| owner["uid"].as_text());
-        // An empty label value is a value; an empty owner or field is an absent one.
+        // An empty label value is indexed. An empty owner or field counts as absent.
         let keeps_empty = matches!(self, Self::Label(_));
         uids.chain(one).filter(move |text| keeps_empty || !text.is_empty())
     }
 
-    /// Tells whether `object` is found under `value`.
+    /// Returns whether `object` is indexed under `value`.
     pub(crate) fn holds(&self, object: &Value, value: &str) -> bool {
         self.values(object).any(|text| **text == *value)
     }
 }
 
-/// Says which indexes each resource of a store has.
+/// Declares the indexes of each resource in a store.
 ///
 /// ```
 /// use store::{IndexBy, Indexes};
@@ -65,13 +63,13 @@ pub struct Indexes {
 }
 
 impl Indexes {
-    /// Declares no index: everything is found by scanning.
+    /// Declares no indexes, so every lookup scans.
     pub fn none() -> Self {
         Self::default()
     }
 
-    /// Declares the indexes that Kubernetes's own controllers and Seaworthy's checks use: objects by owner, pods and
-    /// volume attachments by node, events by the object they are about, endpoint slices by Service.
+    /// Declares the indexes that the built-in controllers and Seaworthy's checks use: objects by owner, Pods
+    /// and VolumeAttachments by node, Events by involved object, and EndpointSlices by Service.
     pub fn kubernetes() -> Self {
         let node = IndexBy::field(&["spec", "nodeName"]);
         Self::none()
@@ -102,7 +100,7 @@ impl Indexes {
         self
     }
 
-    /// Gives the indexes of one resource.
+    /// Returns the indexes of one resource.
     pub fn of<'a>(&self, resource: &'a GroupResource) -> impl Iterator<Item = &IndexBy> + use<'_, 'a> {
         let own = self.own.get(resource).map_or(&[][..], Vec::as_slice);
         self.everywhere.iter().chain(own.iter().filter(|by| !self.everywhere.contains(by)))
@@ -122,7 +120,7 @@ struct Entry {
     key: ObjectKey,
 }
 
-/// A position among the entries of one value; `None` stands after its last key.
+/// A range bound among the entries of one value. `None` sorts after the last key.
 struct Edge<'a> {
     value: &'a str,
     position: Option<Position<'a>>,
@@ -146,12 +144,12 @@ impl Index {
         Self { by, entries: OrdMap::new() }
     }
 
-    /// Tells whether replacing `old` by `new` changes this index.
+    /// Returns whether replacing `old` by `new` changes this index.
     pub(crate) fn is_touched(&self, old: &Value, new: &Value) -> bool {
         !self.by.values(old).eq(self.by.values(new))
     }
 
-    /// Replaces what `old` contributed by what `new` does; [`Value::Null`] contributes nothing.
+    /// Replaces the entries of `old` with those of `new`. [`Value::Null`] has no entries.
     pub(crate) fn replace(&mut self, key: &ObjectKey, old: &Value, new: &Value) {
         for value in self.by.values(old) {
             self.entries.remove(&Entry { value: value.clone(), key: key.clone() });
@@ -161,7 +159,7 @@ impl Index {
         }
     }
 
-    /// Gives the keys of the objects with `value`, of one namespace or of all, in the order of keys.
+    /// Returns the keys of the objects with `value`, of one namespace or of all, in the order of keys.
     pub(crate) fn keys<'a>(
         &'a self,
         value: &str,
@@ -179,7 +177,7 @@ impl Index {
         self.entries.range(range).map(|(entry, ())| &entry.key)
     }
 
-    /// Gives all entries, for checking.
+    /// Returns all entries, for consistency checks.
     pub(crate) fn iter(&self) -> impl Iterator<Item = (&str, &ObjectKey)> {
         self.entries.keys().map(|entry| (&*entry.value, &entry.key))
     }

@@ -1,33 +1,32 @@
-//! Keys: where an object lies within its resource, and the name of the resource itself.
+//! Object keys and resource names.
 
 use equivalent::{Comparable, Equivalent};
 use object::{GroupResource, Text};
 use std::cmp::Ordering;
 
-/// The place of an object within its resource: `namespace/name`, or `name` alone for one in no namespace.
+/// The key of an object within its resource: `namespace/name`, or `name` if it is cluster-scoped.
 ///
-/// Keys are ordered by their text, as etcd orders what Kubernetes stores, so `a-b/x` stands before `a/x`. That is
-/// the order in which a real API server lists objects and continues a list.
+/// Keys sort by their text, as in etcd, so `a-b/x` comes before `a/x`. A real API server lists and paginates
+/// in this order.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ObjectKey(Text);
 
 impl ObjectKey {
-    /// Makes a key; an empty namespace means none.
+    /// Creates a key. The namespace is empty for a cluster-scoped object.
     pub fn new(namespace: &str, name: &str) -> Self {
         if namespace.is_empty() { Self(name.into()) } else { Self(format!("{namespace}/{name}").into()) }
     }
 
-    /// Gives the namespace, `""` for an object in none.
+    /// Returns the namespace, or `""` for a cluster-scoped object.
     pub fn namespace(&self) -> &str {
         self.0.split_once('/').map_or("", |(namespace, _)| namespace)
     }
 
-    /// Gives the name.
     pub fn name(&self) -> &str {
         self.0.split_once('/').map_or(&self.0, |(_, name)| name)
     }
 
-    /// Gives the key as text, `namespace/name`.
+    /// Returns the key as text, `namespace/name`.
     pub fn as_str(&self) -> &str {
         &self.0
     }
@@ -39,7 +38,8 @@ impl std::fmt::Display for ObjectKey {
     }
 }
 
-/// Tells whether both can form a key: a name is needed, and a slash in either would make the key ambiguous.
+/// Returns whether a namespace and name form a valid key. The name is required, and a slash in either would
+/// be ambiguous.
 pub(crate) fn can_form_key(namespace: &str, name: &str) -> bool {
     !name.is_empty() && !name.contains('/') && !namespace.contains('/')
 }
@@ -102,7 +102,7 @@ impl Comparable<ObjectKey> for Position<'_> {
     }
 }
 
-/// The name of a resource, borrowed: `"pods"`, `"deployments.apps"` or a [`GroupResource`] converts into it.
+/// A borrowed resource name. `"pods"`, `"deployments.apps"` and [`GroupResource`] convert into it.
 ///
 /// ```
 /// let name = store::ResourceName::from("ingresses.networking.k8s.io");
@@ -154,7 +154,7 @@ impl Equivalent<GroupResource> for ResourceName<'_> {
     }
 }
 
-/// Must order as [`GroupResource`] orders itself: by group, then by resource.
+/// Must match the order of [`GroupResource`]: by group, then by resource.
 impl Comparable<GroupResource> for ResourceName<'_> {
     fn compare(&self, other: &GroupResource) -> Ordering {
         self.group.cmp(&other.group).then_with(|| self.resource.cmp(&other.resource))

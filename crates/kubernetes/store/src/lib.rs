@@ -1,7 +1,8 @@
-//! Revisioned storage of Kubernetes objects: what etcd is to a real cluster.
+//! Revisioned storage for Kubernetes objects: the simulated cluster's etcd.
 //!
-//! One revision counts all writes. Objects live in persistent maps, so a [`Snapshot`] of everything costs a reference
-//! count, and the state after every write is kept until it is compacted.
+//! One revision counter covers all writes. [`Store::commit`] applies a transaction with preconditions,
+//! [`Store::events_after`] returns the changes since a revision, and [`Store::snapshot_at`] returns the state
+//! at any revision that has not been compacted.
 //!
 //! ```
 //! use object::value;
@@ -23,8 +24,13 @@
 //! assert_eq!(kinds, [store::EventKind::Created, store::EventKind::Updated]);
 //! ```
 //!
-//! This crate must never know who writes or watches, what a kind means beyond the paths its indexes name, how the API
-//! server presents objects, or what time it is.
+//! # Invariants
+//!
+//! - Taking a [`Snapshot`] is O(1), and a snapshot never changes. It shares its maps and indexes with the
+//!   store. Indexes are updated as part of the commit.
+//! - A no-op write uses no revision and produces no event.
+//! - The store knows only the field paths that its indexes name. It has no knowledge of clients, defaults,
+//!   finalizers or time.
 
 mod event;
 mod index;

@@ -1,12 +1,12 @@
-//! The length of an object's JSON, counted without writing it.
+//! Computes the size of an object's JSON without serializing it.
 
 use object::Value;
 
-/// Tells whether the JSON of `value` has at most `limit` bytes.
+/// Returns whether the JSON of `value` has at most `limit` bytes.
 ///
 /// Floats count as 24 bytes, the most that their shortest exact form needs; all else is counted exactly.
 pub(crate) fn fits(value: &Value, limit: usize) -> bool {
-    // Nearly every object is far smaller than the limit, and then its bytes need not be looked at one by one.
+    // Nearly every object is far below the limit, so try a cheap upper bound first.
     remaining(value, limit, longest_string).is_some() || remaining(value, limit, exact_string).is_some()
 }
 
@@ -36,7 +36,7 @@ fn digits(number: u64) -> usize {
     number.checked_ilog10().map_or(1, |log| log as usize + 1)
 }
 
-/// Gives what a string of this length takes at most: six bytes for each, as for control characters.
+/// Returns an upper bound for a string's size: six bytes per byte, as for control characters.
 fn longest_string(text: &str) -> usize {
     2 + text.len().saturating_mul(6)
 }

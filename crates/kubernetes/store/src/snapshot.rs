@@ -11,52 +11,47 @@ static NODE_NAME: LazyLock<IndexBy> = LazyLock::new(|| IndexBy::field(&["spec", 
 
 /// All objects at one revision.
 ///
-/// Cloning costs one reference count. Every question a snapshot answers costs the same whether an index exists for
-/// it or not in all but time: without one the resource is scanned.
+/// Cloning increments a reference count. Indexes affect only speed: without one, a lookup scans the resource
+/// and returns the same result.
 #[derive(Clone, Debug)]
 pub struct Snapshot {
     pub(crate) revision: u64,
     pub(crate) tables: OrdMap<GroupResource, Arc<Table>>,
 }
 
-/// Says why an object cannot be put into a snapshot.
+/// Why an object cannot be inserted into a snapshot.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Unplaceable {
-    /// The object is no map.
+    /// The value is not a map.
     #[error("not an object")]
     NotAnObject,
-    /// The object's name is absent, or its name or namespace holds a slash.
+    /// The name is missing, or the name or namespace contains a slash.
     #[error("name {name:?} in namespace {namespace:?} cannot form a key")]
     Key {
-        /// The object's namespace.
         namespace: String,
-        /// The object's name.
         name: String,
     },
 }
 
 impl Snapshot {
-    /// Gives a snapshot without objects at revision 1.
+    /// Returns an empty snapshot at revision 1.
     pub fn empty() -> Self {
         Self { revision: 1, tables: OrdMap::new() }
     }
 
-    /// Gives a snapshot without objects at a revision that is not below 1, for what comes from elsewhere.
+    /// Returns an empty snapshot at a revision (at least 1), for importing objects.
     pub fn empty_at(revision: u64) -> Self {
         Self { revision: revision.max(1), ..Self::empty() }
     }
 
-    /// Gives the revision: the highest that any object here may carry.
+    /// Returns the revision. No object in the snapshot has a higher one.
     pub fn revision(&self) -> u64 {
         self.revision
     }
 
-    /// Adds an object as it stands, without a new revision: for snapshots of objects that come from elsewhere.
+    /// Inserts an imported object unchanged, without assigning a new revision.
     ///
-    /// Gives the object that was at its place. The snapshot's revision rises to that of the object.
-    ///
-    /// # Errors
-    /// When the object has no usable name.
+    /// Returns the object that it replaces. The snapshot's revision is raised to the object's.
     pub fn insert(
         &mut self,
         resource: &GroupResource,
@@ -75,7 +70,7 @@ impl Snapshot {
         Ok(self.replace(resource, &key, Some(object), indexes))
     }
 
-    /// Stores or removes what is at `key` of `resource`; gives what was there.
+    /// Stores or removes the object at `key`, and returns the previous one.
     pub(crate) fn replace(
         &mut self,
         resource: &GroupResource,
@@ -96,7 +91,7 @@ impl Snapshot {
         self.tables.get(&resource.into()).map(Arc::as_ref)
     }
 
-    /// Gives one object; `namespace` is empty for a cluster-scoped one.
+    /// Returns one object; `namespace` is empty for a cluster-scoped one.
     pub fn get<'a>(
         &self,
         resource: impl Into<ResourceName<'a>>,
@@ -115,9 +110,9 @@ impl Snapshot {
         self.table(resource)?.get_entry(Position::of(namespace, name))
     }
 
-    /// Gives the objects of a resource, of one namespace or of all, in the order of keys.
+    /// Returns the objects of a resource in one or all namespaces, in key order.
     ///
-    /// One namespace is a range: the others are not looked at.
+    /// Listing one namespace is a range query and does not scan the others.
     pub fn list<'a>(
         &self,
         resource: impl Into<ResourceName<'a>>,
@@ -126,7 +121,7 @@ impl Snapshot {
         self.entries(resource, namespace).map(|(_, object)| object)
     }
 
-    /// Gives the objects of a resource with their keys, like [`Snapshot::list`].
+    /// Returns the objects of a resource with their keys, like [`Snapshot::list`].
     pub fn entries<'a>(
         &self,
         resource: impl Into<ResourceName<'a>>,
@@ -135,8 +130,8 @@ impl Snapshot {
         self.table(resource).into_iter().flat_map(move |table| table.range(namespace, None))
     }
 
-    /// Gives the objects whose keys stand after the text `after`, which need not be a key that exists: how a list
-    /// is continued.
+    /// Returns the objects whose keys sort after `after`, which need not exist. This implements list
+    /// pagination.
     pub fn entries_after<'a>(
         &self,
         resource: impl Into<ResourceName<'a>>,
@@ -163,25 +158,24 @@ impl Snapshot {
         self.tables.values().map(|table| table.len()).sum()
     }
 
-    /// Tells whether there are no objects.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
-    /// Gives the resources of which there are objects, by group and name.
+    /// Returns the resources that have objects, sorted by group and name.
     pub fn resources(&self) -> impl Iterator<Item = &GroupResource> {
         self.tables.iter().filter(|(_, table)| table.len() > 0).map(|(resource, _)| resource)
     }
 
-    /// Gives every object with its resource, by resource and key.
+    /// Returns every object with its resource, by resource and key.
     pub fn iter(&self) -> impl Iterator<Item = (&GroupResource, &Value)> {
         self.tables
             .iter()
             .flat_map(|(resource, table)| table.range(None, None).map(move |(_, object)| (resource, object)))
     }
 
-    /// Gives the objects of a resource that are found under `value`, of one namespace or of all, in the order of
-    /// keys.
+    /// Returns the objects of a resource that are indexed under `value`, in one or all namespaces, in key
+    /// order.
     pub fn find<'a>(
         &'a self,
         resource: impl Into<ResourceName<'a>>,
@@ -192,19 +186,19 @@ impl Snapshot {
         self.table(resource).into_iter().flat_map(move |table| table.find(by, value, namespace))
     }
 
-    /// Gives every object that names `uid` among its owners, with its resource, by resource and key.
+    /// Returns every object that names `uid` among its owners, with its resource, by resource and key.
     pub fn owned_by<'a>(&'a self, uid: &'a str) -> impl Iterator<Item = (&'a GroupResource, &'a Value)> {
         self.tables.iter().flat_map(move |(resource, table)| {
             table.find(&IndexBy::Owner, uid, None).map(move |object| (resource, object))
         })
     }
 
-    /// Gives the pods bound to a node, in the order of keys.
+    /// Returns the pods bound to a node, in the order of keys.
     pub fn on_node<'a>(&'a self, node: &'a str) -> impl Iterator<Item = &'a Value> {
         self.find("pods", &NODE_NAME, node, None)
     }
 
-    /// Gives the objects of a resource with a label of this value, in the order of keys.
+    /// Returns the objects of a resource with a label of this value, in the order of keys.
     pub fn with_label<'a>(
         &'a self,
         resource: impl Into<ResourceName<'a>>,
@@ -215,8 +209,8 @@ impl Snapshot {
         self.table(resource).into_iter().flat_map(move |table| table.find(by.clone(), value, None))
     }
 
-    /// Walks all tables and says what is wrong, for tests: keys must be those of their objects, revisions must lie
-    /// within this snapshot's, indexes must hold exactly what follows from the objects.
+    /// Checks consistency, for tests, and returns the first problem. Keys must match their objects, revisions
+    /// must not exceed the snapshot's, and indexes must match the objects exactly.
     pub fn problem(&self) -> Option<String> {
         for (resource, table) in &self.tables {
             for (key, object) in table.range(None, None) {

@@ -1,4 +1,4 @@
-//! The store: the current state, the states and events that led to it, and commits.
+//! The store: the current state, its history, and commits.
 
 use crate::event::{Event, EventKind};
 use crate::index::Indexes;
@@ -9,13 +9,14 @@ use crate::transaction::{CommitError, Committed, Conflict, Op, Transaction};
 use object::{ObjectExt, Value};
 use std::collections::{BTreeSet, VecDeque};
 
-/// Bounds on what a store holds.
+/// Size limits of a store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limits {
-    /// The longest object, in bytes of JSON. The default is etcd's limit of a request, 1.5 MiB; what etcd counts is
-    /// the encoding that the API server chose, which for built-in kinds is somewhat shorter than JSON.
+    /// The maximum object size, in bytes of JSON. The default is etcd's request limit of 1.5 MiB. etcd counts
+    /// the API server's storage encoding, which is somewhat smaller than JSON for built-in kinds.
     pub object_bytes_max: usize,
-    /// The most events kept. Beyond it the oldest are compacted away, which [`Statistics::compacted_by_limit`] counts.
+    /// The maximum number of events kept. Older ones are compacted and counted in
+    /// [`Statistics::compacted_by_limit`].
     pub events_max: usize,
 }
 
@@ -25,34 +26,32 @@ impl Default for Limits {
     }
 }
 
-/// Counts of what a store did.
+/// Counters of a store's activity.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Statistics {
     /// Transactions that changed something.
     pub commits: u64,
     /// Transactions that changed nothing.
     pub unchanged: u64,
-    /// Transactions that were refused.
+    /// Transactions that were rejected.
     pub refused: u64,
     /// Events dropped because [`Limits::events_max`] was reached.
     pub compacted_by_limit: u64,
 }
 
-/// Says why a revision cannot be read.
+/// Why a revision cannot be read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
-    /// The revision's state, or the events after it, are gone.
+    /// The revision has been compacted.
     #[error("revision {requested} has been compacted, the oldest kept is {oldest}")]
     Compacted {
-        /// The revision asked for.
         requested: u64,
         /// The oldest revision that can be read.
         oldest: u64,
     },
-    /// The revision has not come yet.
+    /// The revision is in the future.
     #[error("revision {requested} has not been reached, the newest is {newest}")]
     Future {
-        /// The revision asked for.
         requested: u64,
         /// The newest revision.
         newest: u64,
@@ -61,12 +60,13 @@ pub enum Error {
 
 /// Revisioned storage.
 ///
-/// The revision starts at 1, as etcd's does, and the first write makes it 2. Whoever needs a state beyond its compaction
-/// keeps the [`Snapshot`]. Cloning a store costs a reference count for each kept state and event.
+/// As in etcd, the revision starts at 1 and the first write has revision 2. To use a state after it is
+/// compacted, keep its [`Snapshot`]. Cloning a store increments a reference count for each retained state and
+/// event.
 #[derive(Clone, Debug)]
 pub struct Store {
     head: Snapshot,
-    /// The states of the kept revisions, contiguous, the newest being `head`.
+    /// The states of the retained revisions, without gaps. The newest is `head`.
     states: VecDeque<Snapshot>,
     /// The events after the oldest kept revision, ascending by revision.
     events: VecDeque<Event>,
@@ -83,12 +83,12 @@ impl Default for Store {
 }
 
 impl Store {
-    /// Makes an empty store with the usual indexes and limits.
+    /// Creates an empty store with the default indexes and limits.
     pub fn new() -> Self {
         Self::with(Indexes::kubernetes(), Limits::default())
     }
 
-    /// Makes an empty store.
+    /// Creates an empty store.
     pub fn with(indexes: Indexes, limits: Limits) -> Self {
         let head = Snapshot::empty();
         let states = VecDeque::from([head.clone()]);
@@ -96,10 +96,10 @@ impl Store {
         Self { head, states, events: VecDeque::new(), compacted: 0, indexes, limits, statistics }
     }
 
-    /// Makes a store that holds the objects of `snapshot` at its revision, without any history.
+    /// Creates a store with the objects and revision of `snapshot`, and no history.
     ///
-    /// Objects that carry no revision get the snapshot's. The objects keep the indexes with which the snapshot was
-    /// built; `indexes` holds for resources that come later.
+    /// Objects without a revision get the snapshot's. Existing resources keep the snapshot's indexes, and
+    /// `indexes` applies to resources that are added later.
     pub fn from_snapshot(snapshot: Snapshot, indexes: Indexes, limits: Limits) -> Self {
         let mut head = snapshot;
         let unstamped: Vec<_> = head
@@ -124,41 +124,36 @@ impl Store {
         }
     }
 
-    /// Gives the revision of the last write that changed something.
+    /// Returns the revision of the last write that changed something.
     pub fn revision(&self) -> u64 {
         self.head.revision
     }
 
-    /// Gives the revision up to which history is gone: its state can be read and what came after it watched, but
-    /// nothing earlier. 0 while nothing has been compacted.
+    /// Returns the compaction revision, or 0 if nothing has been compacted. It is the oldest revision that
+    /// can be read or watched from.
     pub fn compacted(&self) -> u64 {
         self.compacted
     }
 
-    /// Gives counts of what this store did.
     pub fn statistics(&self) -> Statistics {
         self.statistics
     }
 
-    /// Gives the limits.
     pub fn limits(&self) -> Limits {
         self.limits
     }
 
-    /// Gives the current state; costs a reference count.
+    /// Returns the current state, in O(1).
     pub fn snapshot(&self) -> Snapshot {
         self.head.clone()
     }
 
-    /// Lends the current state.
+    /// Borrows the current state.
     pub fn current(&self) -> &Snapshot {
         &self.head
     }
 
-    /// Gives the state as it was at a kept revision; costs as much as [`Store::snapshot`].
-    ///
-    /// # Errors
-    /// When the revision has been compacted, or has not come yet.
+    /// Returns the state at a retained revision, in O(1).
     pub fn snapshot_at(&self, revision: u64) -> Result<Snapshot, Error> {
         let oldest = self.oldest();
         self.check_kept(revision, oldest)?;
@@ -168,26 +163,19 @@ impl Store {
         Ok(state.clone())
     }
 
-    /// Gives the events after `revision`, oldest first.
-    ///
-    /// # Errors
-    /// When some of them have been compacted, or the revision has not come yet.
+    /// Returns the events after `revision`, oldest first.
     pub fn events_after(&self, revision: u64) -> Result<impl ExactSizeIterator<Item = &Event>, Error> {
         self.check_kept(revision, self.compacted)?;
         let first = self.events.partition_point(|event| event.revision <= revision);
         Ok(self.events.range(first..))
     }
 
-    /// Carries out one write.
+    /// Commits one write. On an error, nothing changes.
     ///
-    /// A put whose object equals the stored one, `metadata.resourceVersion` aside, changes nothing.
-    ///
-    /// # Errors
-    /// When the precondition does not hold, the object is too large, or its place cannot be written to; nothing has
-    /// changed then.
+    /// A put is a no-op if its object equals the stored one except for `metadata.resourceVersion`.
     ///
     /// # Panics
-    /// When an object's own name and namespace are not those of the transaction: a mistake of the caller's code.
+    /// If the object's name or namespace differs from the transaction's, which is a bug in the caller.
     pub fn commit(&mut self, transaction: Transaction) -> Result<Committed, CommitError> {
         let write = self
             .prepare(transaction, self.head.revision + 1)
@@ -197,10 +185,10 @@ impl Store {
         Ok(Committed { revision: self.head.revision, object, changed })
     }
 
-    /// Carries out several writes at one revision: all of them, or none.
+    /// Commits several writes atomically, at one revision.
     ///
     /// # Errors
-    /// When any of them cannot be carried out, as for [`Store::commit`], or two write the same object.
+    /// If any write fails as in [`Store::commit`], or if two writes have the same key.
     ///
     /// # Panics
     /// As [`Store::commit`].
@@ -219,7 +207,7 @@ impl Store {
     /// Drops history up to `revision`, whose state stays readable.
     ///
     /// # Errors
-    /// When the revision has been compacted already, as etcd answers, or has not come yet.
+    /// If the revision is already compacted (as in etcd) or is in the future.
     pub fn compact(&mut self, revision: u64) -> Result<(), Error> {
         if revision <= self.compacted {
             return Err(Error::Compacted { requested: revision, oldest: self.oldest() });
@@ -229,11 +217,8 @@ impl Store {
         Ok(())
     }
 
-    /// Goes back to an older revision, as restoring etcd from a backup does: the state and the revision are what they
-    /// were then, and later writes will use the revisions after it a second time, for other contents.
-    ///
-    /// # Errors
-    /// When the revision has been compacted, or has not come yet.
+    /// Rolls back to an older revision, like an etcd restore from backup. Later writes reuse the following
+    /// revisions for different content.
     pub fn restore_to(&mut self, revision: u64) -> Result<(), Error> {
         self.head = self.snapshot_at(revision)?;
         while self.states.back().is_some_and(|state| state.revision > revision) {
@@ -244,23 +229,21 @@ impl Store {
         Ok(())
     }
 
-    /// Goes back to the state of an older revision under a revision that no client has seen, with all history before
-    /// it compacted: what `etcdutl snapshot restore --bump-revision --mark-compacted` does, so that caches notice.
-    ///
-    /// # Errors
-    /// When the revision has been compacted, or has not come yet.
+    /// Restores the state of an older revision under a revision that no client has seen, and compacts all
+    /// history. This is `etcdutl snapshot restore --bump-revision --mark-compacted`, which invalidates
+    /// caches.
     ///
     /// # Panics
-    /// When the revision would not rise above all that were given out.
+    /// If the new revision is not higher than every revision issued so far.
     pub fn restore_bumped(&mut self, revision: u64, bump: u64) -> Result<(), Error> {
         self.restore_as(self.snapshot_at(revision)?, revision.saturating_add(bump));
         Ok(())
     }
 
-    /// Goes to a state that was kept elsewhere, as [`Self::restore_bumped`] does, under a revision.
+    /// Like [`Self::restore_bumped`], but restores an external snapshot at the given revision.
     ///
     /// # Panics
-    /// When clients have seen that revision.
+    /// If clients have already seen that revision.
     pub fn restore_as(&mut self, mut state: Snapshot, revision: u64) {
         assert!(revision > self.head.revision, "clients have seen revision {revision}");
         state.revision = revision;
@@ -270,8 +253,9 @@ impl Store {
         self.events.clear();
     }
 
-    /// Walks everything that is kept and says what is wrong, for tests: see [`Snapshot::problem`]; states and events
-    /// must be contiguous, and each state must be the one before it with its events applied.
+    /// Checks consistency, for tests, and returns the first problem. In addition to [`Snapshot::problem`],
+    /// states and events must have no gaps, and each state must equal the previous one with its events
+    /// applied.
     pub fn problem(&self) -> Option<String> {
         let mut events = self.events.iter().peekable();
         let mut replayed = self.states.front().expect("the newest state is always kept").clone();
@@ -292,7 +276,7 @@ impl Store {
         leftover.or_else(|| self.head.problem())
     }
 
-    /// Gives the oldest revision whose state is kept.
+    /// Returns the oldest revision whose state is kept.
     fn oldest(&self) -> u64 {
         self.states.front().expect("the newest state is always kept").revision
     }
@@ -307,7 +291,7 @@ impl Store {
         Ok(())
     }
 
-    /// Checks a write against the current state and works out what it changes, without changing it.
+    /// Validates a write against the current state and computes its effect, without applying it.
     fn prepare(&self, transaction: Transaction, revision: u64) -> Result<Prepared, CommitError> {
         let Transaction { resource, namespace, name, op, precondition } = transaction;
         if !can_form_key(&namespace, &name) {
@@ -343,7 +327,7 @@ impl Store {
         Ok(Prepared { object, change })
     }
 
-    /// Gives the object as it will be stored, and what kind of change that is, if any.
+    /// Returns the object as it will be stored, and what kind of change that is, if any.
     fn prepare_put(
         &self,
         mut object: Value,
@@ -352,7 +336,8 @@ impl Store {
     ) -> Result<(Option<EventKind>, Value), CommitError> {
         let limit = self.limits.object_bytes_max;
         if let Some(previous) = previous {
-            // Under the same revision, equal objects are equal as a whole, and shared parts are not compared.
+            // With the same resourceVersion, the objects can be compared as a whole, which skips shared
+            // subtrees.
             object.set(&["metadata", "resourceVersion"], &previous["metadata"]["resourceVersion"]);
             if object == *previous {
                 return Ok((None, previous.clone()));
@@ -365,7 +350,7 @@ impl Store {
         Ok((Some(if previous.is_some() { EventKind::Updated } else { EventKind::Created }), object))
     }
 
-    /// Makes the changes of one transaction the newest revision; without any there is none.
+    /// Applies a transaction's changes as a new revision, unless there are none.
     fn apply(&mut self, writes: impl IntoIterator<Item = Prepared>) {
         let mut events = writes.into_iter().filter_map(|write| write.change).peekable();
         if events.peek().is_none() {
@@ -414,7 +399,7 @@ impl Store {
         self.assert_consistent();
     }
 
-    /// Asserts what must hold between calls and is cheap to look at; it holds in release builds, too.
+    /// Asserts the cheap invariants, also in release builds.
     fn assert_consistent(&self) {
         let newest = self.states.back().map(|state| state.revision);
         assert_eq!(newest, Some(self.head.revision), "the newest kept state is the current one");
@@ -429,7 +414,7 @@ impl Store {
     }
 }
 
-/// A write that has been checked: the object to answer with, and the event if anything changes.
+/// A validated write: the object to return, and the event if anything changes.
 struct Prepared {
     object: Value,
     change: Option<Event>,

@@ -32,9 +32,10 @@ impl Table {
         self.objects.get_key_value(&at)
     }
 
-    /// Gives the objects of one namespace, or all, in the order of keys, from `start` on.
+    /// Returns the objects of one or all namespaces from `start` on, in key order.
     ///
-    /// `Some("")` asks for objects in no namespace; their keys lie among the others, so all are looked at.
+    /// `Some("")` selects cluster-scoped objects. Their keys are interleaved with the others, so this scans
+    /// all keys.
     pub(crate) fn range<'a>(
         &'a self,
         namespace: Option<&str>,
@@ -52,7 +53,7 @@ impl Table {
         found.filter(move |(key, _)| !only_without || key.namespace().is_empty())
     }
 
-    /// Gives the objects found under `value`, in the order of keys: from the index if there is one, else by scanning.
+    /// Returns the objects indexed under `value`, in key order. Scans if there is no index.
     pub(crate) fn find<'a>(
         &'a self,
         by: impl Borrow<IndexBy> + 'a,
@@ -70,14 +71,14 @@ impl Table {
             .chain(scanned.map(|(_, object)| object).filter(move |object| by.borrow().holds(object, value)))
     }
 
-    /// Stores `object` at `key`, or removes what is there when it is `None`; gives what was there.
+    /// Stores `object` at `key`, or removes the entry if it is `None`. Returns the previous object.
     pub(crate) fn replace(&mut self, key: &ObjectKey, object: Option<Value>) -> Option<Value> {
         let old = match &object {
             Some(object) => self.objects.insert(key.clone(), object.clone()),
             None => self.objects.remove(key),
         };
         let (before, after) = (old.as_ref().unwrap_or(&Value::Null), object.as_ref().unwrap_or(&Value::Null));
-        // Most writes touch no index, and then the indexes stay shared with the revision before.
+        // Most writes affect no index, so the indexes stay shared with the previous revision.
         if self.indexes.iter().any(|index| index.is_touched(before, after)) {
             for index in Arc::make_mut(&mut self.indexes) {
                 if index.is_touched(before, after) {
@@ -88,7 +89,7 @@ impl Table {
         old
     }
 
-    /// Tells what is wrong with the indexes: every entry must follow from an object, and the other way round.
+    /// Checks that the indexes match the objects exactly, and returns the first problem.
     pub(crate) fn problem(&self) -> Option<String> {
         for index in self.indexes.iter() {
             let mut wanted: Vec<(&str, &ObjectKey)> = self

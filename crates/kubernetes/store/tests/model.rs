@@ -1,4 +1,4 @@
-//! The store against a model so naive that it is evidently right: a map per revision and a list of events.
+//! Compares the store with a naive model: a map per revision and a list of events.
 
 use object::{GroupResource, ObjectExt, Value, value};
 use proptest::prelude::*;
@@ -124,7 +124,7 @@ impl Model {
         u64::try_from(i64::try_from(self.revision).unwrap() - from).unwrap_or(0)
     }
 
-    /// What reading a revision must answer.
+    /// The expected result of reading a revision.
     fn readable(&self, revision: u64, oldest: u64) -> Result<(), Error> {
         if revision > self.revision {
             Err(Error::Future { requested: revision, newest: self.revision })
@@ -145,7 +145,7 @@ impl Model {
         self.events.retain(|event| event.0 > revision);
     }
 
-    /// Applies writes to the newest state; `Err` says what was unmet of the first that fails.
+    /// Applies writes to the newest state. The error is the first failed precondition.
     fn write(&mut self, writes: &[Transaction]) -> Result<Vec<(Value, bool)>, Unmet> {
         let revision = self.revision + 1;
         let mut state = self.head().clone();
@@ -211,7 +211,8 @@ impl Pair {
     fn new() -> Self {
         let model =
             Model { revision: 1, compacted: 0, states: [(1, State::new())].into(), events: Vec::new() };
-        // Pods have all indexes and the rest only some, so that both indexed and scanned answers are compared.
+        // Pods have all indexes and other resources only some, so that both indexed lookups and scans are
+        // compared.
         let indexes = Indexes::none()
             .with("pods", IndexBy::field(&["spec", "nodeName"]))
             .with("pods", IndexBy::label("app"))
@@ -370,7 +371,7 @@ impl Pair {
         }
     }
 
-    /// What a list must answer: filtered from the model and put into the order of keys.
+    /// The expected result of a list, in key order.
     fn listed(&self, resource: &str, namespace: Option<&str>, keep: impl Fn(&Value) -> bool) -> Vec<Value> {
         let resource = GroupResource::from(store::ResourceName::from(resource));
         let mut found: Vec<_> = self

@@ -1,4 +1,4 @@
-//! What those who write and watch rely on.
+//! The behaviour that writers and watchers rely on.
 
 use object::{ObjectExt, Value, value};
 use store::{
@@ -33,7 +33,7 @@ fn a_new_store_is_at_revision_one_like_etcd() {
 fn a_write_of_the_same_content_is_no_write() {
     let mut store = Store::new();
     let created = store.commit(Transaction::create("pods", pod("a"))).unwrap();
-    // A fresh tree with another resourceVersion, or none, says the same.
+    // A new tree that differs only in its resourceVersion is a no-op.
     for same in [pod("a"), pod("a").with(&["metadata", "resourceVersion"], "77")] {
         let put = store.commit(Transaction::put("pods", same)).unwrap();
         assert!(!put.changed);

@@ -1,4 +1,4 @@
-//! The cluster behind the client is a whole one.
+//! The client talks to a complete cluster.
 
 use k8s_openapi::api::apps::v1::Deployment;
 use k8s_openapi::api::core::v1::Pod;

@@ -1,4 +1,4 @@
-//! A seed means one run, wherever and how often it is played; and only runs are tied to seeds.
+//! A seed always produces the same run, and affects only the run's thread.
 
 use crate::backup::{a_bad_minute, setup};
 use k8s_openapi::api::core::v1::ConfigMap;
@@ -10,8 +10,8 @@ use std::hash::{BuildHasher, Hasher, RandomState};
 use std::process::Command;
 use std::time::{Duration, Instant, SystemTime};
 
-/// Gives a line that stands for everything that some runs did: an operator under faults, and a program that asks for
-/// whatever chance its machine has to offer.
+/// Returns a digest of several runs: an operator under faults, and a program that uses every source of
+/// randomness.
 fn histories() -> String {
     let mut runs = setup(3).explore(|sim| a_bad_minute(sim, Naming::AfterBackup));
     runs.extend(Setup::new().seeds(4..=4).explore(async |sim: Sim| {
@@ -65,7 +65,7 @@ fn a_seed_alone_is_the_same_run_as_among_others() {
     assert_eq!(hashes.len(), 12, "each seed is a run of its own");
 }
 
-/// Asks for what differs from run to run on a machine.
+/// Reads values that normally differ between runs.
 fn ambient() -> (SystemTime, u64, Vec<u8>) {
     let order = (0..64).collect::<HashSet<u8>>().into_iter().collect();
     (SystemTime::now(), RandomState::new().build_hasher().finish(), order)
@@ -76,7 +76,7 @@ fn in_a_run_time_and_chance_are_the_seeds_and_beside_it_the_machines() {
     let scratch = testkit::Scratch::new();
     let file = scratch.path().join("now");
     let real_now = || {
-        // The file system has a clock of the kernel's own.
+        // File timestamps come from the kernel's real clock.
         std::fs::write(&file, "").expect("a folder of our own");
         std::fs::metadata(&file).and_then(|metadata| metadata.modified()).expect("a time")
     };
@@ -87,7 +87,7 @@ fn in_a_run_time_and_chance_are_the_seeds_and_beside_it_the_machines() {
         assert_eq!(begin.0.elapsed(), Duration::from_hours(3));
         assert_eq!(begin.1.elapsed().ok(), Some(Duration::from_hours(3)));
         assert_eq!(sim.view().now().to_string()[..13], k8s_openapi::jiff::Timestamp::now().to_string()[..13]);
-        // A thread that is started in a run is no part of it.
+        // A thread that is spawned during a run is not part of the run.
         let beside = std::thread::spawn(ambient).join().expect("it ends");
         seen.lock().expect("nobody panicked").push((ambient(), beside));
     });

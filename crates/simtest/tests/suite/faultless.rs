@@ -1,4 +1,4 @@
-//! Faults at events, judged by the run without them.
+//! Faults that are triggered by events, and the comparison with a fault-free run.
 
 use k8s_openapi::api::core::v1::Secret;
 use kube::api::{Api, ListParams, ObjectMeta, PostParams};
@@ -7,7 +7,7 @@ use std::time::Duration;
 
 const SECOND: Duration = Duration::from_secs(1);
 
-/// Makes two Secrets. Unless it is correct, it takes the first for a sign that both are there.
+/// Creates two Secrets. The buggy variant assumes that both exist if the first one does.
 async fn pair(client: kube::Client, is_correct: bool) {
     let secrets = Api::<Secret>::default_namespaced(client);
     for name in ["clients", "peers"] {

@@ -1,4 +1,4 @@
-//! What authors of operators rely on.
+//! The integration tests of `simtest`.
 
 mod cluster;
 mod determinism;

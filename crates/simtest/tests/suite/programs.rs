@@ -1,4 +1,4 @@
-//! What can happen to an operator as a whole.
+//! Crashes, pauses and partitions of an operator.
 
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::api::{Api, ListParams, PostParams};

@@ -1,4 +1,4 @@
-//! What an author reads when a seed fails.
+//! The reports of failed seeds.
 
 use crate::backup::{a_bad_minute, setup};
 use k8s_openapi::api::core::v1::ConfigMap;
@@ -12,7 +12,7 @@ use std::time::Duration;
 
 type Course = Pin<Box<dyn Future<Output = kube::Result<()>>>>;
 
-/// Gives the report with which a test fails.
+/// Returns the report with which a test fails.
 fn report(test: impl Fn()) -> String {
     let failed = catch_unwind(AssertUnwindSafe(test)).expect_err("it fails");
     *failed.downcast::<String>().expect("a text")
@@ -34,7 +34,7 @@ fn a_failed_seed_says_what_went_before_and_how_to_run_it_again() {
     }
 }
 
-/// Writes down again and again that it was here.
+/// Updates an object in a hot loop.
 async fn touch(client: kube::Client) {
     let maps = Api::<ConfigMap>::default_namespaced(client);
     for touched in 0.. {
@@ -62,7 +62,7 @@ fn an_operator_that_answers_its_own_writes_is_named_with_the_object() {
     let text = report(|| run(true));
     assert!(text.contains("toucher wrote configmaps default/tides"), "{text}");
     assert!(text.contains("it answers its own writes"), "{text}");
-    // What the test itself writes is meant.
+    // The test's own writes are not a hot loop.
     run(false);
 }
 
@@ -112,7 +112,7 @@ fn a_report_says_when_a_seed_may_not_fail_again() {
         })
     };
     if std::env::var_os(ASKED).is_some() {
-        // From here on its maps have keys that no run can decide.
+        // From here on, no run can control the keys of ahash.
         let _ = ahash::RandomState::new();
         println!("{}", fails());
         return;

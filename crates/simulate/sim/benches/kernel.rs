@@ -1,5 +1,5 @@
-//! What the kernel costs per event, small and at the size of a large cluster. `cargo xtask bench-sim` compares it with
-//! other simulators.
+//! Measures the kernel's cost per event, for small simulations and at the size of a large cluster. `cargo
+//! xtask bench-sim` compares it with other simulators.
 
 use std::time::Duration;
 
@@ -22,7 +22,7 @@ fn bench(bencher: Bencher<'_, '_>, prepare: impl Fn() -> Sim + Sync) {
     });
 }
 
-/// Clients that each ask one server once a second and wait for its answer.
+/// Clients that each send one request per second to one server, and wait for the response.
 fn fan_in(config: Config, clients: u32) -> Sim {
     let sim = Sim::new(config);
     sim.spawn_process("server", |ctx| async move {

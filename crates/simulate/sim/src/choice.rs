@@ -1,7 +1,7 @@
-//! Keyed choices: the only source of chance in a run.
+//! Keyed choices: the only source of randomness in a run.
 //!
-//! A choice is a function of (seed, site, entity, occurrence), not the next number of a shared stream. Taking one
-//! fault out of a run, or adding a choice at another site, therefore leaves all the others as they were, which is what
+//! A choice is a function of (seed, site, entity, occurrence), not the next number of a shared stream.
+//! Removing a fault or adding a choice at another site therefore leaves all other choices unchanged, which
 //! makes a failing run shrinkable.
 
 use std::collections::BTreeMap;
@@ -13,16 +13,15 @@ use crate::hash::{Table, fold, mix, scale, text};
 pub struct Override {
     /// Where in the code the choice is made.
     pub site: String,
-    /// What it is made for.
+    /// The entity that the choice is made for.
     pub entity: String,
-    /// The how-manieth choice at this site for this entity, from 0.
+    /// The 0-based index among the choices of this site and entity.
     pub occurrence: u64,
-    /// The value to use; one that is out of the choice's range becomes the largest in it.
+    /// The value to use. It is clamped to the choice's range.
     pub value: u64,
 }
 
 impl Override {
-    /// Makes an override.
     pub fn new(site: impl Into<String>, entity: impl Into<String>, occurrence: u64, value: u64) -> Self {
         Override { site: site.into(), entity: entity.into(), occurrence, value }
     }
@@ -33,9 +32,9 @@ impl Override {
 pub struct Choice {
     /// Where in the code the choice was made.
     pub site: &'static str,
-    /// What it was made for.
+    /// The entity that the choice was made for.
     pub entity: String,
-    /// The how-manieth choice at this site for this entity, from 0.
+    /// The 0-based index among the choices of this site and entity.
     pub occurrence: u64,
     /// The number of possible values.
     pub n: u64,
@@ -46,7 +45,7 @@ pub struct Choice {
 }
 
 impl Choice {
-    /// The override that makes this choice again, whatever the seed.
+    /// Returns the override that reproduces this choice under any seed.
     pub fn to_override(&self) -> Override {
         Override::new(self.site, self.entity.clone(), self.occurrence, self.value)
     }
@@ -109,8 +108,8 @@ impl Choices {
         }
     }
 
-    /// Draws the next value in `0..n` for an entity at a site in a branch, and whether the table of entities is over its
-    /// limit.
+    /// Draws the next value in `0..n` for a site and entity in a branch. Also returns whether the entity
+    /// table exceeds its limit.
     pub(crate) fn draw(&mut self, site: &'static str, entity: &str, n: u64, branch: u64) -> (u64, bool) {
         let key = key(self.seed, site, entity);
         let at = self.entity(key, site, || entity.into());

@@ -1,11 +1,11 @@
-//! Wall clocks: what a process believes the time of day to be.
+//! Per-process wall clocks.
 
 use crate::time::Instant;
 
 /// A wall clock that drifts and jumps. It belongs to the machine: a restart of the process keeps it.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct WallClock {
-    /// A moment at which the reading was known; between changes the clock runs evenly from there.
+    /// An instant with a known reading. The clock runs at a constant rate from there until the next change.
     known_at: Instant,
     reading_ns: i64,
     drift_ppm: i64,

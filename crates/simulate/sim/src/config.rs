@@ -1,4 +1,4 @@
-//! What a run is made from: seed, overrides, scheduling strategy, network and limits.
+//! The configuration of a run: seed, overrides, scheduling strategy, network and limits.
 
 use std::time::Duration;
 
@@ -11,13 +11,13 @@ pub struct Config {
     pub seed: u64,
     /// Wall-clock time at the start, in nanoseconds since 1970 UTC. Defaults to 2026-01-01T00:00:00Z.
     pub epoch_unix_ns: i64,
-    /// Choices taken from here instead of the seed.
+    /// Choices that are fixed instead of derived from the seed.
     pub overrides: Vec<Override>,
     /// How events of the same virtual instant are ordered.
     pub strategy: Strategy,
     /// Bounds of every queue and of the run itself.
     pub limits: Limits,
-    /// Links and sockets as they are before anybody changes them.
+    /// The initial configuration of links and sockets.
     pub network: NetworkConfig,
     /// Which trace entries are kept for reading; the trace hash is the same at every level.
     pub keep_trace: TraceLevel,
@@ -26,7 +26,7 @@ pub struct Config {
 }
 
 impl Config {
-    /// Makes the default configuration with a seed.
+    /// Creates the default configuration with a seed.
     pub fn with_seed(seed: u64) -> Self {
         Config { seed, ..Config::default() }
     }
@@ -50,14 +50,14 @@ impl Default for Config {
 /// How events due at the same virtual instant are ordered. Virtual time itself is never reordered.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Strategy {
-    /// In the order they were scheduled, whatever the seed: what most runtimes do, and what hides races.
+    /// In scheduling order, whatever the seed. Most runtimes do this, which hides races.
     Fifo,
-    /// In a random order, drawn anew at each wake of each task.
+    /// In a random order, drawn again at each wake of each task.
     #[default]
     Random,
-    /// By a random priority per task, fixed but for a few moments at which the task about to run drops to the lowest:
-    /// probabilistic concurrency testing (Burckhardt et al., ASPLOS 2010). Finds orders that need one task to be
-    /// starved for long, which uniform draws rarely do.
+    /// By a random priority per task. At a few change points, the next task drops to the lowest priority.
+    /// This is probabilistic concurrency testing (Burckhardt et al., ASPLOS 2010). It finds orders in which
+    /// one task is starved for a long time, which uniform draws rarely do.
     Priority {
         /// How many times a priority drops.
         change_points: u32,
@@ -72,7 +72,7 @@ pub enum TraceLevel {
     /// None; only the hash is computed.
     #[default]
     Off,
-    /// What processes, links and models report.
+    /// Events of processes, links and models.
     Events,
     /// Also every poll of every task.
     Steps,
@@ -81,29 +81,29 @@ pub enum TraceLevel {
 /// Bounds of a run. Reaching one ends the run with [`crate::Outcome::LimitReached`], never silently.
 #[derive(Clone, Debug)]
 pub struct Limits {
-    /// Longest virtual time.
+    /// Maximum virtual time.
     pub time_max: Duration,
-    /// Most events.
+    /// Maximum number of events.
     pub events_max: u64,
-    /// Most events at one virtual instant; more is reported as a livelock.
+    /// Maximum number of events at one virtual instant. More are reported as a livelock.
     pub events_per_instant_max: u64,
-    /// Most tasks ready to run at once.
+    /// Maximum number of runnable tasks.
     pub ready_max: usize,
-    /// Most events waiting for their time.
+    /// Maximum number of scheduled events.
     pub pending_max: usize,
-    /// Most live tasks.
+    /// Maximum number of live tasks.
     pub tasks_max: usize,
-    /// Most open connections.
+    /// Maximum number of open connections.
     pub connections_max: usize,
-    /// Most messages sent on one direction of a connection and not yet received by the program at the other end.
+    /// Maximum number of sent but unreceived messages in one direction of a connection.
     pub messages_per_connection: usize,
-    /// Most datagrams waiting in one socket; more are dropped, as an operating system does.
+    /// Maximum number of datagrams queued in one socket. More are dropped, as in an operating system.
     pub datagrams_per_socket: usize,
-    /// Most trace entries kept: the newest stay.
+    /// Maximum number of trace entries. The newest are kept.
     pub trace_entries_max: usize,
-    /// Most choices recorded: the first stay, the rest is counted.
+    /// Maximum number of recorded choices. The first are kept, and the rest are counted.
     pub choices_recorded_max: usize,
-    /// Most distinct (site, entity) pairs choices are drawn for.
+    /// Maximum number of distinct (site, entity) pairs.
     pub choice_keys_max: usize,
 }
 
@@ -126,50 +126,51 @@ impl Default for Limits {
     }
 }
 
-/// What a link from one process to another is like. It has one direction; the way back is a link of its own.
+/// The properties of a one-way link between two processes. The reverse direction is a separate link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LinkConfig {
-    /// Shortest time a message takes.
+    /// Minimum latency of a message.
     pub latency_min: Duration,
-    /// Longest time a message takes; each message's is drawn evenly between the two.
+    /// Maximum latency of a message. Latencies are uniformly distributed.
     pub latency_max: Duration,
-    /// Lost packets per million. A datagram is gone; a connection sends again and the message comes late.
+    /// Lost packets per million. A lost datagram is dropped. A connection retransmits, which delays the
+    /// message.
     pub drop_ppm: u32,
     /// Datagrams per million that arrive twice.
     pub duplicate_ppm: u32,
 }
 
 impl LinkConfig {
-    /// Makes a link without loss whose latency is drawn from a range.
+    /// Creates a link without loss whose latency is drawn from a range.
     pub const fn latency(min: Duration, max: Duration) -> Self {
         LinkConfig { latency_min: min, latency_max: max, drop_ppm: 0, duplicate_ppm: 0 }
     }
 }
 
 impl Default for LinkConfig {
-    /// A machine room: 200 µs to 1 ms, no loss.
+    /// A data center network: 200 µs to 1 ms, no loss.
     fn default() -> Self {
         LinkConfig::latency(Duration::from_micros(200), Duration::from_millis(1))
     }
 }
 
-/// The network as it is before anybody changes it.
+/// The initial configuration of the network.
 #[derive(Clone, Debug)]
 pub struct NetworkConfig {
-    /// Every link without a configuration of its own.
+    /// The default for links without their own configuration.
     pub link: LinkConfig,
     /// The link from a process to itself.
     pub loopback: LinkConfig,
-    /// How long connecting to a machine that does not answer takes to fail. Linux gives up after 127 s
-    /// (`tcp_syn_retries` = 6).
+    /// The timeout for connecting to an unresponsive machine. Linux gives up after 127 s (`tcp_syn_retries` =
+    /// 6).
     pub connect_timeout: Duration,
-    /// How much later a message arrives on a connection when a packet of it was lost. Linux sends again after at
-    /// least 200 ms (`TCP_RTO_MIN`).
+    /// The extra delay of a message on a connection after a packet loss. Linux retransmits after at least 200
+    /// ms (`TCP_RTO_MIN`).
     pub retransmit_delay: Duration,
-    /// Messages on their way or unread before [`crate::Connection::send_wait`] waits.
+    /// The number of in-flight or unread messages at which [`crate::Connection::send_wait`] blocks.
     pub send_window: usize,
-    /// Connections a listener holds before they are accepted; further attempts are retried each second. Linux:
-    /// `somaxconn` = 4096.
+    /// The length of a listener's accept queue. Further attempts are retried every second. Linux: `somaxconn`
+    /// = 4096.
     pub backlog: usize,
 }
 

@@ -1,4 +1,5 @@
-//! The handle a process's code gets: clock, chance, tasks, network, trace. Nothing in a model is ambient.
+//! The handle through which simulated code uses clocks, randomness, tasks, the network and the trace. Models
+//! have no other access to them.
 
 use std::any::Any;
 use std::borrow::Cow;
@@ -20,7 +21,8 @@ use crate::task::JoinHandle;
 use crate::time::{Instant, nanos};
 use crate::wait::{self, Wait};
 
-/// The handle to the world of one incarnation of a process. Cheap to clone; never leaves its process.
+/// The handle of one incarnation of a process. It is cheap to clone and must not be passed to another
+/// process.
 #[derive(Clone)]
 pub struct Ctx {
     pub(crate) kernel: Rc<Kernel>,
@@ -48,20 +50,20 @@ impl Ctx {
         process.clock.read(self.now())
     }
 
-    /// Waits for a while. The monotonic clock does not drift, so neither does this.
+    /// Sleeps on the monotonic clock, which does not drift.
     pub fn sleep(&self, duration: Duration) -> Sleep {
         self.sleep_until(self.now() + duration)
     }
 
-    /// Waits until a moment; returns at once if it has passed.
+    /// Sleeps until a deadline. Returns immediately if it has passed.
     pub fn sleep_until(&self, deadline: Instant) -> Sleep {
         Sleep { kernel: self.kernel.clone(), deadline, timer: None }
     }
 
-    /// Waits for a future, but not longer than a while; the future is dropped then.
+    /// Awaits a future with a timeout, after which the future is dropped.
     ///
     /// # Errors
-    /// [`Elapsed`] if the time passed first. A future that is ready in the last instant wins.
+    /// [`Elapsed`] on timeout. A future that becomes ready exactly at the deadline wins.
     pub async fn timeout<F: Future>(&self, duration: Duration, future: F) -> Result<F::Output, Elapsed> {
         let mut future = pin!(future);
         let mut sleep = self.sleep(duration);
@@ -74,7 +76,7 @@ impl Ctx {
         .await
     }
 
-    /// Lets other tasks that are ready go first, as far as the strategy agrees.
+    /// Yields to other runnable tasks, subject to the scheduling strategy.
     pub async fn yield_now(&self) {
         let mut yielded = false;
         poll_fn(|cx| {
@@ -90,10 +92,11 @@ impl Ctx {
 
     // --- tasks ---
 
-    /// Starts a task in this incarnation of the process. It is dropped at whatever await it is at when the process
-    /// crashes or exits; after that, nothing is started any more and the handle says aborted.
+    /// Spawns a task in this incarnation. If the process crashes or exits, the task is dropped at its current
+    /// await point. After that, no task is started and the handle reports [`crate::Aborted`].
     ///
-    /// The name becomes part of the task's stable path, which keys its scheduling: use few and constant names.
+    /// The name becomes part of the task's stable path, which keys its scheduling, so use a few constant
+    /// names.
     pub fn spawn<T: 'static>(
         &self,
         name: impl Into<Cow<'static, str>>,
@@ -102,19 +105,19 @@ impl Ctx {
         self.kernel.spawn((self.process, self.incarnation), name.into(), Box::pin(future))
     }
 
-    /// Ends the process as its own decision: all its tasks are dropped, its connections closed. The caller itself goes
-    /// no further than its next await, so await this: `ctx.exit("lost the lease").await;`
+    /// Exits the process: all its tasks are dropped and its connections are closed. The caller runs until its
+    /// next await point, so await the result: `ctx.exit("lost the lease").await;`
     pub fn exit(&self, reason: &str) -> Pending<Infallible> {
         self.kernel.exit(self.process, self.incarnation, reason);
         pending()
     }
 
-    // --- chance ---
+    // --- randomness ---
 
-    /// Chooses a number in `0..n`, by (seed, site, entity, occurrence); see [`crate::Override`].
+    /// Chooses a number in `0..n`, keyed by (seed, site, entity, occurrence). See [`crate::Override`].
     ///
-    /// The site is a place in the code, the entity what the choice is made for: naming both well is what keeps a choice
-    /// the same when an unrelated one is added or removed.
+    /// The site names a location in the code, and the entity names what the choice is for. Specific names
+    /// keep a choice stable when unrelated choices are added or removed.
     ///
     /// # Panics
     /// If `n` is zero.
@@ -144,41 +147,40 @@ impl Ctx {
 
     // --- identity ---
 
-    /// This process.
     pub fn process(&self) -> ProcessId {
         self.process
     }
 
-    /// This process's name.
     pub fn process_name(&self) -> Rc<str> {
         self.kernel.processes.borrow().name(self.process)
     }
 
-    /// How many times the process was started, this time included.
+    /// Returns how many times the process has been started, including this time.
     pub fn incarnation(&self) -> u32 {
         self.incarnation
     }
 
-    /// Whether this incarnation still runs; false only in destructors.
+    /// Returns whether this incarnation is still running. This is false only in destructors.
     pub fn is_alive(&self) -> bool {
         self.kernel.is_incarnation(self.process, self.incarnation)
     }
 
     // --- the world ---
 
-    /// Reports an event of the model. Kind, subject and time are part of the trace hash; the detail is for people,
-    /// built only if the trace is kept.
+    /// Records a model event. The kind, subject and time are part of the trace hash. The detail is for
+    /// readers, and is built only if the trace is kept.
     pub fn trace(&self, kind: &'static str, subject: &str, detail: impl FnOnce() -> String) {
         let digest = text(subject);
         self.kernel.record(Kind::new(kind), Some(self.process), digest, || (subject.into(), detail()));
     }
 
-    /// The control over the whole simulation, for scenarios, fault scripts and tests; not for models.
+    /// Returns the [`Control`] of the simulation. It is for scenarios, fault scripts and tests, not for
+    /// models.
     pub fn control(&self) -> Control {
         Control::new(self.kernel.clone())
     }
 
-    /// The object tests and properties share with the models, see [`Control::set_world`].
+    /// Returns the state that tests and properties share with the models. See [`Control::set_world`].
     ///
     /// # Panics
     /// If there is none, or it is of another type.
@@ -193,12 +195,12 @@ impl fmt::Debug for Ctx {
     }
 }
 
-/// Says that the time passed before the future was ready.
+/// A timeout expired before the future was ready.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("time elapsed")]
 pub struct Elapsed;
 
-/// Waits until a moment of virtual time.
+/// A future that completes at a virtual instant.
 pub struct Sleep {
     kernel: Rc<Kernel>,
     deadline: Instant,
@@ -206,7 +208,6 @@ pub struct Sleep {
 }
 
 impl Sleep {
-    /// The moment waited for.
     pub fn deadline(&self) -> Instant {
         self.deadline
     }
@@ -234,7 +235,7 @@ impl Future for Sleep {
                 let previous = self.kernel.queue.borrow_mut().rearm(timer, wakeup);
                 drop(previous);
             }
-            // A moment that never comes is no event: a run in which only such sleeps are left is over.
+            // An infinite sleep schedules no event, so a run ends when only such sleeps remain.
             None if self.deadline == Instant::NEVER => {}
             None => self.timer = Some(self.kernel.add_timer(self.deadline, cx)),
         }

@@ -1,4 +1,5 @@
-//! The control over a simulation: processes, links, clocks, and a look at everything. For scenarios and tests.
+//! The interface through which scenarios and tests inject faults into processes, links and clocks, and
+//! inspect a run.
 
 use std::any::{Any, type_name};
 use std::fmt;
@@ -18,7 +19,8 @@ use crate::record::Kind;
 use crate::time::Instant;
 use crate::trace::Trace;
 
-/// The control over a simulation. Cheap to clone; may be used between runs, from calls at an instant, and from tasks.
+/// A handle for controlling a simulation. It is cheap to clone, and can be used between runs, in scheduled
+/// calls and in tasks.
 #[derive(Clone)]
 pub struct Control {
     pub(crate) kernel: Rc<Kernel>,
@@ -36,8 +38,8 @@ impl Control {
 
     // --- processes ---
 
-    /// Creates a process and starts it. The factory makes its main future, again at each restart; the process exits
-    /// when that future ends.
+    /// Creates and starts a process. The factory creates its main future at every start. The process exits
+    /// when that future completes.
     ///
     /// # Panics
     /// If a process of that name exists.
@@ -49,31 +51,31 @@ impl Control {
         self.kernel.spawn_process(name, factory)
     }
 
-    /// Kills a process: its tasks are dropped at whatever await they are at, its memory is gone. Nothing happens to one
-    /// that is not running, except that its machine may be taken down as well.
+    /// Kills a process: its tasks are dropped at their current await points, and its memory is lost. For a
+    /// process that is not running, this can only take its machine down.
     pub fn crash(&self, process: ProcessId, kind: CrashKind) {
         self.kernel.crash(process, kind);
     }
 
-    /// Stops a process in its tracks. Timers that come due fire when it resumes; messages queue up; its machine goes on
-    /// accepting connections for it.
+    /// Suspends a process. Expired timers fire when it resumes, messages queue up, and its machine still
+    /// accepts connections for it.
     pub fn pause(&self, process: ProcessId) {
         self.kernel.pause(process);
     }
 
-    /// Lets a paused process go on.
+    /// Resumes a paused process.
     pub fn resume(&self, process: ProcessId) {
         self.kernel.resume(process);
     }
 
-    /// Starts a process anew after a while, with empty memory; one that runs now is killed first, as by
+    /// Restarts a process after a delay, with empty memory. A running process is first killed with
     /// [`CrashKind::Process`].
     pub fn restart(&self, process: ProcessId, after: Duration) {
         self.kernel.restart(process, after);
     }
 
-    /// Has a process started anew a while after each exit and each crash of the program, as a supervisor does; `None`
-    /// leaves it down, as at the beginning. A supervisor dies with its machine.
+    /// Restarts a process automatically, after a delay, whenever it exits or crashes. `None`, the default,
+    /// leaves it down. A machine crash also kills the supervisor.
     pub fn supervise(&self, process: ProcessId, restart_after: Option<Duration>) {
         self.kernel.supervise(process, restart_after);
     }
@@ -83,17 +85,16 @@ impl Control {
         self.kernel.processes.borrow().is_running(process)
     }
 
-    /// Whether the machine of a process answers nothing at all, as after a crash of [`CrashKind::Machine`].
+    /// Whether a process's machine is unresponsive, as after a [`CrashKind::Machine`] crash.
     pub fn is_machine_down(&self, process: ProcessId) -> bool {
         self.kernel.processes.borrow().is_machine_down(process)
     }
 
-    /// Whether a process is paused.
     pub fn is_paused(&self, process: ProcessId) -> bool {
         self.kernel.processes.borrow().is_paused(process)
     }
 
-    /// How many times so far a pause kept a task of a process from running.
+    /// How many times a pause has prevented one of the process's tasks from running.
     pub fn parkings(&self, process: ProcessId) -> u64 {
         self.kernel.processes.borrow().parkings(process)
     }
@@ -108,17 +109,16 @@ impl Control {
         self.kernel.processes.borrow().incarnation(process)
     }
 
-    /// Why a process exited of its own accord, if it did and was not started since.
+    /// The reason for which a process exited, unless it has not exited or has restarted since.
     pub fn exit_reason(&self, process: ProcessId) -> Option<String> {
         self.kernel.processes.borrow().exit_reason(process)
     }
 
-    /// The process of a name.
+    /// Finds a process by name.
     pub fn find(&self, name: &str) -> Option<ProcessId> {
         self.kernel.processes.borrow().find(name)
     }
 
-    /// The name of a process.
     pub fn name(&self, process: ProcessId) -> Rc<str> {
         self.kernel.processes.borrow().name(process)
     }
@@ -140,7 +140,7 @@ impl Control {
         self.kernel.processes.borrow().get(process).clock.read(self.now())
     }
 
-    /// Makes a wall clock run too fast (or slow, if negative) from now on, in parts per million.
+    /// Sets the drift of a wall clock, in parts per million. A negative drift slows it down.
     pub fn set_drift_ppm(&self, process: ProcessId, drift_ppm: i64) {
         let now = self.now();
         self.kernel.processes.borrow_mut().get_mut(process).clock.set_drift(now, drift_ppm);
@@ -159,34 +159,34 @@ impl Control {
 
     // --- links ---
 
-    /// Sets what the link from one process to another is like. The way back is a link of its own.
+    /// Configures the link from one process to another. The reverse direction is a separate link.
     pub fn set_link(&self, from: ProcessId, to: ProcessId, config: LinkConfig) {
         self.kernel.set_link(from, to, config);
     }
 
-    /// Sets what all links without a configuration of their own are like.
+    /// Configures all links that have no configuration of their own.
     pub fn set_default_link(&self, config: LinkConfig) {
         self.kernel.set_default_link(config);
     }
 
-    /// Cuts one direction. What is sent on a connection is held, as TCP sends again until it gets through, and arrives
-    /// after [`Control::heal`] if both ends still live; datagrams are lost; attempts to connect are not answered.
-    /// Nobody is told.
+    /// Partitions one direction, without notifying either side. Messages on connections are held, as with TCP
+    /// retransmission, and arrive after [`Control::heal`] if both ends are still alive. Datagrams are lost,
+    /// and connection attempts get no response.
     pub fn partition(&self, from: ProcessId, to: ProcessId) {
         self.kernel.set_partition(from, to, true);
     }
 
-    /// Mends one direction.
+    /// Heals the partition of one direction.
     pub fn heal(&self, from: ProcessId, to: ProcessId) {
         self.kernel.set_partition(from, to, false);
     }
 
-    /// Cuts a process off from all others there are now, in both directions.
+    /// Partitions a process from all existing processes, in both directions.
     pub fn isolate(&self, process: ProcessId) {
         self.set_isolation(process, true);
     }
 
-    /// Mends all links from and to a process.
+    /// Heals all links to and from a process.
     pub fn rejoin(&self, process: ProcessId) {
         self.set_isolation(process, false);
     }
@@ -203,35 +203,36 @@ impl Control {
         self.kernel.set_hold(from, to, true);
     }
 
-    /// Lets go what [`Control::hold`] held back.
+    /// Releases the traffic that [`Control::hold`] held back.
     pub fn release(&self, from: ProcessId, to: ProcessId) {
         self.kernel.set_hold(from, to, false);
     }
 
-    /// Resets every connection between two processes at once, as a middlebox that lost its state does. What was on its
-    /// way is lost. Gives how many there were.
+    /// Resets all connections between two processes, like a middlebox that has lost its state. In-flight
+    /// messages are lost. Returns the number of connections.
     pub fn break_connections(&self, one: ProcessId, other: ProcessId) -> u64 {
         self.kernel.break_connections(one, other)
     }
 
-    /// Tells what the link from one process to another has done so far, to know whether a fault on it mattered.
+    /// Returns the traffic counters of a link, which show whether a fault on it had any effect.
     pub fn traffic(&self, from: ProcessId, to: ProcessId) -> Traffic {
         self.kernel.traffic(from, to)
     }
 
     // --- the scenario ---
 
-    /// Calls a function at an instant, before anything else of that instant; now, if the instant has passed.
+    /// Schedules a call at an instant, before all other events of that instant. If the instant has passed,
+    /// the call is due now.
     pub fn at(&self, instant: Instant, call: impl FnOnce(&Control) + 'static) {
         self.kernel.call_at(instant, Box::new(call));
     }
 
-    /// Calls a function after a while.
+    /// Schedules a call after a delay.
     pub fn after(&self, delay: Duration, call: impl FnOnce(&Control) + 'static) {
         self.at(self.now() + delay, call);
     }
 
-    /// Ends the run after the current event; it can be taken up again.
+    /// Stops the run after the current event. It can be resumed.
     pub fn stop(&self) {
         self.kernel.record(KIND_STOP, None, 0, Default::default);
         self.kernel.stop_with(Outcome::Stopped);
@@ -246,13 +247,13 @@ impl Control {
         self.kernel.choose(site, entity, n)
     }
 
-    /// Puts a remark into the trace; the detail is not part of its hash.
+    /// Adds a note to the trace. The detail is not part of the hash.
     pub fn note(&self, subject: &str, detail: impl FnOnce() -> String) {
         let digest = crate::hash::text(subject);
         self.kernel.record(KIND_NOTE, None, digest, || (subject.into(), detail()));
     }
 
-    /// Sets the object tests and properties share with the models.
+    /// Sets the state that tests and properties share with the models.
     pub fn set_world(&self, world: Rc<dyn Any>) {
         *self.kernel.world.borrow_mut() = Some(world);
     }
@@ -269,19 +270,18 @@ impl Control {
 
     // --- what happened ---
 
-    /// The seed of the run.
     pub fn seed(&self) -> u64 {
         self.kernel.config.seed
     }
 
-    /// Lets everything that is left to chance from now on follow another seed. Runs that do this at the same moment share
-    /// their past; with the run's own seed nothing changes.
+    /// Derives all further randomness from another seed. Runs that branch at the same point share their
+    /// history. Branching with the run's own seed has no effect.
     pub fn branch(&self, seed: u64) {
         let branch = if seed == self.seed() { 0 } else { mix(seed, u64::MAX) };
         self.kernel.branch.set(branch);
     }
 
-    /// How many events happened.
+    /// The number of events so far.
     pub fn events(&self) -> u64 {
         self.kernel.events.get()
     }

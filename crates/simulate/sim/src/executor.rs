@@ -1,4 +1,4 @@
-//! Runs tasks: makes them, polls them, drops them, and says what they wait for.
+//! Creates, polls and drops tasks, and reports what they are waiting for.
 
 use std::borrow::Cow;
 use std::future::Future;
@@ -34,7 +34,7 @@ impl Kernel {
         handle.with_task(task)
     }
 
-    /// The name new tasks of an incarnation go under: the current task's if it is of the same incarnation.
+    /// Returns the parent name for a new task: the current task's, if it belongs to the same incarnation.
     fn current_name(&self, process: ProcessId, incarnation: u32) -> Rc<TaskName> {
         let tasks = self.tasks.borrow();
         let current = self.current.get().and_then(|id| tasks.get(id));
@@ -148,7 +148,8 @@ impl Kernel {
         }
     }
 
-    /// Drops tasks taken off the slab. Their destructors run as if within them, and may call back.
+    /// Drops tasks that were removed from the slab. Their destructors run in the task's context and may call
+    /// into the kernel.
     pub(crate) fn drop_tasks(&self, tasks: Vec<(TaskId, Task)>) {
         let outer = self.current.get();
         for (id, task) in tasks {

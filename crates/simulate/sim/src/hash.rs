@@ -1,11 +1,11 @@
-//! The kernel's own 64-bit mixing: keyed choices and the rolling trace hash are made of it.
+//! The 64-bit hash functions behind keyed choices and the trace hash.
 //!
-//! It is part of the replay contract: a seed found yesterday must mean the same run today, on every platform and in
-//! debug and release builds. So it uses fixed-width integers and little-endian reads only, and never `std`'s hasher.
+//! They are part of the replay contract: a seed must produce the same run on every platform, in debug and
+//! release builds. So they use only fixed-width integers and little-endian reads, and never `std`'s hasher.
 
 const STIR: u64 = 0x9e37_79b9_7f4a_7c15;
 const SPICE: u64 = 0xd6e8_feb8_6659_fd93;
-/// Given to [`fold`] where one side is constant; [`STIR`] and [`SPICE`] themselves would cancel out there.
+/// The constant operand of [`fold`]. [`STIR`] and [`SPICE`] would cancel out there.
 const SALT: u64 = 0x8ebc_6af0_9c88_c6e3;
 
 /// Folds two words into one by a widening multiplication, so that every input bit reaches every output bit.
@@ -22,7 +22,7 @@ pub(crate) const fn mix(key: u64, position: u64) -> u64 {
     fold(spread, key.rotate_left(32) ^ SALT)
 }
 
-/// Hashes a text, eight bytes at a time; usable in constants.
+/// Hashes a string, eight bytes at a time. Usable in constants.
 pub(crate) const fn text(text: &str) -> u64 {
     let bytes = text.as_bytes();
     let mut hash = fold(bytes.len() as u64, SALT);
@@ -62,7 +62,7 @@ pub(crate) struct Table {
 const VACANT: u32 = u32::MAX;
 
 impl Table {
-    /// The number stored under a key; `fresh` is stored and given back if there was none.
+    /// Returns the number stored under a key, inserting `fresh` if there is none.
     pub(crate) fn get_or_insert(&mut self, key: u64, fresh: u32) -> u32 {
         if (self.used + 1) * 2 > self.slots.len() {
             self.grow();

@@ -1,7 +1,7 @@
-//! The kernel proper: takes the next event, moves time to it, runs it, folds it into the trace.
+//! The event loop: takes the next event, advances time to it, runs it and adds it to the trace.
 //!
-//! All state is behind one `Rc` and in separate cells, and no cell is borrowed while code of the models runs: polls,
-//! drops and wakers may call back into every part of it.
+//! All state is behind one `Rc`, in separate cells. No cell is borrowed while model code runs, because polls,
+//! destructors and wakers may call back into any part of the kernel.
 
 use std::any::Any;
 use std::cell::{Cell, RefCell};
@@ -22,7 +22,7 @@ use crate::task::{TaskId, Tasks, WakeQueue};
 use crate::time::Instant;
 use crate::trace::Trace;
 
-/// A function of the scenario, called at its instant.
+/// A scheduled call of the scenario.
 pub(crate) type Call = Box<dyn FnOnce(&Control)>;
 
 pub(crate) struct Kernel {
@@ -48,14 +48,14 @@ pub(crate) struct Kernel {
     pub(crate) closing: Cell<bool>,
     /// How many processes are paused; none is the usual case and costs nothing.
     pub(crate) paused: Cell<u32>,
-    /// Zero as long as chance follows the run's own seed.
+    /// Zero until the run branches to another seed.
     pub(crate) branch: Cell<u64>,
     pub(crate) schedule_overridden: bool,
     pub(crate) latency_overridden: bool,
     pub(crate) change_points: RefCell<Vec<u64>>,
 }
 
-/// What a step of the kernel came to.
+/// The result of one step of the kernel.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Step {
     Done,
@@ -134,13 +134,13 @@ impl Kernel {
         Step::Done
     }
 
-    /// Tells when the next event is due.
+    /// Returns when the next event is due.
     pub(crate) fn next_at(&self) -> Option<Instant> {
         self.drain_wakes();
         self.queue.borrow_mut().next_at()
     }
 
-    /// Moves time to an instant at which nothing need happen.
+    /// Advances time to an instant, which need not have an event.
     pub(crate) fn pass_until(&self, instant: Instant) {
         if instant > self.now.get() {
             self.now.set(instant);
@@ -148,7 +148,7 @@ impl Kernel {
         }
     }
 
-    /// Moves time and counts; false if a limit ends the run instead.
+    /// Advances time and counts the event. Returns false if a limit ends the run instead.
     #[inline]
     fn count_event(&self, at: Instant) -> bool {
         if at > self.now.get() {
@@ -193,7 +193,7 @@ impl Kernel {
         self.stop_with(Outcome::LimitReached { which, at: self.now.get() });
     }
 
-    /// Ends the run after the current event; the first reason stays.
+    /// Ends the run after the current event. The first outcome wins.
     pub(crate) fn stop_with(&self, outcome: Outcome) {
         let mut stop = self.stop.borrow_mut();
         if stop.is_none() {
@@ -226,7 +226,8 @@ impl Kernel {
         queue.add_timer(at, tie, wakeup)
     }
 
-    /// Breaks every cycle of ownership at the end of a run: tasks own handles to the kernel that owns them.
+    /// Breaks the reference cycles at the end of a run: the kernel owns tasks, which hold handles to the
+    /// kernel.
     pub(crate) fn close(&self) {
         self.closing.set(true);
         let tasks = self.tasks.borrow_mut().drain();

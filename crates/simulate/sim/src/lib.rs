@@ -1,14 +1,21 @@
-//! The deterministic kernel every Seaworthy simulation runs on: processes, clocks, a network and chance, in one thread.
+//! The deterministic simulation kernel: processes, clocks, a network and randomness, on one thread.
 //!
-//! Code under simulation is ordinary `async` Rust. It gets a [`Ctx`] and reaches everything through it; the kernel
-//! decides what happens when. A run is a function of its [`Config`] and the code: the same seed gives the same run,
-//! event by event, on every machine. The kernel knows nothing of Kubernetes, and neither wall time, threads, entropy
-//! nor files.
+//! Simulated code is ordinary `async` Rust. It accesses everything through a [`Ctx`], and the kernel decides
+//! what runs when. [`Sim`] runs a simulation, and scenarios inject faults through [`Control`].
+//!
+//! # Invariants
+//!
+//! - A run is a function of its [`Config`] and the code: the same seed produces the same events on every
+//!   machine. Randomness enters only through keyed choices.
+//! - No kernel cell is borrowed while model code runs, whether in a poll, a destructor or a waker.
+//! - Keeping the trace never changes a run: traced and untraced runs have the same hash.
+//! - The kernel has no knowledge of Kubernetes or of message contents, and uses no real time, threads,
+//!   entropy or files.
 //!
 //! # A first run
 //!
-//! Two processes and a connection. Nothing is sent over sockets, no time is waited for: virtual time jumps from event
-//! to event.
+//! This example has two processes and a connection. It uses no real sockets and never waits: virtual time
+//! jumps from event to event.
 //!
 //! ```
 //! use std::time::Duration;
@@ -44,11 +51,11 @@
 //! assert!(sim.now().elapsed() > Duration::from_secs(3600));
 //! ```
 //!
-//! # Chance
+//! # Randomness
 //!
-//! There is no random number generator. [`Ctx::choose`] is keyed by a site in the code and an entity; its n-th value for
-//! them depends on the seed and on nothing else that happened. So one choice of a run can be replaced by an
-//! [`Override`] and all others stay, which is how a failing run is made smaller:
+//! There is no random number generator. [`Ctx::choose`] is keyed by a site in the code and an entity, and its
+//! n-th value for that key depends only on the seed. An [`Override`] can therefore replace one choice without
+//! affecting the others, which is how a failing run is shrunk:
 //!
 //! ```
 //! # use sim::{Config, Override, Sim};
@@ -61,16 +68,16 @@
 //! assert_eq!(replaced, [free[0], free[1], 999]);
 //! ```
 //!
-//! The kernel draws its own choices in the same way: the order of tasks that are ready at the same instant
-//! ([`Strategy`]), the latency of each message, loss and duplication. Their sites are `schedule`, `latency`, `drop` and
+//! The kernel makes its own choices in the same way: the order of tasks that are runnable at the same instant
+//! ([`Strategy`]), message latency, loss and duplication. Their sites are `schedule`, `latency`, `drop` and
 //! `duplicate`.
 //!
-//! # Processes and their deaths
+//! # Processes and crashes
 //!
-//! A process is made from a function, so that it can be started again with nothing but what the function is given.
-//! [`Control`], which [`Sim`] derefs to and scenarios get, kills it ([`Control::crash`]): all its tasks are dropped at
-//! the await they are at. Whether anybody is told depends on [`CrashKind`]: if only the program died, its machine
-//! closes the connections; if the machine died, peers hear nothing and only their timeouts notice.
+//! A process is created from a function, so a restart begins with only that function's inputs. [`Control`],
+//! to which [`Sim`] dereferences, can kill it ([`Control::crash`]), which drops all its tasks at their
+//! current await points. What its peers see depends on the [`CrashKind`]. If only the process crashes, its
+//! machine closes the connections. If the machine crashes, peers notice only through their timeouts.
 //!
 //! ```
 //! # use std::time::Duration;
@@ -96,25 +103,27 @@
 //!
 //! # The network
 //!
-//! Between any two processes there are two links, one each way, with a latency range. [`Ctx::connect`] and
-//! [`Ctx::listen`] make connections: ordered and reliable, as TCP is. A cut link ([`Control::partition`]) holds their
-//! messages until it heals, and tells nobody, as a cut cable does. [`Ctx::send_datagram`] may lose, double and reorder.
+//! Any two processes are joined by two one-way links, each with a latency range. [`Ctx::connect`] and
+//! [`Ctx::listen`] create ordered, reliable connections, like TCP. A partitioned link
+//! ([`Control::partition`]) silently holds their messages until it heals. Datagrams ([`Ctx::send_datagram`])
+//! may be lost, duplicated or reordered.
 //!
-//! # Time of day
+//! # Wall clocks
 //!
-//! All processes share the monotonic [`Instant`]; each has a wall clock ([`Ctx::wall`]) that scenarios make drift and
-//! jump.
+//! All processes share the monotonic [`Instant`]. Each has its own wall clock ([`Ctx::wall`]), which a
+//! scenario can make drift or jump.
 //!
-//! # What went wrong
+//! # Diagnosing failures
 //!
-//! A run ends with an [`Outcome`]. A panic is caught and names its task and seed. If nothing is left to happen while
-//! [`Sim::run_while`]'s condition still holds, the run is deadlocked and every task says what it waits for. If events
-//! keep coming and time does not move, it is a livelock, with the hottest task. Every queue has a limit, and reaching it
-//! ends the run with its name.
+//! A run ends with an [`Outcome`]. A panic is caught and reported with its task and seed. If no events remain
+//! while the condition of [`Sim::run_while`] still holds, the run is deadlocked, and the outcome lists what
+//! each task is waiting for. If events keep occurring without time advancing, it is a livelock, and the
+//! outcome names the busiest task. Every queue has a limit, and reaching one ends the run with the name of
+//! that limit.
 //!
-//! Every event is folded into a hash ([`Control::trace_hash`]); [`Trace::first_divergence`] shows where two runs that
-//! should have been equal part. With [`Config::keep_trace`] the events themselves are kept for reading, and the hash
-//! stays what it was.
+//! Every event is added to a hash ([`Control::trace_hash`]). [`Trace::first_divergence`] shows where two runs
+//! that should be equal first differ. [`Config::keep_trace`] also keeps the events themselves, without
+//! changing the hash.
 
 mod choice;
 mod clock;

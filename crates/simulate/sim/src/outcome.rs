@@ -7,54 +7,46 @@ use crate::time::Instant;
 /// How a run, or a part of it, ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outcome {
-    /// Nothing is left to happen.
+    /// No events remain.
     Quiescent,
-    /// The time asked for was reached.
+    /// The requested time was reached.
     TimeReached,
     /// The condition of [`crate::Sim::run_while`] no longer holds.
     ConditionMet,
-    /// Somebody called [`crate::Control::stop`].
+    /// [`crate::Control::stop`] was called.
     Stopped,
-    /// A bound of [`crate::Limits`] was reached; the run cannot go on.
+    /// One of the [`crate::Limits`] was reached. The run cannot continue.
     LimitReached {
-        /// Which bound.
         which: Limit,
-        /// When.
         at: Instant,
     },
-    /// Code of a model panicked; the run cannot go on.
+    /// Model code panicked. The run cannot continue.
     Panicked {
         /// The stable path of the task, or `scenario` outside of all tasks.
         task: String,
-        /// The run's seed.
         seed: u64,
-        /// When.
         at: Instant,
-        /// What it said.
         message: String,
     },
-    /// Nothing is left to happen although the scenario is not finished.
+    /// No events remain, but the scenario is not finished.
     Deadlock {
         /// Every live task with what it waits for.
         waiting: Vec<WaitingTask>,
-        /// The run's seed.
         seed: u64,
     },
-    /// Events keep coming without time passing; the run cannot go on.
+    /// Events keep occurring without time advancing. The run cannot continue.
     Livelock {
         /// The stable path of the task polled most at this instant.
         task: String,
         /// How many times it was polled at this instant.
         polls: u64,
-        /// When.
         at: Instant,
-        /// The run's seed.
         seed: u64,
     },
 }
 
 impl Outcome {
-    /// Whether the run cannot go on after this.
+    /// Returns whether the run cannot continue after this outcome.
     pub fn is_final(&self) -> bool {
         matches!(self, Outcome::LimitReached { .. } | Outcome::Panicked { .. } | Outcome::Livelock { .. })
     }
@@ -86,12 +78,12 @@ pub enum Limit {
     ChoiceKeys,
 }
 
-/// A task that waits, and what for.
+/// A blocked task and what it is waiting for.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct WaitingTask {
     /// The task's stable path.
     pub task: String,
-    /// What it waits for; several if it waits for the first of them, none if the kernel cannot tell.
+    /// Has several entries if the task waits for the first of them, and none if the kernel does not know.
     pub waits_for: Vec<String>,
 }
 

@@ -1,4 +1,4 @@
-//! Panics inside a run: a finding with its task and seed, not the end of the program.
+//! Catches panics inside a run, and reports them as findings with their task and seed.
 
 use std::any::Any;
 use std::cell::{Cell, RefCell};
@@ -10,10 +10,10 @@ thread_local! {
     static PLACE: RefCell<Option<String>> = const { RefCell::new(None) };
 }
 
-/// Silences the message Rust prints for each panic, for panics inside runs only, in all threads from now on, and adds
-/// the source location to [`crate::Outcome::Panicked`]. Panics elsewhere go to the hook that was set before.
+/// Installs a process-wide panic hook that silences panics inside runs and adds their source location to
+/// [`crate::Outcome::Panicked`]. Other panics go to the previous hook.
 ///
-/// Without this call a panic inside a run is reported all the same, but the default hook also prints it.
+/// Without it, a panic inside a run is still reported, but the default hook also prints it.
 pub fn quiet_panics() {
     static ONCE: Once = Once::new();
     ONCE.call_once(|| {
@@ -28,7 +28,7 @@ pub fn quiet_panics() {
     });
 }
 
-/// Runs a function whose panics are caught and belong to a run.
+/// Calls a function, marking its panics as belonging to a run.
 pub(crate) fn watched<T>(function: impl FnOnce() -> T) -> T {
     let outer = INSIDE.replace(true);
     let result = function();
@@ -36,7 +36,7 @@ pub(crate) fn watched<T>(function: impl FnOnce() -> T) -> T {
     result
 }
 
-/// What a panic said.
+/// Returns a panic's message.
 pub(crate) fn message(payload: &(dyn Any + Send)) -> String {
     let said = match (payload.downcast_ref::<&str>(), payload.downcast_ref::<String>()) {
         (Some(said), _) => (*said).to_owned(),

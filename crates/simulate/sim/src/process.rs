@@ -1,4 +1,4 @@
-//! Processes: what crashes, pauses and restarts as one, with empty memory and a wall clock of its own.
+//! Processes: the units that crash, pause and restart. Each has its own memory and wall clock.
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
@@ -17,7 +17,7 @@ use crate::record::Kind;
 use crate::task::{LocalFuture, TaskId, TaskName};
 use crate::wait::Wait;
 
-/// Names a process of one simulation, over all its incarnations.
+/// Identifies a process across all its incarnations.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ProcessId(u32);
 
@@ -34,14 +34,14 @@ impl fmt::Display for ProcessId {
     }
 }
 
-/// How a process dies, which decides what its peers learn.
+/// How a process crashes, which determines what its peers see.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CrashKind {
-    /// The program dies, its machine lives: the operating system closes the connections, and peers learn of it after a
-    /// link latency if the link is up. New connections are refused.
+    /// Only the process crashes. The operating system closes its connections, which peers see after the link
+    /// latency if the link is up. New connections are refused.
     Process,
-    /// The machine dies: peers hear nothing, only their timeouts notice. After the restart, what they send on an old
-    /// connection is answered by a reset.
+    /// The machine crashes. Peers notice only through their timeouts. After the restart, a message on an old
+    /// connection causes a reset.
     Machine,
 }
 
@@ -63,13 +63,13 @@ pub(crate) struct Process {
     main: Option<TaskId>,
     paused: bool,
     parked: Vec<TaskId>,
-    /// How often a task was kept from running by a pause, and how often the wall clock was read. They are for people:
-    /// nothing in a run depends on them.
+    /// How often a pause blocked a task, and how often the wall clock was read. These are for reporting and
+    /// do not affect the run.
     parkings: u64,
     pub(crate) clock_reads: Cell<u64>,
     pub(crate) clock: WallClock,
     exit_reason: Option<String>,
-    /// How long after its end somebody starts it again, if anybody does.
+    /// The supervisor's restart delay, if the process is supervised.
     restart_after: Option<Duration>,
 }
 
@@ -117,7 +117,7 @@ impl Processes {
         self.get(id).paused
     }
 
-    /// Whether the machine the process runs on answers nothing at all.
+    /// Whether the process's machine is unresponsive.
     pub(crate) fn is_machine_down(&self, id: ProcessId) -> bool {
         self.get(id).state == State::Crashed(CrashKind::Machine)
     }
@@ -245,7 +245,8 @@ impl Kernel {
         self.end(id, State::Exited);
     }
 
-    /// Ends an incarnation: its tasks are dropped at the await they are at, then its sockets are closed or vanish.
+    /// Ends an incarnation: drops its tasks at their await points, and closes or silently removes its
+    /// sockets.
     fn end(&self, id: ProcessId, state: State) {
         let mut processes = self.processes.borrow_mut();
         let process = processes.get_mut(id);
@@ -257,7 +258,7 @@ impl Kernel {
             self.paused.set(self.paused.get() - 1);
         }
         drop(processes);
-        // Sockets first: a machine that dies must not have its tasks' destructors close them politely.
+        // Sockets come first, so that the destructors on a crashed machine cannot close them gracefully.
         self.end_sockets(id, state == State::Crashed(CrashKind::Machine));
         let mut tasks = self.tasks.borrow_mut();
         let keys = tasks.keys_where(|task| task.process == id);
@@ -269,7 +270,7 @@ impl Kernel {
         }
     }
 
-    /// Kills a process if it runs, and starts it after a while instead of when its supervisor would.
+    /// Kills a process if it is running, and starts it after a delay that overrides the supervisor's.
     pub(crate) fn restart(&self, id: ProcessId, after: Duration) {
         let supervised = self.processes.borrow_mut().get_mut(id).restart_after.take();
         self.crash(id, CrashKind::Process);

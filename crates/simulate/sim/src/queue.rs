@@ -1,4 +1,4 @@
-//! The event queue: what happens next, by time, then by the strategy's tie-break, then in order of scheduling.
+//! The event queue, ordered by time, then by the strategy's tie-break, then by scheduling order.
 
 use std::cmp::{Ordering, Reverse};
 use std::collections::BinaryHeap;
@@ -13,9 +13,9 @@ use crate::time::Instant;
 pub(crate) enum Action {
     /// Polls a task.
     Run(TaskId),
-    /// Wakes whoever sleeps on a timer.
+    /// Wakes the task that is sleeping on a timer.
     Timer(Key),
-    /// Moves the oldest due packet of a connection's lane to its end.
+    /// Delivers the oldest due packet of a connection's lane.
     Packet { connection: Key, lane: u8 },
     /// Delivers a datagram.
     Datagram(Key),
@@ -61,15 +61,15 @@ impl Ord for Event {
 
 /// What [`Queue::next`] found.
 pub(crate) enum Next {
-    /// An event due at an instant, taken off the queue.
+    /// The next event and its time, removed from the queue.
     Event(Instant, Action),
     /// Nothing is due up to the bound; the next event is later.
     Later,
-    /// Nothing will ever happen.
+    /// The queue is empty.
     Nothing,
 }
 
-/// The queue. Tasks ready to run are kept apart from what waits for its time, because they are always due now.
+/// The event queue. Runnable tasks are stored separately from timed events, because they are always due now.
 #[derive(Default)]
 pub(crate) struct Queue {
     ready: BinaryHeap<Reverse<Event>>,
@@ -80,7 +80,7 @@ pub(crate) struct Queue {
     seq: u64,
 }
 
-/// Cancelled timers are swept out once they are most of a queue at least this long.
+/// Cancelled timers are removed once they are the majority of a queue of at least this length.
 const SWEEP_MIN: usize = 256;
 
 impl Queue {
@@ -108,7 +108,7 @@ impl Queue {
         key
     }
 
-    /// Changes whom a timer wakes, and gives back whom it woke before.
+    /// Replaces a timer's wakeup, and returns the previous one.
     pub(crate) fn rearm(&mut self, key: Key, wakeup: Wakeup) -> Option<Wakeup> {
         self.timers.get_mut(key).map(|timer| std::mem::replace(timer, wakeup))
     }
@@ -118,7 +118,7 @@ impl Queue {
         self.timers.remove(key)
     }
 
-    /// Removes a timer before it is due; its entry in the heap stays until it surfaces or the next sweep.
+    /// Cancels a timer. Its heap entry stays until it reaches the top or the next sweep.
     pub(crate) fn cancel_timer(&mut self, key: Key) -> Option<Wakeup> {
         let wakeup = self.timers.remove(key)?;
         self.stale += 1;
@@ -158,7 +158,7 @@ impl Queue {
         }
     }
 
-    /// Tells when the next event is due, without taking it.
+    /// Returns when the next event is due, without removing it.
     pub(crate) fn next_at(&mut self) -> Option<Instant> {
         self.drop_stale();
         let first = |heap: &BinaryHeap<Reverse<Event>>| heap.peek().map(|Reverse(event)| event.at);
@@ -175,7 +175,7 @@ impl Queue {
         }
     }
 
-    /// Empties the queue at the end of a run and gives back what may own something.
+    /// Empties the queue at the end of a run, and returns the wakeups, which may own resources.
     pub(crate) fn clear(&mut self) -> Vec<Wakeup> {
         self.ready.clear();
         self.pending.clear();

@@ -1,4 +1,4 @@
-//! Recording: what happens is folded into the trace, and chance is drawn, in one place.
+//! Trace recording and random draws.
 
 use crate::config::TraceLevel;
 use crate::hash::{fold, mix, scale, text};
@@ -7,7 +7,7 @@ use crate::outcome::Limit;
 use crate::process::ProcessId;
 use crate::trace::Entry;
 
-/// A kind of event with its hash, which the kernel's own kinds have computed at compile time.
+/// An event kind with its hash, which is computed at compile time for the kernel's own kinds.
 #[derive(Clone, Copy)]
 pub(crate) struct Kind {
     pub(crate) name: &'static str,
@@ -38,7 +38,7 @@ impl Kernel {
         min + scale(self.draw(key, occurrence), (max - min).saturating_add(1))
     }
 
-    /// The number that chance gives for a key and an occurrence; another one in another branch of the run.
+    /// Returns the random number for a key and an occurrence in the current branch of the run.
     #[inline]
     pub(crate) fn draw(&self, key: u64, occurrence: u64) -> u64 {
         mix(key ^ self.branch.get(), occurrence)

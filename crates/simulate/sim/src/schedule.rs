@@ -1,4 +1,4 @@
-//! Who runs next: wake-ups, and the tie-breaks by which a strategy orders what is due at the same instant.
+//! Scheduling: wake-ups, and the tie-breaks by which a strategy orders events at the same instant.
 
 use std::rc::Rc;
 use std::task::Context;
@@ -10,7 +10,7 @@ use crate::kernel::Kernel;
 use crate::outcome::Limit;
 use crate::task::{Task, TaskId, Waiters, Wakeup};
 
-/// The priority of a task whose turn was dropped; larger is later.
+/// The priority of a task that was demoted at a change point. Larger values run later.
 const PRIORITY_LOWEST: u64 = u64::MAX;
 
 impl Kernel {
@@ -52,7 +52,8 @@ impl Kernel {
         }
     }
 
-    /// Wakes whom an event was for. A single waiting task is polled within the event: the event had its tie-break.
+    /// Wakes the waiters of an event. A single waiter is polled within the event, which already had its
+    /// tie-break.
     pub(crate) fn run_or_wake_all(self: &Rc<Self>, waiters: Waiters) {
         match waiters.only_task() {
             Some(id) => self.run_or_wake(Wakeup::Task(id)),
@@ -72,7 +73,7 @@ impl Kernel {
         }
     }
 
-    /// Whom a leaf future shall wake: the current task itself unless a combinator wrapped its waker.
+    /// Returns the wakeup for a leaf future: the current task, unless a combinator has wrapped its waker.
     #[inline]
     pub(crate) fn wakeup(&self, cx: &Context<'_>) -> Wakeup {
         match self.current.get() {
@@ -147,7 +148,7 @@ impl Kernel {
     }
 }
 
-/// The moments of a priority run at which the next task goes last, latest first.
+/// Returns the change points of a priority run, latest first.
 pub(crate) fn change_points(config: &Config) -> Vec<u64> {
     let Strategy::Priority { change_points, horizon_events } = config.strategy else { return Vec::new() };
     let key = fold(config.seed, text("change-point"));

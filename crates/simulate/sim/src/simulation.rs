@@ -1,4 +1,4 @@
-//! The simulation as its owner holds it: made from a configuration, run piece by piece, cleaned up at the end.
+//! The owner of a simulation, which creates it, runs it in steps and cleans it up.
 
 use std::any::Any;
 use std::ops::Deref;
@@ -13,31 +13,31 @@ use crate::panic;
 use crate::time::Instant;
 use crate::wait;
 
-/// A simulation. Everything [`Control`] can do, it can do too.
+/// A simulation. It dereferences to [`Control`].
 #[derive(Debug)]
 pub struct Sim {
     control: Control,
-    /// Set once the run cannot go on.
+    /// Set once the run cannot continue.
     ended: Option<Outcome>,
 }
 
 impl Sim {
-    /// Makes a simulation in which nothing exists yet.
+    /// Creates an empty simulation.
     pub fn new(config: Config) -> Self {
         Sim { control: Control::new(Kernel::new(config)), ended: None }
     }
 
-    /// The control, to be cloned and kept.
+    /// Returns the control handle, which can be cloned and kept.
     pub fn control(&self) -> &Control {
         &self.control
     }
 
-    /// Runs until nothing is left to happen.
+    /// Runs until no events remain.
     pub fn run(&mut self) -> Outcome {
         self.drive(Instant::NEVER, |_| true, Outcome::Quiescent)
     }
 
-    /// Runs everything up to and including an instant, and moves time there.
+    /// Runs all events up to and including an instant, and advances time to it.
     pub fn run_until(&mut self, instant: Instant) -> Outcome {
         let outcome = self.drive(instant, |_| true, Outcome::TimeReached);
         if outcome == Outcome::TimeReached {
@@ -46,16 +46,16 @@ impl Sim {
         outcome
     }
 
-    /// Tells when the next thing happens; nothing, if nothing is left to happen.
+    /// Returns when the next event is due, or `None` if no events remain.
     ///
-    /// Whoever lets a simulation keep pace with a clock of its own sleeps until then. What it does meanwhile, by
-    /// [`Control`] or by waking a task, may make it earlier.
+    /// A caller that paces the simulation with its own clock sleeps until then. Using [`Control`] or waking a
+    /// task in the meantime may schedule an earlier event.
     pub fn next_event(&self) -> Option<Instant> {
         self.control.kernel.next_at()
     }
 
-    /// Runs as long as a condition holds, asked before each event: [`Outcome::ConditionMet`] when it does not any more,
-    /// [`Outcome::Deadlock`] when it still does and nothing is left to happen.
+    /// Runs while a condition holds, checking it before each event. Returns [`Outcome::ConditionMet`] when it
+    /// becomes false, and [`Outcome::Deadlock`] if it is still true and no events remain.
     pub fn run_while(&mut self, condition: impl FnMut(&Control) -> bool) -> Outcome {
         let outcome = self.drive(Instant::NEVER, condition, Outcome::Quiescent);
         match outcome {
@@ -127,7 +127,7 @@ impl Deref for Sim {
 
 impl Drop for Sim {
     fn drop(&mut self) {
-        // A destructor of a model that panics must not turn the end of a run into an abort.
+        // A panic in a model's destructor must not abort the program.
         let kernel = Rc::clone(&self.control.kernel);
         let leftover: Result<(), Box<dyn Any + Send>> = catch_unwind(AssertUnwindSafe(|| kernel.close()));
         drop(leftover);

@@ -1,4 +1,4 @@
-//! Numbered places with generations: handles stay small and a handle to what is gone is noticed.
+//! A generational slab: handles are small, and stale handles are detected.
 
 /// A handle into a [`Slab`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -28,7 +28,7 @@ impl<T> Slab<T> {
         self.insert_with(|_| value)
     }
 
-    /// Inserts a value that wants to know its own key.
+    /// Inserts a value that is built from its own key.
     pub(crate) fn insert_with(&mut self, make: impl FnOnce(Key) -> T) -> Key {
         if let Some(index) = self.vacant.pop() {
             let place = &mut self.places[index as usize];
@@ -76,12 +76,11 @@ impl<T> Slab<T> {
         })
     }
 
-    /// The keys of all values a test holds for, in order of their places.
+    /// Returns the keys of all values that satisfy `test`, in slot order.
     pub(crate) fn keys_where(&self, mut test: impl FnMut(&T) -> bool) -> Vec<Key> {
         self.iter().filter(|(_, value)| test(value)).map(|(key, _)| key).collect()
     }
 
-    /// Takes everything out.
     pub(crate) fn drain(&mut self) -> Vec<T> {
         let keys = self.keys_where(|_| true);
         keys.into_iter().filter_map(|key| self.remove(key)).collect()

@@ -23,7 +23,7 @@ pub(crate) use crate::slab::Key as TaskId;
 
 pub(crate) type LocalFuture = Pin<Box<dyn Future<Output = ()>>>;
 
-/// A task's place in the tree of names: `process#incarnation/name/…`, with `~n` for the n-th of equal siblings.
+/// A task's path: `process#incarnation/name/…`, with `~n` for the n-th sibling of the same name.
 pub(crate) struct TaskName {
     parent: Option<Rc<TaskName>>,
     label: Cow<'static, str>,
@@ -35,7 +35,8 @@ pub(crate) struct TaskName {
 
 /// Deeper names are flattened, so that a task that forever spawns its successor keeps a short name.
 const DEPTH_MAX: u32 = 16;
-/// Names of children remembered per task; equal siblings beyond it may share a path, which only blurs a diagnosis.
+/// The maximum number of child names tracked per task. Beyond it, siblings may share a path, which only makes
+/// diagnostics less precise.
 const CHILD_NAMES_MAX: usize = 4096;
 
 impl TaskName {
@@ -83,7 +84,7 @@ impl fmt::Display for TaskName {
     }
 }
 
-/// What is taken out of a task while it is polled.
+/// The part of a task that is moved out while it is polled.
 pub(crate) struct Body {
     pub(crate) future: LocalFuture,
     pub(crate) waker: Waker,
@@ -132,7 +133,7 @@ impl WakeQueue {
     }
 }
 
-/// A task's waker. `std` demands that it could cross threads, hence the `Arc` and the lock nobody contends for.
+/// A task's waker. `std` requires it to be thread-safe, hence the `Arc` and the uncontended lock.
 struct TaskWaker {
     id: TaskId,
     queue: Arc<WakeQueue>,
@@ -152,7 +153,7 @@ pub(crate) fn waker(id: TaskId, queue: &Arc<WakeQueue>) -> Waker {
     Waker::from(Arc::new(TaskWaker { id, queue: queue.clone() }))
 }
 
-/// Whom to wake: a task directly, or a waker a combinator put in between.
+/// The target of a wake-up: a task, or a waker that a combinator has wrapped around it.
 pub(crate) enum Wakeup {
     Task(TaskId),
     Waker(Waker),
@@ -168,7 +169,7 @@ impl Wakeup {
     }
 }
 
-/// The tasks waiting at one place; nearly always none or one, which cost no allocation.
+/// The tasks waiting on one object. Zero or one, the common cases, need no allocation.
 #[derive(Default)]
 pub(crate) struct Waiters {
     first: Option<Wakeup>,
@@ -202,14 +203,14 @@ impl Waiters {
     }
 }
 
-/// A spawned task's result, to be awaited. Dropping it lets the task run on.
+/// A handle for awaiting a task's result. Dropping it detaches the task.
 pub struct JoinHandle<T> {
     state: Rc<RefCell<JoinState<T>>>,
     kernel: Rc<Kernel>,
     task: Option<TaskId>,
 }
 
-/// Says that a task ended without a result: it was aborted, or its process crashed or exited.
+/// A task ended without a result because it was aborted, or its process crashed or exited.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("task aborted before it finished")]
 pub struct Aborted;
@@ -220,7 +221,7 @@ struct JoinState<T> {
     waiter: Option<Waker>,
 }
 
-/// Tells the handle that the task's future was dropped, finished or not.
+/// Notifies the handle when the task's future is dropped, whether or not it finished.
 struct EndGuard<T>(Rc<RefCell<JoinState<T>>>);
 
 impl<T> Drop for EndGuard<T> {
@@ -235,8 +236,8 @@ impl<T> Drop for EndGuard<T> {
     }
 }
 
-/// A task's future with the place its result goes to. The future has a box of its own: an `async` block around it would
-/// hold it twice, and models' futures are large.
+/// A task's future and the slot for its result. The future is boxed separately, because an `async` block
+/// around it would store it twice, and model futures are large.
 struct Spawned<T> {
     future: Option<Pin<Box<dyn Future<Output = T>>>>,
     guard: EndGuard<T>,
@@ -270,7 +271,7 @@ impl<T: 'static> JoinHandle<T> {
 }
 
 impl<T> JoinHandle<T> {
-    /// Drops the task at the await it is at. Has no effect on a finished task.
+    /// Drops the task at its current await point. Has no effect on a finished task.
     pub fn abort(&self) {
         if let Some(task) = self.task {
             self.kernel.abort(task);

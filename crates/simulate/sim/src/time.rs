@@ -1,30 +1,29 @@
-//! Virtual time: a monotonic instant that only the event queue moves.
+//! Virtual time: a monotonic clock that only the event queue advances.
 //!
-//! Must never know: the machine's clocks. Wall-clock time is derived per process, see [`crate::Ctx::wall`].
+//! The host's clocks are never read. Wall-clock time is derived per process; see [`crate::Ctx::wall`].
 
 use std::fmt;
 use std::ops::{Add, AddAssign, Sub};
 use std::time::Duration;
 
-/// A point of virtual monotonic time, in nanoseconds since the simulation began.
+/// A point in virtual monotonic time, in nanoseconds since the start of the simulation.
 ///
-/// All processes share it, as all of a machine room shares physics; what differs per process is the wall clock.
-/// Arithmetic saturates: [`Instant::NEVER`] is the end of time and stays there.
+/// All processes share this clock; only their wall clocks differ. Arithmetic saturates at [`Instant::NEVER`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Instant(u64);
 
 impl Instant {
-    /// The moment the simulation begins.
+    /// The start of the simulation.
     pub const START: Instant = Instant(0);
-    /// A moment that never comes, 584 years after the start.
+    /// An instant that is never reached, 584 years after the start.
     pub const NEVER: Instant = Instant(u64::MAX);
 
-    /// Makes an instant from nanoseconds since the start.
+    /// Creates an instant from nanoseconds since the start.
     pub const fn from_nanos(nanos: u64) -> Self {
         Instant(nanos)
     }
 
-    /// Makes an instant from seconds since the start.
+    /// Creates an instant from seconds since the start.
     pub const fn from_secs(secs: u64) -> Self {
         Instant(secs.saturating_mul(1_000_000_000))
     }

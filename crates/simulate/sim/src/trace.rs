@@ -1,7 +1,8 @@
-//! The trace of a run and its rolling hash: equal hashes mean the same run, event by event.
+//! The trace of a run and its rolling hash. Equal hashes mean identical runs, event by event.
 //!
-//! The hash covers time, kind, subject and cheap digests of every event. Details are text for people, built only when
-//! they are kept, and never part of the hash, so that a traced and an untraced run of one seed are equal.
+//! The hash covers the time, kind, subject and a cheap digest of every event. Details are human-readable text
+//! that is built only if the trace is kept. They are never hashed, so traced and untraced runs of a seed have
+//! the same hash.
 
 use std::collections::VecDeque;
 use std::fmt;
@@ -12,20 +13,19 @@ use crate::hash::fold;
 use crate::task::TaskName;
 use crate::time::Instant;
 
-/// One event of a run, as kept for reading.
+/// One recorded event.
 #[derive(Clone)]
 pub struct Entry {
-    /// The event's number in the run, from 1; the same whatever is kept.
+    /// The event's 1-based sequence number, which does not depend on the trace level.
     pub seq: u64,
-    /// When it happened.
     pub at: Instant,
-    /// The process it happened in, or empty for the world outside of all of them.
+    /// The process in which it happened, or empty if it happened outside any process.
     pub process: Rc<str>,
-    /// What happened, in a word: `send`, `crash`, `spawn`, or a model's own.
+    /// The kind of event: `send`, `crash`, `spawn`, or one that a model defines.
     pub kind: &'static str,
-    /// What it happened to.
+    /// The object that the event concerns.
     pub subject: String,
-    /// More for the reader; not covered by the hash.
+    /// Human-readable details, which are not hashed.
     pub detail: String,
     /// The rolling hash after this event.
     pub hash: u64,
@@ -68,7 +68,8 @@ pub struct Trace {
     milestone_stride: u64,
 }
 
-/// Hashes noted along the way, so that a divergence older than the kept entries can still be bracketed.
+/// The maximum number of checkpoint hashes. They narrow down a divergence that is older than the kept
+/// entries.
 const MILESTONES_MAX: usize = 1024;
 
 impl Trace {
@@ -94,7 +95,6 @@ impl Trace {
         self.len
     }
 
-    /// Whether nothing happened yet.
     pub fn is_empty(&self) -> bool {
         self.len == 0
     }
@@ -139,7 +139,7 @@ impl Trace {
         }
     }
 
-    /// Finds where two runs part, or `None` if they are the same run.
+    /// Finds where two runs first differ, or returns `None` if they are identical.
     pub fn first_divergence(left: &Trace, right: &Trace) -> Option<Divergence> {
         if left.hash == right.hash && left.len == right.len {
             return None;
@@ -188,7 +188,7 @@ fn context(trace: &Trace, around: u64) -> Vec<Entry> {
     trace.entries.iter().skip(before.saturating_sub(5)).take(10).cloned().collect()
 }
 
-/// Where two runs that should have been one part.
+/// The point at which two runs first differ.
 #[derive(Clone, Debug)]
 pub struct Divergence {
     /// The runs agree up to and including this event, as far as is known.

@@ -1,7 +1,8 @@
-//! What a task waits for, noted by every leaf future that returns `Pending`, for the diagnosis of a deadlock.
+//! Records what each task is waiting for, for deadlock reports. Every leaf future that returns `Pending` adds
+//! a record.
 //!
-//! The note goes through a thread-local, so that the primitives in [`crate::sync`] need no handle to the kernel. It is
-//! written only for people and read only when a run got stuck: nothing that happens in a run depends on it.
+//! The records go through a thread-local, so the primitives in [`crate::sync`] need no handle to the kernel.
+//! They are read only when a run is stuck, and never affect a run.
 
 use std::cell::Cell;
 use std::fmt;
@@ -22,7 +23,7 @@ pub(crate) enum Wait {
     Sync { what: Sync, name: &'static str },
 }
 
-/// What a primitive of [`crate::sync`] makes tasks wait for.
+/// What a task is waiting for in a [`crate::sync`] primitive.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Sync {
     Notification,
@@ -83,12 +84,13 @@ impl Waits {
         &self.known[..self.count.min(KNOWN_MAX)]
     }
 
-    /// How many there are besides those known.
+    /// Returns the number of waits that were counted but not stored.
     pub(crate) fn more(&self) -> usize {
         self.count.saturating_sub(KNOWN_MAX)
     }
 
-    /// Moves what was noted since the last call here. It runs after every poll, so it copies only what there is.
+    /// Takes the waits recorded since the last call. It runs after every poll, so it copies only the used
+    /// entries.
     #[inline]
     pub(crate) fn take_noted(&mut self) {
         NOTED.with(|noted| {
@@ -122,7 +124,7 @@ pub(crate) fn note(wait: Wait) {
     });
 }
 
-/// Forgets what was noted since the last call.
+/// Discards the waits recorded since the last call.
 #[inline]
 pub(crate) fn forget() {
     NOTED.with(|noted| noted.count.set(0));

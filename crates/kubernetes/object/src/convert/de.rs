@@ -1,4 +1,4 @@
-//! Deserialising: the tree into any type.
+//! Deserializes any type from a tree.
 
 use super::ConvertError;
 use crate::{Key, Value};
@@ -144,7 +144,7 @@ impl<'de, I: ExactSizeIterator<Item = (&'de Key, &'de Value)>> MapAccess<'de> fo
     }
 }
 
-/// A map's key, which also serves as a number or a boolean where the type wants one.
+/// A map key, which can also be deserialized as a number or a boolean.
 struct MapKey<'de>(&'de str);
 
 macro_rules! keys_by_parsing {
@@ -198,7 +198,7 @@ impl<'de> Deserializer<'de> for MapKey<'de> {
     }
 }
 
-/// A variant of an enum: its name alone, or a map of its name to what it holds.
+/// An enum variant: either its name, or a map from its name to its content.
 struct Variant<'de> {
     name: &'de str,
     content: Option<&'de Value>,

@@ -1,4 +1,4 @@
-//! Typed structs from trees and trees from typed structs, in one pass and without text between.
+//! Converts between trees and typed structs in one pass, without serializing to text.
 
 mod de;
 mod ser;
@@ -12,7 +12,7 @@ use std::fmt;
 pub(crate) use shared::Shared;
 pub(crate) use visit::Node;
 
-/// Says why a tree and a type do not fit, and where in the tree.
+/// A mismatch between a tree and a type, with the path at which it occurred.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ConvertError {
     path: String,
@@ -24,19 +24,19 @@ impl ConvertError {
         Self { path: String::new(), message: message.to_string() }
     }
 
-    /// Adds the step of the path that leads to where the fault is.
+    /// Prepends a segment to the error's path.
     fn within(mut self, step: &str) -> Self {
         let joint = if self.path.is_empty() || self.path.starts_with('[') { "" } else { "." };
         self.path = format!("{step}{joint}{}", self.path);
         self
     }
 
-    /// Gives the path to the fault, such as `spec.containers[0].name`, `""` at the root.
+    /// Returns the path of the error, such as `spec.containers[0].name`, or `""` at the root.
     pub fn path(&self) -> &str {
         &self.path
     }
 
-    /// Gives what is wrong there.
+    /// Returns the message without the path.
     pub fn message(&self) -> &str {
         &self.message
     }
@@ -66,18 +66,16 @@ impl serde::de::Error for ConvertError {
     }
 }
 
-/// Turns any serialisable type into a tree.
+/// Serializes a value into a tree.
 ///
 /// # Errors
-/// When a map's key is neither string, number nor boolean, a number does not fit 64 bits, or the type itself refuses.
+/// If a map key is not a string, number or boolean, if a number does not fit in 64 bits, or if the type's
+/// `Serialize` fails.
 pub fn to_value<T: Serialize + ?Sized>(item: &T) -> Result<Value, ConvertError> {
     item.serialize(ser::Writer)
 }
 
-/// Turns a tree into any type that can be deserialised; strings may be borrowed from the tree.
-///
-/// # Errors
-/// When the tree does not have the shape of the type; the error names the path.
+/// Deserializes a value from a tree. Strings may be borrowed from the tree.
 pub fn from_value<'de, T: Deserialize<'de>>(value: &'de Value) -> Result<T, ConvertError> {
     T::deserialize(value)
 }

@@ -1,4 +1,4 @@
-//! Serialising: any type into the tree, and the tree into any format.
+//! Serializes any type into a tree, and a tree into any format.
 
 use super::ConvertError;
 use crate::{Key, List, Map, Value};
@@ -27,7 +27,7 @@ impl Serialize for Value {
 
 type Done = Result<Value, ConvertError>;
 
-/// Makes a value of whatever is serialised into it.
+/// A serializer that produces a [`Value`].
 pub(super) struct Writer;
 
 /// Collects the items of a list, under the name of a variant if there is one.
@@ -50,7 +50,7 @@ fn tagged(variant: Option<&'static str>, value: Value) -> Value {
     }
 }
 
-/// Room for what a type says it will write, which is not to be trusted with much memory.
+/// Preallocates for a length hint, which is capped because it is not trusted.
 fn room<T>(length: Option<usize>) -> Vec<T> {
     Vec::with_capacity(length.unwrap_or(0).min(1024))
 }
@@ -231,7 +231,7 @@ impl Serializer for Writer {
     }
 }
 
-/// All lists are written alike, whatever serde calls them.
+/// Implements serde's sequence and tuple serializers, which all produce a list.
 macro_rules! lists {
     ($($kind:ident: $method:ident),*) => {
         $(impl ser::$kind for ListWriter {
@@ -273,7 +273,7 @@ impl SerializeMap for MapWriter {
     }
 }
 
-/// So are structs and their variants.
+/// Implements serde's struct and struct variant serializers, which both produce a map.
 macro_rules! structs {
     ($($kind:ident),*) => {
         $(impl ser::$kind for MapWriter {
@@ -297,7 +297,7 @@ macro_rules! structs {
 
 structs!(SerializeStruct, SerializeStructVariant);
 
-/// Makes a map's key of a string, a number or a boolean.
+/// A serializer that produces a map key from a string, number or boolean.
 struct KeyWriter;
 
 fn no_key<T>() -> Result<T, ConvertError> {

@@ -1,11 +1,11 @@
-//! Building a tree out of parts that were met before.
+//! Deserializes a tree while reusing subtrees from a pool.
 
 use super::visit::{Node, nested};
 use crate::{Key, Pool, Value, map};
 use serde::de::{DeserializeSeed, Deserializer, MapAccess, SeqAccess, Visitor};
 use std::fmt;
 
-/// Reads one value as [`Node`] does and gives it as its pool remembers it, with its structural hash.
+/// Deserializes one value like [`Node`], and returns the pooled copy with its structural hash.
 pub(crate) struct Shared<'a> {
     pub pool: &'a mut Pool,
     pub depth_left: usize,

@@ -1,14 +1,14 @@
-//! Building the tree out of what any serde format reads.
+//! Deserializes a tree from any serde format.
 
 use crate::{Key, List, Map, Value};
 use serde::de::{Deserialize, DeserializeSeed, Deserializer, Error, MapAccess, SeqAccess, Visitor};
 use std::cell::Cell;
 
-/// Reads one value with at most `depth_left` lists and maps within each other.
+/// Deserializes one value with at most `depth_left` levels of nesting.
 #[derive(Clone, Copy)]
 pub(crate) struct Node<'a> {
     pub depth_left: usize,
-    /// Where to note that a map names a key twice.
+    /// Set if a map has a duplicate key.
     pub repeats: Option<&'a Cell<bool>>,
 }
 
@@ -18,7 +18,7 @@ impl Node<'_> {
     }
 }
 
-/// Gives how deep what lies in a list or a map may go on.
+/// Returns the remaining depth for the children of a list or map.
 pub(super) fn nested<E: Error>(depth_left: usize) -> Result<usize, E> {
     depth_left.checked_sub(1).ok_or_else(|| E::custom("nested too deeply"))
 }
@@ -105,7 +105,7 @@ impl<'de> Visitor<'de> for Node<'_> {
     }
 }
 
-/// Reads a key without making a string of it first.
+/// Deserializes a key without allocating an intermediate string.
 struct KeySeed;
 
 impl<'de> DeserializeSeed<'de> for KeySeed {

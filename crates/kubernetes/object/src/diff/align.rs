@@ -2,7 +2,7 @@
 
 use crate::Value;
 
-/// Two items that belong together, or one that has no partner.
+/// Two matched items, or one unmatched item.
 #[derive(Clone, Copy)]
 pub(super) enum Pair<'a> {
     Both(&'a Value, &'a Value),
@@ -10,14 +10,14 @@ pub(super) enum Pair<'a> {
     New(&'a Value),
 }
 
-/// The most comparisons spent on finding the best match; longer lists are matched by place.
+/// The maximum number of comparisons for finding the best match. Longer lists are matched by index.
 const COMPARISONS_MAX: usize = 4096;
 
-/// The fields by which items of Kubernetes's lists are usually known, the most telling first.
+/// The fields that usually identify an item of a Kubernetes list, most specific first.
 const KNOWN_BY: &[&str] =
     &["name", "type", "uid", "key", "mountPath", "containerPort", "port", "ip", "topologyKey"];
 
-/// Gives the field by which an item is known among its like, with its value.
+/// Returns the field that identifies a list item, and its value.
 pub(super) fn known_by(item: &Value) -> Option<(&'static str, &Value)> {
     let map = item.as_map()?;
     KNOWN_BY.iter().find_map(|field| {
@@ -46,7 +46,7 @@ pub(super) fn align<'a>(old: &'a [Value], new: &'a [Value]) -> Vec<Pair<'a>> {
     pairs
 }
 
-/// Tells how well two items match: 0 not at all, 3 wholly.
+/// Scores how well two items match, from 0 (not at all) to 3 (equal).
 fn likeness(old: &Value, new: &Value) -> u32 {
     if old == new {
         return 3;
@@ -57,10 +57,10 @@ fn likeness(old: &Value, new: &Value) -> u32 {
     }
 }
 
-/// Finds the match in order with the greatest likeness, and puts together by place what lies between matches.
+/// Finds the order-preserving match with the highest score, and pairs the items between matches by index.
 fn best<'a>(old: &'a [Value], new: &'a [Value], pairs: &mut Vec<Pair<'a>>) {
     let width = new.len() + 1;
-    // `score[i][j]` is the greatest likeness of what follows place i of the old and place j of the new list.
+    // `score[i][j]` is the highest score for `old[i..]` and `new[j..]`.
     let mut score = vec![0; (old.len() + 1) * width];
     let mut like = vec![0; (old.len() + 1) * width];
     for i in (0..old.len()).rev() {
@@ -88,7 +88,7 @@ fn best<'a>(old: &'a [Value], new: &'a [Value], pairs: &mut Vec<Pair<'a>>) {
     run(&old[old_from..], &new[new_from..], pairs);
 }
 
-/// Puts items together by place, but for those known by something, which are others when that differs.
+/// Pairs items by index, except items whose identifying fields differ.
 fn run<'a>(old: &'a [Value], new: &'a [Value], pairs: &mut Vec<Pair<'a>>) {
     let shorter = old.len().min(new.len());
     for (old, new) in old.iter().zip(new) {

@@ -1,7 +1,7 @@
-//! What differs between two trees: as changes, as a JSON patch, as lines to read.
+//! The difference between two trees, as a list of changes, a JSON patch or readable text.
 //!
-//! Subtrees that both sides share are passed over by a comparison of pointers, so the cost follows what changed and
-//! not what there is.
+//! Shared subtrees are skipped by pointer comparison, so the cost depends on the size of the change and not
+//! on the size of the trees.
 
 mod align;
 mod readable;
@@ -12,33 +12,30 @@ use align::Pair;
 
 pub use readable::readable;
 
-/// One step of the path to a change.
+/// One segment of the path to a change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Step<'a> {
-    /// Into a field of a map.
     Field(&'a str),
-    /// Into an item of a list.
     Item {
-        /// Where the item stands once the changes before this one are made.
+        /// The item's index after all earlier changes have been applied.
         at: usize,
-        /// The field by which the item is known among its like, with its value, such as `name` and `web`.
+        /// The field that identifies the item, and its value, such as `name` and `web`.
         known_by: Option<(&'a str, &'a Value)>,
     },
 }
 
-/// One difference: a value that came, went or became another.
+/// An added, removed or replaced value.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Change<'a> {
-    /// The path from the root.
     pub path: Vec<Step<'a>>,
-    /// What was there, if anything.
+    /// `None` if the value was added.
     pub old: Option<&'a Value>,
-    /// What is there now, if anything.
+    /// `None` if the value was removed.
     pub new: Option<&'a Value>,
 }
 
 impl Change<'_> {
-    /// Gives the path as a JSON pointer.
+    /// Returns the path as a JSON pointer.
     pub fn pointer(&self) -> Pointer {
         Pointer::from_tokens(self.path.iter().map(|step| match step {
             Step::Field(name) => (*name).to_owned(),
@@ -47,16 +44,16 @@ impl Change<'_> {
     }
 }
 
-/// Gives the changes that make `new` of `old` when they are made one after another.
+/// Returns the changes that turn `old` into `new` when applied in order.
 ///
-/// Items of lists are matched where they are equal or known by the same `name`, `type`, `key` or the like.
+/// List items are matched if they are equal or have the same `name`, `type`, `key` or similar field.
 pub fn changes<'a>(old: &'a Value, new: &'a Value) -> Vec<Change<'a>> {
     let mut differ = Differ { path: Vec::new(), changes: Vec::new() };
     differ.node(old, new);
     differ.changes
 }
 
-/// Gives the RFC 6902 patch, a list of `add`, `remove` and `replace` operations, that makes `new` of `old`.
+/// Returns the RFC 6902 patch (`add`, `remove` and `replace` operations) that turns `old` into `new`.
 pub fn json_patch(old: &Value, new: &Value) -> Value {
     changes(old, new).iter().map(operation).collect()
 }

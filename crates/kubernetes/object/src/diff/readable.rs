@@ -1,15 +1,16 @@
-//! Differences for people.
+//! Human-readable diffs.
 
 use super::{Change, Step, changes};
 use crate::Value;
 use std::fmt::Write;
 
-/// The longest a value may be on one line before its end is cut off, in characters.
+/// Values longer than this many characters are truncated.
 const VALUE_LENGTH_MAX: usize = 120;
 
-/// Writes one line for each change: `spec.replicas: 2 → 3`, `+ path: new`, `- path: old`.
+/// Formats one line per change: `spec.replicas: 2 → 3`, `+ path: new`, `- path: old`.
 ///
-/// Items of lists are named by what they are known by: `spec.containers[name=web].image`. Long values are cut off.
+/// List items are named by their identifying field: `spec.containers[name=web].image`. Long values are
+/// truncated.
 pub fn readable(old: &Value, new: &Value) -> String {
     let mut text = String::new();
     for change in changes(old, new) {
@@ -20,7 +21,7 @@ pub fn readable(old: &Value, new: &Value) -> String {
 }
 
 impl Change<'_> {
-    /// Gives the path for people: `spec.containers[name=web].image`.
+    /// Returns the path in readable form: `spec.containers[name=web].image`.
     pub fn place(&self) -> String {
         path(&self.path)
     }

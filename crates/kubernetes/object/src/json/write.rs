@@ -61,7 +61,7 @@ pub(super) fn pretty(value: &Value, depth: usize, out: &mut String) {
     }
 }
 
-/// Writes what is neither list nor map. JSON has no infinities; they are written as null, as JavaScript does.
+/// Writes a scalar. JSON has no infinities, so they are written as null, as in JavaScript.
 fn scalar(value: &Value, out: &mut impl Write) -> Result {
     match value {
         Value::Bool(flag) => out.write_str(if *flag { "true" } else { "false" }),
@@ -74,10 +74,10 @@ fn scalar(value: &Value, out: &mut impl Write) -> Result {
     }
 }
 
-/// Writes a string with its quotes, run by run of characters that need no escape.
+/// Writes a quoted string, copying runs of characters that need no escape.
 fn quoted(text: &str, out: &mut impl Write) -> Result {
     out.write_str("\"")?;
-    // Hardly any string needs an escape, and this looks at sixteen bytes at a time.
+    // Few strings need an escape, and this check handles sixteen bytes at a time.
     if needs_escape(text.as_bytes()) {
         escaped(text, out)?;
     } else {
@@ -87,7 +87,7 @@ fn quoted(text: &str, out: &mut impl Write) -> Result {
 }
 
 fn needs_escape(text: &[u8]) -> bool {
-    // Sums instead of a short cut, so that the compiler can look at all bytes of a chunk at once.
+    // A sum instead of an early exit lets the compiler vectorize the loop.
     let special = |count: u8, byte: &u8| {
         count + u8::from(*byte < 0x20) + u8::from(*byte == b'"') + u8::from(*byte == b'\\')
     };

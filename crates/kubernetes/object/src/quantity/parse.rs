@@ -1,25 +1,22 @@
-//! Reading quantities, with upstream's leniency and upstream's errors.
+//! Parses quantities with upstream's leniency and error messages.
 
 use super::{Format, NANOS};
 
-/// Says why a text is no quantity; the texts are upstream's.
+/// An invalid quantity. The messages are upstream's.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum QuantityError {
-    /// The text does not have the shape of a quantity.
     #[error("quantities must match the regular expression '^([+-]?[0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$'")]
     Format,
-    /// The number cannot be read.
     #[error("unable to parse numeric part of quantity")]
     Numeric,
-    /// The suffix is unknown.
     #[error("unable to parse quantity's suffix")]
     Suffix,
-    /// The amount is beyond ±1.7·10²⁹, which this implementation holds.
+    /// The amount exceeds this implementation's range of ±1.7·10²⁹.
     #[error("quantity is out of range")]
     Range,
 }
 
-/// What a text means, and whether upstream keeps the text itself.
+/// A parsed quantity, and whether upstream keeps the input as its canonical form.
 pub(super) struct Parsed {
     pub nanos: i128,
     pub format: Format,
@@ -32,7 +29,7 @@ struct Parts<'a> {
     whole: &'a str,
     fraction: &'a str,
     suffix: &'a str,
-    /// Whether anything stands before the suffix.
+    /// Whether anything precedes the suffix.
     has_number: bool,
 }
 
@@ -61,7 +58,7 @@ fn split(text: &str) -> Result<Parts<'_>, QuantityError> {
     })
 }
 
-/// Gives the base, the exponent and the notation that a suffix stands for.
+/// Returns the base, the exponent and the notation that a suffix stands for.
 fn interpret(suffix: &str) -> Option<(u32, i32, Format)> {
     let decimal = |exponent| Some((10, exponent, Format::DecimalSi));
     let binary = |exponent| Some((2, exponent, Format::BinarySi));
@@ -84,7 +81,7 @@ fn interpret(suffix: &str) -> Option<(u32, i32, Format)> {
         "Ei" => binary(60),
         _ => {
             let exponent: i64 = suffix.strip_prefix(['e', 'E'])?.parse().ok()?;
-            // Beyond these bounds nothing but zero and the smallest amount can be held anyway.
+            // Beyond these bounds, only zero and the smallest amount are representable anyway.
             let clamped = i32::try_from(exponent.clamp(-1_000, 1_000)).ok()?;
             Some((10, clamped, Format::DecimalExponent))
         }
@@ -101,7 +98,7 @@ pub(super) fn parse(text: &str) -> Result<Parsed, QuantityError> {
     let point = i32::try_from(parts.fraction.len()).map_err(|_| QuantityError::Range)?;
     let exact = if base == 10 { exponent - point >= -9 } else { parts.fraction.is_empty() };
     if !exact && !parts.has_number {
-        // Upstream only reads the number's own text when it cannot take the digits as they are.
+        // Upstream parses the number's text only if it cannot use the digits directly.
         return Err(QuantityError::Numeric);
     }
     let power = if base == 10 { exponent } else { 0 } - point + 9;
@@ -117,13 +114,13 @@ pub(super) fn parse(text: &str) -> Result<Parsed, QuantityError> {
     Ok(Parsed { nanos: if parts.negative { -nanos } else { nanos }, format, keeps_text })
 }
 
-/// Gives `digits · factor · 10^power`, a remainder rounded up; `None` when that is too large.
+/// Returns `digits · factor · 10^power`, rounded up, or `None` on overflow.
 fn scale(digits: &str, power: i32, factor: i128) -> Option<i128> {
     let digits = digits.trim_start_matches('0');
     if digits.is_empty() {
         return Some(0);
     }
-    // Digits that stand wholly below the last place kept only decide whether to round up.
+    // Digits below the smallest unit only decide whether to round up.
     let dropped = usize::try_from(-i64::from(power)).unwrap_or(0);
     if factor == 1 && dropped >= digits.len() {
         return Some(1);
@@ -141,7 +138,7 @@ fn scale(digits: &str, power: i32, factor: i128) -> Option<i128> {
     (product / divisor).checked_add(i128::from(product % divisor != 0))
 }
 
-/// Tells whether upstream takes the text for canonical and keeps it, which it decides by a quick look.
+/// Returns whether upstream's fast path treats the input as canonical and keeps it.
 fn keeps_text(parts: &Parts<'_>, digits: &str, scale: i32, format: Format, exponent: i32) -> bool {
     const DIGITS_MAX: usize = 18;
     let Ok(value) = digits.parse::<i64>() else { return false };

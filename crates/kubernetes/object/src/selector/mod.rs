@@ -1,6 +1,6 @@
-//! Label selectors: which labels an object must carry.
+//! Label selectors.
 //!
-//! Upstream: `k8s.io/apimachinery/pkg/labels`, whose syntax and error texts these are.
+//! The syntax and error messages are those of `k8s.io/apimachinery/pkg/labels`.
 
 mod parse;
 
@@ -22,7 +22,7 @@ pub struct Selector {
 pub struct Requirement {
     key: Text,
     operator: Operator,
-    /// Ascending; a value given twice stands twice, as upstream writes it.
+    /// Sorted. Duplicates are kept, as in upstream's output.
     values: Vec<Text>,
 }
 
@@ -49,41 +49,34 @@ pub enum Operator {
     LessThan,
 }
 
-/// Says why a selector cannot be read; the text is the API server's.
+/// An invalid selector. The message is the API server's.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct SelectorError(pub(crate) String);
 
 impl Selector {
-    /// Gives the selector that matches every object.
+    /// Returns the selector that matches every object.
     pub fn everything() -> Self {
         Self::default()
     }
 
-    /// Gives the selector that matches no object.
+    /// Returns the selector that matches no object.
     pub fn nothing() -> Self {
         Self { requirements: Vec::new(), nothing: true }
     }
 
-    /// Parses the syntax of list queries: `app=web,tier in (front,back),!canary`.
-    ///
-    /// # Errors
-    /// When the text does not follow the syntax, or a key or value is no valid label.
+    /// Parses the query syntax: `app=web,tier in (front,back),!canary`.
     pub fn parse(text: &str) -> Result<Self, SelectorError> {
         parse::parse(text).map(Self::from_requirements)
     }
 
-    /// Makes a selector of requirements.
     pub fn from_requirements(mut requirements: Vec<Requirement>) -> Self {
         requirements.sort_by(|a, b| a.key.cmp(&b.key));
         Self { requirements, nothing: false }
     }
 
-    /// Reads a `metav1.LabelSelector` (`matchLabels`, `matchExpressions`); null matches nothing, an empty one
-    /// everything.
-    ///
-    /// # Errors
-    /// When an operator is unknown, a set of values does not fit its operator, or a key or value is no valid label.
+    /// Reads a `metav1.LabelSelector` (`matchLabels`, `matchExpressions`). Null matches nothing, and an empty
+    /// selector matches everything.
     pub fn from_label_selector(selector: &Value) -> Result<Self, SelectorError> {
         if selector.is_null() {
             return Ok(Self::nothing());
@@ -108,10 +101,11 @@ impl Selector {
         Ok(Self::from_requirements(requirements))
     }
 
-    /// Reads a plain map of labels, such as a Service's selector, each of which must be present with its value.
+    /// Creates a selector from a plain map of labels, such as a Service's selector. Keys and values are not
+    /// validated.
     ///
-    /// An empty or absent map gives the selector that matches everything, as upstream's `SelectorFromSet`; whoever
-    /// reads a Service's selector must ask for an empty one first. Keys and values are not checked.
+    /// An empty or absent map matches everything, as in upstream's `SelectorFromSet`. For a Service, callers
+    /// must handle an empty selector first.
     pub fn from_map(labels: &Value) -> Self {
         let requirement = |(key, value): (&crate::Key, &Value)| Requirement {
             key: key.as_str().into(),
@@ -121,27 +115,27 @@ impl Selector {
         Self { requirements: labels.entries().map(requirement).collect(), nothing: false }
     }
 
-    /// Tells whether a map of labels satisfies every requirement.
+    /// Returns whether a map of labels satisfies every requirement.
     pub fn matches(&self, labels: &Value) -> bool {
         !self.nothing && self.requirements.iter().all(|requirement| requirement.matches(labels))
     }
 
-    /// Tells whether this matches every object.
+    /// Returns whether this matches every object.
     pub fn is_everything(&self) -> bool {
         !self.nothing && self.requirements.is_empty()
     }
 
-    /// Tells whether this was made to match no object.
+    /// Returns whether this is [`Selector::nothing`].
     pub fn is_nothing(&self) -> bool {
         self.nothing
     }
 
-    /// Gives the requirements in the order of their keys; none for [`Selector::nothing`].
+    /// Returns the requirements in the order of their keys; none for [`Selector::nothing`].
     pub fn requirements(&self) -> &[Requirement] {
         &self.requirements
     }
 
-    /// Gives the one value that label `key` must have, if the selector demands exactly one.
+    /// Returns the value that label `key` must have, if the selector allows exactly one.
     pub fn exact(&self, key: &str) -> Option<&str> {
         let requirement = self.requirements.iter().find(|requirement| &*requirement.key == key)?;
         match (requirement.operator, &requirement.values[..]) {
@@ -152,11 +146,11 @@ impl Selector {
 }
 
 impl Requirement {
-    /// Makes a requirement.
+    /// Creates a requirement.
     ///
     /// # Errors
-    /// When the number of values does not fit the operator, or a key or value is no valid label; the text is that of
-    /// upstream's `NewRequirement`, all faults at once.
+    /// If the number of values does not fit the operator, or a key or value is not valid for a label. The
+    /// message lists all problems, like upstream's `NewRequirement`.
     pub fn new<'a>(
         key: &str,
         operator: Operator,
@@ -187,22 +181,20 @@ impl Requirement {
         Ok(Self { key: key.into(), operator, values: values.into_iter().map(Text::from).collect() })
     }
 
-    /// Gives the label's key.
     pub fn key(&self) -> &str {
         &self.key
     }
 
-    /// Gives the operator.
     pub fn operator(&self) -> Operator {
         self.operator
     }
 
-    /// Gives the values in ascending order.
+    /// Returns the values in ascending order.
     pub fn values(&self) -> &[Text] {
         &self.values
     }
 
-    /// Tells whether a map of labels satisfies this requirement.
+    /// Returns whether a map of labels satisfies this requirement.
     pub fn matches(&self, labels: &Value) -> bool {
         let label = labels.get(&self.key).map(Value::str);
         let listed = |label: &str| self.values.iter().any(|value| &**value == label);
@@ -216,14 +208,14 @@ impl Requirement {
         }
     }
 
-    /// Compares a label with the one value as integers.
+    /// Compares a label with the requirement's single value, as integers.
     fn compare(&self, label: Option<&str>) -> Option<std::cmp::Ordering> {
         let value: i64 = self.values.first()?.parse().ok()?;
         Some(label?.parse::<i64>().ok()?.cmp(&value))
     }
 }
 
-/// Says what is wrong with the number of values, as upstream does.
+/// Returns upstream's message if the number of values does not fit the operator.
 fn count_error(operator: Operator, values: &[&str]) -> Option<String> {
     let (fits, rule) = match operator {
         Operator::In | Operator::NotIn => {
@@ -242,13 +234,13 @@ fn count_error(operator: Operator, values: &[&str]) -> Option<String> {
     if fits {
         return None;
     }
-    // Upstream prints the offending list as JSON, an empty one as Go holds it.
+    // Upstream prints the list as JSON, and an empty list in its Go representation.
     let list: Value = values.iter().copied().map(Value::from).collect();
     let list = if values.is_empty() { Value::Null } else { list };
     Some(format!("values: Invalid value: {list}: {rule}"))
 }
 
-/// Words a `field.Invalid` error, `None` when there is nothing to say.
+/// Formats a `field.Invalid` error, or returns `None` if `errors` is empty.
 fn invalid(path: &str, value: &str, errors: &[String]) -> Option<String> {
     (!errors.is_empty()).then(|| format!("{path}: Invalid value: {value:?}: {}", errors.join("; ")))
 }
@@ -261,7 +253,7 @@ impl std::str::FromStr for Selector {
     }
 }
 
-/// Writes the syntax of list queries.
+/// Formats in query syntax.
 impl fmt::Display for Selector {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (at, requirement) in self.requirements.iter().enumerate() {
@@ -271,7 +263,7 @@ impl fmt::Display for Selector {
     }
 }
 
-/// Writes the syntax of list queries.
+/// Formats in query syntax.
 impl fmt::Display for Requirement {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (key, values) = (&self.key, self.values.join(","));

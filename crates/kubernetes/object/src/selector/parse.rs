@@ -83,7 +83,7 @@ struct Parser {
 }
 
 impl Parser {
-    /// Gives the next token, reading `in` and `notin` as what they are only where an operator may stand.
+    /// Returns the next token. `in` and `notin` are keywords only where an operator is expected.
     fn peek(&self, operator_expected: bool) -> (Token, &str) {
         let (token, text) = &self.tokens[self.at.min(self.tokens.len() - 1)];
         match token {
@@ -116,7 +116,7 @@ impl Parser {
         Requirement::new(&key, operator, values.iter().map(String::as_str))
     }
 
-    /// Reads a key and whether `!` stands before it.
+    /// Parses a key, and returns whether it is negated with `!`.
     fn key(&mut self) -> Result<(String, bool), SelectorError> {
         let (mut token, mut text) = self.take(false);
         let negated = token == Token::Not;
@@ -148,7 +148,7 @@ impl Parser {
         })
     }
 
-    /// Reads `(a,b)`; places between commas left empty stand for the empty value.
+    /// Parses `(a,b)`. An empty position between commas is the empty value.
     fn set(&mut self) -> Result<BTreeSet<String>, SelectorError> {
         let (token, text) = self.take(false);
         if token != Token::Open {

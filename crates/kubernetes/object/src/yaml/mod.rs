@@ -1,9 +1,9 @@
-//! YAML in and out, as Kubernetes reads and writes it.
+//! YAML parsing and serialization, compatible with Kubernetes.
 //!
-//! Kubernetes turns YAML into JSON by `sigs.k8s.io/yaml`, a YAML 1.1 reader, before anything else sees it. This module
-//! gives the same trees: `yes`, `no`, `on`, `off`, `y` and `n` are booleans in exactly the spellings it knows, `0644`
-//! is octal, keys that are numbers or booleans become strings, `1.0` becomes `1`, of equal keys the last one wins. The
-//! parser is `serde-saphyr`'s; scalars are resolved here, because those rules depend on quoting, which serde hides.
+//! Kubernetes converts YAML to JSON with `sigs.k8s.io/yaml`, a YAML 1.1 parser. This module produces the same
+//! trees: `yes`, `no`, `on`, `off`, `y` and `n` are booleans in the same spellings, `0644` is octal, number
+//! and boolean keys become strings, `1.0` becomes `1`, and the last duplicate key wins. The parser comes from
+//! `serde-saphyr`. Scalars are resolved here, because the rules depend on quoting, which serde hides.
 
 mod positions;
 mod read;
@@ -15,25 +15,23 @@ use crate::Value;
 
 pub use positions::{Position, Positions};
 
-/// How deeply lists and maps may be nested unless a caller says otherwise.
+/// The default maximum nesting depth.
 pub const DEPTH_MAX: usize = crate::json::DEPTH_MAX;
 
-/// How large a text may be unless a caller says otherwise: 256 MiB.
+/// The default maximum input size: 256 MiB.
 pub const BYTES_MAX: usize = crate::json::BYTES_MAX;
 
-/// How many nodes a text may have unless a caller says otherwise, aliases counted as often as they are used: 32 Mi.
+/// The default maximum number of nodes, with aliases expanded: 32 Mi.
 ///
-/// A List of pods has about 60,000 nodes per megabyte, so this is far beyond any text within [`BYTES_MAX`].
+/// A List of pods has about 60,000 nodes per megabyte, so real input within [`BYTES_MAX`] stays below this.
 pub const NODES_MAX: usize = 32 << 20;
 
-/// How much a text may ask of its reader.
+/// Limits on the parser's input.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limits {
-    /// The largest text accepted, in bytes.
     pub bytes_max: usize,
-    /// The deepest nesting of lists and maps accepted.
     pub depth_max: usize,
-    /// The most nodes accepted, over all documents, aliases counted as often as they are used.
+    /// The maximum number of nodes in all documents, with aliases expanded.
     pub nodes_max: usize,
 }
 
@@ -43,15 +41,14 @@ impl Default for Limits {
     }
 }
 
-/// Says why a text is no YAML that this reads, and where.
+/// Invalid YAML, or YAML that exceeds the [`Limits`], with the position of the error.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{message} at line {line} column {column}")]
 pub struct YamlError {
-    /// What is wrong.
     pub message: String,
-    /// The line, counted from 1.
+    /// The line, 1-based.
     pub line: usize,
-    /// The column, counted from 1.
+    /// The column, 1-based.
     pub column: usize,
 }
 
@@ -62,30 +59,26 @@ impl YamlError {
     }
 }
 
-/// One document of a text.
+/// One document of a YAML stream.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Document {
-    /// What it holds.
     pub value: Value,
-    /// The line on which it begins, counted from 1.
+    /// The line on which it begins, 1-based.
     pub line: usize,
-    /// Its nodes, with aliases counted as often as they are used.
+    /// The number of nodes, with aliases expanded.
     pub nodes: usize,
 }
 
-/// Parses all documents within the default limits, leaving out empty ones.
-///
-/// # Errors
-/// When the text is malformed or beyond a limit.
+/// Parses all documents with the default limits, skipping empty ones.
 pub fn parse_all(text: &str) -> Result<Vec<Value>, YamlError> {
     let documents = parse_documents(text, Limits::default())?;
     Ok(documents.into_iter().map(|document| document.value).collect())
 }
 
-/// Parses a text of exactly one document within the default limits; an empty text gives null.
+/// Parses a single document with the default limits. Empty input returns null.
 ///
 /// # Errors
-/// When the text is malformed, beyond a limit, or has several documents that are not empty.
+/// If the input is malformed, exceeds a limit, or has more than one non-empty document.
 pub fn parse(text: &str) -> Result<Value, YamlError> {
     only(parse_documents(text, Limits::default())?)
 }
@@ -102,10 +95,7 @@ fn only(documents: Vec<Document>) -> Result<Value, YamlError> {
     }
 }
 
-/// Parses a text of exactly one document, as [`parse`] does, and says where each of its nodes stands.
-///
-/// # Errors
-/// When the text is malformed, beyond a limit, or has several documents that are not empty.
+/// Like [`parse`], but also returns the position of each node.
 pub fn parse_with_positions(text: &str, limits: Limits) -> Result<(Value, Positions), YamlError> {
     check_size(text, limits)?;
     let mut positions = Vec::new();
@@ -113,10 +103,7 @@ pub fn parse_with_positions(text: &str, limits: Limits) -> Result<(Value, Positi
     Ok((only(documents)?, positions.pop().unwrap_or_default()))
 }
 
-/// Parses all documents within limits, as [`parse_documents`] does, and says where each of their nodes stands.
-///
-/// # Errors
-/// When the text is malformed or beyond a limit.
+/// Like [`parse_documents`], but also returns the position of each node.
 pub fn parse_all_with_positions(text: &str, limits: Limits) -> Result<Vec<(Value, Positions)>, YamlError> {
     check_size(text, limits)?;
     let mut positions = Vec::new();
@@ -124,10 +111,7 @@ pub fn parse_all_with_positions(text: &str, limits: Limits) -> Result<Vec<(Value
     Ok(documents.into_iter().map(|document| document.value).zip(positions).collect())
 }
 
-/// Parses all documents within limits, leaving out empty ones, and says where each begins.
-///
-/// # Errors
-/// When the text is malformed or beyond a limit.
+/// Parses all documents with their starting lines, skipping empty ones.
 pub fn parse_documents(text: &str, limits: Limits) -> Result<Vec<Document>, YamlError> {
     check_size(text, limits)?;
     read::documents(text, limits, None)
@@ -141,9 +125,9 @@ fn check_size(text: &str, limits: Limits) -> Result<(), YamlError> {
     Err(YamlError { message, line: 1, column: 1 })
 }
 
-/// Writes one document in block style, keys in ascending order, lists not indented, as `kubectl` does.
+/// Writes one document like `kubectl`: block style, sorted keys, lists not indented.
 ///
-/// What is written reads back as the same value, but for floats without a fraction, which YAML makes integers.
+/// The output parses back to the same value, except that floats without a fraction become integers.
 pub fn to_string(value: &Value) -> String {
     let mut text = String::new();
     write::document(value, &mut text);

@@ -1,19 +1,19 @@
-//! Where the nodes of a document stand, for messages about what is in them.
+//! Source positions of YAML nodes, for error messages.
 
 use std::collections::BTreeMap;
 
-/// A place in a text.
+/// A position in the input.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Position {
-    /// The line, counted from 1.
+    /// The line, 1-based.
     pub line: usize,
-    /// The column, counted from 1.
+    /// The column, 1-based.
     pub column: usize,
 }
 
-/// Where each node of a document stands, by its path as a JSON Pointer (RFC 6901).
+/// The position of each node of a document, by JSON Pointer (RFC 6901).
 ///
-/// What an alias or a merge key brings in has no place of its own: it stands where it is used.
+/// Nodes that come from an alias or a merge key have the position at which they are used.
 #[derive(Clone, Debug, Default)]
 pub struct Positions {
     nodes: BTreeMap<String, Place>,
@@ -28,17 +28,17 @@ struct Place {
 }
 
 impl Positions {
-    /// Gives where the node at a path begins; of one without a place of its own, where its nearest parent does.
+    /// Returns the position of the node at a path, or of its nearest ancestor that has one.
     pub fn of(&self, pointer: &str) -> Position {
         self.nearest(pointer).value
     }
 
-    /// Gives where the key of the node at a path stands, of an item of a list the item itself.
+    /// Returns the position of a node's key. For a list item, returns the position of the item.
     pub fn of_key(&self, pointer: &str) -> Position {
         self.nearest(pointer).key
     }
 
-    /// Gives the paths at which a map names a key again, with the places of the later ones, which win.
+    /// Returns the paths of duplicate keys, each with the position of the later occurrence, which wins.
     pub fn duplicates(&self) -> &[(String, Position)] {
         &self.duplicates
     }
@@ -68,7 +68,7 @@ impl Positions {
 }
 
 impl From<Position> for Positions {
-    /// Begins a document.
+    /// Starts a document.
     fn from(at: Position) -> Self {
         let nodes = BTreeMap::from([(String::new(), Place { key: at, value: at })]);
         Self { nodes, ..Self::default() }

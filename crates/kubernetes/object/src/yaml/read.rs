@@ -1,4 +1,4 @@
-//! Composing trees from the parser's events.
+//! Builds trees from the parser's events.
 
 use super::positions::{Position, Positions};
 use super::{Document, Limits, YamlError, scalar};
@@ -6,21 +6,21 @@ use crate::{Key, List, Map, Value};
 use serde_saphyr::granit_parser::{Event, Options, Parser, ScalarStyle, ScanError, Span, StrInput, Tag};
 use std::collections::BTreeMap;
 
-/// The prefix of YAML's own tags, such as `!!str`.
+/// The prefix of YAML's core tags, such as `!!str`.
 const CORE_TAGS: &str = "tag:yaml.org,2002:";
 
 pub(super) const TOO_MANY_NODES: &str = "more nodes than the limit";
 
-/// Reads all documents, and if asked for the positions of each.
+/// Parses all documents, and optionally their node positions.
 pub(super) fn documents(
     text: &str,
     limits: Limits,
     positions: Option<&mut Vec<Positions>>,
 ) -> Result<Vec<Document>, YamlError> {
     let mut options = Options::default();
-    // Whether comments are given by default hangs on what else in the program uses the parser.
+    // The default depends on which other crates in the binary use the parser.
     options.emit_comments = false;
-    // The depth is counted here, where the message can say which limit it was.
+    // We count the depth ourselves, so that the message can name the limit.
     options.block_nesting_limit = limits.depth_max + 1;
     options.flow_nesting_limit = limits.depth_max + 1;
     let parser = Parser::new_from_str_with_options(text, options);
@@ -53,14 +53,14 @@ pub(super) fn documents(
 struct Reader<'a, 'p> {
     parser: Parser<'a, StrInput<'a>>,
     limits: Limits,
-    /// Nodes so far, those that aliases stand for included.
+    /// The number of nodes so far, with aliases expanded.
     nodes: usize,
     /// The anchored trees of the document with their numbers of nodes.
     anchors: BTreeMap<usize, (Value, usize)>,
     positions: Option<&'p mut Vec<Positions>>,
 }
 
-/// A key of a map, or the mark that the value is a map to merge in.
+/// A map key, or the merge key `<<`.
 enum MapKey {
     Plain(Key),
     Merge,
@@ -80,7 +80,7 @@ impl<'a> Reader<'a, '_> {
         self.parser.next_event().transpose().map_err(|error| syntax(&error))
     }
 
-    /// Gives the next event within a node, where the text cannot end.
+    /// Returns the next event inside a node, where the end of the input is an error.
     fn expect(&mut self) -> Result<(Event<'a>, Span), YamlError> {
         let end = || YamlError { message: "text ends within a node".to_owned(), line: 1, column: 1 };
         self.next()?.ok_or_else(end)
@@ -94,7 +94,7 @@ impl<'a> Reader<'a, '_> {
         Ok(())
     }
 
-    /// Reads the node that begins with `event`, with at most `depth` lists and maps within each other.
+    /// Reads the node that starts with `event`, with at most `depth` levels of nesting.
     fn node(&mut self, event: Event<'a>, span: Span, depth: usize) -> Result<Value, YamlError> {
         let nodes_before = self.nodes;
         if let Event::Alias(anchor) = event {
@@ -162,7 +162,7 @@ impl<'a> Reader<'a, '_> {
         }
     }
 
-    /// Gives those of the document that is read.
+    /// Returns the positions of the current document.
     fn positions(&mut self) -> Option<&mut Positions> {
         self.positions.as_mut()?.last_mut()
     }
@@ -183,7 +183,7 @@ impl<'a> Reader<'a, '_> {
             }
             let is_word = text.len() > 5 && text.as_bytes()[0].is_ascii_alphabetic();
             if !is_plain || is_word {
-                // Every word that means something else than itself is shorter.
+                // All special words, such as `false` and `null`, are shorter.
                 return Ok(MapKey::Plain(Key::new(text)));
             }
             let key = scalar::key(text).map_err(|message| error(&span, message))?;
@@ -206,8 +206,8 @@ fn key_of(value: &Value, span: &Span) -> Result<MapKey, YamlError> {
     }
 }
 
-/// Adds the entries of a map, or of several of which the earlier ones count more; what follows them in the text
-/// overrides them.
+/// Merges a map, or a list of maps in which earlier ones take precedence. Keys after the merge key override
+/// the merged entries.
 fn merge(value: &Value, span: &Span, pairs: &mut Vec<(Key, Value)>) -> Result<(), YamlError> {
     let maps = match value {
         Value::Map(_) => std::slice::from_ref(value),
@@ -229,7 +229,7 @@ fn resolve(text: &str, style: ScalarStyle, tag: Option<&Tag>) -> Result<Value, S
         None => Ok(Value::from(text)),
         Some(tag) => match tag.suffix_in_namespace(CORE_TAGS) {
             Some(name) => scalar::tagged(&name, text),
-            // Upstream takes whatever carries a tag it does not know as a string.
+            // Upstream treats a scalar with an unknown tag as a string.
             None => Ok(Value::from(text)),
         },
     }

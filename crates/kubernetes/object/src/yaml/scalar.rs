@@ -1,10 +1,10 @@
-//! What an unquoted scalar means.
+//! Resolves unquoted scalars to typed values.
 //!
 //! Upstream: `resolve` of `sigs.k8s.io/yaml/goyaml.v2`, and the conversion to JSON that follows it.
 
 use crate::Value;
 
-/// A scalar as YAML 1.1 knows it, before it becomes JSON.
+/// A YAML 1.1 scalar before conversion to JSON.
 enum Scalar<'a> {
     Null,
     Bool(bool),
@@ -14,18 +14,12 @@ enum Scalar<'a> {
     Text(&'a str),
 }
 
-/// Resolves a scalar that is neither quoted nor tagged.
-///
-/// # Errors
-/// When it is an infinity or no number, which JSON cannot hold.
+/// Resolves an unquoted, untagged scalar. Infinities and NaN are errors, because JSON cannot represent them.
 pub(super) fn plain(text: &str) -> Result<Value, String> {
     value(resolve(text), text)
 }
 
-/// Resolves a scalar under a tag of YAML's own, such as `int` of `!!int`.
-///
-/// # Errors
-/// When the scalar is not of that type, or the tag is not supported.
+/// Resolves a scalar with a core tag, such as `int` for `!!int`.
 pub(super) fn tagged(tag: &str, text: &str) -> Result<Value, String> {
     match tag {
         "str" | "timestamp" => return Ok(Value::from(text)),
@@ -43,10 +37,8 @@ pub(super) fn tagged(tag: &str, text: &str) -> Result<Value, String> {
     if fits { value(scalar, text) } else { Err(format!("cannot decode `{text}` as a !!{tag}")) }
 }
 
-/// Resolves a map's key that is neither quoted nor tagged to the string it becomes in JSON.
-///
-/// # Errors
-/// When it is null or an integer above the largest `i64`, which upstream refuses.
+/// Resolves an unquoted, untagged map key to its JSON string. Like upstream, rejects null and integers above
+/// `i64::MAX`.
 pub(super) fn key(text: &str) -> Result<String, String> {
     Ok(match resolve(text) {
         Scalar::Text(text) => text.to_owned(),
@@ -130,7 +122,7 @@ fn integer(text: &str) -> Option<Scalar<'static>> {
     }
     match i64::try_from(magnitude) {
         Ok(number) => Some(Scalar::Int(number)),
-        // Upstream takes numbers above the largest i64 only when no sign is written; else they become floats.
+        // Upstream accepts an integer above `i64::MAX` only without a sign. Otherwise it becomes a float.
         Err(_) if text.starts_with('+') => None,
         Err(_) => u64::try_from(magnitude).ok().map(Scalar::UInt),
     }
@@ -144,7 +136,7 @@ fn float(text: &str) -> Option<Scalar<'static>> {
     number.is_finite().then_some(Scalar::Float(number))
 }
 
-/// Writes a float the way upstream makes keys of them: `%g` of Go in single precision.
+/// Formats a float key like upstream: Go's `%g` in single precision.
 fn float_key(number: f32) -> String {
     if number.is_nan() {
         return ".nan".to_owned();
@@ -161,7 +153,7 @@ fn float_key(number: f32) -> String {
     format!("{mantissa}e{}{:02}", if exponent < 0 { '-' } else { '+' }, exponent.abs())
 }
 
-/// Decodes base64; what is no UTF-8 is replaced, as Go does when it writes JSON.
+/// Decodes base64. Invalid UTF-8 is replaced, as in Go's JSON encoder.
 fn binary(text: &str) -> Result<String, String> {
     const LETTERS: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
     let wrong = || "!!binary value contains invalid base64 data".to_owned();

@@ -1,14 +1,14 @@
-//! What of a text decides how it is quoted.
+//! Analyzes a string to decide how it is quoted.
 //!
 //! Upstream: `yaml_emitter_analyze_scalar` in `emitterc.go` and `resolve.go` of `go.yaml.in/yaml/v2`.
 
-/// What of a text decides how it is quoted.
+/// The properties of a string that decide how it is quoted.
 pub(super) struct Shape {
-    /// Something in it means something to a reader of unquoted texts.
+    /// It contains a character that has a meaning in a plain scalar.
     pub has_indicator: bool,
-    /// Its last character is a blank.
+    /// It ends with a space.
     pub ends_blank: bool,
-    /// It has characters that are only written escaped, or blanks before a line break.
+    /// It contains characters that must be escaped, or spaces before a line break.
     pub is_special: bool,
 }
 
@@ -35,8 +35,8 @@ impl Shape {
     }
 }
 
-/// Tells whether a character is written as it is outside of double quotes. Line breaks other than `\n` are not, which
-/// upstream writes without escapes and reads back as blanks.
+/// Returns whether a character can be written unescaped outside double quotes. Line breaks other than `\n`
+/// cannot: upstream writes them unescaped and reads them back as spaces.
 pub(super) fn is_printable(character: char) -> bool {
     matches!(character, '\n' | ' '..='~' | '\u{a0}'..='\u{2027}' | '\u{202a}'..='\u{fefe}' | '\u{ff00}'..='\u{fffd}')
 }
@@ -73,7 +73,7 @@ pub(super) fn escaped(character: char) -> String {
     format!("\\{short}")
 }
 
-/// Tells whether another reader could take a text for a date or a number of base 60.
+/// Returns whether another parser could read a string as a date or a base-60 number.
 pub(super) fn is_ambiguous(text: &str) -> bool {
     is_timestamp(text) || is_base_60(text)
 }
@@ -114,7 +114,7 @@ fn is_timestamp(text: &str) -> bool {
         && year.bytes().all(|byte| byte.is_ascii_digit())
         && number(month, 12).zip(number(day, 31)).is_some_and(|(month, day)| month > 0 && day > 0);
     let Some(time) = time.filter(|_| is_date) else { return is_date };
-    // Only a time after a blank has no zone.
+    // Only a time that follows a space may omit the zone.
     let clock = if text.contains(' ') {
         Some(time)
     } else if let Some(clock) = time.strip_suffix('Z') {

@@ -7,7 +7,7 @@ use super::style::{Shape, escaped, is_ambiguous, is_break, is_printable};
 use crate::{Key, Map, Value};
 use std::cmp::Ordering;
 
-/// Beyond this column a line is folded at the next blank.
+/// Past this column, a line is folded at the next space.
 const WIDTH: usize = 80;
 
 /// Longer keys are written as `? key`.
@@ -25,7 +25,7 @@ pub(super) fn document(value: &Value, out: &mut String) {
 
 struct Writer<'a> {
     out: &'a mut String,
-    /// How many characters stand on the line.
+    /// The number of characters on the current line.
     column: usize,
 }
 
@@ -47,14 +47,14 @@ impl Writer<'_> {
         }
     }
 
-    /// Begins a line at a column.
+    /// Starts a line at the given column.
     fn indent(&mut self, indent: usize) {
         self.end_line();
         self.out.extend(std::iter::repeat_n(' ', indent));
         self.column = indent;
     }
 
-    /// Writes a map's entries; the cursor stands at the place of the first key.
+    /// Writes a map's entries. The cursor is at the position of the first key.
     fn entries(&mut self, map: &Map, indent: usize) {
         let mut entries: Vec<(&Key, &Value)> = map.iter().collect();
         entries.sort_by(|(a, _), (b, _)| natural_order(a.as_str(), b.as_str()));
@@ -81,7 +81,7 @@ impl Writer<'_> {
         }
     }
 
-    /// Writes a list's items; the cursor stands at the place of the first dash.
+    /// Writes a list's items. The cursor is at the position of the first dash.
     fn items(&mut self, items: &[Value], indent: usize) {
         for (at, value) in items.iter().enumerate() {
             if at > 0 {
@@ -92,7 +92,8 @@ impl Writer<'_> {
         }
     }
 
-    /// Writes the value of a key: what is nested begins on a line of its own, lists no deeper than the key.
+    /// Writes the value of a key. A collection starts on a new line, and a list is not indented further than
+    /// the key.
     fn value(&mut self, value: &Value, indent: usize) {
         match value {
             Value::Map(map) if !map.is_empty() => {
@@ -107,7 +108,7 @@ impl Writer<'_> {
         }
     }
 
-    /// Writes what follows a mark of one character: what is nested begins on the same line.
+    /// Writes the value after a one-character indicator. A collection starts on the same line.
     fn marked(&mut self, value: &Value, indent: usize) {
         match value {
             Value::Map(map) if !map.is_empty() => {
@@ -122,7 +123,7 @@ impl Writer<'_> {
         }
     }
 
-    /// Writes what holds nothing else; `indent` is that of lines that follow.
+    /// Writes a scalar or an empty collection. `indent` applies to continuation lines.
     fn scalar(&mut self, value: &Value, indent: usize, is_document: bool) {
         if !is_document {
             self.put(" ");
@@ -139,7 +140,7 @@ impl Writer<'_> {
         }
     }
 
-    /// Writes a text in the style that upstream chooses. Without an indent for further lines it stays on one.
+    /// Writes a string in the style that upstream chooses. Without an `indent`, it stays on one line.
     fn text(&mut self, text: &str, indent: Option<usize>) {
         let shape = Shape::of(text);
         if text.contains('\n') {
@@ -157,7 +158,8 @@ impl Writer<'_> {
         }
     }
 
-    /// Writes a text, replacing single blanks beyond the width by line breaks where they stand within `foldable`.
+    /// Writes a string, replacing single spaces past the line width with line breaks if they are within
+    /// `foldable`.
     fn folded(
         &mut self,
         text: &str,
@@ -196,7 +198,7 @@ impl Writer<'_> {
     }
 
     fn double_quoted(&mut self, text: &str, indent: Option<usize>) {
-        // Upstream looks for the byte order mark at the beginning, whichever character it is about to write.
+        // Upstream checks the start of the string for a byte order mark, whichever character it is writing.
         let all_escaped = text.starts_with('\u{feff}');
         let mut after_blank = false;
         self.put("\"");
@@ -219,7 +221,7 @@ impl Writer<'_> {
         self.put("\"");
     }
 
-    /// Writes several lines as they are.
+    /// Writes a literal block scalar.
     fn literal(&mut self, text: &str, indent: usize) {
         self.put("|");
         if text.starts_with([' ', '\n']) {
@@ -246,7 +248,7 @@ impl Writer<'_> {
     }
 }
 
-/// Writes a number with the fewest digits that tell it apart, as Go's format `g` does.
+/// Formats a float with the fewest digits that round-trip, like Go's `g` format.
 fn float(number: f64) -> String {
     let scientific = format!("{number:e}");
     let (digits, exponent) = scientific.split_once('e').unwrap_or((&scientific, "0"));
@@ -257,7 +259,7 @@ fn float(number: f64) -> String {
     format!("{digits}e{}{:02}", if exponent < 0 { '-' } else { '+' }, exponent.abs())
 }
 
-/// Compares keys so that numbers within them count by their value and letters stand after everything else.
+/// Compares keys in natural order: embedded numbers by value, and letters after all other characters.
 fn natural_order(a: &str, b: &str) -> Ordering {
     let (a_chars, b_chars): (Vec<char>, Vec<char>) = (a.chars().collect(), b.chars().collect());
     let Some(at) = a_chars.iter().zip(&b_chars).position(|(a, b)| a != b) else {
@@ -270,7 +272,7 @@ fn natural_order(a: &str, b: &str) -> Ordering {
         (false, true) => return Ordering::Less,
         (false, false) => {}
     }
-    // A zero within a number counts by what stands before it.
+    // The value of a zero inside a number depends on the preceding digits.
     let within_number = (x == '0' || y == '0')
         && a_chars[..at]
             .iter()

@@ -1,4 +1,4 @@
-//! What users of the tree rely on, as tables of text in and text out.
+//! The integration tests of `object`, mostly tables of input and expected output.
 
 mod convert;
 mod diff;
@@ -18,7 +18,7 @@ fn outcome<T: std::fmt::Display, E: std::fmt::Display>(result: Result<T, E>) -> 
     result.map_or_else(|error| format!("error: {error}"), |text| text.to_string())
 }
 
-/// Applies an RFC 6902 patch in the plainest way there is.
+/// A minimal implementation of RFC 6902.
 fn apply(target: &Value, patch: &Value) -> Value {
     patch.items().iter().fold(target.clone(), |target, operation| {
         let pointer = Pointer::parse(operation["path"].str()).expect("a pointer");

@@ -43,7 +43,7 @@ fn tree() -> impl Strategy<Value = Value> {
     })
 }
 
-/// Two trees of which the second was made from the first by a few changes, or is wholly another.
+/// Generates two trees that differ by a few changes or are unrelated.
 fn two_trees() -> impl Strategy<Value = (Value, Value)> {
     let changed = (tree(), prop::collection::vec((any::<prop::sample::Index>(), 0..4_u8, tree()), 1..4))
         .prop_map(|(old, edits)| {
@@ -88,7 +88,7 @@ fn changed(tree: &Value, at: usize, kind: u8, value: &Value) -> Value {
     }
 }
 
-/// Makes the floats without a fraction integers, as YAML does.
+/// Converts floats without a fraction to integers, as YAML does.
 fn as_yaml_reads(value: &Value) -> Value {
     match value {
         Value::Float(number) if number.fract() == 0.0 && number.abs() < 2_f64.powi(63) => {
@@ -157,7 +157,7 @@ proptest! {
 
     #[test]
     fn quantities_compute_like_rationals(a in -1_000_000_000_000_i64..1_000_000_000_000, b in any::<i32>(), x in -9..=9_i32, y in -9..=9_i32) {
-        // Both sides in units of 10⁻⁹, the finest a quantity knows.
+        // Both sides are in units of 10⁻⁹, the precision of a quantity.
         let exact = |number: i64, exponent: i32| i128::from(number) * 10_i128.pow((exponent + 9).try_into().unwrap());
         let (left, right) = (exact(a, x), exact(b.into(), y));
         let (p, q) = (Quantity::parse(&format!("{a}e{x}")).unwrap(), Quantity::parse(&format!("{b}e{y}")).unwrap());

@@ -1,4 +1,4 @@
-//! Answers of upstream's own Go code, recorded; `tests/fixtures/upstream.tsv` says from where.
+//! Compares with recorded results of upstream's Go code. `tests/fixtures/upstream.tsv` names the source.
 
 use crate::outcome;
 use object::{

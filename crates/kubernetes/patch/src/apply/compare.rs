@@ -1,4 +1,4 @@
-//! What one object has and another has not.
+//! Compares two objects field by field.
 //!
 //! Upstream: `typed/compare.go` and `typed/tofieldset.go` of structured-merge-diff.
 
@@ -11,15 +11,15 @@ use std::cmp::Ordering;
 /// The fields in which two objects differ. No field is in two of the sets.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Comparison {
-    /// Fields that only the first one has.
+    /// Fields that only the old object has.
     pub removed: FieldSet,
     /// Fields that both have with different values.
     pub modified: FieldSet,
-    /// Fields that only the second one has.
+    /// Fields that only the new object has.
     pub added: FieldSet,
 }
 
-/// Nodes of the three sets, below one place.
+/// The child nodes of the three sets at one path.
 #[derive(Default)]
 struct Changes {
     removed: Vec<(Key, Value)>,
@@ -27,7 +27,7 @@ struct Changes {
     added: Vec<(Key, Value)>,
 }
 
-/// Tells in which fields two objects of a type differ.
+/// Returns the fields in which two objects of a type differ.
 pub fn compare(ty: Type<'_>, old: &Value, new: &Value) -> Comparison {
     let mut changes = Changes::default();
     changes_below(ty, old, new, &mut changes);
@@ -38,32 +38,32 @@ pub fn compare(ty: Type<'_>, old: &Value, new: &Value) -> Comparison {
     }
 }
 
-/// Gives the fields that an applied object mentions: its leaves, and the items of its lists.
+/// Returns the fields that an applied configuration sets: its leaves and its list items.
 pub fn fields_of(ty: Type<'_>, object: &Value) -> FieldSet {
     FieldSet::from_nodes(mentioned_below(ty, object))
 }
 
 impl Comparison {
-    /// Changes the three sets alike.
+    /// Applies a function to all three sets.
     #[must_use]
     pub fn map(self, change: impl Fn(FieldSet) -> FieldSet) -> Self {
         Self { removed: change(self.removed), modified: change(self.modified), added: change(self.added) }
     }
 
-    /// Gives the fields that the second object sets otherwise than the first.
+    /// Returns the added and modified fields.
     pub fn written(&self) -> FieldSet {
         self.modified.union(&self.added)
     }
 }
 
-/// Compares what lies below a place; the place itself is told by the caller.
+/// Compares the children of a node. The caller records the node itself.
 fn changes_below(ty: Type<'_>, old: &Value, new: &Value, changes: &mut Changes) {
     if old.same(new) {
         return;
     }
     match shapes(ty, old, new).0 {
         Shape::Map => zip_entries(old, new, |key, old, new| {
-            // A field that another version has is none here.
+            // A field that exists only in another version is ignored.
             if let Some(inner) = ty.field(key.as_str()) {
                 note(inner, || field_step(key.as_str()), old, new, changes);
             }
@@ -85,8 +85,8 @@ fn changes_below(ty: Type<'_>, old: &Value, new: &Value, changes: &mut Changes) 
     }
 }
 
-/// Tells how two values are walked together. Null takes after the other; two empty ones are compared whole, so that
-/// null and `{}` are told apart.
+/// Decides how two values are traversed together. Null takes the shape of the other value. Two empty values
+/// are compared as leaves, so that null differs from `{}`.
 fn shapes(ty: Type<'_>, old: &Value, new: &Value) -> (Shape, Shape) {
     if old.is_empty() && new.is_empty() {
         return (Shape::Leaf, Shape::Leaf);
@@ -130,7 +130,7 @@ fn note(
     }
 }
 
-/// Gives nodes for all that lies below a place that only one of the objects has: every place on the way is a member.
+/// Returns the nodes for a subtree that only one object has. Every intermediate path is a member.
 fn all_below(ty: Type<'_>, value: &Value) -> Vec<(Key, Value)> {
     let mut nodes = Vec::new();
     match ty.shape(value) {
@@ -153,7 +153,7 @@ fn all_below(ty: Type<'_>, value: &Value) -> Vec<(Key, Value)> {
     nodes
 }
 
-/// Groups the items of a list by their steps; one that has none is left out.
+/// Groups list items by path element, skipping items that have none.
 fn groups<'a>(ty: Type<'_>, list: &'a Value) -> Vec<(Key, Vec<&'a Value>)> {
     let mut groups: Vec<(Key, Vec<&Value>)> = Vec::with_capacity(list.items().len());
     for item in list.items() {
@@ -166,10 +166,11 @@ fn groups<'a>(ty: Type<'_>, list: &'a Value) -> Vec<(Key, Vec<&'a Value>)> {
     groups
 }
 
-/// The longest lists that are searched for items that kept their places.
+/// The maximum list length for the same-order fast path.
 const IN_PLACE_MAX: usize = 16;
 
-/// Tells whether two lists hold the same items in the same order, as nearly always, so that none must be looked for.
+/// Returns whether two lists have the same items in the same order. This is the common case and needs no
+/// search.
 fn are_in_place(ty: Type<'_>, old: &[Value], new: &[Value]) -> bool {
     let is_alone = |(at, item): (usize, &Value)| !old[..at].iter().any(|other| ty.are_one_item(item, other));
     old.len() == new.len()
@@ -189,7 +190,7 @@ fn compare_items(ty: Type<'_>, old: &Value, new: &Value, changes: &mut Changes) 
             ([] | [_], [] | [_]) => {
                 note(inner, || step.clone(), old.first().copied(), new.first().copied(), changes);
             }
-            // Items that are alike are compared together, like a leaf.
+            // Items with duplicate keys are compared together, like a leaf.
             ([_, _, ..], [_, _, ..]) => {
                 if old.len() != new.len() || !old.iter().zip(new).all(|(old, new)| equal(old, new)) {
                     member(&mut changes.modified);
@@ -211,7 +212,7 @@ fn items_of<'g, 'a>(groups: &'g [(Key, Vec<&'a Value>)], step: &Key) -> &'g [&'a
     groups.iter().find(|(other, _)| other == step).map_or(&[], |(_, items)| items)
 }
 
-/// Goes through the entries of two maps together, in the order of their keys.
+/// Iterates over the entries of two maps together, in key order.
 fn zip_entries(old: &Value, new: &Value, mut visit: impl FnMut(&Key, Option<&Value>, Option<&Value>)) {
     let (mut left, mut right) = (old.entries().peekable(), new.entries().peekable());
     loop {
@@ -229,7 +230,7 @@ fn zip_entries(old: &Value, new: &Value, mut visit: impl FnMut(&Key, Option<&Val
     }
 }
 
-/// Tells whether two values are equal; whole numbers equal floats of the same size.
+/// Returns whether two values are equal. An integer equals a float of the same value.
 pub(super) fn equal(a: &Value, b: &Value) -> bool {
     match (a, b) {
         _ if a.same(b) => true,

@@ -1,4 +1,4 @@
-//! Conflicts between managers, and how they are told.
+//! Conflicts between field managers, and their messages.
 //!
 //! Upstream: `managedfields/internal/conflict.go` of apimachinery.
 
@@ -7,21 +7,21 @@ use super::managers::{ManagerId, Operation};
 use super::set::shown_path;
 use object::Key;
 
-/// A field that another manager owns with another value.
+/// A field that another manager owns with a different value.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Conflict {
-    /// Whose field it is.
+    /// The manager that owns the field.
     pub with: ManagerId,
     pub(super) steps: Vec<Key>,
 }
 
 impl Conflict {
-    /// Gives the field's path, such as `.spec.template.spec.containers[name="c"].image`.
+    /// Returns the field's path, such as `.spec.template.spec.containers[name="c"].image`.
     pub fn field(&self) -> String {
         shown_path(&self.steps)
     }
 
-    /// Says who owns the field: `"ctl" with subresource "status" using apps/v1`.
+    /// Describes the owner: `"ctl" with subresource "status" using apps/v1`.
     pub fn manager(&self) -> String {
         let ManagerId { manager, operation, api_version, subresource } = &self.with;
         let mut said = quoted(manager);
@@ -34,7 +34,7 @@ impl Conflict {
         said
     }
 
-    /// Tells of all conflicts, grouped by manager.
+    /// Formats all conflicts, grouped by manager.
     pub fn message(conflicts: &[Self]) -> String {
         if let [only] = conflicts {
             return format!(

@@ -1,17 +1,17 @@
-//! Steps of a path: how they are written in `fieldsV1`, ordered, and shown to people.
+//! Path elements ("steps"): their `fieldsV1` encoding, order and display form.
 //!
-//! Upstream: `fieldpath/element.go` and `fieldpath/serialize-pe.go` of structured-merge-diff. A step is kept as the
-//! text that managed fields hold: `f:name` for a field, `k:{"name":"c"}` for an item told apart by its fields, `v:"a"`
-//! for an item that is a scalar, `i:0` for a place in a list.
+//! Upstream: `fieldpath/element.go` and `fieldpath/serialize-pe.go` of structured-merge-diff. An element is
+//! stored in its encoded form: `f:name` for a field, `k:{"name":"c"}` for an item identified by key fields,
+//! `v:"a"` for a scalar item, and `i:0` for a list index.
 
 use super::go::{plain_number, quoted};
 use object::{Key, Value, json};
 use std::cmp::Ordering;
 
-/// The longest step that is made without memory from the heap.
+/// The longest element that is built without a heap allocation.
 const SHORT_BYTES: usize = 64;
 
-/// Gives the step that leads to a field.
+/// Returns the path element for a field.
 pub fn field_step(name: &str) -> Key {
     let mut short = [0; SHORT_BYTES];
     if let Some(room) = short.get_mut(..name.len() + 2) {
@@ -24,12 +24,12 @@ pub fn field_step(name: &str) -> Key {
     Key::new(&format!("f:{name}"))
 }
 
-/// Gives the field to which a step leads, if it leads to one.
+/// Returns the field name, if the element refers to a field.
 pub fn field_of(step: &str) -> Option<&str> {
     step.strip_prefix("f:")
 }
 
-/// Gives the step that leads to an item told apart by these fields, which are in order.
+/// Returns the path element for an item with these key fields, which must be sorted.
 pub fn keyed_step<'a>(fields: impl Iterator<Item = (&'a str, &'a Value)>) -> Key {
     let mut text = String::from("k:{");
     for (at, (name, value)) in fields.enumerate() {
@@ -44,14 +44,14 @@ pub fn keyed_step<'a>(fields: impl Iterator<Item = (&'a str, &'a Value)>) -> Key
     Key::new(&text)
 }
 
-/// Gives the step that leads to an item that is this scalar.
+/// Returns the path element for a scalar item.
 pub fn value_step(value: &Value) -> Key {
     let mut text = String::from("v:");
     write_scalar(value, &mut text);
     Key::new(&text)
 }
 
-/// Writes a value as Go's encoder does: whole numbers without a fraction, `<`, `>` and `&` escaped.
+/// Writes a value like Go's JSON encoder: whole numbers without a fraction, and `<`, `>` and `&` escaped.
 fn write_scalar(value: &Value, text: &mut String) {
     match value {
         Value::Float(number) if number.fract() == 0.0 && number.abs() < 1e15 => {
@@ -69,7 +69,7 @@ fn write_scalar(value: &Value, text: &mut String) {
     }
 }
 
-/// A step taken apart.
+/// A decoded path element.
 #[derive(Debug, PartialEq)]
 enum Step<'a> {
     Field(&'a str),
@@ -78,7 +78,7 @@ enum Step<'a> {
     Place(i64),
 }
 
-/// Says why a step of managed fields cannot be read; `Ok(None)` is one of a kind that is not known, to be ignored.
+/// Parses and normalizes a path element. Returns `Ok(None)` for an unknown kind of element, which is ignored.
 pub fn read_step(text: &str) -> Result<Option<Key>, String> {
     let parsed = |text: &str| json::parse(text.as_bytes()).map_err(|error| error.to_string());
     let (Some(kind), Some(rest)) = (text.get(..2), text.get(2..)) else {
@@ -115,7 +115,7 @@ fn taken_apart(text: &str) -> Step<'_> {
     }
 }
 
-/// Orders steps as the real server lists them: fields, keyed items, scalars, places.
+/// Orders elements like the API server: fields, keyed items, scalars, indexes.
 pub fn compare_steps(a: &str, b: &str) -> Ordering {
     let rank = |step: &Step<'_>| match step {
         Step::Field(_) => 0,
@@ -155,7 +155,7 @@ fn compare_values(a: &Value, b: &Value) -> Ordering {
     })
 }
 
-/// Shows a step as messages do: `.spec`, `[name="c"]`, `[="a"]`, `[0]`.
+/// Formats an element for messages: `.spec`, `[name="c"]`, `[="a"]`, `[0]`.
 pub fn shown_step(text: &str) -> String {
     match taken_apart(text) {
         Step::Field(name) => format!(".{name}"),

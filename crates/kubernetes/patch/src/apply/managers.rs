@@ -1,4 +1,4 @@
-//! Who manages which fields: the entries of `metadata.managedFields`.
+//! The entries of `metadata.managedFields`.
 //!
 //! Upstream: `managedfields/internal/managedfields.go` and `capmanagers.go` of apimachinery.
 
@@ -6,51 +6,46 @@ use super::set::FieldSet;
 use object::{Text, Time, Value, json, value};
 use std::cmp::Ordering;
 
-/// How many entries of updates an object keeps: older ones are merged into one.
+/// The maximum number of `Update` entries per object. Older ones are merged.
 pub const UPDATE_MANAGERS_MAX: usize = 10;
 
 /// The name of the entry into which old ones are merged.
 const ANCIENT: &str = "ancient-changes";
 
-/// Whether fields were applied, or written in another way.
+/// The operation of a managed fields entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Operation {
-    /// Server-side apply: the entry holds what the manager wants.
+    /// Server-side apply. The entry lists the fields of the applied configuration.
     Apply,
-    /// Anything else: the entry holds what the manager changed.
+    /// Any other write. The entry lists the fields that the manager changed.
     Update,
 }
 
-/// What tells entries apart.
+/// The identity of a managed fields entry.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ManagerId {
-    /// The manager's name.
     pub manager: Text,
-    /// How it wrote.
     pub operation: Operation,
-    /// The version in which it wrote. Appliers have one entry for all versions, so it is empty for them.
+    /// The API version of the write. Empty for `Apply`, where one entry covers all versions.
     pub api_version: Text,
-    /// The sub-resource through which it wrote.
     pub subresource: Text,
 }
 
-/// One entry of the managed fields.
+/// One entry of `metadata.managedFields`.
 #[derive(Clone, Debug)]
 pub struct Entry {
-    /// Whose entry it is.
     pub id: ManagerId,
-    /// The version of the fields.
+    /// The API version that the fields refer to.
     pub api_version: Text,
-    /// When it last changed; null if that is not known.
+    /// When the entry last changed, or null if unknown.
     pub time: Value,
-    /// The fields.
     pub fields: FieldSet,
-    /// The entry as the object held it, as long as it has not changed.
+    /// The entry as stored in the object, until it is modified.
     pub(super) held: Value,
 }
 
 impl ManagerId {
-    /// Makes the identity of an entry, which has its version only if it is one of updates.
+    /// Creates an identity. The API version is kept only for `Update`.
     pub fn new(manager: &str, operation: Operation, api_version: &str, subresource: &str) -> Self {
         let manager = if manager.is_empty() { "unknown" } else { manager };
         let api_version = if operation == Operation::Apply { "" } else { api_version };
@@ -62,7 +57,7 @@ impl ManagerId {
         }
     }
 
-    /// Gives the text by which the real server sorts managers: the identity as JSON.
+    /// Returns the API server's sort key for managers: the identity as JSON.
     pub(super) fn sort_text(&self) -> String {
         let operation = if self.operation == Operation::Apply { "Apply" } else { "Update" };
         let parts = [
@@ -78,12 +73,10 @@ impl ManagerId {
 }
 
 impl Entry {
-    /// Makes a new entry.
     pub fn new(id: ManagerId, api_version: &str, time: Value, fields: FieldSet) -> Self {
         Self { id, api_version: api_version.into(), time, fields, held: Value::Null }
     }
 
-    /// Changes the fields.
     pub fn set_fields(&mut self, fields: FieldSet) {
         if !fields.same(&self.fields) {
             self.fields = fields;
@@ -116,12 +109,9 @@ impl Entry {
     }
 }
 
-/// Reads the managed fields of an object. Of entries with the same identity the last one counts.
+/// Parses an object's managed fields. If several entries have the same identity, the last one wins.
 ///
-/// `stored` says that the server wrote them, so that their fields are in form.
-///
-/// # Errors
-/// When an entry is not what one must be.
+/// `stored` means that the server wrote the entries, so their field sets are already normalized.
 pub fn read(list: &Value, stored: bool) -> Result<Vec<Entry>, String> {
     let mut entries: Vec<Entry> = Vec::with_capacity(list.items().len());
     for (at, held) in list.items().iter().enumerate() {
@@ -167,7 +157,7 @@ fn read_entry(held: &Value, at: usize, stored: bool) -> Result<Entry, String> {
     Ok(Entry { id, api_version, time, fields, held: if stored { held.clone() } else { Value::Null } })
 }
 
-/// Writes managed fields in the order of the real server; null if there are none.
+/// Serializes managed fields in the API server's order. Returns null if there are none.
 pub fn write(mut entries: Vec<Entry>) -> Value {
     if entries.is_empty() {
         return Value::Null;
@@ -181,8 +171,7 @@ pub fn write(mut entries: Vec<Entry>) -> Value {
     entries.iter().map(Entry::to_value).collect()
 }
 
-/// Merges the oldest entries of updates, version by version, until there are no more than
-/// [`UPDATE_MANAGERS_MAX`].
+/// Merges the oldest `Update` entries, per API version, until at most [`UPDATE_MANAGERS_MAX`] remain.
 pub(super) fn cap(entries: &mut Vec<Entry>) {
     let mut updates: Vec<(i64, String, ManagerId)> = entries
         .iter()
@@ -213,7 +202,7 @@ pub(super) fn cap(entries: &mut Vec<Entry>) {
         let merged = entries.remove(at);
         left -= 1;
         if id == bucket {
-            // The real server loses it, too, when an entry of the same second sorts before it.
+            // The API server also drops it if an entry with the same timestamp sorts before it.
             continue;
         }
         if !entries.iter().any(|entry| entry.id == bucket)

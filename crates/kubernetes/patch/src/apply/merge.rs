@@ -1,4 +1,4 @@
-//! Merging an applied object into the stored one, and taking fields out of an object.
+//! Merges an applied configuration into the live object, and removes fields from an object.
 //!
 //! Upstream: `typed/merge.go` and `typed/remove.go` of structured-merge-diff.
 
@@ -7,12 +7,12 @@ use super::set::{FieldSet, look_up};
 use super::types::{Shape, Type};
 use object::{Key, Value};
 
-/// Gives the live object with what the applied one says; nothing is removed.
+/// Merges the applied configuration into the live object, without removing anything.
 pub fn merge(ty: Type<'_>, live: &Value, applied: &Value) -> Value {
     if live.same(applied) {
         return live.clone();
     }
-    // What was applied decides what the place is; null takes after what is there.
+    // The applied value decides the shape. Null takes the shape of the live value.
     let shape = ty.shape(if applied.is_null() { live } else { applied });
     match shape {
         _ if live.is_empty() && applied.is_empty() => applied.clone(),
@@ -38,7 +38,7 @@ fn merge_maps(ty: Type<'_>, live: &Value, applied: &Value) -> Value {
     merged
 }
 
-/// The items of a list with their steps.
+/// The items of a list with their path elements.
 struct Items<'a>(Vec<(Key, &'a Value)>);
 
 impl<'a> Items<'a> {
@@ -51,15 +51,15 @@ impl<'a> Items<'a> {
         self.0.iter().any(|(other, _)| other == step)
     }
 
-    /// Gives the only item of a step: several that are alike are not merged with another.
+    /// Returns the item with this path element, if it is unique. Duplicates are not merged.
     fn only(&self, step: &Key) -> Option<&'a Value> {
         let mut found = self.0.iter().filter(|(other, _)| other == step).map(|(_, item)| *item);
         found.next().filter(|_| found.next().is_none())
     }
 }
 
-/// Merges lists item by item. Shared items stand in the order of the applied list; others stay where they were between
-/// them, and new ones come where the applied list has them.
+/// Merges lists item by item. Items in both lists follow the applied order. Items only in the live list keep
+/// their position between them, and new items are inserted where the applied list has them.
 fn merge_lists(ty: Type<'_>, live: &Value, applied: &Value) -> Value {
     let inner = ty.items().unwrap_or(Type::UNKNOWN);
     let (left, right) = (Items::of(ty, live), Items::of(ty, applied));
@@ -82,7 +82,7 @@ fn merge_lists(ty: Type<'_>, live: &Value, applied: &Value) -> Value {
                 continue;
             }
             if right.has(step) && next_shared.is_some_and(|next| next != step) {
-                // Its turn comes where the applied list has it.
+                // The item is emitted at its position in the applied list.
                 l += 1;
                 continue;
             }
@@ -111,14 +111,14 @@ fn merge_lists(ty: Type<'_>, live: &Value, applied: &Value) -> Value {
     if unchanged { live.clone() } else { merged.into_iter().collect() }
 }
 
-/// Gives the object without the fields and items of the set.
+/// Returns the object without the fields and items of the set.
 pub fn remove(ty: Type<'_>, object: &Value, fields: &FieldSet) -> Value {
     if fields.is_empty() { object.clone() } else { without(ty, object, fields.root()) }
 }
 
 fn without(ty: Type<'_>, value: &Value, nodes: &Value) -> Value {
     match ty.shape(value) {
-        // A whole that was to lose a part is gone.
+        // Removing part of an atomic value removes all of it.
         Shape::Leaf if matches!(value, Value::List(_) | Value::Map(_)) => Value::Null,
         Shape::Leaf => value.clone(),
         Shape::Map => {

@@ -1,9 +1,11 @@
-//! Server-side apply: field sets, merging by types, and who manages what.
+//! Server-side apply: field sets, schema-aware merging and field ownership.
 //!
-//! This follows structured-merge-diff v6 and `k8s.io/apimachinery/pkg/util/managedfields`, release 1.36. The pieces:
-//! [`FieldSet`] is a set of paths, kept as managed fields hold it; [`Type`] says how a value is taken apart;
-//! [`compare`], [`merge`] and [`remove`] work on values of a type; a [`Writer`] makes of them what a write does to the
-//! managed fields, and to the object if it is an apply.
+//! This follows structured-merge-diff v6 and `k8s.io/apimachinery/pkg/util/managedfields` of release 1.36.
+//!
+//! - [`FieldSet`] is a set of paths in `fieldsV1` form.
+//! - [`Type`] describes how a value is traversed.
+//! - [`compare`], [`merge`] and [`remove`] operate on typed values.
+//! - [`Writer`] computes the effect of a write on the managed fields and, for an apply, on the object.
 
 mod compare;
 mod conflict;

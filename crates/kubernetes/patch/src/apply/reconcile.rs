@@ -1,4 +1,4 @@
-//! Managed fields whose schema has changed since they were written, or that a client made up.
+//! Reconciles managed fields with a schema that has changed, or that a client did not follow.
 //!
 //! Upstream: `typed/reconcile_schema.go` of structured-merge-diff.
 
@@ -7,7 +7,7 @@ use super::set::{FieldSet, below, node};
 use super::types::Type;
 use object::{Key, Value};
 
-/// Gives the set in which what is replaced whole is owned whole: parts of it become the whole.
+/// Replaces ownership of part of an atomic value with ownership of the whole value.
 pub(super) fn reconciled(ty: Type<'_>, fields: &FieldSet) -> FieldSet {
     match reconciled_below(ty, fields.root()) {
         Some(nodes) => FieldSet::from_nodes(nodes),
@@ -15,7 +15,7 @@ pub(super) fn reconciled(ty: Type<'_>, fields: &FieldSet) -> FieldSet {
     }
 }
 
-/// Gives the nodes as they must be; nothing if they are so already.
+/// Returns the reconciled nodes, or `None` if they need no change.
 fn reconciled_below(ty: Type<'_>, nodes: &Value) -> Option<Vec<(Key, Value)>> {
     let mut changed = false;
     let mut kept = Vec::new();

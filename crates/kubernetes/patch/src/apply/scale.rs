@@ -1,4 +1,4 @@
-//! Managed fields between a resource and its sub-resource `scale`: who wants how many replicas.
+//! Translates ownership of the replica count between a resource and its `scale` subresource.
 //!
 //! Upstream: `managedfields/scalehandler.go` of apimachinery.
 
@@ -6,15 +6,15 @@ use super::managers::{Entry, ManagerId, read, write};
 use super::set::FieldSet;
 use object::Value;
 
-/// The version of a `Scale`.
+/// The API version of `Scale`.
 const SCALE: &str = "autoscaling/v1";
 const REPLICAS: &[&str] = &["spec", "replicas"];
 
-/// Gives the path of the number of replicas in a version of the resource: an empty one if that has no scale, nothing if
-/// there is no such version.
+/// Returns the path of the replica count in an API version: empty if the version has no `scale` subresource,
+/// and `None` if the version is unknown.
 pub type ReplicasPath<'a> = &'a dyn Fn(&str) -> Option<Vec<&'a str>>;
 
-/// Gives the managed fields of a resource's `Scale`.
+/// Returns the managed fields of a resource's `Scale`.
 pub fn to_scale(parent: &Value, path: ReplicasPath<'_>) -> Value {
     let owners = read(parent, true).unwrap_or_default().into_iter().filter_map(|entry| {
         let path = path(&entry.api_version).filter(|path| !path.is_empty())?;
@@ -26,7 +26,7 @@ pub fn to_scale(parent: &Value, path: ReplicasPath<'_>) -> Value {
     write(owners.collect())
 }
 
-/// Gives the managed fields of a resource after its `Scale` was written, in `api_version` of the resource.
+/// Returns the managed fields of a resource after its `Scale` was written, in `api_version` of the resource.
 pub fn from_scale(parent: &Value, scale: &Value, api_version: &str, path: ReplicasPath<'_>) -> Value {
     let mut owners = read(scale, true).unwrap_or_default();
     let parents = read(parent, true).unwrap_or_default();
@@ -37,8 +37,8 @@ pub fn from_scale(parent: &Value, scale: &Value, api_version: &str, path: Replic
         if !path.is_empty() && entry.fields.contains(&path) {
             match owners.iter().position(|owner| owner.id == entry.id) {
                 Some(at) => drop(owners.remove(at)),
-                // Identities of updates hold the version, which is another one there: so the number of replicas always
-                // moves to an entry of its own.
+                // The identity of an `Update` entry includes the API version, which differs for `Scale`. So
+                // the replica count always moves to its own entry.
                 None => entry.set_fields(entry.fields.difference(&FieldSet::of(&[&path]))),
             }
             if entry.fields.is_empty() {

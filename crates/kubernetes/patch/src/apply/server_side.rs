@@ -1,4 +1,4 @@
-//! Server-side apply: a manager says what it wants, and owns that.
+//! The apply operation: a manager sends a configuration and becomes the owner of its fields.
 //!
 //! Upstream: `Updater.Apply` in `merge/update.go` of structured-merge-diff, and the chain of managers in
 //! `managedfields/internal` of apimachinery.
@@ -13,45 +13,45 @@ use super::write::{Comparisons, Writer, strip};
 use object::{ObjectExt, Text, Value, json};
 use schema::split_api_version;
 
-/// The name by which kubectl applies: it may take over what it applied from the client's side before.
+/// kubectl's field manager name. It may take over fields that it set with client-side apply.
 const KUBECTL: &str = "kubectl";
 
-/// Where kubectl keeps what it applied last from the client's side.
+/// The annotation in which client-side apply stores the last applied configuration.
 const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 
-/// The most bytes that all annotations of an object may have.
+/// The maximum total size of an object's annotations.
 const ANNOTATION_BYTES_MAX: usize = 256 * 1024;
 
-/// Who manages what an object had before anybody applied to it.
+/// The manager of the fields that an object had before its first apply.
 const BEFORE_FIRST_APPLY: &str = "before-first-apply";
 
-/// Says why an apply was refused.
+/// Why an apply was rejected.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ApplyError {
-    /// The request cannot be meant so.
+    /// The request is invalid.
     #[error("{0}")]
     BadRequest(String),
-    /// Others manage fields that the manager wants otherwise.
+    /// Other managers own fields that the apply would change.
     #[error("{}", Conflict::message(.0))]
     Conflicts(Vec<Conflict>),
-    /// What was applied does not fit its type; the real server takes that for an error of its own.
+    /// The configuration does not match the schema. The API server reports this as an internal error.
     #[error("{0}")]
     Unfit(String),
 }
 
-/// The object as it becomes, and the managed fields it gets.
+/// The resulting object and its managed fields.
 struct Applied {
     object: Value,
     entries: Vec<Entry>,
 }
 
 impl Writer<'_> {
-    /// Gives the live object with what the manager applies and without what it no longer does, and its new managed
-    /// fields. An object that is not there yet is an empty one.
+    /// Applies `config` to the live object, removes the fields that the manager no longer applies, and
+    /// updates the managed fields. For an object that does not exist yet, `live` is empty.
     ///
     /// # Errors
-    /// When the body is of another kind or does not fit its type, or when others manage what it wants to change, unless
-    /// it is applied with `force`.
+    /// If `config` has another kind or does not match the schema, or if it conflicts with other managers and
+    /// `force` is not set.
     pub fn apply(&self, live: &Value, config: &Value, kind: &str, force: bool) -> Result<Value, ApplyError> {
         let held = &live["metadata"]["managedFields"];
         let mut entries = managers::read(held, true)
@@ -130,7 +130,7 @@ impl Writer<'_> {
             None => merged,
         };
         self.settle_conflicts(&mut entries, live, &new, force)?;
-        // An apply that changes nothing leaves the times, and gives a new entry none.
+        // A no-op apply keeps the timestamps, and a new entry gets none.
         let changed = !equal(live, &new);
         if let Some(own) = entries.last_mut() {
             if changed {
@@ -143,7 +143,7 @@ impl Writer<'_> {
         Ok(Applied { object: if changed { new } else { live.clone() }, entries })
     }
 
-    /// Takes what the apply changes from others, the last entry being the manager's own.
+    /// Takes the changed fields from the other managers. The last entry is the applying manager's.
     fn settle_conflicts(
         &self,
         entries: &mut Vec<Entry>,
@@ -173,7 +173,7 @@ impl Writer<'_> {
         Ok(())
     }
 
-    /// Removes what the manager applied last time, does not apply now, and nobody else manages.
+    /// Removes the fields that the manager applied last time and omits now, unless another manager owns them.
     fn pruned(&self, merged: &Value, entries: &[Entry], last: &Entry) -> Value {
         let Some((merged_then, ty)) = self.in_version(merged, &last.api_version) else {
             return merged.clone();
@@ -194,7 +194,7 @@ impl Writer<'_> {
             let kept = named(&left).union(&fields.with_named_fields(ty));
             pruned = remove(ty, &all, &named(&all).difference(&kept));
         }
-        // What is not the manager's own to remove comes back.
+        // Restore the fields that the manager may not remove.
         let Some((left, _)) = self.in_version(&pruned, &last.api_version) else { return merged.clone() };
         let named = |object: &Value| fields_of(ty, object).with_named_fields(ty);
         let gone = named(&merged_then).difference(&named(&left)).intersection(&last_fields);
@@ -211,7 +211,7 @@ impl Writer<'_> {
         (self.convert)(object, version)
     }
 
-    /// Gives what kubectl applied last from the client's side, as far as the object still has it so.
+    /// Returns the fields of kubectl's last client-side apply that are unchanged in the live object.
     ///
     /// Upstream: `managedfields/internal/lastappliedmanager.go`.
     fn applied_before(&self, live: &Value) -> Option<FieldSet> {
@@ -229,7 +229,7 @@ impl Writer<'_> {
     }
 }
 
-/// Keeps the annotation with which kubectl applies from the client's side in agreement.
+/// Keeps the `last-applied-configuration` annotation up to date.
 ///
 /// Upstream: `managedfields/internal/lastappliedupdater.go`.
 fn set_last_applied(object: &mut Value, config: &Value) {

@@ -1,15 +1,15 @@
-//! Sets of fields, kept as managed fields hold them.
+//! Field sets, stored in `fieldsV1` form.
 //!
-//! Upstream: `fieldpath/set.go` and `fieldpath/serialize.go` of structured-merge-diff. A set is the tree of
-//! `fieldsV1`: each step leads to a node; an empty node is a member, one that holds `.` is a member with others below
-//! it, any other is only on the way. So a set is read and written without conversion, and a change copies the path to
-//! it only.
+//! Upstream: `fieldpath/set.go` and `fieldpath/serialize.go` of structured-merge-diff. A set is a tree whose
+//! keys are path elements. An empty node is a member. A node with the key `.` is a member that has members
+//! below it. Any other node is only an intermediate path. A set is therefore read and written without
+//! conversion, and a change copies only one path.
 
 use super::element::{compare_steps, field_of, field_step, read_step, shown_step};
 use super::types::Type;
 use object::{Key, Value};
 
-/// The entry that makes a node with others below it a member itself.
+/// The key that marks a node with children as a member.
 const SELF: &str = ".";
 
 /// A set of fields of an object.
@@ -22,17 +22,17 @@ impl Default for FieldSet {
     }
 }
 
-/// Tells whether a node is a member.
+/// Returns whether a node is a member.
 pub(super) fn is_member(node: &Value) -> bool {
     node.is_empty() || node.get(SELF).is_some()
 }
 
-/// Lists what lies below a node, or in a set.
+/// Iterates over the children of a node or of a set's root.
 pub(super) fn below(node: &Value) -> impl Iterator<Item = (&Key, &Value)> {
     node.entries().filter(|(step, _)| step.as_str() != SELF)
 }
 
-/// Makes a node; none if it would say nothing.
+/// Creates a node, or returns `None` if it is not a member and has no children.
 pub(super) fn node(member: bool, mut below: Vec<(Key, Value)>) -> Option<Value> {
     match (below.is_empty(), member) {
         (true, false) => None,
@@ -45,19 +45,19 @@ pub(super) fn node(member: bool, mut below: Vec<(Key, Value)>) -> Option<Value> 
     }
 }
 
-/// What an operation made of a node or of what lies below one.
+/// The result of a set operation on a node or its children.
 enum Outcome<T> {
     Same,
     New(T),
 }
 
 impl FieldSet {
-    /// Makes a set of nodes by the steps that lead to them.
+    /// Creates a set from its top-level nodes.
     pub(super) fn from_nodes(nodes: Vec<(Key, Value)>) -> Self {
         Self(nodes.into_iter().collect())
     }
 
-    /// Makes a set of paths of field names, none of which leads through another.
+    /// Creates a set from field paths, none of which may be a prefix of another.
     pub fn of(paths: &[&[&str]]) -> Self {
         let mut tree = Value::map();
         for path in paths {
@@ -74,10 +74,7 @@ impl FieldSet {
         Self(tree)
     }
 
-    /// Reads `fieldsV1` as a client sent it.
-    ///
-    /// # Errors
-    /// When a step cannot be read. Steps of unknown kinds are left out.
+    /// Parses and normalizes `fieldsV1` from a client. Path elements of unknown kinds are skipped.
     pub fn read(fields: &Value) -> Result<Self, String> {
         if !matches!(fields, Value::Map(_) | Value::Null) {
             return Err(format!("expect {{ or n, but found {}", object::json::to_string(fields)));
@@ -85,27 +82,26 @@ impl FieldSet {
         Ok(Self(read_below(fields)?.into_iter().collect()))
     }
 
-    /// Takes `fieldsV1` of a stored object, which is in form already.
+    /// Wraps the `fieldsV1` of a stored object, which is already normalized.
     pub fn from_stored(fields: &Value) -> Self {
         if fields.as_map().is_some() { Self(fields.clone()) } else { Self::default() }
     }
 
-    /// Gives the set as `fieldsV1` holds it.
+    /// Returns the set as a `fieldsV1` value.
     pub fn to_value(&self) -> Value {
         self.0.clone()
     }
 
-    /// Tells whether nothing is in the set.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// Tells whether both are one tree in memory.
+    /// Returns whether both sets are the same allocation.
     pub fn same(&self, other: &Self) -> bool {
         self.0.same(&other.0)
     }
 
-    /// Tells whether the path of field names leads to a member.
+    /// Returns whether the field path is a member.
     pub fn contains(&self, path: &[&str]) -> bool {
         let steps: Vec<Key> = path.iter().map(|name| field_step(name)).collect();
         self.contains_steps(&steps)
@@ -120,7 +116,6 @@ impl FieldSet {
         !steps.is_empty() && is_member(found)
     }
 
-    /// Gives what is in either set.
     #[must_use]
     pub fn union(&self, other: &Self) -> Self {
         if self.is_empty() {
@@ -132,19 +127,18 @@ impl FieldSet {
         }
     }
 
-    /// Gives what is in both sets.
     #[must_use]
     pub fn intersection(&self, other: &Self) -> Self {
         Self::from_nodes(common_below(&self.0, &other.0))
     }
 
-    /// Gives what is not in the other set. A member there takes away that member only, not those below it.
+    /// Returns the members that are not in `other`. Their descendants are not removed.
     #[must_use]
     pub fn difference(&self, other: &Self) -> Self {
         self.without(other, false)
     }
 
-    /// Gives what is neither in the other set nor below one of its members.
+    /// Returns the members that are neither in `other` nor below one of its members.
     #[must_use]
     pub fn recursive_difference(&self, other: &Self) -> Self {
         self.without(other, true)
@@ -157,38 +151,38 @@ impl FieldSet {
         }
     }
 
-    /// Gives the set in which each declared field that leads to a member is one, too.
+    /// Adds every declared field that is an ancestor of a member.
     #[must_use]
     pub(super) fn with_named_fields(&self, ty: Type<'_>) -> Self {
         Self::from_nodes(named_below(&self.0, ty))
     }
 
-    /// Lists the members as messages show their paths, in the order of the real server.
+    /// Returns the members' paths as shown in messages, in the API server's order.
     pub fn paths(&self) -> Vec<String> {
         let mut paths = Vec::new();
         list_paths(&self.0, "", &mut paths);
         paths
     }
 
-    /// Lists the members with the set that holds only them, in the order of [`FieldSet::paths`].
+    /// Returns the path elements of each member, in the order of [`FieldSet::paths`].
     pub(super) fn members(&self) -> Vec<Vec<Key>> {
         let mut members = Vec::new();
         list_members(&self.0, &mut Vec::new(), &mut members);
         members
     }
 
-    /// Tells whether these steps lead to a member.
+    /// Returns whether this path is a member.
     pub(super) fn has(&self, steps: &[Key]) -> bool {
         self.contains_steps(steps)
     }
 
-    /// Gives the nodes by their steps, for walking the set beside a value.
+    /// Returns the root node, for traversing the set together with a value.
     pub(super) fn root(&self) -> &Value {
         &self.0
     }
 }
 
-/// Tells whether a step leads to a member, and gives what lies below it.
+/// Returns whether a child is a member, and its children.
 pub(super) fn look_up<'a>(nodes: &'a Value, step: &str) -> (bool, Option<&'a Value>) {
     match nodes.get(step) {
         None => (false, None),
@@ -332,7 +326,7 @@ fn list_members(nodes: &Value, before: &mut Vec<Key>, members: &mut Vec<Vec<Key>
     }
 }
 
-/// Shows the steps of a path as messages do.
+/// Formats a path for messages.
 pub(super) fn shown_path(steps: &[Key]) -> String {
     steps.iter().map(|step| shown_step(step.as_str())).collect()
 }

@@ -1,25 +1,26 @@
-//! Types as merging sees them: what is a leaf, which steps lead to items, and which values fit.
+//! Schema types for merging: which values are leaves, how list items are identified, and which values are
+//! valid.
 //!
-//! Upstream: `typed/helpers.go` and `typed/validate.go` of structured-merge-diff, and `schemaconv` of kube-openapi,
-//! which makes its schemas.
+//! Upstream: `typed/helpers.go` and `typed/validate.go` of structured-merge-diff, and `schemaconv` of
+//! kube-openapi, which generates its schemas.
 
 use super::element::{keyed_step, shown_step, value_step};
 use super::go::{exact, plain, quoted, type_name};
 use object::{Key, Text, Value};
 use schema::{Form, ListType, Scalar, TypeRef};
 
-/// A type within a release's schema or a custom resource's, or none: then the value tells what it is.
+/// A type from a built-in or CRD schema. Without a schema, the type is deduced from the value.
 #[derive(Clone, Copy, Debug)]
 pub struct Type<'a>(Option<TypeRef<'a>>);
 
-/// How a value is walked.
+/// How a value is traversed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Shape {
-    /// As a whole: scalars, and what is replaced whole.
+    /// As a whole: a scalar or an atomic value.
     Leaf,
     /// By its entries.
     Map,
-    /// By its items, each told apart by a step.
+    /// By its items, each identified by a path element.
     List,
 }
 
@@ -30,19 +31,19 @@ impl<'a> From<TypeRef<'a>> for Type<'a> {
 }
 
 impl<'a> Type<'a> {
-    /// The type of what no schema describes: maps are merged, lists replaced.
+    /// The type of a value without a schema: maps are merged and lists are replaced.
     pub const UNKNOWN: Self = Self(None);
 
-    /// Gives the form, if the type says one; what may be anything has none.
+    /// Returns the form, or `None` if the type allows any value.
     fn form(self) -> Option<Form<'a>> {
         match self.0.map(TypeRef::form) {
-            // Upstream's schemas leave open what a port is.
+            // Upstream's schemas leave the type of a port open.
             Some(Form::Scalar(Scalar::Any | Scalar::IntOrString)) => None,
             form => form,
         }
     }
 
-    /// Tells how a value of this type is walked; null is walked like an empty map or list.
+    /// Returns how a value of this type is traversed. Null is traversed like an empty map or list.
     pub(super) fn shape(self, value: &Value) -> Shape {
         match (self.form(), self.0) {
             (None, _) if value.as_map().is_some() => Shape::Map,
@@ -52,12 +53,12 @@ impl<'a> Type<'a> {
         }
     }
 
-    /// Tells whether the field has a place in the type, rather than being a key of a map.
+    /// Returns whether `name` is a declared field rather than a map key.
     pub(super) fn declares(self, name: &str) -> bool {
         self.0.is_some_and(|ty| ty.field(name).is_some())
     }
 
-    /// Gives the type of a field or of a map's value; none if the type has no such field.
+    /// Returns the type of a field or of a map's value; none if the type has no such field.
     pub(super) fn field(self, name: &str) -> Option<Type<'a>> {
         match (self.form(), self.0) {
             (Some(Form::Object), Some(ty)) => match ty.field(name) {
@@ -69,12 +70,12 @@ impl<'a> Type<'a> {
         }
     }
 
-    /// Gives the type of a list's items.
+    /// Returns the type of a list's items.
     pub(super) fn items(self) -> Option<Type<'a>> {
         self.0.and_then(TypeRef::items).map(Self::from)
     }
 
-    /// Tells whether the type is a schema's and replaced whole.
+    /// Returns whether the schema declares the type atomic.
     pub(super) fn is_atomic(self) -> bool {
         match (self.form(), self.0) {
             (Some(Form::List(_)), Some(ty)) => ty.list_type() == ListType::Atomic,
@@ -83,10 +84,7 @@ impl<'a> Type<'a> {
         }
     }
 
-    /// Gives the step that leads to an item of a list that is walked.
-    ///
-    /// # Errors
-    /// When the item cannot be told apart from others.
+    /// Returns the path element that identifies an item of an associative list.
     pub(super) fn step_to(self, item: &Value) -> Result<Key, String> {
         let Some(ty) = self.0 else { return Err("invalid indexing of non-associative list".to_owned()) };
         if ty.list_type() != ListType::Map {
@@ -122,7 +120,7 @@ impl<'a> Type<'a> {
         Ok(keyed_step(fields.into_iter()))
     }
 
-    /// Tells whether two items of a list that is walked are surely told apart by the same step.
+    /// Returns whether two items of an associative list certainly have the same path element.
     pub(super) fn are_one_item(self, a: &Value, b: &Value) -> bool {
         match self.0 {
             Some(ty) if ty.list_type() == ListType::Map => {
@@ -132,9 +130,9 @@ impl<'a> Type<'a> {
         }
     }
 
-    /// Says what in a value does not fit the type, each with its path; nothing if all fits.
+    /// Validates a value against the type, and returns one message per error, with its path.
     ///
-    /// Items of walked lists must be told apart; `duplicates` allows several that are alike.
+    /// Items of an associative list must have unique keys, unless `duplicates` is set.
     pub fn faults(self, value: &Value, duplicates: bool) -> Vec<String> {
         let mut faults = Faults { duplicates, path: String::new(), found: Vec::new() };
         faults.check(self, value);
@@ -142,7 +140,7 @@ impl<'a> Type<'a> {
     }
 }
 
-/// Writes several faults into one message, as the real server does.
+/// Joins validation errors into one message, like the API server.
 pub fn faults_message(faults: &[String]) -> String {
     match faults {
         [only] => only.clone(),
@@ -197,10 +195,10 @@ impl Faults {
                 self.below(&format!(".{}", key.as_str()), |faults| {
                     faults.report("field not declared in schema");
                 });
-                // The real server looks no further in this map.
+                // The API server stops validating this map here.
                 return;
             };
-            // Most fields fit, and their path is not needed.
+            // Most fields are valid, so avoid building their path.
             if !field.is_null() && inner.form().is_some() {
                 self.below(&format!(".{}", key.as_str()), |faults| faults.check(inner, field));
             }

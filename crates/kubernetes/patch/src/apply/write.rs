@@ -1,4 +1,4 @@
-//! What a write does to the managed fields, when it is no apply.
+//! Updates the managed fields for writes other than apply.
 //!
 //! Upstream: `Updater.Update` in `merge/update.go` of structured-merge-diff, and the chain of managers in
 //! `managedfields/internal` of apimachinery.
@@ -11,7 +11,7 @@ use super::types::Type;
 use object::{ObjectExt, Time, Value, value};
 use std::sync::LazyLock;
 
-/// Metadata that nobody manages.
+/// Metadata fields that have no manager.
 ///
 /// Upstream: `managedfields/internal/stripmeta.go`.
 static UNMANAGED: LazyLock<FieldSet> = LazyLock::new(|| {
@@ -33,20 +33,20 @@ static UNMANAGED: LazyLock<FieldSet> = LazyLock::new(|| {
     }))
 });
 
-/// Which fields a write through a resource or sub-resource cannot change, so that it does not own them.
+/// The fields that a write to a resource or subresource cannot change, and therefore does not own.
 ///
 /// Upstream: `GetResetFields` of the strategies.
 #[derive(Clone, Debug, Default)]
 pub enum Reset {
-    /// It can change all.
+    /// Every field can be changed.
     #[default]
     Nothing,
-    /// It can change none of these, nor what is below them.
+    /// These fields and their descendants cannot be changed.
     Fields(FieldSet),
 }
 
 impl Reset {
-    /// Gives the fields without those that are reset.
+    /// Returns the fields without those that are reset.
     #[must_use]
     pub fn filter(&self, fields: FieldSet) -> FieldSet {
         match self {
@@ -56,33 +56,32 @@ impl Reset {
     }
 }
 
-/// Gives an object in another version, with its type there; nothing if that version is not known.
+/// Converts an object to another API version, and returns it with its type. Returns `None` for an unknown
+/// version.
 pub type Convert<'a> = &'a dyn Fn(&Value, &str) -> Option<(Value, Type<'a>)>;
 
-/// Who writes an object, and how.
+/// The field manager and context of one write.
 #[derive(Clone, Copy)]
 pub struct Writer<'a> {
-    /// The manager's name.
     pub manager: &'a str,
-    /// The version in which it writes.
+    /// The API version of the request.
     pub api_version: &'a str,
-    /// The sub-resource through which it writes, or `""`.
+    /// The subresource of the request, or `""`.
     pub subresource: &'a str,
     /// The type of the object in that version.
     pub ty: Type<'a>,
-    /// The object of this kind of which nothing is set.
+    /// The zero-value object of this kind.
     pub empty: &'a Value,
-    /// Whether the type can have changed since the object was written, as that of a custom resource can.
+    /// Whether the schema may have changed since the object was written, as a CRD's can.
     pub is_custom: bool,
-    /// Which fields it cannot change.
+    /// The fields that this write cannot change.
     pub reset: &'a Reset,
-    /// How objects are brought into other versions.
+    /// Converts objects to other API versions.
     pub convert: Convert<'a>,
-    /// The time.
     pub now: Time,
 }
 
-/// Comparisons of two objects by version.
+/// Comparisons of two objects, by API version.
 pub(super) struct Comparisons<'a> {
     old: &'a Value,
     new: &'a Value,
@@ -95,12 +94,12 @@ impl<'a> Comparisons<'a> {
         Self { old, new, made: vec![(writer.api_version.into(), Some(own))] }
     }
 
-    /// Gives the comparison in the writer's own version.
+    /// Returns the comparison in the writer's own version.
     pub(super) fn own(&self) -> Comparison {
         self.made[0].1.clone().unwrap_or_default()
     }
 
-    /// Gives the comparison in a version; nothing if that version is not known.
+    /// Returns the comparison in a version; `None` if that version is not known.
     pub(super) fn get(&mut self, writer: &Writer<'_>, version: &object::Text) -> Option<&Comparison> {
         let at = match self.made.iter().position(|(other, _)| other == version) {
             Some(at) => at,
@@ -118,10 +117,10 @@ impl<'a> Comparisons<'a> {
 }
 
 impl Writer<'_> {
-    /// Gives the managed fields of an object that is created, updated or patched; null if it has none.
+    /// Returns the managed fields after a create, update or patch, or null if there are none.
     ///
-    /// `sent` is what the client says they are, if it says anything: an empty list, or one with an empty entry, resets
-    /// them. What a sub-resource is sent does not count.
+    /// `sent` is the `managedFields` value in the request, if any. An empty list, or a list with one empty
+    /// entry, resets the managed fields. It is ignored for subresources.
     pub fn update(&self, old: &Value, new: &Value, sent: &Value) -> Value {
         let held = &old["metadata"]["managedFields"];
         let mut entries = match self.sent_entries(held, sent) {
@@ -132,7 +131,7 @@ impl Writer<'_> {
             self.reconcile(&mut entries);
         }
         if entries.is_empty() && !old.uid().is_empty() {
-            // Nobody tracks this object until somebody applies to it.
+            // Field ownership is not tracked until the object's first apply.
             return Value::Null;
         }
         self.note_update(&mut entries, old, new);
@@ -145,11 +144,11 @@ impl Writer<'_> {
         managers::write(entries)
     }
 
-    /// Reads the managed fields that a client sent, if they count.
+    /// Parses the managed fields in the request, unless they must be ignored.
     fn sent_entries(&self, held: &Value, sent: &Value) -> Option<Vec<Entry>> {
         let list = sent.as_list().filter(|list| {
             self.subresource.is_empty() && !sent.same(held) && {
-                // Nearly every client sends back what it was given.
+                // Nearly every client sends back the managed fields that it received.
                 sent != held || list.is_empty()
             }
         })?;
@@ -163,7 +162,7 @@ impl Writer<'_> {
         Some(entries)
     }
 
-    /// Brings entries into agreement with the types, and drops those of unknown versions.
+    /// Reconciles the entries with the schema, and drops entries of unknown API versions.
     pub(super) fn reconcile(&self, entries: &mut Vec<Entry>) {
         entries.retain_mut(|entry| {
             let ty = if *entry.api_version == *self.api_version {
@@ -178,7 +177,7 @@ impl Writer<'_> {
         });
     }
 
-    /// Gives what changed to the writer, and takes it from all others.
+    /// Transfers the changed fields from all other managers to this one.
     pub(super) fn note_update(&self, entries: &mut Vec<Entry>, old: &Value, new: &Value) {
         let mut comparisons = Comparisons::new(self, old, new);
         let written = comparisons.own().written();
@@ -205,7 +204,7 @@ impl Writer<'_> {
     }
 }
 
-/// Takes from an entry what nobody manages; tells whether anything is left.
+/// Removes the unmanaged fields from an entry, and returns whether any fields remain.
 pub(super) fn strip(entry: &mut Entry) -> bool {
     entry.set_fields(entry.fields.difference(&UNMANAGED));
     !entry.fields.is_empty()

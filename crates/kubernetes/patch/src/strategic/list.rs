@@ -1,11 +1,11 @@
-//! Merging two lists: of objects by a key, of scalars as sets.
+//! Merges two lists: objects by merge key, and scalars as sets.
 
 use super::error::type_of;
 use super::order::{Positions, identity, in_order};
 use super::{DIRECTIVE, Meta, StrategicError, merge_map};
 use object::{List, Value};
 
-/// Merges the list of a field with what the patch has for it; `deletes` says that the patch lists what to take out.
+/// Merges a list field with its patch. If `deletes` is set, the patch lists the items to remove.
 pub(super) fn merge_field(
     before: &List,
     change: &List,
@@ -35,7 +35,8 @@ pub(super) fn merge_field(
     Ok(in_order(ours, theirs, &changed, &Positions::of(before, "")).into())
 }
 
-/// Tells whether the items of both lists are maps; they must all be of one type, and no lists.
+/// Returns whether the items of both lists are maps. All items must have the same type, and must not be
+/// lists.
 pub(super) fn holds_maps(before: &[Value], change: &[Value]) -> Result<bool, StrategicError> {
     let mut items = before.iter().chain(change);
     let first = items.next().ok_or(StrategicError::NoElements)?;
@@ -102,7 +103,7 @@ fn merge_objects(before: &[Value], change: &[Value], meta: &Meta<'_>) -> Result<
     Ok(in_order(ours, theirs, &changed, &present))
 }
 
-/// Gives the value that tells an object of a list apart.
+/// Returns the value of an item's merge key.
 pub(super) fn key_of<'a>(item: &'a Value, key: &str) -> Result<&'a Value, StrategicError> {
     if item.as_map().is_none() {
         return Err(StrategicError::BadArgument(Value::map(), item.clone()));

@@ -1,9 +1,9 @@
-//! Strategic merge patch: a merge patch that knows the types of what it changes.
+//! Strategic merge patch: a merge patch that uses the object's schema.
 //!
-//! Lists of objects are merged by the key that their field declares, lists of scalars as sets, and directives in the
-//! patch say what a plain merge cannot: `$patch`, `$retainKeys`, `$deleteFromPrimitiveList/FIELD` and
-//! `$setElementOrder/FIELD`. Upstream: `k8s.io/apimachinery/pkg/util/strategicpatch/patch.go`, as the API server calls
-//! it. Upstream walks maps in any order; here it is that of the keys.
+//! Lists of objects are merged by the field's merge key, and lists of scalars as sets. The directives
+//! `$patch`, `$retainKeys`, `$deleteFromPrimitiveList/FIELD` and `$setElementOrder/FIELD` are supported.
+//! Upstream: `k8s.io/apimachinery/pkg/util/strategicpatch/patch.go`, as the API server calls it. Upstream
+//! iterates over maps in random order, and this module in key order.
 
 mod error;
 mod list;
@@ -23,11 +23,8 @@ const ELEMENT_ORDER: &str = "$setElementOrder";
 
 /// Applies a strategic merge patch to an object of type `ty`.
 ///
-/// What the patch did not touch is shared with the original. Fields that the type does not have are taken over as they
-/// stand; dropping them is for whoever decodes the result.
-///
-/// # Errors
-/// When a directive is malformed, a list's item lacks its key, or the order of a list contradicts itself.
+/// Untouched subtrees are shared with the original. Unknown fields are copied unchanged; the caller drops
+/// them when it decodes the result.
 pub fn strategic(original: &Value, patch: &Value, ty: TypeRef<'_>) -> Result<Value, StrategicError> {
     let Value::Map(changes) = patch else { return Err(StrategicError::BadJson) };
     let before = original.as_map().cloned().unwrap_or_else(empty);
@@ -38,7 +35,7 @@ fn empty() -> Map {
     Map::from_pairs(Vec::new())
 }
 
-/// A map with the changes made to it so far: they are written once, at the end.
+/// A map with pending changes, which are written once at the end.
 struct Edited<'a> {
     before: &'a Map,
     changes: BTreeMap<&'a str, Option<Value>>,
@@ -75,14 +72,14 @@ impl<'a> Edited<'a> {
     }
 }
 
-/// What the patch says of one field: its type and how it is merged.
+/// The patch metadata of a field: its type and merge strategy.
 struct Meta<'a> {
     ty: TypeRef<'a>,
     strategy: PatchStrategy,
     merge_key: &'a str,
 }
 
-/// Finds what is declared of a field of `ty`.
+/// Looks up the patch metadata of a field of `ty`.
 fn lookup<'a>(ty: TypeRef<'a>, key: &str) -> Result<Meta<'a>, StrategicError> {
     let structure = match ty.form() {
         Form::Object => ty.name().and_then(|name| name.rsplit('.').next()).unwrap_or_default(),
@@ -96,7 +93,7 @@ fn lookup<'a>(ty: TypeRef<'a>, key: &str) -> Result<Meta<'a>, StrategicError> {
     Ok(Meta { ty: field.ty(), strategy: field.patch_strategy(), merge_key: field.merge_key().unwrap_or("") })
 }
 
-/// Finds what is declared of a field that holds a list; the type is that of its items.
+/// Looks up the patch metadata of a list field. The returned type is the item type.
 fn lookup_list<'a>(ty: TypeRef<'a>, key: &str) -> Result<Meta<'a>, StrategicError> {
     let meta = lookup(ty, key)?;
     let items = meta.ty.items().ok_or(StrategicError::NoSlice)?;
@@ -115,7 +112,7 @@ fn merge_map<'a>(original: &'a Map, patch: &'a Map, ty: TypeRef<'_>) -> Result<V
     if let Some(retained) = patch.get(RETAIN_KEYS) {
         retain_keys(&mut merged, patch, retained)?;
     }
-    // Lists that are merged together with their order; they are not merged again.
+    // Lists that were merged together with their `$setElementOrder`, and must not be merged again.
     let mut done = Vec::new();
     let ordered = patch.iter().filter(|(key, _)| key.as_str().starts_with(ELEMENT_ORDER));
     for (key, wanted) in ordered {
@@ -146,7 +143,7 @@ fn merge_map<'a>(original: &'a Map, patch: &'a Map, ty: TypeRef<'_>) -> Result<V
     Ok(merged.finish())
 }
 
-/// Checks that both sides of an ordered list are lists, before it is asked how they are merged: so does upstream.
+/// Like upstream, checks that both sides of an ordered list are lists before looking up the merge strategy.
 fn lookup_ordered<'a>(
     merged: &Edited<'_>,
     patch: &Map,
@@ -161,7 +158,7 @@ fn lookup_ordered<'a>(
     lookup_list(ty, field)
 }
 
-/// Merges one field of the patch; `deletes` says that it lists what to take out of a list of scalars.
+/// Merges one field of the patch. If `deletes` is set, the patch lists scalars to remove from a list.
 fn merge_field<'a>(
     merged: &mut Edited<'a>,
     key: &'a str,
@@ -197,7 +194,7 @@ fn merge_field<'a>(
     Ok(())
 }
 
-/// Drops the fields that the patch does not want to keep.
+/// Drops the fields that `$retainKeys` does not list.
 fn retain_keys(merged: &mut Edited<'_>, patch: &Map, retained: &Value) -> Result<(), StrategicError> {
     let Value::List(retained) = retained else { return Err(StrategicError::BadRetainKeys) };
     let retained: std::collections::BTreeSet<&str> = retained.iter().filter_map(Value::as_str).collect();
@@ -215,7 +212,7 @@ fn retain_keys(merged: &mut Edited<'_>, patch: &Map, retained: &Value) -> Result
     Ok(())
 }
 
-/// Gives the field that a directive such as `$setElementOrder/containers` is about.
+/// Returns the field of a directive such as `$setElementOrder/containers`.
 fn directive_field<'a>(key: &'a str, directive: &str) -> Option<&'a str> {
     key.strip_prefix(directive)?.strip_prefix('/')
 }
@@ -227,7 +224,7 @@ fn without(map: &Map, key: &str) -> Map {
         .collect()
 }
 
-/// Gives a new value without its nulls, as there is nothing that they could remove.
+/// Removes the nulls from a newly added value, because there is nothing for them to delete.
 fn without_nulls(value: &Value) -> Cow<'_, Value> {
     match value {
         Value::Map(map) => {
@@ -239,7 +236,8 @@ fn without_nulls(value: &Value) -> Cow<'_, Value> {
     }
 }
 
-/// Gives a new value without the maps that hold a `$patch`, `None` if it is one itself.
+/// Removes the maps that contain `$patch` from a newly added value. Returns `None` if the value is such a
+/// map.
 fn without_directives(value: &Value) -> Option<Value> {
     match value {
         Value::Map(map) if map.contains(DIRECTIVE) => None,

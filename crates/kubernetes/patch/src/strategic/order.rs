@@ -1,19 +1,19 @@
-//! The order of merged lists: what the patch names stands as the patch says, and what only the server has keeps its
-//! place among it as far as that is possible.
+//! The order of merged lists. Items in the patch follow the patch's order, and server-only items keep their
+//! relative position where possible.
 
 use super::list::{holds_maps, key_of, merge_field};
 use super::{DIRECTIVE, Meta, StrategicError, without_directives};
 use object::Value;
 use std::collections::BTreeMap;
 
-/// Where the items of a list stand, by what tells them apart.
+/// The indexes of a list's items, by identity.
 #[derive(Clone)]
 pub(super) struct Positions<'k> {
     key: &'k str,
     places: BTreeMap<String, usize>,
 }
 
-/// Gives what tells an item apart: the value of its merge key, or itself if there is none.
+/// Returns an item's identity: the value of its merge key, or the item itself if there is no merge key.
 pub(super) fn identity(item: &Value, key: &str) -> String {
     if key.is_empty() { item.to_string() } else { item[key].to_string() }
 }
@@ -27,7 +27,7 @@ impl<'k> Positions<'k> {
         positions
     }
 
-    /// Notes where an item stands, unless one like it stands before it.
+    /// Records an item's index, unless an earlier item has the same identity.
     pub fn add(&mut self, item: &Value, at: usize) {
         self.places.entry(identity(item, self.key)).or_insert(at);
     }
@@ -41,8 +41,8 @@ impl<'k> Positions<'k> {
     }
 }
 
-/// Puts `ours`, which the patch names, into the order of `wanted` and `theirs`, which only the server has, into that of
-/// `present`; then weaves them together by `present` as far as both are known there.
+/// Sorts `ours` (items in the patch) by `wanted` and `theirs` (server-only items) by `present`. Then
+/// interleaves them by `present`, where both items occur in it.
 pub(super) fn in_order(
     ours: Vec<Value>,
     theirs: Vec<Value>,
@@ -65,11 +65,12 @@ pub(super) fn in_order(
     woven
 }
 
-/// The longest list whose unknown items are put where upstream's sort puts them.
+/// The maximum list length for which unknown items are placed exactly as upstream's sort places them.
 const STRANGE_ORDER_MAX: usize = 20;
 
-/// Sorts items by their places. Upstream's comparison says "less" of whatever has none, which is no order: of short
-/// lists the result is that of its insertion sort, of long ones the unknown items come first.
+/// Sorts items by position. Upstream's comparison returns "less" for any item without a position, which is
+/// not a valid ordering. Short lists reproduce the result of its insertion sort. In long lists, unknown items
+/// come first.
 fn sorted(items: Vec<Value>, positions: &Positions<'_>) -> Vec<Value> {
     let mut places: Vec<(Option<usize>, Value)> =
         items.into_iter().map(|item| (positions.get(&item), item)).collect();
@@ -88,10 +89,10 @@ fn sorted(items: Vec<Value>, positions: &Positions<'_>) -> Vec<Value> {
     places.into_iter().map(|(_, item)| item).collect()
 }
 
-/// Gives the list by whose order upstream puts in what only the server has.
+/// Returns the list whose order upstream uses to place server-only items.
 ///
-/// It is the one before the patch; but upstream takes deleted items out of it in place and lets the first new ones fill
-/// their room, so that these count as known.
+/// This is the list before the patch, except that upstream removes deleted items in place and the first new
+/// items fill the freed capacity, so those count as known.
 fn reference_order<'a>(before: &'a [Value], change: &'a [Value], key: &str) -> Vec<&'a Value> {
     let (deleted, added): (Vec<&Value>, Vec<&Value>) =
         change.iter().partition(|item| item[DIRECTIVE] == "delete");
@@ -106,7 +107,7 @@ fn reference_order<'a>(before: &'a [Value], change: &'a [Value], key: &str) -> V
     order
 }
 
-/// Merges a list for which the patch gives the order `wanted`; `None` if neither side has the list.
+/// Merges a list with the `$setElementOrder` `wanted`. Returns `None` if neither side has the list.
 pub(super) fn merge_ordered(
     before: Option<&Value>,
     change: Option<&Value>,
@@ -141,7 +142,7 @@ pub(super) fn merge_ordered(
     Ok(Some(in_order(ours, theirs, &wanted, &present).into()))
 }
 
-/// Checks that the patch's items stand in the order that the patch asks for.
+/// Checks that the patch's items follow its `$setElementOrder`.
 fn check_order(change: &[Value], wanted: &[Value], key: &str) -> Result<(), StrategicError> {
     if change.is_empty() || wanted.is_empty() {
         return Ok(());
@@ -151,7 +152,7 @@ fn check_order(change: &[Value], wanted: &[Value], key: &str) -> Result<(), Stra
         if !key.is_empty() && item.as_map().is_none() {
             return Err(StrategicError::BadArgument(Value::map(), item.clone()));
         }
-        // What is deleted has no place in the order; other directives are passed over as long as it lasts.
+        // Deleted items are not part of the order. Other directives are skipped until the order is exhausted.
         let is_deleted = !key.is_empty() && item[DIRECTIVE] == "delete";
         if is_deleted || (item.get(DIRECTIVE).is_some() && !left.as_slice().is_empty()) {
             continue;

@@ -20,7 +20,7 @@ use crate::slab::Key;
 use crate::task::Waiters;
 use crate::wait::{self, Wait};
 
-/// Why a connection carries no more messages.
+/// Why a connection is closed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Closed {
     /// The other end closed it, or its process ended; everything sent before was received.
@@ -34,16 +34,16 @@ pub enum Closed {
     Here,
 }
 
-/// Why a connection could not be made.
+/// Why a connection attempt failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ConnectError {
     /// There is no process of that name.
     #[error("no such host")]
     UnknownHost,
-    /// The machine is there, but nobody listens on the port.
+    /// The machine is up, but nothing is listening on the port.
     #[error("connection refused")]
     Refused,
-    /// No answer came in [`crate::NetworkConfig::connect_timeout`].
+    /// There was no response within [`crate::NetworkConfig::connect_timeout`].
     #[error("connection timed out")]
     TimedOut,
 }
@@ -55,13 +55,13 @@ pub(crate) enum Handshake {
     Refused,
 }
 
-/// One end of a connection as the network holds it.
+/// The network's state for one end of a connection.
 pub(crate) struct Side {
     pub(crate) process: ProcessId,
     pub(crate) incarnation: u32,
     /// Whether the program has it open.
     pub(crate) open: bool,
-    /// What the other end let know.
+    /// How the other end closed the connection, once this end knows.
     pub(crate) ended: Option<Closed>,
     pub(crate) inbox: VecDeque<Message>,
     pub(crate) receivers: Waiters,
@@ -82,10 +82,10 @@ impl Side {
     }
 }
 
-/// A connection: side 0 asked for it, side 1 listened; lane n carries what side n sends.
+/// A connection. Side 0 is the client and side 1 the server. Lane n carries the packets that side n sends.
 pub(crate) struct Conn {
     pub(crate) port: &'static str,
-    /// Its number among the connections on its link to its port.
+    /// Its index among the connections on the same link and port.
     pub(crate) ordinal: u64,
     pub(crate) sides: [Side; 2],
     pub(crate) lanes: [Lane; 2],
@@ -100,10 +100,10 @@ const KIND_CLOSED: Kind = Kind::new("closed");
 const KIND_BREAK: Kind = Kind::new("break");
 
 impl Ctx {
-    /// Connects to a listener of another process, or of this one.
+    /// Connects to a listener of any process, including this one.
     ///
     /// # Errors
-    /// See [`ConnectError`]; a machine that is down and a link that is cut show only as a time-out.
+    /// A crashed machine and a partitioned link both appear as a timeout.
     pub async fn connect(
         &self,
         to: impl Into<Address<'_>>,
@@ -155,14 +155,11 @@ impl Connection {
         self.handle.port
     }
 
-    /// Sends a message without waiting. The label says in the trace what it is and is part of the trace hash.
+    /// Sends a message without waiting. The label describes it in the trace and is part of the trace hash.
     ///
-    /// Succeeding means it was handed to the network, not that it arrives. More than
-    /// [`crate::Limits::messages_per_connection`] unread messages end the run: whoever sends without waiting has to have
-    /// a bound of its own.
-    ///
-    /// # Errors
-    /// If the connection is known to be closed or reset.
+    /// Success means that the network accepted the message, not that it arrives. More than
+    /// [`crate::Limits::messages_per_connection`] unread messages end the run, so callers must bound their
+    /// own sending.
     pub fn send<M: 'static>(&self, message: M, label: &str) -> Result<(), Closed> {
         let Handle { kernel, key, side, peer, port } = &*self.handle;
         let (process, lane) = kernel.sendable(*key, *side)?;
@@ -176,31 +173,25 @@ impl Connection {
     }
 
     /// Sends a message once fewer than [`crate::NetworkConfig::send_window`] are unread at the other end.
-    ///
-    /// # Errors
-    /// If the connection is, or meanwhile becomes, closed or reset.
     pub async fn send_wait<M: 'static>(&self, message: M, label: &str) -> Result<(), Closed> {
         poll_fn(|cx| self.handle.kernel.poll_window(&self.handle, cx)).await?;
         self.send(message, label)
     }
 
-    /// Waits for the next message. May be dropped and called again without losing any.
+    /// Waits for the next message. Cancel-safe.
     ///
     /// # Errors
-    /// If the connection is closed or reset, and everything that arrived before was received.
+    /// If the connection is closed or reset, and all delivered messages have been received.
     pub async fn recv(&self) -> Result<Message, Closed> {
         poll_fn(|cx| self.poll_recv(cx)).await
     }
 
-    /// The next message, if one has arrived.
-    ///
-    /// # Errors
-    /// As [`Connection::recv`].
+    /// Returns the next message, if one has arrived.
     pub fn try_recv(&self) -> Result<Option<Message>, Closed> {
         self.handle.kernel.receive(self.handle.key, self.handle.side)
     }
 
-    /// The poll form of [`Connection::recv`], for futures written by hand.
+    /// The poll form of [`Connection::recv`], for hand-written futures.
     pub fn poll_recv(&self, cx: &mut Context<'_>) -> Poll<Result<Message, Closed>> {
         let handle = &*self.handle;
         match handle.kernel.receive(handle.key, handle.side) {
@@ -218,17 +209,18 @@ impl Connection {
         }
     }
 
-    /// Closes the connection: the other end gets what was sent before, then learns of it.
+    /// Closes the connection. The peer receives all earlier messages before it sees the close.
     pub fn close(&self) {
         self.handle.kernel.close_side(self.handle.key, self.handle.side, Packet::Finish);
     }
 
-    /// Why it carries no more messages, as far as this end knows; messages that arrived may still be unread.
+    /// Returns why the connection is closed, if this end knows that it is. Delivered messages may still be
+    /// unread.
     pub fn closed(&self) -> Option<Closed> {
         self.handle.kernel.sendable(self.handle.key, self.handle.side).err()
     }
 
-    /// Messages sent from here that the program at the other end has not received, as far as this end knows.
+    /// Returns the number of sent messages that the peer has not received yet, as far as this end knows.
     pub fn unread(&self) -> usize {
         let network = self.handle.kernel.network.borrow();
         network.connections.get(self.handle.key).map_or(0, |conn| conn.lanes[self.handle.side].unread)
@@ -303,7 +295,7 @@ impl Kernel {
                 self.record(KIND_REFUSE, Some(process), digest, || (port.into(), String::new()));
                 self.transmit(connection, 1, Packet::Refuse);
             }
-            // The machine answers at once, even for a program that is paused or slow to accept.
+            // The machine responds immediately, even if the process is paused or slow to accept.
             Opened::Listened(acceptors) => {
                 self.transmit(connection, 1, Packet::Accept);
                 return acceptors;
@@ -311,7 +303,7 @@ impl Kernel {
         }
         Waiters::default()
     }
-    /// The answer to a connection attempt arrived.
+    /// Handles the response to a connection attempt.
     pub(crate) fn shaken(&self, connection: Key, answer: Handshake) -> Waiters {
         let mut network = self.network.borrow_mut();
         let Some(conn) = network.connections.get_mut(connection) else { return Waiters::default() };
@@ -337,7 +329,7 @@ impl Kernel {
         receivers
     }
 
-    /// Whether a side can send; then its process and the key of its lane.
+    /// Checks that a side can send, and returns its process and the key of its lane.
     fn sendable(&self, key: Key, side: usize) -> Result<(ProcessId, u64), Closed> {
         let network = self.network.borrow();
         let conn = network.connections.get(key).ok_or(Closed::Here)?;
@@ -365,7 +357,7 @@ impl Kernel {
         Poll::Pending
     }
 
-    /// Takes the next message a side received, and tells the sender that there is room.
+    /// Takes a side's next message, and notifies the sender of the free window space.
     fn receive(&self, key: Key, side: usize) -> Result<Option<Message>, Closed> {
         let mut network = self.network.borrow_mut();
         let conn = network.connections.get_mut(key).ok_or(Closed::Here)?;
@@ -376,7 +368,8 @@ impl Kernel {
         let Some(message) = state.inbox.pop_front() else {
             return state.ended.map_or(Ok(None), Err);
         };
-        // The sender learns of the room by what this side sends back, so not while that way is blocked.
+        // The window update travels in the reverse direction, so it is delayed while that direction is
+        // blocked.
         let senders = if network.stall_if_blocked(key, side) {
             let conn = network.connections.get_mut(key).ok_or(Closed::Here)?;
             conn.lanes[1 - side].owed += 1;
@@ -391,7 +384,7 @@ impl Kernel {
         Ok(Some(message))
     }
 
-    /// Closes a side; the other end learns of it by a packet, which is a reset if messages were left unread.
+    /// Closes a side and sends a packet to the peer. The packet is a reset if there were unread messages.
     pub(crate) fn close_side(&self, key: Key, side: usize, farewell: Packet) {
         if self.closing.get() {
             return;
@@ -415,11 +408,12 @@ impl Kernel {
         }
         self.wake_all(receivers);
         self.wake_all(senders);
-        // What was left may own connections itself: it is dropped last, with nothing borrowed.
+        // Unread messages may own connections, so they are dropped last, with nothing borrowed.
         drop((unread, removed));
     }
 
-    /// Ends all sockets of a process that died or exited; silently if its machine died.
+    /// Closes all sockets of a process that crashed or exited. If its machine crashed, peers are not
+    /// notified.
     pub(crate) fn end_sockets(&self, process: ProcessId, silently: bool) {
         let owned = |side: &Side| side.open && side.process == process;
         let network = self.network.borrow();
@@ -441,7 +435,7 @@ impl Kernel {
         self.end_datagram_sockets(process);
     }
 
-    /// Takes a side away without telling anybody.
+    /// Removes a side without notifying the peer.
     fn vanish(&self, key: Key, side: usize) {
         let mut network = self.network.borrow_mut();
         let Some(conn) = network.connections.get_mut(key) else { return };
@@ -478,14 +472,14 @@ impl Kernel {
 }
 
 impl Conn {
-    /// Whether neither program holds it any more, so that nothing on its way can matter. A connection attempt on its
-    /// way is given up with the side that asked for it.
+    /// Returns whether both sides are closed, so that in-flight packets are irrelevant. A pending connection
+    /// attempt is abandoned when its client side closes.
     fn is_over(&self) -> bool {
         !self.sides[0].open && !self.sides[1].open
     }
 }
 
-/// What a connection attempt found.
+/// The result of a connection attempt at the server's machine.
 pub(crate) enum Opened {
     Gone,
     Nobody { process: ProcessId, port: &'static str, digest: u64 },

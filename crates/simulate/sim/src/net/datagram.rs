@@ -1,4 +1,4 @@
-//! Datagrams: messages that may be lost, doubled and overtaken.
+//! Datagrams: messages that may be lost, duplicated or reordered.
 
 use std::collections::VecDeque;
 use std::fmt;
@@ -21,7 +21,7 @@ use crate::task::Waiters;
 use crate::time::nanos;
 use crate::wait::{self, Wait};
 
-/// A bound port as the network holds it.
+/// The network's state for a bound port.
 pub(crate) struct Socket {
     process: ProcessId,
     port: &'static str,
@@ -29,7 +29,7 @@ pub(crate) struct Socket {
     receivers: Waiters,
 }
 
-/// A datagram on its way.
+/// A datagram in flight.
 pub(crate) struct Datagram {
     from: ProcessId,
     to: ProcessId,
@@ -43,7 +43,7 @@ const KIND_DUPLICATED: Kind = Kind::new("datagram-duplicated");
 const KIND_ARRIVED: Kind = Kind::new("datagram-arrived");
 
 impl Ctx {
-    /// Sends a datagram. It may be lost, arrive twice, or be overtaken, as the link has it; nobody tells.
+    /// Sends a datagram. Depending on the link, it may be silently lost, duplicated or reordered.
     pub fn send_datagram<'a, M: Clone + 'static>(
         &self,
         to: impl Into<Address<'a>>,
@@ -98,12 +98,12 @@ pub struct DatagramSocket {
 }
 
 impl DatagramSocket {
-    /// Waits for the next datagram and says whom it is from. May be dropped and called again without losing any.
+    /// Waits for the next datagram, and returns it with its sender. Cancel-safe.
     pub async fn recv(&self) -> (ProcessId, Message) {
         poll_fn(|cx| self.poll_recv(cx)).await
     }
 
-    /// The poll form of [`DatagramSocket::recv`], for futures written by hand.
+    /// The poll form of [`DatagramSocket::recv`], for hand-written futures.
     pub fn poll_recv(&self, cx: &mut Context<'_>) -> Poll<(ProcessId, Message)> {
         let wakeup = self.kernel.wakeup(cx);
         let mut network = self.kernel.network.borrow_mut();
@@ -141,7 +141,8 @@ impl super::Network {
 }
 
 impl Kernel {
-    /// How many copies of a datagram get on the way: none if lost or cut off, two if doubled.
+    /// Returns how many copies of a datagram are sent: none if it is lost or the link is partitioned, two if
+    /// it is duplicated.
     fn draw_copies(&self, link: usize, from: ProcessId, to: ProcessId, port: &'static str) -> u32 {
         let (config, partitioned) = {
             let network = self.network.borrow();
@@ -175,7 +176,7 @@ impl Kernel {
         self.launch_datagram(key, link);
     }
 
-    /// Sends a datagram on its way; each draws a latency of its own, so one may overtake another.
+    /// Schedules the delivery of a datagram. Each has its own latency, so datagrams can be reordered.
     pub(crate) fn launch_datagram(&self, datagram: Key, link: usize) {
         let mut network = self.network.borrow_mut();
         let config = network.link_config(link);

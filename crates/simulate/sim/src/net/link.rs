@@ -1,4 +1,4 @@
-//! Links: one direction from a process to a process, with latency, loss, and what is held back on them.
+//! One-way links between processes, with latency, loss and held traffic.
 
 use std::collections::BTreeMap;
 use std::mem;
@@ -15,30 +15,30 @@ use crate::time::nanos;
 pub(crate) struct Link {
     pub(crate) from: ProcessId,
     pub(crate) to: ProcessId,
-    /// Keys everything drawn for the link.
+    /// The key for all of the link's random draws.
     pub(crate) key: u64,
     config: Option<LinkConfig>,
     pub(crate) partitioned: bool,
     pub(crate) held: bool,
-    /// Packets and datagrams that got on their way, and those that were kept back or lost because the link was blocked.
-    /// They are for people: nothing in a run depends on them.
+    /// Counters of packets and datagrams that were sent, and that were held or lost because the link was
+    /// blocked. They are for reporting and do not affect the run.
     pub(crate) sent: u64,
     pub(crate) blocked: u64,
-    /// Connections opened from here, which numbers them, and datagrams sent. They are counted by port, so that one
-    /// protocol's draws do not depend on how often another is used.
+    /// Counters that number connections and datagrams. They are per port, so that one protocol's draws do not
+    /// depend on another's traffic.
     opened: BTreeMap<&'static str, u64>,
     datagrams: BTreeMap<&'static str, u64>,
-    /// Lanes of connections whose packets wait for the link or for the machine at its end.
+    /// Connection lanes whose packets are waiting for the link or the destination machine.
     pub(crate) stalled: Vec<(Key, usize)>,
     pub(crate) held_datagrams: Vec<Key>,
 }
 
-/// What a link has done so far.
+/// The traffic counters of a link.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Traffic {
-    /// Packets of connections and datagrams that got on their way.
+    /// Packets and datagrams that were sent.
     pub sent: u64,
-    /// Those that a cut or a hold kept back or lost; one that waits long counts once.
+    /// Packets and datagrams that a partition or hold delayed or dropped. Each counts once.
     pub blocked: u64,
 }
 
@@ -81,7 +81,7 @@ const KIND_HOLD: Kind = Kind::new("hold");
 const KIND_RELEASE: Kind = Kind::new("release");
 
 impl Kernel {
-    /// The link between two processes, made when it is first used.
+    /// Returns the link between two processes, creating it on first use.
     pub(crate) fn link(&self, from: ProcessId, to: ProcessId) -> usize {
         let mut network = self.network.borrow_mut();
         if let Some(link) = network.link_ids.get(&(from, to)) {
@@ -108,7 +108,7 @@ impl Kernel {
         link
     }
 
-    /// `from->to`, for people and as the entity of a link's choices.
+    /// Returns `from->to`, for display and as the entity of the link's choices.
     pub(crate) fn link_name(&self, from: ProcessId, to: ProcessId) -> String {
         let processes = self.processes.borrow();
         format!("{}->{}", processes.name_at(from.index()), processes.name_at(to.index()))
@@ -150,14 +150,13 @@ impl Kernel {
         self.release_if_open(link);
     }
 
-    /// How many packets and datagrams a link has sent on their way, and how many it has kept back or lost while blocked.
     pub(crate) fn traffic(&self, from: ProcessId, to: ProcessId) -> Traffic {
         let network = self.network.borrow();
         let link = network.link_ids.get(&(from, to)).map(|link| &network.links[*link]);
         link.map_or(Traffic::default(), |link| Traffic { sent: link.sent, blocked: link.blocked })
     }
 
-    /// Sends on whatever waited for a link, if nothing blocks it any more.
+    /// Sends the traffic that was waiting for a link, unless it is still blocked.
     fn release_if_open(&self, link: usize) {
         let mut network = self.network.borrow_mut();
         if network.links[link].is_blocked() {
@@ -174,7 +173,7 @@ impl Kernel {
         }
     }
 
-    /// Sends again what a machine did not answer while it was down.
+    /// Retransmits the packets that were sent to a machine while it was down.
     pub(crate) fn machine_is_back(&self, process: ProcessId) {
         let links = self.network.borrow().links_to(process);
         for link in links {

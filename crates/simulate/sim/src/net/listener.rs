@@ -1,4 +1,4 @@
-//! Listeners: where connections are accepted.
+//! Listeners, which accept connections.
 
 use std::collections::VecDeque;
 use std::fmt;
@@ -17,7 +17,7 @@ use crate::slab::Key;
 use crate::task::Waiters;
 use crate::wait::{self, Wait};
 
-/// A listener as the network holds it.
+/// The network's state for a listener.
 pub(crate) struct Listening {
     pub(crate) process: ProcessId,
     pub(crate) incarnation: u32,
@@ -61,12 +61,12 @@ pub struct Listener {
 }
 
 impl Listener {
-    /// Waits for the next connection. May be dropped and called again without losing any.
+    /// Waits for the next connection. Cancel-safe.
     pub async fn accept(&self) -> Connection {
         poll_fn(|cx| self.poll_accept(cx)).await
     }
 
-    /// The poll form of [`Listener::accept`], for futures written by hand.
+    /// The poll form of [`Listener::accept`], for hand-written futures.
     pub fn poll_accept(&self, cx: &mut Context<'_>) -> Poll<Connection> {
         let wakeup = self.kernel.wakeup(cx);
         match self.kernel.next_accepted(self.key) {
@@ -97,7 +97,7 @@ impl fmt::Debug for Listener {
 }
 
 impl Kernel {
-    /// Takes the next connection of a listener that was not given up meanwhile.
+    /// Takes a listener's next connection, skipping those that the client has abandoned.
     fn next_accepted(&self, listener: Key) -> Option<(Key, ProcessId)> {
         let mut network = self.network.borrow_mut();
         let network = &mut *network;
@@ -116,7 +116,7 @@ impl Kernel {
         Some((key, peer))
     }
 
-    /// Ends a listener; the connections nobody accepted are reset.
+    /// Closes a listener, and resets the connections that were not accepted.
     fn end_listener(&self, key: Key) {
         let mut network = self.network.borrow_mut();
         let Some(listening) = network.listeners.remove(key) else { return };
@@ -130,7 +130,7 @@ impl Kernel {
         }
     }
 
-    /// Ends all listeners of a process.
+    /// Closes all listeners of a process.
     pub(crate) fn end_listeners(&self, process: ProcessId) {
         let keys = self.network.borrow().listeners.keys_where(|listening| listening.process == process);
         for key in keys {

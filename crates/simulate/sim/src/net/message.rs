@@ -1,13 +1,13 @@
-//! What travels between processes.
+//! Messages between processes.
 
 use std::any::{Any, type_name};
 use std::fmt;
 use std::rc::Rc;
 
-/// A received message: a value of any type, moved from one process to another.
+/// A received message: a value of any type that was moved from another process.
 ///
-/// Nothing is encoded, so a sender should give its value away whole: an `Rc` to something it goes on changing would let
-/// the receiver see more than a network can carry.
+/// Messages are not serialized, so a sender must give up the whole value. An `Rc` to state that it keeps
+/// modifying would let the receiver see more than a network could carry.
 pub struct Message {
     body: Box<dyn Any>,
     type_name: &'static str,
@@ -19,12 +19,12 @@ impl Message {
         Message { body: Box::new(body), type_name: type_name::<M>(), label }
     }
 
-    /// Whether the message is of a type.
+    /// Returns whether the message has type `M`.
     pub fn is<M: Any>(&self) -> bool {
         self.body.is::<M>()
     }
 
-    /// A look at the message, if it is of a type.
+    /// Borrows the value, if it has type `M`.
     pub fn get<M: Any>(&self) -> Option<&M> {
         self.body.downcast_ref()
     }

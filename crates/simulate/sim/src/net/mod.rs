@@ -1,7 +1,8 @@
-//! The network between processes: links with a direction, connections on them, datagrams.
+//! The simulated network: one-way links, connections and datagrams.
 //!
-//! Programs see what they would see through sockets: an ordered stream of messages per connection, closures and resets
-//! that travel as packets do, and silence where a machine or a link is gone. Must never know: what messages mean.
+//! Processes see the same behaviour as with sockets: an ordered stream of messages per connection, closes and
+//! resets that travel as packets, and no response if a machine or link is down. The network does not
+//! interpret messages.
 
 mod connection;
 mod datagram;
@@ -59,12 +60,11 @@ impl Network {
     }
 }
 
-/// Whom to talk to: a process by its id or by its name.
+/// A destination process, by ID or by name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Address<'a> {
-    /// A process.
     Process(ProcessId),
-    /// The process of a name, looked up when it is used.
+    /// A process name, which is resolved on use.
     Name(&'a str),
 }
 

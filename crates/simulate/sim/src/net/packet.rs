@@ -1,4 +1,4 @@
-//! Packets: how messages, closures and handshakes travel along the lanes of a connection, in order.
+//! Packets, which carry messages, closes and handshakes in order along the lanes of a connection.
 
 use std::collections::VecDeque;
 use std::mem;
@@ -18,35 +18,35 @@ use crate::slab::Key;
 use crate::task::Waiters;
 use crate::time::{Instant, nanos};
 
-/// What travels in one direction of a connection.
+/// A packet in one direction of a connection.
 pub(crate) enum Packet {
-    /// Asks for the connection.
+    /// Requests a connection (SYN).
     Open,
-    /// Grants it.
+    /// Accepts the connection (SYN-ACK).
     Accept,
-    /// Denies it.
+    /// Refuses the connection.
     Refuse,
     Data(Message),
-    /// The sender will send no more and listens no longer.
+    /// The sender has closed both directions (FIN).
     Finish,
-    /// The connection is gone.
+    /// The connection was reset (RST).
     Reset,
 }
 
 /// One direction of a connection: an ordered queue of packets on a link.
 pub(crate) struct Lane {
     pub(crate) link: usize,
-    /// Keys the latencies of this lane; other connections on the link draw from keys of their own.
+    /// The key for this lane's latency draws. Other connections on the link have their own keys.
     pub(crate) key: u64,
     queue: VecDeque<(Instant, Packet)>,
     last_at: Instant,
-    /// Packets sent on their way, which numbers the draws.
+    /// The number of packets sent, which is the occurrence of the next draw.
     sent: u64,
     /// Whether the packets wait for the link or for the machine at its end.
     stalled: bool,
-    /// Messages on their way or not yet received by the program.
+    /// Messages that are in flight or not yet received by the process.
     pub(crate) unread: usize,
-    /// Receptions the sender has not learnt of, because the way back is blocked.
+    /// Received messages that are not acknowledged yet, because the reverse direction is blocked.
     pub(crate) owed: usize,
 }
 
@@ -64,13 +64,13 @@ impl Lane {
         }
     }
 
-    /// Takes all packets, to be dropped where nothing is borrowed.
+    /// Takes all packets, so that the caller can drop them with nothing borrowed.
     pub(crate) fn take_packets(&mut self) -> VecDeque<(Instant, Packet)> {
         mem::take(&mut self.queue)
     }
 }
 
-/// Sets the tie-breaks of packets apart from their latencies, which are drawn from the same key.
+/// Separates the tie-break draws of packets from their latency draws, which use the same key.
 const TIE: u64 = text("tie");
 const KIND_DELIVER: Kind = Kind::new("deliver");
 const KIND_LOST: Kind = Kind::new("lost");
@@ -79,7 +79,7 @@ const STALLED_SWEEP_MIN: usize = 256;
 const BACKLOG_RETRY_NS: u64 = 1_000_000_000;
 
 impl Kernel {
-    /// Puts a packet on a lane; it arrives after the link's latency, and after all before it.
+    /// Queues a packet on a lane. It arrives after the link's latency, and after all earlier packets.
     pub(crate) fn transmit(&self, connection: Key, lane: usize, packet: Packet) {
         let mut network = self.network.borrow_mut();
         let network = &mut *network;
@@ -101,7 +101,7 @@ impl Kernel {
         }
     }
 
-    /// Gives a packet of a lane its time.
+    /// Schedules the arrival of a packet.
     fn launch(&self, network: &mut Network, connection: Key, lane: usize, place: usize) {
         let Some(conn) = network.connections.get(connection) else { return };
         let state = &conn.lanes[lane];
@@ -123,7 +123,7 @@ impl Kernel {
         self.push_event(at, tie, Action::Packet { connection, lane: lane as u8 });
     }
 
-    /// The latency where it may be overridden or its packet be lost.
+    /// Computes the latency on the slow path, where it may be overridden or the packet may be lost.
     #[cold]
     fn unusual_latency(&self, conn: &Conn, lane: usize, config: &LinkConfig, drawn: u64) -> u64 {
         let name = self.lane_name(conn, lane);
@@ -140,7 +140,7 @@ impl Kernel {
         latency
     }
 
-    /// As an override, a latency is its distance from the link's minimum in nanoseconds.
+    /// An override specifies the latency in nanoseconds above the link's minimum.
     fn overridden_latency(&self, name: &str, draw: u64, (min, max): (u64, u64), latency: u64) -> u64 {
         let key = choice::key(self.config.seed, site::LATENCY, name);
         let mut choices = self.choices.borrow_mut();
@@ -151,20 +151,20 @@ impl Kernel {
         latency
     }
 
-    /// `from->to port~n`, the n-th connection from one process to another, and which way.
+    /// Returns `from->to port~n` for the n-th connection between two processes, with the lane's direction.
     fn lane_name(&self, conn: &Conn, lane: usize) -> String {
         let name = self.link_name(conn.sides[0].process, conn.sides[1].process);
         let way = if lane == 0 { "" } else { " back" };
         format!("{name} {}~{}{way}", conn.port, conn.ordinal)
     }
 
-    /// Sends the packets of a stalled lane on their way again.
+    /// Retransmits the packets of a stalled lane.
     pub(crate) fn unstall(&self, connection: Key, lane: usize) {
         let mut network = self.network.borrow_mut();
         let Some(conn) = network.connections.get_mut(connection) else { return };
         conn.lanes[lane].stalled = false;
         let waiting = conn.lanes[lane].queue.len();
-        // The other lane's sender learns now what was received meanwhile.
+        // Deliver the pending acknowledgements to the other lane's sender.
         let other = &mut conn.lanes[1 - lane];
         other.unread -= mem::take(&mut other.owed);
         let senders = conn.sides[1 - lane].senders.take();
@@ -175,7 +175,8 @@ impl Kernel {
         self.wake_all(senders);
     }
 
-    /// Handles the oldest packet of a lane if it is due: an event may come early for a lane that was stalled since.
+    /// Delivers a lane's oldest packet if it is due. The event can be early if the lane has stalled since it
+    /// was scheduled.
     pub(crate) fn packet_due(self: &Rc<Self>, connection: Key, lane: usize) {
         let Some(packet) = self.take_due(connection, lane) else { return };
         let waiters = match packet {
@@ -228,7 +229,7 @@ impl Kernel {
         let side = &mut conn.sides[1 - lane];
         let process = side.process;
         if !side.open {
-            // Nobody listens any more: the machine answers with a reset.
+            // The receiving side is closed, so the machine responds with a reset.
             conn.lanes[lane].unread -= 1;
             drop(network);
             drop(message);
@@ -266,7 +267,7 @@ impl Network {
         conn.lanes[lane].stalled = true;
         let link = conn.lanes[lane].link;
         self.links[link].stalled.push((connection, lane));
-        // Attempts to connect over a cut link come and go: those gone are forgotten from time to time.
+        // Connection attempts over a partitioned link accumulate, so abandoned ones are pruned periodically.
         let stalled = &mut self.links[link].stalled;
         if stalled.len() >= STALLED_SWEEP_MIN && stalled.len().is_power_of_two() {
             let connections = &self.connections;
@@ -274,7 +275,8 @@ impl Network {
         }
     }
 
-    /// Makes a lane whose way is blocked known to its link even if it has no packets, so that it is told when it opens.
+    /// Registers a blocked lane with its link, even if it has no packets, so that it is notified when the
+    /// link opens.
     pub(crate) fn stall_if_blocked(&mut self, connection: Key, lane: usize) -> bool {
         let Some(conn) = self.connections.get(connection) else { return false };
         let (link, stalled) = (conn.lanes[lane].link, conn.lanes[lane].stalled);

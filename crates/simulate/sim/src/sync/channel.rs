@@ -1,4 +1,4 @@
-//! Channels from many tasks to one.
+//! Multi-producer, single-consumer channels.
 
 use std::cell::RefCell;
 use std::collections::VecDeque;
@@ -10,7 +10,7 @@ use std::task::{Context, Poll, Waker};
 use crate::sync::Semaphore;
 use crate::wait::{self, Wait};
 
-/// Makes a channel that holds up to `capacity` values; senders wait for room.
+/// Creates a channel that holds up to `capacity` values. Senders wait while it is full.
 ///
 /// # Panics
 /// If the capacity is zero.
@@ -25,8 +25,8 @@ pub fn channel<T>(name: &'static str, capacity: usize) -> (Sender<T>, Receiver<T
     (Sender { shared: shared.clone() }, Receiver { shared })
 }
 
-/// Makes a channel whose senders never wait. More than `limit` values is an error of theirs: a queue without a bound
-/// hides overload until memory ends.
+/// Creates a channel whose senders never wait. Sending fails beyond `limit` queued values, because an
+/// unlimited queue would hide overload until memory runs out.
 ///
 /// # Panics
 /// If the limit is zero.
@@ -56,14 +56,14 @@ impl<T> Shared<T> {
         }
     }
 
-    /// Puts a value in, for which room was taken.
+    /// Queues a value for which capacity has been reserved.
     fn push(&self, value: T) {
         self.state.borrow_mut().queue.push_back(value);
         self.wake_receiver();
     }
 }
 
-/// Gives back a value that was not sent because nobody receives any more.
+/// The receiver is closed. Holds the unsent value.
 #[derive(Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("channel closed")]
 pub struct SendError<T>(pub T);
@@ -74,13 +74,13 @@ impl<T> fmt::Debug for SendError<T> {
     }
 }
 
-/// Gives back a value that could not be sent at once.
+/// A value could not be sent immediately. Holds the unsent value.
 #[derive(Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum TrySendError<T> {
     /// The channel is full.
     #[error("channel full")]
     Full(T),
-    /// Nobody receives any more.
+    /// The receiver is closed.
     #[error("channel closed")]
     Closed(T),
 }
@@ -94,13 +94,13 @@ impl<T> fmt::Debug for TrySendError<T> {
     }
 }
 
-/// Why there is no value to receive now.
+/// Why no value is available.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum TryRecvError {
     /// The channel is empty.
     #[error("channel empty")]
     Empty,
-    /// The channel is empty and nobody sends any more.
+    /// The channel is empty and closed.
     #[error("channel closed")]
     Closed,
 }
@@ -111,10 +111,7 @@ pub struct Sender<T> {
 }
 
 impl<T> Sender<T> {
-    /// Sends a value, waiting for room; those who wait are served in order.
-    ///
-    /// # Errors
-    /// If nobody receives any more, with the value.
+    /// Sends a value, waiting for capacity. Waiting senders are served in FIFO order.
     pub async fn send(&self, value: T) -> Result<(), SendError<T>> {
         match self.shared.room.acquire().await {
             Ok(room) => {
@@ -126,10 +123,7 @@ impl<T> Sender<T> {
         }
     }
 
-    /// Sends a value if there is room and nobody waits for it.
-    ///
-    /// # Errors
-    /// If there is no room or nobody receives any more, with the value.
+    /// Sends a value if there is capacity and no other sender is waiting.
     pub fn try_send(&self, value: T) -> Result<(), TrySendError<T>> {
         match self.shared.room.try_acquire(1) {
             Some(room) => {
@@ -142,17 +136,16 @@ impl<T> Sender<T> {
         }
     }
 
-    /// Whether nobody receives any more.
+    /// Returns whether the receiver is closed.
     pub fn is_closed(&self) -> bool {
         self.shared.room.is_closed()
     }
 
-    /// Values sent and not yet received.
+    /// Returns the number of queued values.
     pub fn len(&self) -> usize {
         self.shared.state.borrow().queue.len()
     }
 
-    /// Whether nothing waits to be received.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
@@ -189,25 +182,21 @@ pub struct UnboundedSender<T> {
 }
 
 impl<T> UnboundedSender<T> {
-    /// Sends a value.
-    ///
-    /// # Errors
-    /// If the channel's limit is reached or nobody receives any more, with the value.
+    /// Sends a value, unless the channel is at its limit or closed.
     pub fn send(&self, value: T) -> Result<(), TrySendError<T>> {
         self.sender.try_send(value)
     }
 
-    /// Whether nobody receives any more.
+    /// Returns whether the receiver is closed.
     pub fn is_closed(&self) -> bool {
         self.sender.is_closed()
     }
 
-    /// Values sent and not yet received.
+    /// Returns the number of queued values.
     pub fn len(&self) -> usize {
         self.sender.len()
     }
 
-    /// Whether nothing waits to be received.
     pub fn is_empty(&self) -> bool {
         self.sender.is_empty()
     }
@@ -231,13 +220,12 @@ pub struct Receiver<T> {
 }
 
 impl<T> Receiver<T> {
-    /// Waits for the next value; `None` once all senders are gone and everything was received. May be dropped and
-    /// called again without losing any.
+    /// Waits for the next value; `None` once all senders are gone and everything was received. Cancel-safe.
     pub async fn recv(&mut self) -> Option<T> {
         poll_fn(|cx| self.poll_recv(cx)).await
     }
 
-    /// The poll form of [`Receiver::recv`], for futures written by hand.
+    /// The poll form of [`Receiver::recv`], for hand-written futures.
     pub fn poll_recv(&mut self, cx: &mut Context<'_>) -> Poll<Option<T>> {
         match self.try_recv() {
             Ok(value) => Poll::Ready(Some(value)),
@@ -252,9 +240,6 @@ impl<T> Receiver<T> {
     }
 
     /// Takes the next value if there is one.
-    ///
-    /// # Errors
-    /// If there is none now, or never will be.
     pub fn try_recv(&mut self) -> Result<T, TryRecvError> {
         let mut state = self.shared.state.borrow_mut();
         match state.queue.pop_front() {
@@ -268,18 +253,17 @@ impl<T> Receiver<T> {
         }
     }
 
-    /// Takes no more values in; those sent before can still be received.
+    /// Closes the channel. Values that are already queued can still be received.
     pub fn close(&mut self) {
         self.shared.state.borrow_mut().receiving = false;
         self.shared.room.close();
     }
 
-    /// Values sent and not yet received.
+    /// Returns the number of queued values.
     pub fn len(&self) -> usize {
         self.shared.state.borrow().queue.len()
     }
 
-    /// Whether nothing waits to be received.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }

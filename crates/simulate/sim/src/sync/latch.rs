@@ -1,4 +1,4 @@
-//! A flag that is raised once and stays: stop signals, "synced", "started".
+//! A one-way flag, for signals such as "stop", "synced" and "started".
 
 use std::cell::Cell;
 use std::fmt;
@@ -6,7 +6,7 @@ use std::rc::Rc;
 
 use crate::sync::Notify;
 
-/// A flag tasks can wait for. It is raised once and stays. Clones are the same latch.
+/// A flag that tasks can wait for. Once set, it stays set. Clones share the same flag.
 #[derive(Clone)]
 pub struct Latch {
     set: Rc<Cell<bool>>,
@@ -14,24 +14,23 @@ pub struct Latch {
 }
 
 impl Latch {
-    /// Makes a latch that is not set.
+    /// Creates a latch that is not set.
     pub fn new() -> Self {
         Latch::named("")
     }
 
-    /// Makes a latch with a name for diagnoses.
+    /// Creates a latch with a name for deadlock reports.
     pub fn named(name: &'static str) -> Self {
         Latch { set: Rc::default(), raised: Notify::named(name) }
     }
 
-    /// Sets it and wakes all who wait; again has no effect.
+    /// Sets the flag and wakes all waiters. Further calls have no effect.
     pub fn set(&self) {
         if !self.set.replace(true) {
             self.raised.notify_all();
         }
     }
 
-    /// Whether it is set.
     pub fn is_set(&self) -> bool {
         self.set.get()
     }

@@ -1,10 +1,10 @@
-//! Primitives by which the tasks of one process wait for each other.
+//! Synchronization primitives for the tasks of one process.
 //!
-//! They are for one thread and need no handle to the kernel: waking goes through `std`'s wakers to the ready queue, whose
-//! order is the strategy's. Who is woken is first come, first served; no `RefCell` is left borrowed across an await.
-//! Between processes there are only connections and datagrams.
+//! They are single-threaded and need no handle to the kernel. They wake tasks through `std`'s wakers, and the
+//! scheduling strategy orders the woken tasks. Waiters are served in FIFO order, and no `RefCell` is borrowed
+//! across an await point. Between processes, use connections and datagrams instead.
 //!
-//! Each can be given a name, which the diagnosis of a deadlock shows.
+//! Each primitive can have a name, which appears in deadlock reports.
 
 mod channel;
 mod latch;

@@ -1,4 +1,4 @@
-//! Notifications without content: "look again".
+//! Notifications without a payload.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -21,11 +21,11 @@ pub struct Notify {
 
 #[derive(Default)]
 struct State {
-    /// A notification nobody waited for; there is at most one.
+    /// A stored notification that had no waiter. There is at most one.
     kept: bool,
     next: u64,
     waiting: BTreeMap<u64, Waker>,
-    /// Waiters that were notified and do not know it yet, and whether the notification was for one only.
+    /// Waiters that were notified but not polled yet, and whether the notification came from `notify_one`.
     notified: BTreeMap<u64, bool>,
 }
 
@@ -41,17 +41,16 @@ impl State {
 }
 
 impl Notify {
-    /// Makes a notifier.
     pub fn new() -> Self {
         Notify::named("")
     }
 
-    /// Makes a notifier with a name for diagnoses.
+    /// Creates a notifier with a name for deadlock reports.
     pub fn named(name: &'static str) -> Self {
         Notify { state: Rc::default(), name }
     }
 
-    /// Wakes the task that waited longest; without one, the next to wait goes on at once.
+    /// Wakes the longest-waiting task. If there is none, the next waiter returns immediately.
     pub fn notify_one(&self) {
         let waker = self.state.borrow_mut().notify_one();
         if let Some(waker) = waker {
@@ -59,7 +58,7 @@ impl Notify {
         }
     }
 
-    /// Wakes all tasks waiting now, and none that waits later.
+    /// Wakes all current waiters. Later waiters are not affected.
     pub fn notify_all(&self) {
         let mut state = self.state.borrow_mut();
         let waiting = std::mem::take(&mut state.waiting);
@@ -68,8 +67,8 @@ impl Notify {
         waiting.into_values().for_each(Waker::wake);
     }
 
-    /// Waits for a notification. The place in line is taken at the first poll; a future dropped after it was chosen
-    /// passes the notification on.
+    /// Waits for a notification. The future joins the queue on its first poll. If it is dropped after being
+    /// notified, the next waiter gets the notification.
     pub fn notified(&self) -> Notified {
         Notified { notify: self.clone(), id: None }
     }

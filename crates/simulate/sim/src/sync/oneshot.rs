@@ -1,4 +1,4 @@
-//! A channel for exactly one value: answers.
+//! A channel for exactly one value, such as a response.
 
 use std::cell::RefCell;
 use std::fmt;
@@ -9,7 +9,7 @@ use std::task::{Context, Poll, Waker};
 
 use crate::wait::{self, Wait};
 
-/// Makes a channel for one value.
+/// Creates a channel for one value.
 pub fn channel<T>() -> (Sender<T>, Receiver<T>) {
     let state = State { value: None, sender: true, receiver: true, wants_value: None, wants_end: None };
     let state = Rc::new(RefCell::new(state));
@@ -20,13 +20,13 @@ struct State<T> {
     value: Option<T>,
     sender: bool,
     receiver: bool,
-    /// The receiver, waiting for the value.
+    /// The waker of a receiver that is waiting for the value.
     wants_value: Option<Waker>,
-    /// The sender, waiting for the receiver's end.
+    /// The waker of a sender that is waiting for the receiver to be dropped.
     wants_end: Option<Waker>,
 }
 
-/// Says that the sender is gone without having sent.
+/// The sender was dropped without sending a value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("sender dropped without sending")]
 pub struct Dropped;
@@ -50,7 +50,7 @@ impl<T> Sender<T> {
         Ok(())
     }
 
-    /// Whether the receiver is gone, so that nobody wants the value.
+    /// Returns whether the receiver has been dropped.
     pub fn is_closed(&self) -> bool {
         !self.state.borrow().receiver
     }

@@ -1,4 +1,4 @@
-//! Counted permits, first come, first served.
+//! A fair (FIFO) counting semaphore.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -10,9 +10,9 @@ use std::task::{Context, Poll, Waker};
 
 use crate::wait::{self, Wait};
 
-/// Hands out a number of permits. Clones are the same semaphore.
+/// A counting semaphore. Clones share the same permits.
 ///
-/// A request for many permits at the head of the line holds up smaller ones behind it, so that it is not starved.
+/// A large request at the head of the queue blocks smaller ones behind it, so that it is not starved.
 #[derive(Clone)]
 pub struct Semaphore {
     state: Rc<RefCell<State>>,
@@ -26,12 +26,12 @@ struct State {
     closed: bool,
     next: u64,
     waiting: BTreeMap<u64, (usize, Waker)>,
-    /// Requests that were granted and do not know it yet.
+    /// Requests that were granted but not polled yet.
     granted: BTreeMap<u64, usize>,
 }
 
 impl State {
-    /// Grants what can be granted from the head of the line.
+    /// Grants as many requests as possible from the head of the queue.
     fn grant(&mut self) -> Vec<Waker> {
         let mut granted = Vec::new();
         while let Some(first) = self.waiting.first_entry()
@@ -46,18 +46,18 @@ impl State {
     }
 }
 
-/// Says that the semaphore was closed.
+/// The semaphore is closed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("semaphore closed")]
 pub struct SemaphoreClosed;
 
 impl Semaphore {
-    /// Makes a semaphore with a number of permits.
+    /// Creates a semaphore with a number of permits.
     pub fn new(permits: usize) -> Self {
         Semaphore::named(permits, "")
     }
 
-    /// Makes a semaphore with a name for diagnoses.
+    /// Creates a semaphore with a name for deadlock reports.
     pub fn named(permits: usize, name: &'static str) -> Self {
         Semaphore::described(permits, wait::Sync::Permit, name)
     }
@@ -66,23 +66,17 @@ impl Semaphore {
         Semaphore { state: Rc::new(RefCell::new(State { permits, ..State::default() })), what, name }
     }
 
-    /// Waits for one permit, which is given back when it is dropped.
-    ///
-    /// # Errors
-    /// If the semaphore is, or meanwhile gets, closed.
+    /// Waits for one permit, which is released on drop. Fails if the semaphore is closed.
     pub fn acquire(&self) -> Acquire {
         self.acquire_many(1)
     }
 
-    /// Waits for several permits at once.
-    ///
-    /// # Errors
-    /// If the semaphore is, or meanwhile gets, closed.
+    /// Waits for several permits at once. Fails if the semaphore is closed.
     pub fn acquire_many(&self, count: usize) -> Acquire {
         Acquire { semaphore: self.clone(), count, id: None }
     }
 
-    /// Takes permits if they are free and nobody waits for them.
+    /// Takes permits if they are available and no task is waiting.
     pub fn try_acquire(&self, count: usize) -> Option<Permit> {
         let mut state = self.state.borrow_mut();
         if state.closed || !state.waiting.is_empty() || state.permits < count {
@@ -92,7 +86,6 @@ impl Semaphore {
         Some(Permit { semaphore: self.clone(), count })
     }
 
-    /// Adds permits.
     pub fn add_permits(&self, count: usize) {
         let mut state = self.state.borrow_mut();
         state.permits += count;
@@ -101,12 +94,11 @@ impl Semaphore {
         granted.into_iter().for_each(Waker::wake);
     }
 
-    /// Permits nobody has.
     pub fn available(&self) -> usize {
         self.state.borrow().permits
     }
 
-    /// Closes it: whoever waits, or asks from now on, gets an error. Permits handed out stay good.
+    /// Closes the semaphore. Current and future requests fail, and granted permits stay valid.
     pub fn close(&self) {
         let mut state = self.state.borrow_mut();
         state.closed = true;
@@ -117,7 +109,6 @@ impl Semaphore {
         }
     }
 
-    /// Whether it was closed.
     pub fn is_closed(&self) -> bool {
         self.state.borrow().closed
     }
@@ -129,7 +120,7 @@ impl fmt::Debug for Semaphore {
     }
 }
 
-/// Permits held; dropping them gives them back.
+/// Acquired permits, which are released on drop.
 #[derive(Debug)]
 pub struct Permit {
     semaphore: Semaphore,
@@ -137,7 +128,7 @@ pub struct Permit {
 }
 
 impl Permit {
-    /// Keeps the permits from ever being given back.
+    /// Consumes the permits without releasing them.
     pub fn forget(mut self) {
         self.count = 0;
     }

@@ -1,5 +1,5 @@
-//! Whatever faults come in whatever order: what a connection delivers is a prefix of what was sent, the kernel never
-//! loses its way, and when the faults end everybody gets through.
+//! Under any sequence of faults, a connection delivers a prefix of what was sent, the kernel stays
+//! consistent, and all clients succeed once the faults end.
 
 use std::time::Duration;
 
@@ -55,7 +55,7 @@ async fn client(ctx: Ctx) {
     }
 }
 
-/// One fault, drawn.
+/// Injects one random fault.
 fn fault(control: &Control, processes: &[ProcessId]) {
     let draw = |what: &str, n: usize| control.choose("fault", what, n as u64) as usize;
     let one = processes[draw("one", processes.len())];
@@ -79,7 +79,7 @@ fn fault(control: &Control, processes: &[ProcessId]) {
     }
 }
 
-/// Undoes every fault, so that liveness can be asked for.
+/// Undoes every fault, so that liveness can be checked.
 fn calm(control: &Control, processes: &[ProcessId]) {
     for one in processes {
         control.resume(*one);

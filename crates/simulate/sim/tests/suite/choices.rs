@@ -9,7 +9,7 @@ use crate::common;
 
 const ENTITIES: [&str; 4] = ["node-a", "node-b", "node-c", "node-d"];
 
-/// Four entities that draw by turns, as often as told, and what each drew.
+/// Lets four entities take turns drawing the given numbers of values, and returns each entity's values.
 fn drawn(config: Config, counts: [u64; 4]) -> Vec<Vec<u64>> {
     let sim = Sim::new(config);
     let mut values = vec![Vec::new(); 4];

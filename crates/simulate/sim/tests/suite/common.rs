@@ -1,4 +1,4 @@
-//! A world with a log, for tests to look at from outside.
+//! A shared log that tests can inspect.
 
 use std::cell::RefCell;
 use std::rc::Rc;

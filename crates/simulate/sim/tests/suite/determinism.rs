@@ -14,10 +14,9 @@ use sim::{Config, Instant, Strategy, Trace, TraceLevel};
 use crate::common::{log, log_of, secs, sim};
 use crate::voyage::{sailed, seeded};
 
-/// The trace hashes of the voyage under seeds 0 to 3, computed once. They are equal in debug and release builds and on
-/// all platforms; `cargo test` and `cargo test --release` both compare with them. A change of the kernel that changes
-/// what happens in a run changes them, and every stored run with them, so it must be meant: then put in here what the
-/// failing test prints.
+/// The trace hashes of the `voyage` scenario for seeds 0 to 3. They are the same on all platforms, and both
+/// `cargo test` and `cargo test --release` check them. A kernel change that alters them also invalidates
+/// every stored run. If that is intended, copy the new values from the failing test.
 const HASHES: [u64; 4] =
     [0x2c19_0f54_a583_75bd, 0x2d0d_3006_6c56_ebc4, 0xe02c_69f6_4416_89cf, 0x5c8b_c55f_273e_08da];
 
@@ -122,7 +121,7 @@ fn a_divergence_older_than_what_was_kept_is_bracketed() {
     assert!(divergence.left.len() <= 10);
 }
 
-/// Throws dice for 20 s, the second half of it in a branch if there is one.
+/// Draws random numbers for 20 s, optionally branching halfway.
 fn dice(branch: Option<u64>) -> (Vec<String>, u64) {
     let mut sim = sim(Config::with_seed(1));
     sim.spawn_process("dice", |ctx| async move {

@@ -1,4 +1,4 @@
-//! What went wrong is said with task, seed and reason.
+//! Failures are reported with their task, seed and reason.
 
 use std::time::Duration;
 
@@ -112,7 +112,7 @@ fn a_livelock_names_the_hottest_task() {
     assert!(*polls > 900, "{polls}");
 }
 
-/// Runs a process until a limit ends it, and says which.
+/// Runs a process until it reaches a limit, and returns that limit.
 fn limited<F, Fut>(set: impl FnOnce(&mut sim::Limits), process: F) -> Limit
 where
     F: Fn(sim::Ctx) -> Fut + 'static,
@@ -231,7 +231,8 @@ fn time_may_be_moved_by_a_clock_outside() {
     assert_eq!(sim.next_event(), Some(Instant::from_secs(5)));
     sim.run_until(Instant::from_secs(6));
     assert_eq!(sim.next_event(), None);
-    // What is woken between two runs happens at the present instant; many such instants are no livelock.
+    // A task that is woken between two runs executes at the current instant. Many such instants are not a
+    // livelock.
     for second in 7..107 {
         woken.notify_one();
         assert_eq!(sim.next_event(), Some(sim.now()));

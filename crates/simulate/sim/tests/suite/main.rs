@@ -1,4 +1,4 @@
-//! What users of the kernel rely on, seen from outside.
+//! The integration tests of `sim`.
 
 mod chaos;
 mod choices;

@@ -1,4 +1,4 @@
-//! What programs see of the network and of each other's deaths.
+//! How processes observe the network and each other's crashes.
 
 use std::time::Duration;
 

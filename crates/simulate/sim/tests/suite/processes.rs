@@ -1,4 +1,4 @@
-//! Processes crash, pause, restart, exit; their clocks go wrong.
+//! Crashes, pauses, restarts, exits and clock faults.
 
 use std::cell::Cell;
 use std::future::pending;
@@ -9,7 +9,7 @@ use sim::{Aborted, Config, CrashKind, Ctx, Instant, Outcome};
 
 use crate::common::{self, log, log_of, run, secs};
 
-/// Counts how many of it live, so that tests see state dropped.
+/// Counts its live instances, so that tests can see state being dropped.
 struct Witness(Rc<Cell<u32>>);
 
 impl Witness {

@@ -1,4 +1,4 @@
-//! The primitives of one process, in order of arrival and safe against futures dropped half-way.
+//! The synchronization primitives are FIFO and cancel-safe.
 
 use std::cell::Cell;
 use std::rc::Rc;
@@ -9,7 +9,8 @@ use sim::{Config, Ctx, Strategy};
 
 use crate::common::{self, log, log_of, run, secs};
 
-/// Runs one process and gives its log. First come, first served is checked without the strategy's reordering.
+/// Runs one process and returns its log. First come, first served is checked without the strategy's
+/// reordering.
 fn logged<F, Fut>(process: F) -> Vec<String>
 where
     F: Fn(Ctx) -> Fut + 'static,

@@ -1,4 +1,4 @@
-//! A run that touches everything: the subject of the tests of determinism.
+//! A scenario that uses every feature, for the determinism tests.
 
 use std::time::Duration;
 
