@@ -35,19 +35,11 @@ pub(crate) enum Order {
         answer: oneshot::Sender<Answer>,
     },
     /// Grants a watch more events after the client has consumed some.
-    Grant {
-        id: u64,
-        events: u64,
-    },
+    Grant { id: u64, events: u64 },
     /// Cancels a request that the client is no longer waiting for.
-    Cancel {
-        id: u64,
-    },
+    Cancel { id: u64 },
     /// Delivers a program's response to a webhook call.
-    Serve {
-        id: u64,
-        replied: Replied,
-    },
+    Serve { id: u64, replied: Replied },
     /// Adds a note about a program to the run's log.
     Note(String),
 }

@@ -43,23 +43,23 @@
 //!   library functions that `interpose` replaces. Other threads are not affected.
 
 mod ambient;
+mod checker;
 mod connection;
-mod course;
 mod disturb;
+mod driver;
+mod fault_text;
 mod interpose;
-mod judge;
 mod log;
 mod panics;
 mod process;
 mod report;
+mod runner;
 mod runtime;
 mod setup;
 mod sim;
 mod sources;
-mod stage;
 mod sweep;
 mod typed;
-mod words;
 
 pub use crate::log::{Answer, Log, Request};
 pub use crate::sim::Sim;

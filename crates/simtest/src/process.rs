@@ -4,7 +4,7 @@
 //! its connection, and in the task that polls it.
 
 use crate::connection::{Order, Way};
-use crate::stage::Stage;
+use crate::driver::Stage;
 use apiserver::User;
 use controlplane::{Question, Replied};
 use std::fmt;

@@ -1,6 +1,6 @@
 //! The configuration of a test: its seeds, cluster and properties.
 
-use crate::judge::Rule;
+use crate::checker::Rule;
 use crate::report::{Run, Summary};
 use crate::sim::Sim;
 use crate::sweep;

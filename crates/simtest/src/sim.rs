@@ -1,8 +1,8 @@
 //! The handle through which a test inspects the cluster and injects faults.
 
+use crate::driver::Stage;
 use crate::process::{Life, Program};
 use crate::setup::{Ending, ended};
-use crate::stage::Stage;
 use crate::typed::View;
 use apiserver::User;
 use controlplane::{Armed, Fault, FaultId, Hold, Holding, Target, Trigger};

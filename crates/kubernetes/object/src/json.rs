@@ -43,10 +43,7 @@ impl Limits {
 #[derive(Debug, thiserror::Error)]
 pub enum JsonError {
     #[error("text of {bytes} bytes is larger than the limit of {bytes_max}")]
-    TooLarge {
-        bytes: usize,
-        bytes_max: usize,
-    },
+    TooLarge { bytes: usize, bytes_max: usize },
     /// The input is malformed or nested too deeply. The message ends with the line and column.
     #[error("{0}")]
     Syntax(#[from] serde_json::Error),

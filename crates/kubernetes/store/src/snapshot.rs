@@ -27,10 +27,7 @@ pub enum Unplaceable {
     NotAnObject,
     /// The name is missing, or the name or namespace contains a slash.
     #[error("name {name:?} in namespace {namespace:?} cannot form a key")]
-    Key {
-        namespace: String,
-        name: String,
-    },
+    Key { namespace: String, name: String },
 }
 
 impl Snapshot {

@@ -178,14 +178,8 @@ pub enum CommitError {
     },
     /// The name is empty, or the name or namespace contains a slash.
     #[error("name {name:?} in namespace {namespace:?} cannot form a key")]
-    BadKey {
-        namespace: Text,
-        name: Text,
-    },
+    BadKey { namespace: Text, name: Text },
     /// Two operations of one transaction write the same object, which etcd also rejects.
     #[error("{resource} {key} is written twice in one transaction")]
-    DuplicateKey {
-        resource: GroupResource,
-        key: crate::ObjectKey,
-    },
+    DuplicateKey { resource: GroupResource, key: crate::ObjectKey },
 }

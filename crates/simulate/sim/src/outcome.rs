@@ -16,10 +16,7 @@ pub enum Outcome {
     /// [`crate::Control::stop`] was called.
     Stopped,
     /// One of the [`crate::Limits`] was reached. The run cannot continue.
-    LimitReached {
-        which: Limit,
-        at: Instant,
-    },
+    LimitReached { which: Limit, at: Instant },
     /// Model code panicked. The run cannot continue.
     Panicked {
         /// The stable path of the task, or `scenario` outside of all tasks.

@@ -208,7 +208,7 @@ fn order_is_that_of_discovery() {
 fn a_real_server_describes_its_resources_so() {
     let schema = Schema::for_version(KubernetesVersion::V1_36);
     let mut compared = 0;
-    for row in include_str!("fixtures/discovery-1.36.3.jsonl").lines() {
+    for row in include_str!("../fixtures/discovery-1.36.3.jsonl").lines() {
         let row: Value = serde_json::from_str(row).expect("a recorded row");
         let body = &row["body"];
         if let Some(first) = body.get("/resources/0") {

@@ -3,11 +3,11 @@
 //! Whenever the runtime is idle, it jumps to its next timer, and one of its timers is always the simulation's
 //! next event. The operator and the cluster therefore share one clock, and neither waits in real time.
 
+use crate::checker::Judge;
 use crate::connection::{Answer, Content, Order, Way, lost};
-use crate::judge::Judge;
 use crate::log::{Log, Request};
 use crate::process::Life;
-use crate::{panics, words};
+use crate::{fault_text, panics};
 use apiserver::User;
 use controlplane::{
     Cluster, Fault, FaultId, Gateway, Heard, Hold, Holding, Question, Replied, Target, World,
@@ -247,7 +247,7 @@ impl Stage {
 
     /// Activates a fault.
     pub(crate) fn fault(&self, fault: Fault) -> FaultId {
-        let told = words::of(&fault);
+        let told = fault_text::of(&fault);
         let id = self.world.faults.borrow_mut().add(fault, self.world.snapshot());
         if self.is_faultless {
             self.world.faults.borrow_mut().remove(id);

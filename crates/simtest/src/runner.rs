@@ -1,10 +1,10 @@
 //! Executes one run on its own thread, from a seed to a result.
 
-use crate::judge::{Judge, describe};
+use crate::checker::{Judge, describe};
+use crate::driver::Stage;
 use crate::report::Run;
 use crate::setup::{Scenario, Setup};
 use crate::sim::Sim;
-use crate::stage::Stage;
 use crate::sweep::on_thread;
 use crate::{ambient, panics, runtime};
 use controlplane::Cluster;

@@ -7,7 +7,7 @@
 use object::{Value, value};
 use schema::{KubernetesVersion, Schema};
 
-const CASES: &str = include_str!("fixtures/strategic-1.36.3.jsonl");
+const CASES: &str = include_str!("../fixtures/strategic-1.36.3.jsonl");
 
 fn apply(case: &Value) -> (Value, String) {
     let kind = case["kind"].str();

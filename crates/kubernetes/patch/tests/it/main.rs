@@ -1,0 +1,4 @@
+//! The integration tests of `patch`.
+
+mod apply;
+mod strategic;

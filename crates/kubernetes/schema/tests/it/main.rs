@@ -1,0 +1,4 @@
+//! The integration tests of `schema`.
+
+mod resources;
+mod types;

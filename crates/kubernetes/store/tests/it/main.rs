@@ -1,0 +1,4 @@
+//! The integration tests of `store`.
+
+mod model;
+mod store;
