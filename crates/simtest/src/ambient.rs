@@ -84,9 +84,9 @@ pub(crate) fn follow_tokio() {
 }
 
 /// The source of `ahash` keys: the seed on a run's thread, and the operating system elsewhere.
-pub(crate) struct Hashers;
+pub(crate) struct AhashSeedSource;
 
-impl ahash::random_state::RandomSource for Hashers {
+impl ahash::random_state::RandomSource for AhashSeedSource {
     fn gen_hasher_seed(&self) -> usize {
         if is_inside() {
             return draw(&HASHERS) as usize;

@@ -15,7 +15,7 @@ use view::View;
 pub(crate) type Rule = Arc<dyn Fn(&typed::View) -> Result<(), String> + Send + Sync>;
 
 /// A user-defined rule, which is evaluated again whenever a resource that it read changes.
-pub(crate) struct Always {
+pub(crate) struct CustomRule {
     name: Arc<str>,
     rule: Rule,
     /// The resources that it read last time. `None` means all of them, as before the first evaluation.
@@ -23,18 +23,18 @@ pub(crate) struct Always {
 }
 
 /// Evaluates properties and rules after every commit.
-pub(crate) struct Judge {
+pub(crate) struct Checker {
     monitor: Monitor,
-    always: Vec<Always>,
+    always: Vec<CustomRule>,
     hot_loops: HotLoops,
     /// The test's own clients, which are exempt from hot loop detection.
     testers: BTreeSet<Box<str>>,
     violation: Option<String>,
 }
 
-impl Judge {
+impl Checker {
     pub(crate) fn new(properties: Vec<Property>, always: impl IntoIterator<Item = (Arc<str>, Rule)>) -> Self {
-        let always = always.into_iter().map(|(name, rule)| Always { name, rule, read: None }).collect();
+        let always = always.into_iter().map(|(name, rule)| CustomRule { name, rule, read: None }).collect();
         let (hot_loops, testers) = (HotLoops::default(), BTreeSet::new());
         Self { monitor: Monitor::new(properties), always, hot_loops, testers, violation: None }
     }
@@ -45,11 +45,11 @@ impl Judge {
     }
 
     /// Subscribes the checker to every commit of a cluster.
-    pub(crate) fn follow(judge: &Rc<RefCell<Self>>, world: &World) {
-        let judging = judge.clone();
+    pub(crate) fn follow(checker: &Rc<RefCell<Self>>, world: &World) {
+        let observer = checker.clone();
         world.observe(Box::new(move |commit| {
-            let mut judge = judging.borrow_mut();
-            judge.monitor.commit(&Commit {
+            let mut checker = observer.borrow_mut();
+            checker.monitor.commit(&Commit {
                 at: commit.at.elapsed(),
                 now: commit.wall,
                 writer: &commit.user_agent,
@@ -57,17 +57,17 @@ impl Judge {
                 after: &commit.after,
             });
             let touched = commit.events.iter().map(|event| &event.resource);
-            judge.judge_always(&View::new(commit.after.clone(), commit.wall), touched);
-            let hot_loop = judge.hot_loops.observe(commit);
-            if let Some(found) = hot_loop.filter(|found| !judge.testers.contains(&*found.component)) {
-                judge.violation.get_or_insert(found.to_string());
+            checker.check_rules(&View::new(commit.after.clone(), commit.wall), touched);
+            let hot_loop = checker.hot_loops.observe(commit);
+            if let Some(found) = hot_loop.filter(|found| !checker.testers.contains(&*found.component)) {
+                checker.violation.get_or_insert(found.to_string());
             }
         }));
-        let judging = judge.clone();
+        let observer = checker.clone();
         world.observe_unknown_creates(Box::new(move |at, resource, object| {
             let resource = resource.group_resource();
             let fact = Fact::CreateOutcomeUnknown { resource: &resource, object };
-            judging.borrow_mut().monitor.learn(at.elapsed(), &fact);
+            observer.borrow_mut().monitor.learn(at.elapsed(), &fact);
         }));
     }
 
@@ -76,7 +76,7 @@ impl Judge {
         self.monitor.begin(view);
     }
 
-    fn judge_always<'a>(&mut self, view: &View, touched: impl Iterator<Item = &'a GroupResource> + Clone) {
+    fn check_rules<'a>(&mut self, view: &View, touched: impl Iterator<Item = &'a GroupResource> + Clone) {
         for always in &mut self.always {
             let is_touched =
                 |read: &BTreeSet<GroupResource>| touched.clone().any(|resource| read.contains(resource));

@@ -3,11 +3,11 @@
 //!
 //! This module does not interpret requests.
 
-use crate::process::Life;
+use crate::process::Incarnation;
 use apiserver::{HttpRequest, User};
 use bytes::Bytes;
 use controlplane::EVENTS_UNREAD_MAX;
-use controlplane::Replied;
+use controlplane::WebhookResponse;
 use http::{Request, Response, StatusCode};
 use http_body::{Body as _, Frame, SizeHint};
 use kube::client::Body;
@@ -24,28 +24,28 @@ use tokio::sync::oneshot;
 use tower::{BoxError, Service, retry::Retry};
 
 /// A command from a program to the driver.
-pub(crate) enum Order {
+pub(crate) enum Command {
     /// Sends an API request.
-    Ask {
+    Request {
         /// Identifies the request.
         id: u64,
         program: Arc<str>,
         request: Box<HttpRequest>,
         /// Receives the response. Dropped if the connection is lost.
-        answer: oneshot::Sender<Answer>,
+        answer: oneshot::Sender<ApiResponse>,
     },
     /// Grants a watch more events after the client has consumed some.
     Grant { id: u64, events: u64 },
     /// Cancels a request that the client is no longer waiting for.
     Cancel { id: u64 },
     /// Delivers a program's response to a webhook call.
-    Serve { id: u64, replied: Replied },
+    WebhookResponse { id: u64, replied: WebhookResponse },
     /// Adds a note about a program to the run's log.
     Note(String),
 }
 
 /// An API server's response.
-pub(crate) struct Answer {
+pub(crate) struct ApiResponse {
     pub(crate) code: u16,
     pub(crate) headers: Vec<(&'static str, String)>,
     pub(crate) content: Content,
@@ -66,40 +66,40 @@ pub(crate) fn lost() -> io::Error {
 
 /// The channel to the driver. Every program has a clone.
 #[derive(Clone)]
-pub(crate) struct Way {
-    orders: UnboundedSender<Order>,
+pub(crate) struct CommandSender {
+    sender: UnboundedSender<Command>,
     next: Arc<AtomicU64>,
 }
 
-impl Way {
-    pub(crate) fn new(orders: UnboundedSender<Order>) -> Self {
-        Self { orders, next: Arc::default() }
+impl CommandSender {
+    pub(crate) fn new(sender: UnboundedSender<Command>) -> Self {
+        Self { sender, next: Arc::default() }
     }
 
     /// Creates a client with the retry policy of [`kube::Client::try_from`], which retries temporary
     /// rejections.
-    pub(crate) fn client(&self, program: &str, user: User, life: Arc<Life>) -> kube::Client {
-        let connector = Connector { way: self.clone(), program: program.into(), user, life };
+    pub(crate) fn client(&self, program: &str, user: User, incarnation: Arc<Incarnation>) -> kube::Client {
+        let connector = Connector { commands: self.clone(), program: program.into(), user, incarnation };
         kube::Client::new(Retry::new(RetryPolicy::server_retry(), connector), "default")
     }
 
-    pub(crate) fn order(&self, order: Order) {
+    pub(crate) fn send(&self, command: Command) {
         // After the run has ended, the receiver is gone and the command is irrelevant.
-        let _ = self.orders.send(order);
+        let _ = self.sender.send(command);
     }
 }
 
 /// Sends the requests of one program.
 #[derive(Clone)]
 struct Connector {
-    way: Way,
+    commands: CommandSender,
     program: Arc<str>,
     user: User,
-    life: Arc<Life>,
+    incarnation: Arc<Incarnation>,
 }
 
 impl Service<Request<Body>> for Connector {
-    type Response = Response<Answered>;
+    type Response = Response<ResponseBody>;
     type Error = BoxError;
     type Future = Pin<Box<dyn Future<Output = Result<Self::Response, BoxError>> + Send>>;
 
@@ -114,10 +114,10 @@ impl Service<Request<Body>> for Connector {
 }
 
 impl Connector {
-    async fn ask(self, request: Request<Body>) -> Result<Response<Answered>, BoxError> {
+    async fn ask(self, request: Request<Body>) -> Result<Response<ResponseBody>, BoxError> {
         let (head, body) = request.into_parts();
         let body = read(body).await?;
-        self.life.goes_on().await;
+        self.incarnation.wait_until_running().await;
         let text = |value: &http::HeaderValue| Text::from(String::from_utf8_lossy(value.as_bytes()).as_ref());
         let request = HttpRequest {
             method: head.method.as_str().into(),
@@ -127,19 +127,24 @@ impl Connector {
             certificate_user: Some(self.user),
         };
         let (answer, answered) = oneshot::channel();
-        let id = self.way.next.fetch_add(1, Ordering::Relaxed);
-        self.way.order(Order::Ask { id, program: self.program, request: Box::new(request), answer });
+        let id = self.commands.next.fetch_add(1, Ordering::Relaxed);
+        self.commands.send(Command::Request {
+            id,
+            program: self.program,
+            request: Box::new(request),
+            answer,
+        });
         // If the caller stops waiting, it drops this future and with it the guard.
-        let mut interest = Interest { way: Some(self.way), id };
+        let mut guard = CancelGuard { commands: Some(self.commands), id };
         let answer = answered.await;
-        self.life.goes_on().await;
+        self.incarnation.wait_until_running().await;
         let answer = answer.map_err(|_| lost())?;
         let body = match answer.content {
             Content::Whole(bytes) => {
-                interest.way = None;
-                Answered::Whole(Some(bytes))
+                guard.commands = None;
+                ResponseBody::Whole(Some(bytes))
             }
-            Content::Events(events) => Answered::Watch { events, interest, taken: 0 },
+            Content::Events(events) => ResponseBody::Watch { events, guard, taken: 0 },
         };
         let mut response = Response::new(body);
         *response.status_mut() = StatusCode::from_u16(answer.code)?;
@@ -162,47 +167,47 @@ async fn read(body: Body) -> Result<Vec<u8>, BoxError> {
 }
 
 /// Cancels a request when dropped.
-pub(crate) struct Interest {
-    way: Option<Way>,
+pub(crate) struct CancelGuard {
+    commands: Option<CommandSender>,
     id: u64,
 }
 
-impl Drop for Interest {
+impl Drop for CancelGuard {
     fn drop(&mut self) {
-        if let Some(way) = self.way.take() {
-            way.order(Order::Cancel { id: self.id });
+        if let Some(commands) = self.commands.take() {
+            commands.send(Command::Cancel { id: self.id });
         }
     }
 }
 
 /// A response body in the form that `kube` reads.
-pub(crate) enum Answered {
+pub(crate) enum ResponseBody {
     /// A complete body, until it is taken.
     Whole(Option<Bytes>),
     /// A watch.
     Watch {
         events: UnboundedReceiver<io::Result<Bytes>>,
         /// Ends the watch when this is dropped.
-        interest: Interest,
+        guard: CancelGuard,
         /// The number of events consumed since the last grant.
         taken: u64,
     },
 }
 
-impl http_body::Body for Answered {
+impl http_body::Body for ResponseBody {
     type Data = Bytes;
     type Error = io::Error;
 
     fn poll_frame(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<io::Result<Frame<Bytes>>>> {
         match &mut *self {
             Self::Whole(bytes) => Poll::Ready(bytes.take().map(|bytes| Ok(Frame::data(bytes)))),
-            Self::Watch { events, interest, taken } => {
+            Self::Watch { events, guard, taken } => {
                 let Poll::Ready(event) = events.poll_recv(cx) else { return Poll::Pending };
                 *taken += 1;
                 if *taken >= EVENTS_UNREAD_MAX / 2
-                    && let Some(way) = &interest.way
+                    && let Some(commands) = &guard.commands
                 {
-                    way.order(Order::Grant { id: interest.id, events: std::mem::take(taken) });
+                    commands.send(Command::Grant { id: guard.id, events: std::mem::take(taken) });
                 }
                 Poll::Ready(event.map(|event| event.map(Frame::data)))
             }

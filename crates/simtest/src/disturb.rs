@@ -15,7 +15,7 @@ const REQUESTS_HIT_PPM: u64 = 300_000;
 const REFUSALS: [u16; 4] = [429, 500, 503, 504];
 
 /// A temporary fault.
-enum Trouble {
+enum Disturbance {
     Api(Fault),
     Crash,
     Pause,
@@ -24,7 +24,7 @@ enum Trouble {
 
 /// A scheduled start or end of a fault.
 enum Step {
-    Begin(Trouble, Duration),
+    Begin(Disturbance, Duration),
     End(FaultId),
     Resume,
     Rejoin,
@@ -53,8 +53,8 @@ impl Sim {
         while let Some((at, step)) = next(&mut steps) {
             tokio::time::sleep(at.saturating_sub(self.now())).await;
             match step {
-                Step::Begin(trouble, lasts) => {
-                    if let Some(after) = self.begin(program, trouble, lasts) {
+                Step::Begin(disturbance, lasts) => {
+                    if let Some(after) = self.begin(program, disturbance, lasts) {
                         steps.push((at + lasts, after));
                     }
                 }
@@ -67,18 +67,18 @@ impl Sim {
     }
 
     /// Starts a fault, and returns the step that ends it, unless it ends by itself.
-    fn begin(&self, program: &Program, trouble: Trouble, lasts: Duration) -> Option<Step> {
-        match trouble {
-            Trouble::Api(fault) => Some(Step::End(self.fault(fault))),
-            Trouble::Crash => {
+    fn begin(&self, program: &Program, disturbance: Disturbance, lasts: Duration) -> Option<Step> {
+        match disturbance {
+            Disturbance::Api(fault) => Some(Step::End(self.fault(fault))),
+            Disturbance::Crash => {
                 program.crash(lasts);
                 None
             }
-            Trouble::Pause => {
+            Disturbance::Pause => {
                 program.pause();
                 Some(Step::Resume)
             }
-            Trouble::Isolate => {
+            Disturbance::Isolate => {
                 program.isolate();
                 Some(Step::Rejoin)
             }
@@ -90,7 +90,7 @@ impl Sim {
         Duration::from_millis(self.choose(what, millis.max(1)))
     }
 
-    fn draw(&self, program: &Program, lasts: Duration) -> Trouble {
+    fn draw(&self, program: &Program, lasts: Duration) -> Disturbance {
         let watched = self.watched_by(program.name());
         // Usually one resource lags behind the others. Sometimes all of them lag together.
         let picked = self.choose("which resource", watched.len() as u64 + 1) as usize;
@@ -98,26 +98,27 @@ impl Sim {
         let every = Target::new(program.name(), "*");
         let (verb, ppm) = ("*".into(), REQUESTS_HIT_PPM);
         match self.choose("which fault", 11) {
-            0 | 1 => {
-                Trouble::Api(Fault::DelayWatch { target, delay: self.part_of(lasts, "how late events are") })
-            }
-            2 | 3 => Trouble::Api(Fault::PauseWatch { target, relist: Relist::Fresh }),
-            4 => Trouble::Api(Fault::CloseWatch { target }),
-            5 => Trouble::Api(Fault::ExpireWatch { target }),
-            6 => Trouble::Api(Fault::LoseResponse { target: every, ppm }),
+            0 | 1 => Disturbance::Api(Fault::DelayWatch {
+                target,
+                delay: self.part_of(lasts, "how late events are"),
+            }),
+            2 | 3 => Disturbance::Api(Fault::PauseWatch { target, relist: Relist::Fresh }),
+            4 => Disturbance::Api(Fault::CloseWatch { target }),
+            5 => Disturbance::Api(Fault::ExpireWatch { target }),
+            6 => Disturbance::Api(Fault::LoseResponse { target: every, ppm }),
             7 => {
                 let code = REFUSALS[self.choose("which refusal", REFUSALS.len() as u64) as usize];
-                Trouble::Api(Fault::Refuse { target: every, verb, code, ppm })
+                Disturbance::Api(Fault::Refuse { target: every, verb, code, ppm })
             }
-            8 => Trouble::Crash,
-            9 => Trouble::Pause,
-            _ => Trouble::Isolate,
+            8 => Disturbance::Crash,
+            9 => Disturbance::Pause,
+            _ => Disturbance::Isolate,
         }
     }
 
     /// Returns the resources that a program has watched lately, such as `jobs.batch`.
     fn watched_by(&self, program: &str) -> Vec<String> {
-        let log = self.stage.log();
+        let log = self.driver.log();
         let own = log.recent().filter(|request| request.program == program);
         let watched: BTreeSet<String> = own.filter_map(|request| watched_resource(&request.target)).collect();
         watched.into_iter().collect()

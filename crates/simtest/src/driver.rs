@@ -3,14 +3,16 @@
 //! Whenever the runtime is idle, it jumps to its next timer, and one of its timers is always the simulation's
 //! next event. The operator and the cluster therefore share one clock, and neither waits in real time.
 
-use crate::checker::Judge;
-use crate::connection::{Answer, Content, Order, Way, lost};
+use crate::checker::Checker;
+use crate::connection::{ApiResponse, Command, CommandSender, Content, lost};
+use crate::error::RunError;
 use crate::log::{Log, Request};
-use crate::process::Life;
+use crate::process::Incarnation;
 use crate::{fault_text, panics};
 use apiserver::User;
 use controlplane::{
-    Cluster, Fault, FaultId, Gateway, Heard, Hold, Holding, Question, Replied, Target, World,
+    Cluster, Fault, FaultId, Gateway, Hold, Holding, HttpEvent, Target, WebhookRequest, WebhookResponse,
+    World,
 };
 use object::Time;
 use sim::{Control, ProcessId};
@@ -32,90 +34,91 @@ const IDLE: Duration = Duration::from_hours(1);
 const READY_POLL: Duration = Duration::from_millis(100);
 
 /// Receives the response to a webhook call.
-type Replying = sim::sync::oneshot::Sender<Replied>;
+type WebhookReplySender = sim::sync::oneshot::Sender<WebhookResponse>;
 
 /// Handles webhook calls.
-pub(crate) type Webhooks = Box<dyn Fn(Question) -> Pin<Box<dyn Future<Output = Replied> + Send>>>;
+pub(crate) type AsyncWebhookHandler =
+    Box<dyn Fn(WebhookRequest) -> Pin<Box<dyn Future<Output = WebhookResponse> + Send>>>;
 
 /// A run's cluster, with its log, faults and property checker.
-pub(crate) struct Stage {
+pub(crate) struct Driver {
     cluster: RefCell<Cluster>,
     control: Control,
     world: Rc<World>,
     gateway: Gateway,
-    way: Way,
+    commands: CommandSender,
     log: Rc<RefCell<Log>>,
-    judge: Rc<RefCell<Judge>>,
+    checker: Rc<RefCell<Checker>>,
     /// Descriptions of the active faults.
     faults: RefCell<BTreeMap<FaultId, String>>,
     /// The webhook calls that are waiting for a program's response.
-    asked: Rc<RefCell<BTreeMap<u64, Replying>>>,
+    asked: Rc<RefCell<BTreeMap<u64, WebhookReplySender>>>,
     /// The wall-clock time at the start of the run.
     epoch: Time,
     start: Instant,
     /// Wakes the driver when an external action may have changed the next event.
-    nudged: Arc<Notify>,
+    wake_driver: Arc<Notify>,
     /// Wakes the tasks that are waiting for the cluster's state to change.
     committed: Rc<Notify>,
     /// Whether faults are disabled.
     pub(crate) is_faultless: bool,
     /// Whether a fault that has ended had an effect, or a fault hit a program.
-    struck: Cell<bool>,
+    fault_fired: Cell<bool>,
     holds: RefCell<Vec<Rc<Holding>>>,
 }
 
-impl Stage {
+impl Driver {
     /// Takes ownership of a cluster that has not run yet.
     pub(crate) fn new(
         cluster: Cluster,
         epoch: Time,
-        judge: Judge,
+        checker: Checker,
         is_faultless: bool,
-    ) -> (Rc<Self>, UnboundedReceiver<Order>) {
-        let (sender, orders) = unbounded_channel();
-        let (judge, committed) = (Rc::new(RefCell::new(judge)), Rc::<Notify>::default());
-        Judge::follow(&judge, &cluster.world);
+    ) -> (Rc<Self>, UnboundedReceiver<Command>) {
+        let (sender, receiver) = unbounded_channel();
+        let (checker, committed) = (Rc::new(RefCell::new(checker)), Rc::<Notify>::default());
+        Checker::follow(&checker, &cluster.world);
         let waiting = committed.clone();
         cluster.world.observe(Box::new(move |_| waiting.notify_waiters()));
-        let nudged = Arc::<Notify>::default();
-        panics::watch(nudged.clone());
-        let stage = Self {
+        let wake_driver = Arc::<Notify>::default();
+        panics::watch(wake_driver.clone());
+        let driver = Self {
             control: cluster.sim.control().clone(),
             world: cluster.world.clone(),
             gateway: cluster.gateway(),
             cluster: RefCell::new(cluster),
-            way: Way::new(sender),
+            commands: CommandSender::new(sender),
             log: Rc::default(),
-            judge,
+            checker,
             faults: RefCell::default(),
             asked: Rc::default(),
             epoch,
             start: Instant::now(),
-            nudged,
+            wake_driver,
             committed,
             is_faultless,
-            struck: Cell::new(false),
+            fault_fired: Cell::new(false),
             holds: RefCell::default(),
         };
-        (Rc::new(stage), orders)
+        (Rc::new(driver), receiver)
     }
 
     /// Advances the cluster with tokio's clock until the run fails, and returns the failure.
-    pub(crate) async fn drive(&self, mut orders: UnboundedReceiver<Order>) -> String {
-        let mut order = None;
+    pub(crate) async fn drive(&self, mut receiver: UnboundedReceiver<Command>) -> RunError {
+        let mut command = None;
         loop {
             // The cluster's events up to this instant come before the commands of this instant.
-            if let Some(wrong) = self.advance() {
-                return wrong;
+            if let Some(error) = self.advance() {
+                return error;
             }
-            while let Some(next) = order.take().or_else(|| orders.try_recv().ok()) {
-                self.carry_out(next);
+            while let Some(next) = command.take().or_else(|| receiver.try_recv().ok()) {
+                self.execute(next);
             }
             let next = self.next_event();
             tokio::select! {
                 biased;
-                received = orders.recv() => order = received,
-                () = self.nudged.notified() => {}
+                received = receiver.recv() => command = received,
+                () = self.wake_driver.notified() => {}
                 () = tokio::time::sleep_until(next) => {}
             }
         }
@@ -127,19 +130,19 @@ impl Stage {
     }
 
     /// Runs the simulation up to tokio's current time, and returns the failure, if any.
-    fn advance(&self) -> Option<String> {
+    fn advance(&self) -> Option<RunError> {
         let until = sim::Instant::START + self.now();
         let outcome = self.cluster.borrow_mut().sim.run_until(until);
-        let panicked = panics::first().map(|said| format!("a task panicked: {said}"));
-        let violated = || self.judge.borrow().violation();
+        let panicked = panics::first().map(RunError::TaskPanicked);
+        let violated = || self.checker.borrow().violation().map(RunError::Violation);
         panicked
             .or_else(violated)
-            .or_else(|| outcome.is_final().then(|| format!("the simulation broke off: {outcome}")))
+            .or_else(|| outcome.is_final().then_some(RunError::SimulationAborted(outcome)))
     }
 
-    fn carry_out(&self, order: Order) {
-        match order {
-            Order::Ask { id, program, request, answer } => {
+    fn execute(&self, command: Command) {
+        match command {
+            Command::Request { id, program, request, answer } => {
                 let entry = Request {
                     at: self.now(),
                     program: program.to_string(),
@@ -148,19 +151,20 @@ impl Stage {
                     answer: crate::log::Answer::Awaited,
                 };
                 let number = self.log.borrow_mut().request(entry, &request.body);
-                let mut caller = Caller { number, answer: Some(answer), events: None };
+                let mut pending = PendingRequest { number, answer: Some(answer), events: None };
                 let (log, control, epoch) = (self.log.clone(), self.control.clone(), self.epoch);
-                let listener =
-                    move |heard| caller.hear(heard, &mut log.borrow_mut(), control.now().elapsed(), epoch);
+                let listener = move |http_event| {
+                    pending.handle(http_event, &mut log.borrow_mut(), control.now().elapsed(), epoch)
+                };
                 self.gateway.send_request(id, &program, *request, Box::new(listener));
             }
-            Order::Grant { id, events } => self.gateway.grant(id, events),
-            Order::Cancel { id } => self.gateway.cancel(id),
-            Order::Serve { id, replied } => {
+            Command::Grant { id, events } => self.gateway.grant(id, events),
+            Command::Cancel { id } => self.gateway.cancel(id),
+            Command::WebhookResponse { id, replied } => {
                 let asked = self.asked.borrow_mut().remove(&id);
                 let _ = asked.map(|asked| asked.send(replied));
             }
-            Order::Note(note) => self.note(note),
+            Command::Note(note) => self.note(note),
         }
     }
 
@@ -180,8 +184,9 @@ impl Stage {
     }
 
     /// Waits until the API server responds.
-    pub(crate) async fn ready(&self, within: Duration) -> Result<(), String> {
-        let client = self.way.client("simtest", User::new("admin", &["system:masters"]), Life::begin());
+    pub(crate) async fn ready(&self, within: Duration) -> Result<(), RunError> {
+        let client =
+            self.commands.client("simtest", User::new("admin", &["system:masters"]), Incarnation::begin());
         let asks = async {
             loop {
                 tokio::time::sleep(READY_POLL).await;
@@ -191,7 +196,7 @@ impl Stage {
             }
         };
         let asked = tokio::time::timeout(within, asks).await;
-        asked.map_err(|_| format!("the API does not answer within {within:?}"))
+        asked.map_err(|_| RunError::ApiNotReady(within))
     }
 
     /// Waits for the next commit.
@@ -199,8 +204,8 @@ impl Stage {
         self.committed.notified().await;
     }
 
-    pub(crate) fn judge(&self) -> &RefCell<Judge> {
-        &self.judge
+    pub(crate) fn checker(&self) -> &RefCell<Checker> {
+        &self.checker
     }
 
     pub(crate) fn control(&self) -> &Control {
@@ -211,8 +216,8 @@ impl Stage {
         &self.world
     }
 
-    pub(crate) fn way(&self) -> Way {
-        self.way.clone()
+    pub(crate) fn commands(&self) -> CommandSender {
+        self.commands.clone()
     }
 
     pub(crate) fn log(&self) -> Log {
@@ -220,41 +225,43 @@ impl Stage {
     }
 
     /// Returns the simulated process that represents a program.
-    pub(crate) fn door(&self, program: &str) -> ProcessId {
+    pub(crate) fn process_id(&self, program: &str) -> ProcessId {
         self.gateway.process(program)
     }
 
     /// Routes a Service's webhook calls to a program.
-    pub(crate) fn serve(&self, program: &str, service: (&str, &str), answer: Webhooks) {
-        let (asked, way) = (self.asked.clone(), self.way.clone());
-        let answerer = move |question: Question, sender: Replying| {
+    pub(crate) fn serve(&self, program: &str, service: (&str, &str), answer: AsyncWebhookHandler) {
+        let (asked, commands) = (self.asked.clone(), self.commands.clone());
+        let answerer = move |request: WebhookRequest, sender: WebhookReplySender| {
             // All programs share one ID space.
             let id = asked.borrow().last_key_value().map_or(0, |(id, _)| id + 1);
             asked.borrow_mut().insert(id, sender);
-            let (replied, way) = (answer(question), way.clone());
-            tokio::spawn(async move { way.order(Order::Serve { id, replied: replied.await }) });
+            let (replied, commands) = (answer(request), commands.clone());
+            tokio::spawn(
+                async move { commands.send(Command::WebhookResponse { id, replied: replied.await }) },
+            );
         };
         self.gateway.serve(&self.world, program, service, Rc::new(answerer));
-        self.nudged.notify_one();
+        self.wake_driver.notify_one();
     }
 
     /// Performs an action on the simulation, and logs it.
     pub(crate) fn act(&self, note: &str, action: impl FnOnce(&Control)) {
         self.note(note.to_owned());
         action(&self.control);
-        self.nudged.notify_one();
+        self.wake_driver.notify_one();
     }
 
     /// Activates a fault.
     pub(crate) fn fault(&self, fault: Fault) -> FaultId {
-        let told = fault_text::of(&fault);
+        let description = fault_text::describe(&fault);
         let id = self.world.faults.borrow_mut().add(fault, self.world.snapshot());
         if self.is_faultless {
             self.world.faults.borrow_mut().remove(id);
             return id;
         }
-        self.act(&format!("from now on {told}"), |_| {});
-        self.faults.borrow_mut().insert(id, told);
+        self.act(&format!("from now on {description}"), |_| {});
+        self.faults.borrow_mut().insert(id, description);
         id
     }
 
@@ -263,10 +270,10 @@ impl Stage {
         self.world.faults.borrow_mut().remove(id);
         let fired = self.world.faults.borrow().fired(id);
         // A fault that is ended twice is logged once.
-        if let Some(told) = self.faults.borrow_mut().remove(&id) {
-            self.act(&format!("no longer, after {fired} times: {told}"), |_| {});
+        if let Some(description) = self.faults.borrow_mut().remove(&id) {
+            self.act(&format!("no longer, after {fired} times: {description}"), |_| {});
         }
-        self.struck.set(self.struck.get() || fired > 0);
+        self.fault_fired.set(self.fault_fired.get() || fired > 0);
         fired
     }
 
@@ -283,13 +290,13 @@ impl Stage {
     }
 
     /// Returns whether faults are enabled, and if so records that one hit a program.
-    pub(crate) fn strikes(&self) -> bool {
-        self.struck.set(!self.is_faultless);
+    pub(crate) fn admit_program_fault(&self) -> bool {
+        self.fault_fired.set(!self.is_faultless);
         !self.is_faultless
     }
 
-    pub(crate) fn has_struck(&self) -> bool {
-        self.struck.get()
+    pub(crate) fn has_fault_fired(&self) -> bool {
+        self.fault_fired.get()
             || self.faults.borrow().keys().any(|id| self.world.faults.borrow().fired(*id) > 0)
             || self.holds.borrow().iter().any(|holding| holding.fired() > 0)
     }
@@ -300,16 +307,16 @@ impl Stage {
 }
 
 /// The client side of one pending request.
-struct Caller {
+struct PendingRequest {
     number: u64,
-    answer: Option<oneshot::Sender<Answer>>,
+    answer: Option<oneshot::Sender<ApiResponse>>,
     events: Option<(UnboundedSender<std::io::Result<bytes::Bytes>>, apiserver::EventForm)>,
 }
 
-impl Caller {
-    fn hear(&mut self, heard: Heard, log: &mut Log, at: Duration, epoch: Time) {
-        match heard {
-            Heard::Response(response) => {
+impl PendingRequest {
+    fn handle(&mut self, http_event: HttpEvent, log: &mut Log, at: Duration, epoch: Time) {
+        match http_event {
+            HttpEvent::Response(response) => {
                 let (code, headers) = (response.code, response.headers);
                 let content = if let Some(form) = response.body.events() {
                     let (sender, events) = unbounded_channel();
@@ -322,20 +329,20 @@ impl Caller {
                     Content::Whole(body)
                 };
                 // The client may have given up, in which case its cancellation is already queued.
-                let _ = self.answer.take().map(|answer| answer.send(Answer { code, headers, content }));
+                let _ = self.answer.take().map(|answer| answer.send(ApiResponse { code, headers, content }));
             }
-            Heard::Event(event) => {
+            HttpEvent::Event(event) => {
                 if let Some((events, form)) = &mut self.events {
                     let written = form.write(&event, epoch + at);
                     log.event(self.number, at, &written);
                     let _ = events.send(Ok(written.into()));
                 }
             }
-            Heard::End => {
+            HttpEvent::End => {
                 log.end(self.number, at, false);
                 self.events = None;
             }
-            Heard::Lost => {
+            HttpEvent::Lost => {
                 log.end(self.number, at, true);
                 self.answer = None;
                 let _ = self.events.take().map(|(events, _)| events.send(Err(lost())));

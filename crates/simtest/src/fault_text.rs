@@ -4,7 +4,7 @@ use controlplane::{Fault, Relist, Target};
 use std::time::Duration;
 
 /// Describes a fault's effect and target.
-pub(crate) fn of(fault: &Fault) -> String {
+pub(crate) fn describe(fault: &Fault) -> String {
     let Target { client, resource } = fault.target();
     let of = |what: &str| match &**resource {
         "*" => format!("all {what} of {client}"),
@@ -56,7 +56,7 @@ mod tests {
             ),
         ];
         for (fault, told) in cases {
-            assert_eq!(of(&fault), told);
+            assert_eq!(describe(&fault), told);
         }
     }
 }

@@ -60,9 +60,9 @@ pub unsafe extern "C" fn clock_gettime(clock: clockid_t, time: *mut timespec) ->
     0
 }
 
-/// Overwrites the runtime's RNG seed, which is at byte offset `place` in the builder.
-pub(crate) fn seed_runtime(builder: &mut Builder, place: usize, seed: u64) {
-    assert!(place + size_of::<u64>() <= size_of::<Builder>(), "the seed is within the builder");
+/// Overwrites the runtime's RNG seed, which is at byte offset `offset` in the builder.
+pub(crate) fn seed_runtime(builder: &mut Builder, offset: usize, seed: u64) {
+    assert!(offset + size_of::<u64>() <= size_of::<Builder>(), "the seed is within the builder");
     // tokio's generator never leaves the all-zero state.
     let seed = seed | 1;
     #[expect(unsafe_code, reason = "the setter for the seed exists only in builds with `tokio_unstable`")]
@@ -70,6 +70,6 @@ pub(crate) fn seed_runtime(builder: &mut Builder, place: usize, seed: u64) {
     // builder had exactly tokio's computed seed at this offset: two `u32`, for which every bit pattern is
     // valid.
     unsafe {
-        from_mut(builder).cast::<u8>().add(place).cast::<u64>().write_unaligned(seed);
+        from_mut(builder).cast::<u8>().add(offset).cast::<u64>().write_unaligned(seed);
     }
 }

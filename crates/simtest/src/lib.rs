@@ -47,6 +47,7 @@ mod checker;
 mod connection;
 mod disturb;
 mod driver;
+mod error;
 mod fault_text;
 mod interpose;
 mod log;

@@ -9,10 +9,10 @@ use std::sync::{Arc, Once};
 use tokio::sync::Notify;
 
 thread_local! {
-    static RUN: RefCell<Option<Watched>> = const { RefCell::new(None) };
+    static RUN: RefCell<Option<PanicRecorder>> = const { RefCell::new(None) };
 }
 
-struct Watched {
+struct PanicRecorder {
     first: Option<String>,
     notify: Arc<Notify>,
 }
@@ -28,7 +28,7 @@ pub(crate) fn watch(notify: Arc<Notify>) {
             }
         }));
     });
-    RUN.set(Some(Watched { first: None, notify }));
+    RUN.set(Some(PanicRecorder { first: None, notify }));
 }
 
 /// Returns the first recorded panic of this thread.
@@ -38,12 +38,12 @@ pub(crate) fn first() -> Option<String> {
 
 /// Records a panic. Returns false if this thread is not being watched.
 fn keep(info: &PanicHookInfo<'_>) -> bool {
-    let keep = |run: &RefCell<Option<Watched>>| {
+    let keep = |run: &RefCell<Option<PanicRecorder>>| {
         let mut run = run.try_borrow_mut().ok()?;
         let run = run.as_mut()?;
         let said = info.payload_as_str().unwrap_or("a value that is not text");
-        let place = info.location().map_or_else(String::new, |place| format!(" ({place})"));
-        run.first.get_or_insert_with(|| format!("{said}{place}"));
+        let location = info.location().map_or_else(String::new, |location| format!(" ({location})"));
+        run.first.get_or_insert_with(|| format!("{said}{location}"));
         run.notify.notify_one();
         Some(())
     };

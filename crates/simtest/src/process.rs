@@ -3,10 +3,10 @@
 //! The whole operator runs on the run's thread. Crashes and pauses are enforced where they are observable: at
 //! its connection, and in the task that polls it.
 
-use crate::connection::{Order, Way};
-use crate::driver::Stage;
+use crate::connection::{Command, CommandSender};
+use crate::driver::Driver;
 use apiserver::User;
-use controlplane::{Question, Replied};
+use controlplane::{WebhookRequest, WebhookResponse};
 use std::fmt;
 use std::future::{Future, poll_fn};
 use std::pin::{Pin, pin};
@@ -29,9 +29,9 @@ enum State {
 }
 
 /// One incarnation of a process, from its start to its exit or crash.
-pub(crate) struct Life(watch::Sender<State>);
+pub(crate) struct Incarnation(watch::Sender<State>);
 
-impl Life {
+impl Incarnation {
     pub(crate) fn begin() -> Arc<Self> {
         Arc::new(Self(watch::Sender::new(State::Running)))
     }
@@ -42,7 +42,7 @@ impl Life {
 
     /// Waits while the process is paused. Never returns once it is dead, so that its leftover tasks cannot
     /// act.
-    pub(crate) async fn goes_on(&self) {
+    pub(crate) async fn wait_until_running(&self) {
         if !self.is_running() {
             // The sender lives as long as this, so the wait cannot fail.
             let _ = self.0.subscribe().wait_for(|state| *state == State::Running).await;
@@ -60,13 +60,13 @@ impl Life {
     }
 
     /// Changes the state unless the process is dead, and returns whether it was alive.
-    fn turn(&self, to: State) -> bool {
+    fn set_state(&self, to: State) -> bool {
         self.0.send_if_modified(|state| {
-            let lives = !matches!(state, State::Dead(_));
-            if lives {
+            let is_alive = !matches!(state, State::Dead(_));
+            if is_alive {
                 *state = to;
             }
-            lives
+            is_alive
         })
     }
 
@@ -74,7 +74,7 @@ impl Life {
     async fn drive<F: Future>(self: Arc<Self>, future: F) -> F::Output {
         let mut future = pin!(future);
         loop {
-            self.goes_on().await;
+            self.wait_until_running().await;
             let driven = poll_fn(|cx| {
                 if self.is_running() { future.as_mut().poll(cx).map(Some) } else { Poll::Ready(None) }
             });
@@ -86,7 +86,7 @@ impl Life {
 }
 
 /// A program's entry point. Its future returns the error with which it exited, if any.
-pub(crate) type Main =
+pub(crate) type EntryPoint =
     Box<dyn Fn(kube::Client) -> Pin<Box<dyn Future<Output = Option<String>> + Send>> + Send>;
 
 /// A handle to a running program, such as an operator, through which a test injects faults.
@@ -94,9 +94,9 @@ pub(crate) type Main =
 /// The program is restarted when it exits or crashes, as in a Deployment.
 #[derive(Clone)]
 pub struct Program {
-    stage: Rc<Stage>,
+    driver: Rc<Driver>,
     name: Arc<str>,
-    lives: watch::Receiver<Arc<Life>>,
+    incarnations: watch::Receiver<Arc<Incarnation>>,
 }
 
 impl fmt::Debug for Program {
@@ -107,10 +107,10 @@ impl fmt::Debug for Program {
 
 impl Program {
     /// Starts a program. `run` is called at every start.
-    pub(crate) fn start(stage: &Rc<Stage>, name: &str, user: User, run: Main) -> Self {
-        let (begin, lives) = watch::channel(Life::begin());
-        tokio::spawn(supervise(stage.way(), name.into(), user, run, begin));
-        Self { stage: stage.clone(), name: name.into(), lives }
+    pub(crate) fn start(driver: &Rc<Driver>, name: &str, user: User, run: EntryPoint) -> Self {
+        let (begin, incarnations) = watch::channel(Incarnation::begin());
+        tokio::spawn(supervise(driver.commands(), name.into(), user, run, begin));
+        Self { driver: driver.clone(), name: name.into(), incarnations }
     }
 
     /// Kills the program, like an OOM kill, and restarts it after `down`. Its in-memory state is lost, and
@@ -119,10 +119,10 @@ impl Program {
     /// Its `static`s keep their values, because all incarnations share one OS process. Has no effect on a
     /// program that is already down.
     pub fn crash(&self, down: Duration) {
-        if self.stage.strikes() && self.lives.borrow().turn(State::Dead(down)) {
-            let door = self.stage.door(&self.name);
+        if self.driver.admit_program_fault() && self.incarnations.borrow().set_state(State::Dead(down)) {
+            let process_id = self.driver.process_id(&self.name);
             let note = format!("{} crashes, and is down for {down:?}", self.name);
-            self.stage.act(&note, |control| control.restart(door, down));
+            self.driver.act(&note, |control| control.restart(process_id, down));
         }
     }
 
@@ -133,11 +133,11 @@ impl Program {
     /// If there is no such server.
     pub fn crash_to(&self, apiserver: &str, down: Duration) {
         assert!(
-            self.stage.control().find(apiserver).is_some(),
+            self.driver.control().find(apiserver).is_some(),
             "there is no {apiserver}; see ClusterConfig::spare_apiserver"
         );
-        if self.stage.strikes() {
-            self.stage.world().holds.routes.borrow_mut().insert(self.name.to_string(), apiserver.to_owned());
+        if self.driver.admit_program_fault() {
+            self.driver.world().holds.routes.borrow_mut().insert(self.name.to_string(), apiserver.to_owned());
             self.crash(down);
         }
     }
@@ -145,34 +145,34 @@ impl Program {
     /// Suspends the program, like a suspended machine. It sends and receives nothing until
     /// [`Program::resume`], and then continues with its stale state.
     pub fn pause(&self) {
-        if !self.stage.strikes() {
+        if !self.driver.admit_program_fault() {
             return;
         }
-        self.lives.borrow().turn(State::Paused);
-        let door = self.stage.door(&self.name);
-        self.stage.act(&format!("{} is paused", self.name), |control| control.pause(door));
+        self.incarnations.borrow().set_state(State::Paused);
+        let process_id = self.driver.process_id(&self.name);
+        self.driver.act(&format!("{} is paused", self.name), |control| control.pause(process_id));
     }
 
     /// Resumes a paused program.
     pub fn resume(&self) {
-        self.lives.borrow().turn(State::Running);
-        let door = self.stage.door(&self.name);
-        self.stage.act(&format!("{} goes on", self.name), |control| control.resume(door));
+        self.incarnations.borrow().set_state(State::Running);
+        let process_id = self.driver.process_id(&self.name);
+        self.driver.act(&format!("{} goes on", self.name), |control| control.resume(process_id));
     }
 
     /// Partitions the program from the API servers, without notifying either side.
     pub fn isolate(&self) {
-        if !self.stage.strikes() {
+        if !self.driver.admit_program_fault() {
             return;
         }
-        let door = self.stage.door(&self.name);
-        self.stage.act(&format!("{} is cut off", self.name), |control| control.isolate(door));
+        let process_id = self.driver.process_id(&self.name);
+        self.driver.act(&format!("{} is cut off", self.name), |control| control.isolate(process_id));
     }
 
     /// Heals the partition that [`Program::isolate`] created.
     pub fn rejoin(&self) {
-        let door = self.stage.door(&self.name);
-        self.stage.act(&format!("{} is reachable again", self.name), |control| control.rejoin(door));
+        let process_id = self.driver.process_id(&self.name);
+        self.driver.act(&format!("{} is reachable again", self.name), |control| control.rejoin(process_id));
     }
 
     /// Serves the webhooks of a Service, given as namespace and name, from this program. `answer` receives
@@ -185,13 +185,13 @@ impl Program {
         F: Fn(String, serde_json::Value) -> Fut + 'static,
         Fut: Future<Output = serde_json::Value> + Send + 'static,
     {
-        let answer = move |question: Question| -> Pin<Box<dyn Future<Output = Replied> + Send>> {
-            let path = question.target.split('?').next().unwrap_or_default().to_owned();
-            let review = serde_json::from_str(&question.body).expect("the API server writes JSON");
+        let answer = move |request: WebhookRequest| -> Pin<Box<dyn Future<Output = WebhookResponse> + Send>> {
+            let path = request.target.split('?').next().unwrap_or_default().to_owned();
+            let review = serde_json::from_str(&request.body).expect("the API server writes JSON");
             let answered = answer(path, review);
-            Box::pin(async move { Replied(200, answered.await.to_string()) })
+            Box::pin(async move { WebhookResponse(200, answered.await.to_string()) })
         };
-        self.stage.serve(&self.name, service, Box::new(answer));
+        self.driver.serve(&self.name, service, Box::new(answer));
     }
 
     /// Returns the name by which faults target the program.
@@ -201,26 +201,32 @@ impl Program {
 }
 
 /// Runs a program, and restarts it whenever it exits or crashes.
-async fn supervise(way: Way, name: Arc<str>, user: User, run: Main, lives: watch::Sender<Arc<Life>>) {
+async fn supervise(
+    commands: CommandSender,
+    name: Arc<str>,
+    user: User,
+    run: EntryPoint,
+    incarnations: watch::Sender<Arc<Incarnation>>,
+) {
     loop {
-        let life = lives.borrow().clone();
-        let client = way.client(&name, user.clone(), life.clone());
+        let incarnation = incarnations.borrow().clone();
+        let client = commands.client(&name, user.clone(), incarnation.clone());
         // In its own task, the program is polled as in production and can be dropped at any await point.
-        let mut task = tokio::spawn(life.clone().drive(run(client)));
+        let mut task = tokio::spawn(incarnation.clone().drive(run(client)));
         let down = tokio::select! {
             biased;
-            down = life.killed() => {
+            down = incarnation.killed() => {
                 task.abort();
                 down
             }
             ended = &mut task => {
                 let why = ended.ok().flatten().map_or(String::new(), |why| format!(": {why}"));
-                way.order(Order::Note(format!("{name} ended by itself, and is started again{why}")));
-                life.turn(State::Dead(RESTART_PAUSE));
+                commands.send(Command::Note(format!("{name} ended by itself, and is started again{why}")));
+                incarnation.set_state(State::Dead(RESTART_PAUSE));
                 RESTART_PAUSE
             }
         };
         tokio::time::sleep(down).await;
-        lives.send_replace(Life::begin());
+        incarnations.send_replace(Incarnation::begin());
     }
 }

@@ -1,5 +1,6 @@
 //! The results of runs, and their reports.
 
+use crate::error::TestError;
 use crate::log::Log;
 use crate::sources;
 use crate::sweep::{SEED_VARIABLE, is_one_chosen};
@@ -36,9 +37,9 @@ pub struct Summary {
 
 impl Summary {
     /// Summarizes runs. Fails if a run failed, or if no run exercised a property.
-    pub(crate) fn of(runs: &[Run]) -> Result<Self, String> {
+    pub(crate) fn of(runs: &[Run]) -> Result<Self, TestError<'_>> {
         if let Some(at) = runs.iter().position(|run| run.failure.is_some()) {
-            return Err(format!("{at} seeds passed, then {}", runs[at]));
+            return Err(TestError::SeedFailed { passed: at, run: &runs[at] });
         }
         // A single selected seed is not expected to exercise every property.
         if let Some(untested) = untested(runs).filter(|_| !is_one_chosen()) {
@@ -49,16 +50,16 @@ impl Summary {
 }
 
 /// Finds a property that no run exercised.
-fn untested(runs: &[Run]) -> Option<String> {
+fn untested(runs: &[Run]) -> Option<TestError<'_>> {
     let first = runs.first()?;
     first.verdicts.iter().enumerate().find_map(|(at, verdict)| {
         let outcomes = || runs.iter().filter_map(|run| run.verdicts.get(at)).map(|verdict| verdict.outcome);
-        let (name, runs) = (&verdict.property, runs.len());
+        let (property, runs) = (&*verdict.property, runs.len());
         if outcomes().all(|outcome| outcome == Outcome::NeverReached) {
-            return Some(format!("property {name} never applied in any of {runs} runs: it proves nothing"));
+            return Some(TestError::NeverApplied { property, runs });
         }
         let is_nothing = |outcome| matches!(outcome, Outcome::NeverReached | Outcome::DidNotHappen);
-        outcomes().all(is_nothing).then(|| format!("{name} did not happen in any of {runs} runs"))
+        outcomes().all(is_nothing).then_some(TestError::NeverHappened { property, runs })
     })
 }
 
@@ -91,8 +92,8 @@ impl fmt::Display for Run {
         if let Some(test) = std::thread::current().name().filter(|name| *name != "main") {
             let _ = write!(again, " {test}");
         }
-        if let Some(doubts) = sources::doubts() {
-            writeln!(out, "\n{doubts}")?;
+        if let Some(warning) = sources::reproducibility_warning() {
+            writeln!(out, "\n{warning}")?;
         }
         write!(out, "\nto run this seed alone: {again}")
     }

@@ -23,17 +23,17 @@ const RUNTIMES_MAX: u32 = 1 << 20;
 /// Creates the runtime of a run on its thread.
 pub(crate) fn make() -> Runtime {
     let mut builder = Builder::new_current_thread();
-    if let Some(place) = seed_place() {
-        interpose::seed_runtime(&mut builder, place, ambient::next_word());
+    if let Some(offset) = seed_offset() {
+        interpose::seed_runtime(&mut builder, offset, ambient::next_word());
     }
     builder.enable_time().start_paused(true).on_thread_unpark(ambient::follow_tokio);
     builder.build().expect("a runtime without input and output needs nothing of the system")
 }
 
 /// Returns the byte offset of the RNG seed in a [`Builder`], if it can be found.
-pub(crate) fn seed_place() -> Option<usize> {
-    static PLACE: OnceLock<Option<usize>> = OnceLock::new();
-    *PLACE.get_or_init(|| {
+pub(crate) fn seed_offset() -> Option<usize> {
+    static OFFSET: OnceLock<Option<usize>> = OnceLock::new();
+    *OFFSET.get_or_init(|| {
         // The seed is a hash of the runtime count. Two new threads with the same entropy have the same keys
         // in their first `RandomState`.
         let keys = sweep::on_thread("keys", || {

@@ -46,15 +46,15 @@ impl<T: Ending, E: fmt::Debug> Ending for Result<T, E> {
 pub(crate) type Scenario<'a> = &'a (dyn Fn(Sim) -> Pin<Box<dyn Future<Output = Option<String>> + 'a>> + Sync);
 
 /// Awaits a future, and returns its failure message, if any.
-pub(crate) async fn ended(course: impl Future<Output: Ending>) -> Option<String> {
-    course.await.failure()
+pub(crate) async fn ended(future: impl Future<Output: Ending>) -> Option<String> {
+    future.await.failure()
 }
 
 type Change = Arc<dyn Fn(&mut ClusterConfig) + Send + Sync>;
 
 /// The name and parameters of one of Seaworthy's properties, which is instantiated for each run.
 #[derive(Clone)]
-struct Named {
+struct PropertySpec {
     rule: String,
     parameters: Value,
     kind: Option<Kind>,
@@ -71,7 +71,7 @@ pub struct Setup {
     /// How long after the scenario a run is compared with the fault-free run, and which differences are
     /// allowed.
     pub(crate) faultless: Option<(Duration, Vec<Mask>)>,
-    properties: Vec<Named>,
+    properties: Vec<PropertySpec>,
     version: KubernetesVersion,
     changes: Vec<Change>,
 }
@@ -156,7 +156,7 @@ impl Setup {
 
     fn with(mut self, name: &str, parameters: &impl Serialize, kind: Option<Kind>) -> Self {
         let parameters = object::to_value(parameters).expect("parameters are written as JSON");
-        let named = Named { rule: name.to_owned(), parameters, kind };
+        let named = PropertySpec { rule: name.to_owned(), parameters, kind };
         // Report an invalid name at the call site, not on a run's thread.
         drop(named.make());
         self.properties.push(named);
@@ -212,7 +212,7 @@ impl Setup {
 
     /// Creates the properties of one run.
     pub(crate) fn properties(&self) -> Vec<Property> {
-        self.properties.iter().map(Named::make).collect()
+        self.properties.iter().map(PropertySpec::make).collect()
     }
 
     /// Returns the cluster configuration of one run.
@@ -230,7 +230,7 @@ impl Setup {
     }
 }
 
-impl Named {
+impl PropertySpec {
     fn make(&self) -> Property {
         let property = Property::new(&self.rule, &self.parameters);
         let property = property.unwrap_or_else(|error| panic!("{error}"));

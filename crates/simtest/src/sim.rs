@@ -1,7 +1,7 @@
 //! The handle through which a test inspects the cluster and injects faults.
 
-use crate::driver::Stage;
-use crate::process::{Life, Program};
+use crate::driver::Driver;
+use crate::process::{Incarnation, Program};
 use crate::setup::{Ending, ended};
 use crate::typed::View;
 use apiserver::User;
@@ -15,7 +15,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 /// How long a CRD may take to be served.
-const DEFINITION_PATIENCE: Duration = Duration::from_secs(60);
+const CRD_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// One run: a simulated cluster, its time and its faults.
 ///
@@ -23,7 +23,7 @@ const DEFINITION_PATIENCE: Duration = Duration::from_secs(60);
 /// hour.
 #[derive(Clone)]
 pub struct Sim {
-    pub(crate) stage: Rc<Stage>,
+    pub(crate) driver: Rc<Driver>,
 }
 
 impl fmt::Debug for Sim {
@@ -35,24 +35,24 @@ impl fmt::Debug for Sim {
 impl Sim {
     /// Returns the seed of this run.
     pub fn seed(&self) -> u64 {
-        self.stage.control().seed()
+        self.driver.control().seed()
     }
 
     /// Returns the time since the run began.
     pub fn now(&self) -> Duration {
-        self.stage.now()
+        self.driver.now()
     }
 
     /// Creates a client with cluster-admin permissions for the test's own requests. Faults target it by
     /// `name`.
     pub fn client(&self, name: &str) -> Client {
-        self.stage.judge().borrow_mut().expect_writes_of(name);
-        self.stage.way().client(name, admin(), Life::begin())
+        self.driver.checker().borrow_mut().expect_writes_of(name);
+        self.driver.commands().client(name, admin(), Incarnation::begin())
     }
 
     /// Creates a client that authenticates as a ServiceAccount and is subject to RBAC.
     pub fn client_of(&self, name: &str, namespace: &str, service_account: &str) -> Client {
-        self.stage.way().client(name, account(namespace, service_account), Life::begin())
+        self.driver.commands().client(name, account(namespace, service_account), Incarnation::begin())
     }
 
     /// Starts a program, such as an operator, with cluster-admin permissions. `run` is called at every start.
@@ -61,7 +61,7 @@ impl Sim {
         F: Fn(Client) -> Fut + Send + 'static,
         Fut: Future<Output: Ending + Send> + Send + 'static,
     {
-        Program::start(&self.stage, name, admin(), Box::new(move |client| Box::pin(ended(run(client)))))
+        Program::start(&self.driver, name, admin(), Box::new(move |client| Box::pin(ended(run(client)))))
     }
 
     /// Starts a program that authenticates as a ServiceAccount and is subject to RBAC.
@@ -71,7 +71,7 @@ impl Sim {
         Fut: Future<Output: Ending + Send> + Send + 'static,
     {
         Program::start(
-            &self.stage,
+            &self.driver,
             name,
             account(namespace, service_account),
             Box::new(move |client| Box::pin(ended(run(client)))),
@@ -92,7 +92,7 @@ impl Sim {
             .expect("the path has only a name in it");
         let answer = self.client("simtest").request_text(request).await;
         answer.unwrap_or_else(|error| panic!("the definition {name} is refused: {error}"));
-        self.eventually(&format!("the definition {name} is served"), DEFINITION_PATIENCE, |view| {
+        self.eventually(&format!("the definition {name} is served"), CRD_TIMEOUT, |view| {
             let definition = view.objects().get("customresourcedefinitions.apiextensions.k8s.io", "", &name);
             let conditions = definition.map(|definition| definition["status"]["conditions"].clone());
             let is_established = value!({"type": "Established", "status": "True"});
@@ -105,7 +105,7 @@ impl Sim {
 
     /// Returns the current state of the cluster.
     pub fn view(&self) -> View {
-        View::new(self.stage.view())
+        View::new(self.driver.view())
     }
 
     /// Waits until a condition holds, checking it after every change.
@@ -115,7 +115,7 @@ impl Sim {
     pub async fn eventually(&self, what: &str, within: Duration, holds: impl Fn(&View) -> bool) {
         let wait = async {
             while !holds(&self.view()) {
-                self.stage.committed().await;
+                self.driver.committed().await;
             }
         };
         let held = tokio::time::timeout(within, wait).await;
@@ -124,29 +124,29 @@ impl Sim {
 
     /// Injects an API fault until [`Sim::end_fault`] or the end of the scenario.
     pub fn fault(&self, fault: Fault) -> FaultId {
-        self.stage.fault(fault)
+        self.driver.fault(fault)
     }
 
     /// Ends a fault, and returns how many times it fired.
     pub fn end_fault(&self, fault: FaultId) -> u64 {
-        self.stage.end_fault(fault)
+        self.driver.end_fault(fault)
     }
 
     /// Holds back an object, requests, responses or a cache until the hold or the scenario ends.
     pub fn hold(&self, target: Target, hold: Hold) -> Rc<Holding> {
-        self.stage.hold(target, hold)
+        self.driver.hold(target, hold)
     }
 
     /// Calls a function at the instant of an event, before any client can react to it. Dropping the returned
     /// guard cancels the call.
     pub fn when(&self, event: &Trigger, then: impl FnOnce() + 'static) -> Armed {
-        event.arm(self.stage.world(), self.stage.control(), Box::new(|_| then()))
+        event.arm(self.driver.world(), self.driver.control(), Box::new(|_| then()))
     }
 
     /// Returns whether this is the fault-free run of [`crate::Setup::same_as_faultless`]. In that run, the
     /// test itself must skip the faults that it injects through [`Self::control`].
     pub fn is_faultless(&self) -> bool {
-        self.stage.is_faultless
+        self.driver.is_faultless
     }
 
     /// Draws a number below `n` from the seed. `what` names the choice, so that removing one choice does not
@@ -155,7 +155,7 @@ impl Sim {
     /// # Panics
     /// If `n` is zero.
     pub fn choose(&self, what: &str, n: u64) -> u64 {
-        self.stage.control().choose("test", what, n)
+        self.driver.control().choose("test", what, n)
     }
 
     /// Returns the underlying simulation, for faults that have no method here: node crashes, clock drift and
@@ -163,7 +163,7 @@ impl Sim {
     ///
     /// [`sim::Control::find`] finds a process by name, such as `kube-apiserver-0` or a program's name.
     pub fn control(&self) -> &sim::Control {
-        self.stage.control()
+        self.driver.control()
     }
 }
 

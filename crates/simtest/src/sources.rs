@@ -35,7 +35,7 @@ pub(crate) fn check() {
 }
 
 /// Returns a warning if a seed may not reproduce the same run.
-pub(crate) fn doubts() -> Option<String> {
+pub(crate) fn reproducibility_warning() -> Option<String> {
     let leaks = LEAKS.get().filter(|leaks| !leaks.is_empty())?;
     Some(format!("this seed may not fail again, since these do not follow from it: {}", leaks.join(", ")))
 }
@@ -46,7 +46,7 @@ fn leaks() -> Vec<&'static str> {
         ambient::enter(SEED);
         // The first ahash map fixes the keys of all later ones, so create it here, where the keys are
         // deterministic.
-        let _ = ahash::random_state::set_random_source(ambient::Hashers);
+        let _ = ahash::random_state::set_random_source(ambient::AhashSeedSource);
         ahash::RandomState::new()
     });
     let ask = || {

@@ -24,7 +24,7 @@ pub(crate) fn all(setup: &Setup, stops: bool, scenario: Scenario<'_>) -> Vec<Run
             // Seeds are handed out in order, so all seeds below a failed one run to completion.
             let next = if has_failed.load(Ordering::Relaxed) { None } else { lock(&seeds).next() };
             let Some(seed) = next else { return };
-            let mut run = runner::judged(setup, seed, scenario);
+            let mut run = runner::run_seed(setup, seed, scenario);
             if run.failure.is_none() {
                 run.log.forget();
             } else if stops {

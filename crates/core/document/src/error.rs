@@ -20,7 +20,7 @@ impl DocumentError {
     }
 
     pub(crate) fn of_yaml(file: &str, text: &str, error: YamlError) -> Self {
-        let YamlError { mut message, line, column } = error;
+        let YamlError { mut message, line, column, .. } = error;
         let place = text.lines().nth(line.saturating_sub(1)).unwrap_or_default();
         // Cron schedules and glob patterns start with these characters.
         if let Some(first @ ('*' | '@')) = place.chars().nth(column.saturating_sub(1)) {

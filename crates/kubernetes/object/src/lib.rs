@@ -69,7 +69,7 @@ pub use meta::{ObjectExt, OwnerReference};
 pub use pointer::{Pointer, PointerError};
 pub use pool::{POOL_MAX, Pool};
 pub use quantity::{Format, Quantity, QuantityError};
-pub use schedule::Schedule;
+pub use schedule::{Schedule, ScheduleError};
 pub use selector::{Operator, Requirement, Selector, SelectorError};
 pub use time::{Time, TimeError};
 pub use tree::{List, Text, Value};

@@ -2,7 +2,7 @@
 //!
 //! Objects created from one template differ in a few fields. A [`Pool`] lets them share all other fields.
 
-use crate::convert::Shared;
+use crate::convert::PooledSeed;
 use crate::shape::Shape;
 use crate::{Key, List, Map, Text, Value};
 use serde::de::{DeserializeSeed, Deserializer};
@@ -17,8 +17,8 @@ pub const POOL_MAX: usize = 1 << 18;
 /// input, whatever the pool saw before.
 #[derive(Debug)]
 pub struct Pool {
-    values: Table<Value>,
-    keys: Table<Key>,
+    values: Cache<Value>,
+    keys: Cache<Key>,
 }
 
 impl Default for Pool {
@@ -29,13 +29,13 @@ impl Default for Pool {
 
 /// A set-associative cache. Within a set, the most frequently hit entries come first.
 #[derive(Debug)]
-struct Table<T> {
+struct Cache<T> {
     places: Vec<Option<(u64, T)>>,
     filled: usize,
     places_max: usize,
 }
 
-impl<T: Clone> Table<T> {
+impl<T: Clone> Cache<T> {
     /// The number of entries per set.
     const WAYS: usize = 4;
 
@@ -53,9 +53,10 @@ impl<T: Clone> Table<T> {
     /// Returns the matching entry, and moves it one position forward in its set.
     fn get(&mut self, hash: u64, is_same: impl Fn(&T) -> bool) -> Option<T> {
         let set = self.set(hash);
-        let at =
-            set.iter().position(|place| matches!(place, Some((h, met)) if *h == hash && is_same(met)))?;
-        let found = set[at].as_ref().map(|(_, met)| met.clone());
+        let at = set
+            .iter()
+            .position(|place| matches!(place, Some((h, cached)) if *h == hash && is_same(cached)))?;
+        let found = set[at].as_ref().map(|(_, cached)| cached.clone());
         set.swap(at, at.saturating_sub(1));
         found
     }
@@ -84,7 +85,7 @@ impl Pool {
     /// Creates a pool for about `entries_max` subtrees and strings (rounded up to a power of two), and a
     /// quarter as many keys.
     pub fn new(entries_max: usize) -> Self {
-        Self { values: Table::new(entries_max), keys: Table::new(entries_max / 4) }
+        Self { values: Cache::new(entries_max), keys: Cache::new(entries_max / 4) }
     }
 
     /// Returns a tree equal to `value` that reuses pooled subtrees, and adds the new subtrees to the pool.
@@ -98,7 +99,7 @@ impl Pool {
     /// # Errors
     /// If the input is malformed or nested deeper than [`crate::json::DEPTH_MAX`].
     pub fn read<'de, D: Deserializer<'de>>(&mut self, deserializer: D) -> Result<Value, D::Error> {
-        let node = Shared { pool: self, depth_left: crate::json::DEPTH_MAX };
+        let node = PooledSeed { pool: self, depth_left: crate::json::DEPTH_MAX };
         node.deserialize(deserializer).map(|(value, _)| value)
     }
 
@@ -144,7 +145,7 @@ impl Pool {
     /// Returns the pooled string, calling `make` on a miss.
     pub(crate) fn text(&mut self, text: &str, make: impl FnOnce() -> Value) -> (Value, u64) {
         let hash = hash_text(6, text);
-        (self.keep(hash, |met| met.as_str() == Some(text), make), hash)
+        (self.keep(hash, |cached| cached.as_str() == Some(text), make), hash)
     }
 
     /// Returns the pooled list of the given pooled items. `old` may supply an existing list of exactly these
@@ -157,7 +158,7 @@ impl Pool {
         let hash = items.iter().fold(mix(7, items.len() as u64), |hash, (_, of_item)| mix(hash, *of_item));
         let items: Vec<Value> = items.into_iter().map(|(item, _)| item).collect();
         // The items of a pooled list are pooled too, so this compares pointers.
-        let is_same = |met: &Value| matches!(met, Value::List(met) if *met.0 == *items);
+        let is_same = |cached: &Value| matches!(cached, Value::List(cached) if *cached.0 == *items);
         let make = || old(&items).unwrap_or_else(|| Value::List(List(items.as_slice().into())));
         (self.keep(hash, is_same, make), hash)
     }
@@ -172,7 +173,7 @@ impl Pool {
             mix(mix(hash, *of_key), *of_item)
         });
         let pairs: Vec<(Key, Value)> = pairs.into_iter().map(|((key, _), (item, _))| (key, item)).collect();
-        let is_same = |met: &Value| matches!(met, Value::Map(met) if is_of(met, &pairs));
+        let is_same = |cached: &Value| matches!(cached, Value::Map(cached) if is_of(cached, &pairs));
         let make = || {
             old(&pairs).unwrap_or_else(|| {
                 let shape = Shape::of(pairs.iter().map(|(key, _)| key));
@@ -185,8 +186,8 @@ impl Pool {
     /// Returns the pooled key, calling `make` on a miss.
     pub(crate) fn key(&mut self, text: &str, make: impl FnOnce() -> Key) -> (Key, u64) {
         let hash = hash_text(9, text);
-        let met = self.keys.get(hash, |met| met.as_str() == text);
-        let kept = met.unwrap_or_else(|| {
+        let cached = self.keys.get(hash, |cached| cached.as_str() == text);
+        let kept = cached.unwrap_or_else(|| {
             let key = make();
             self.keys.add(hash, key.clone());
             key

@@ -5,7 +5,7 @@
 //! and a repeated time fires twice.
 
 use crate::zone::SECONDS_PER_DAY;
-use crate::{GoDuration, Time, Zone};
+use crate::{DurationError, GoDuration, Time, Zone};
 use std::time::Duration;
 
 /// Set in a field that begins with a star.
@@ -34,6 +34,40 @@ const DESCRIPTORS: [(&str, &str); 7] = [
     ("@hourly", "0 * * * *"),
 ];
 
+/// An invalid cron schedule. The messages are upstream's.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum ScheduleError {
+    /// Nothing follows the `TZ=` prefix.
+    #[error("invalid schedule format: runtime error: slice bounds out of range [:-1]")]
+    OnlyTimeZone,
+    #[error("provided bad location {0}: unknown time zone {0}")]
+    UnknownTimeZone(String),
+    #[error("failed to parse duration {schedule}: {source}")]
+    InvalidInterval { schedule: String, source: DurationError },
+    #[error("unrecognized descriptor: {0}")]
+    UnknownDescriptor(String),
+    #[error("expected exactly 5 fields, found {count}: [{fields}]")]
+    FieldCount { count: usize, fields: String },
+    #[error("too many hyphens: {0}")]
+    TooManyHyphens(String),
+    #[error("too many slashes: {0}")]
+    TooManySlashes(String),
+    #[error("beginning of range ({start}) below minimum ({min}): {range}")]
+    BelowMinimum { start: u32, min: u32, range: String },
+    #[error("end of range ({end}) above maximum ({max}): {range}")]
+    AboveMaximum { end: u32, max: u32, range: String },
+    #[error("beginning of range ({start}) beyond end of range ({end}): {range}")]
+    ReversedRange { start: u32, end: u32, range: String },
+    #[error("step of range should be a positive number: {0}")]
+    ZeroStep(String),
+    #[error("failed to parse int from {0}: strconv.Atoi: parsing {0:?}: invalid syntax")]
+    InvalidNumber(String),
+    #[error("failed to parse int from {0}: strconv.Atoi: parsing {0:?}: value out of range")]
+    NumberOverflow(String),
+    #[error("negative number ({number}) not allowed: {text}")]
+    NegativeNumber { number: i64, text: String },
+}
+
 /// The schedule of a CronJob.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Schedule(Rule);
@@ -48,30 +82,29 @@ enum Rule {
 
 impl Schedule {
     /// Parses a schedule.
-    pub fn parse(text: &str) -> Result<Self, String> {
+    pub fn parse(text: &str) -> Result<Self, ScheduleError> {
         let (mut text, mut zone) = (text, Zone::UTC);
         if text.starts_with("TZ=") || text.starts_with("CRON_TZ=") {
             // Upstream's library panics on a slice here, and its caller recovers.
-            let (name, rest) = text
-                .split_once(' ')
-                .ok_or("invalid schedule format: runtime error: slice bounds out of range [:-1]")?;
+            let (name, rest) = text.split_once(' ').ok_or(ScheduleError::OnlyTimeZone)?;
             let name = name.split_once('=').map_or("", |(_, name)| name);
-            let unknown = || format!("provided bad location {name}: unknown time zone {name}");
+            let unknown = || ScheduleError::UnknownTimeZone(name.to_owned());
             zone = Zone::named(name).ok_or_else(unknown)?;
             text = rest.trim();
         }
         if let Some(interval) = text.strip_prefix("@every ") {
             let interval = GoDuration::parse(interval);
-            let interval = interval.map_err(|error| format!("failed to parse duration {text}: {error}"))?;
+            let interval = interval
+                .map_err(|source| ScheduleError::InvalidInterval { schedule: text.to_owned(), source })?;
             return Ok(Self(Rule::Every(Duration::from_secs(interval.to_std().as_secs().max(1)))));
         }
         if text.starts_with('@') {
             let known = DESCRIPTORS.into_iter().find(|(name, _)| *name == text);
-            (_, text) = known.ok_or_else(|| format!("unrecognized descriptor: {text}"))?;
+            (_, text) = known.ok_or_else(|| ScheduleError::UnknownDescriptor(text.to_owned()))?;
         }
         let texts: Vec<&str> = text.split_whitespace().collect();
         if texts.len() != FIELDS.len() {
-            return Err(format!("expected exactly 5 fields, found {}: [{}]", texts.len(), texts.join(" ")));
+            return Err(ScheduleError::FieldCount { count: texts.len(), fields: texts.join(" ") });
         }
         let mut fields = [0; 5];
         for ((bits, text), field) in fields.iter_mut().zip(texts).zip(FIELDS) {
@@ -101,9 +134,9 @@ impl Schedule {
         };
         let from = whole + Duration::from_secs(1);
         let first_day = zone.day_of(from);
-        let last_year = civil(first_day).year + YEARS_MAX;
+        let last_year = date_of(first_day).year + YEARS_MAX;
         for day in first_day.. {
-            let date = civil(day);
+            let date = date_of(day);
             if date.year > last_year {
                 return None;
             }
@@ -140,7 +173,7 @@ impl Schedule {
 }
 
 /// Returns whether a day matches the day-of-month, month and day-of-week fields.
-fn falls_on([dom, month, dow]: [u64; 3], date: &Civil, day: i64) -> bool {
+fn falls_on([dom, month, dow]: [u64; 3], date: &Date, day: i64) -> bool {
     // Day 0 was a Thursday.
     let weekday = (day + 4).rem_euclid(7);
     let (by_month, by_week) = (dom >> date.day & 1 == 1, dow >> weekday & 1 == 1);
@@ -150,7 +183,7 @@ fn falls_on([dom, month, dow]: [u64; 3], date: &Civil, day: i64) -> bool {
 }
 
 /// Parses `*`, `?`, a number, a name or a range, with an optional step.
-fn range(text: &str, (min, max, names): Field) -> Result<u64, String> {
+fn range(text: &str, (min, max, names): Field) -> Result<u64, ScheduleError> {
     let steps: Vec<&str> = text.split('/').collect();
     let bounds: Vec<&str> = steps[0].split('-').collect();
     let is_star = matches!(bounds[0], "*" | "?");
@@ -163,7 +196,7 @@ fn range(text: &str, (min, max, names): Field) -> Result<u64, String> {
         [first, last] => (number(first, min, names)?, number(last, min, names)?),
         _ => {
             number(bounds[0], min, names)?;
-            return Err(format!("too many hyphens: {text}"));
+            return Err(ScheduleError::TooManyHyphens(text.to_owned()));
         }
     };
     let step = match steps[..] {
@@ -175,51 +208,47 @@ fn range(text: &str, (min, max, names): Field) -> Result<u64, String> {
             }
             number(step, 0, &[])?
         }
-        _ => return Err(format!("too many slashes: {text}")),
+        _ => return Err(ScheduleError::TooManySlashes(text.to_owned())),
     };
     if start < min {
-        return Err(format!("beginning of range ({start}) below minimum ({min}): {text}"));
+        return Err(ScheduleError::BelowMinimum { start, min, range: text.to_owned() });
     }
     if end > max {
-        return Err(format!("end of range ({end}) above maximum ({max}): {text}"));
+        return Err(ScheduleError::AboveMaximum { end, max, range: text.to_owned() });
     }
     if start > end {
-        return Err(format!("beginning of range ({start}) beyond end of range ({end}): {text}"));
+        return Err(ScheduleError::ReversedRange { start, end, range: text.to_owned() });
     }
     if step == 0 {
-        return Err(format!("step of range should be a positive number: {text}"));
+        return Err(ScheduleError::ZeroStep(text.to_owned()));
     }
     let bits = (start..=end).step_by(step as usize).fold(0, |bits, at| bits | 1 << at);
     Ok(if is_star && step == 1 { bits | STAR } else { bits })
 }
 
-fn number(text: &str, first: u32, names: &[&str]) -> Result<u32, String> {
-    if let Some(place) = names.iter().position(|name| text.eq_ignore_ascii_case(name)) {
-        return Ok(first + u32::try_from(place).unwrap_or(0));
+fn number(text: &str, first: u32, names: &[&str]) -> Result<u32, ScheduleError> {
+    if let Some(index) = names.iter().position(|name| text.eq_ignore_ascii_case(name)) {
+        return Ok(first + u32::try_from(index).unwrap_or(0));
     }
     let digits = text.strip_prefix(['+', '-']).unwrap_or(text);
     if digits.is_empty() || !digits.bytes().all(|b| b.is_ascii_digit()) {
-        return Err(format!(
-            "failed to parse int from {text}: strconv.Atoi: parsing {text:?}: invalid syntax"
-        ));
+        return Err(ScheduleError::InvalidNumber(text.to_owned()));
     }
     match text.parse::<i64>() {
-        Ok(number) if number < 0 => Err(format!("negative number ({number}) not allowed: {text}")),
+        Ok(number) if number < 0 => Err(ScheduleError::NegativeNumber { number, text: text.to_owned() }),
         Ok(number) => Ok(u32::try_from(number).unwrap_or(u32::MAX)),
-        Err(_) => Err(format!(
-            "failed to parse int from {text}: strconv.Atoi: parsing {text:?}: value out of range"
-        )),
+        Err(_) => Err(ScheduleError::NumberOverflow(text.to_owned())),
     }
 }
 
-struct Civil {
+struct Date {
     year: i64,
     month: i64,
     day: i64,
 }
 
 /// Converts days since 1970 to a date, using 400-year eras that start on 1 March.
-fn civil(day: i64) -> Civil {
+fn date_of(day: i64) -> Date {
     let shifted = day + 719_468;
     let (era, of_era) = (shifted.div_euclid(146_097), shifted.rem_euclid(146_097));
     let year_of_era = (of_era - of_era / 1_460 + of_era / 36_524 - of_era / 146_096) / 365;
@@ -227,7 +256,7 @@ fn civil(day: i64) -> Civil {
     let from_march = (5 * of_year + 2) / 153;
     let month = if from_march < 10 { from_march + 3 } else { from_march - 9 };
     let year = year_of_era + era * 400 + i64::from(month <= 2);
-    Civil { year, month, day: of_year - (153 * from_march + 2) / 5 + 1 }
+    Date { year, month, day: of_year - (153 * from_march + 2) / 5 + 1 }
 }
 
 #[cfg(test)]
@@ -282,13 +311,20 @@ mod tests {
             ("* * 0 * *", Some("beginning of range (0) below minimum (1): 0")),
             ("5-1 * * * *", Some("beginning of range (5) beyond end of range (1): 5-1")),
             ("*/0 * * * *", Some("step of range should be a positive number: */0")),
+            ("1-2-3 * * * *", Some("too many hyphens: 1-2-3")),
+            ("*/2/3 * * * *", Some("too many slashes: */2/3")),
+            ("*/-1 * * * *", Some("negative number (-1) not allowed: -1")),
             ("never", Some("expected exactly 5 fields, found 1: [never]")),
             ("@often", Some("unrecognized descriptor: @often")),
             ("x * * * *", Some("failed to parse int from x: strconv.Atoi: parsing \"x\": invalid syntax")),
             ("TZ=0", Some("invalid schedule format: runtime error: slice bounds out of range [:-1]")),
             ("TZ=Mars/Base 0 0 * * *", Some("provided bad location Mars/Base: unknown time zone Mars/Base")),
         ] {
-            assert_eq!(Schedule::parse(schedule).err().as_deref(), expected, "{schedule:?}");
+            assert_eq!(
+                Schedule::parse(schedule).err().map(|error| error.to_string()).as_deref(),
+                expected,
+                "{schedule:?}"
+            );
         }
     }
 }

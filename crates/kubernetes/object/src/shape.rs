@@ -13,21 +13,21 @@ pub(crate) struct Shape(Arc<[Key]>);
 thread_local! {
     /// A per-thread, direct-mapped cache of recent shapes. A miss only costs a duplicate allocation, which is
     /// not observable.
-    static MET: RefCell<Vec<Option<Shape>>> = const { RefCell::new(Vec::new()) };
+    static CACHE: RefCell<Vec<Option<Shape>>> = const { RefCell::new(Vec::new()) };
 }
 
 /// A power of two, many times the number of shapes that a cluster's objects have.
-const PLACES: usize = 4096;
+const CACHE_SLOTS: usize = 4096;
 
 impl Shape {
     /// Returns the shape for sorted keys.
     pub(crate) fn of<'k>(keys: impl Iterator<Item = &'k Key> + Clone) -> Self {
         let hash =
             keys.clone().fold(0, |hash: u64, key| (hash.rotate_left(9) ^ key.hint()).wrapping_mul(MIX));
-        let place = (hash >> (64 - PLACES.ilog2())) as usize;
-        MET.with_borrow_mut(|met| {
+        let place = (hash >> (64 - CACHE_SLOTS.ilog2())) as usize;
+        CACHE.with_borrow_mut(|met| {
             if met.is_empty() {
-                met.resize(PLACES, None);
+                met.resize(CACHE_SLOTS, None);
             }
             match &met[place] {
                 Some(shape) if shape.0.iter().eq(keys.clone()) => shape.clone(),

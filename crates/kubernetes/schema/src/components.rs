@@ -2,7 +2,7 @@
 //!
 //! `xtask/src/codegen/components.rs` documents the format of `components.txt`.
 
-use crate::table::lines;
+use crate::table::{TableError, lines};
 use crate::version::{KubernetesVersion, ReleaseSet};
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -45,19 +45,19 @@ pub fn metrics_gone(from: KubernetesVersion, to: KubernetesVersion) -> impl Iter
     TABLE.metrics.iter().filter(move |(_, releases)| is_gone(releases)).map(|(name, _)| *name)
 }
 
-fn read(text: &'static str) -> Result<ComponentTable, String> {
+fn read(text: &'static str) -> Result<ComponentTable, TableError> {
     let mut table = ComponentTable::default();
     for (number, line) in lines(text) {
-        let fault = || format!("components.txt:{number}: {line}");
+        let invalid = || TableError::new("components.txt", number, line);
         let words: Vec<&str> = line.split(' ').collect();
-        let releases = words.last().and_then(|releases| ReleaseSet::parse(releases)).ok_or_else(fault)?;
+        let releases = words.last().and_then(|releases| ReleaseSet::parse(releases)).ok_or_else(invalid)?;
         match words[..] {
             ["gate", name, state, _] => {
                 let state = GateState { on: state.starts_with("on"), locked: state.ends_with('!') };
                 table.gates.entry(name).or_default().push((state, releases));
             }
             ["metric", name, _] => _ = table.metrics.insert(name, releases),
-            _ => return Err(fault()),
+            _ => return Err(invalid()),
         }
     }
     Ok(table)

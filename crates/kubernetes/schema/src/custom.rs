@@ -22,10 +22,10 @@ pub struct CustomType {
 impl CustomType {
     /// Builds the type from a version's `openAPIV3Schema`. `metadata` is the built-in `ObjectMeta` type.
     pub fn read(kind: &str, schema: &Value, metadata: Option<TypeRef<'_>>) -> Self {
-        let mut maker = Maker::default();
-        let own = metadata.map_or(Shape::Scalar(Scalar::Raw), |metadata| maker.copy(metadata));
-        let root = maker.object(schema, kind, Some(own), 0);
-        Self { graph: TypeGraph { objects: maker.objects, ..TypeGraph::default() }, root }
+        let mut builder = TypeBuilder::default();
+        let own = metadata.map_or(Shape::Scalar(Scalar::Raw), |metadata| builder.copy(metadata));
+        let root = builder.object(schema, kind, Some(own), 0);
+        Self { graph: TypeGraph { objects: builder.objects, ..TypeGraph::default() }, root }
     }
 
     pub fn ty(&self) -> TypeRef<'_> {
@@ -34,13 +34,13 @@ impl CustomType {
 }
 
 #[derive(Default)]
-struct Maker {
+struct TypeBuilder {
     objects: Vec<ObjectData>,
     /// The names of copied built-in types, with the indexes of their copies.
     copied: Vec<(Text, usize)>,
 }
 
-impl Maker {
+impl TypeBuilder {
     /// Copies a built-in type and all types that it references.
     fn copy(&mut self, ty: TypeRef<'_>) -> Shape {
         match ty.form() {

@@ -5,7 +5,7 @@
 use object::{Text, Value, json};
 
 use crate::resource::split_api_version;
-use crate::table::lines;
+use crate::table::{TableError, lines};
 use crate::version::{KubernetesVersion, ReleaseSet};
 
 /// A release's descriptions of types and request parameters. Only the OpenAPI documents need them.
@@ -21,7 +21,7 @@ pub struct Descriptions {
 
 #[derive(Debug, Default)]
 pub struct TypeDescription {
-    /// The type's name, as [`crate::TypeRef::name`] gives it.
+    /// The type's name, as [`crate::TypeRef::name`] returns it.
     pub name: Text,
     /// The description, or empty if upstream has none.
     pub text: Text,
@@ -89,28 +89,28 @@ impl TypeDescription {
 }
 
 /// Parses the descriptions of one release.
-pub(crate) fn read_descriptions(text: &str, version: KubernetesVersion) -> Result<Descriptions, String> {
+pub(crate) fn read_descriptions(text: &str, version: KubernetesVersion) -> Result<Descriptions, TableError> {
     let mut read = Descriptions::default();
     let mut shared: Vec<Text> = Vec::new();
     let mut here = false;
     for (number, line) in lines(text) {
-        let fault = || format!("descriptions.txt:{number}: {line}");
+        let invalid = || TableError::new("descriptions.txt", number, line);
         if let Some(rest) = line.strip_prefix("text ") {
-            let (_, text) = rest.split_once(' ').ok_or_else(fault)?;
-            shared.push(description(text, &shared).ok_or_else(fault)?);
+            let (_, text) = rest.split_once(' ').ok_or_else(invalid)?;
+            shared.push(description(text, &shared).ok_or_else(invalid)?);
         } else if let Some(rest) = line.strip_prefix("type ") {
-            here = read_type(rest, version, &shared, &mut read).ok_or_else(fault)?;
+            here = read_type(rest, version, &shared, &mut read).ok_or_else(invalid)?;
         } else if let Some(rest) = line.strip_prefix("parameter ") {
-            read_parameter(rest, version, &shared, &mut read).ok_or_else(fault)?;
+            read_parameter(rest, version, &shared, &mut read).ok_or_else(invalid)?;
         } else if let Some(rest) = line.strip_prefix("everywhere ") {
-            let (releases, rest) = rest.split_once(' ').ok_or_else(fault)?;
-            if ReleaseSet::parse(releases).ok_or_else(fault)?.contains(version) {
+            let (releases, rest) = rest.split_once(' ').ok_or_else(invalid)?;
+            if ReleaseSet::parse(releases).ok_or_else(invalid)?.contains(version) {
                 let split = |word| <[&str; 2]>::from(split_api_version(word)).map(Text::from);
                 read.group_versions = rest.split(' ').map(split).collect();
             }
         } else if let (true, Some(field), Some(owner)) = (here, line.strip_prefix(' '), read.types.last_mut())
         {
-            read_field(field, version, &shared, &mut owner.fields).ok_or_else(fault)?;
+            read_field(field, version, &shared, &mut owner.fields).ok_or_else(invalid)?;
         }
     }
     Ok(read)

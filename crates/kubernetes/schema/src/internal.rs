@@ -2,7 +2,7 @@
 //!
 //! `xtask/src/codegen/internal.rs` documents the format of `internal.txt`.
 
-use crate::table::lines;
+use crate::table::{TableError, lines};
 use object::Text;
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -43,7 +43,7 @@ pub fn internal_struct(name: &str) -> Option<&'static [InternalField]> {
     STRUCTS.get(name).map(Vec::as_slice)
 }
 
-fn read(text: &str) -> Result<BTreeMap<Text, Vec<InternalField>>, String> {
+fn read(text: &str) -> Result<BTreeMap<Text, Vec<InternalField>>, TableError> {
     let mut structs = BTreeMap::new();
     let mut open: Option<(Text, Vec<InternalField>)> = None;
     for (number, line) in lines(text) {
@@ -53,7 +53,7 @@ fn read(text: &str) -> Result<BTreeMap<Text, Vec<InternalField>>, String> {
         }
         let field = line.strip_prefix(' ').and_then(|line| line.split_once(' '));
         let (Some((name, shape)), Some((_, fields))) = (field, &mut open) else {
-            return Err(format!("internal.txt:{number}: {line}"));
+            return Err(TableError::new("internal.txt", number, line));
         };
         fields.push(InternalField { name: name.into(), shape: InternalShape::parse(shape) });
     }

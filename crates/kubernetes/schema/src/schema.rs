@@ -7,7 +7,7 @@ use object::{GroupVersionKind, GroupVersionResource};
 
 use crate::descriptions::{self, Descriptions};
 use crate::resource::Resource;
-use crate::table::{self, Served};
+use crate::table::{self, ServedVersion, TableError};
 use crate::type_table;
 use crate::types::{TypeGraph, TypeRef};
 use crate::version::KubernetesVersion;
@@ -20,7 +20,7 @@ const DESCRIPTIONS: &str = include_str!("../tables/descriptions.txt");
 #[derive(Debug)]
 pub struct Schema {
     version: KubernetesVersion,
-    served: Vec<Served>,
+    served: Vec<ServedVersion>,
     /// In the order of `/apis`, then by plural.
     resources: Vec<Resource>,
     /// Indexes into `resources`, by group, version and plural.
@@ -190,8 +190,8 @@ impl Schema {
 }
 
 /// Unwraps a parsed table. The tables are compiled in, so an error means that the build is broken.
-fn committed<T>(read: Result<T, String>) -> T {
-    read.unwrap_or_else(|fault| panic!("a committed table is broken: {fault}"))
+fn committed<T>(read: Result<T, TableError>) -> T {
+    read.unwrap_or_else(|error| panic!("a committed table is broken: {error}"))
 }
 
 fn plural_key(resource: &Resource) -> [&str; 3] {

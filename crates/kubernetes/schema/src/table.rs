@@ -5,9 +5,24 @@ use object::Text;
 use crate::resource::{Resource, Subresource, Verb, Verbs, split_api_version};
 use crate::version::{KubernetesVersion, ReleaseSet};
 
+/// A line of a committed table that cannot be parsed.
+#[derive(Debug, thiserror::Error)]
+#[error("{file}:{number}: {line}")]
+pub(crate) struct TableError {
+    file: &'static str,
+    number: usize,
+    line: String,
+}
+
+impl TableError {
+    pub(crate) fn new(file: &'static str, number: usize, line: &str) -> Self {
+        Self { file, number, line: line.to_owned() }
+    }
+}
+
 /// A group-version of one release, and whether it is on by default.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Served {
+pub(crate) struct ServedVersion {
     pub(crate) group: Text,
     pub(crate) version: Text,
     pub(crate) by_default: bool,
@@ -17,7 +32,7 @@ pub(crate) struct Served {
 #[derive(Debug, Default)]
 pub(crate) struct ResourceTable {
     /// The group-versions in the order of `/apis`.
-    pub(crate) served: Vec<Served>,
+    pub(crate) served: Vec<ServedVersion>,
     /// The resources in the order of the table.
     pub(crate) resources: Vec<Resource>,
 }
@@ -28,39 +43,39 @@ pub(crate) fn lines(text: &str) -> impl Iterator<Item = (usize, &str)> {
 }
 
 /// Reads the rows of one release.
-pub(crate) fn read_resources(text: &str, version: KubernetesVersion) -> Result<ResourceTable, String> {
+pub(crate) fn read_resources(text: &str, version: KubernetesVersion) -> Result<ResourceTable, TableError> {
     let mut table = ResourceTable::default();
     let mut current = false;
     for (number, line) in lines(text) {
-        let fault = || format!("resources.txt:{number}: {line}");
-        let (what, rest) = line.split_once(' ').ok_or_else(fault)?;
-        let (releases, rest) = rest.split_once(' ').ok_or_else(fault)?;
-        let here = ReleaseSet::parse(releases).ok_or_else(fault)?.contains(version);
+        let invalid = || TableError::new("resources.txt", number, line);
+        let (what, rest) = line.split_once(' ').ok_or_else(invalid)?;
+        let (releases, rest) = rest.split_once(' ').ok_or_else(invalid)?;
+        let here = ReleaseSet::parse(releases).ok_or_else(invalid)?.contains(version);
         match what {
             "serve" if here => {
-                table.served = rest.split(' ').map(served).collect::<Option<_>>().ok_or_else(fault)?;
+                table.served = rest.split(' ').map(served).collect::<Option<_>>().ok_or_else(invalid)?;
             }
             "resource" => {
                 current = here;
                 if here {
-                    table.resources.push(resource(rest).ok_or_else(fault)?);
+                    table.resources.push(resource(rest).ok_or_else(invalid)?);
                 }
             }
             "sub" if here && current => {
-                let resource = table.resources.last_mut().ok_or_else(fault)?;
-                resource.subresources.push(subresource(rest).ok_or_else(fault)?);
+                let resource = table.resources.last_mut().ok_or_else(invalid)?;
+                resource.subresources.push(subresource(rest).ok_or_else(invalid)?);
             }
             "serve" | "sub" => {}
-            _ => return Err(fault()),
+            _ => return Err(invalid()),
         }
     }
     Ok(table)
 }
 
-fn served(word: &str) -> Option<Served> {
+fn served(word: &str) -> Option<ServedVersion> {
     let by_default = word.starts_with('+');
     let (group, version) = split_api_version(word.strip_prefix(['+', '-'])?);
-    Some(Served { group: group.into(), version: version.into(), by_default })
+    Some(ServedVersion { group: group.into(), version: version.into(), by_default })
 }
 
 fn resource(rest: &str) -> Option<Resource> {

@@ -3,18 +3,18 @@
 use object::{Key, Text, Value, json};
 
 use crate::resource::split_api_version;
-use crate::table::lines;
+use crate::table::{TableError, lines};
 use crate::types::{FieldData, GoField, ListType, ObjectData, PatchStrategy, Scalar, Shape, TypeGraph};
 use crate::version::{KubernetesVersion, ReleaseSet};
 
 /// Reads the types of one release.
-pub(crate) fn read_types(text: &str, version: KubernetesVersion) -> Result<TypeGraph, String> {
-    let fault = |number: usize, line: &str| format!("types.txt:{number}: {line}");
+pub(crate) fn read_types(text: &str, version: KubernetesVersion) -> Result<TypeGraph, TableError> {
+    let invalid = |number: usize, line: &str| TableError::new("types.txt", number, line);
     let mut graph = TypeGraph::default();
     let mut bodies = Vec::new();
     for (number, line) in lines(text) {
         if let Some(head) = line.strip_prefix("type ") {
-            let here = read_head(head, version, &mut graph).ok_or_else(|| fault(number, line))?;
+            let here = read_head(head, version, &mut graph).ok_or_else(|| invalid(number, line))?;
             bodies.push((here, Vec::new()));
         } else if let (Some(field), Some((true, body))) = (line.strip_prefix(' '), bodies.last_mut()) {
             body.push((number, field));
@@ -25,14 +25,14 @@ pub(crate) fn read_types(text: &str, version: KubernetesVersion) -> Result<TypeG
         let mut fields = Vec::with_capacity(body.len());
         for (number, line) in body {
             let (releases, rest) = match line.strip_prefix('@') {
-                Some(rest) => rest.split_once(' ').ok_or_else(|| fault(*number, line))?,
+                Some(rest) => rest.split_once(' ').ok_or_else(|| invalid(*number, line))?,
                 None => ("", *line),
             };
             let having = if releases.is_empty() { None } else { Some(ReleaseSet::parse(releases)) };
             match having {
-                Some(None) => return Err(fault(*number, line)),
+                Some(None) => return Err(invalid(*number, line)),
                 Some(Some(having)) if !having.contains(version) => {}
-                _ => fields.push(read_field(rest, &graph).ok_or_else(|| fault(*number, line))?),
+                _ => fields.push(read_field(rest, &graph).ok_or_else(|| invalid(*number, line))?),
             }
         }
         graph.objects[index].set_fields(fields);

@@ -121,18 +121,18 @@ struct Entry {
 }
 
 /// A range bound among the entries of one value. `None` sorts after the last key.
-struct Edge<'a> {
+struct IndexBound<'a> {
     value: &'a str,
     position: Option<Position<'a>>,
 }
 
-impl Equivalent<Entry> for Edge<'_> {
+impl Equivalent<Entry> for IndexBound<'_> {
     fn equivalent(&self, entry: &Entry) -> bool {
         self.compare(entry).is_eq()
     }
 }
 
-impl Comparable<Entry> for Edge<'_> {
+impl Comparable<Entry> for IndexBound<'_> {
     fn compare(&self, entry: &Entry) -> Ordering {
         let within = || self.position.map_or(Ordering::Greater, |position| position.compare(&entry.key));
         self.value.cmp(&entry.value).then_with(within)
@@ -165,10 +165,12 @@ impl Index {
         value: &str,
         namespace: Option<&str>,
     ) -> impl Iterator<Item = &'a ObjectKey> + use<'a> {
-        let range: Range<Edge<'_>> = match namespace {
-            None => Edge { value, position: Some(Position::start()) }..Edge { value, position: None },
+        let range: Range<IndexBound<'_>> = match namespace {
+            None => {
+                IndexBound { value, position: Some(Position::start()) }..IndexBound { value, position: None }
+            }
             Some(namespace) => {
-                Edge { value, position: Some(Position::namespace_start(namespace)) }..Edge {
+                IndexBound { value, position: Some(Position::namespace_start(namespace)) }..IndexBound {
                     value,
                     position: Some(Position::namespace_end(namespace)),
                 }

@@ -292,7 +292,7 @@ impl Store {
     }
 
     /// Validates a write against the current state and computes its effect, without applying it.
-    fn prepare(&self, transaction: Transaction, revision: u64) -> Result<Prepared, CommitError> {
+    fn prepare(&self, transaction: Transaction, revision: u64) -> Result<PreparedWrite, CommitError> {
         let Transaction { resource, namespace, name, op, precondition } = transaction;
         if !can_form_key(&namespace, &name) {
             return Err(CommitError::BadKey { namespace, name });
@@ -324,7 +324,7 @@ impl Store {
         };
         let change =
             kind.map(|kind| Event { revision, kind, resource, key, object: object.clone(), previous });
-        Ok(Prepared { object, change })
+        Ok(PreparedWrite { object, change })
     }
 
     /// Returns the object as it will be stored, and what kind of change that is, if any.
@@ -351,7 +351,7 @@ impl Store {
     }
 
     /// Applies a transaction's changes as a new revision, unless there are none.
-    fn apply(&mut self, writes: impl IntoIterator<Item = Prepared>) {
+    fn apply(&mut self, writes: impl IntoIterator<Item = PreparedWrite>) {
         let mut events = writes.into_iter().filter_map(|write| write.change).peekable();
         if events.peek().is_none() {
             self.statistics.unchanged += 1;
@@ -415,7 +415,7 @@ impl Store {
 }
 
 /// A validated write: the object to return, and the event if anything changes.
-struct Prepared {
+struct PreparedWrite {
     object: Value,
     change: Option<Event>,
 }
@@ -424,7 +424,7 @@ fn stamp(object: &mut Value, revision: u64) {
     object.set(&["metadata", "resourceVersion"], revision.to_string());
 }
 
-fn refuse_duplicates(writes: Vec<Prepared>) -> Result<Vec<Prepared>, CommitError> {
+fn refuse_duplicates(writes: Vec<PreparedWrite>) -> Result<Vec<PreparedWrite>, CommitError> {
     let mut seen = BTreeSet::new();
     for event in writes.iter().filter_map(|write| write.change.as_ref()) {
         if !seen.insert((&event.resource, &event.key)) {

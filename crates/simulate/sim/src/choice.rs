@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::hash::{Table, fold, mix, scale, text};
+use crate::hash::{KeyTable, fold, mix, scale, text};
 
 /// Replaces one choice of a run by a given value.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -80,7 +80,7 @@ struct Record {
 pub(crate) struct Choices {
     seed: u64,
     overrides: BTreeMap<(u64, u64), u64>,
-    index: Table,
+    index: KeyTable,
     entities: Vec<Entity>,
     records: Vec<Record>,
     records_max: usize,
@@ -99,7 +99,7 @@ impl Choices {
         Choices {
             seed,
             overrides,
-            index: Table::default(),
+            index: KeyTable::default(),
             entities: Vec::new(),
             records: Vec::new(),
             records_max,

@@ -15,7 +15,7 @@ use crate::control::Control;
 use crate::hash::text;
 use crate::kernel::Kernel;
 use crate::process::ProcessId;
-use crate::record::Kind;
+use crate::record::TraceKind;
 use crate::slab::Key;
 use crate::task::JoinHandle;
 use crate::time::{Instant, nanos};
@@ -171,7 +171,7 @@ impl Ctx {
     /// readers, and is built only if the trace is kept.
     pub fn trace(&self, kind: &'static str, subject: &str, detail: impl FnOnce() -> String) {
         let digest = text(subject);
-        self.kernel.record(Kind::new(kind), Some(self.process), digest, || (subject.into(), detail()));
+        self.kernel.record(TraceKind::new(kind), Some(self.process), digest, || (subject.into(), detail()));
     }
 
     /// Returns the [`Control`] of the simulation. It is for scenarios, fault scripts and tests, not for

@@ -15,7 +15,7 @@ use crate::kernel::Kernel;
 use crate::net::Traffic;
 use crate::outcome::{Outcome, WaitingTask};
 use crate::process::{CrashKind, ProcessId};
-use crate::record::Kind;
+use crate::record::TraceKind;
 use crate::time::Instant;
 use crate::trace::Trace;
 
@@ -26,10 +26,10 @@ pub struct Control {
     pub(crate) kernel: Rc<Kernel>,
 }
 
-const KIND_CLOCK_DRIFT: Kind = Kind::new("clock-drift");
-const KIND_CLOCK_JUMP: Kind = Kind::new("clock-jump");
-const KIND_STOP: Kind = Kind::new("stop");
-const KIND_NOTE: Kind = Kind::new("note");
+const KIND_CLOCK_DRIFT: TraceKind = TraceKind::new("clock-drift");
+const KIND_CLOCK_JUMP: TraceKind = TraceKind::new("clock-jump");
+const KIND_STOP: TraceKind = TraceKind::new("stop");
+const KIND_NOTE: TraceKind = TraceKind::new("note");
 
 impl Control {
     pub(crate) fn new(kernel: Rc<Kernel>) -> Self {

@@ -12,7 +12,7 @@ use crate::hash::{fold, mix, text};
 use crate::kernel::Kernel;
 use crate::outcome::{Limit, WaitingTask};
 use crate::process::ProcessId;
-use crate::record::Kind;
+use crate::record::TraceKind;
 use crate::task::{self, Body, JoinHandle, LocalFuture, Task, TaskId, TaskName};
 use crate::time::Instant;
 use crate::trace::Entry;
@@ -186,6 +186,6 @@ impl Kernel {
     }
 }
 
-const KIND_STEP: Kind = Kind::new("step");
-const KIND_SPAWN: Kind = Kind::new("spawn");
-const KIND_ABORT: Kind = Kind::new("abort");
+const KIND_STEP: TraceKind = TraceKind::new("step");
+const KIND_SPAWN: TraceKind = TraceKind::new("spawn");
+const KIND_ABORT: TraceKind = TraceKind::new("abort");

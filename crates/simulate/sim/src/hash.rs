@@ -54,14 +54,14 @@ pub(crate) const fn scale(word: u64, n: u64) -> u64 {
 
 /// A map from hashed keys to small numbers. It is looked up, never iterated, so its layout cannot leak into a run.
 #[derive(Debug, Default)]
-pub(crate) struct Table {
+pub(crate) struct KeyTable {
     slots: Vec<(u64, u32)>,
     used: usize,
 }
 
 const VACANT: u32 = u32::MAX;
 
-impl Table {
+impl KeyTable {
     /// Returns the number stored under a key, inserting `fresh` if there is none.
     pub(crate) fn get_or_insert(&mut self, key: u64, fresh: u32) -> u32 {
         if (self.used + 1) * 2 > self.slots.len() {
@@ -127,7 +127,7 @@ mod tests {
 
     #[test]
     fn a_table_gives_back_what_was_stored_first() {
-        let mut table = Table::default();
+        let mut table = KeyTable::default();
         for key in 0..1000u64 {
             assert_eq!(table.get_or_insert(mix(1, key), key as u32), key as u32);
         }

@@ -13,7 +13,7 @@ use crate::context::Ctx;
 use crate::hash::text;
 use crate::kernel::Kernel;
 use crate::queue::Action;
-use crate::record::Kind;
+use crate::record::TraceKind;
 use crate::task::{LocalFuture, TaskId, TaskName};
 use crate::wait::Wait;
 
@@ -151,11 +151,11 @@ impl Wait {
     }
 }
 
-const KIND_START: Kind = Kind::new("start");
-const KIND_EXIT: Kind = Kind::new("exit");
-const KIND_CRASH: Kind = Kind::new("crash");
-const KIND_PAUSE: Kind = Kind::new("pause");
-const KIND_RESUME: Kind = Kind::new("resume");
+const KIND_START: TraceKind = TraceKind::new("start");
+const KIND_EXIT: TraceKind = TraceKind::new("exit");
+const KIND_CRASH: TraceKind = TraceKind::new("crash");
+const KIND_PAUSE: TraceKind = TraceKind::new("pause");
+const KIND_RESUME: TraceKind = TraceKind::new("resume");
 
 impl Kernel {
     pub(crate) fn spawn_process<F, Fut>(self: &Rc<Self>, name: &str, factory: F) -> ProcessId

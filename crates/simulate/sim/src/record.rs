@@ -9,14 +9,14 @@ use crate::trace::Entry;
 
 /// An event kind with its hash, which is computed at compile time for the kernel's own kinds.
 #[derive(Clone, Copy)]
-pub(crate) struct Kind {
+pub(crate) struct TraceKind {
     pub(crate) name: &'static str,
     pub(crate) hash: u64,
 }
 
-impl Kind {
-    pub(crate) const fn new(name: &'static str) -> Kind {
-        Kind { name, hash: text(name) }
+impl TraceKind {
+    pub(crate) const fn new(name: &'static str) -> TraceKind {
+        TraceKind { name, hash: text(name) }
     }
 }
 
@@ -53,7 +53,7 @@ impl Kernel {
     #[inline]
     pub(crate) fn record(
         &self,
-        kind: Kind,
+        kind: TraceKind,
         process: Option<ProcessId>,
         digest: u64,
         text: impl FnOnce() -> (String, String),
@@ -68,7 +68,7 @@ impl Kernel {
     }
 
     #[cold]
-    fn keep(&self, kind: Kind, process: Option<ProcessId>, (subject, detail): (String, String)) {
+    fn keep(&self, kind: TraceKind, process: Option<ProcessId>, (subject, detail): (String, String)) {
         let task = self.current_task_name();
         let name = process.map_or_else(|| "".into(), |process| self.processes.borrow().name(process));
         let mut trace = self.trace.borrow_mut();
@@ -78,4 +78,4 @@ impl Kernel {
     }
 }
 
-const KIND_CHOOSE: Kind = Kind::new("choose");
+const KIND_CHOOSE: TraceKind = TraceKind::new("choose");

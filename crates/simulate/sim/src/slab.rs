@@ -8,18 +8,18 @@ pub(crate) struct Key {
 }
 
 pub(crate) struct Slab<T> {
-    places: Vec<Place<T>>,
+    slots: Vec<Slot<T>>,
     vacant: Vec<u32>,
 }
 
-struct Place<T> {
+struct Slot<T> {
     generation: u32,
     value: Option<T>,
 }
 
 impl<T> Default for Slab<T> {
     fn default() -> Self {
-        Slab { places: Vec::new(), vacant: Vec::new() }
+        Slab { slots: Vec::new(), vacant: Vec::new() }
     }
 }
 
@@ -31,48 +31,48 @@ impl<T> Slab<T> {
     /// Inserts a value that is built from its own key.
     pub(crate) fn insert_with(&mut self, make: impl FnOnce(Key) -> T) -> Key {
         if let Some(index) = self.vacant.pop() {
-            let place = &mut self.places[index as usize];
-            let key = Key { index, generation: place.generation };
-            place.value = Some(make(key));
+            let slot = &mut self.slots[index as usize];
+            let key = Key { index, generation: slot.generation };
+            slot.value = Some(make(key));
             return key;
         }
-        let index = u32::try_from(self.places.len()).expect("fewer than 2^32 places");
+        let index = u32::try_from(self.slots.len()).expect("fewer than 2^32 places");
         let key = Key { index, generation: 0 };
-        self.places.push(Place { generation: 0, value: Some(make(key)) });
+        self.slots.push(Slot { generation: 0, value: Some(make(key)) });
         key
     }
 
     #[inline]
     pub(crate) fn get(&self, key: Key) -> Option<&T> {
-        let place = self.places.get(key.index as usize)?;
-        if place.generation == key.generation { place.value.as_ref() } else { None }
+        let slot = self.slots.get(key.index as usize)?;
+        if slot.generation == key.generation { slot.value.as_ref() } else { None }
     }
 
     #[inline]
     pub(crate) fn get_mut(&mut self, key: Key) -> Option<&mut T> {
-        let place = self.places.get_mut(key.index as usize)?;
-        if place.generation == key.generation { place.value.as_mut() } else { None }
+        let slot = self.slots.get_mut(key.index as usize)?;
+        if slot.generation == key.generation { slot.value.as_mut() } else { None }
     }
 
     pub(crate) fn remove(&mut self, key: Key) -> Option<T> {
-        let place = self.places.get_mut(key.index as usize)?;
-        if place.generation != key.generation {
+        let slot = self.slots.get_mut(key.index as usize)?;
+        if slot.generation != key.generation {
             return None;
         }
-        let value = place.value.take()?;
-        place.generation = place.generation.wrapping_add(1);
+        let value = slot.value.take()?;
+        slot.generation = slot.generation.wrapping_add(1);
         self.vacant.push(key.index);
         Some(value)
     }
 
     pub(crate) fn len(&self) -> usize {
-        self.places.len() - self.vacant.len()
+        self.slots.len() - self.vacant.len()
     }
 
     pub(crate) fn iter(&self) -> impl Iterator<Item = (Key, &T)> {
-        self.places.iter().enumerate().filter_map(|(index, place)| {
-            let key = Key { index: index as u32, generation: place.generation };
-            place.value.as_ref().map(|value| (key, value))
+        self.slots.iter().enumerate().filter_map(|(index, slot)| {
+            let key = Key { index: index as u32, generation: slot.generation };
+            slot.value.as_ref().map(|value| (key, value))
         })
     }
 

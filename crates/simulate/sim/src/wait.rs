@@ -102,14 +102,14 @@ impl Waits {
     }
 }
 
-struct Noted {
+struct RecordedWaits {
     count: Cell<usize>,
     known: [Cell<Wait>; KNOWN_MAX],
 }
 
 thread_local! {
-    static NOTED: Noted =
-        const { Noted { count: Cell::new(0), known: [const { Cell::new(Wait::Turn) }; KNOWN_MAX] } };
+    static NOTED: RecordedWaits =
+        const { RecordedWaits { count: Cell::new(0), known: [const { Cell::new(Wait::Turn) }; KNOWN_MAX] } };
 }
 
 /// Notes that the task being polled waits for something.

@@ -417,7 +417,7 @@ fn cron_spec(spec: &Value, old: &Value, errors: &mut ErrorList) {
         at.required(errors, "");
     } else {
         if let Err(fault) = Schedule::parse(text) {
-            at.invalid(errors, text, &fault);
+            at.invalid(errors, text, &fault.to_string());
         }
         if text.contains("TZ") {
             // A schedule that already had a `TZ` prefix may keep it.

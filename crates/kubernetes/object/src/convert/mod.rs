@@ -9,8 +9,8 @@ use crate::Value;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-pub(crate) use shared::Shared;
-pub(crate) use visit::Node;
+pub(crate) use shared::PooledSeed;
+pub(crate) use visit::ValueSeed;
 
 /// A mismatch between a tree and a type, with the path at which it occurred.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -1,17 +1,17 @@
 //! Deserializes a tree while reusing subtrees from a pool.
 
-use super::visit::{Node, nested};
+use super::visit::{ValueSeed, nested};
 use crate::{Key, Pool, Value, map};
 use serde::de::{DeserializeSeed, Deserializer, MapAccess, SeqAccess, Visitor};
 use std::fmt;
 
-/// Deserializes one value like [`Node`], and returns the pooled copy with its structural hash.
-pub(crate) struct Shared<'a> {
+/// Deserializes one value like [`ValueSeed`], and returns the pooled copy with its structural hash.
+pub(crate) struct PooledSeed<'a> {
     pub pool: &'a mut Pool,
     pub depth_left: usize,
 }
 
-impl<'de> DeserializeSeed<'de> for Shared<'_> {
+impl<'de> DeserializeSeed<'de> for PooledSeed<'_> {
     type Value = (Value, u64);
 
     fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<Self::Value, D::Error> {
@@ -19,17 +19,17 @@ impl<'de> DeserializeSeed<'de> for Shared<'_> {
     }
 }
 
-impl Shared<'_> {
+impl PooledSeed<'_> {
     fn scalar(self, value: impl Into<Value>) -> (Value, u64) {
         self.pool.node(&value.into())
     }
 }
 
-impl<'de> Visitor<'de> for Shared<'_> {
+impl<'de> Visitor<'de> for PooledSeed<'_> {
     type Value = (Value, u64);
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        Node { depth_left: 0, repeats: None }.expecting(f)
+        ValueSeed { depth_left: 0, repeats: None }.expecting(f)
     }
 
     fn visit_unit<E>(self) -> Result<Self::Value, E> {
@@ -59,7 +59,7 @@ impl<'de> Visitor<'de> for Shared<'_> {
     fn visit_seq<A: SeqAccess<'de>>(self, mut items: A) -> Result<Self::Value, A::Error> {
         let depth_left = nested(self.depth_left)?;
         let mut list = Vec::new();
-        while let Some(item) = items.next_element_seed(Shared { pool: self.pool, depth_left })? {
+        while let Some(item) = items.next_element_seed(PooledSeed { pool: self.pool, depth_left })? {
             list.push(item);
         }
         Ok(self.pool.list(list, |_| None))
@@ -68,16 +68,16 @@ impl<'de> Visitor<'de> for Shared<'_> {
     fn visit_map<A: MapAccess<'de>>(self, mut entries: A) -> Result<Self::Value, A::Error> {
         let depth_left = nested(self.depth_left)?;
         let mut pairs = Vec::new();
-        while let Some(key) = entries.next_key_seed(SharedKey(self.pool))? {
-            pairs.push((key, entries.next_value_seed(Shared { pool: self.pool, depth_left })?));
+        while let Some(key) = entries.next_key_seed(PooledKeySeed(self.pool))? {
+            pairs.push((key, entries.next_value_seed(PooledSeed { pool: self.pool, depth_left })?));
         }
         Ok(self.pool.map(map::ascending(pairs, |((key, _), _)| key), |_| None))
     }
 }
 
-struct SharedKey<'a>(&'a mut Pool);
+struct PooledKeySeed<'a>(&'a mut Pool);
 
-impl<'de> DeserializeSeed<'de> for SharedKey<'_> {
+impl<'de> DeserializeSeed<'de> for PooledKeySeed<'_> {
     type Value = (Key, u64);
 
     fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<Self::Value, D::Error> {
@@ -85,7 +85,7 @@ impl<'de> DeserializeSeed<'de> for SharedKey<'_> {
     }
 }
 
-impl Visitor<'_> for SharedKey<'_> {
+impl Visitor<'_> for PooledKeySeed<'_> {
     type Value = (Key, u64);
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -6,13 +6,13 @@ use std::cell::Cell;
 
 /// Deserializes one value with at most `depth_left` levels of nesting.
 #[derive(Clone, Copy)]
-pub(crate) struct Node<'a> {
+pub(crate) struct ValueSeed<'a> {
     pub depth_left: usize,
     /// Set if a map has a duplicate key.
     pub repeats: Option<&'a Cell<bool>>,
 }
 
-impl Node<'_> {
+impl ValueSeed<'_> {
     fn inner<E: Error>(self) -> Result<Self, E> {
         Ok(Self { depth_left: nested(self.depth_left)?, ..self })
     }
@@ -26,11 +26,11 @@ pub(super) fn nested<E: Error>(depth_left: usize) -> Result<usize, E> {
 /// Reads a tree from any format, nested at most [`crate::json::DEPTH_MAX`] deep.
 impl<'de> Deserialize<'de> for Value {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        Node { depth_left: crate::json::DEPTH_MAX, repeats: None }.deserialize(deserializer)
+        ValueSeed { depth_left: crate::json::DEPTH_MAX, repeats: None }.deserialize(deserializer)
     }
 }
 
-impl<'de> DeserializeSeed<'de> for Node<'_> {
+impl<'de> DeserializeSeed<'de> for ValueSeed<'_> {
     type Value = Value;
 
     fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<Value, D::Error> {
@@ -38,7 +38,7 @@ impl<'de> DeserializeSeed<'de> for Node<'_> {
     }
 }
 
-impl<'de> Visitor<'de> for Node<'_> {
+impl<'de> Visitor<'de> for ValueSeed<'_> {
     type Value = Value;
 
     fn expecting(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {

@@ -45,6 +45,7 @@ impl Default for Limits {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{message} at line {line} column {column}")]
 pub struct YamlError {
+    pub kind: YamlErrorKind,
     pub message: String,
     /// The line, 1-based.
     pub line: usize,
@@ -52,10 +53,21 @@ pub struct YamlError {
     pub column: usize,
 }
 
+/// The category of a [`YamlError`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum YamlErrorKind {
+    /// The input is malformed, is nested too deeply, or has no JSON representation.
+    Invalid,
+    /// The input exceeds [`Limits::bytes_max`].
+    SizeLimit,
+    /// The input exceeds [`Limits::nodes_max`].
+    NodeLimit,
+}
+
 impl YamlError {
     /// Returns whether the text has more nodes than [`Limits::nodes_max`].
     pub fn is_node_limit(&self) -> bool {
-        self.message.starts_with(read::TOO_MANY_NODES)
+        self.kind == YamlErrorKind::NodeLimit
     }
 }
 
@@ -90,7 +102,7 @@ fn only(documents: Vec<Document>) -> Result<Value, YamlError> {
         None => Ok(first.unwrap_or_default()),
         Some(second) => {
             let message = "a second document where one was expected".to_owned();
-            Err(YamlError { message, line: second.line, column: 1 })
+            Err(YamlError { kind: YamlErrorKind::Invalid, message, line: second.line, column: 1 })
         }
     }
 }
@@ -122,7 +134,7 @@ fn check_size(text: &str, limits: Limits) -> Result<(), YamlError> {
         return Ok(());
     }
     let message = format!("text of {} bytes is larger than the limit of {}", text.len(), limits.bytes_max);
-    Err(YamlError { message, line: 1, column: 1 })
+    Err(YamlError { kind: YamlErrorKind::SizeLimit, message, line: 1, column: 1 })
 }
 
 /// Writes one document like `kubectl`: block style, sorted keys, lists not indented.

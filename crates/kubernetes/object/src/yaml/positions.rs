@@ -16,13 +16,13 @@ pub struct Position {
 /// Nodes that come from an alias or a merge key have the position at which they are used.
 #[derive(Clone, Debug, Default)]
 pub struct Positions {
-    nodes: BTreeMap<String, Place>,
+    nodes: BTreeMap<String, NodePosition>,
     duplicates: Vec<(String, Position)>,
     path: String,
 }
 
 #[derive(Clone, Copy, Debug)]
-struct Place {
+struct NodePosition {
     key: Position,
     value: Position,
 }
@@ -43,13 +43,13 @@ impl Positions {
         &self.duplicates
     }
 
-    fn nearest(&self, pointer: &str) -> Place {
+    fn nearest(&self, pointer: &str) -> NodePosition {
         let mut at = pointer;
         loop {
             match (self.nodes.get(at), at.rsplit_once('/')) {
-                (Some(place), _) => return *place,
+                (Some(node), _) => return *node,
                 (None, Some((parent, _))) => at = parent,
-                (None, None) => return Place { key: Position::default(), value: Position::default() },
+                (None, None) => return NodePosition { key: Position::default(), value: Position::default() },
             }
         }
     }
@@ -57,7 +57,7 @@ impl Positions {
     pub(super) fn enter(&mut self, step: &str, key: Position, value: Position) {
         self.path.push('/');
         self.path.push_str(&step.replace('~', "~0").replace('/', "~1"));
-        if self.nodes.insert(self.path.clone(), Place { key, value }).is_some() {
+        if self.nodes.insert(self.path.clone(), NodePosition { key, value }).is_some() {
             self.duplicates.push((self.path.clone(), key));
         }
     }
@@ -70,7 +70,7 @@ impl Positions {
 impl From<Position> for Positions {
     /// Starts a document.
     fn from(at: Position) -> Self {
-        let nodes = BTreeMap::from([(String::new(), Place { key: at, value: at })]);
+        let nodes = BTreeMap::from([(String::new(), NodePosition { key: at, value: at })]);
         Self { nodes, ..Self::default() }
     }
 }

@@ -1,15 +1,14 @@
 //! Builds trees from the parser's events.
 
 use super::positions::{Position, Positions};
-use super::{Document, Limits, YamlError, scalar};
+use super::scalar::{self, ScalarError};
+use super::{Document, Limits, YamlError, YamlErrorKind};
 use crate::{Key, List, Map, Value};
 use serde_saphyr::granit_parser::{Event, Options, Parser, ScalarStyle, ScanError, Span, StrInput, Tag};
 use std::collections::BTreeMap;
 
 /// The prefix of YAML's core tags, such as `!!str`.
 const CORE_TAGS: &str = "tag:yaml.org,2002:";
-
-pub(super) const TOO_MANY_NODES: &str = "more nodes than the limit";
 
 /// Parses all documents, and optionally their node positions.
 pub(super) fn documents(
@@ -82,14 +81,20 @@ impl<'a> Reader<'a, '_> {
 
     /// Returns the next event inside a node, where the end of the input is an error.
     fn expect(&mut self) -> Result<(Event<'a>, Span), YamlError> {
-        let end = || YamlError { message: "text ends within a node".to_owned(), line: 1, column: 1 };
+        let end = || YamlError {
+            kind: YamlErrorKind::Invalid,
+            message: "text ends within a node".to_owned(),
+            line: 1,
+            column: 1,
+        };
         self.next()?.ok_or_else(end)
     }
 
     fn count(&mut self, nodes: usize, span: &Span) -> Result<(), YamlError> {
         self.nodes = self.nodes.saturating_add(nodes);
         if self.nodes > self.limits.nodes_max {
-            return Err(error(span, format!("{TOO_MANY_NODES} of {}", self.limits.nodes_max)));
+            let message = format!("more nodes than the limit of {}", self.limits.nodes_max);
+            return Err(YamlError { kind: YamlErrorKind::NodeLimit, ..error(span, message) });
         }
         Ok(())
     }
@@ -106,9 +111,10 @@ impl<'a> Reader<'a, '_> {
         }
         self.count(1, &span)?;
         let (value, anchor) = match event {
-            Event::Scalar(text, style, anchor, tag) => {
-                (resolve(&text, style, tag.as_deref()).map_err(|message| error(&span, message))?, anchor)
-            }
+            Event::Scalar(text, style, anchor, tag) => (
+                resolve(&text, style, tag.as_deref()).map_err(|cause| error(&span, cause.to_string()))?,
+                anchor,
+            ),
             Event::SequenceStart(_, anchor, _) => (self.list(span, depth)?, anchor),
             Event::MappingStart(_, anchor, _) => (self.map(span, depth)?, anchor),
             other => return Err(error(&span, format!("unexpected {other:?}"))),
@@ -186,7 +192,7 @@ impl<'a> Reader<'a, '_> {
                 // All special words, such as `false` and `null`, are shorter.
                 return Ok(MapKey::Plain(Key::new(text)));
             }
-            let key = scalar::key(text).map_err(|message| error(&span, message))?;
+            let key = scalar::key(text).map_err(|cause| error(&span, cause.to_string()))?;
             return Ok(MapKey::Plain(Key::new(&key)));
         }
         let value = self.node(event, span, depth)?;
@@ -223,7 +229,7 @@ fn merge(value: &Value, span: &Span, pairs: &mut Vec<(Key, Value)>) -> Result<()
     Ok(())
 }
 
-fn resolve(text: &str, style: ScalarStyle, tag: Option<&Tag>) -> Result<Value, String> {
+fn resolve(text: &str, style: ScalarStyle, tag: Option<&Tag>) -> Result<Value, ScalarError> {
     match tag {
         None if matches!(style, ScalarStyle::Plain) => scalar::plain(text),
         None => Ok(Value::from(text)),
@@ -240,9 +246,19 @@ fn mark(span: &Span) -> Position {
 }
 
 fn error(span: &Span, message: impl Into<String>) -> YamlError {
-    YamlError { message: message.into(), line: span.start.line(), column: span.start.col() + 1 }
+    YamlError {
+        kind: YamlErrorKind::Invalid,
+        message: message.into(),
+        line: span.start.line(),
+        column: span.start.col() + 1,
+    }
 }
 
 fn syntax(error: &ScanError) -> YamlError {
-    YamlError { message: error.info(), line: error.marker().line(), column: error.marker().col() + 1 }
+    YamlError {
+        kind: YamlErrorKind::Invalid,
+        message: error.info(),
+        line: error.marker().line(),
+        column: error.marker().col() + 1,
+    }
 }

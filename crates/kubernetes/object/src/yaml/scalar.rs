@@ -4,6 +4,23 @@
 
 use crate::Value;
 
+/// A scalar that has no JSON representation.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum ScalarError {
+    #[error("tag !!{0} is not supported")]
+    UnsupportedTag(String),
+    #[error("cannot decode `{text}` as a !!{tag}")]
+    TagMismatch { tag: String, text: String },
+    #[error("unsupported map key: null")]
+    NullKey,
+    #[error("unsupported map key: {0}")]
+    KeyTooLarge(u64),
+    #[error("unsupported value {0}")]
+    NotFinite(String),
+    #[error("!!binary value contains invalid base64 data")]
+    InvalidBase64,
+}
+
 /// A YAML 1.1 scalar before conversion to JSON.
 enum Scalar<'a> {
     Null,
@@ -15,12 +32,12 @@ enum Scalar<'a> {
 }
 
 /// Resolves an unquoted, untagged scalar. Infinities and NaN are errors, because JSON cannot represent them.
-pub(super) fn plain(text: &str) -> Result<Value, String> {
+pub(super) fn plain(text: &str) -> Result<Value, ScalarError> {
     value(resolve(text), text)
 }
 
 /// Resolves a scalar with a core tag, such as `int` for `!!int`.
-pub(super) fn tagged(tag: &str, text: &str) -> Result<Value, String> {
+pub(super) fn tagged(tag: &str, text: &str) -> Result<Value, ScalarError> {
     match tag {
         "str" | "timestamp" => return Ok(Value::from(text)),
         "binary" => return binary(text).map(Value::from),
@@ -32,31 +49,35 @@ pub(super) fn tagged(tag: &str, text: &str) -> Result<Value, String> {
         "bool" => matches!(scalar, Scalar::Bool(_)),
         "int" => matches!(scalar, Scalar::Int(_) | Scalar::UInt(_)),
         "float" => matches!(scalar, Scalar::Int(_) | Scalar::Float(_)),
-        _ => return Err(format!("tag !!{tag} is not supported")),
+        _ => return Err(ScalarError::UnsupportedTag(tag.to_owned())),
     };
-    if fits { value(scalar, text) } else { Err(format!("cannot decode `{text}` as a !!{tag}")) }
+    if fits {
+        value(scalar, text)
+    } else {
+        Err(ScalarError::TagMismatch { tag: tag.to_owned(), text: text.to_owned() })
+    }
 }
 
 /// Resolves an unquoted, untagged map key to its JSON string. Like upstream, rejects null and integers above
 /// `i64::MAX`.
-pub(super) fn key(text: &str) -> Result<String, String> {
+pub(super) fn key(text: &str) -> Result<String, ScalarError> {
     Ok(match resolve(text) {
         Scalar::Text(text) => text.to_owned(),
         Scalar::Bool(flag) => flag.to_string(),
         Scalar::Int(number) => number.to_string(),
         Scalar::Float(number) => float_key(number as f32),
-        Scalar::Null => return Err("unsupported map key: null".to_owned()),
-        Scalar::UInt(number) => return Err(format!("unsupported map key: {number}")),
+        Scalar::Null => return Err(ScalarError::NullKey),
+        Scalar::UInt(number) => return Err(ScalarError::KeyTooLarge(number)),
     })
 }
 
-fn value(scalar: Scalar<'_>, text: &str) -> Result<Value, String> {
+fn value(scalar: Scalar<'_>, text: &str) -> Result<Value, ScalarError> {
     Ok(match scalar {
         Scalar::Null => Value::Null,
         Scalar::Bool(flag) => Value::Bool(flag),
         Scalar::Int(number) => Value::Int(number),
         Scalar::UInt(number) => Value::UInt(number),
-        Scalar::Float(number) if !number.is_finite() => return Err(format!("unsupported value {text}")),
+        Scalar::Float(number) if !number.is_finite() => return Err(ScalarError::NotFinite(text.to_owned())),
         // Go writes a float without a fraction as an integer, so it is read back as one. The bounds are powers of
         // two, so they and all integers between are exact.
         Scalar::Float(number)
@@ -154,23 +175,28 @@ fn float_key(number: f32) -> String {
 }
 
 /// Decodes base64. Invalid UTF-8 is replaced, as in Go's JSON encoder.
-fn binary(text: &str) -> Result<String, String> {
-    const LETTERS: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    let wrong = || "!!binary value contains invalid base64 data".to_owned();
-    let letters: Vec<u8> = text.bytes().filter(|byte| !matches!(byte, b'\n' | b'\r')).collect();
-    let (groups, rest) = letters.as_chunks::<4>();
+///
+/// Like Go's decoder, and unlike `base64ct`, this accepts non-zero trailing bits.
+fn binary(text: &str) -> Result<String, ScalarError> {
+    const ALPHABET: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+    let characters: Vec<u8> = text.bytes().filter(|byte| !matches!(byte, b'\n' | b'\r')).collect();
+    let (groups, rest) = characters.as_chunks::<4>();
     let mut bytes = Vec::with_capacity(groups.len() * 3);
     for (at, group) in groups.iter().enumerate() {
-        let padding = group.iter().rev().take_while(|letter| **letter == b'=').count();
+        let padding = group.iter().rev().take_while(|character| **character == b'=').count();
         if padding > 2 || (padding > 0 && at + 1 < groups.len()) {
-            return Err(wrong());
+            return Err(ScalarError::InvalidBase64);
         }
-        let value = group[..4 - padding].iter().try_fold(0_u32, |value, letter| {
-            let digit = LETTERS.iter().position(|known| known == letter)?;
+        let value = group[..4 - padding].iter().try_fold(0_u32, |value, character| {
+            let digit = ALPHABET.iter().position(|known| known == character)?;
             Some(value << 6 | digit as u32)
         });
-        let value = value.ok_or_else(wrong)? << (6 * padding);
+        let value = value.ok_or(ScalarError::InvalidBase64)? << (6 * padding);
         bytes.extend_from_slice(&value.to_be_bytes()[1..4 - padding]);
     }
-    if rest.is_empty() { Ok(String::from_utf8_lossy(&bytes).into_owned()) } else { Err(wrong()) }
+    if rest.is_empty() {
+        Ok(String::from_utf8_lossy(&bytes).into_owned())
+    } else {
+        Err(ScalarError::InvalidBase64)
+    }
 }

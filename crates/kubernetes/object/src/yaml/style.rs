@@ -3,7 +3,7 @@
 //! Upstream: `yaml_emitter_analyze_scalar` in `emitterc.go` and `resolve.go` of `go.yaml.in/yaml/v2`.
 
 /// The properties of a string that decide how it is quoted.
-pub(super) struct Shape {
+pub(super) struct ScalarAnalysis {
     /// It contains a character that has a meaning in a plain scalar.
     pub has_indicator: bool,
     /// It ends with a space.
@@ -12,7 +12,7 @@ pub(super) struct Shape {
     pub is_special: bool,
 }
 
-impl Shape {
+impl ScalarAnalysis {
     pub fn of(text: &str) -> Self {
         let blank_at =
             |at: usize| matches!(text.as_bytes().get(at), None | Some(b' ' | b'\t' | b'\n' | b'\r'));

@@ -3,7 +3,7 @@
 //! Upstream: `encode.go`, `sorter.go` and `emitterc.go` of `go.yaml.in/yaml/v2`, which `sigs.k8s.io/yaml` uses.
 
 use super::scalar;
-use super::style::{Shape, escaped, is_ambiguous, is_break, is_printable};
+use super::style::{ScalarAnalysis, escaped, is_ambiguous, is_break, is_printable};
 use crate::{Key, Map, Value};
 use std::cmp::Ordering;
 
@@ -142,7 +142,7 @@ impl Writer<'_> {
 
     /// Writes a string in the style that upstream chooses. Without an `indent`, it stays on one line.
     fn text(&mut self, text: &str, indent: Option<usize>) {
-        let shape = Shape::of(text);
+        let shape = ScalarAnalysis::of(text);
         if text.contains('\n') {
             match indent {
                 Some(indent) if !shape.ends_blank && !shape.is_special => self.literal(text, indent),

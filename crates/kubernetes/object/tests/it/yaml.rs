@@ -167,3 +167,12 @@ fn writing_as_kubernetes_does() {
     }
     assert!(wrong.is_empty(), "{} differences\n{}", wrong.len(), wrong.join("\n"));
 }
+
+#[test]
+fn only_too_many_nodes_count_as_the_node_limit() {
+    let limits = object::yaml::Limits { bytes_max: 9, nodes_max: 3, ..object::yaml::Limits::default() };
+    let is_node_limit = |text| object::yaml::parse_documents(text, limits).expect_err(text).is_node_limit();
+    assert!(is_node_limit("[1, 2, 3]"));
+    assert!(!is_node_limit("[1, 2, 3, 4]"));
+    assert!(!is_node_limit("[1"));
+}

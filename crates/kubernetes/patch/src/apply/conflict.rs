@@ -4,7 +4,7 @@
 
 use super::go::quoted;
 use super::managers::{ManagerId, Operation};
-use super::set::shown_path;
+use super::set::display_path;
 use object::Key;
 
 /// A field that another manager owns with a different value.
@@ -18,7 +18,7 @@ pub struct Conflict {
 impl Conflict {
     /// Returns the field's path, such as `.spec.template.spec.containers[name="c"].image`.
     pub fn field(&self) -> String {
-        shown_path(&self.steps)
+        display_path(&self.steps)
     }
 
     /// Describes the owner: `"ctl" with subresource "status" using apps/v1`.

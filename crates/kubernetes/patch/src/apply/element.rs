@@ -4,6 +4,7 @@
 //! stored in its encoded form: `f:name` for a field, `k:{"name":"c"}` for an item identified by key fields,
 //! `v:"a"` for a scalar item, and `i:0` for a list index.
 
+use super::error::FieldSetError;
 use super::go::{plain_number, quoted};
 use object::{Key, Value, json};
 use std::cmp::Ordering;
@@ -71,18 +72,18 @@ fn write_scalar(value: &Value, text: &mut String) {
 
 /// A decoded path element.
 #[derive(Debug, PartialEq)]
-enum Step<'a> {
+enum PathElement<'a> {
     Field(&'a str),
     Keyed(Value),
     Scalar(Value),
-    Place(i64),
+    Index(i64),
 }
 
 /// Parses and normalizes a path element. Returns `Ok(None)` for an unknown kind of element, which is ignored.
-pub fn read_step(text: &str) -> Result<Option<Key>, String> {
-    let parsed = |text: &str| json::parse(text.as_bytes()).map_err(|error| error.to_string());
+pub fn read_step(text: &str) -> Result<Option<Key>, FieldSetError> {
+    let parsed = |text: &str| json::parse(text.as_bytes());
     let (Some(kind), Some(rest)) = (text.get(..2), text.get(2..)) else {
-        return Err("key must be 2 characters long:".to_owned());
+        return Err(FieldSetError::ElementTooShort);
     };
     Ok(match kind {
         "f:" => Some(Key::new(text)),
@@ -90,45 +91,45 @@ pub fn read_step(text: &str) -> Result<Option<Key>, String> {
         "k:" => {
             let fields = parsed(rest)?;
             if fields.as_map().is_none() {
-                return Err(format!("expect {{ or n, but found {rest}"));
+                return Err(FieldSetError::NotAnObject { found: rest.to_owned() });
             }
             Some(keyed_step(fields.entries().map(|(name, value)| (name.as_str(), value))))
         }
         "i:" => {
-            let place: i64 =
-                rest.parse().map_err(|_| format!("strconv.Atoi: parsing {rest:?}: invalid syntax"))?;
-            Some(Key::new(&format!("i:{place}")))
+            let index: i64 =
+                rest.parse().map_err(|_| FieldSetError::InvalidIndex { index: rest.to_owned() })?;
+            Some(Key::new(&format!("i:{index}")))
         }
-        _ if !kind.ends_with(':') => return Err(format!("missing colon: {text}")),
+        _ if !kind.ends_with(':') => return Err(FieldSetError::MissingColon { element: text.to_owned() }),
         _ => None,
     })
 }
 
-fn taken_apart(text: &str) -> Step<'_> {
+fn decode(text: &str) -> PathElement<'_> {
     let (kind, rest) = text.split_at(text.len().min(2));
     let value = || json::parse(rest.as_bytes()).unwrap_or_default();
     match kind {
-        "k:" => Step::Keyed(value()),
-        "v:" => Step::Scalar(value()),
-        "i:" => Step::Place(rest.parse().unwrap_or_default()),
-        _ => Step::Field(rest),
+        "k:" => PathElement::Keyed(value()),
+        "v:" => PathElement::Scalar(value()),
+        "i:" => PathElement::Index(rest.parse().unwrap_or_default()),
+        _ => PathElement::Field(rest),
     }
 }
 
 /// Orders elements like the API server: fields, keyed items, scalars, indexes.
 pub fn compare_steps(a: &str, b: &str) -> Ordering {
-    let rank = |step: &Step<'_>| match step {
-        Step::Field(_) => 0,
-        Step::Keyed(_) => 1,
-        Step::Scalar(_) => 2,
-        Step::Place(_) => 3,
+    let rank = |step: &PathElement<'_>| match step {
+        PathElement::Field(_) => 0,
+        PathElement::Keyed(_) => 1,
+        PathElement::Scalar(_) => 2,
+        PathElement::Index(_) => 3,
     };
-    let (a, b) = (taken_apart(a), taken_apart(b));
+    let (a, b) = (decode(a), decode(b));
     rank(&a).cmp(&rank(&b)).then_with(|| match (&a, &b) {
-        (Step::Field(a), Step::Field(b)) => a.cmp(b),
-        (Step::Keyed(a), Step::Keyed(b)) => compare_fields(a, b),
-        (Step::Scalar(a), Step::Scalar(b)) => compare_values(a, b),
-        (Step::Place(a), Step::Place(b)) => a.cmp(b),
+        (PathElement::Field(a), PathElement::Field(b)) => a.cmp(b),
+        (PathElement::Keyed(a), PathElement::Keyed(b)) => compare_fields(a, b),
+        (PathElement::Scalar(a), PathElement::Scalar(b)) => compare_values(a, b),
+        (PathElement::Index(a), PathElement::Index(b)) => a.cmp(b),
         _ => Ordering::Equal,
     })
 }
@@ -156,15 +157,15 @@ fn compare_values(a: &Value, b: &Value) -> Ordering {
 }
 
 /// Formats an element for messages: `.spec`, `[name="c"]`, `[="a"]`, `[0]`.
-pub fn shown_step(text: &str) -> String {
-    match taken_apart(text) {
-        Step::Field(name) => format!(".{name}"),
-        Step::Keyed(fields) => {
+pub fn display_step(text: &str) -> String {
+    match decode(text) {
+        PathElement::Field(name) => format!(".{name}"),
+        PathElement::Keyed(fields) => {
             let fields = fields.entries().map(|(name, value)| format!("{}={}", name.as_str(), shown(value)));
             format!("[{}]", fields.collect::<Vec<_>>().join(","))
         }
-        Step::Scalar(value) => format!("[={}]", shown(&value)),
-        Step::Place(place) => format!("[{place}]"),
+        PathElement::Scalar(value) => format!("[={}]", shown(&value)),
+        PathElement::Index(index) => format!("[{index}]"),
     }
 }
 
@@ -208,14 +209,14 @@ mod tests {
             "f:a",
         ];
         steps.sort_by(|a, b| compare_steps(a, b));
-        let shown: Vec<String> = steps.into_iter().map(shown_step).collect();
+        let shown: Vec<String> = steps.into_iter().map(display_step).collect();
         assert_eq!(shown, [".a", ".z", "[name=\"c\",port=1]", "[port=80]", "[port=443]", "[=\"a\"]", "[2]"]);
     }
 
     #[test]
     fn steps_of_clients_are_brought_into_form() {
         let check = |text: &str, expected: Result<Option<&str>, &str>| {
-            let read = read_step(text);
+            let read = read_step(text).map_err(|error| error.to_string());
             let read = read.as_ref().map(|key| key.as_ref().map(Key::as_str)).map_err(String::as_str);
             assert_eq!(read, expected, "{text}");
         };

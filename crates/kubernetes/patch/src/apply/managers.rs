@@ -2,6 +2,7 @@
 //!
 //! Upstream: `managedfields/internal/managedfields.go` and `capmanagers.go` of apimachinery.
 
+use super::error::ManagedFieldsError;
 use super::set::FieldSet;
 use object::{Text, Time, Value, json, value};
 use std::cmp::Ordering;
@@ -112,7 +113,7 @@ impl Entry {
 /// Parses an object's managed fields. If several entries have the same identity, the last one wins.
 ///
 /// `stored` means that the server wrote the entries, so their field sets are already normalized.
-pub fn read(list: &Value, stored: bool) -> Result<Vec<Entry>, String> {
+pub fn read(list: &Value, stored: bool) -> Result<Vec<Entry>, ManagedFieldsError> {
     let mut entries: Vec<Entry> = Vec::with_capacity(list.items().len());
     for (at, held) in list.items().iter().enumerate() {
         let entry = read_entry(held, at, stored)?;
@@ -124,28 +125,29 @@ pub fn read(list: &Value, stored: bool) -> Result<Vec<Entry>, String> {
     Ok(entries)
 }
 
-fn read_entry(held: &Value, at: usize, stored: bool) -> Result<Entry, String> {
+fn read_entry(held: &Value, at: usize, stored: bool) -> Result<Entry, ManagedFieldsError> {
     let operation = match held["operation"].str() {
         "Apply" => Operation::Apply,
         "Update" => Operation::Update,
-        _ => return Err("operation must be `Apply` or `Update`".to_owned()),
+        _ => return Err(ManagedFieldsError::InvalidOperation),
     };
     let text = |name: &str| held[name].as_text().cloned().unwrap_or_else(|| "".into());
     let api_version = text("apiVersion");
     if api_version.is_empty() {
-        return Err("apiVersion must not be empty".to_owned());
+        return Err(ManagedFieldsError::MissingApiVersion);
     }
     match held["fieldsType"].str() {
         "FieldsV1" => {}
-        "" => return Err(format!("missing fieldsType in managed fields entry {at}")),
-        other => return Err(format!("invalid fieldsType {other:?} in managed fields entry {at}")),
+        "" => return Err(ManagedFieldsError::MissingFieldsType { index: at }),
+        other => {
+            return Err(ManagedFieldsError::InvalidFieldsType { index: at, fields_type: other.to_owned() });
+        }
     }
     let fields = if stored {
         FieldSet::from_stored(&held["fieldsV1"])
     } else {
-        let faulty =
-            |error| format!("error decoding versioned set from {held:?}: error decoding set: {error}");
-        FieldSet::read(&held["fieldsV1"]).map_err(faulty)?
+        let invalid = |source| ManagedFieldsError::InvalidFieldSet { entry: held.clone(), source };
+        FieldSet::read(&held["fieldsV1"]).map_err(invalid)?
     };
     let id = ManagerId {
         manager: text("manager"),
@@ -244,7 +246,7 @@ mod tests {
     #[test]
     fn entries_that_cannot_be_read_are_named() {
         let check = |entry: Value, expected: &str| {
-            assert_eq!(read(&value!([entry]), false).expect_err("a fault"), expected);
+            assert_eq!(read(&value!([entry]), false).expect_err("an error").to_string(), expected);
         };
         check(value!({"manager": "m"}), "operation must be `Apply` or `Update`");
         check(value!({"operation": "Apply"}), "apiVersion must not be empty");

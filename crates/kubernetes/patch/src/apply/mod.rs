@@ -10,6 +10,7 @@
 mod compare;
 mod conflict;
 mod element;
+mod error;
 mod managers;
 mod merge;
 mod reconcile;
@@ -23,6 +24,7 @@ use crate::go;
 
 pub use compare::{Comparison, compare, fields_of};
 pub use conflict::Conflict;
+pub use error::{FieldSetError, ManagedFieldsError};
 pub use managers::{
     Entry, ManagerId, Operation, UPDATE_MANAGERS_MAX, read as read_managers, write as write_managers,
 };
@@ -30,5 +32,5 @@ pub use merge::{merge, remove};
 pub use scale::{ReplicasPath, from_scale, to_scale};
 pub use server_side::ApplyError;
 pub use set::FieldSet;
-pub use types::{Type, faults_message};
+pub use types::{Type, validation_message};
 pub use write::{Convert, Reset, Writer};

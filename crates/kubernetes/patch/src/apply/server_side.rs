@@ -8,7 +8,7 @@ use super::conflict::Conflict;
 use super::managers::{self, Entry, ManagerId, Operation};
 use super::merge::{merge, remove};
 use super::set::FieldSet;
-use super::types::{Type, faults_message};
+use super::types::{Type, validation_message};
 use super::write::{Comparisons, Writer, strip};
 use object::{ObjectExt, Text, Value, json};
 use schema::split_api_version;
@@ -101,8 +101,8 @@ impl Writer<'_> {
         if config["metadata"]["managedFields"].as_list().is_some() {
             return Err(ApplyError::BadRequest("metadata.managedFields must be nil".to_owned()));
         }
-        let faults = self.ty.faults(config, false);
-        if !faults.is_empty() {
+        let errors = self.ty.validate(config, false);
+        if !errors.is_empty() {
             let (group, version) = split_api_version(config.api_version());
             let place = format!(
                 "{}/{}; {group}/{version}, Kind={}",
@@ -110,9 +110,9 @@ impl Writer<'_> {
                 config.name(),
                 config.kind()
             );
-            let faults = faults_message(&faults);
+            let errors = validation_message(&errors);
             return Err(ApplyError::Unfit(format!(
-                "failed to create typed patch object ({place}): {faults}"
+                "failed to create typed patch object ({place}): {errors}"
             )));
         }
         self.reconcile(&mut entries);
@@ -218,8 +218,8 @@ impl Writer<'_> {
         let text = live.at(&["metadata", "annotations", LAST_APPLIED]).as_str()?;
         let last = json::parse(text.as_bytes()).ok()?;
         let fits = last.api_version() == self.api_version
-            && self.ty.faults(&last, false).is_empty()
-            && self.ty.faults(live, false).is_empty();
+            && self.ty.validate(&last, false).is_empty()
+            && self.ty.validate(live, false).is_empty();
         if !fits {
             return None;
         }

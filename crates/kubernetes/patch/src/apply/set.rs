@@ -5,7 +5,8 @@
 //! below it. Any other node is only an intermediate path. A set is therefore read and written without
 //! conversion, and a change copies only one path.
 
-use super::element::{compare_steps, field_of, field_step, read_step, shown_step};
+use super::element::{compare_steps, display_step, field_of, field_step, read_step};
+use super::error::FieldSetError;
 use super::types::Type;
 use object::{Key, Value};
 
@@ -75,9 +76,9 @@ impl FieldSet {
     }
 
     /// Parses and normalizes `fieldsV1` from a client. Path elements of unknown kinds are skipped.
-    pub fn read(fields: &Value) -> Result<Self, String> {
+    pub fn read(fields: &Value) -> Result<Self, FieldSetError> {
         if !matches!(fields, Value::Map(_) | Value::Null) {
-            return Err(format!("expect {{ or n, but found {}", object::json::to_string(fields)));
+            return Err(FieldSetError::NotAnObject { found: object::json::to_string(fields) });
         }
         Ok(Self(read_below(fields)?.into_iter().collect()))
     }
@@ -190,7 +191,7 @@ pub(super) fn look_up<'a>(nodes: &'a Value, step: &str) -> (bool, Option<&'a Val
     }
 }
 
-fn read_below(fields: &Value) -> Result<Vec<(Key, Value)>, String> {
+fn read_below(fields: &Value) -> Result<Vec<(Key, Value)>, FieldSetError> {
     let mut nodes: Vec<(Key, Value)> = Vec::new();
     for (step, inner) in below(fields) {
         let Some(step) = read_step(step.as_str())? else { continue };
@@ -307,7 +308,7 @@ fn in_order(nodes: &Value) -> Vec<(&Key, &Value)> {
 
 fn list_paths(nodes: &Value, before: &str, paths: &mut Vec<String>) {
     let steps = in_order(nodes);
-    let shown = |step: &Key| format!("{before}{}", shown_step(step.as_str()));
+    let shown = |step: &Key| format!("{before}{}", display_step(step.as_str()));
     paths.extend(steps.iter().filter(|(_, node)| is_member(node)).map(|(step, _)| shown(step)));
     for (step, node) in steps {
         list_paths(node, &shown(step), paths);
@@ -327,6 +328,6 @@ fn list_members(nodes: &Value, before: &mut Vec<Key>, members: &mut Vec<Vec<Key>
 }
 
 /// Formats a path for messages.
-pub(super) fn shown_path(steps: &[Key]) -> String {
-    steps.iter().map(|step| shown_step(step.as_str())).collect()
+pub(super) fn display_path(steps: &[Key]) -> String {
+    steps.iter().map(|step| display_step(step.as_str())).collect()
 }

@@ -4,7 +4,8 @@
 //! Upstream: `typed/helpers.go` and `typed/validate.go` of structured-merge-diff, and `schemaconv` of
 //! kube-openapi, which generates its schemas.
 
-use super::element::{keyed_step, shown_step, value_step};
+use super::element::{display_step, keyed_step, value_step};
+use super::error::ListItemError;
 use super::go::{exact, plain, quoted, type_name};
 use object::{Key, Text, Value};
 use schema::{Form, ListType, Scalar, TypeRef};
@@ -85,25 +86,21 @@ impl<'a> Type<'a> {
     }
 
     /// Returns the path element that identifies an item of an associative list.
-    pub(super) fn step_to(self, item: &Value) -> Result<Key, String> {
-        let Some(ty) = self.0 else { return Err("invalid indexing of non-associative list".to_owned()) };
+    pub(super) fn step_to(self, item: &Value) -> Result<Key, ListItemError> {
+        let Some(ty) = self.0 else { return Err(ListItemError::NotAssociative) };
         if ty.list_type() != ListType::Map {
             return match item {
-                Value::Map(_) => {
-                    Err("associative list without keys has an element that's a map type".to_owned())
-                }
-                Value::List(_) => Err("not supported: associative list with lists as elements".to_owned()),
-                Value::Null => {
-                    Err("associative list without keys has an element that's an explicit null".to_owned())
-                }
+                Value::Map(_) => Err(ListItemError::MapInSet),
+                Value::List(_) => Err(ListItemError::ListInSet),
+                Value::Null => Err(ListItemError::NullInSet),
                 scalar => Ok(value_step(scalar)),
             };
         }
         if item.is_null() {
-            return Err("associative list with keys may not have a null element".to_owned());
+            return Err(ListItemError::NullInKeyedList);
         }
         if item.as_map().is_none() {
-            return Err("associative list with keys may not have non-map elements".to_owned());
+            return Err(ListItemError::NonMapInKeyedList);
         }
         let default = |key: &Text| ty.items().and_then(|items| items.field(key)?.default());
         let keys = ty.map_keys();
@@ -111,10 +108,7 @@ impl<'a> Type<'a> {
         let mut fields: Vec<(&str, &Value)> = found.collect();
         if fields.is_empty() {
             let names = keys.iter().map(|key| quoted(key)).collect::<Vec<_>>().join(" ");
-            return Err(format!(
-                "associative list with keys has an element that omits all key fields [{names}] (and doesn't have \
-                 default values for any key fields)"
-            ));
+            return Err(ListItemError::MissingKeys { keys: names });
         }
         fields.sort_by_key(|(name, _)| *name);
         Ok(keyed_step(fields.into_iter()))
@@ -133,28 +127,28 @@ impl<'a> Type<'a> {
     /// Validates a value against the type, and returns one message per error, with its path.
     ///
     /// Items of an associative list must have unique keys, unless `duplicates` is set.
-    pub fn faults(self, value: &Value, duplicates: bool) -> Vec<String> {
-        let mut faults = Faults { duplicates, path: String::new(), found: Vec::new() };
-        faults.check(self, value);
-        faults.found
+    pub fn validate(self, value: &Value, duplicates: bool) -> Vec<String> {
+        let mut validator = Validator { duplicates, path: String::new(), found: Vec::new() };
+        validator.check(self, value);
+        validator.found
     }
 }
 
 /// Joins validation errors into one message, like the API server.
-pub fn faults_message(faults: &[String]) -> String {
-    match faults {
+pub fn validation_message(errors: &[String]) -> String {
+    match errors {
         [only] => only.clone(),
-        _ => format!("errors:\n  {}", faults.join("\n  ")),
+        _ => format!("errors:\n  {}", errors.join("\n  ")),
     }
 }
 
-struct Faults {
+struct Validator {
     duplicates: bool,
     path: String,
     found: Vec<String>,
 }
 
-impl Faults {
+impl Validator {
     fn report(&mut self, message: &str) {
         let path = &self.path;
         self.found.push(if path.is_empty() { message.to_owned() } else { format!("{path}: {message}") });
@@ -182,7 +176,7 @@ impl Faults {
                 _ => self.report(&format!("expected list, got &{{{}}}", plain(value))),
             },
             Form::Scalar(scalar) => {
-                if let Some(message) = scalar_fault(scalar, value) {
+                if let Some(message) = scalar_error(scalar, value) {
                     self.report(&message);
                 }
             }
@@ -192,15 +186,15 @@ impl Faults {
     fn check_entries(&mut self, ty: Type<'_>, value: &Value) {
         for (key, field) in value.entries() {
             let Some(inner) = ty.field(key.as_str()) else {
-                self.below(&format!(".{}", key.as_str()), |faults| {
-                    faults.report("field not declared in schema");
+                self.below(&format!(".{}", key.as_str()), |validator| {
+                    validator.report("field not declared in schema");
                 });
                 // The API server stops validating this map here.
                 return;
             };
             // Most fields are valid, so avoid building their path.
             if !field.is_null() && inner.form().is_some() {
-                self.below(&format!(".{}", key.as_str()), |faults| faults.check(inner, field));
+                self.below(&format!(".{}", key.as_str()), |validator| validator.check(inner, field));
             }
         }
     }
@@ -213,21 +207,21 @@ impl Faults {
             if walked {
                 match ty.step_to(item) {
                     Ok(step) => {
-                        shown = shown_step(step.as_str());
+                        shown = display_step(step.as_str());
                         if !self.duplicates && seen.contains(&step) {
                             self.report(&format!("duplicate entries for key {shown}"));
                         }
                         seen.push(step);
                     }
-                    Err(message) => return self.report(&format!("element {at}: {message}")),
+                    Err(error) => return self.report(&format!("element {at}: {error}")),
                 }
             }
-            self.below(&shown, |faults| faults.check(items, item));
+            self.below(&shown, |validator| validator.check(items, item));
         }
     }
 }
 
-fn scalar_fault(scalar: Scalar, value: &Value) -> Option<String> {
+fn scalar_error(scalar: Scalar, value: &Value) -> Option<String> {
     let is_number = value.as_f64().is_some();
     match scalar {
         Scalar::Int32 | Scalar::Int64 | Scalar::Double if !is_number => {

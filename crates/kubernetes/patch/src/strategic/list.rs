@@ -2,14 +2,14 @@
 
 use super::error::type_of;
 use super::order::{Positions, identity, in_order};
-use super::{DIRECTIVE, Meta, StrategicError, merge_map};
+use super::{DIRECTIVE, PatchMeta, StrategicError, merge_map};
 use object::{List, Value};
 
 /// Merges a list field with its patch. If `deletes` is set, the patch lists the items to remove.
 pub(super) fn merge_field(
     before: &List,
     change: &List,
-    meta: &Meta<'_>,
+    meta: &PatchMeta<'_>,
     deletes: bool,
 ) -> Result<Value, StrategicError> {
     if !meta.strategy.merge && !deletes {
@@ -51,7 +51,11 @@ pub(super) fn holds_maps(before: &[Value], change: &[Value]) -> Result<bool, Str
 }
 
 /// Merges objects that have the same key, and adds those that are new.
-fn merge_objects(before: &[Value], change: &[Value], meta: &Meta<'_>) -> Result<Vec<Value>, StrategicError> {
+fn merge_objects(
+    before: &[Value],
+    change: &[Value],
+    meta: &PatchMeta<'_>,
+) -> Result<Vec<Value>, StrategicError> {
     let key = meta.merge_key;
     let (directives, change): (Vec<&Value>, Vec<&Value>) =
         change.iter().partition(|item| item.get(DIRECTIVE).is_some());

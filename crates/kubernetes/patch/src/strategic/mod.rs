@@ -36,12 +36,12 @@ fn empty() -> Map {
 }
 
 /// A map with pending changes, which are written once at the end.
-struct Edited<'a> {
+struct MapEdits<'a> {
     before: &'a Map,
     changes: BTreeMap<&'a str, Option<Value>>,
 }
 
-impl<'a> Edited<'a> {
+impl<'a> MapEdits<'a> {
     fn get(&self, key: &str) -> Option<&Value> {
         match self.changes.get(key) {
             Some(changed) => changed.as_ref(),
@@ -73,14 +73,14 @@ impl<'a> Edited<'a> {
 }
 
 /// The patch metadata of a field: its type and merge strategy.
-struct Meta<'a> {
+struct PatchMeta<'a> {
     ty: TypeRef<'a>,
     strategy: PatchStrategy,
     merge_key: &'a str,
 }
 
 /// Looks up the patch metadata of a field of `ty`.
-fn lookup<'a>(ty: TypeRef<'a>, key: &str) -> Result<Meta<'a>, StrategicError> {
+fn lookup<'a>(ty: TypeRef<'a>, key: &str) -> Result<PatchMeta<'a>, StrategicError> {
     let structure = match ty.form() {
         Form::Object => ty.name().and_then(|name| name.rsplit('.').next()).unwrap_or_default(),
         Form::Scalar(Scalar::Raw | Scalar::Any) => "RawExtension",
@@ -90,14 +90,18 @@ fn lookup<'a>(ty: TypeRef<'a>, key: &str) -> Result<Meta<'a>, StrategicError> {
         Form::Scalar(_) => return Err(StrategicError::NoStruct("string")),
     };
     let field = ty.field(key).ok_or_else(|| StrategicError::NoField(structure.to_owned(), key.to_owned()))?;
-    Ok(Meta { ty: field.ty(), strategy: field.patch_strategy(), merge_key: field.merge_key().unwrap_or("") })
+    Ok(PatchMeta {
+        ty: field.ty(),
+        strategy: field.patch_strategy(),
+        merge_key: field.merge_key().unwrap_or(""),
+    })
 }
 
 /// Looks up the patch metadata of a list field. The returned type is the item type.
-fn lookup_list<'a>(ty: TypeRef<'a>, key: &str) -> Result<Meta<'a>, StrategicError> {
+fn lookup_list<'a>(ty: TypeRef<'a>, key: &str) -> Result<PatchMeta<'a>, StrategicError> {
     let meta = lookup(ty, key)?;
     let items = meta.ty.items().ok_or(StrategicError::NoSlice)?;
-    Ok(Meta { ty: items, ..meta })
+    Ok(PatchMeta { ty: items, ..meta })
 }
 
 fn merge_map<'a>(original: &'a Map, patch: &'a Map, ty: TypeRef<'_>) -> Result<Value, StrategicError> {
@@ -108,7 +112,7 @@ fn merge_map<'a>(original: &'a Map, patch: &'a Map, ty: TypeRef<'_>) -> Result<V
             _ => Err(StrategicError::BadDirective(directive.clone(), Value::Map(patch.clone()))),
         };
     }
-    let mut merged = Edited { before: original, changes: BTreeMap::new() };
+    let mut merged = MapEdits { before: original, changes: BTreeMap::new() };
     if let Some(retained) = patch.get(RETAIN_KEYS) {
         retain_keys(&mut merged, patch, retained)?;
     }
@@ -145,11 +149,11 @@ fn merge_map<'a>(original: &'a Map, patch: &'a Map, ty: TypeRef<'_>) -> Result<V
 
 /// Like upstream, checks that both sides of an ordered list are lists before looking up the merge strategy.
 fn lookup_ordered<'a>(
-    merged: &Edited<'_>,
+    merged: &MapEdits<'_>,
     patch: &Map,
     field: &str,
     ty: TypeRef<'a>,
-) -> Result<Meta<'a>, StrategicError> {
+) -> Result<PatchMeta<'a>, StrategicError> {
     for found in [merged.get(field), patch.get(field)].into_iter().flatten() {
         if found.as_list().is_none() {
             return Err(StrategicError::BadArgument(Value::list(), found.clone()));
@@ -160,7 +164,7 @@ fn lookup_ordered<'a>(
 
 /// Merges one field of the patch. If `deletes` is set, the patch lists scalars to remove from a list.
 fn merge_field<'a>(
-    merged: &mut Edited<'a>,
+    merged: &mut MapEdits<'a>,
     key: &'a str,
     change: &Value,
     deletes: bool,
@@ -195,7 +199,7 @@ fn merge_field<'a>(
 }
 
 /// Drops the fields that `$retainKeys` does not list.
-fn retain_keys(merged: &mut Edited<'_>, patch: &Map, retained: &Value) -> Result<(), StrategicError> {
+fn retain_keys(merged: &mut MapEdits<'_>, patch: &Map, retained: &Value) -> Result<(), StrategicError> {
     let Value::List(retained) = retained else { return Err(StrategicError::BadRetainKeys) };
     let retained: std::collections::BTreeSet<&str> = retained.iter().filter_map(Value::as_str).collect();
     let is_directive =

@@ -2,7 +2,7 @@
 //! relative position where possible.
 
 use super::list::{holds_maps, key_of, merge_field};
-use super::{DIRECTIVE, Meta, StrategicError, without_directives};
+use super::{DIRECTIVE, PatchMeta, StrategicError, without_directives};
 use object::Value;
 use std::collections::BTreeMap;
 
@@ -112,7 +112,7 @@ pub(super) fn merge_ordered(
     before: Option<&Value>,
     change: Option<&Value>,
     wanted: &[Value],
-    meta: &Meta<'_>,
+    meta: &PatchMeta<'_>,
 ) -> Result<Option<Value>, StrategicError> {
     let key = meta.merge_key;
     check_order(change.map_or(&[], Value::items), wanted, key)?;

@@ -18,7 +18,7 @@ type Key = (GroupResource, String, String);
 type State = BTreeMap<Key, Value>;
 
 /// What the model remembers of an event: revision, kind, key, object, previous.
-type Happened = (u64, EventKind, Key, Value, Option<Value>);
+type ModelEvent = (u64, EventKind, Key, Value, Option<Value>);
 
 #[derive(Clone, Debug)]
 enum Action {
@@ -39,12 +39,12 @@ struct Write {
     /// The content of a put, `None` for a delete.
     content: Option<[u8; 4]>,
     final_object: bool,
-    wanted: Wanted,
+    wanted: RelativePrecondition,
 }
 
 /// A precondition relative to what is stored when it is tried.
 #[derive(Clone, Debug)]
-enum Wanted {
+enum RelativePrecondition {
     Nothing,
     Absent,
     Present,
@@ -53,14 +53,14 @@ enum Wanted {
     Both { revision: bool, uid: bool },
 }
 
-fn wanted() -> impl Strategy<Value = Wanted> {
+fn wanted() -> impl Strategy<Value = RelativePrecondition> {
     prop_oneof![
-        4 => Just(Wanted::Nothing),
-        2 => Just(Wanted::Absent),
-        2 => Just(Wanted::Present),
-        4 => any::<bool>().prop_map(|current| Wanted::Revision { current }),
-        1 => any::<bool>().prop_map(|current| Wanted::Uid { current }),
-        1 => any::<(bool, bool)>().prop_map(|(revision, uid)| Wanted::Both { revision, uid }),
+        4 => Just(RelativePrecondition::Nothing),
+        2 => Just(RelativePrecondition::Absent),
+        2 => Just(RelativePrecondition::Present),
+        4 => any::<bool>().prop_map(|current| RelativePrecondition::Revision { current }),
+        1 => any::<bool>().prop_map(|current| RelativePrecondition::Uid { current }),
+        1 => any::<(bool, bool)>().prop_map(|(revision, uid)| RelativePrecondition::Both { revision, uid }),
     ]
 }
 
@@ -112,7 +112,7 @@ struct Model {
     revision: u64,
     compacted: u64,
     states: BTreeMap<u64, State>,
-    events: Vec<Happened>,
+    events: Vec<ModelEvent>,
 }
 
 impl Model {
@@ -230,12 +230,12 @@ impl Pair {
         let revision = |fresh: bool| current.map_or(1, |object| object.revision() - u64::from(!fresh));
         let uid = |right: bool| if right { format!("{namespace}.{name}") } else { "other".into() };
         let precondition = match write.wanted {
-            Wanted::Nothing => Precondition::none(),
-            Wanted::Absent => Precondition::absent(),
-            Wanted::Present => Precondition::present(),
-            Wanted::Revision { current } => Precondition::revision(revision(current)),
-            Wanted::Uid { current } => Precondition::uid(&uid(current)),
-            Wanted::Both { revision: fresh, uid: right } => {
+            RelativePrecondition::Nothing => Precondition::none(),
+            RelativePrecondition::Absent => Precondition::absent(),
+            RelativePrecondition::Present => Precondition::present(),
+            RelativePrecondition::Revision { current } => Precondition::revision(revision(current)),
+            RelativePrecondition::Uid { current } => Precondition::uid(&uid(current)),
+            RelativePrecondition::Both { revision: fresh, uid: right } => {
                 Precondition::revision(revision(fresh)).and_uid(&uid(right))
             }
         };
@@ -305,7 +305,7 @@ impl Pair {
         let got = self.store.events_after(revision).map(|events| {
             let wanted: Vec<_> =
                 self.model.events.iter().filter(|event| event.0 > revision).cloned().collect();
-            let got: Vec<Happened> = events
+            let got: Vec<ModelEvent> = events
                 .map(|event| {
                     let key = (event.resource.clone(), event.namespace().into(), event.name().into());
                     (event.revision, event.kind, key, event.object.clone(), event.previous.clone())

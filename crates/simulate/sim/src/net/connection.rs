@@ -15,7 +15,7 @@ use crate::net::packet::{Lane, Packet};
 use crate::net::{Address, Message};
 use crate::outcome::Limit;
 use crate::process::ProcessId;
-use crate::record::Kind;
+use crate::record::TraceKind;
 use crate::slab::Key;
 use crate::task::Waiters;
 use crate::wait::{self, Wait};
@@ -92,12 +92,12 @@ pub(crate) struct Conn {
     pub(crate) handshake: Handshake,
 }
 
-const KIND_CONNECT: Kind = Kind::new("connect");
-const KIND_REFUSE: Kind = Kind::new("refuse");
-const KIND_SEND: Kind = Kind::new("send");
-const KIND_CLOSE: Kind = Kind::new("close");
-const KIND_CLOSED: Kind = Kind::new("closed");
-const KIND_BREAK: Kind = Kind::new("break");
+const KIND_CONNECT: TraceKind = TraceKind::new("connect");
+const KIND_REFUSE: TraceKind = TraceKind::new("refuse");
+const KIND_SEND: TraceKind = TraceKind::new("send");
+const KIND_CLOSE: TraceKind = TraceKind::new("close");
+const KIND_CLOSED: TraceKind = TraceKind::new("closed");
+const KIND_BREAK: TraceKind = TraceKind::new("break");
 
 impl Ctx {
     /// Connects to a listener of any process, including this one.
@@ -289,14 +289,14 @@ impl Kernel {
     pub(crate) fn opened(&self, connection: Key) -> Waiters {
         let found = self.network.borrow_mut().opened(connection, self.config.network.backlog);
         match found {
-            Opened::Gone => {}
-            Opened::Full => self.retry_open(connection),
-            Opened::Nobody { process, port, digest } => {
+            OpenResult::Gone => {}
+            OpenResult::Full => self.retry_open(connection),
+            OpenResult::NoListener { process, port, digest } => {
                 self.record(KIND_REFUSE, Some(process), digest, || (port.into(), String::new()));
                 self.transmit(connection, 1, Packet::Refuse);
             }
             // The machine responds immediately, even if the process is paused or slow to accept.
-            Opened::Listened(acceptors) => {
+            OpenResult::Queued(acceptors) => {
                 self.transmit(connection, 1, Packet::Accept);
                 return acceptors;
             }
@@ -304,7 +304,7 @@ impl Kernel {
         Waiters::default()
     }
     /// Handles the response to a connection attempt.
-    pub(crate) fn shaken(&self, connection: Key, answer: Handshake) -> Waiters {
+    pub(crate) fn handshake_done(&self, connection: Key, answer: Handshake) -> Waiters {
         let mut network = self.network.borrow_mut();
         let Some(conn) = network.connections.get_mut(connection) else { return Waiters::default() };
         conn.handshake = answer;
@@ -480,27 +480,27 @@ impl Conn {
 }
 
 /// The result of a connection attempt at the server's machine.
-pub(crate) enum Opened {
+pub(crate) enum OpenResult {
     Gone,
-    Nobody { process: ProcessId, port: &'static str, digest: u64 },
+    NoListener { process: ProcessId, port: &'static str, digest: u64 },
     Full,
-    Listened(Waiters),
+    Queued(Waiters),
 }
 
 impl super::Network {
-    fn opened(&mut self, connection: Key, backlog_max: usize) -> Opened {
-        let Some(conn) = self.connections.get_mut(connection) else { return Opened::Gone };
+    fn opened(&mut self, connection: Key, backlog_max: usize) -> OpenResult {
+        let Some(conn) = self.connections.get_mut(connection) else { return OpenResult::Gone };
         let (process, port, digest) = (conn.sides[1].process, conn.port, conn.lanes[0].key);
         let listener = self.ports.get(&(process, port)).copied();
         let Some(listening) = listener.and_then(|key| self.listeners.get_mut(key)) else {
-            return Opened::Nobody { process, port, digest };
+            return OpenResult::NoListener { process, port, digest };
         };
         if listening.backlog.len() >= backlog_max {
-            return Opened::Full;
+            return OpenResult::Full;
         }
         conn.sides[1].open = true;
         conn.sides[1].incarnation = listening.incarnation;
         listening.backlog.push_back(connection);
-        Opened::Listened(listening.acceptors.take())
+        OpenResult::Queued(listening.acceptors.take())
     }
 }

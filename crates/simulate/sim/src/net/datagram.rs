@@ -15,7 +15,7 @@ use crate::kernel::Kernel;
 use crate::net::{Address, Message};
 use crate::process::ProcessId;
 use crate::queue::Action;
-use crate::record::Kind;
+use crate::record::TraceKind;
 use crate::slab::Key;
 use crate::task::Waiters;
 use crate::time::nanos;
@@ -37,10 +37,10 @@ pub(crate) struct Datagram {
     message: Message,
 }
 
-const KIND_DATAGRAM: Kind = Kind::new("datagram");
-const KIND_DROPPED: Kind = Kind::new("datagram-dropped");
-const KIND_DUPLICATED: Kind = Kind::new("datagram-duplicated");
-const KIND_ARRIVED: Kind = Kind::new("datagram-arrived");
+const KIND_DATAGRAM: TraceKind = TraceKind::new("datagram");
+const KIND_DROPPED: TraceKind = TraceKind::new("datagram-dropped");
+const KIND_DUPLICATED: TraceKind = TraceKind::new("datagram-duplicated");
+const KIND_ARRIVED: TraceKind = TraceKind::new("datagram-arrived");
 
 impl Ctx {
     /// Sends a datagram. Depending on the link, it may be silently lost, duplicated or reordered.

@@ -8,7 +8,7 @@ use crate::hash::{fold, text};
 use crate::kernel::Kernel;
 use crate::net::Network;
 use crate::process::ProcessId;
-use crate::record::Kind;
+use crate::record::TraceKind;
 use crate::slab::Key;
 use crate::time::nanos;
 
@@ -74,11 +74,11 @@ impl Network {
     }
 }
 
-const KIND_LINK: Kind = Kind::new("link");
-const KIND_PARTITION: Kind = Kind::new("partition");
-const KIND_HEAL: Kind = Kind::new("heal");
-const KIND_HOLD: Kind = Kind::new("hold");
-const KIND_RELEASE: Kind = Kind::new("release");
+const KIND_LINK: TraceKind = TraceKind::new("link");
+const KIND_PARTITION: TraceKind = TraceKind::new("partition");
+const KIND_HEAL: TraceKind = TraceKind::new("heal");
+const KIND_HOLD: TraceKind = TraceKind::new("hold");
+const KIND_RELEASE: TraceKind = TraceKind::new("release");
 
 impl Kernel {
     /// Returns the link between two processes, creating it on first use.
@@ -114,7 +114,7 @@ impl Kernel {
         format!("{}->{}", processes.name_at(from.index()), processes.name_at(to.index()))
     }
 
-    fn record_link(&self, kind: Kind, from: ProcessId, to: ProcessId, digest: u64, detail: String) {
+    fn record_link(&self, kind: TraceKind, from: ProcessId, to: ProcessId, digest: u64, detail: String) {
         let ends = u64::from(from.index()) << 32 | u64::from(to.index());
         self.record(kind, None, fold(ends, digest), || (self.link_name(from, to), detail));
     }

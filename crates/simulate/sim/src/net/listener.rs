@@ -12,13 +12,13 @@ use crate::kernel::Kernel;
 use crate::net::Connection;
 use crate::net::packet::Packet;
 use crate::process::ProcessId;
-use crate::record::Kind;
+use crate::record::TraceKind;
 use crate::slab::Key;
 use crate::task::Waiters;
 use crate::wait::{self, Wait};
 
 /// The network's state for a listener.
-pub(crate) struct Listening {
+pub(crate) struct ListenerState {
     pub(crate) process: ProcessId,
     pub(crate) incarnation: u32,
     pub(crate) port: &'static str,
@@ -26,8 +26,8 @@ pub(crate) struct Listening {
     pub(crate) acceptors: Waiters,
 }
 
-const KIND_LISTEN: Kind = Kind::new("listen");
-const KIND_ACCEPT: Kind = Kind::new("accept");
+const KIND_LISTEN: TraceKind = TraceKind::new("listen");
+const KIND_ACCEPT: TraceKind = TraceKind::new("accept");
 
 impl Ctx {
     /// Listens for connections on a port of this process. Dropping the listener refuses those not yet accepted.
@@ -39,7 +39,7 @@ impl Ctx {
         let name = (self.process, port);
         let taken = network.ports.get(&name).is_some_and(|key| network.listeners.get(*key).is_some());
         assert!(!taken, "{} listens on {port} already", self.process_name());
-        let key = network.listeners.insert(Listening {
+        let key = network.listeners.insert(ListenerState {
             process: self.process,
             incarnation: self.incarnation,
             port,

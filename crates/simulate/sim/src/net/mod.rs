@@ -27,7 +27,7 @@ use crate::slab::{Key, Slab};
 use connection::Conn;
 use datagram::{Datagram, Socket};
 use link::Link;
-use listener::Listening;
+use listener::ListenerState;
 
 /// The state of the whole network.
 pub(crate) struct Network {
@@ -36,7 +36,7 @@ pub(crate) struct Network {
     links: Vec<Link>,
     link_ids: BTreeMap<(ProcessId, ProcessId), usize>,
     connections: Slab<Conn>,
-    listeners: Slab<Listening>,
+    listeners: Slab<ListenerState>,
     ports: BTreeMap<(ProcessId, &'static str), Key>,
     sockets: Slab<Socket>,
     socket_ports: BTreeMap<(ProcessId, &'static str), Key>,

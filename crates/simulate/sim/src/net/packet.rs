@@ -13,7 +13,7 @@ use crate::net::connection::{Closed, Conn, Handshake};
 use crate::net::{Message, Network};
 use crate::outcome::Limit;
 use crate::queue::Action;
-use crate::record::Kind;
+use crate::record::TraceKind;
 use crate::slab::Key;
 use crate::task::Waiters;
 use crate::time::{Instant, nanos};
@@ -72,8 +72,8 @@ impl Lane {
 
 /// Separates the tie-break draws of packets from their latency draws, which use the same key.
 const TIE: u64 = text("tie");
-const KIND_DELIVER: Kind = Kind::new("deliver");
-const KIND_LOST: Kind = Kind::new("lost");
+const KIND_DELIVER: TraceKind = TraceKind::new("deliver");
+const KIND_LOST: TraceKind = TraceKind::new("lost");
 const STALLED_SWEEP_MIN: usize = 256;
 /// A connection attempt that found the backlog full is repeated after a second, as Linux's first SYN retry is.
 const BACKLOG_RETRY_NS: u64 = 1_000_000_000;
@@ -181,8 +181,8 @@ impl Kernel {
         let Some(packet) = self.take_due(connection, lane) else { return };
         let waiters = match packet {
             Packet::Open => self.opened(connection),
-            Packet::Accept => self.shaken(connection, Handshake::Done),
-            Packet::Refuse => self.shaken(connection, Handshake::Refused),
+            Packet::Accept => self.handshake_done(connection, Handshake::Done),
+            Packet::Refuse => self.handshake_done(connection, Handshake::Refused),
             Packet::Data(message) => self.arrived(connection, lane, message),
             Packet::Finish => self.ended(connection, 1 - lane, Closed::ByPeer),
             Packet::Reset => self.ended(connection, 1 - lane, Closed::Reset),
