@@ -1,7 +1,8 @@
 //! Makes text safe to display.
 //!
-//! Everything that is displayed passes through [`text`]: it masks the secrets that this process knows and what looks like a
-//! credential, and replaces control characters. Code that shortens a text calls it first, because half a secret is not recognized.
+//! [`text`] masks the secrets that this process knows and anything that looks like a credential, and replaces
+//! control characters. [`Secret`] holds a value that cannot be displayed or serialized. Sources register the
+//! secrets in the objects that they read.
 //!
 //! ```
 //! let token = redact::Secret::new("s3cr3t-t0ken");
@@ -9,7 +10,12 @@
 //! assert_eq!(redact::text(&message), "***** was refused by postgres://app:*****@db/shop");
 //! ```
 //!
-//! This crate must never change data that is used again, such as the objects of a copy.
+//! # Invariants
+//!
+//! - Every report is redacted in `Draft::conclude`, and every line on stderr by `cli`. Code that truncates a
+//!   text redacts it first, because half a secret is not recognized.
+//! - The known secrets are process-wide state. They change only displayed text, never a run, a run key or a
+//!   copy.
 
 mod known;
 mod names;

@@ -1,30 +1,27 @@
-//! Checks and chapters: what was looked at, with what outcome, and what there is to show.
+//! Check results, and the chapters that group them.
 
 use serde::{Deserialize, Serialize};
 
 use crate::figure::number;
 use crate::{Chart, Figure, Finding, Outcome, Table};
 
-/// How many objects of a kind a check looked at.
+/// The number of objects of one resource that a check read.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Looked {
     /// The resource, as in `pods` or `ingresses.networking.k8s.io`.
     pub resource: String,
-    /// How many were looked at.
     pub count: usize,
-    /// Whether each of them was judged, and not only read beside what was.
+    /// Whether the objects were checked themselves, rather than read as context.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub judged: bool,
 }
 
 impl Looked {
-    /// Counts objects of a resource.
     pub fn new(resource: impl Into<String>, count: usize) -> Self {
         Self { resource: resource.into(), count, judged: false }
     }
 
-    /// Says that each of them was judged.
     #[must_use]
     pub fn judged(mut self) -> Self {
         self.judged = true;
@@ -32,25 +29,24 @@ impl Looked {
     }
 }
 
-/// What files did not hold, so that something was not judged.
+/// A resource that a check needed and that the input files did not contain.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct NotGiven {
     /// The resource, as in `secrets` or `ingresses.networking.k8s.io`.
     pub resource: String,
-    /// The objects that were asked for by name, some of them if they are many.
+    /// The objects that were looked up by name; a sample if there are many.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub objects: Vec<String>,
 }
 
 impl NotGiven {
-    /// Names a resource, and of its objects those that were asked for.
     pub fn new(resource: impl Into<String>, objects: impl IntoIterator<Item = String>) -> Self {
         Self { resource: resource.into(), objects: objects.into_iter().collect() }
     }
 }
 
-/// What one check said.
+/// The result of one check.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct CheckResult {
@@ -58,38 +54,36 @@ pub struct CheckResult {
     pub name: String,
     /// The layer: compute, storage, networking, dependencies, accelerators.
     pub layer: String,
-    /// The stages of a cluster's life at which its rules are asked for.
+    /// The stages that its rules belong to.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub stages: Vec<String>,
     /// What the check proves, in one sentence.
     pub description: String,
-    /// The worst of what follows; findings that do not count are left out.
+    /// The worst outcome of its errors and counted findings.
     pub outcome: Outcome,
-    /// What was looked at.
     #[serde(default)]
     pub looked_at: Vec<Looked>,
-    /// What could not be looked at, one sentence each.
+    /// What could not be checked, one sentence each.
     #[serde(default)]
     pub errors: Vec<String>,
-    /// Whether files held only a part of what the check reads: then finding nothing proves nothing about a cluster.
+    /// Whether the input was only part of a cluster. An empty result then proves nothing about the rest.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub partial: bool,
-    /// What the files did not hold and a judgement would have needed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub not_given: Vec<NotGiven>,
     /// Why the check does not apply.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub skipped: Option<String>,
-    /// What was found, the worst first.
+    /// Sorted with the worst first.
     #[serde(default)]
     pub findings: Vec<Finding>,
-    /// What was seen and judged harmless, one sentence each: the reasons a person may want to contest.
+    /// Things that look wrong but were considered harmless, each with its reason.
     #[serde(default)]
     pub notes: Vec<String>,
 }
 
 impl CheckResult {
-    /// Makes a result that has found nothing.
+    /// Creates a passing result.
     pub fn new(name: &str, layer: &str, description: &str) -> Self {
         Self {
             name: name.to_owned(),
@@ -107,14 +101,12 @@ impl CheckResult {
         }
     }
 
-    /// Says at which stages of a cluster's life its rules are asked for.
     #[must_use]
     pub fn with_stages<'s>(mut self, stages: impl IntoIterator<Item = &'s str>) -> Self {
         self.stages.extend(stages.into_iter().map(str::to_owned));
         self
     }
 
-    /// Says whether files held only a part of what it reads, and what it would have needed.
     #[must_use]
     pub fn with_not_given(mut self, partial: bool, not_given: impl IntoIterator<Item = NotGiven>) -> Self {
         self.partial = partial;
@@ -122,7 +114,6 @@ impl CheckResult {
         self
     }
 
-    /// Adds findings.
     #[must_use]
     pub fn with_findings(mut self, findings: impl IntoIterator<Item = Finding>) -> Self {
         self.findings.extend(findings);
@@ -130,14 +121,12 @@ impl CheckResult {
         self
     }
 
-    /// Adds counts of what was looked at.
     #[must_use]
     pub fn with_looked_at(mut self, looked_at: impl IntoIterator<Item = Looked>) -> Self {
         self.looked_at.extend(looked_at);
         self
     }
 
-    /// Adds what could not be looked at.
     #[must_use]
     pub fn with_errors(mut self, errors: impl IntoIterator<Item = String>) -> Self {
         self.errors.extend(errors);
@@ -145,14 +134,12 @@ impl CheckResult {
         self
     }
 
-    /// Adds what was judged harmless.
     #[must_use]
     pub fn with_notes(mut self, notes: impl IntoIterator<Item = String>) -> Self {
         self.notes.extend(notes);
         self
     }
 
-    /// Says that the check does not apply, and why.
     #[must_use]
     pub fn with_skipped(mut self, reason: impl Into<String>) -> Self {
         self.skipped = Some(reason.into());
@@ -160,28 +147,27 @@ impl CheckResult {
         self
     }
 
-    /// Says in a few words what was looked at: `45 pods, 8 nodes`.
+    /// Summarizes the objects that were read: `45 pods, 8 nodes`.
     pub(crate) fn looked_text(&self) -> String {
         let looked = self.looked_at.iter().filter(|looked| looked.count > 0);
         looked.map(|looked| counted(looked.count, &looked.resource)).collect::<Vec<_>>().join(", ")
     }
 
-    /// Derives the outcome anew and sorts the findings, the worst first.
+    /// Recomputes the outcome and sorts the findings.
     pub fn judge(&mut self) {
         self.findings.sort_by(|a, b| a.rank().cmp(&b.rank()));
         self.outcome = worst(&self.findings, &self.errors, self.skipped.as_ref(), Outcome::Pass);
     }
 }
 
-/// One chapter of a report: a headline, what supports it, and what was found.
+/// A section of a report, with a headline, findings and supporting data.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Chapter {
     /// A stable name, as in `validate` or `withstand`.
     pub id: String,
-    /// The title.
     pub title: String,
-    /// One sentence that says it all.
+    /// A one-sentence summary.
     #[serde(default)]
     pub headline: String,
     /// The worst of the chapter's checks and findings.
@@ -189,22 +175,19 @@ pub struct Chapter {
     /// Paragraphs.
     #[serde(default)]
     pub prose: Vec<String>,
-    /// Numbers with their goals.
+    /// Measurements, with their goals.
     #[serde(default)]
     pub figures: Vec<Figure>,
-    /// Tables.
     #[serde(default)]
     pub tables: Vec<Table>,
-    /// Charts.
     #[serde(default)]
     pub charts: Vec<Chart>,
-    /// The checks that were run.
     #[serde(default)]
     pub checks: Vec<CheckResult>,
     /// Findings that belong to no check, such as violations of properties; the worst first.
     #[serde(default)]
     pub findings: Vec<Finding>,
-    /// What could not be done or looked at, one sentence each.
+    /// What could not be done or checked, one sentence each.
     #[serde(default)]
     pub errors: Vec<String>,
     /// Why the chapter does not apply.
@@ -213,7 +196,6 @@ pub struct Chapter {
 }
 
 impl Chapter {
-    /// Makes an empty chapter.
     pub fn new(id: &str, title: &str) -> Self {
         Self {
             id: id.to_owned(),
@@ -231,7 +213,7 @@ impl Chapter {
         }
     }
 
-    /// Makes a chapter of checks, whose headline counts them.
+    /// Creates a chapter whose headline counts the checks and their findings.
     pub fn of_checks(id: &str, title: &str, checks: impl IntoIterator<Item = CheckResult>) -> Self {
         let mut chapter = Self::new(id, title);
         chapter.checks.extend(checks);
@@ -240,7 +222,7 @@ impl Chapter {
         chapter
     }
 
-    /// Gives every finding of the chapter, the worst first.
+    /// Returns the findings of the chapter and its checks, the worst first.
     pub fn all_findings(&self) -> Vec<&Finding> {
         let of_checks = self.checks.iter().flat_map(|check| &check.findings);
         let mut all: Vec<&Finding> = of_checks.chain(&self.findings).collect();
@@ -248,17 +230,17 @@ impl Chapter {
         all
     }
 
-    /// Gives every finding of the chapter for change, in no particular order.
+    /// Like [`Chapter::all_findings`], mutable and unsorted.
     pub fn all_findings_mut(&mut self) -> impl Iterator<Item = &mut Finding> {
         self.checks.iter_mut().flat_map(|check| &mut check.findings).chain(&mut self.findings)
     }
 
-    /// Derives the outcomes of the chapter and its checks anew and sorts its findings.
+    /// Recomputes the outcomes of the chapter and its checks, and sorts the findings.
     pub fn judge(&mut self) {
         self.checks.iter_mut().for_each(CheckResult::judge);
         self.findings.sort_by(|a, b| a.rank().cmp(&b.rank()));
         let of_checks = self.checks.iter().map(|check| check.outcome);
-        // Skipped checks matter less than one that passed: only if all were skipped, so was the chapter.
+        // The chapter is skipped only if all of its checks are.
         let rest =
             if self.checks.iter().all(|check| check.outcome == Outcome::Skip) && !self.checks.is_empty() {
                 Outcome::Skip
@@ -298,7 +280,7 @@ fn headline(chapter: &Chapter) -> String {
     parts.join(", ")
 }
 
-/// Counts objects of a resource: `45 pods`, `1 ingress`. The plurals of resources follow one rule.
+/// Formats a count of a resource: `45 pods`, `1 ingress`.
 pub(crate) fn counted(count: usize, resource: &str) -> String {
     let name = resource.split('.').next().unwrap_or_default();
     let one = match name.strip_suffix("ies") {
@@ -312,7 +294,7 @@ pub(crate) fn counted(count: usize, resource: &str) -> String {
     format!("{} {name}", number(count as f64))
 }
 
-/// Writes a count with its noun: `1 check`, `2 checks`.
+/// Formats a count with its noun: `1 check`, `2 checks`.
 pub fn plural(count: usize, noun: &str) -> String {
     let ending = if count == 1 { "" } else { "s" };
     format!("{} {noun}{ending}", number(count as f64))

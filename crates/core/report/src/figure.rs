@@ -1,58 +1,53 @@
-//! What a chapter shows besides findings: figures, tables and charts.
+//! Measurements, tables and charts.
 
 use serde::{Deserialize, Serialize};
 
-/// One number with its unit and, where there is one, the goal it is measured against.
+/// A measurement with its unit and an optional goal.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Figure {
-    /// What was measured.
     pub name: String,
-    /// The value; must be finite.
+    /// Always finite.
     pub value: f64,
     /// The unit, empty for a plain count.
     #[serde(default)]
     pub unit: String,
-    /// The goal.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub goal: Option<Goal>,
 }
 
 impl Figure {
-    /// Makes a figure without a goal. A value that is not finite becomes 0, for JSON cannot hold it.
+    /// Creates a figure without a goal. A value that is not finite becomes 0, because JSON cannot represent
+    /// it.
     pub fn new(name: impl Into<String>, value: f64, unit: impl Into<String>) -> Self {
         let value = if value.is_finite() { value } else { 0.0 };
         Self { name: name.into(), value, unit: unit.into(), goal: None }
     }
 
-    /// Sets the goal.
     #[must_use]
     pub fn goal(mut self, goal: Goal) -> Self {
         self.goal = Some(goal);
         self
     }
 
-    /// Tells whether the goal is met; nothing without a goal.
+    /// Returns whether the goal is met, or `None` if there is no goal.
     pub fn is_met(&self) -> Option<bool> {
         self.goal.map(|goal| goal.holds(self.value))
     }
 }
 
-/// What a figure should be.
+/// The target value of a figure.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum Goal {
-    /// No more than this.
     AtMost(f64),
-    /// No less than this.
     AtLeast(f64),
-    /// Exactly this.
     Exactly(f64),
 }
 
 impl Goal {
-    /// Tells whether a value meets the goal.
+    /// Returns whether a value meets the goal.
     pub fn holds(self, value: f64) -> bool {
         match self {
             Self::AtMost(limit) => value <= limit,
@@ -61,7 +56,7 @@ impl Goal {
         }
     }
 
-    /// Gives the sign and the number: `≤ 4`.
+    /// Formats the goal: `≤ 4`.
     pub fn text(self) -> String {
         match self {
             Self::AtMost(limit) => format!("≤ {}", number(limit)),
@@ -75,16 +70,14 @@ impl Goal {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Table {
-    /// What the table shows.
     pub title: String,
-    /// The head of each column.
+    /// The column headings.
     pub columns: Vec<String>,
-    /// The rows; each has as many cells as there are columns.
+    /// Each row has one cell per column.
     pub rows: Vec<Vec<String>>,
 }
 
 impl Table {
-    /// Makes a table without rows.
     pub fn new<'a>(title: impl Into<String>, columns: impl IntoIterator<Item = &'a str>) -> Self {
         Self {
             title: title.into(),
@@ -100,12 +93,12 @@ impl Table {
         self.rows.push(row);
     }
 
-    /// Gives the cells of a row, each with whether its column holds numbers, as told by [`Table::numeric`].
+    /// Pairs each cell with whether its column is numeric; see [`Table::numeric`].
     pub(crate) fn aligned<'a>(&self, row: &'a [String], numeric: &[bool]) -> Vec<(&'a str, bool)> {
         row.iter().map(String::as_str).zip(numeric.iter().copied()).collect()
     }
 
-    /// Tells of each column whether all its cells are numbers, so that it is set flush right.
+    /// Returns for each column whether all cells are numbers. Such columns are right-aligned.
     pub(crate) fn numeric(&self) -> Vec<bool> {
         (0..self.columns.len()).map(|column| self.is_numeric(column)).collect()
     }
@@ -140,9 +133,7 @@ pub enum ChartKind {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Chart {
-    /// What the chart shows.
     pub title: String,
-    /// How it is drawn.
     #[serde(default)]
     pub kind: ChartKind,
     /// Quantity and unit of the horizontal axis.
@@ -151,15 +142,12 @@ pub struct Chart {
     /// Quantity and unit of the vertical axis.
     #[serde(default)]
     pub y_label: String,
-    /// The series.
     pub series: Vec<Series>,
-    /// Moments or limits worth a line of their own.
     #[serde(default)]
     pub marks: Vec<Mark>,
 }
 
 impl Chart {
-    /// Makes a chart without series.
     pub fn new(
         title: impl Into<String>,
         kind: ChartKind,
@@ -175,7 +163,6 @@ impl Chart {
         }
     }
 
-    /// Adds a series.
     #[must_use]
     pub fn series(mut self, name: impl Into<String>, points: impl IntoIterator<Item = (f64, f64)>) -> Self {
         let points = points.into_iter().filter(|(x, y)| x.is_finite() && y.is_finite()).map(|(x, y)| [x, y]);
@@ -197,23 +184,21 @@ impl Chart {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Series {
-    /// What the line shows.
     pub name: String,
     /// Points as `[x, y]`, x ascending.
     pub points: Vec<[f64; 2]>,
 }
 
-/// A vertical line of a chart.
+/// A labelled vertical line in a chart.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Mark {
-    /// Where it stands.
     pub x: f64,
-    /// What happened there.
     pub label: String,
 }
 
-/// Writes a number for people: no decimals when whole, thousands apart, three significant digits below 100.
+/// Formats a number: thousands separators, no decimals for an integer, and three significant digits below
+/// 100.
 pub(crate) fn number(value: f64) -> String {
     if value.fract() == 0.0 && value.abs() < 1e15 {
         return grouped(value as i64);

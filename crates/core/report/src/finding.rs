@@ -1,4 +1,4 @@
-//! One root cause: the object it shows on, the evidence, why it matters and what to do.
+//! Findings: one root cause each, with its object, evidence and remedy.
 
 use std::fmt;
 
@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::Outcome;
 
-/// Names one Kubernetes object. Its fields are spelled as Kubernetes spells them.
+/// A reference to a Kubernetes object.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
@@ -15,17 +15,14 @@ pub struct ObjectRef {
     /// Group and version, such as `apps/v1`; empty when unknown.
     #[serde(default)]
     pub api_version: String,
-    /// The kind, such as `Deployment`.
     pub kind: String,
-    /// The namespace; empty for cluster-scoped objects.
+    /// Empty for a cluster-scoped object.
     #[serde(default)]
     pub namespace: String,
-    /// The name.
     pub name: String,
 }
 
 impl ObjectRef {
-    /// Names an object; `namespace` is empty for cluster-scoped ones.
     pub fn new(api_version: &str, kind: &str, namespace: &str, name: &str) -> Self {
         Self {
             api_version: api_version.to_owned(),
@@ -35,12 +32,11 @@ impl ObjectRef {
         }
     }
 
-    /// Names the object of a tree.
     pub fn of(object: &Value) -> Self {
         Self::new(object.api_version(), object.kind(), object.namespace(), object.name())
     }
 
-    /// Gives `namespace/name`, or the name alone of a cluster-scoped object.
+    /// Returns `namespace/name`, or only the name of a cluster-scoped object.
     pub fn full_name(&self) -> String {
         if self.namespace.is_empty() {
             self.name.clone()
@@ -56,11 +52,11 @@ impl fmt::Display for ObjectRef {
     }
 }
 
-/// One value that was read, and what it should have been.
+/// An observed value and the expected one.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Evidence {
-    /// The object it was read from, when that is not the finding's own.
+    /// The object with the value, if it is not the finding's object.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub object: Option<ObjectRef>,
     /// JSON pointer (RFC 6901) into the object; empty for the object as a whole.
@@ -68,35 +64,32 @@ pub struct Evidence {
     pub path: String,
     /// The value that was read, or `absent`.
     pub observed: String,
-    /// What a healthy object would show.
+    /// The value that a healthy object would have.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expected: Option<String>,
-    /// Who wrote the value, and when, where that is known and matters.
+    /// The field manager that wrote the value and the time, if known and relevant.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub by: Option<String>,
 }
 
 impl Evidence {
-    /// Makes evidence from a JSON pointer into the finding's own object and the value read there.
     pub fn new(path: impl Into<String>, observed: impl Into<String>) -> Self {
         Self { path: path.into(), observed: observed.into(), ..Self::default() }
     }
 
-    /// Says what a healthy object would show.
     #[must_use]
     pub fn expected(mut self, expected: impl Into<String>) -> Self {
         self.expected = Some(expected.into());
         self
     }
 
-    /// Says who wrote the value, and when.
     #[must_use]
     pub fn by(mut self, by: impl Into<String>) -> Self {
         self.by = Some(by.into());
         self
     }
 
-    /// Says which other object the value was read from.
+    /// Sets the object with the value.
     #[must_use]
     pub fn on(mut self, object: ObjectRef) -> Self {
         self.object = Some(object);
@@ -104,24 +97,23 @@ impl Evidence {
     }
 }
 
-/// How a finding counts towards the verdict.
+/// Whether a finding counts towards the verdict.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum Standing {
-    /// It counts.
     #[default]
     Counted,
-    /// It was planted, or a scenario expects it: finding it is the proof that the tool sees.
+    /// The problem was injected, or a scenario expects it.
     Expected,
-    /// It was there in the baseline.
+    /// The baseline already has it.
     Baseline,
-    /// Somebody accepted it, with a reason and an expiry.
+    /// A waiver accepts it.
     Waived,
 }
 
 impl Standing {
-    /// Gives the standing as it is written in JSON.
+    /// Returns the name used in JSON.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Counted => "counted",
@@ -132,53 +124,52 @@ impl Standing {
     }
 }
 
-/// One root cause that was found.
+/// One root cause.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Finding {
     /// The stable code, such as `POD_CRASH_LOOP`.
     pub code: String,
-    /// How bad it is: warn or fail.
+    /// Warn or fail.
     pub outcome: Outcome,
-    /// The object it shows on; of several alike, the first by name.
+    /// The affected object; of several, the first by name.
     pub object: ObjectRef,
-    /// The workload or other object that the object belongs to.
+    /// The workload or other owner of the object.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub owner: Option<ObjectRef>,
-    /// Every object that shows it, the first included, where there are several.
+    /// All affected objects, including `object`, if there are several.
     #[serde(default)]
     pub affected: Vec<ObjectRef>,
     /// One sentence: what is wrong.
     pub title: String,
-    /// What was read.
     #[serde(default)]
     pub evidence: Vec<Evidence>,
     /// Why it matters.
     #[serde(default)]
     pub why: String,
-    /// What to do, step by step; commands stand on their own.
+    /// The steps of the fix. A command is a step of its own.
     #[serde(default)]
     pub remedy: Vec<String>,
-    /// What the finding is about in words that survive between runs: no counts, pod suffixes or times.
+    /// What the finding is about. It is stable between runs, so it has no counts, pod suffixes or times.
     pub subject: String,
     /// 16 hexadecimal digits: FNV-1a (64 bit) over the code, a zero byte and the subject.
     pub identity: String,
-    /// Since when it has been so, RFC 3339, where known.
+    /// When the problem began, in RFC 3339, if known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub since: Option<String>,
-    /// The stages of a cluster's life at which it is asked for: `provisioning`, `drift`, `dependency`, `post-upgrade`.
+    /// The stages of its rule: `provisioning`, `drift`, `dependency`, `post-upgrade`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub stages: Vec<String>,
-    /// How it counts towards the verdict.
     #[serde(default)]
     pub standing: Standing,
-    /// Why it stands so: the waiver's reason, the fault that planted it.
+    /// The waiver's reason, the baseline, or the injected fault.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub standing_reason: Option<String>,
 }
 
 impl Finding {
-    /// Makes a finding whose subject is the object itself; [`Finding::about`] gives it a steadier one.
+    /// Creates a finding whose subject is the object. Use [`Finding::about`] if the object's name changes
+    /// between runs.
     pub fn new(code: impl AsRef<str>, outcome: Outcome, object: ObjectRef, title: impl Into<String>) -> Self {
         let code = code.as_ref();
         let subject = object.to_string();
@@ -201,7 +192,7 @@ impl Finding {
         }
     }
 
-    /// Sets the subject, from which the identity follows: the parts of a name that survive between runs.
+    /// Sets the subject, and with it the identity, from parts that are stable between runs.
     #[must_use]
     pub fn about<'a>(mut self, parts: impl IntoIterator<Item = &'a str>) -> Self {
         self.subject = parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(" ");
@@ -209,60 +200,56 @@ impl Finding {
         self
     }
 
-    /// Names the owner; an object that nobody owns is not its own.
+    /// Sets the owner, unless it is the object itself.
     #[must_use]
     pub fn owned_by(mut self, owner: ObjectRef) -> Self {
         self.owner = Some(owner).filter(|owner| *owner != self.object);
         self
     }
 
-    /// Lists every object that shows it.
     #[must_use]
     pub fn affecting(mut self, objects: impl IntoIterator<Item = ObjectRef>) -> Self {
         self.affected.extend(objects);
         self
     }
 
-    /// Adds one piece of evidence.
     #[must_use]
     pub fn evidence(mut self, evidence: Evidence) -> Self {
         self.evidence.push(evidence);
         self
     }
 
-    /// Says why it matters.
+    /// Sets why it matters.
     #[must_use]
     pub fn because(mut self, why: impl Into<String>) -> Self {
         self.why = why.into();
         self
     }
 
-    /// Adds one step of what to do.
+    /// Appends a step to the remedy.
     #[must_use]
     pub fn remedy(mut self, step: impl Into<String>) -> Self {
         self.remedy.push(step.into());
         self
     }
 
-    /// Says since when it has been so.
     #[must_use]
     pub fn since(mut self, time: impl Into<String>) -> Self {
         self.since = Some(time.into());
         self
     }
 
-    /// Changes how it counts, and says why.
     pub fn set_standing(&mut self, standing: Standing, reason: impl Into<String>) {
         self.standing = standing;
         self.standing_reason = Some(reason.into());
     }
 
-    /// Tells whether it counts towards the verdict.
+    /// Returns whether the finding counts towards the verdict.
     pub fn counts(&self) -> bool {
         self.standing == Standing::Counted
     }
 
-    /// Gives the order in which findings are shown: the worst first, then by object.
+    /// Returns the sort key: the worst first, then by object.
     pub(crate) fn rank(&self) -> impl Ord + '_ {
         let object = &self.object;
         (

@@ -1,14 +1,14 @@
-//! The result model: what every command of Seaworthy says in the end, and how it is written down.
+//! The report that every command produces, its output formats ([`mod@write`]), and the registry of finding
+//! codes ([`Code`]).
 //!
-//! A [`Report`] has chapters; a [`Chapter`] has checks, findings and what there is to show (prose, figures, tables,
-//! charts); a [`Finding`] names one root cause with its object, evidence, reason and remedy. The model is the one
-//! stable public format: fields are added, never renamed or removed, and `docs/report.schema.json` describes its JSON.
+//! A [`Report`] has chapters. A [`Chapter`] has checks, findings, prose, figures, tables and charts. A
+//! [`Finding`] describes one root cause.
 //!
 //! ```
-//! use report::{Chapter, CheckResult, Draft, Finding, ObjectRef, Outcome, Source, Verdict};
+//! use report::{Chapter, CheckResult, Code, Draft, Finding, ObjectRef, Outcome, Source, Verdict};
 //!
 //! let pod = ObjectRef::new("v1", "Pod", "shop", "cart-5d4f-x2x");
-//! let finding = Finding::new("POD_CRASH_LOOP", Outcome::Fail, pod, "container app is crash looping")
+//! let finding = Finding::new(Code::POD_CRASH_LOOP, Outcome::Fail, pod, "container app is crash looping")
 //!     .about(["Deployment", "shop", "cart", "app"])
 //!     .because("the workload serves with fewer replicas than it was given")
 //!     .remedy("kubectl logs --previous -n shop cart-5d4f-x2x -c app");
@@ -22,7 +22,12 @@
 //! assert!(report::write::text(&report, &Default::default()).contains("POD_CRASH_LOOP"));
 //! ```
 //!
-//! This crate must never know where objects come from, what a check looks for, or what time it is.
+//! # Invariants
+//!
+//! - The JSON form is a stable public format, described by `docs/report.schema.json`. Fields are added, never
+//!   renamed or removed.
+//! - A report depends only on its contents and on what `redact` masks: not on a clock, a terminal or the
+//!   environment.
 
 mod chapter;
 mod code;

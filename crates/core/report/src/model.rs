@@ -1,4 +1,4 @@
-//! The report as a whole.
+//! [`Report`] and [`Draft`].
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -10,13 +10,12 @@ use crate::{Chapter, CheckResult, Finding, Judgement, Problem};
 /// The version of the format. The major number changes only when a field is renamed or removed.
 pub const SCHEMA_VERSION: &str = "1.0";
 
-/// Who wrote a report.
+/// The program that wrote a report.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Tool {
     /// Always `seaworthy`.
     pub name: String,
-    /// Its version.
     pub version: String,
 }
 
@@ -37,19 +36,16 @@ pub struct Source {
 }
 
 impl Source {
-    /// Names a source.
     pub fn new(kind: impl Into<String>, name: impl Into<String>) -> Self {
         Self { kind: kind.into(), name: name.into(), ..Self::default() }
     }
 
-    /// Says how many objects were read.
     #[must_use]
     pub fn objects(mut self, count: usize) -> Self {
         self.objects = Some(count);
         self
     }
 
-    /// Says which version the cluster has.
     #[must_use]
     pub fn kubernetes_version(mut self, version: impl Into<String>) -> Self {
         self.kubernetes_version = Some(version.into());
@@ -57,36 +53,33 @@ impl Source {
     }
 }
 
-/// A resource that could not be read. By itself it decides nothing: the checks that needed it are in error.
+/// A resource that could not be read. It does not affect the verdict by itself; the checks that needed it
+/// report errors.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Unread {
     /// The resource, as in `secrets` or `ingresses.networking.k8s.io`.
     pub resource: String,
-    /// The namespace, where only that one could not be read.
+    /// The namespace, if only that one could not be read.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub namespace: Option<String>,
-    /// Why.
     pub reason: String,
-    /// Whether nobody refused anything: files held nothing of it, or not all.
+    /// Whether the input files merely omit the resource, as opposed to a failed request.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub not_given: bool,
 }
 
 impl Unread {
-    /// Names a resource that could not be read anywhere.
     pub fn new(resource: impl Into<String>, reason: impl Into<String>) -> Self {
         Self { resource: resource.into(), reason: reason.into(), ..Self::default() }
     }
 
-    /// Says that nobody refused anything: it was merely not among the files.
     #[must_use]
     pub fn not_given(mut self) -> Self {
         self.not_given = true;
         self
     }
 
-    /// Narrows it to one namespace.
     #[must_use]
     pub fn namespace(mut self, namespace: impl Into<String>) -> Self {
         self.namespace = Some(namespace.into());
@@ -94,35 +87,29 @@ impl Unread {
     }
 }
 
-/// What a command says in the end. Made by [`Draft::conclude`], so that the verdict always fits the contents.
+/// The result of a command. Only [`Draft::conclude`] creates one, so the verdict always matches the contents.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Report {
-    /// The version of this format.
     pub schema_version: String,
-    /// Who wrote it.
     pub tool: Tool,
     /// The command that was run, as in `check` or `trial`.
     pub command: String,
-    /// Where the objects came from.
     pub source: Source,
-    /// The moment the objects were judged at, RFC 3339, where known: the cluster's or the simulation's, not the clock's.
+    /// The time at which the rules were evaluated, in RFC 3339. It is the cluster's or the simulation's time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub now: Option<String>,
-    /// The verdict.
     pub verdict: Judgement,
-    /// The chapters.
     pub chapters: Vec<Chapter>,
-    /// What could not be read.
     #[serde(default)]
     pub unread: Vec<Unread>,
-    /// Trouble the command itself had.
+    /// Errors of the command itself.
     #[serde(default)]
     pub problems: Vec<Problem>,
-    /// What is worth knowing about the run and decides nothing, one sentence each.
+    /// Information that does not affect the verdict, one sentence each.
     #[serde(default)]
     pub notes: Vec<String>,
-    /// What a person may type next, such as a replay command.
+    /// Suggested next commands, such as a replay.
     #[serde(default)]
     pub next: Vec<String>,
 }
@@ -143,12 +130,11 @@ impl Report {
         serde_json::from_value(tree).expect("only free text has changed")
     }
 
-    /// Gives every check of every chapter.
     pub fn checks(&self) -> impl Iterator<Item = &CheckResult> {
         self.chapters.iter().flat_map(|chapter| &chapter.checks)
     }
 
-    /// Gives every finding of every chapter; within a chapter, the worst first.
+    /// Returns the findings of all chapters, the worst first within each chapter.
     pub fn findings(&self) -> impl Iterator<Item = &Finding> {
         self.chapters.iter().flat_map(Chapter::all_findings)
     }
@@ -190,25 +176,17 @@ fn redact_tree(tree: &mut Value, is_fixed: bool, done: &mut BTreeMap<String, Str
     }
 }
 
-/// A report in the making.
+/// A report under construction. See [`Report`] for the fields.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Draft {
-    /// The command that is run.
     pub command: String,
-    /// Where the objects come from.
     pub source: Source,
-    /// The moment the objects are judged at, RFC 3339.
     pub now: Option<String>,
-    /// The chapters so far.
     pub chapters: Vec<Chapter>,
-    /// What could not be read.
     pub unread: Vec<Unread>,
-    /// Trouble the command itself has had.
     pub problems: Vec<Problem>,
-    /// What is worth knowing about the run and decides nothing.
     pub notes: Vec<String>,
-    /// What a person may type next.
     pub next: Vec<String>,
     /// Whether warnings count as findings.
     pub strict: bool,
@@ -217,7 +195,6 @@ pub struct Draft {
 }
 
 impl Draft {
-    /// Starts a report.
     pub fn new(command: &str, source: Source) -> Self {
         Self {
             command: command.to_owned(),

@@ -7,20 +7,20 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::chapter::{counted, plural};
 use crate::{Chapter, CheckResult, Finding, Outcome, Standing};
 
-/// What a report comes to.
+/// The overall result of a report.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum Verdict {
-    /// Everything asked for was looked at and is right; warnings may stand.
+    /// Everything was checked and passed. There may be warnings.
     Proven,
-    /// What was given shows nothing wrong, and it was only a part of a cluster: that proves nothing about the rest.
+    /// The input was part of a cluster, and that part passed.
     NothingWrong,
     /// Something is wrong, or a property was violated.
     Findings,
-    /// The command was not understood.
+    /// The command line or an input file is invalid.
     Usage,
-    /// Something asked for could not be looked at, or there was nothing to look at: unknown is never a pass.
+    /// Something could not be checked, or there was nothing to check.
     CouldNotLook,
     /// Seaworthy itself failed.
     Internal,
@@ -31,7 +31,6 @@ impl Verdict {
     pub const BY_PRECEDENCE: [Self; 6] =
         [Self::Internal, Self::Usage, Self::Findings, Self::CouldNotLook, Self::NothingWrong, Self::Proven];
 
-    /// Gives the process's exit code.
     pub fn exit_code(self) -> u8 {
         match self {
             Self::Proven | Self::NothingWrong => 0,
@@ -42,7 +41,7 @@ impl Verdict {
         }
     }
 
-    /// Gives the verdict as it is written in JSON.
+    /// Returns the name used in JSON.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Proven => "proven",
@@ -54,7 +53,7 @@ impl Verdict {
         }
     }
 
-    /// Gives the verdict in words for people.
+    /// Returns the text for people.
     pub fn words(self) -> &'static str {
         match self {
             Self::Proven => "proven",
@@ -67,7 +66,6 @@ impl Verdict {
     }
 }
 
-/// What kind of trouble a command had.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
@@ -76,30 +74,26 @@ pub enum ProblemKind {
     Usage,
     /// The source could not be read.
     CouldNotLook,
-    /// A fault of Seaworthy.
+    /// A bug in Seaworthy.
     Internal,
 }
 
-/// Trouble the command itself had, apart from what it found.
+/// An error of the command itself, as opposed to a finding.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Problem {
-    /// What kind of trouble.
     pub kind: ProblemKind,
     /// What went wrong and where.
     pub message: String,
-    /// What would help.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hint: Option<String>,
 }
 
 impl Problem {
-    /// Makes a problem without a hint.
     pub fn new(kind: ProblemKind, message: impl Into<String>) -> Self {
         Self { kind, message: message.into(), hint: None }
     }
 
-    /// Says what would help.
     #[must_use]
     pub fn hint(mut self, hint: impl Into<String>) -> Self {
         self.hint = Some(hint.into());
@@ -107,20 +101,17 @@ impl Problem {
     }
 }
 
-/// The verdict with all that led to it.
+/// The verdict with its reasons and counts.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Judgement {
-    /// The verdict that decides.
     pub result: Verdict,
-    /// The process's exit code.
     pub exit_code: u8,
-    /// The verdict in words for people; of a part of a cluster they say which part.
+    /// The verdict as text. For a partial input it names what was checked.
     #[serde(default)]
     pub words: String,
-    /// Everything that holds, one sentence each, the deciding ones first.
+    /// All reasons, one sentence each, the deciding ones first.
     pub reasons: Vec<String>,
-    /// Counts over all chapters.
     pub counts: Counts,
 }
 
@@ -134,11 +125,11 @@ pub struct Counts {
     pub checks_passed: usize,
     /// Checks that did not apply.
     pub checks_skipped: usize,
-    /// Checks and chapters that could not look at everything.
+    /// Checks and chapters with errors.
     pub errors: usize,
-    /// Findings that fail and count.
+    /// Counted findings that fail.
     pub failures: usize,
-    /// Findings that warn and count.
+    /// Counted findings that warn.
     pub warnings: usize,
     /// Findings that were expected, known or waived.
     pub not_counted: usize,
@@ -167,10 +158,10 @@ impl Counts {
     }
 }
 
-/// So many errors of one check are reasons of the verdict; all of them stand with the check.
+/// The verdict repeats at most this many errors per check.
 const REASONS_MAX: usize = 3;
 
-/// Judges chapters and problems together. With `strict`, warnings count as findings.
+/// Computes the verdict. With `strict`, warnings count as findings.
 pub(crate) fn judge(
     chapters: &[Chapter],
     problems: &[Problem],
@@ -219,7 +210,7 @@ pub(crate) fn judge(
         reasons.push(plural(counts.warnings, "warning"));
     }
     reasons.extend(not_given(chapters));
-    // What somebody has accepted is still wrong.
+    // An accepted failure is still a failure, so the verdict must not say "nothing wrong".
     let is_accepted = |finding: &&Finding| matches!(finding.standing, Standing::Baseline | Standing::Waived);
     let mut accepted = chapters.iter().flat_map(Chapter::all_findings).filter(is_accepted);
     let is_accepted = accepted.any(|finding| finding.outcome == Outcome::Fail);
