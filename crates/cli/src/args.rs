@@ -1,4 +1,4 @@
-//! The command line, as a whole.
+//! The top-level command line.
 
 use crate::commands::Command;
 use crate::console::ColorChoice;
@@ -7,7 +7,7 @@ use clap::{ArgMatches, CommandFactory, FromArgMatches, Parser};
 use std::ffi::OsString;
 use std::process::ExitCode;
 
-/// What exit codes mean, for the end of every help text.
+/// Appended to the help texts.
 pub(crate) const EXIT_CODES: &str = "\
 Exit codes:
   0  proven: everything asked for was looked at and is right; warnings may stand
@@ -52,7 +52,8 @@ pub(crate) fn command() -> clap::Command {
     crate::waivers::add_options(Cli::command())
 }
 
-/// Reads the command line; what is no command has been answered, and its exit code is given.
+/// Parses the command line. For help, the version and usage errors it prints the text and returns the exit
+/// code.
 pub(crate) fn parse() -> Result<(Cli, ArgMatches), ExitCode> {
     let arguments: Vec<OsString> = std::env::args_os().collect();
     let color = match ColorChoice::asked_for(&arguments) {
@@ -62,7 +63,7 @@ pub(crate) fn parse() -> Result<(Cli, ArgMatches), ExitCode> {
     };
     let parsed = command().color(color).try_get_matches_from(arguments);
     parsed.and_then(|matches| Ok((Cli::from_arg_matches(&matches)?, matches))).map_err(|error| {
-        // A reader that has gone away needs no help text.
+        // A closed pipe is not an error here.
         let text = error.render().to_string();
         if error.use_stderr() && redact::text(&text) != text {
             // clap repeats the argument that it rejects.

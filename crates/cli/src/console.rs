@@ -7,10 +7,10 @@ use std::ffi::OsString;
 use std::io::IsTerminal;
 use std::time::Duration;
 
-/// The width of text that is not written to a terminal.
+/// The line width when stdout is not a terminal.
 const WIDTH_ELSEWHERE: usize = 100;
 
-/// How often a line is written about what takes long, where there is no terminal.
+/// The interval of progress lines when stderr is not a terminal.
 const TOLD_EVERY: Duration = Duration::from_secs(15);
 
 /// Lines longer than this are hard to read, however wide the terminal.
@@ -28,7 +28,7 @@ pub(crate) enum ColorChoice {
 }
 
 impl ColorChoice {
-    /// Finds the choice in arguments that are not yet understood, so that errors in them are coloured accordingly.
+    /// Finds `--color` before the arguments are parsed, so that usage errors respect it.
     pub(crate) fn asked_for(arguments: &[OsString]) -> Self {
         let words: Vec<&str> = arguments.iter().filter_map(|word| word.to_str()).collect();
         let joined = words.iter().find_map(|word| word.strip_prefix("--color="));
@@ -42,13 +42,12 @@ impl ColorChoice {
     }
 }
 
-/// How this run talks to people.
+/// The terminal settings of this process.
 #[derive(Debug)]
 pub(crate) struct Console {
     color: ColorChoice,
     pub quiet: bool,
     pub verbose: bool,
-    /// Whether progress may be shown at all.
     pub shows_progress: bool,
 }
 
@@ -58,12 +57,12 @@ impl Console {
         Self { color: cli.color, quiet: cli.quiet, verbose: cli.verbose, shows_progress }
     }
 
-    /// Tells whether text on the standard output is coloured.
+    /// Returns whether stdout is coloured.
     pub(crate) fn colours_output(&self) -> bool {
         self.colours(std::io::stdout().is_terminal())
     }
 
-    /// Tells whether text on the standard error is coloured.
+    /// Returns whether stderr is coloured.
     pub(crate) fn colours_errors(&self) -> bool {
         self.colours(std::io::stderr().is_terminal())
     }
@@ -79,14 +78,14 @@ impl Console {
         }
     }
 
-    /// Gives the width for text on the standard output.
+    /// Returns the line width for stdout.
     pub(crate) fn width(&self) -> usize {
         let terminal = console::Term::stdout();
         let (_, columns) = terminal.size_checked().filter(|_| terminal.is_term()).unwrap_or((0, 0));
         if columns == 0 { WIDTH_ELSEWHERE } else { usize::from(columns).min(WIDTH_MAX) }
     }
 
-    /// Begins to show how far something is, on the standard error: steadily on a terminal, and elsewhere a line now and then.
+    /// Starts a progress display on stderr: a bar on a terminal, and periodic lines otherwise.
     pub(crate) fn progress(&self, what: &str) -> ProgressBar {
         if !self.shows_progress {
             let bar = ProgressBar::hidden();
@@ -105,7 +104,7 @@ impl Console {
     }
 }
 
-/// Writes a line about what takes long, for as long as it does.
+/// Prints progress lines until the bar is finished.
 fn tell(bar: &ProgressBar) {
     let bar = bar.downgrade();
     std::thread::spawn(move || {

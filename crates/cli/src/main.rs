@@ -1,10 +1,11 @@
-//! The `seaworthy` binary: the only place that prints, reads the environment and ends the process.
+//! The `seaworthy` binary: arguments, wiring and output.
 //!
-//! A run goes one way: arguments ([`args`]) → one command ([`commands`]) → one report → written once ([`output`]) →
-//! exit code. Whatever goes wrong becomes a [`failure::Failure`] and ends in the same report, so that `--format json`
-//! never yields anything but JSON.
+//! The flow is arguments ([`args`]) → one command ([`commands`]) → one report → output ([`output`]) → exit
+//! code. Only this crate prints, installs the logger ([`logging`]) and builds a tokio runtime ([`runtime`]).
+//! The libraries decide what is wrong with a cluster.
 //!
-//! This crate must never judge: what is wrong with a cluster is the business of the crates it calls.
+//! Invariant: every error becomes a [`failure::Failure`] and is written as a report, so `--format json`
+//! always produces JSON.
 
 mod args;
 mod commands;

@@ -42,7 +42,7 @@ pub(crate) enum Format {
 }
 
 impl OutputArgs {
-    /// Gives the format that was asked for.
+    /// Returns `--format`, or the format that the extension of `--output` implies.
     pub(crate) fn format(&self) -> Format {
         self.format.unwrap_or_else(|| {
             let extension = self.output.as_deref().and_then(Path::extension).unwrap_or_default();
@@ -63,14 +63,13 @@ impl OutputArgs {
         self.output.as_deref()
     }
 
-    /// Says in which form and where the answer goes.
     pub(crate) fn output(&self) -> Output {
         let place = self.output.clone().map_or(Place::Terminal, Place::File);
         Output { format: self.format(), place }
     }
 }
 
-/// In which form an answer is written, and where.
+/// The format and destination of a command's output.
 #[derive(Debug)]
 pub(crate) struct Output {
     format: Format,
@@ -82,26 +81,24 @@ enum Place {
     Terminal,
     /// A file, and a summary on the terminal.
     File(PathBuf),
-    /// A folder with a file in every lasting form; on the terminal the form that was asked for.
+    /// A directory that gets [`FILES`]. The terminal gets the requested format.
     Folder(PathBuf),
 }
 
-/// The files of a folder, each in its form.
+/// The files of a report directory.
 pub(crate) const FILES: [(&str, Format); 3] =
     [("report.html", Format::Html), ("report.json", Format::Json), ("report.junit.xml", Format::Junit)];
 
 impl Output {
-    /// Lets everything go to the terminal, for people.
+    /// Text on stdout.
     pub(crate) fn terminal() -> Self {
         Self { format: Format::Text, place: Place::Terminal }
     }
 
-    /// Lets everything go to the terminal, in a form.
     pub(crate) fn terminal_as(format: Format) -> Self {
         Self { format, place: Place::Terminal }
     }
 
-    /// Lets the report go to a folder in all forms, and to the terminal in one.
     pub(crate) fn to_folder(format: Format, folder: &Path) -> Self {
         Self { format, place: Place::Folder(folder.to_owned()) }
     }
@@ -111,17 +108,16 @@ impl Output {
         Self::terminal_as(self.format)
     }
 
-    /// Tells whether what the terminal shows is text for people.
+    /// Returns whether the report goes to stdout as text.
     pub(crate) fn is_for_people(&self) -> bool {
         self.format == Format::Text && !matches!(self.place, Place::File(_))
     }
 
-    /// Tells whether progress may be shown while the report is made.
     pub(crate) fn allows_progress(&self) -> bool {
         self.format != Format::Json
     }
 
-    /// Writes a text that is already in the form asked for.
+    /// Writes text that is already in the requested format.
     pub(crate) fn write_text(&self, text: &str, console: &Console) -> Result<(), Failure> {
         let text =
             &if self.format == Format::Json { redact::json(text).into_owned() } else { redact::text(text) };
@@ -130,7 +126,6 @@ impl Output {
         if console.quiet { Ok(()) } else { print(&format!("written: {}\n", path.display())) }
     }
 
-    /// Writes a report where it was asked for.
     pub(crate) fn write(&self, report: &Report, console: &Console) -> Result<(), Failure> {
         match &self.place {
             Place::Terminal => print(&render(report, self.format, console, console.colours_output())?),
@@ -156,8 +151,8 @@ impl Output {
         }
     }
 
-    /// Keeps a report of which people have just been told: an older one in the folder would say something else. What
-    /// was not understood leaves no trace.
+    /// Writes the report of a failed command into the report directory, so that no stale report remains. A
+    /// usage error writes nothing.
     pub(crate) fn keep(&self, report: &Report, console: &Console) -> Result<(), Failure> {
         match &self.place {
             Place::Folder(folder) if report.verdict.result != Verdict::Usage => {
@@ -196,7 +191,7 @@ fn render(report: &Report, format: Format, console: &Console, colour: bool) -> R
     Ok(written)
 }
 
-/// Writes to the standard output. A reader that goes away, such as `head`, has read enough.
+/// Writes to stdout. A closed pipe, as with `head`, is not an error.
 pub(crate) fn print(text: &str) -> Result<(), Failure> {
     let mut stdout = std::io::stdout().lock();
     match stdout.write_all(text.as_bytes()).and_then(|()| stdout.flush()) {
@@ -212,7 +207,7 @@ pub(crate) fn complain(text: &str) {
     complain_with_label("", text);
 }
 
-/// Does the same after a label, which may be coloured.
+/// Like the function above, with a prefix that is not redacted and may be coloured.
 pub(crate) fn complain_with_label(label: &str, text: &str) {
     // If this fails, there is nowhere left to report it.
     drop(writeln!(std::io::stderr().lock(), "{label}{}", redact::text(text)));

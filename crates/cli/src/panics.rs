@@ -1,14 +1,14 @@
-//! Panics: a fault of Seaworthy is said in one line, like everything else that goes wrong.
+//! Reports a panic as an internal error in one line.
 
 use crate::failure::Failure;
 use std::backtrace::{Backtrace, BacktraceStatus};
 use std::panic::{AssertUnwindSafe, PanicHookInfo, catch_unwind};
 use std::sync::{Mutex, PoisonError};
 
-/// What the last panic said, for whoever catches it.
+/// The message and location of the last panic.
 static LAST: Mutex<String> = Mutex::new(String::new());
 
-/// Makes panics quiet: what they say is kept for the report. With RUST_BACKTRACE set, the trace is printed.
+/// Installs a panic hook that records the message. It prints a backtrace only if `RUST_BACKTRACE` is set.
 pub(crate) fn install() {
     std::panic::set_hook(Box::new(|panic| {
         *LAST.lock().unwrap_or_else(PoisonError::into_inner) = words(panic);
@@ -19,9 +19,9 @@ pub(crate) fn install() {
     }));
 }
 
-/// Runs something; a panic in it becomes a failure.
+/// Runs a closure and converts a panic into a failure.
 pub(crate) fn guard<T>(run: impl FnOnce() -> Result<T, Failure>) -> Result<T, Failure> {
-    // What a panic left half done is dropped with the run.
+    // Inconsistent state is dropped with the command.
     catch_unwind(AssertUnwindSafe(run)).unwrap_or_else(|payload| {
         let kept = std::mem::take(&mut *LAST.lock().unwrap_or_else(PoisonError::into_inner));
         let said = if kept.is_empty() { message(&*payload).to_owned() } else { kept };

@@ -1,7 +1,7 @@
-//! The commands. Each is a module: its arguments, and a `run` that gives what to write.
+//! The commands. Each module has an argument type and a `run` function that returns the output.
 //!
-//! To add one, make its module, give it a variant of [`Command`] and an arm in [`Command::run`] and
-//! [`Command::output`]; errors, panics, formats, colours and exit codes are taken care of here.
+//! To add a command, add its module, a variant of [`Command`], and an arm in [`Command::run`] and
+//! [`Command::output`]. This module handles errors, panics, formats, colours and exit codes.
 
 mod canary;
 mod catalog;
@@ -64,13 +64,13 @@ pub(crate) enum Command {
     Canary(canary::CanaryArgs),
 }
 
-/// What a command gives.
+/// The result of a command.
 pub(crate) enum Answer {
-    /// A report, whose verdict is the exit code.
+    /// A report; its verdict determines the exit code.
     Report(Box<Report>),
-    /// A text that proves nothing, such as a list of checks.
+    /// Plain output with exit code 0, such as a list of checks.
     Text(String),
-    /// A result in the form that was asked for, and the exit code that it means.
+    /// Output that is already in the requested format, with its exit code.
     Rendered { text: String, code: u8 },
 }
 
@@ -161,7 +161,7 @@ impl Command {
     }
 }
 
-/// Runs the command and writes what it gives; what fails is written in the same form.
+/// Runs the command and writes its result. A failure is written as a report in the requested format.
 pub(crate) fn run(cli: &Cli, matches: &ArgMatches) -> ExitCode {
     let (mut console, command) = (Console::new(cli), &cli.command);
     let may_write = crate::inputs::protect(matches);
@@ -185,7 +185,7 @@ pub(crate) fn run(cli: &Cli, matches: &ArgMatches) -> ExitCode {
     let (written, code) = match &answer {
         Answer::Text(text) => (print(text), 0),
         Answer::Rendered { text, code } => (guard(|| output.write_text(text, &console)), *code),
-        // People have just been told; programs read it in the report.
+        // The error is already on stderr, so a text report would repeat it.
         Answer::Report(report) if said && output.is_for_people() => {
             (guard(|| output.keep(report, &console)), report.verdict.exit_code)
         }
@@ -206,14 +206,13 @@ fn run_and_waive(command: &Command, matches: &ArgMatches, console: &Console) -> 
     })
 }
 
-/// Makes a report of a failure.
 fn failed(command: &str, failure: &Failure) -> Report {
     let mut draft = Draft::new(command, Source::default());
     draft.problems.push(failure.problem());
     draft.conclude()
 }
 
-/// Says on the standard error what failed.
+/// Prints a failure and its hints on stderr.
 fn tell(failure: &Failure, console: &Console) {
     let paint = |style: &str, text: &str| {
         if console.colours_errors() { format!("\x1b[{style}m{text}\x1b[0m") } else { text.to_owned() }
@@ -224,7 +223,7 @@ fn tell(failure: &Failure, console: &Console) {
     }
 }
 
-/// Gives the exit code that counts before the other.
+/// Returns the exit code that takes precedence.
 fn worse(one: u8, other: u8) -> u8 {
     let by_precedence = report::Verdict::BY_PRECEDENCE.map(report::Verdict::exit_code);
     by_precedence.into_iter().find(|code| *code == one || *code == other).unwrap_or(one)

@@ -1,6 +1,6 @@
-//! The geometry of charts: from series to points, bars, ticks and labels of an inline SVG.
+//! Lays out a chart as points, bars, ticks and labels for an inline SVG.
 //!
-//! Coordinates are user units of a fixed view box; the template only writes them down, so every label is escaped there.
+//! Coordinates are in a fixed view box. The template escapes the labels.
 
 use crate::figure::number;
 use crate::{Chart, ChartKind};
@@ -11,11 +11,11 @@ const LEFT: f64 = 64.0;
 const RIGHT: f64 = 16.0;
 const TOP: f64 = 26.0;
 const BOTTOM: f64 = 44.0;
-/// Points drawn per series; more than there are pixels would only make the file large.
+/// The limit per series. More points than pixels would only enlarge the file.
 const POINTS_MAX: usize = 720;
 const COLOURS: usize = 6;
 
-/// A chart ready to be written down.
+/// The laid-out elements of a chart.
 pub(super) struct Drawing {
     pub(super) title: String,
     pub(super) x_label: String,
@@ -40,13 +40,13 @@ pub(super) struct Tick {
     pub(super) label: String,
 }
 
-/// A vertical line with its label, which stands on the side where there is room.
+/// A vertical line and its label.
 pub(super) struct MarkLine {
     pub(super) at: f64,
     pub(super) label: String,
     pub(super) shift: f64,
     pub(super) anchor: &'static str,
-    /// The height of the label: those of neighbours stand below each other.
+    /// The label's y coordinate. Labels of neighbouring marks are stacked.
     pub(super) line: f64,
 }
 
@@ -69,7 +69,7 @@ pub(super) struct Legend {
     pub(super) name: String,
 }
 
-/// Draws a chart; nothing for one without points.
+/// Returns `None` for a chart without points.
 pub(super) fn draw(chart: &Chart) -> Option<Drawing> {
     let points = || chart.series.iter().flat_map(|series| &series.points);
     points().next()?;
@@ -115,11 +115,11 @@ pub(super) fn draw(chart: &Chart) -> Option<Drawing> {
     })
 }
 
-/// Places the marks: a label stands on the side of its line where there is more room, on the first row where it touches
-/// no other. Beyond the last row only the line is drawn.
+/// Places each label on the roomier side of its line, in the first row where it overlaps no other. If no row
+/// is free, only the line is drawn.
 fn marks(chart: &Chart, x: &Scale) -> Vec<MarkLine> {
     const ROWS_MAX: usize = 6;
-    /// About as wide as a letter is.
+    /// The approximate width of a character.
     const LETTER: f64 = 6.6;
     let mut sorted: Vec<&crate::Mark> = chart.marks.iter().collect();
     sorted.sort_by(|a, b| a.x.total_cmp(&b.x));
@@ -169,7 +169,7 @@ impl Scale {
     }
 }
 
-/// Gives the distance between ticks: 1, 2 or 5 times a power of ten, about five of them over the span.
+/// Returns the tick interval: 1, 2 or 5 times a power of ten, for about five ticks.
 fn step(span: f64) -> f64 {
     if span <= 0.0 {
         return 1.0;
@@ -202,7 +202,7 @@ fn lines(chart: &Chart, x: &Scale, y: &Scale) -> Vec<Polyline> {
     lines
 }
 
-/// Keeps the lowest and the highest point of each stretch, so that no peak is lost.
+/// Downsamples a series, keeping the minimum and maximum of each bucket so that no peak is lost.
 fn thin(points: &[[f64; 2]]) -> Vec<[f64; 2]> {
     if points.len() <= POINTS_MAX {
         return points.to_vec();

@@ -1,4 +1,4 @@
-//! HTML: one file that needs nothing else, in light and dark, readable at a glance.
+//! A self-contained HTML report with a light and a dark theme.
 
 use std::collections::BTreeMap;
 
@@ -18,7 +18,7 @@ pub fn html(report: &Report) -> Result<String, WriteError> {
         ChapterPage { chapter, matrix: matrix(&chapter.checks), layers: by_layer(chapter), charts }
     });
     let counts = &report.verdict.counts;
-    // The banner's tally says these already.
+    // The banner already shows these counts.
     let told = [plural(counts.failures, "failure"), plural(counts.warnings, "warning")];
     let reasons = report.verdict.reasons.iter().filter(|reason| !told.contains(reason));
     let page = Page {
@@ -31,17 +31,17 @@ pub fn html(report: &Report) -> Result<String, WriteError> {
     Ok(page.render()?)
 }
 
-/// The findings of one code that are folded.
+/// The collapsed findings of one code.
 struct Alike<'a> {
     code: &'a str,
     count: usize,
     findings: Vec<&'a Finding>,
 }
 
-/// So many findings of one code are shown at once; the others are folded together below.
+/// Findings of one code beyond this number are collapsed.
 const ALIKE_MAX: usize = 20;
 
-/// Parts findings in those that are shown at once and those that are folded, each in the order given.
+/// Splits findings into visible and collapsed ones, keeping their order.
 fn part(findings: Vec<&Finding>) -> (Vec<&Finding>, Vec<Alike<'_>>) {
     let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
     let (mut shown, mut alike) = (Vec::new(), BTreeMap::<&str, Vec<&Finding>>::new());
@@ -58,7 +58,7 @@ fn part(findings: Vec<&Finding>) -> (Vec<&Finding>, Vec<Alike<'_>>) {
     (shown, alike.map(|(code, findings)| Alike { code, count: findings.len(), findings }).collect())
 }
 
-/// Parts a chapter's findings by the layers of their checks, that of the worst first.
+/// Groups a chapter's findings by layer, the layer with the worst finding first.
 fn by_layer(chapter: &Chapter) -> Vec<LayerPage<'_>> {
     let of_checks = chapter.checks.iter().flat_map(|check| {
         check.findings.iter().map(|finding| (finding.identity.as_str(), check.layer.as_str()))
@@ -81,10 +81,10 @@ fn by_layer(chapter: &Chapter) -> Vec<LayerPage<'_>> {
 
 /// The findings of one layer.
 struct LayerPage<'a> {
-    /// The layer; empty for what no check found.
+    /// Empty for findings that belong to no check.
     name: &'a str,
     findings: Vec<&'a Finding>,
-    /// Those beyond the first few of a code, by code.
+    /// The collapsed findings, by code.
     alike: Vec<Alike<'a>>,
 }
 
@@ -106,25 +106,25 @@ struct ChapterPage<'a> {
 }
 
 impl<'a> ChapterPage<'a> {
-    /// Tells whether anything was found in a layer.
+    /// Returns whether a layer has findings.
     fn has(&self, layer: &str) -> bool {
         self.layers.iter().any(|page| page.name == layer)
     }
 
-    /// Gives the findings that are shown at once.
+    /// Returns the visible findings.
     fn findings(&self) -> impl Iterator<Item = &'a Finding> {
         self.layers.iter().flat_map(|layer| layer.findings.iter().copied())
     }
 }
 
 impl Page<'_> {
-    /// Failures that count stand open, unless there are so many that one looks for a list first.
+    /// Counted failures are expanded, unless there are more than [`OPEN_MAX`].
     fn is_open(&self, page: &ChapterPage<'_>, finding: &Finding) -> bool {
         let is_failure = |finding: &Finding| finding.outcome == Outcome::Fail && finding.counts();
         is_failure(finding) && page.findings().filter(|other| is_failure(other)).count() <= OPEN_MAX
     }
 
-    /// Only where there are both is there something to choose.
+    /// The severity filter is shown only if there are both.
     fn has_failures_and_warnings(&self) -> bool {
         let has = |outcome| {
             self.chapters.iter().any(|page| page.findings().any(|finding| finding.outcome == outcome))
@@ -133,10 +133,10 @@ impl Page<'_> {
     }
 }
 
-/// With more failures than these in a chapter, all are folded.
+/// A chapter with more failures shows all of them collapsed.
 const OPEN_MAX: usize = 12;
 
-/// Longer texts are folded.
+/// Longer texts are collapsed.
 const LONG: usize = 280;
 
 fn is_long(text: &str) -> bool {
@@ -147,12 +147,12 @@ fn beginning(text: &str) -> String {
     text.chars().take(LONG / 2).collect()
 }
 
-/// Parts a list in what is shown and what is folded; one item alone is not worth a fold.
+/// Splits a list into a visible and a collapsed part. A single item is never collapsed.
 fn folded<T>(list: &[T], shown: usize) -> (&[T], &[T]) {
     if list.len() <= shown + 1 { (list, &[]) } else { list.split_at(shown) }
 }
 
-/// Gives a tally's class: what counts nothing is not coloured.
+/// Returns the CSS class of a count. Zero is not coloured.
 fn or_none(count: &usize, class: &'static str) -> &'static str {
     if *count == 0 { "none" } else { class }
 }

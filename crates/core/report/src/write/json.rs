@@ -1,4 +1,4 @@
-//! JSON: the model as it is.
+//! The JSON form of a report.
 
 use super::WriteError;
 use crate::{Report, SCHEMA_VERSION};
@@ -10,7 +10,7 @@ pub fn json(report: &Report) -> Result<String, WriteError> {
     Ok(text)
 }
 
-/// Reads a report back, as a baseline is. Fields this program does not know are ignored.
+/// Parses a report, such as a baseline. Unknown fields are ignored.
 pub fn from_json(text: &str) -> Result<Report, WriteError> {
     let report: Report = serde_json::from_str(text)?;
     let major = |version: &str| version.split('.').next().map(str::to_owned);

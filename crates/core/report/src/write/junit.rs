@@ -56,7 +56,7 @@ fn own_case(chapter: &Chapter) -> TestCase {
     case
 }
 
-/// What a check or a chapter said, apart from what it is.
+/// The result of a check or a chapter.
 struct Said<'a> {
     outcome: Outcome,
     findings: &'a [Finding],

@@ -1,38 +1,33 @@
-//! The page of one bug: its story, and a lane for each component.
+//! The HTML page of one bug: an explanation, and a timeline with a lane per component.
 
 use super::WriteError;
 use askama::Template;
 
-/// One thing that happened.
+/// One event in the timeline.
 #[derive(Clone, Debug)]
 pub struct LaneRow {
-    /// When.
     pub time: String,
-    /// In which lane; nothing for all of them.
+    /// `None` spans all lanes.
     pub lane: Option<usize>,
-    /// What it is to the bug: `fault`, `parting`, `extra`, `missing`, `minor`, or nothing.
+    /// Its role in the bug: `fault`, `parting`, `extra`, `missing`, `minor`, or empty.
     pub class: &'static str,
-    /// What.
     pub text: String,
 }
 
-/// The page of one bug.
 #[derive(Clone, Debug, Template)]
 #[template(path = "bug.html")]
 pub struct BugPage {
-    /// What is wrong.
     pub title: String,
-    /// How it comes about.
+    /// The steps that lead to the bug.
     pub story: Vec<String>,
-    /// What comes of it.
+    /// The consequence.
     pub result: String,
-    /// What to run next.
+    /// Suggested next commands.
     pub commands: Vec<String>,
-    /// The components.
+    /// The component of each lane.
     pub lanes: Vec<String>,
-    /// What they did, in order.
     pub rows: Vec<LaneRow>,
-    /// How the end differs from that of the run without faults.
+    /// How the final state differs from that of the run without faults.
     pub differences: Vec<String>,
 }
 

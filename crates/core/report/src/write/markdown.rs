@@ -1,14 +1,14 @@
-//! Markdown for a pull request or a job's summary: the verdict, what counts in one table, the rest folded.
+//! Markdown for a pull request or a job summary: the verdict, a table of counted findings, and the rest
+//! collapsed.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use crate::{Finding, Outcome, Report};
 
-/// From this length on findings are counted by their codes; a comment on GitHub holds 65,536 characters.
+/// Beyond this length findings are summarized by code. A GitHub comment is limited to 65,536 characters.
 const LENGTH_MAX: usize = 50_000;
 
-/// Writes a report as Markdown.
 pub fn markdown(report: &Report) -> String {
     let mut text = String::new();
     let (verdict, source) = (&report.verdict, &report.source);
@@ -62,7 +62,7 @@ fn table(text: &mut String, findings: &[&Finding]) {
     }
 }
 
-/// Writes a text so that it shows as it is: no markup, no mention of a user, no reference to an issue.
+/// Escapes text, so that it produces no markup, user mention or issue link.
 fn plain(text: &str) -> String {
     let mut plain = String::with_capacity(text.len());
     for letter in text.chars() {

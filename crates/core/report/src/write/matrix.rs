@@ -1,28 +1,25 @@
-//! What was looked at and what was found, by layer and by the stage at which it is asked for.
+//! The summary of results by layer and stage.
 
 use crate::chapter::plural;
 use crate::{CheckResult, Finding, Outcome};
 
-/// The stages of a cluster's life, in their order.
 pub const STAGES: [&str; 4] = ["provisioning", "drift", "dependency", "post-upgrade"];
 
-/// What is known of one layer.
+/// The results of one layer.
 pub struct Row<'a> {
-    /// Its name.
     pub layer: &'a str,
     /// One for each of [`STAGES`].
     pub cells: Vec<Cell>,
 }
 
-/// What is known of a layer at one stage.
+/// The result of one layer at one stage.
 pub struct Cell {
     /// The worst outcome, or `none`.
     pub class: &'static str,
-    /// The same in words.
     pub text: String,
 }
 
-/// Sums up the checks that say at which stages they look; nothing if none does.
+/// Summarizes the checks that have stages.
 pub fn matrix(checks: &[CheckResult]) -> Vec<Row<'_>> {
     let mut layers: Vec<&str> = Vec::new();
     for check in checks.iter().filter(|check| !check.stages.is_empty()) {

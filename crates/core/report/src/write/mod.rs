@@ -1,7 +1,8 @@
-//! The writers: text, JSON, JUnit XML, HTML, Markdown, SARIF and metrics. Each is a pure function of the report.
+//! The output formats: text, JSON, JUnit XML, HTML, Markdown, SARIF and Prometheus. Each writer is a pure
+//! function of the report.
 //!
-//! A writer must never leave out a finding, an error or a problem; it may only show less of each; Markdown and
-//! metrics count what is too much for them.
+//! A writer never omits a finding, an error or a problem, though it may shorten them. Markdown and Prometheus
+//! summarize what exceeds their limits.
 
 mod chart;
 mod html;
@@ -26,15 +27,14 @@ pub use prometheus::{Metrics, prometheus};
 pub use sarif::sarif;
 pub use text::{TextOptions, text};
 
-/// The style sheet of the pages.
 pub const STYLE: &str = include_str!("../../templates/style.css");
 
-/// Tells whether a step of what to do is a command, which stays in one piece so that it can be copied.
+/// Returns whether a remedy step is a command. Commands are not wrapped, so that they can be copied.
 fn is_command(step: &str) -> bool {
     step.starts_with("kubectl ") || step.starts_with("seaworthy ")
 }
 
-/// Says of one piece of evidence where it was read, what, and what was expected.
+/// Formats the location, observed value and expected value.
 fn evidence_line(evidence: &Evidence) -> String {
     let object = evidence.object.as_ref().map(ToString::to_string);
     let place = [object.as_deref().unwrap_or_default(), &evidence.path].join(" ");
@@ -45,8 +45,8 @@ fn evidence_line(evidence: &Evidence) -> String {
     format!("{place} = {}{expected}{by}", evidence.observed)
 }
 
-/// Gathers what could not be read by the reason, for there are often many resources and few reasons. What was merely not
-/// given stands in one sentence with the verdict.
+/// Groups unread resources by reason. Resources that the input merely omits are listed with the verdict
+/// instead.
 fn unread_by_reason(report: &Report) -> Vec<(&str, Vec<String>)> {
     let mut by_reason: Vec<(&str, Vec<String>)> = Vec::new();
     for unread in report.unread.iter().filter(|unread| !unread.not_given) {
@@ -60,17 +60,14 @@ fn unread_by_reason(report: &Report) -> Vec<(&str, Vec<String>)> {
     by_reason
 }
 
-/// A report could not be written or read back.
+/// An error while writing or parsing a report.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum WriteError {
-    /// The JSON writer or reader failed.
     #[error("json report: {0}")]
     Json(#[from] serde_json::Error),
-    /// The JUnit writer failed.
     #[error("junit report: {0}")]
     Junit(#[from] quick_junit::SerializeError),
-    /// The HTML template failed.
     #[error("html report: {0}")]
     Html(#[from] askama::Error),
     /// The report has a major version this program does not know.

@@ -1,15 +1,14 @@
-//! Prometheus's text format, for the textfile collector of the node exporter or a Pushgateway.
+//! The Prometheus text format, for the node exporter's textfile collector or a Pushgateway.
 //!
-//! Names of objects and texts are no labels, so that a sick cluster does not make endless series.
+//! Object names and messages are never labels, which keeps cardinality bounded.
 
 use std::collections::BTreeMap;
 
 use crate::Report;
 
-/// So many series of findings are written by namespace; of more, the namespaces are left out.
+/// With more series of findings than this, the namespace label is dropped.
 const SERIES_MAX: usize = 5_000;
 
-/// Writes a report as metrics.
 pub fn prometheus(report: &Report) -> String {
     let mut metrics = Metrics::of_version(&report.tool.version);
 
@@ -55,7 +54,7 @@ pub fn prometheus(report: &Report) -> String {
     metrics.into_text()
 }
 
-/// Metrics in the making.
+/// A builder for the Prometheus text format.
 #[derive(Debug, Default)]
 pub struct Metrics {
     text: String,
@@ -63,10 +62,9 @@ pub struct Metrics {
 }
 
 impl Metrics {
-    /// The media type of the text.
     pub const MEDIA_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
 
-    /// Begins with the version that writes them.
+    /// Starts with the metric that holds Seaworthy's version.
     pub fn of_version(version: &str) -> Self {
         let mut metrics = Self::default();
         metrics.family("seaworthy_build_info", "The version that wrote these metrics.");
@@ -74,7 +72,7 @@ impl Metrics {
         metrics
     }
 
-    /// Begins a family: of counters if its name says so, or else of gauges.
+    /// Starts a metric family. It is a counter if the name ends in `_total`, and a gauge otherwise.
     pub fn family(&mut self, name: &'static str, help: &str) {
         let kind = if name.ends_with("_total") { "counter" } else { "gauge" };
         self.text.push_str(&format!("# HELP {name} {help}\n# TYPE {name} {kind}\n"));
@@ -90,7 +88,6 @@ impl Metrics {
         self.text.push_str(&format!("{}{labels} {value}\n", self.family));
     }
 
-    /// Gives the text.
     pub fn into_text(self) -> String {
         self.text
     }

@@ -7,7 +7,6 @@ use serde_json::{Value, json};
 use super::WriteError;
 use crate::{Finding, Outcome, Report, Source};
 
-/// Writes a report as SARIF.
 pub fn sarif(report: &Report) -> Result<String, WriteError> {
     let mut rules: BTreeMap<&str, &str> = BTreeMap::new();
     for finding in report.findings() {
@@ -50,7 +49,7 @@ fn result(finding: &Finding, source: &Source) -> Value {
     let level = if finding.outcome == Outcome::Fail { "error" } else { "warning" };
     let steps = finding.remedy.iter().map(|step| format!("\n- {step}"));
     let text = format!("{whom}: {}{}", finding.title, steps.collect::<String>());
-    // Code scanning shows a result at a file; an object of a cluster has none, so it stands for itself.
+    // Code scanning needs a file for each result. A live object has none, so its name is used.
     let uri = match source.kind.as_str() {
         "manifests" if !source.name.starts_with(['/', '-']) => path(&source.name),
         _ => path(&format!("{}/{}", whom.kind, whom.full_name())),
@@ -72,7 +71,7 @@ fn result(finding: &Finding, source: &Source) -> Value {
     result
 }
 
-/// Writes a path as a reference (RFC 3986).
+/// Percent-encodes a path as a URI reference (RFC 3986).
 fn path(text: &str) -> String {
     let mut reference = String::new();
     for byte in text.bytes() {

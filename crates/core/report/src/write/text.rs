@@ -1,11 +1,10 @@
-//! Text for a terminal: the worst first, wrapped to the width, aligned, in colour when asked.
+//! Terminal output: the worst findings first, wrapped, aligned and optionally coloured.
 
 use super::{evidence_line, is_command, unread_by_reason};
 use crate::chapter::plural;
 use crate::figure::number;
 use crate::{Chapter, CheckResult, Finding, Outcome, ProblemKind, Report, Standing, Table, Verdict};
 
-/// How text is written.
 #[derive(Clone, Copy, Debug)]
 pub struct TextOptions {
     /// Whether ANSI colours are used.
@@ -22,7 +21,6 @@ impl Default for TextOptions {
     }
 }
 
-/// Writes a report as text.
 pub fn text(report: &Report, options: &TextOptions) -> String {
     let mut page = Page { out: String::new(), options: *options };
     page.head(report);
@@ -34,7 +32,7 @@ pub fn text(report: &Report, options: &TextOptions) -> String {
     page.out
 }
 
-/// More checks that had nothing to look at are told of in one line.
+/// With more skipped checks than this, one line summarizes them.
 const SKIPPED_MAX: usize = 3;
 
 const DIM: &str = "2";
@@ -73,12 +71,12 @@ impl Page {
         self.out.push('\n');
     }
 
-    /// Writes text wrapped, its first line after `lead`, the others below where the first began.
+    /// Writes wrapped text with a hanging indent after `lead`.
     fn wrapped(&mut self, lead: &str, style: &str, text: &str) {
         self.hung(lead, lead.chars().count(), style, text);
     }
 
-    /// Writes the same after a lead that may hold colours, which take no room.
+    /// Like `wrapped`, for a `lead` with colour codes, whose visible width is `indent`.
     fn hung(&mut self, lead: &str, indent: usize, style: &str, text: &str) {
         let mut lines = wrap(text, self.width().saturating_sub(indent).max(20));
         if lines.is_empty() && !lead.trim().is_empty() {
@@ -91,7 +89,7 @@ impl Page {
         }
     }
 
-    /// Writes one step of what to do; a command stays on one line, so that it can be copied.
+    /// Writes a remedy step. A command is not wrapped, so that it can be copied.
     fn step(&mut self, lead: &str, step: &str) {
         if is_command(step) {
             self.line(&format!("{lead}{step}"));
@@ -139,7 +137,7 @@ impl Page {
         self.checks(&chapter.checks);
     }
 
-    /// Writes a line for each finding that people have known for long.
+    /// Writes one line for each finding that the baseline already has.
     fn there_before(&mut self, findings: &[&Finding]) {
         if !findings.is_empty() {
             self.line("");
@@ -192,7 +190,7 @@ impl Page {
         }
     }
 
-    /// Gives the columns' widths: as wide as their cells, the widest narrowed until all fit into the line.
+    /// Returns the column widths, narrowing the widest column until the table fits.
     fn widths(&self, table: &Table) -> Vec<usize> {
         const NARROWEST: usize = 14;
         let width = |column: usize| {
@@ -254,7 +252,7 @@ impl Page {
         self.line(&format!("      {badge} {who}  {}{standing}", finding.code));
         self.wrapped("            ", "", &finding.title);
         if !finding.counts() && !self.options.verbose {
-            // Nobody has to do anything about it.
+            // This finding needs no action.
             return;
         }
         if !finding.affected.is_empty() || finding.owner.is_some() {
@@ -331,7 +329,7 @@ impl Page {
     }
 }
 
-/// Puts the lines of a row's cells side by side, numbers flush right.
+/// Joins the wrapped cells of a row, with numbers right-aligned.
 fn lay_out(cells: &[Vec<String>], widths: &[usize], numeric: &[bool]) -> Vec<String> {
     let height = cells.iter().map(Vec::len).max().unwrap_or(0);
     let line = |at: usize| {
@@ -349,7 +347,8 @@ fn lay_out(cells: &[Vec<String>], widths: &[usize], numeric: &[bool]) -> Vec<Str
     (0..height).map(line).collect()
 }
 
-/// Lists the objects a finding shows on; all of them only when `whole`, for a sick DaemonSet has hundreds.
+/// Lists the affected objects. The list is truncated unless `whole`, because a DaemonSet can have hundreds of
+/// pods.
 fn affected(finding: &Finding, whole: bool) -> String {
     const SHOWN: usize = 4;
     if finding.affected.is_empty() {
