@@ -1,4 +1,4 @@
-//! Advice: what is usually done otherwise. Nothing here is broken, so it is given only to who asks.
+//! Best-practice warnings. Nothing here is broken, so the check runs only with `--advice`.
 
 use std::collections::BTreeSet;
 
@@ -87,10 +87,10 @@ pub(crate) const CHECK: Check = Check {
     look,
 };
 
-/// Tells whether advice is called for, of a container in a pod's spec.
+/// Returns whether the advice applies to a container of a pod spec.
 type Concerns = fn(container: &Value, pod: &Value) -> bool;
 
-/// What is looked for in each container: the code, where it stands, when, and what the finding says.
+/// Per-container advice: the code, the field, the condition and the message.
 const OF_CONTAINERS: &[(Code, &str, Concerns, &str)] = &[
     (Code::CONTAINER_MAY_BE_ROOT, "securityContext/runAsNonRoot", may_be_root, "may run as root"),
     (
@@ -130,13 +130,13 @@ fn may_be_root(container: &Value, pod: &Value) -> bool {
 }
 
 fn asks_for_nothing(container: &Value, _pod: &Value) -> bool {
-    // What is limited asks for as much as its limit.
+    // A missing request defaults to the limit.
     let says =
         |name: &str| ["requests", "limits"].iter().any(|of| !container["resources"][*of][name].is_null());
     !says("cpu") || !says("memory")
 }
 
-/// Tells whether an image has no digest and no tag but `latest`.
+/// Returns whether an image has neither a digest nor a tag other than `latest`.
 fn may_change(image: &str) -> bool {
     let name = image.rsplit_once('/').map_or(image, |(_, name)| name);
     !image.contains('@') && name.split_once(':').is_none_or(|(_, tag)| tag == "latest")
@@ -168,7 +168,7 @@ fn look(look: &mut Look<'_>) {
     }
 }
 
-/// Tells whether somebody can follow the advice: what belongs to the cluster itself is set up by those who ship it.
+/// Returns whether users can act on the advice. The cluster's own components are configured by the vendor.
 fn is_meant(view: &View, template: &Template<'_>) -> bool {
     let is_own = template.workload.namespace() != "kube-system" || view.namespace() == Some("kube-system");
     is_own && template.wants != Wants::Ended && template.workload.controller_of().is_none()
@@ -216,7 +216,7 @@ fn pods(look: &mut Look<'_>, template: &Template<'_>) {
     }
 }
 
-/// Gives the workloads whose pods a disruption budget selects.
+/// Returns the workloads whose pods a PDB selects.
 fn protected(look: &Look<'_>) -> BTreeSet<ObjectRef> {
     let selected = |budget: &Value| {
         let selector = Selector::from_label_selector(&budget["spec"]["selector"]).ok();
@@ -226,7 +226,7 @@ fn protected(look: &Look<'_>) -> BTreeSet<ObjectRef> {
     templates.map(|template| ObjectRef::of(template.workload)).collect()
 }
 
-/// Looks at what the replicas of a workload share.
+/// Checks how the replicas of a workload are spread and protected.
 fn together(look: &mut Look<'_>, template: &Template<'_>, has_budget: bool) {
     let (view, workload) = (look.view(), template.workload);
     let replicas = workload["spec"]["replicas"].int();
@@ -251,7 +251,7 @@ fn together(look: &mut Look<'_>, template: &Template<'_>, has_budget: bool) {
     }
 }
 
-/// Who users and groups are is not known to a cluster; of accounts it knows.
+/// Checks ServiceAccount subjects only, because a cluster has no objects for users and groups.
 fn binding(look: &mut Look<'_>, binding: &Value) {
     let subjects = binding["subjects"].items();
     let is_missing = |subject: &Value| {
@@ -260,7 +260,7 @@ fn binding(look: &mut Look<'_>, binding: &Value) {
             && look.has_all_in("serviceaccounts", namespace)
             && look.view().get("serviceaccounts", namespace, subject["name"].str()).is_none()
     };
-    // Those that come with Kubernetes name accounts of controllers that not every cluster runs.
+    // Built-in bindings name ServiceAccounts of controllers that not every cluster runs.
     let is_built_in = binding.label("kubernetes.io/bootstrapping").is_some();
     if subjects.is_empty() || is_built_in || !subjects.iter().all(is_missing) {
         return;

@@ -1,4 +1,4 @@
-//! How long something has lasted, as far as that is known.
+//! Ages with uncertainty.
 
 use std::time::Duration;
 
@@ -7,11 +7,11 @@ use view::View;
 
 use crate::words::span;
 
-/// What is less uncertain than this is told as if it were exact.
+/// An age with less uncertainty than this is shown as exact.
 const BLUR: Duration = Duration::from_mins(1);
 
-/// How long ago something was. Files do not tell when they were made, so an age in them is a span from the least to the
-/// most that it can be; what has no time at all may be of any age.
+/// The time since an event, as a range, because a dump does not record when it was taken. An event without a
+/// timestamp can have any age.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Age {
     least: Duration,
@@ -20,7 +20,7 @@ pub(crate) struct Age {
 }
 
 impl Age {
-    /// Gives how long ago something was; zero for what lies ahead.
+    /// A future time has age zero.
     pub(crate) fn of(view: &View, since: Option<Time>) -> Self {
         let (least, most) = match since {
             Some(since) => (view.now().since(since), view.latest().since(since)),
@@ -29,22 +29,22 @@ impl Age {
         Self { least, most, since }
     }
 
-    /// Tells whether a grace covers it for sure: nothing else excuses what is wrong.
+    /// Returns whether the age is certainly within a grace period.
     pub(crate) fn is_within(self, grace: Duration) -> bool {
         self.most < grace
     }
 
-    /// Tells whether it may lie in a window that ends now.
+    /// Returns whether the age may be within a window that ends now.
     pub(crate) fn may_be_within(self, window: Duration) -> bool {
         self.least < window
     }
 
-    /// Tells whether it is surely as old as that.
+    /// Returns whether the age is certainly at least `limit`.
     pub(crate) fn has_reached(self, limit: Duration) -> bool {
         self.least >= limit
     }
 
-    /// Says it in words that follow a verb: `for 4 minutes`, or `since 2026-03-10T06:00:00Z` where that is all there is.
+    /// Formats `for 4 minutes`, or `since 2026-03-10T06:00:00Z` if the age is uncertain.
     pub(crate) fn lasted(self) -> String {
         match (self.is_known(), self.since) {
             (true, _) => format!("for {}", span(self.least)),
@@ -53,7 +53,7 @@ impl Age {
         }
     }
 
-    /// Says when it was: `4 minutes ago`, or `at 2026-03-10T06:00:00Z`.
+    /// Formats `4 minutes ago`, or `at 2026-03-10T06:00:00Z` if the age is uncertain.
     pub(crate) fn ago(self) -> String {
         match (self.is_known(), self.since) {
             (true, _) => format!("{} ago", span(self.least)),

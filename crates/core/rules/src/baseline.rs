@@ -44,7 +44,7 @@ pub struct Baseline {
 
 impl Baseline {
     pub fn of(report: &Report, source: String) -> Self {
-        // What was waived is accepted for as long as its waiver holds, and no longer.
+        // A waived finding counts again when its waiver expires, so it is not part of the baseline.
         let kept = report.findings().filter(|finding| finding.standing != Standing::Waived);
         let findings = kept.map(|finding| (finding.identity.clone(), finding.clone())).collect();
         Self { findings, source }
@@ -79,14 +79,13 @@ impl Baseline {
         }
         let now: BTreeSet<&str> =
             chapter.all_findings().iter().map(|finding| finding.identity.as_str()).collect();
-        // Who looks at one namespace learns nothing of others.
+        // A run on one namespace says nothing about the others.
         let is_seen =
             |of: &&Finding| view.namespace().is_none_or(|namespace| of.object.namespace == namespace);
         let missing = self.findings.values().filter(|before| !now.contains(before.identity.as_str()));
         for before in missing.filter(is_seen) {
             match judged(chapter, &before.code, names) {
                 Some(check) if has_looked(check, before, view) => row(ChangeKind::Gone, before),
-                // Who could not look again does not know.
                 Some(_) => row(ChangeKind::Unknown, before),
                 None => {}
             }
@@ -113,15 +112,15 @@ impl Baseline {
     }
 }
 
-/// Gives the result of the check that looked for a code; none if it was not asked for.
+/// Returns the result of the check that has this code, if the code was requested.
 fn judged<'a>(chapter: &'a Chapter, code: &str, names: &[&str]) -> Option<&'a CheckResult> {
     let (check, _) = crate::find_rule(code)?;
     let is_asked = names.iter().any(|name| *name == check.name || *name == code);
     chapter.checks.iter().find(|result| is_asked && result.name == check.name)
 }
 
-/// Tells whether a check would have found again what it found before. Of files that hold only a part of a cluster, it
-/// would if the object is among them.
+/// Returns whether a check would have reported an earlier finding again. With partial input, the object must
+/// be present.
 fn has_looked(check: &CheckResult, before: &Finding, view: &View) -> bool {
     let whom = before.owner.as_ref().unwrap_or(&before.object);
     let is_it = |object: &Value| {

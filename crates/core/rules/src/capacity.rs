@@ -1,4 +1,5 @@
-//! Capacity health: there is room for what runs when a node or a zone is lost, and no limit is nearly reached.
+//! Capacity health: the cluster has spare capacity for the loss of a node or a zone, and no limit is nearly
+//! reached.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -67,7 +68,6 @@ pub(crate) const CHECK: Check = Check {
     look,
 };
 
-/// What to do for more room.
 const ADD: &[&str] = &["add a node", "or let pods ask for no more than they use"];
 
 const NEARLY: Parameter = Parameter {
@@ -78,14 +78,15 @@ const NEARLY: Parameter = Parameter {
 };
 
 const ZONE: &str = "topology.kubernetes.io/zone";
-/// What is weighed when a node is lost; of other resources it is up to their pods whether any node will do.
+/// The resources that are compared for a node loss. Pods that request others may not fit on an arbitrary
+/// node.
 const WEIGHED: [&str; 2] = ["cpu", "memory"];
 
-/// One node with what is free there.
+/// A node and its free capacity.
 struct Room<'a> {
     node: &'a Value,
     free: Resources,
-    /// What the pods ask for that would have to go elsewhere.
+    /// The requests of the pods that would be rescheduled.
     movable: Resources,
     pods: i64,
 }
@@ -105,7 +106,7 @@ fn look(look: &mut Look<'_>) {
         if let Some(who) = grows(look.view(), &nodes) {
             look.note(format!("{who} adds nodes when they are needed: room was not judged"));
         } else {
-            // Where not even a roll-out has room, nobody expects more.
+            // If not even a rollout fits, a finding about node loss adds nothing.
             if !rollouts(look, &rooms) {
                 losses(look, &rooms);
             }
@@ -121,7 +122,7 @@ fn look(look: &mut Look<'_>) {
     }
 }
 
-/// Tells whether a node is there for any pod.
+/// Returns whether a node accepts any pod.
 fn is_ordinary(node: &Value) -> bool {
     let repels = |taint: &Value| taint["effect"] != "PreferNoSchedule";
     node.condition("Ready")["status"] == "True"
@@ -148,7 +149,7 @@ impl<'a> Room<'a> {
     }
 }
 
-/// Tells who adds nodes when pods wait, if anybody does.
+/// Returns the name of the cluster autoscaler, if there is one.
 fn grows(view: &View, nodes: &[&Value]) -> Option<&'static str> {
     let has_label = |label: &str| nodes.iter().any(|node| node.label(label).is_some());
     if has_label("karpenter.sh/nodepool") || has_label("karpenter.sh/provisioner-name") {
@@ -160,7 +161,7 @@ fn grows(view: &View, nodes: &[&Value]) -> Option<&'static str> {
     (has_status || view.list(programs).any(is_autoscaler)).then_some("the cluster autoscaler")
 }
 
-/// Weighs what each node, or else each zone, would leave behind against what is free elsewhere.
+/// Compares the pods of each node, or else each zone, with the free capacity elsewhere.
 fn losses(look: &mut Look<'_>, rooms: &[Room<'_>]) {
     let by_node: Vec<Vec<&Room<'_>>> = rooms.iter().map(|room| vec![room]).collect();
     let mut zones: BTreeMap<&str, Vec<&Room<'_>>> = BTreeMap::new();
@@ -186,7 +187,7 @@ fn losses(look: &mut Look<'_>, rooms: &[Room<'_>]) {
     }
 }
 
-/// Finds the group whose loss leaves the most without room, and says what is missing. Of one group nobody expects it.
+/// Finds the group of nodes whose loss leaves the largest shortfall. A single group is not checked.
 fn worst_loss<'g, 'a>(
     all: &[Room<'a>],
     groups: &'g [Vec<&'g Room<'a>>],
@@ -212,7 +213,7 @@ fn worst_loss<'g, 'a>(
     worst.map(|(_, group, what)| (group, what))
 }
 
-/// Says an amount as people do.
+/// Formats an amount of a resource.
 fn amount(name: &str, amount: i64) -> String {
     let rounded = |value: f64| {
         let text = format!("{value:.1}");
@@ -225,8 +226,7 @@ fn amount(name: &str, amount: i64) -> String {
     }
 }
 
-/// Looks for Deployments whose new pods must run before an old one goes, and have no place to do so; tells whether there
-/// are any.
+/// Reports Deployments whose surge pod fits on no node, and returns whether there are any.
 fn rollouts(look: &mut Look<'_>, rooms: &[Room<'_>]) -> bool {
     let mut rooms: Vec<&Room<'_>> = rooms.iter().collect();
     rooms.sort_by_key(|room| std::cmp::Reverse(room.free.get("cpu")));
@@ -234,7 +234,7 @@ fn rollouts(look: &mut Look<'_>, rooms: &[Room<'_>]) -> bool {
     for deployment in look.view().list("deployments.apps") {
         let (spec, status) = (&deployment["spec"], &deployment["status"]);
         let replicas = spec["replicas"].as_i64().unwrap_or(1);
-        // Of one that is not well, or in the middle of a roll-out, others tell.
+        // Other rules cover Deployments that are unhealthy or rolling out.
         let counts = ["availableReplicas", "replicas", "updatedReplicas"];
         let is_well = replicas > 0 && counts.iter().all(|count| status[*count].int() == replicas);
         if !is_well || !needs_room(spec, replicas) {
@@ -242,13 +242,13 @@ fn rollouts(look: &mut Look<'_>, rooms: &[Room<'_>]) -> bool {
         }
         let pod = &spec["template"];
         let asked = requests(pod);
-        // Whoever asks for nothing finds room; and where no node is for it at all, it is not room that is missing.
+        // A pod without requests always fits. If no node matches it, capacity is not the problem.
         let is_meant = |room: &&Room<'_>| matches_node(pod, room.node);
         if WEIGHED.iter().all(|name| asked.get(name) == 0) || !rooms.iter().any(is_meant) {
             continue;
         }
         let cpu = asked.get("cpu");
-        // The nodes with most processors free come first.
+        // Nodes are sorted by free CPU.
         let mut large = rooms.iter().take_while(|room| cpu <= 0 || room.free.get("cpu") >= cpu);
         if !large.any(|room| room.fits(pod, &asked)) {
             stuck.push((cpu, deployment));
@@ -273,7 +273,8 @@ fn rollouts(look: &mut Look<'_>, rooms: &[Room<'_>]) -> bool {
     true
 }
 
-/// Tells whether a roll-out makes a new pod before it takes an old one: `maxUnavailable` is rounded down.
+/// Returns whether a rollout creates a new pod before it deletes an old one. `maxUnavailable` is rounded
+/// down.
 fn needs_room(spec: &Value, replicas: i64) -> bool {
     let strategy = &spec["strategy"];
     let unavailable = &strategy["rollingUpdate"]["maxUnavailable"];
@@ -285,7 +286,7 @@ fn needs_room(spec: &Value, replicas: i64) -> bool {
     strategy["type"] != "Recreate" && unavailable == 0
 }
 
-/// Judges amounts only: a number of objects is often meant to be exactly what there is.
+/// Checks only amounts, because a quota on object counts is often meant to be exactly full.
 fn quota(look: &mut Look<'_>, quota: &Value) {
     let nearly = look.count(&NEARLY) as f64;
     let (hard, used) = (&quota["status"]["hard"], &quota["status"]["used"]);
@@ -307,7 +308,7 @@ fn quota(look: &mut Look<'_>, quota: &Value) {
     look.find(finding);
 }
 
-/// Gives how many addresses a range of IPv4 has for use, and its first address; larger ranges never run out.
+/// Returns the size and first address of an IPv4 range. Larger ranges are ignored.
 fn range(cidr: &str) -> Option<(u32, u32)> {
     let (address, length) = cidr.split_once('/')?;
     let IpAddr::V4(address) = address.parse().ok()? else { return None };
@@ -315,7 +316,7 @@ fn range(cidr: &str) -> Option<(u32, u32)> {
     Some((1 << size, u32::from(address)))
 }
 
-/// Judges the range of a node where its pods have their addresses from it; many network plugins have their own.
+/// Checks a node's `podCIDR` if its pods use it. Many CNI plugins have their own ranges.
 fn addresses(look: &mut Look<'_>, node: &Value) {
     let cidr = node["spec"]["podCIDR"].str();
     let Some((size, first)) = range(cidr) else { return };
@@ -325,7 +326,7 @@ fn addresses(look: &mut Look<'_>, node: &Value) {
     };
     let pods = look.view().pods_on_node(node.name()).filter(|pod| is_live(pod, true));
     let used = pods.filter(is_inside).count() as u64;
-    // The network, the broadcast address and the gateway are taken.
+    // The network, broadcast and gateway addresses are reserved.
     let usable = u64::from(size).saturating_sub(3);
     if usable == 0 || used * 100 < usable * look.count(&NEARLY) {
         return;

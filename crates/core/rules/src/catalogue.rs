@@ -1,4 +1,4 @@
-//! The catalogue: every rule there is, by the check that judges it, and how checks are run together.
+//! The list of all checks, and running them together.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
@@ -13,28 +13,27 @@ use crate::{
     routes, services, settings, upgrade, volumes, workloads,
 };
 
-/// The layer of a cluster that a check looks at.
+/// The layer of a cluster that a check covers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub enum Layer {
     /// Nodes and workloads.
     Compute,
-    /// Claims, volumes, attachments.
+    /// PVCs, PVs and VolumeAttachments.
     Storage,
-    /// Services, routes, policies, names.
+    /// Services, routes, NetworkPolicies and DNS.
     Networking,
-    /// What the cluster needs from outside.
+    /// External services.
     Dependencies,
     /// GPUs and other devices.
     Accelerators,
 }
 
 impl Layer {
-    /// Every layer.
     pub const ALL: [Self; 5] =
         [Self::Compute, Self::Storage, Self::Networking, Self::Dependencies, Self::Accelerators];
 
-    /// Gives the layer as reports write it.
+    /// Returns the name used in reports.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Compute => "compute",
@@ -46,25 +45,24 @@ impl Layer {
     }
 }
 
-/// A point in a cluster's life at which something goes wrong that nobody looks for.
+/// The stage of a cluster's life at which a rule is most relevant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub enum Stage {
-    /// It was made, and is not yet what it should be.
+    /// The cluster was just created.
     Provisioning,
-    /// It was well, and changes little by little.
+    /// A healthy cluster changes over time.
     Drift,
-    /// Something that it needs goes away or changes.
+    /// A dependency fails or changes.
     Dependency,
-    /// Its version, or that of a part, was changed.
+    /// Kubernetes or an add-on was upgraded.
     PostUpgrade,
 }
 
 impl Stage {
-    /// Every stage.
     pub const ALL: [Self; 4] = [Self::Provisioning, Self::Drift, Self::Dependency, Self::PostUpgrade];
 
-    /// Gives the stage as it is written.
+    /// Returns the name used in reports and in `--stage`.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Provisioning => "provisioning",
@@ -75,31 +73,28 @@ impl Stage {
     }
 }
 
-/// One check: a family of rules that are judged together, what it needs, and how it looks.
+/// A group of rules that are evaluated together.
 pub struct Check {
     /// The stable name, as in `pod-health`.
     pub name: &'static str,
-    /// The page of Kubernetes's documentation that says what holds.
+    /// The default page of the Kubernetes documentation for its rules.
     pub(crate) source: &'static str,
-    /// The layer it looks at.
     pub layer: Layer,
-    /// The stages at which its rules are asked for, but for those that tell of drift.
+    /// The stages of its rules, except for drift rules.
     pub stages: &'static [Stage],
     /// What it proves, in one sentence.
     pub description: &'static str,
-    /// What can be set.
     pub parameters: &'static [Parameter],
-    /// The resources it reads; a source that offers all of them gives it the whole picture.
+    /// The resources that it reads.
     pub reads: &'static [&'static str],
-    /// The codes of other checks that any of its findings explains for the objects it concerns.
+    /// Codes of other checks that any of its findings suppresses on the affected objects.
     pub explains: &'static [Code],
-    /// Its rules, by code.
     pub rules: &'static [Rule],
     pub(crate) look: fn(&mut Look<'_>),
 }
 
 impl Check {
-    /// Looks at a view. With the view of an earlier moment, rates are counted instead of inferred.
+    /// Runs the check. With a `previous` view, restart rates are counted instead of estimated.
     pub fn run(&self, view: &View, previous: Option<&View>, parameters: &Parameters) -> CheckResult {
         self.judge(view, Rc::new(Facts::of(view)), previous, parameters)
     }
@@ -116,12 +111,11 @@ impl Check {
         look.finish(self)
     }
 
-    /// Gives the stages at which one of its rules is asked for.
     pub fn stages_of(&self, rule: &Rule) -> &'static [Stage] {
         if rule.is_drift { &[Stage::Drift] } else { self.stages }
     }
 
-    /// Gives the address of the page that says what holds for one of its rules.
+    /// Returns the URL of a rule's documentation page.
     pub fn source_of(&self, rule: &Rule) -> String {
         let page = if rule.source.is_empty() { self.source } else { rule.source };
         if page.starts_with("https://") {
@@ -131,23 +125,21 @@ impl Check {
         }
     }
 
-    /// Tells whether it only advises.
     pub fn is_advice(&self) -> bool {
         self.name == advice::CHECK.name
     }
 
-    /// Tells whether it runs only when it is named: it advises, needs manifests, or is about a future release.
+    /// Returns whether the check runs only on request: advice, manifest validation and upgrade readiness.
     pub fn waits_to_be_named(&self) -> bool {
         self.is_advice() || [manifests::CHECK.name, upgrade::CHECK.name].contains(&self.name)
     }
 
-    /// Gives its rule of a code.
     pub fn rule(&self, code: &str) -> Option<&'static Rule> {
         self.rules.iter().find(|rule| rule.code.as_str() == code)
     }
 }
 
-/// Every check, in the order in which they are run and shown. A static, so that no other crate compiles them again.
+/// All checks, in report order. A static, so that other crates do not compile them again.
 pub static ALL: &[Check] = &[
     pods::CHECK,
     volumes::CHECK,
@@ -166,20 +158,19 @@ pub static ALL: &[Check] = &[
     advice::CHECK,
 ];
 
-/// Finds a check by name.
 pub fn find(name: &str) -> Option<&'static Check> {
     ALL.iter().find(|check| check.name == name)
 }
 
-/// Finds a rule by its code, with the check that judges it.
+/// Finds a rule and its check by code.
 pub fn find_rule(code: &str) -> Option<(&'static Check, &'static Rule)> {
     ALL.iter().find_map(|check| Some((check, check.rule(code)?)))
 }
 
-/// Runs every check that `wanted` names by name, layer or code; if it is empty, all but those that wait to be named.
+/// Runs the checks that `wanted` names by name, layer or code. If it is empty, runs all default checks.
 ///
-/// What one finding explains is not told again: a pod that waits for its volume is told of once, by the check that
-/// knows why.
+/// Symptoms are suppressed: a pod that waits for a volume is reported once, by the check that knows the
+/// cause.
 pub fn run_all(
     view: &View,
     previous: Option<&View>,
@@ -207,9 +198,9 @@ pub fn run_all(
     results
 }
 
-/// Leaves what follows from another finding to that one, with a note.
+/// Replaces each finding that another one explains with a note.
 fn explain(results: &mut [CheckResult]) {
-    // By the code that is explained, the objects, each with the check that knows why.
+    // For each suppressed code: the objects, and the check that found the cause.
     let mut explained: BTreeMap<&str, BTreeMap<ObjectRef, &'static str>> = BTreeMap::new();
     for finding in results.iter().flat_map(|result| &result.findings) {
         let Some((check, rule)) = find_rule(&finding.code) else { continue };

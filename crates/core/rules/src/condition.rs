@@ -1,11 +1,11 @@
-//! Conditions: what an object says of itself, with the place where it says so.
+//! Status conditions as evidence.
 
 use object::{ObjectExt, Time, Value};
 use report::Evidence;
 
 use crate::words::cause;
 
-/// Gives a field of a condition as evidence.
+/// Returns a field of a condition as evidence.
 pub(crate) fn evidence(object: &Value, kind: &str, field: &str, expected: &str) -> Evidence {
     let conditions = object.conditions();
     let Some(index) = conditions.iter().position(|condition| condition["type"] == kind) else {
@@ -15,13 +15,13 @@ pub(crate) fn evidence(object: &Value, kind: &str, field: &str, expected: &str) 
     Evidence::new(format!("/status/conditions/{index}/{field}"), observed).expected(expected)
 }
 
-/// Gives since when a condition is as it is; since the object's creation, where it does not say.
+/// Returns a condition's `lastTransitionTime`, or else the object's creation time.
 pub(crate) fn since(object: &Value, kind: &str) -> Option<Time> {
     let changed = object.condition(kind)["lastTransitionTime"].as_time();
     changed.or_else(|| object["metadata"]["creationTimestamp"].as_time())
 }
 
-/// Gives what a condition says: its message, or where there is none its reason.
+/// Returns a condition's message, or else its reason.
 pub(crate) fn said(condition: &Value) -> String {
     let message = condition["message"].str();
     cause(if message.is_empty() { condition["reason"].str() } else { message })

@@ -1,4 +1,4 @@
-//! Device health: every accelerator that a node has can be used, and is given to whom it was promised.
+//! Device health: every accelerator of a node is usable and is allocated as requested.
 
 use std::collections::BTreeMap;
 
@@ -78,7 +78,7 @@ pub(crate) const CHECK: Check = Check {
 const GRACE: Parameter =
     Parameter::duration("grace", "10m", "how long devices may be missing before it fails");
 
-/// What discovery says of a node's GPUs: the label with their number, the resource, the label with how many share one.
+/// GPU feature discovery labels: the count label, the resource, and the label with the sharing factor.
 const COUNTED: &[(&str, &str, &str)] =
     &[("nvidia.com/gpu.count", "nvidia.com/gpu", "nvidia.com/gpu.replicas")];
 
@@ -122,7 +122,7 @@ fn is_labelled(node: &Value) -> bool {
     COUNTED.iter().any(|(label, _, _)| node.label(label).is_some())
 }
 
-/// Gives the devices of a node: extended resources, whose names belong to their vendors, with how many there are.
+/// Returns a node's extended resources and their counts.
 fn devices(node: &Value) -> impl Iterator<Item = (&str, i64)> {
     let capacity = node["status"]["capacity"].entries();
     capacity
@@ -130,7 +130,7 @@ fn devices(node: &Value) -> impl Iterator<Item = (&str, i64)> {
         .map(|(name, count)| (name.as_str(), self::count(count)))
 }
 
-/// Tells whether a resource is a vendor's, not one of Kubernetes.
+/// Returns whether a resource name belongs to a vendor rather than to Kubernetes.
 fn is_vendors(name: &str) -> bool {
     name.contains('/') && !name.contains("kubernetes.io/")
 }
@@ -194,7 +194,7 @@ fn drivers(look: &mut Look<'_>, nodes: &[&Value]) {
         }
     }
     for (product, drivers) in by_product.into_iter().filter(|(_, drivers)| drivers.len() > 1) {
-        // The driver that fewest have stands out.
+        // Report the least common driver version.
         let Some((_, fewest)) = drivers.iter().min_by_key(|(_, nodes)| nodes.len()) else { continue };
         let told: Vec<String> =
             drivers.iter().map(|(driver, nodes)| format!("{driver} on {}", nodes.len())).collect();
@@ -207,7 +207,7 @@ fn drivers(look: &mut Look<'_>, nodes: &[&Value]) {
     }
 }
 
-/// The kubelet passes on what device plugins say of each device that a container has (KEP-4680).
+/// Reads the device health that the kubelet reports for each container (KEP-4680).
 fn unhealthy(look: &mut Look<'_>, pod: &Value) {
     for status in pod["status"]["containerStatuses"].items() {
         for resource in status["allocatedResourcesStatus"].items() {
@@ -225,13 +225,14 @@ fn unhealthy(look: &mut Look<'_>, pod: &Value) {
     }
 }
 
-/// Looks for pods that ask for more devices than any node has free, though all nodes together have enough.
+/// Reports pods that request more devices than any one node has free, although the cluster has enough in
+/// total.
 fn scattered(look: &mut Look<'_>, nodes: &[&Value]) {
     let view = look.view();
     if !look.has_all("pods") {
         return;
     }
-    // By resource, what each node has free.
+    // Free devices, by resource and node.
     let facts = look.facts();
     let free = |node: &Value, name: &str| {
         let used = facts.load(node.name()).asked.get(name);
@@ -247,7 +248,7 @@ fn scattered(look: &mut Look<'_>, nodes: &[&Value]) {
             let free: Vec<i64> =
                 rooms.filter(|(node, _)| matches_node(pod, node)).map(|(_, free)| *free).collect();
             let (most, all) = (free.iter().copied().max().unwrap_or_default(), free.iter().sum::<i64>());
-            // A node that is large enough could become free; where none is, the pod asks for too much.
+            // If no node is large enough, the request is the problem rather than fragmentation.
             let could =
                 nodes.iter().any(|node| count(&node["status"]["allocatable"][name.as_str()]) >= *wanted);
             if most >= *wanted || all < *wanted || !could {
@@ -269,7 +270,7 @@ fn waiting(look: &mut Look<'_>, claim: &Value) {
     let pod = claim.owners().find(|owner| owner.kind == "Pod");
     let pod = pod.and_then(|owner| look.view().get("pods", claim.namespace(), owner.name));
     let waited = look.age(claim);
-    // Nobody allocates what no pod waits for.
+    // A ResourceClaim is allocated only for a waiting pod.
     if is_given || claim.is_deleting() || pod.is_none() || waited.is_within(look.duration(&GRACE)) {
         return;
     }

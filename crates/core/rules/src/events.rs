@@ -1,11 +1,11 @@
-//! What events say of an object: often the only place where the cause stands.
+//! Events about an object, which are often the only record of a cause.
 
 use object::{ObjectExt, Time, Value};
 use report::{Evidence, ObjectRef};
 
 use crate::look::Look;
 
-/// Texts that only say that something else went wrong: another event of the same object tells what.
+/// Generic messages. Another Event of the same object has the cause.
 const EMPTY_WORDS: [&str; 6] = [
     "timed out waiting for the condition",
     "context deadline exceeded",
@@ -15,7 +15,7 @@ const EMPTY_WORDS: [&str; 6] = [
     "Error syncing pod",
 ];
 
-/// Gives the event about an object that tells most, of several the newest.
+/// Returns the most informative Event about an object; of equals, the newest.
 pub(crate) fn telling<'a>(
     look: &Look<'a>,
     object: &Value,
@@ -31,32 +31,29 @@ pub(crate) fn telling<'a>(
     about.filter(|event| is_meant(event)).max_by_key(|event| (names_a_cause(said(event)), happened(event)))
 }
 
-/// Tells whether an event is a warning, of whatever reason.
 pub(crate) fn is_warning(event: &Value) -> bool {
     event["type"] == "Warning"
 }
 
-/// What runtimes write before the cause.
+/// Container runtimes write this before the cause.
 const CAUSE: &str = "desc = ";
 
-/// Tells whether a text names a cause.
 pub(crate) fn names_a_cause(text: &str) -> bool {
     let is_empty = |words: &str| text.ends_with(words) || text.starts_with(words) && !text.contains(CAUSE);
     !text.is_empty() && !EMPTY_WORDS.iter().any(|words| is_empty(words))
 }
 
-/// Gives the reference to the object that an event is about.
+/// Returns the object reference of an Event.
 pub(crate) fn about_whom(event: &Value) -> &Value {
     if event["regarding"].is_null() { &event["involvedObject"] } else { &event["regarding"] }
 }
 
-/// Gives what an event says, in either of the forms in which a cluster serves it.
+/// Returns the message of an Event of either API.
 pub(crate) fn said(event: &Value) -> &str {
     let text = if event["message"].str().is_empty() { &event["note"] } else { &event["message"] };
     text.str().trim()
 }
 
-/// Gives an event as evidence.
 pub(crate) fn evidence(event: &Value) -> Evidence {
     let pointer = if event["message"].str().is_empty() { "/note" } else { "/message" };
     Evidence::new(pointer, said(event)).on(ObjectRef::of(event))

@@ -1,4 +1,4 @@
-//! What many rules ask of a view, worked out once for all of them, and only if one asks.
+//! Indexes over a view that several rules need. Each is computed once, on first use.
 
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -11,19 +11,18 @@ use crate::events;
 use crate::property::is_live;
 use crate::workload::{self, Template};
 
-/// A kind and a name in a namespace.
+/// A kind, a namespace and a name, as a map key.
 type Named<'a> = (&'a str, &'a str, &'a str);
 
-/// What the pods of a node take up that have not ended.
+/// The requests of a node's unfinished pods.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Load {
     pub(crate) pods: i64,
     pub(crate) asked: Resources,
-    /// What those ask for that would go elsewhere if the node were lost.
+    /// The part that would be rescheduled if the node were lost.
     pub(crate) movable: Resources,
 }
 
-/// The facts of one view.
 pub(crate) struct Facts<'a> {
     view: &'a View,
     pods: OnceCell<ByLabel<'a, &'a Value>>,
@@ -47,18 +46,18 @@ impl<'a> Facts<'a> {
         }
     }
 
-    /// Gives the pods of a namespace that a selector matches.
+    /// Returns the pods of a namespace that match a selector.
     pub(crate) fn pods(&self, namespace: &str, selector: &Selector) -> Vec<&'a Value> {
         let all = || self.view.list("pods").map(|pod| (pod.namespace(), pod.labels(), pod));
         self.pods.get_or_init(|| ByLabel::of(all())).matching(namespace, selector)
     }
 
-    /// Gives the pod templates of a namespace that a selector matches.
+    /// Returns the pod templates of a namespace that match a selector.
     pub(crate) fn templates(&self, namespace: &str, selector: &Selector) -> Vec<Template<'a>> {
         self.by_template().matching(namespace, selector)
     }
 
-    /// Gives every pod template, by namespace. Of what another workload controls only the controller's counts.
+    /// Returns all pod templates by namespace, except those of workloads that another workload controls.
     pub(crate) fn all_templates(&self) -> impl Iterator<Item = Template<'a>> {
         self.by_template().things.iter().map(|(_, _, template)| *template)
     }
@@ -68,7 +67,7 @@ impl<'a> Facts<'a> {
         self.templates.get_or_init(|| ByLabel::of(all()))
     }
 
-    /// Gives the pods and Jobs that a workload controls.
+    /// Returns the pods and Jobs that a workload controls.
     pub(crate) fn controlled_by<'s>(
         &'s self,
         namespace: &'s str,
@@ -85,14 +84,12 @@ impl<'a> Facts<'a> {
         self.controlled.get_or_init(all).get(&(namespace, kind, name)).map_or(&[], Vec::as_slice)
     }
 
-    /// Tells whether there is a node of this name, and it is ready.
     pub(crate) fn is_ready_node(&self, name: &str) -> bool {
         let is_ready = |node: &&Value| node.condition("Ready")["status"] == "True";
         let all = || self.view.list("nodes").filter(is_ready).map(|node| node.name()).collect();
         self.ready_nodes.get_or_init(all).contains(name)
     }
 
-    /// Gives what a node's pods take up.
     pub(crate) fn load(&self, node: &str) -> Load {
         let all = || {
             let mut loads: BTreeMap<&str, Load> = BTreeMap::new();
@@ -112,10 +109,10 @@ impl<'a> Facts<'a> {
         self.loads.get_or_init(all).get(node).cloned().unwrap_or_default()
     }
 
-    /// Gives the events that name an object; a later one of the same name may be meant.
+    /// Returns the Events that name an object. They may refer to another object with the same name.
     pub(crate) fn events_naming<'s>(&'s self, object: &'s Value) -> &'s [&'a Value] {
         let all = || {
-            // Of an event that is there in both forms, the last counts: the one that people know.
+            // If an Event exists in both APIs, the core one comes last and wins.
             let events = self.view.list("events.events.k8s.io").chain(self.view.list("events"));
             group(events.map(|event| {
                 let whom = events::about_whom(event);
@@ -135,11 +132,11 @@ fn group<'a>(named: impl Iterator<Item = (Named<'a>, &'a Value)>) -> BTreeMap<Na
     groups
 }
 
-/// Things with labels, found without looking at those of other labels.
+/// Items indexed by label.
 struct ByLabel<'a, T> {
-    /// Namespace, labels and thing, by namespace.
+    /// Namespace, labels and item, sorted by namespace.
     things: Vec<(&'a str, &'a Value, T)>,
-    /// Namespace, label, value, and which thing has it, in this order.
+    /// Namespace, label key, label value and item index, sorted.
     index: Vec<(&'a str, &'a str, &'a str, usize)>,
 }
 
@@ -156,7 +153,7 @@ impl<'a, T: Copy> ByLabel<'a, T> {
         Self { things, index }
     }
 
-    /// Gives what a selector matches, by its rarest label where it asks for the value of one.
+    /// Returns the items that match a selector, starting from its rarest equality requirement.
     fn matching(&self, namespace: &str, selector: &Selector) -> Vec<T> {
         let with = |key: &str| {
             let wanted = (namespace, key, selector.exact(key)?);

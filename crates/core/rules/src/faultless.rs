@@ -1,5 +1,6 @@
-//! The run without faults as the judge of one with faults: both must end in the same objects, and must have created and deleted
-//! each of them equally often (Sun and others, "Automatic Reliability Testing for Cluster Management Controllers", OSDI 2022).
+//! Compares a run with faults against the same run without faults. Both must end with the same objects, and
+//! must have created and deleted each one equally often (Sun and others, "Automatic Reliability Testing for
+//! Cluster Management Controllers", OSDI 2022).
 
 use crate::likeness::{Invented, is_sign_of_life};
 use crate::property::{KindName, Outcome, Subject, Verdict, Violation};
@@ -9,14 +10,12 @@ use std::fmt;
 use std::time::Duration;
 use store::{Event, EventKind, Snapshot};
 
-/// The name of the rule.
 pub const RULE: &str = "same-as-faultless";
-/// The most differences that a verdict lists.
 const LISTED_MAX: usize = 20;
-/// The most characters that are shown of a value.
+/// Values in messages are truncated to this many characters.
 const SHOWN_MAX: usize = 60;
 
-/// Fields that follow from where and in which order things happened, by kind.
+/// Fields that depend on placement and ordering, by kind.
 const CHANCE: &[(&str, &str)] = &[
     ("", r"metadata.annotations.seaworthy\.dev/load"),
     ("", r"metadata.annotations.endpoints\.kubernetes\.io/last-change-trigger-time"),
@@ -32,47 +31,43 @@ const CHANCE: &[(&str, &str)] = &[
     ("PersistentVolume", "spec.nodeAffinity"),
     ("PersistentVolumeClaim", r"metadata.annotations.volume\.kubernetes\.io/selected-node"),
     ("Pod", r"metadata.labels.topology\.kubernetes\.io/zone"),
-    // A real kubelet takes back what a late scheduler writes here. Whether the pod has a node is compared.
+    // A real kubelet overwrites a late scheduler's write here. Whether the pod has a node is still compared.
     ("Pod", "status.conditions.PodScheduled"),
     ("Service", "spec.ports.*.nodePort"),
     ("Service", "spec.healthCheckNodePort"),
 ];
 
-/// What may differ between the runs. What is left empty matches all.
+/// Differences to ignore. An empty field matches everything.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Mask {
-    /// The kind.
     pub kind: String,
-    /// The namespace.
     pub namespace: String,
     /// The name, which may end in `*`.
     pub name: String,
-    /// What of these objects.
     pub hides: Hides,
 }
 
-/// What a mask hides of an object.
+/// The part of an object that a [`Mask`] ignores.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Hides {
-    /// All of it.
     #[default]
     Object,
-    /// A field, and all below it.
+    /// A field and its children.
     Field(FieldPath),
     /// How often it was created and deleted.
     Counts,
-    /// That it was created and deleted less often.
+    /// Fewer creations and deletions than in the run without faults.
     Fewer,
 }
 
 impl Mask {
-    /// Hides a field of all objects of a kind.
+    /// Ignores a field in all objects of a kind.
     pub fn field(kind: &str, field: &str) -> Self {
         Self { kind: kind.to_owned(), hides: Hides::Field(FieldPath::parse(field)), ..Self::default() }
     }
 }
 
-/// Kind, namespace and the name that is no chance.
+/// The kind, the namespace, and the name without its generated part.
 type Name = [String; 3];
 /// The revision and the time of a commit.
 type Stamp = (u64, Duration);
@@ -85,33 +80,33 @@ struct Group {
     left: Vec<Value>,
 }
 
-/// What a run has created and deleted and, once it is finished, what it has left.
+/// The creations and deletions of a run and, once it has finished, its final objects.
 #[derive(Clone, Debug, Default)]
 pub struct Tally {
     names: Invented,
     groups: BTreeMap<Name, Group>,
-    /// When somebody asked for the deletion of objects that are still there, by uid.
+    /// When the deletion of still existing objects was requested, by UID.
     marked: BTreeMap<Text, Stamp>,
     end: Stamp,
 }
 
-/// One thing in which a run differs from the one without faults.
+/// A difference from the run without faults.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Difference {
-    /// The object and the aspect, as the narrowest mask that would hide it.
+    /// The narrowest mask that would ignore it.
     pub mask: Mask,
-    /// What the run has.
+    /// The value in the run with faults.
     pub observed: String,
-    /// What kind of difference it is, in words that hold for any object of the kind.
+    /// A description that applies to any object of the kind.
     pub how: String,
-    /// What the run without faults has.
+    /// The value in the run without faults.
     pub faultless: String,
-    /// The first creation or deletion too many.
+    /// The first surplus creation or deletion.
     surplus: Option<Stamp>,
 }
 
 impl Tally {
-    /// Begins with the state that a run starts from.
+    /// Starts from the initial state of a run.
     pub fn begin(state: &Snapshot) -> Self {
         Self { names: Invented::of(state), ..Self::default() }
     }
@@ -125,7 +120,7 @@ impl Tally {
         self.groups.entry(name).or_default()
     }
 
-    /// Takes in a commit.
+    /// Records a commit.
     pub fn observe(&mut self, at: Duration, events: &[Event]) {
         for Event { kind, object, resource, revision, .. } in
             events.iter().filter(|it| !is_sign_of_life(&it.object))
@@ -147,7 +142,7 @@ impl Tally {
         }
     }
 
-    /// Takes in what there is in the end.
+    /// Records the final state.
     pub fn finish(mut self, at: Duration, state: &Snapshot) -> Self {
         for (_, object) in state.iter().filter(|(_, object)| !is_sign_of_life(object)) {
             self.group(object).left.push(object.clone());
@@ -155,14 +150,14 @@ impl Tally {
         Self { end: (state.revision(), at), ..self }
     }
 
-    /// Gives objects as they are compared, in an order that follows from their content.
+    /// Returns the objects in normalized form, sorted by content.
     fn reduce(&self, objects: &[Value], hidden: &[&Hides]) -> Vec<Value> {
         let reduce = |object: &Value| {
             let mut reduced = self.names.reduce(object, "");
             let owners =
                 object.owners().map(|it| Value::from(format!("{} {}", it.kind, self.names.stable(it.name))));
             reduced.set_or_omit(&["metadata", "ownerReferences"], owners.collect::<Value>());
-            // Their order is that in which they came.
+            // The order of conditions depends on timing.
             let conditions = reduced.conditions().to_vec();
             if !conditions.is_empty() && conditions.iter().all(|it| !it["type"].str().is_empty()) {
                 let by_type =
@@ -182,7 +177,7 @@ impl Tally {
         reduced
     }
 
-    /// Gives what differs from the run without faults, likely causes before their effects.
+    /// Returns the differences, with likely causes before their effects.
     pub fn differences(&self, faultless: &Self, masks: &[Mask]) -> Vec<Difference> {
         // A volume stays attached if its next pod lands on the same node soon enough.
         let attachments =
@@ -249,7 +244,7 @@ impl Tally {
         found
     }
 
-    /// Judges a run by its differences.
+    /// Builds the verdict from the differences.
     pub fn verdict(&self, property: &str, differences: &[Difference]) -> Verdict {
         let violation = differences.first().map(|first| {
             let (revision, at) = first.surplus.unwrap_or(self.end);
@@ -271,7 +266,8 @@ impl Tally {
 }
 
 impl Verdict {
-    /// Gives the verdict on what is judged once, at the end of a run: with the violation, if the property applied.
+    /// Builds the verdict of a property that is evaluated once, at the end of a run. `None` means that it did
+    /// not apply.
     pub fn of_run(property: &str, applied: Option<Option<Violation>>) -> Self {
         let outcome = match &applied {
             None => Outcome::NeverReached,
@@ -292,14 +288,14 @@ impl Verdict {
     }
 }
 
-/// Gives the fields in which two sets of as many objects differ, with the values of both.
+/// Returns the fields in which two equally long lists of objects differ, with both values.
 fn fields(mut own: Vec<Value>, mut other: Vec<Value>) -> BTreeMap<FieldPath, [String; 2]> {
     own.retain(|object| other.iter().position(|it| it == object).map(|at| other.remove(at)).is_none());
     let mut found = BTreeMap::new();
     for (own, other) in own.iter().zip(&other) {
         for path in FieldPath::default().differences(own, other) {
             let [left, right] = [own, other].map(|object| written(path.get(object)));
-            // Long values are shown from shortly before where they part.
+            // Long values are shown from just before their first difference.
             let same = left.chars().zip(right.chars()).take_while(|(one, other)| one == other).count();
             let values = [left, right].map(|text| excerpt(&text, same.saturating_sub(SHOWN_MAX / 2)));
             found.entry(path).or_insert(values);
@@ -308,7 +304,7 @@ fn fields(mut own: Vec<Value>, mut other: Vec<Value>) -> BTreeMap<FieldPath, [St
     found
 }
 
-/// Writes a value for one line of a message.
+/// Formats a value for a one-line message.
 pub fn shown(value: &Value) -> String {
     excerpt(&written(value), 0)
 }

@@ -1,4 +1,4 @@
-//! Gateway health: every Gateway is set up, and every route of one ends at a Service that has the port.
+//! Gateway health: every Gateway is programmed, and every route leads to a Service with the right port.
 
 use object::{ObjectExt, Value};
 use report::{Code, Evidence, ObjectRef, Rule};
@@ -97,13 +97,13 @@ fn look(look: &mut Look<'_>) {
     }
 }
 
-/// Tells whether what is not listed of a custom resource does not exist. Of files nobody knows it by the resource itself:
-/// they hold either everything or what somebody picked out.
+/// Returns whether an unlisted custom resource is known not to exist. For files this holds only in a full
+/// dump.
 fn knows_all(look: &Look<'_>, resource: &str) -> bool {
     ["namespaces", "services", resource].iter().all(|resource| look.has_all(resource))
 }
 
-/// Finds a condition of an object, or of a part of it, that has been False for long.
+/// Finds a condition that has been False for longer than the grace period.
 fn troubled(
     look: &Look<'_>,
     object: &Value,
@@ -201,7 +201,7 @@ fn parent_exists(look: &mut Look<'_>, route: &Value, parent: &Value) {
     look.find(look.finding(Code::GATEWAY_PARENT_MISSING, route, title).evidence(evidence));
 }
 
-/// Judges one backend; tells whether it is as it should be.
+/// Checks one backend and returns whether it is healthy.
 fn backend_answers(look: &mut Look<'_>, route: &Value, backend: &Value, pointer: &str) -> bool {
     let kind = backend["kind"].as_str().unwrap_or("Service");
     if kind != "Service" || backend["weight"].as_i64() == Some(0) {

@@ -1,9 +1,6 @@
-//! What must hold in a cluster, written once: a [`Check`] judges a [`view::View`] by its [`Rule`]s and says what is wrong, with
-//! evidence, reason and remedy; [`property`] judges the same over the time of a run.
-//!
-//! A view may be a live cluster, a dump or a simulated cluster; a check cannot tell. Three rules hold for all:
-//! what could not be read is an error, never a pass; what only looks wrong (a Job's pod that completed, a claim of a
-//! workload scaled to zero) is a note, not a finding; one root cause is one finding, however many pods show it.
+//! The rules about a healthy cluster. A [`Check`] evaluates its [`Rule`]s on one [`view::View`] and reports
+//! findings with evidence and a remedy. [`property`] evaluates rules over the course of a simulated run.
+//! [`baseline`] and [`waivers`] decide which findings count.
 //!
 //! ```
 //! use rules::Parameters;
@@ -28,7 +25,17 @@
 //! assert_eq!(result.outcome, Outcome::Skip, "no Ingress, so no route to look at");
 //! ```
 //!
-//! This crate must never know where a view came from, talk to a cluster, or ask what time it is.
+//! # Invariants
+//!
+//! - A rule does not know whether its view is of a live cluster, a dump or a simulation, and it reads no
+//!   clock.
+//! - A resource that could not be read is an error of the checks that need it, never a pass.
+//! - One root cause is one finding, however many pods show it. Its identity has no pod suffix, count or time.
+//! - Something that only looks wrong, such as the PVC of a workload scaled to zero, is a note with a reason.
+//! - No rule scans all pods for each pod; shared indexes are in `Facts`.
+//! - In a run, a commit costs in proportion to what it touches. Codes of checks are instead evaluated every
+//!   ten virtual seconds.
+//! - A property that was never exercised does not pass.
 
 mod advice;
 mod age;

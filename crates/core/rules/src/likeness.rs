@@ -1,11 +1,11 @@
-//! Whether two clusters ended alike, apart from what is chance: names, moments, addresses, and which of several equal
-//! things it was.
+//! Compares the final states of two clusters, ignoring generated names, times, addresses and arbitrary
+//! choices.
 
 use object::{ObjectExt, Value, json};
 use std::collections::BTreeMap;
 use store::Snapshot;
 
-/// Fields that never say the same twice.
+/// Fields that differ in every run.
 const DROPPED: &[&str] = &[
     "uid",
     "resourceVersion",
@@ -13,12 +13,11 @@ const DROPPED: &[&str] = &[
     "creationTimestamp",
     "selfLink",
     "ownerReferences",
-    // They count the steps in which somebody came to the end, and those are chance.
+    // These count intermediate steps, which depend on timing.
     "generation",
     "observedGeneration",
 ];
-/// Fields whose values are chance: where a pod landed, its addresses, and digests that depend on how a template is
-/// written.
+/// Fields with arbitrary values: a pod's node and addresses, and template hashes.
 const CHANCE: &[&str] = &[
     "pod-template-hash",
     "controller-revision-hash",
@@ -33,15 +32,13 @@ const CHANCE: &[&str] = &[
     "zone",
     "containerID",
 ];
-/// The longest name of an object.
 const NAME_BYTES_MAX: usize = 253;
-/// The most differences that are told.
 pub const DIFFERENCES_MAX: usize = 20;
 
-/// The objects of a cluster by resource, namespace and the name that is not chance.
+/// Objects by resource, namespace and stable name.
 type Groups = BTreeMap<String, Vec<Value>>;
 
-/// Says how two final states differ, a line each; nothing if they are alike. `names` says what to call either.
+/// Returns one line per difference between two states. `names` label the two states.
 pub fn differences(one: &Snapshot, other: &Snapshot, names: [&str; 2]) -> Vec<String> {
     let (one, other) = (groups(one), groups(other));
     let mut all: Vec<&String> = one.keys().chain(other.keys()).collect();
@@ -65,7 +62,7 @@ pub fn differences(one: &Snapshot, other: &Snapshot, names: [&str; 2]) -> Vec<St
     found
 }
 
-/// Gives the first place at which two values differ, and what stands there.
+/// Returns the path and values of the first difference.
 fn first_difference(left: &Value, right: &Value, path: String) -> (String, String, String) {
     if let (Value::Map(a), Value::Map(b)) = (left, right) {
         let mut keys: Vec<&str> = a.iter().chain(b.iter()).map(|(key, _)| key.as_str()).collect();
@@ -100,11 +97,11 @@ fn groups(state: &Snapshot) -> Groups {
     groups
 }
 
-/// Names that controllers and the API server invented, and what they stand for: the owner's name and a `#`.
+/// Maps generated names to stable ones: the owner's name and a `#`.
 #[derive(Clone, Debug, Default)]
 pub struct Invented(BTreeMap<String, String>);
 
-/// Tells whether a kind only says that somebody lives.
+/// Returns whether an object is only a heartbeat.
 pub fn is_sign_of_life(object: &Value) -> bool {
     matches!(
         (object.kind(), object.api_version()),
@@ -112,7 +109,7 @@ pub fn is_sign_of_life(object: &Value) -> bool {
     )
 }
 
-/// Says what the name of a volume that was made for a claim stands for, or that of its attachment: both hold a uid.
+/// Returns the stable name of a provisioned PV or of its VolumeAttachment. Both real names contain a UID.
 fn storage(resource: &str, object: &Value) -> Option<String> {
     let claim = &object["spec"]["claimRef"];
     match resource {
@@ -125,17 +122,16 @@ fn storage(resource: &str, object: &Value) -> Option<String> {
 }
 
 impl Invented {
-    /// Finds those of a state.
     pub fn of(state: &Snapshot) -> Self {
         let mut names = Self::default();
-        // An owner's name is known before those of what it owns after as many rounds as owners stand on each other.
+        // Each round resolves one more level of ownership.
         for _ in 0..3 {
             state.iter().for_each(|(resource, object)| names.learn(&resource.resource, object));
         }
         names
     }
 
-    /// Takes in an object whose owner is known.
+    /// Records an object whose owner is already known.
     pub fn learn(&mut self, resource: &str, object: &Value) {
         let (owner, base) = (object.controller_of(), object["metadata"]["generateName"].str());
         let is_numbered = owner.is_some_and(|owner| owner.kind == "StatefulSet") && resource == "pods";
@@ -147,7 +143,7 @@ impl Invented {
         self.0.extend(stands_for.map(|stands_for| (object.name().to_owned(), stands_for)));
     }
 
-    /// Gives a name as it is in every run: `web-*` for what was made for `web`.
+    /// Returns the stable form of a name: `web-*` for an object generated for `web`.
     pub fn stable(&self, name: &str) -> String {
         let name = self.text(name);
         if name.ends_with('#') { format!("{}-*", name.trim_end_matches('#')) } else { name }
@@ -159,7 +155,7 @@ impl Invented {
         }
         let (mut out, mut rest) = (String::new(), text);
         while let Some(first) = rest.chars().next() {
-            // A name ends where a word does, and the longest counts.
+            // Use the longest known name that ends at a word boundary.
             let word = &rest[..rest
                 .bytes()
                 .take(NAME_BYTES_MAX)
@@ -176,7 +172,7 @@ impl Invented {
         out
     }
 
-    /// Gives a value without what is chance in it.
+    /// Returns a value without its arbitrary parts.
     pub(crate) fn reduce(&self, value: &Value, key: &str) -> Value {
         match value {
             _ if CHANCE.contains(&key) && !value.is_null() && value.str() != "None" => "<chance>".into(),
@@ -207,7 +203,6 @@ fn begins_with_uid(word: &str) -> bool {
     word.len() >= 36 && word.bytes().take(36).enumerate().all(fits)
 }
 
-/// Tells whether a text is a moment as Kubernetes writes it.
 fn is_time(text: &str) -> bool {
     let bytes = text.as_bytes();
     bytes.len() >= 20 && bytes[4] == b'-' && bytes[10] == b'T' && bytes.last() == Some(&b'Z')
@@ -219,7 +214,7 @@ mod tests {
     use object::{GroupResource, value};
     use store::{Store, Transaction};
 
-    /// A volume that was made for a claim, of which only the uid differs.
+    /// A provisioned PV that differs only in the UID.
     fn state(uid: &str, size: &str) -> Snapshot {
         let mut store = Store::default();
         let name = format!("pvc-{uid}");

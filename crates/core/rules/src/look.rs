@@ -1,4 +1,4 @@
-//! How a check looks: every read is counted, and what could not be read is recorded as an error of the check.
+//! The context of a running check. It counts reads, and records unread resources as errors.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
@@ -15,27 +15,26 @@ use crate::parameters::Arguments;
 use crate::words::listed;
 use crate::{Check, Parameter, Rule};
 
-/// Notes kept per check; more would bury the rest of a report.
+/// More notes per check would bury the rest of the report.
 const NOTES_MAX: usize = 50;
-/// So many objects of a resource that was not given are named; they are examples.
+/// The number of example objects named for a resource that the input lacks.
 const NAMED_MAX: usize = 20;
 
-/// What asking for one object gives.
+/// The result of looking up one object.
 pub(crate) enum Lookup<'a> {
-    /// It is there.
     Found(&'a Value),
-    /// It was looked for and is not there.
+    /// The object does not exist.
     Absent,
-    /// It could not be looked for; the error is recorded.
+    /// The resource could not be read; the error has been recorded.
     Unknown,
 }
 
-/// A resource that could not be read, and what stays unknown without it.
+/// A resource that could not be read, and the questions that remain open as a result.
 #[derive(Default)]
 struct Gap {
-    /// The namespaces in which it could not be read; none for everywhere.
+    /// Empty for all namespaces.
     namespaces: BTreeSet<String>,
-    /// What stays unknown; empty if the check is about the resource itself.
+    /// Empty if the check is about this resource itself.
     questions: BTreeSet<String>,
 }
 
@@ -44,7 +43,7 @@ impl Gap {
         self.namespaces.is_empty()
     }
 
-    /// Tells it in one line, however many objects it concerns.
+    /// Formats it as one line, however many objects are affected.
     fn text(&self, resource: &str, reason: &str) -> String {
         let namespaces: Vec<&str> = self.namespaces.iter().map(String::as_str).collect();
         let place = match namespaces.as_slice() {
@@ -61,7 +60,7 @@ impl Gap {
     }
 }
 
-/// The eyes and the notebook of one run of a check.
+/// The inputs and accumulated results of one run of a check.
 pub(crate) struct Look<'a> {
     view: &'a View,
     facts: Rc<Facts<'a>>,
@@ -71,7 +70,7 @@ pub(crate) struct Look<'a> {
     looked_at: BTreeMap<&'static str, Looked>,
     errors: BTreeSet<String>,
     gaps: BTreeMap<(String, String), Gap>,
-    /// What files did not hold and judgements asked for: resources, with the objects that were asked for by name.
+    /// Resources that the input files lack, with the objects that were looked up by name.
     not_given: BTreeMap<String, BTreeSet<String>>,
     notes: Vec<String>,
     findings: Vec<Finding>,
@@ -102,17 +101,16 @@ impl<'a> Look<'a> {
         }
     }
 
-    /// The view itself, for what is good to know but decides nothing: reading it records no error.
+    /// Returns the view, for optional information. Reading it directly records no error.
     pub(crate) fn view(&self) -> &'a View {
         self.view
     }
 
-    /// What all checks know of the view; as of the view itself, reading it records no error.
+    /// Returns the shared indexes. Reading them records no error.
     pub(crate) fn facts(&self) -> Rc<Facts<'a>> {
         self.facts.clone()
     }
 
-    /// The view of an earlier moment, if there is one.
     pub(crate) fn previous(&self) -> Option<&'a View> {
         self.previous
     }
@@ -121,17 +119,15 @@ impl<'a> Look<'a> {
         self.view.now()
     }
 
-    /// The latest moment that "now" can be.
+    /// Returns the upper bound of the current time.
     pub(crate) fn latest(&self) -> Time {
         self.view.latest()
     }
 
-    /// How long ago it was, as far as that is known.
     pub(crate) fn since(&self, time: impl Into<Option<Time>>) -> Age {
         Age::of(self.view, time.into())
     }
 
-    /// How long ago an object was created.
     pub(crate) fn age(&self, object: &Value) -> Age {
         self.since(object["metadata"]["creationTimestamp"].as_time())
     }
@@ -148,24 +144,23 @@ impl<'a> Look<'a> {
         u64::try_from(self.arguments.int(parameter.name)).unwrap_or_default()
     }
 
-    /// Begins a finding with what its rule says of all its findings: how bad it is, why it matters, what to do.
+    /// Creates a finding from the check's rule for this code.
     pub(crate) fn finding(&self, code: Code, object: &Value, title: impl Into<String>) -> Finding {
         self.finding_on(code, ObjectRef::of(object), title)
     }
 
-    /// Begins a finding on an object that may not have been given itself.
+    /// Like `finding`, for an object that may not be in the view.
     pub(crate) fn finding_on(&self, code: Code, object: ObjectRef, title: impl Into<String>) -> Finding {
         let rule =
             self.rules.iter().find(|rule| rule.code == code).expect("a check finds what its rules name");
         rule.finding(object, title)
     }
 
-    /// Tells whether it has found something so far.
     pub(crate) fn has_found(&self) -> bool {
         !self.findings.is_empty()
     }
 
-    /// Lists what the check is about. What could not be read is an error, even if the rest could.
+    /// Lists the objects that the check is about. Any unread part of the resource is an error.
     pub(crate) fn subjects(&mut self, resource: &'static str) -> Vec<&'a Value> {
         for unread in self.view.unread().iter().filter(|unread| !unread.is_not_given) {
             if unread.resource.to_string() == resource {
@@ -177,9 +172,8 @@ impl<'a> Look<'a> {
         objects
     }
 
-    /// Lists of what lies in no namespace only what concerns what was looked at, which `concerns` tells of each.
-    ///
-    /// Who looks at one namespace asks for what is wrong with it, not with volumes of others.
+    /// Lists a cluster-scoped resource. In a view of one namespace, keeps only the objects for which
+    /// `concerns` is true.
     pub(crate) fn beside_of(
         &mut self,
         resource: &'static str,
@@ -193,14 +187,15 @@ impl<'a> Look<'a> {
         objects
     }
 
-    /// Lists what the check reads beside; only what is missing where it is needed becomes an error, by [`Look::knows`].
+    /// Lists a supporting resource. It is an error only where [`Look::knows`] needs it.
     pub(crate) fn beside(&mut self, resource: &'static str) -> Vec<&'a Value> {
         let objects: Vec<&Value> = self.view.list(resource).collect();
         self.looked_at.insert(resource, Looked::new(resource, objects.len()));
         objects
     }
 
-    /// Asks for one object on whose existence a judgement hangs; `so` says what stays unknown without it.
+    /// Looks up an object whose existence matters. `so` describes what remains unknown if the resource was
+    /// not read.
     pub(crate) fn get(
         &mut self,
         resource: &str,
@@ -215,7 +210,7 @@ impl<'a> Look<'a> {
         }
     }
 
-    /// Tells whether what is not listed of a resource in a namespace does not exist; if not, records what stays unknown.
+    /// Returns whether a resource was read completely in a namespace. If not, records what remains unknown.
     pub(crate) fn knows(&mut self, resource: &str, namespace: &str, so: impl FnOnce() -> String) -> bool {
         self.knows_of(resource, namespace, "", so)
     }
@@ -235,14 +230,14 @@ impl<'a> Look<'a> {
         false
     }
 
-    /// Says that a resource would tell more. Nothing hangs on it, so only files that lack it are worth a word.
+    /// Records that an optional resource is missing from the input files.
     pub(crate) fn misses(&mut self, resource: &str, namespace: &str, name: &str) {
         if self.view.readable(resource).is_err_and(|unread| unread.is_not_given) {
             self.lacks(resource, namespace, name);
         }
     }
 
-    /// Records that files did not hold what a judgement would have needed; `name` is empty for a resource as a whole.
+    /// Records that the input files lack a needed object, or a whole resource if `name` is empty.
     fn lacks(&mut self, resource: &str, namespace: &str, name: &str) {
         let named = self.not_given.entry(resource.to_owned()).or_default();
         if !name.is_empty() && named.len() < NAMED_MAX {
@@ -250,28 +245,26 @@ impl<'a> Look<'a> {
         }
     }
 
-    /// Tells whether all there is of a resource was given or could be read.
+    /// Returns whether a resource was read completely.
     pub(crate) fn has_all(&self, resource: &str) -> bool {
         self.view.readable(resource).is_ok()
     }
 
-    /// Tells the same of one namespace.
     pub(crate) fn has_all_in(&self, resource: &str, namespace: &str) -> bool {
         self.view.readable_in(resource, namespace).is_ok()
     }
 
-    /// Tells whether a node that is not listed does not exist. Where there is no node at all, none were given.
+    /// Returns whether a node is known not to exist. A view without any nodes is assumed to omit them.
     pub(crate) fn lacks_node(&self, name: &str) -> bool {
         let view = self.view;
         view.count("nodes") > 0 && self.has_all("nodes") && view.get("nodes", "", name).is_none()
     }
 
-    /// Records something that could not be told.
     pub(crate) fn error(&mut self, error: String) {
         self.errors.insert(error);
     }
 
-    /// Records something that looks wrong and is not, with the reason.
+    /// Records why something that looks wrong is harmless.
     pub(crate) fn note(&mut self, note: String) {
         self.notes.push(note);
     }
@@ -280,14 +273,14 @@ impl<'a> Look<'a> {
         self.findings.push(finding);
     }
 
-    /// Says that there is nothing to look at, unless the reason is that it could not be read.
+    /// Marks the check as skipped, unless its subjects could not be read.
     pub(crate) fn skip(&mut self, reason: &str) {
         if self.errors.is_empty() && self.gaps.is_empty() {
             self.skipped = Some(reason.to_owned());
         }
     }
 
-    /// Says that there are none of what it is about, or none among what was given.
+    /// Skips the check because the cluster, or the input, has no such objects.
     pub(crate) fn skip_without(&mut self, resource: &str, plural: &str) {
         let was_given = !self.view.readable(resource).is_err_and(|unread| unread.is_not_given);
         self.skip(&if was_given {
@@ -331,7 +324,7 @@ impl<'a> Look<'a> {
     }
 }
 
-/// Records a gap, or finds it; one that is everywhere is in no namespace in particular.
+/// Returns the gap for an unread resource, creating it if necessary.
 fn miss<'g>(gaps: &'g mut BTreeMap<(String, String), Gap>, unread: &Unread) -> &'g mut Gap {
     let key = (unread.resource.to_string(), unread.reason.to_string());
     let is_new = !gaps.contains_key(&key);

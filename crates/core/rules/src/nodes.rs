@@ -1,4 +1,4 @@
-//! Node health: every node is ready, has room left, and runs a kubelet that its API server supports.
+//! Node health: every node is Ready, has free capacity, and runs a kubelet within the version skew policy.
 
 use std::collections::BTreeMap;
 
@@ -102,9 +102,9 @@ const SILENT_GRACE: Parameter = Parameter::duration(
 const CORDON_WARN: Parameter =
     Parameter::duration("cordon-warn", "1d", "how long a node may take no new pods before it warns");
 
-/// Conditions whose `True` means trouble: those of kubelets, of clouds, and of node-problem-detector's configurations.
+/// Conditions for which `True` is a problem, from the kubelet, cloud providers and node-problem-detector.
 ///
-/// Types that are not here are not judged: of some, `True` is good.
+/// Other types are ignored, because `True` is healthy for some.
 const TROUBLES: &[(&str, Code, &str)] = &[
     ("DiskPressure", Code::NODE_DISK_PRESSURE, "disk pressure"),
     ("MemoryPressure", Code::NODE_MEMORY_PRESSURE, "memory pressure"),
@@ -122,7 +122,7 @@ const TROUBLES: &[(&str, Code, &str)] = &[
     ("FrequentKubeletRestart", Code::NODE_RESTARTS_SERVICES, "its kubelet is restarted again and again"),
 ];
 
-/// Taints of a node that is about to go by design.
+/// Taints of a node that is being removed on purpose.
 const LEAVING: [&str; 3] =
     ["ToBeDeletedByClusterAutoscaler", "DeletionCandidateOfClusterAutoscaler", "karpenter.sh/disrupted"];
 const LEASES: &str = "leases.coordination.k8s.io";
@@ -141,7 +141,7 @@ fn look(look: &mut Look<'_>) {
     }
     look.beside(LEASES);
     look.knows("pods", "", || "how many pods each node runs is unknown".to_owned());
-    // A kubelet is no newer than its API server, so the newest tells where the server is at least.
+    // A kubelet is never newer than the API server, so the newest kubelet is a lower bound.
     let server = view.kubernetes_version().and_then(minor);
     let newest = nodes.iter().filter_map(|node| minor(kubelet(node))).chain(server).max();
     let heard = view.list_in(LEASES, "kube-node-lease").filter_map(renewed).max();
@@ -160,7 +160,7 @@ fn look(look: &mut Look<'_>) {
     }
 }
 
-/// Labels by which providers and tools name the pool of a node.
+/// Labels that name a node pool.
 const POOLS: [&str; 9] = [
     "alpha.eksctl.io/nodegroup-name",
     "cloud.google.com/gke-nodepool",
@@ -173,7 +173,7 @@ const POOLS: [&str; 9] = [
     "machine.openshift.io/cluster-api-machineset",
 ];
 
-/// What nodes of a pool have in common, in the words of `status.nodeInfo`.
+/// Fields of `status.nodeInfo` that should be equal within a pool.
 const SYSTEM: [(&str, &str); 4] = [
     ("osImage", "systems"),
     ("kernelVersion", "kernels"),
@@ -181,7 +181,7 @@ const SYSTEM: [(&str, &str); 4] = [
     ("kubeletVersion", "kubelets"),
 ];
 
-/// Looks for pools whose nodes differ, although none has joined or been cordoned lately: no upgrade is under way.
+/// Reports pools with differing nodes, unless a recent join or cordon suggests an upgrade in progress.
 fn pools(look: &mut Look<'_>, nodes: &[&Value]) {
     let mut pools: BTreeMap<(&str, &str), Vec<&Value>> = BTreeMap::new();
     for node in nodes {
@@ -250,7 +250,8 @@ fn renewed(lease: &Value) -> Option<Time> {
     lease["spec"]["renewTime"].as_time()
 }
 
-/// A node that is called ready and was heard of long before others: whoever should have noticed does not run.
+/// Reports a Ready node whose Lease is much older than the others, which means that the node controller is
+/// not running.
 fn lease(look: &mut Look<'_>, node: &Value, heard: Option<Time>) {
     let Some(lease) = look.view().get(LEASES, "kube-node-lease", node.name()) else { return };
     let (Some(renewed), Some(last)) = (renewed(lease), heard) else { return };
@@ -319,7 +320,7 @@ fn full(look: &mut Look<'_>, node: &Value) {
     let room = &node["status"]["allocatable"]["pods"];
     let room = room.as_i64().or_else(|| room.str().parse().ok()).unwrap_or_default();
     let pods = look.facts().load(node.name()).pods;
-    // Virtual nodes have room for one.
+    // A virtual node has capacity for one pod.
     if room < 10 || pods.saturating_mul(20) < room.saturating_mul(19) {
         return;
     }
@@ -333,7 +334,7 @@ fn kubelet(node: &Value) -> &str {
     node["status"]["nodeInfo"]["kubeletVersion"].str()
 }
 
-/// Gives the minor version of `v1.36.3`, also with what vendors add to it.
+/// Parses the minor version of `v1.36.3`, with or without a vendor suffix.
 pub(crate) fn minor(version: &str) -> Option<u64> {
     let mut numbers = version.trim_start_matches('v').split(['.', '-', '+']);
     (numbers.next()? == "1").then(|| numbers.next()?.parse().ok())?

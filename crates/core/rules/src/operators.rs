@@ -1,6 +1,4 @@
-//! Operator health: what operators and clouds say of the objects that they look after.
-//!
-//! They all say it alike, by a condition; so a row names the resource, the condition and the status that means trouble.
+//! Operator health: the status that operators and cloud providers report on their custom resources.
 
 use object::{ObjectExt, Value};
 use report::{Code, Evidence, Rule};
@@ -63,7 +61,7 @@ const DESCRIBE: &[&str] = &["kubectl describe it, and read the log of its operat
 const GRACE: Parameter =
     Parameter::duration("grace", "10m", "how long an object may be in another state than asked for");
 
-/// A condition that tells of trouble: the resource, the condition, the status, the code.
+/// An unhealthy condition: resource, condition type, status and code.
 type Row = (&'static str, &'static str, &'static str, Code);
 
 const ROWS: &[Row] = &[
@@ -90,7 +88,7 @@ const ROWS: &[Row] = &[
     ("clustersecretstores.external-secrets.io", "Ready", "False", Code::SECRET_NOT_SYNCED),
 ];
 
-/// A field that tells of trouble: the resource, the path, the values, the code.
+/// Unhealthy field values: resource, path, values and code.
 const FIELDS: &[(&str, &[&str], &[&str], Code)] = &[
     ("applications.argoproj.io", &["status", "health", "status"], &["Degraded"], Code::APPLICATION_DEGRADED),
     (
@@ -188,7 +186,7 @@ fn judge(look: &mut Look<'_>, object: &Value, kind: &str, wrong: &str, code: Cod
     look.find(finding);
 }
 
-/// Tells whether a later backup of the same schedule exists: only the last one counts.
+/// Returns whether the same schedule has a later backup. Only the last one counts.
 fn is_outdated(view: &View, object: &Value) -> bool {
     const SCHEDULE: &str = "velero.io/schedule-name";
     let Some(schedule) = object.label(SCHEDULE) else { return false };

@@ -1,62 +1,53 @@
-//! What can be set about rules: declared with a type, a default and bounds; given by scenario files and command lines.
+//! Parameters of rules, with a type, a default and bounds. Scenario files and `--param` set them.
 
 use crate::property::Formula;
 use object::{GoDuration, Value};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// What a parameter holds.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum ParameterType {
-    /// A whole number within bounds.
+    /// An integer in `min..=max`.
     Int {
-        /// The least.
         min: i64,
-        /// The most.
         max: i64,
     },
-    /// A number that is not negative.
+    /// A non-negative number.
     Number,
-    /// `true` or `false`.
     Bool,
     /// A duration such as `90s`, `5m` or `7d`.
     Duration,
-    /// A text.
+    /// An optional string.
     Text,
-    /// A text that must be given.
+    /// A required string.
     Required,
-    /// An expression that is true or false of an object, which must be given.
+    /// A required boolean CEL expression about an object.
     Expression,
-    /// A list of texts.
+    /// A list of strings.
     Texts,
 }
 
 /// The declaration of a parameter.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Parameter {
-    /// The name, as it is spelled where it is set.
     pub name: &'static str,
-    /// What it holds.
     pub of: ParameterType,
-    /// Its value when it is left out, spelled likewise; an empty one means absent.
+    /// The default as text; empty for none.
     pub default: &'static str,
-    /// What it means, in one sentence.
+    /// A one-sentence description.
     pub meaning: &'static str,
 }
 
 impl Parameter {
-    /// Declares a span of time.
     pub(crate) const fn duration(name: &'static str, default: &'static str, meaning: &'static str) -> Self {
         Self { name, of: ParameterType::Duration, default, meaning }
     }
 
-    /// Declares a count.
     pub(crate) const fn count(name: &'static str, default: &'static str, meaning: &'static str) -> Self {
         Self { name, of: ParameterType::Int { min: 0, max: i64::MAX }, default, meaning }
     }
 }
 
-/// The value of a parameter.
 #[derive(Clone, Debug, PartialEq)]
 enum Setting {
     Int(i64),
@@ -81,7 +72,7 @@ impl ParameterType {
         }
     }
 
-    /// Reads a value of a scenario file.
+    /// Converts a value from a scenario file.
     fn read(self, value: &Value) -> Option<Setting> {
         match self {
             Self::Int { min, max } => {
@@ -103,7 +94,7 @@ impl ParameterType {
         }
     }
 
-    /// Reads the text of a command line or a default.
+    /// Parses a command-line value or a default.
     fn parse(self, text: &str) -> Option<Setting> {
         let value = match self {
             Self::Int { .. } => Value::from(text.parse::<i64>().ok()?),
@@ -116,7 +107,7 @@ impl ParameterType {
     }
 }
 
-/// Reads a duration of Go, or whole days, which Go does not know.
+/// Parses a Go duration, or a number of days such as `7d`.
 fn duration(text: &str) -> Option<Duration> {
     if let Some(days) = text.strip_suffix('d') {
         return Some(Duration::from_secs(days.parse::<u64>().ok()?.checked_mul(86_400)?));
@@ -125,62 +116,44 @@ fn duration(text: &str) -> Option<Duration> {
     (duration.as_nanos() >= 0).then(|| duration.to_std())
 }
 
-/// Why parameters do not fit their declaration.
+/// An invalid parameter. `rule` is the name of the rule or check.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ParameterError {
-    /// There is no parameter of that name.
     #[error("{rule} has no parameter {name:?}; it has {}", if known.is_empty() { "none".to_owned() } else { known.join(", ") })]
     Unknown {
-        /// The rule or check.
         rule: String,
-        /// The name.
         name: String,
-        /// The names there are.
         known: Vec<&'static str>,
     },
-    /// A parameter that must be given is missing.
     #[error("{rule} needs the parameter {name}")]
     Missing {
-        /// The rule or check.
         rule: String,
-        /// The parameter.
         name: String,
     },
-    /// An expression is wrong.
     #[error("parameter {name} of {rule}: {why}")]
     Expression {
-        /// The rule or check.
         rule: String,
-        /// The parameter.
         name: String,
-        /// What is wrong, and where.
         why: String,
     },
-    /// There is no check of that name.
     #[error("{0:?} names no parameter of a check, as pod-health.not-ready-grace does")]
     NoCheck(String),
-    /// A value is not what the parameter holds.
     #[error("parameter {name} of {rule} is {}, not {value}", expected)]
     Type {
-        /// The rule or check.
         rule: String,
-        /// The parameter.
         name: String,
-        /// What it holds.
         expected: String,
-        /// What was given, as JSON.
+        /// The given value as JSON.
         value: String,
     },
-    /// The parameters are no map.
     #[error("parameters of {rule} are a map of names to values")]
     NotAMap {
-        /// The rule.
         rule: String,
     },
 }
 
 impl ParameterError {
-    /// Gives the name of the parameter that is wrong, if it is one.
+    /// Returns the name of the invalid parameter, if the error is about one.
     pub fn parameter(&self) -> Option<&str> {
         match self {
             Self::Unknown { name, .. } | Self::Type { name, .. } | Self::Expression { name, .. } => {
@@ -191,12 +164,12 @@ impl ParameterError {
     }
 }
 
-/// The values of the parameters of one rule or check, of which each fits its declaration.
+/// The validated parameter values of one rule or check. The getters return a zero value for an absent
+/// parameter.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Arguments(BTreeMap<&'static str, Setting>);
 
 impl Arguments {
-    /// Gives the defaults.
     pub(crate) fn defaults(declared: &[Parameter]) -> Self {
         let given = declared.iter().filter(|parameter| !parameter.default.is_empty());
         let read = |parameter: &Parameter| {
@@ -206,10 +179,7 @@ impl Arguments {
         Self(given.map(read).collect())
     }
 
-    /// Checks values against a declaration; null stands for an empty map.
-    ///
-    /// # Errors
-    /// [`ParameterError`] when one does not fit.
+    /// Validates values against their declaration. Null counts as an empty map.
     pub fn check(rule: &str, declared: &[Parameter], given: &Value) -> Result<Self, ParameterError> {
         if !given.is_null() && given.as_map().is_none() {
             return Err(ParameterError::NotAMap { rule: rule.to_owned() });
@@ -256,46 +226,37 @@ impl Arguments {
         Ok(())
     }
 
-    /// Gives a whole number, 0 when absent.
     pub fn int(&self, name: &str) -> i64 {
         if let Some(Setting::Int(number)) = self.0.get(name) { *number } else { 0 }
     }
 
-    /// Gives a number, 0 when absent.
     pub fn number(&self, name: &str) -> f64 {
         if let Some(Setting::Number(number)) = self.0.get(name) { *number } else { 0.0 }
     }
 
-    /// Gives a truth value, false when absent.
     pub fn bool(&self, name: &str) -> bool {
         matches!(self.0.get(name), Some(Setting::Bool(true)))
     }
 
-    /// Gives a duration, zero when absent.
     pub fn duration(&self, name: &str) -> Duration {
         if let Some(Setting::Duration(duration)) = self.0.get(name) { *duration } else { Duration::ZERO }
     }
 
-    /// Gives a text, empty when absent.
     pub fn text(&self, name: &str) -> String {
         if let Some(Setting::Text(text)) = self.0.get(name) { text.clone() } else { String::new() }
     }
 
-    /// Gives a list of texts.
     pub fn texts(&self, name: &str) -> Vec<String> {
         if let Some(Setting::Texts(texts)) = self.0.get(name) { texts.clone() } else { Vec::new() }
     }
 }
 
-/// The parameters of all checks; what is not set has its default.
+/// The parameters of all checks. Unset ones have their default.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Parameters(BTreeMap<&'static str, Arguments>);
 
 impl Parameters {
-    /// Sets one from text: `pod-health.not-ready-grace` to `20m`, `volume-attachment.unused-fail` to `14d`.
-    ///
-    /// # Errors
-    /// When there is no such parameter, or the text is no value of its type.
+    /// Sets a parameter from text, such as `pod-health.not-ready-grace` to `20m`.
     pub fn set(&mut self, name: &str, value: &str) -> Result<(), ParameterError> {
         let unknown = || ParameterError::NoCheck(name.to_owned());
         let (check, parameter) = name.split_once('.').ok_or_else(unknown)?;
@@ -305,12 +266,10 @@ impl Parameters {
         arguments.set(check.name, check.parameters, parameter, read)
     }
 
-    /// Sets all those of one check.
     pub(crate) fn of_one(check: &crate::Check, arguments: Arguments) -> Self {
         Self(BTreeMap::from([(check.name, arguments)]))
     }
 
-    /// Gives those of one check.
     pub(crate) fn of(&self, check: &crate::Check) -> Arguments {
         self.0.get(check.name).cloned().unwrap_or_else(|| Arguments::defaults(check.parameters))
     }

@@ -1,4 +1,4 @@
-//! Service health: every Service leads to somebody, and no policy cuts pods off from names.
+//! Service health: every Service selects pods, and no NetworkPolicy blocks DNS.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -142,7 +142,8 @@ fn leads_somewhere(look: &mut Look<'_>, service: &Value) {
     }
 }
 
-/// Looks for pods that should long have been among the endpoints; where there are none at all, that is told instead.
+/// Reports pods that are missing from the endpoints. If there are no endpoints at all, that is reported
+/// instead.
 fn left_out(look: &mut Look<'_>, service: &Value) {
     let endpoints = endpoints::pods_of(look.view(), service);
     if endpoints.is_empty() {
@@ -207,7 +208,7 @@ fn selects_somebody(look: &mut Look<'_>, policy: &Value) {
     let namespace = policy.namespace();
     let selector = &policy["spec"]["podSelector"];
     let Ok(selects) = Selector::from_label_selector(selector) else { return };
-    // An empty selector means all there will ever be.
+    // An empty selector also matches future pods.
     if selector.is_empty()
         || look.age(policy).is_within(look.duration(&GRACE))
         || !look.facts().pods(namespace, &selects).is_empty()
@@ -222,7 +223,7 @@ fn selects_somebody(look: &mut Look<'_>, policy: &Value) {
     look.find(finding);
 }
 
-/// Policies add up: a pod may ask for names if any that selects it lets it.
+/// NetworkPolicies are additive: a pod can use DNS if any policy that selects it allows that.
 fn names(look: &mut Look<'_>, namespace: &str) {
     let view = look.view();
     let limits = |policy: &&Value| policy["spec"]["policyTypes"].items().iter().any(|kind| *kind == "Egress");
@@ -239,7 +240,7 @@ fn names(look: &mut Look<'_>, namespace: &str) {
     {
         return;
     }
-    // By the pod, the first policy that selects it, and whether one lets it ask.
+    // For each pod: the first policy that selects it, and whether any policy allows DNS.
     let mut limited: BTreeMap<&str, (&Value, bool)> = BTreeMap::new();
     for (policy, selector) in &policies {
         let is_open = lets_ask(policy);
@@ -261,14 +262,14 @@ fn names(look: &mut Look<'_>, namespace: &str) {
     }
 }
 
-/// Tells whether a policy lets somebody be reached on the port of DNS; who, it is trusted to know.
+/// Returns whether a policy allows egress to the DNS port. The destination is not checked.
 fn lets_ask(policy: &Value) -> bool {
     policy["spec"]["egress"].items().iter().any(|rule| {
         let ports = rule["ports"].items();
         ports.is_empty()
             || ports.iter().any(|port| {
                 let (from, to) = (port["port"].int(), port["endPort"].as_i64());
-                // A name is that of the DNS pods' port.
+                // A named port is assumed to be the DNS pods' port.
                 port["port"].is_null()
                     || port["port"].as_str().is_some()
                     || (from..=to.unwrap_or(from)).contains(&53)

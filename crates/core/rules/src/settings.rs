@@ -1,4 +1,4 @@
-//! Setting health: what objects name exists, and what somebody set by hand is told from what was applied.
+//! Setting health: referenced objects exist, and manual edits are distinguished from applied configuration.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -29,7 +29,7 @@ pub(crate) const CHECK: Check = Check {
         "clusterroles.rbac.authorization.k8s.io",
         "rolebindings.rbac.authorization.k8s.io",
         "clusterrolebindings.rbac.authorization.k8s.io",
-        // Custom resources may select nodes, too: a glance at those that are few.
+        // Custom resources may select nodes too, so small ones are read.
         "*.*",
     ],
     explains: &[],
@@ -73,12 +73,11 @@ pub(crate) const CHECK: Check = Check {
     look,
 };
 
-/// Why a reference of a template matters.
 const NEXT: &str = "pods that run go on; the next one does not start";
 
-/// A name in a pod's spec: its path, the resource, whether that lies in the pod's namespace, the code.
+/// References in a pod spec: the path, the resource, whether it is namespaced, and the code.
 ///
-/// `*` stands for each item of a list. A reference beside which `optional: true` stands may lead nowhere.
+/// `*` matches each item of a list. A reference with `optional: true` may be missing.
 const NAMES: &[(&str, &str, bool, Code)] = &[
     ("serviceAccountName", "serviceaccounts", true, Code::ACCOUNT_MISSING),
     ("priorityClassName", "priorityclasses.scheduling.k8s.io", false, Code::PRIORITY_CLASS_MISSING),
@@ -98,7 +97,7 @@ const NAMES: &[(&str, &str, bool, Code)] = &[
     ("initContainers.*.env.*.valueFrom.secretKeyRef.name", "secrets", true, Code::SECRET_MISSING),
 ];
 
-/// Labels of nodes that are gone, with those of today (kubernetes.io, Well-Known Labels; KEP-2067).
+/// Removed node labels and their replacements (kubernetes.io, Well-Known Labels; KEP-2067).
 const GONE: &[(&str, &str)] = &[
     ("node-role.kubernetes.io/master", "node-role.kubernetes.io/control-plane"),
     ("beta.kubernetes.io/arch", "kubernetes.io/arch"),
@@ -108,7 +107,6 @@ const GONE: &[(&str, &str)] = &[
     ("failure-domain.beta.kubernetes.io/zone", "topology.kubernetes.io/zone"),
 ];
 
-/// The resources that give roles to users, groups and accounts.
 pub(crate) const BINDINGS: [&str; 2] =
     ["rolebindings.rbac.authorization.k8s.io", "clusterrolebindings.rbac.authorization.k8s.io"];
 
@@ -133,15 +131,15 @@ fn look(look: &mut Look<'_>) {
     }
 }
 
-/// A name that an object has for another.
+/// A reference to another object.
 struct Name<'a> {
     name: &'a str,
-    /// What stands beside it, such as `optional`.
+    /// The enclosing map, which may have `optional`.
     beside: &'a Value,
     pointer: String,
 }
 
-/// Follows a path to every name it leads to; `pointer` is where `value` lies.
+/// Collects the references at a path. `pointer` is the JSON pointer of `value`.
 fn follow<'a>(value: &'a Value, path: &str, pointer: &str, found: &mut Vec<Name<'a>>) {
     match path.split_once('.') {
         Some(("*", rest)) => {
@@ -242,7 +240,7 @@ fn role(look: &mut Look<'_>, binding: &Value) {
     }
 }
 
-/// Looks for labels that no node carries, wherever an object may select nodes by them.
+/// Reports selectors that use a removed label which no node has.
 fn labels(look: &mut Look<'_>) {
     let view = look.view();
     if view.count("nodes") == 0 || !look.has_all("nodes") {
@@ -251,13 +249,13 @@ fn labels(look: &mut Look<'_>) {
     let is_carried = |label: &str| view.list("nodes").any(|node| node.label(label).is_some());
     let gone: Vec<(&str, &str)> = GONE.iter().copied().filter(|(label, _)| !is_carried(label)).collect();
     for (resource, object) in view.snapshot().iter() {
-        // Nodes and events are not specs, and what a controller made has the labels of its owner.
+        // Nodes and Events have no selectors, and a controlled object repeats its owner's.
         if matches!(&*resource.resource, "nodes" | "events" | "secrets") || object.controller_of().is_some() {
             continue;
         }
         for (label, today) in &gone {
             let Some(path) = selects(&object["spec"], label) else { continue };
-            // Who names both is ready for either.
+            // An object that names both labels works with either.
             if selects(&object["spec"], today).is_some() {
                 continue;
             }
@@ -274,7 +272,7 @@ fn labels(look: &mut Look<'_>) {
     }
 }
 
-/// Tells whether a text names a label, and not one that ends or begins with it.
+/// Returns whether a text contains exactly this label, not a longer one.
 fn names(text: &str, label: &str) -> bool {
     let goes_on =
         |next: Option<char>| next.is_some_and(|c| c.is_alphanumeric() || matches!(c, '.' | '-' | '_'));
@@ -284,7 +282,7 @@ fn names(text: &str, label: &str) -> bool {
         })
 }
 
-/// Finds where a label is asked for; a toleration or a term that wants it absent does no harm.
+/// Finds where a label is required. A toleration or a term that requires its absence is harmless.
 fn selects(value: &Value, label: &str) -> Option<String> {
     match value {
         Value::Str(text) => names(text, label).then(String::new),

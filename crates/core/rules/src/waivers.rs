@@ -30,13 +30,13 @@ pub struct Waivers {
 #[serde(deny_unknown_fields)]
 struct Waiver {
     code: String,
-    /// Whom it is for, such as `Deployment shop/search` or `* shop/*`; everything if it is left out.
+    /// A pattern such as `Deployment shop/search` or `* shop/*`. The default matches everything.
     #[serde(default = "everything")]
     object: String,
     reason: String,
-    /// Who answers for it.
+    /// The responsible person or team.
     owner: String,
-    /// The first day on which it does not hold any more.
+    /// The first day on which the waiver is no longer valid.
     until: String,
 }
 
@@ -65,7 +65,7 @@ impl Waivers {
         Ok(waivers)
     }
 
-    /// Takes what is waived out of the verdict. A waiver that has run out is a finding itself while it is needed.
+    /// Marks waived findings. An expired waiver that still matches a finding is itself reported.
     pub fn apply(&self, chapter: &mut Chapter, now: Time) {
         let mut expired = Vec::new();
         for waiver in &self.waivers {
@@ -105,7 +105,7 @@ impl Waiver {
     }
 }
 
-/// Compares with a pattern, in which `*` stands for any text.
+/// Matches a pattern in which `*` stands for any text.
 fn matches(pattern: &str, text: &str) -> bool {
     let Some((begin, rest)) = pattern.split_once('*') else { return pattern == text };
     let Some(mut text) = text.strip_prefix(begin) else { return false };

@@ -1,14 +1,14 @@
-//! Words for people: spans of time, counts, lists.
+//! Formatting of causes, counts and lists for messages.
 
 pub(crate) use report::duration::approximate as span;
 
-/// Longer causes are cut where they say least: in the middle, between who complains and what is wrong.
+/// A longer cause is shortened in the middle, which keeps the component and the root error.
 const CAUSE_MAX: usize = 260;
 
-/// Writes what a component said in one line of a bearable length.
+/// Formats a component's message as one line of limited length.
 pub(crate) fn cause(text: &str) -> String {
     let mut line = text.split_whitespace().collect::<Vec<_>>().join(" ");
-    // What a runtime puts around the words of whoever knows.
+    // Remove the gRPC wrapper of the container runtime.
     while let Some(start) = line.find("rpc error: code = ")
         && let Some(length) = line[start..].find("desc = ")
     {
@@ -24,12 +24,12 @@ pub(crate) fn cause(text: &str) -> String {
     format!("{beginning} … {end}")
 }
 
-/// Writes a count with its noun: `1 pod`, `2 pods`.
+/// Formats a count with its noun: `1 pod`, `2 pods`.
 pub(crate) fn plural(count: u64, noun: &str) -> String {
     format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 
-/// Joins words as a sentence does: `a, b and c`; of many only the first few.
+/// Formats `a, b and c`. A long list is truncated.
 pub(crate) fn listed<T: AsRef<str>>(words: &[T]) -> String {
     const SHOWN: usize = 6;
     let mut shown: Vec<String> = words.iter().take(SHOWN).map(|word| word.as_ref().to_owned()).collect();

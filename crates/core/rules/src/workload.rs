@@ -1,4 +1,4 @@
-//! Who owns a pod, and what the owner wants.
+//! The workload that owns a pod, and whether it desires pods.
 
 use object::{ObjectExt, Value};
 use report::ObjectRef;
@@ -6,9 +6,9 @@ use view::View;
 
 use crate::look::Look;
 
-/// Gives the workload at the top of a pod's owners; the pod itself when nobody owns it.
+/// Returns a pod's top-level owner, or the pod itself.
 ///
-/// A static pod and one made by a generator are named without what changes when they are made anew.
+/// The names of static and generated pods are returned without the part that changes when they are recreated.
 pub fn of_pod(view: &View, pod: &Value) -> ObjectRef {
     let namespace = pod.namespace();
     let Some(owner) = pod.controller_of() else {
@@ -25,7 +25,7 @@ pub fn of_pod(view: &View, pod: &Value) -> ObjectRef {
         }
         "ReplicaSet" => match view.get("replicasets.apps", namespace, owner.name) {
             Some(set) => top(set).unwrap_or_else(|| named(owner.api_version, owner.kind, owner.name)),
-            // Without the ReplicaSet, its name tells the Deployment's: the pod carries the hash that was added.
+            // Without the ReplicaSet, remove the pod's template hash from its name to get the Deployment's.
             None => match pod.label("pod-template-hash").and_then(|hash| deployment(owner.name, hash)) {
                 Some(name) => named("apps/v1", "Deployment", name),
                 None => named(owner.api_version, owner.kind, owner.name),
@@ -39,7 +39,7 @@ pub fn of_pod(view: &View, pod: &Value) -> ObjectRef {
     }
 }
 
-/// Gives who controls a workload.
+/// Returns the controller of a workload.
 pub(crate) fn top(object: &Value) -> Option<ObjectRef> {
     let owner = object.controller_of()?;
     Some(ObjectRef::new(owner.api_version, owner.kind, object.namespace(), owner.name))
@@ -49,25 +49,23 @@ fn deployment<'a>(replica_set: &'a str, hash: &str) -> Option<&'a str> {
     replica_set.strip_suffix(hash)?.strip_suffix('-')
 }
 
-/// What a workload wants to run at the moment.
+/// Whether a workload currently desires pods.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Wants {
-    /// Pods, now.
     Pods,
-    /// No pods: it is scaled to zero.
+    /// It is scaled to zero.
     Nothing,
-    /// No pods: no node is meant for its pods.
+    /// It is a DaemonSet that matches no node.
     NoNode,
-    /// No pods until somebody resumes it.
     Suspended,
-    /// No pods any more: it is a Job that ended.
+    /// It is a finished Job.
     Ended,
-    /// Pods from time to time: it is a CronJob.
+    /// It is a CronJob.
     Sometimes,
 }
 
 impl Wants {
-    /// Says so in words that follow the workload's name.
+    /// Returns a phrase that follows the workload's name.
     pub(crate) fn words(self) -> &'static str {
         match self {
             Self::Pods => "wants pods",
@@ -80,25 +78,23 @@ impl Wants {
     }
 }
 
-/// A pod template with the workload that holds it.
+/// A pod template and its workload.
 #[derive(Clone, Copy)]
 pub(crate) struct Template<'a> {
     pub(crate) workload: &'a Value,
-    /// The template's labels.
     pub(crate) labels: &'a Value,
-    /// The template's pod spec.
     pub(crate) spec: &'a Value,
     pub(crate) wants: Wants,
 }
 
 impl Template<'_> {
-    /// Gives where the template stands in its workload.
+    /// Returns the JSON pointer of the template.
     pub(crate) fn pointer(&self) -> &'static str {
         if self.workload.kind() == "CronJob" { "/spec/jobTemplate/spec/template" } else { "/spec/template" }
     }
 }
 
-/// Lists the resources that hold pod templates, and others that a check reads beside them.
+/// Lists the resources with pod templates, followed by the given ones.
 macro_rules! with_templates {
     ($($other:expr),* $(,)?) => {
         [
@@ -115,10 +111,9 @@ macro_rules! with_templates {
 }
 pub(crate) use with_templates;
 
-/// The resources that hold pod templates.
 pub(crate) const WITH_TEMPLATES: [&str; 7] = with_templates![];
 
-/// Gives the pod templates of a view. Of what another workload controls only the controller's counts.
+/// Returns all pod templates, except those of workloads that another workload controls.
 pub(crate) fn templates(view: &View) -> impl Iterator<Item = Template<'_>> {
     let of_resource = |resource: &'static str| {
         let is_part = move |workload: &&Value| {
@@ -139,14 +134,14 @@ fn template<'a>(resource: &str, workload: &'a Value) -> Template<'a> {
         }
         "jobs.batch" => (&spec["template"], job_wants(workload)),
         "daemonsets.apps" => (&spec["template"], daemon_wants(workload)),
-        // An absent count means one, for all kinds that have it.
+        // `replicas` defaults to 1.
         _ if spec["replicas"].as_i64() == Some(0) => (&spec["template"], Wants::Nothing),
         _ => (&spec["template"], Wants::Pods),
     };
     Template { workload, labels: &template["metadata"]["labels"], spec: &template["spec"], wants }
 }
 
-/// Tells what a DaemonSet wants, as its controller has counted.
+/// Uses the counts in the DaemonSet's status.
 fn daemon_wants(set: &Value) -> Wants {
     let status = &set["status"];
     let is_counted = status["observedGeneration"].as_i64() == Some(set.generation());
@@ -157,7 +152,6 @@ fn daemon_wants(set: &Value) -> Wants {
     }
 }
 
-/// Tells what a Job wants.
 pub(crate) fn job_wants(job: &Value) -> Wants {
     let is_true = |kind| job.condition(kind)["status"] == "True";
     if is_true("Complete") || is_true("Failed") {
@@ -169,7 +163,7 @@ pub(crate) fn job_wants(job: &Value) -> Wants {
     }
 }
 
-/// Gives the resource of a kind that holds pod templates.
+/// Returns the resource of a workload kind.
 pub(crate) fn resource_of(kind: &str) -> Option<&'static str> {
     let is_its = |resource: &&str| {
         let plural = resource.split('.').next().unwrap_or_default();
@@ -178,7 +172,7 @@ pub(crate) fn resource_of(kind: &str) -> Option<&'static str> {
     WITH_TEMPLATES.into_iter().find(is_its)
 }
 
-/// Finds a Job of the same CronJob that was created later and completed; gives its name.
+/// Returns the name of a later, completed Job of the same CronJob.
 pub(crate) fn later_success<'a>(look: &Look<'a>, job: &Value) -> Option<&'a str> {
     let created = |job: &Value| job["metadata"]["creationTimestamp"].as_time();
     let (cron_job, since) = (job.controller_of()?, created(job)?);

@@ -1,4 +1,4 @@
-//! The certificates by which the API server trusts its extensions.
+//! The `caBundle` of webhooks and aggregated APIs.
 
 use base64ct::{Base64, Encoding};
 use object::Value;
@@ -8,7 +8,7 @@ use super::EXPIRY_WARN;
 use crate::look::Look;
 use crate::routes::certificate;
 
-/// Judges a `caBundle` of one certificate; of several, others may hold.
+/// Checks a `caBundle` with one certificate. In a larger bundle another certificate may be valid.
 pub(super) fn judge(look: &mut Look<'_>, object: &Value, what: &str, (bundle, pointer): (&Value, &str)) {
     let pem = Base64::decode_vec(bundle.str()).ok().and_then(|bytes| String::from_utf8(bytes).ok());
     let Some(pem) = pem.filter(|pem| pem.matches("-----BEGIN CERTIFICATE-----").count() == 1) else { return };

@@ -34,7 +34,7 @@ fn aggregated(look: &mut Look<'_>, service: &Value) {
         return;
     }
     let view = look.view();
-    // What follows from it: namespaces that cannot go, and autoscalers without metrics.
+    // The consequences: namespaces stuck in Terminating, and HPAs without metrics.
     let namespaces = view
         .list("namespaces")
         .filter(|namespace| namespace.condition("NamespaceDeletionDiscoveryFailure")["status"] == "True");

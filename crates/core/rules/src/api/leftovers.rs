@@ -1,4 +1,4 @@
-//! What hangs: namespaces in deletion, requests for certificates that nobody answers, leases that nobody renews.
+//! Namespaces stuck in Terminating, pending CSRs, and Leases that are not renewed.
 
 use object::{ObjectExt, Value};
 use report::{Code, Evidence, Outcome};
@@ -7,9 +7,9 @@ use super::{DELETION_FAIL, DELETION_WARN};
 use crate::condition;
 use crate::look::Look;
 
-/// Leases without whose holder a cluster stands still.
+/// The leader election Leases of the control plane.
 const LEADERS: [&str; 2] = ["kube-controller-manager", "kube-scheduler"];
-/// Requests that a cluster approves by itself, so that one left over is a fault.
+/// Signers whose CSRs are approved automatically, so a pending one is a fault.
 const AUTOMATIC: [&str; 2] = ["kubernetes.io/kube-apiserver-client-kubelet", "kubernetes.io/kubelet-serving"];
 
 pub(super) fn judge(look: &mut Look<'_>) {
@@ -33,7 +33,7 @@ fn namespace(look: &mut Look<'_>, namespace: &Value) {
         return;
     }
     let conditions = namespace.conditions().iter();
-    // Those that name what remains say more than those that only say that something does.
+    // Prefer conditions that name the remaining content.
     let mut told = conditions.filter(|condition| {
         condition["status"] == "True" && condition["type"] != "NamespaceContentRemaining"
     });
@@ -66,7 +66,7 @@ fn request(look: &mut Look<'_>, request: &Value) {
 
 fn leader(look: &mut Look<'_>, lease: &Value) {
     let renewed = |lease: &Value| lease["spec"]["renewTime"].as_time();
-    // Files do not say when they were read, but other leases go on.
+    // A dump has no time of its own, so compare with the newest Lease.
     let last = look.view().list("leases.coordination.k8s.io").filter_map(renewed).max();
     let (Some(renewed), Some(last)) = (renewed(lease), last) else { return };
     if renewed + look.duration(&DELETION_WARN) > last {

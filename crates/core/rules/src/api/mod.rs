@@ -1,4 +1,5 @@
-//! API health: what the API server leans on is there, and what it holds can be read, written and deleted.
+//! API health: the API server's webhooks and extensions are available, and its objects can be read, written
+//! and deleted.
 
 mod certificate;
 mod extensions;
@@ -88,9 +89,7 @@ pub(crate) const CHECK: Check = Check {
     look,
 };
 
-/// Why a certificate of an extension matters.
 const CERTIFICATE: &str = "the API server does not trust the extension without it, and every call fails";
-/// What to do about it.
 const RENEW: &[&str] =
     &["renew the certificate and the caBundle; see that whoever writes it (cainjector, an operator) runs"];
 

@@ -1,4 +1,4 @@
-//! Webhooks: whoever is asked before an object is stored must be there.
+//! Admission and conversion webhooks must have a ready backend.
 
 use object::{ObjectExt, Value};
 use report::{Code, Evidence, ObjectRef};
@@ -27,10 +27,10 @@ pub(super) fn judge(look: &mut Look<'_>) {
     }
 }
 
-/// Says why nobody answers for a Service, if that is so.
+/// Returns why a webhook's Service has no backend, if it has none.
 pub(super) fn unanswered(look: &mut Look<'_>, object: &Value, service: &Value) -> Option<String> {
     let (namespace, name) = (service["namespace"].str(), service["name"].str());
-    // Whoever was asked by an address lies outside.
+    // A webhook with a URL is outside the cluster.
     if name.is_empty() || look.age(object).is_within(look.duration(&GRACE)) {
         return None;
     }
@@ -56,7 +56,7 @@ pub(super) fn unanswered(look: &mut Look<'_>, object: &Value, service: &Value) -
 
 fn down(look: &mut Look<'_>, configuration: &Value, at: usize, webhook: &Value, why: &str) {
     let (name, client) = (webhook["name"].str(), &webhook["clientConfig"]["service"]);
-    // What `admissionregistration.k8s.io/v1` takes for left out.
+    // `Fail` is the default in `admissionregistration.k8s.io/v1`.
     let is_needed = webhook["failurePolicy"].as_str().unwrap_or("Fail") == "Fail";
     let code = if is_needed { Code::WEBHOOK_DOWN } else { Code::WEBHOOK_IDLE };
     let service = ObjectRef::new("v1", "Service", client["namespace"].str(), client["name"].str());

@@ -7,7 +7,6 @@ use super::symptom::Symptom;
 use crate::age::Age;
 use crate::look::Look;
 
-/// What a container is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Role {
     /// Runs once before the others.
@@ -18,7 +17,7 @@ pub(super) enum Role {
     Main,
 }
 
-/// One container of a pod, with the workload that the pod belongs to.
+/// A container with its pod and the pod's workload.
 #[derive(Clone, Copy)]
 pub(super) struct Place<'p, 'a> {
     pub(super) pod: &'a Value,
@@ -27,39 +26,38 @@ pub(super) struct Place<'p, 'a> {
 }
 
 impl<'a> Place<'_, 'a> {
-    /// Begins to tell what the container shows.
+    /// Creates a symptom for this container.
     pub(super) fn symptom(&self, code: Code, outcome: Outcome, title: String) -> Symptom<'a> {
         Symptom::new(self.pod, code, outcome, self.owner, title).subject(self.subject())
     }
 
-    /// Names what a finding is about, as it survives between runs.
+    /// Returns the subject of a finding, which is stable between runs.
     pub(super) fn subject(&self) -> String {
         self.container.subject()
     }
 }
 
-/// One container with its status.
 #[derive(Clone, Copy)]
 pub(super) struct Container<'a> {
     pub(super) name: &'a str,
     pub(super) role: Role,
     pub(super) spec: &'a Value,
     pub(super) status: &'a Value,
-    /// Where the status lies in the pod: `initContainerStatuses` or `containerStatuses`.
+    /// `initContainerStatuses` or `containerStatuses`.
     list: &'static str,
     index: usize,
-    /// Where the spec lies: `initContainers` or `containers`.
+    /// `initContainers` or `containers`.
     spec_list: &'static str,
     spec_index: usize,
 }
 
 impl<'a> Container<'a> {
-    /// Gives the JSON pointer of a field of the status.
+    /// Returns the JSON pointer of a status field.
     pub(super) fn pointer(&self, field: &str) -> String {
         format!("/status/{}/{}/{field}", self.list, self.index)
     }
 
-    /// Gives the JSON pointer of a field of the spec.
+    /// Returns the JSON pointer of a spec field.
     pub(super) fn spec_pointer(&self, field: &str) -> String {
         format!("/spec/{}/{}/{field}", self.spec_list, self.spec_index)
     }
@@ -96,19 +94,19 @@ impl<'a> Container<'a> {
         self.status["ready"].bool()
     }
 
-    /// Gives the latest time the container ended, now or before it was restarted, with where it stands.
+    /// Returns the most recent termination, from `state` or `lastState`, with its JSON pointer.
     pub(super) fn last_end(&self) -> Option<(&'a Value, String)> {
         let ends = ["state", "lastState"].map(|field| (field, &self.status[field]["terminated"]));
         let (field, end) = ends.into_iter().find(|(_, end)| !end.is_null())?;
         Some((end, self.pointer(&format!("{field}/terminated"))))
     }
 
-    /// Gives when it is started again: its own policy counts before the pod's (KEP-5307, on by default since 1.35).
+    /// Returns the container's own restart policy, or else the pod's (KEP-5307, on by default since 1.35).
     pub(super) fn restart_policy(&self, pod: &'a Value) -> &'a str {
         self.spec["restartPolicy"].as_str().or(pod["spec"]["restartPolicy"].as_str()).unwrap_or("Always")
     }
 
-    /// Tells whether it did its work and will not be started again.
+    /// Returns whether the container completed and will not restart.
     pub(super) fn is_done(&self, pod: &Value) -> bool {
         let ended = &self.status["state"]["terminated"];
         let succeeded = !ended.is_null() && ended["exitCode"].int() == 0;
@@ -120,7 +118,7 @@ impl<'a> Container<'a> {
     }
 }
 
-/// Gives the containers of a pod in the order in which they start. Debug containers are none of the workload's.
+/// Returns a pod's containers in start order, without ephemeral containers.
 pub(super) fn containers(pod: &Value) -> Vec<Container<'_>> {
     let lists = [("initContainers", "initContainerStatuses"), ("containers", "containerStatuses")];
     let mut all = Vec::new();
@@ -141,7 +139,7 @@ pub(super) fn containers(pod: &Value) -> Vec<Container<'_>> {
     all
 }
 
-/// Gives since when the pod is not ready, or not yet, as far as a time tells; nothing while it is.
+/// Returns since when the pod is not Ready, if it is not and a timestamp says so.
 pub(super) fn unready_since(pod: &Value) -> Option<Time> {
     let ready = pod.condition("Ready");
     if ready["status"] == "True" {
@@ -150,12 +148,11 @@ pub(super) fn unready_since(pod: &Value) -> Option<Time> {
     ready["lastTransitionTime"].as_time().or_else(|| created(pod))
 }
 
-/// Gives how long the pod has not been ready; nothing while it is.
+/// Returns how long the pod has not been Ready, or `None` if it is Ready.
 pub(super) fn unready(look: &Look<'_>, pod: &Value) -> Option<Age> {
     (pod.condition("Ready")["status"] != "True").then(|| look.since(unready_since(pod)))
 }
 
-/// Gives when the pod was created.
 pub(super) fn created(pod: &Value) -> Option<Time> {
     pod["metadata"]["creationTimestamp"].as_time()
 }

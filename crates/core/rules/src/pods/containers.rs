@@ -1,4 +1,4 @@
-//! Pods on a node: containers that wait, that do not become ready, that are restarted.
+//! Scheduled pods whose containers are waiting, not ready, or restarting.
 
 use object::{ObjectExt, Value};
 use report::{Code, Evidence, ObjectRef, Outcome};
@@ -13,7 +13,7 @@ use crate::words::{cause, listed};
 
 pub(crate) const STUCK_CREATING: Code = Code::POD_STUCK_CREATING;
 
-/// Reasons that name the image. The first two do not go away by waiting.
+/// Waiting reasons about the image. The first two are permanent.
 const IMAGE_REASONS: [&str; 7] = [
     "InvalidImageName",
     "ErrImageNeverPull",
@@ -23,7 +23,7 @@ const IMAGE_REASONS: [&str; 7] = [
     "RegistryUnavailable",
     "SignatureValidationFailed",
 ];
-/// Reasons for which the runtime could not make or start the container (`kubelet/container/sync_result.go`, `kuberuntime`).
+/// Reasons for a failure to create or start a container (`kubelet/container/sync_result.go`, `kuberuntime`).
 const START_REASONS: [&str; 8] = [
     "CreateContainerConfigError",
     "CreateContainerError",
@@ -34,7 +34,7 @@ const START_REASONS: [&str; 8] = [
     "StartError",
     "CreatePodSandboxError",
 ];
-/// Judges a pod that has a node: a cause per container, and only if there is none, the pod as a whole.
+/// Checks each container of a scheduled pod, and the pod as a whole only if no container has a problem.
 pub(super) fn judge<'a>(look: &mut Look<'a>, pod: &'a Value, owner: &ObjectRef) -> Vec<Symptom<'a>> {
     let all = containers(pod);
     if let Some(blocking) = blocking_init(pod, &all) {
@@ -47,7 +47,7 @@ pub(super) fn judge<'a>(look: &mut Look<'a>, pod: &'a Value, owner: &ObjectRef) 
     if symptoms.is_empty() { of_pod(look, pod, owner, &all).into_iter().collect() } else { symptoms }
 }
 
-/// Gives the init container or sidecar that the pod's start hangs on, if it is still starting.
+/// Returns the init container or sidecar that blocks the pod's start.
 fn blocking_init<'a>(pod: &Value, all: &[Container<'a>]) -> Option<Container<'a>> {
     if pod.condition("Initialized")["status"] == "True" {
         return None;
@@ -77,7 +77,7 @@ fn waiting<'a>(look: &mut Look<'a>, place: Place<'_, 'a>) -> Option<Symptom<'a>>
     let waited = unready(look, pod)?;
     let is_image = IMAGE_REASONS.contains(&reason);
     let grace = match reason {
-        // Back-off is judged with the restarts, creation with the pod as a whole.
+        // CrashLoopBackOff is checked with the restarts, and creation with the pod.
         "" | "ContainerCreating" | "PodInitializing" | "CrashLoopBackOff" => return None,
         "InvalidImageName" | "ErrImageNeverPull" => look.duration(&START_GRACE),
         _ if START_REASONS.contains(&reason) => look.duration(&START_GRACE),
@@ -97,7 +97,7 @@ fn waiting<'a>(look: &mut Look<'a>, place: Place<'_, 'a>) -> Option<Symptom<'a>>
     let message = container.waiting()["message"].str();
     let image = container.spec["image"].str();
     let what = if is_image { format!(" of image {image}") } else { String::new() };
-    // The kubelet repeats why only until it backs off; then its events still tell.
+    // During back-off only the kubelet's Events still have the cause.
     let event = events::telling(look, pod, events::is_warning);
     let event =
         event.filter(|event| !events::names_a_cause(message) && events::names_a_cause(events::said(event)));
@@ -164,7 +164,7 @@ fn not_ready<'a>(look: &mut Look<'a>, place: Place<'_, 'a>) -> Option<Symptom<'a
     )
 }
 
-/// Judges a container that ended, is not done, and has not been started again.
+/// Checks a container that terminated without completing and was not restarted.
 fn not_restarted<'a>(look: &mut Look<'a>, place: Place<'_, 'a>) -> Option<Symptom<'a>> {
     let Place { pod, container, .. } = place;
     let end = &container.status["state"]["terminated"];
@@ -206,7 +206,7 @@ fn not_restarted<'a>(look: &mut Look<'a>, place: Place<'_, 'a>) -> Option<Sympto
     )
 }
 
-/// Judges an init container that runs on and on.
+/// Checks an init container that does not finish.
 fn stuck_init<'a>(look: &mut Look<'a>, place: Place<'_, 'a>) -> Option<Symptom<'a>> {
     let Place { pod, owner, container } = place;
     if !container.is_running() {
@@ -229,7 +229,7 @@ fn stuck_init<'a>(look: &mut Look<'a>, place: Place<'_, 'a>) -> Option<Symptom<'
     )
 }
 
-/// Judges what no single container explains: creation that hangs, and readiness gates.
+/// Checks pod-level problems: a stuck ContainerCreating, and readiness gates.
 fn of_pod<'a>(
     look: &mut Look<'a>,
     pod: &'a Value,
@@ -282,7 +282,7 @@ fn gates<'a>(
 ) -> Option<Symptom<'a>> {
     let ready = pod.condition("Ready");
     let is_up = |c: &Container<'_>| c.role == Role::Init || c.is_ready();
-    // A container that did its work makes the pod unready by design; an init container that did is as it should be.
+    // A completed container makes the pod not Ready by design. A completed init container is normal.
     let is_over = |c: &Container<'_>| c.role != Role::Init && c.is_done(pod);
     if ready["status"] != "False" || is_of_job(pod) || all.iter().any(is_over) {
         return None;

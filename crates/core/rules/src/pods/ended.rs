@@ -1,4 +1,4 @@
-//! Pods that failed: whose failure still matters, and whose is only a leftover.
+//! Failed pods: which failures matter, and which pods are only leftovers.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,17 +14,17 @@ use crate::workload::{self, Wants};
 /// Controllers that replace a pod that failed.
 const REPLACING: [&str; 5] = ["ReplicaSet", "ReplicationController", "StatefulSet", "DaemonSet", "Node"];
 
-/// The failed pods, gathered by their owners: only together can they be judged.
+/// Failed pods, grouped by owner.
 #[derive(Default)]
 pub(super) struct Ended<'a> {
     of_jobs: BTreeMap<(&'a str, &'a str), Vec<&'a Value>>,
     replaced: BTreeMap<ObjectRef, Vec<&'a Value>>,
-    /// Those that a kubelet refused, by their controllers.
+    /// Pods that a kubelet rejected, by controller.
     rejected: BTreeMap<ObjectRef, Vec<&'a Value>>,
     others: Vec<&'a Value>,
 }
 
-/// Tells whether a kubelet refused the pod: what the scheduler counted on was not there (`kubelet/lifecycle`).
+/// Returns whether the kubelet rejected the pod at admission (`kubelet/lifecycle`).
 fn is_rejected(pod: &Value) -> bool {
     let (reason, message) = (pod["status"]["reason"].str(), pod["status"]["message"].str());
     reason == "UnexpectedAdmissionError"
@@ -66,7 +66,7 @@ impl<'a> Ended<'a> {
     }
 }
 
-/// Judges the failed pods of a Job by the Job: one that succeeded in the end is not ill.
+/// Checks the failed pods of a Job. They do not matter if the Job succeeded.
 fn of_job<'a>(look: &mut Look<'a>, namespace: &str, name: &str, pods: &[&'a Value]) -> Vec<Symptom<'a>> {
     let count = plural(pods.len() as u64, "failed pod");
     let so = || format!("whether the failed pods of Job {namespace}/{name} matter is unknown");
@@ -117,14 +117,14 @@ fn of_job<'a>(look: &mut Look<'a>, namespace: &str, name: &str, pods: &[&'a Valu
     pods.iter().map(symptom).collect()
 }
 
-/// Tells whether somebody has suspended the CronJob that made a Job.
+/// Returns whether a Job's CronJob is suspended.
 fn is_of_suspended(look: &Look<'_>, job: &Value) -> bool {
     let cron_job = job.controller_of().filter(|owner| owner.kind == "CronJob");
     let cron_job = cron_job.and_then(|owner| look.view().get("cronjobs.batch", job.namespace(), owner.name));
     cron_job.is_some_and(|cron_job| cron_job["spec"]["suspend"].bool())
 }
 
-/// Judges failed pods whose controller replaces them: a few are garbage, many in a short time are a fault.
+/// Checks failed pods that a controller replaces. A few are leftovers; many in a short time are a fault.
 fn leftovers<'a>(look: &mut Look<'a>, owner: &ObjectRef, pods: &[&'a Value]) -> Vec<Symptom<'a>> {
     if !is_replaced(look, owner) {
         return pods.iter().map(|pod| alone(look, pod)).collect();
@@ -158,16 +158,16 @@ fn leftovers<'a>(look: &mut Look<'a>, owner: &ObjectRef, pods: &[&'a Value]) -> 
     recent.iter().map(symptom).collect()
 }
 
-/// Tells whether a controller's failed pods have successors. Who gives files with nothing but the failed pod asks about
-/// that pod.
+/// Returns whether a controller's failed pods have been replaced. If the input has only the failed pod, it is
+/// reported.
 fn is_replaced(look: &Look<'_>, owner: &ObjectRef) -> bool {
     let is_live = |pod: &&Value| !pod.is_finished();
     look.view().readable_in("pods", &owner.namespace).is_ok()
         || look.facts().controlled_by(&owner.namespace, &owner.kind, &owner.name).iter().any(is_live)
 }
 
-/// Judges pods that kubelets refused. A scheduler that has not yet seen what changed may cause one such pod; where they
-/// follow each other and none runs, what they ask for is not there.
+/// Checks rejected pods. A stale scheduler can cause one; repeated rejections with no running pod mean a
+/// missing resource.
 fn rejected<'a>(look: &mut Look<'a>, controller: &ObjectRef, pods: &[&'a Value]) -> Vec<Symptom<'a>> {
     let view = look.view();
     let last = pods.iter().filter_map(|pod| container::created(pod)).max();
@@ -203,7 +203,7 @@ fn rejected<'a>(look: &mut Look<'a>, controller: &ObjectRef, pods: &[&'a Value])
     pods.iter().map(symptom).collect()
 }
 
-/// Judges a failed pod that nobody replaces.
+/// Checks a failed pod that no controller replaces.
 fn alone<'a>(look: &mut Look<'a>, pod: &'a Value) -> Symptom<'a> {
     let owner = workload::of_pod(look.view(), pod);
     let since = ended_at(pod);
@@ -211,7 +211,7 @@ fn alone<'a>(look: &mut Look<'a>, pod: &'a Value) -> Symptom<'a> {
         Some(controller) => {
             let (kind, name) = (controller.kind, controller.name);
             let title = format!("failed: {}; whether its {kind} replaces it is not known", ending(pod));
-            // Among all pods of a cluster it is one of many; given alone, it is what somebody asks about.
+            // A pod that was given on its own is the subject of the user's question.
             let is_alone = look.view().readable_in("pods", pod.namespace()).is_err();
             let outcome = if is_alone { severity(look, since) } else { Outcome::Warn };
             Symptom::new(pod, Code::POD_FAILED, outcome, &owner, title)
@@ -248,7 +248,7 @@ fn ended_at(pod: &Value) -> Option<Time> {
         .or_else(|| container::created(pod))
 }
 
-/// Says how a pod ended: `Evicted`, or `container app ended with Error, exit code 3`.
+/// Describes how a pod ended: `Evicted`, or `container app ended with Error, exit code 3`.
 fn ending(pod: &Value) -> String {
     let (reason, message) = (pod["status"]["reason"].str(), pod["status"]["message"].str());
     if !reason.is_empty() {

@@ -1,4 +1,4 @@
-//! Pods whose node is gone or silent, and pods that do not finish terminating.
+//! Pods whose node is deleted or NotReady, and pods stuck in Terminating.
 
 use object::{ObjectExt, Time, Value};
 use report::{Code, Evidence, ObjectRef, Outcome};
@@ -8,7 +8,7 @@ use super::{NODE_GRACE, TERMINATING_FAIL, TERMINATING_WARN, condition_evidence, 
 use crate::look::Look;
 use crate::workload;
 
-/// Judges whether the pod's node still stands behind what its status says; all pods of a node are one finding.
+/// Checks whether the pod's node still reports its status. All pods of a node become one finding.
 pub(super) fn judge<'a>(look: &mut Look<'a>, pod: &'a Value) -> Option<Symptom<'a>> {
     let node_name = pod.node_name();
     let phase = pod.phase();
@@ -72,7 +72,7 @@ pub(super) fn judge<'a>(look: &mut Look<'a>, pod: &'a Value) -> Option<Symptom<'
     )
 }
 
-/// Gives when an earlier view still had the node: it cannot have been gone for longer.
+/// Returns the time of the previous view, if that still had the node.
 fn last_seen(look: &Look<'_>, node_name: &str) -> Option<Time> {
     let previous = look.previous()?;
     previous.get("nodes", "", node_name).map(|_| previous.now())
@@ -86,9 +86,9 @@ fn is_unready(node: &Value) -> bool {
     node.condition("Ready")["status"] == "False"
 }
 
-/// Judges a pod that is being deleted.
+/// Checks a pod that is being deleted.
 pub(super) fn terminating<'a>(look: &mut Look<'a>, pod: &'a Value) -> Option<Symptom<'a>> {
-    // The timestamp is when the pod should be gone: the grace period is in it (`metav1.ObjectMeta`).
+    // `deletionTimestamp` already includes the grace period (`metav1.ObjectMeta`).
     let due = pod["metadata"]["deletionTimestamp"].as_time()?;
     let late = look.since(due);
     if late.is_within(look.duration(&TERMINATING_WARN)) {

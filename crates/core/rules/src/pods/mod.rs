@@ -1,8 +1,7 @@
-//! Pod health: every pod that should run runs, is ready, and stays so.
+//! Pod health: every pod that should run is Running and Ready.
 //!
-//! A pod is judged by its conditions and the states of its containers, never by a printed status. A pod's causes are
-//! tried from the outside in: its node, its deletion, its end, its references, its scheduling, its containers; the
-//! first that explains it is the finding.
+//! The check reads conditions and container states, never kubectl's status column. It tries causes in this
+//! order, and reports the first: node, deletion, failure, references, scheduling, containers.
 
 mod container;
 mod containers;
@@ -154,7 +153,7 @@ fn look(look: &mut Look<'_>) {
     }
     let mut symptoms = Vec::new();
     let mut ended = ended::Ended::default();
-    // Pods of one workload mostly follow each other.
+    // A cache: pods of one workload are mostly adjacent.
     let mut owner: Option<(&str, ObjectRef)> = None;
     for pod in with_status {
         let controller = pod.controller_of().map_or("", |controller| controller.uid);
@@ -214,8 +213,8 @@ fn judge<'a>(
     }
 }
 
-/// Tells whether a pod keeps its StatefulSet from using the template it has by now: no pod is replaced before the ones
-/// that are there are ready, so a mended template does not mend it (kubernetes.io, StatefulSets, "Forced rollback").
+/// Returns whether a pod blocks its StatefulSet's rollout. No pod is replaced until the existing ones are
+/// Ready, so fixing the template is not enough (kubernetes.io, StatefulSets, "Forced rollback").
 fn is_held_back(look: &Look<'_>, pod: &Value) -> bool {
     let owner = pod.controller_of().filter(|owner| owner.kind == "StatefulSet");
     let set = owner.and_then(|owner| look.view().get("statefulsets.apps", pod.namespace(), owner.name));
@@ -227,7 +226,7 @@ fn is_held_back(look: &Look<'_>, pod: &Value) -> bool {
     revision != newest && ordinal.is_some_and(|ordinal| ordinal >= partition)
 }
 
-/// Pods of a suspended Job are about to go: nothing they show matters.
+/// Returns whether the pod belongs to a suspended Job, and so is about to be deleted.
 fn is_suspended(look: &mut Look<'_>, pod: &Value) -> bool {
     let Some(owner) = pod.controller_of().filter(|owner| owner.kind == "Job") else { return false };
     let job = look.view().get("jobs.batch", pod.namespace(), owner.name);
@@ -238,7 +237,7 @@ fn is_suspended(look: &mut Look<'_>, pod: &Value) -> bool {
     suspended
 }
 
-/// Tells whether a Job runs the pod, which then need not become ready.
+/// Returns whether a Job owns the pod, which then need not become Ready.
 fn is_of_job(pod: &Value) -> bool {
     pod.controller_of().is_some_and(|owner| owner.kind == "Job")
 }

@@ -1,4 +1,4 @@
-//! Probes: a container that its kubelet kills because it does not answer looks as if it crashed.
+//! Restarts caused by liveness and startup probes, which otherwise look like crashes.
 
 use object::Value;
 
@@ -6,10 +6,10 @@ use super::container::Place;
 use crate::events;
 use crate::look::Look;
 
-/// What the kubelet writes when a probe leads to a restart (`kubelet/prober/prober.go`, `kuberuntime_manager.go`).
+/// Event messages of a probe that causes a restart (`kubelet/prober/prober.go`, `kuberuntime_manager.go`).
 const KILLING: [&str; 2] = ["Liveness probe", "Startup probe"];
 
-/// Gives the event that tells which probe makes the kubelet kill a container, if one does.
+/// Returns the Event of the probe that makes the kubelet kill a container.
 pub(super) fn killed_by<'a>(look: &Look<'a>, place: Place<'_, 'a>) -> Option<&'a Value> {
     let probes = [&place.container.spec["livenessProbe"], &place.container.spec["startupProbe"]];
     if probes.iter().all(|probe| probe.is_null()) {

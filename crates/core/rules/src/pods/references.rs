@@ -1,4 +1,4 @@
-//! ConfigMaps and Secrets that a pod reads: they must exist and hold the keys, or the pod does not start (again).
+//! The ConfigMaps and Secrets that a pod needs in order to start.
 
 use object::{ObjectExt, Value};
 use report::{Code, Evidence, ObjectRef, Outcome};
@@ -9,11 +9,11 @@ use super::symptom::Symptom;
 use crate::look::{Look, Lookup};
 use crate::words::listed;
 
-/// One ConfigMap or Secret the pod cannot do without.
+/// A required ConfigMap or Secret.
 struct Reference<'a> {
     is_secret: bool,
     name: &'a str,
-    /// The keys it needs; none for the object as a whole.
+    /// Empty if the pod needs the whole object.
     keys: Vec<&'a str>,
     pointer: String,
 }
@@ -28,7 +28,7 @@ impl Reference<'_> {
     }
 }
 
-/// Judges what the pod reads. A pod that is still young may be waiting for what comes right after it.
+/// Checks a pod's references. A new pod gets a grace period, because the object may be applied just after it.
 pub(super) fn judge<'a>(look: &mut Look<'a>, pod: &'a Value, owner: &ObjectRef) -> Vec<Symptom<'a>> {
     if look.age(pod).is_within(look.duration(&START_GRACE)) {
         return Vec::new();
@@ -59,7 +59,7 @@ fn absent_keys<'k>(object: &Value, keys: &[&'k str]) -> Vec<&'k str> {
     keys.iter().filter(|key| !holds(key)).copied().collect()
 }
 
-/// Tells of a reference whose object is absent, or only the keys of it that are given.
+/// Creates the symptom of a missing object or of missing keys.
 fn symptom<'a>(
     pod: &'a Value,
     owner: &ObjectRef,
@@ -116,8 +116,8 @@ fn references(pod: &Value) -> Vec<Reference<'_>> {
         }
     }
     for (index, volume) in pod["spec"]["volumes"].items().iter().enumerate() {
-        // The API server adds the token's volume itself, and the controller manager what it reads; before 1.24 it was a
-        // Secret, after which the volume was named.
+        // The API server adds the token volume, and the controller manager creates its sources. Before 1.24
+        // the volume was named after a Secret.
         let name = volume["name"].str();
         let is_old_token = name.contains("-token-") && volume["secret"]["secretName"] == name;
         if !name.starts_with("kube-api-access-") && !is_old_token {
@@ -159,7 +159,7 @@ fn of_volume<'a>(volume: &'a Value, place: &str, found: &mut Vec<Reference<'a>>)
     }
 }
 
-/// Adds a source of a volume or environment, with the keys that its items name.
+/// Adds a volume or environment source, with the keys of its `items`.
 fn add<'a>(source: &'a Value, name: &str, is_secret: bool, pointer: String, found: &mut Vec<Reference<'a>>) {
     if source.is_null() || source["optional"].bool() {
         return;

@@ -1,7 +1,7 @@
-//! Restarts: judged by when and why the container ended last, not by how often in its life.
+//! Restarts, evaluated by the time and reason of the last termination rather than by the lifetime count.
 //!
-//! One glance proves at most two ends in the window: the last one, and the one before which the last run began. The
-//! total then tells a loop from an accident. An earlier view gives the true count.
+//! One view proves at most two terminations in the window: the last one, and the one before the last start.
+//! The total count then separates a crash loop from a single crash. A previous view gives the exact count.
 
 use std::time::Duration;
 
@@ -18,22 +18,22 @@ use crate::events;
 use crate::look::Look;
 use crate::words::{cause, plural, span};
 
-/// The kubelet forgives earlier crashes once a container has run this long
-/// (`kubelet.go`: back-off entries are dropped after twice `MaxContainerBackOff`, 5 minutes).
+/// The kubelet resets the back-off after a container has run this long (`kubelet.go`: twice
+/// `MaxContainerBackOff`, which is 5 minutes).
 const FORGIVEN_AFTER: Duration = Duration::from_secs(10 * 60);
 
-/// How a container has ended so far.
+/// A container's terminations.
 struct History<'a> {
-    /// Restarts in the container's life.
+    /// `restartCount`.
     total: u64,
-    /// The record of the last end.
+    /// The last `terminated` state.
     end: &'a Value,
     pointer: String,
     started: Option<Time>,
     finished: Option<Time>,
-    /// Ends in the window that are proven.
+    /// The number of proven terminations in the window.
     in_window: u64,
-    /// Whether an earlier view covers the whole window, so that the count is exact.
+    /// Whether a previous view covers the whole window, which makes the count exact.
     is_counted: bool,
 }
 
@@ -55,7 +55,7 @@ impl<'a> History<'a> {
     }
 
     fn is_oom(&self) -> bool {
-        // Exit code 137 alone is any SIGKILL: a failed liveness probe's too.
+        // Exit code 137 alone means any SIGKILL, including one after a failed liveness probe.
         self.end["reason"] == "OOMKilled"
     }
 
@@ -83,8 +83,8 @@ impl<'a> History<'a> {
     }
 }
 
-/// Counts restarts since an earlier view of the same container, scaled to the window if the view is older. The flag
-/// tells whether that view covers the window.
+/// Counts restarts since the previous view, scaled to the window if that view is older. The flag says whether
+/// the view covers the window.
 fn counted(look: &Look<'_>, pod: &Value, container: &Container<'_>, window: Duration) -> Option<(u64, bool)> {
     let previous = look.previous()?;
     let earlier =
@@ -99,7 +99,7 @@ fn counted(look: &Look<'_>, pod: &Value, container: &Container<'_>, window: Dura
     Some(((count as f64 * share).round() as u64, true))
 }
 
-/// Judges what is certain: a container that is killed for memory, or that crashes again and again.
+/// Checks for OOMKilled and CrashLoopBackOff.
 pub(super) fn judge<'a>(look: &mut Look<'a>, place: Place<'_, 'a>) -> Option<Symptom<'a>> {
     let Place { pod, container, .. } = place;
     let Some(history) = History::of(look, pod, container) else {
@@ -116,7 +116,7 @@ fn out_of_memory<'a>(
     let Place { pod, container, .. } = place;
     let window = look.duration(&OOM_WINDOW);
     let is_within = |time: Option<Time>| look.since(time).may_be_within(window);
-    // Without a time it may be long over; only a container that is not well again makes it worth a word.
+    // A termination without a time may be old, so it matters only if the container is not Ready.
     let is_over = history.finished.is_none() && container.is_ready();
     if !history.is_oom() || is_over || !is_within(history.finished) {
         return None;
@@ -190,7 +190,8 @@ fn crash_loop<'a>(look: &mut Look<'a>, place: Place<'_, 'a>, history: &History<'
     Some(symptom)
 }
 
-/// Tells whether the present run has lasted so much longer than the one before that nothing goes round any more.
+/// Returns whether the current run has lasted so much longer than the previous one that the crash loop is
+/// over.
 fn has_recovered(look: &Look<'_>, container: &Container<'_>, history: &History<'_>) -> bool {
     let enough = FORGIVEN_AFTER.max(history.ran().unwrap_or_default() * 2);
     container.is_ready() && look.since(container.running_since()).has_reached(enough)
@@ -214,7 +215,7 @@ fn loop_symptom<'a>(look: &Look<'a>, place: Place<'_, 'a>, title: String) -> Sym
         .command("describe pod", "")
 }
 
-/// Tells a loop from the back-off after a first crash in a long time.
+/// Distinguishes a crash loop from the back-off after a single crash.
 fn is_established(look: &Look<'_>, pod: &Value, history: &History<'_>) -> bool {
     if look.age(pod).is_within(look.duration(&START_GRACE)) {
         return false;
@@ -224,7 +225,7 @@ fn is_established(look: &Look<'_>, pod: &Value, history: &History<'_>) -> bool {
     waited || history.total >= 3 && short_lived
 }
 
-/// A container in back-off of whose end nothing is recorded.
+/// Checks a container in back-off that has no recorded termination.
 fn unrecorded<'a>(look: &mut Look<'a>, place: Place<'_, 'a>) -> Option<Symptom<'a>> {
     let Place { pod, container, .. } = place;
     let waited = unready(look, pod)?;
@@ -239,7 +240,7 @@ fn unrecorded<'a>(look: &mut Look<'a>, place: Place<'_, 'a>) -> Option<Symptom<'
     Some(loop_symptom(look, place, title).since(unready_since(pod)))
 }
 
-/// Judges restarts that are too many to be silent and too few to be a loop.
+/// Checks restarts that are frequent, but not a crash loop.
 pub(super) fn judge_rate<'a>(look: &mut Look<'a>, place: Place<'_, 'a>) -> Option<Symptom<'a>> {
     let Place { pod, container, .. } = place;
     let history = History::of(look, pod, container)?;
@@ -279,12 +280,13 @@ pub(super) fn judge_rate<'a>(look: &mut Look<'a>, place: Place<'_, 'a>) -> Optio
     Some(symptom)
 }
 
-/// The end that a reboot of the node leaves behind: the container did nothing wrong.
+/// Returns whether a node reboot caused the termination.
 fn is_nodes_doing(history: &History<'_>) -> bool {
     match history.end["reason"].str() {
-        // containerd of a container whose process it does not find again.
+        // containerd reports this when it cannot find the container's process.
         "Unknown" => history.end["exitCode"] == 255,
-        // The kubelet of one that it does not find again; it writes exit code 137 (`kubelet_pods.go`).
+        // The kubelet reports this, with exit code 137, when it cannot find the container
+        // (`kubelet_pods.go`).
         "ContainerStatusUnknown" => true,
         _ => false,
     }

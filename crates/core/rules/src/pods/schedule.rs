@@ -1,4 +1,4 @@
-//! Pods that no node was found for.
+//! Pods that are not scheduled.
 
 use object::{ObjectExt, Value};
 use report::{Code, Evidence, ObjectRef, Outcome};
@@ -11,7 +11,6 @@ use crate::look::Look;
 pub(crate) const UNSCHEDULABLE: Code = Code::POD_UNSCHEDULABLE;
 pub(crate) const NOT_SCHEDULED: Code = Code::POD_NOT_SCHEDULED;
 
-/// Judges a pod without a node.
 pub(super) fn judge<'a>(look: &mut Look<'a>, pod: &'a Value, owner: &ObjectRef) -> Option<Symptom<'a>> {
     let condition = pod.condition("PodScheduled");
     let reason = condition["reason"].str();
@@ -50,7 +49,7 @@ pub(super) fn judge<'a>(look: &mut Look<'a>, pod: &'a Value, owner: &ObjectRef) 
     }
     let scheduler = pod["spec"]["schedulerName"].as_str().unwrap_or("default-scheduler");
     if !reason.is_empty() {
-        // `SchedulerError`: it looked, and failed at something else than room.
+        // `SchedulerError`: scheduling failed for a reason other than capacity.
         let title =
             format!("{scheduler} has failed at it {}: {}", waited.lasted(), condition["message"].str());
         return Some(

@@ -1,4 +1,4 @@
-//! What one pod shows, and how pods that show the same become one finding.
+//! The problem of one pod, and the grouping of equal problems into one finding.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -8,14 +8,13 @@ use report::{Code, Evidence, Finding, ObjectRef, Outcome};
 
 use crate::words::plural;
 
-/// What one pod shows.
 pub(super) struct Symptom<'a> {
     pub(super) pod: &'a Value,
     pub(super) code: Code,
     pub(super) outcome: Outcome,
-    /// The workload or node at which pods alike are gathered.
+    /// The workload or node by which symptoms are grouped.
     pub(super) owner: ObjectRef,
-    /// What of the owner it is about, as in `container app`; empty for the pod as a whole.
+    /// The part of the owner, such as `container app`; empty for the whole pod.
     pub(super) subject: String,
     pub(super) title: String,
     pub(super) since: Option<Time>,
@@ -82,10 +81,10 @@ impl<'a> Symptom<'a> {
     }
 }
 
-/// What makes symptoms one finding: owner, code and subject.
+/// Symptoms with the same owner, code and subject become one finding.
 type Key = (ObjectRef, Code, String);
 
-/// Makes one finding of all pods of an owner that show the same; the worst of them, then the first, speaks for all.
+/// Creates one finding per group, from its worst symptom and then the first by name.
 pub(super) fn group(symptoms: Vec<Symptom<'_>>) -> Vec<Finding> {
     let mut groups: BTreeMap<Key, Vec<Symptom<'_>>> = BTreeMap::new();
     for symptom in symptoms {
@@ -96,7 +95,7 @@ pub(super) fn group(symptoms: Vec<Symptom<'_>>) -> Vec<Finding> {
     groups.into_iter().filter_map(|((_, code, _), group)| finding(code, group)).collect()
 }
 
-/// Containers that end again and again are seen in different phases: one backs off while another was restarted just now.
+/// Merges the phases of a crash loop: one pod is in back-off while another has just restarted.
 fn join_phases(groups: &mut BTreeMap<Key, Vec<Symptom<'_>>>) {
     let restarted: Vec<Key> =
         groups.keys().filter(|(_, code, _)| *code == Code::POD_RESTARTS).cloned().collect();

@@ -1,4 +1,4 @@
-//! Counting pods by the controller that manages them, change by change.
+//! Incremental counts of pods by controller.
 
 use crate::property::pods::{is_live, is_ready};
 use crate::property::rule::{Change, Touched};
@@ -6,12 +6,10 @@ use crate::property::subject::Subject;
 use object::{Text, Value};
 use std::collections::BTreeMap;
 
-/// How many pods a controller has.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Count {
-    /// Pods that are live.
     pub(crate) live: i64,
-    /// Of these, pods that are ready.
+    /// The live pods that are Ready.
     pub(crate) ready: i64,
 }
 
@@ -31,12 +29,11 @@ impl Census {
         self.owners.clear();
     }
 
-    /// Gives the count of a controller.
     pub(crate) fn of(&self, uid: &str) -> Count {
         self.owners.get(uid).copied().unwrap_or_default()
     }
 
-    /// Takes in a change of a pod; the controllers whose count changed are touched.
+    /// Records a pod change, and marks the controllers whose count changed.
     pub(crate) fn observe(&mut self, change: &Change<'_>, touched: &mut Touched) {
         let before = change.previous.and_then(|pod| self.contribution(pod));
         let after = change.present().and_then(|pod| self.contribution(pod));
@@ -55,7 +52,7 @@ impl Census {
         }
     }
 
-    /// Gives the controller of a live pod, and whether the pod is ready.
+    /// Returns the controller of a live pod, and whether the pod is Ready.
     fn contribution(&self, pod: &Value) -> Option<(Subject, bool)> {
         if !is_live(pod, self.count_deleting) {
             return None;

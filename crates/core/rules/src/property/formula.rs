@@ -1,31 +1,24 @@
-//! Expressions that users write about objects of any kind: the Common Expression Language, as Kubernetes speaks it.
+//! CEL expressions that users write about objects.
 
 use cel::{COST_MAX, Environment, Program, Shape, Type, Val};
 use object::{ObjectExt, Value};
 use view::View;
 
-/// An expression over an object, `object`, and the objects that name it as their owner, `owned`.
+/// An expression with the variables `object` and `owned`, the objects that it owns.
 pub struct Formula(Program);
 
 impl Formula {
-    /// Reads an expression.
-    ///
-    /// # Errors
-    /// With what is wrong with it, and where.
     pub fn new(text: &str) -> Result<Self, String> {
         let environment = Environment::new().with("object", Shape::any()).with("owned", Shape::any());
         environment.compile(text).map(Self).map_err(|issues| issues.to_string())
     }
 
-    /// Tells whether its value may be true or false.
+    /// Returns whether the result can be a boolean.
     pub fn is_demand(&self) -> bool {
         matches!(self.0.output(), Type::Bool | Type::Dyn)
     }
 
-    /// Tells whether it says something true of an object.
-    ///
-    /// # Errors
-    /// When it has no such value, as for a field that is not there.
+    /// Evaluates it as a boolean. A missing field is an error.
     pub fn holds(&self, object: &Value, view: &View) -> Result<bool, String> {
         self.evaluate(object, view, |value| match value {
             Val::Bool(holds) => Some(holds),
@@ -33,10 +26,7 @@ impl Formula {
         })
     }
 
-    /// Gives the number that it comes to.
-    ///
-    /// # Errors
-    /// When it has no such value.
+    /// Evaluates it as a number.
     pub fn number(&self, object: &Value, view: &View) -> Result<f64, String> {
         self.evaluate(object, view, |value| match value {
             Val::Int(number) => Some(number as f64),

@@ -9,9 +9,8 @@ use std::time::Duration;
 pub enum Kind {
     /// After every commit.
     Always,
-    /// At the latest this long after the faults have stopped.
+    /// Within a time after the faults have stopped.
     Eventually {
-        /// The time it may take.
         within: Duration,
     },
     /// At least once.
@@ -20,33 +19,23 @@ pub enum Kind {
     Never,
 }
 
-/// The kinds without their times, as scenario files name them.
+/// [`Kind`] without its time limit, as scenario files name it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum KindName {
-    /// [`Kind::Always`]
     Always,
-    /// [`Kind::Eventually`]
     Eventually,
-    /// [`Kind::Sometimes`]
     Sometimes,
-    /// [`Kind::Never`]
     Never,
 }
 
-/// A text names no kind.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0:?} is no kind of property: always, eventually, sometimes or never")]
 pub struct UnknownKind(
-    /// The text.
     pub String,
 );
 
 impl KindName {
-    /// Parses a name.
-    ///
-    /// # Errors
-    /// [`UnknownKind`] when it is none.
     pub fn parse(text: &str) -> Result<Self, UnknownKind> {
         match text {
             "always" => Ok(Self::Always),
@@ -57,7 +46,7 @@ impl KindName {
         }
     }
 
-    /// Gives the kind; `within` is used by [`KindName::Eventually`] only.
+    /// `within` is used only by [`KindName::Eventually`].
     pub fn with(self, within: Duration) -> Kind {
         match self {
             Self::Always => Kind::Always,
@@ -69,7 +58,6 @@ impl KindName {
 }
 
 impl Kind {
-    /// Gives the name.
     pub fn name(self) -> KindName {
         match self {
             Self::Always => KindName::Always,

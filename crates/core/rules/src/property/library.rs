@@ -1,4 +1,4 @@
-//! The rules there are, by name, and how a property is made of one.
+//! The rules that scenario files can name, and the properties built from them.
 
 use crate::Check;
 use crate::parameters::{Arguments, Parameter, ParameterError, ParameterType};
@@ -9,21 +9,18 @@ use object::Value;
 use std::sync::LazyLock;
 use std::time::Duration;
 
-/// The most a count may be.
 const COUNT_MAX: i64 = 1_000_000;
-/// How long an `eventually` may take when nobody says.
+/// The default time limit of `eventually`.
 const WITHIN: Duration = Duration::from_secs(600);
 
 /// A rule that can be named in a scenario file.
 #[derive(Clone, Copy)]
 pub struct Definition {
-    /// The name.
     pub name: &'static str,
-    /// What it demands, in one sentence.
+    /// What it requires, in one sentence.
     pub summary: &'static str,
-    /// When it must hold unless a scenario says otherwise.
+    /// The default kind.
     pub kind: KindName,
-    /// Its parameters.
     pub parameters: &'static [Parameter],
     make: fn(&Definition, &Arguments) -> Box<dyn Judge>,
 }
@@ -55,7 +52,7 @@ const COUNT_DELETING: Parameter = Parameter {
 const EVERY: Parameter = Parameter::duration("every", "10s", "How often the check looks.");
 const COUNT: ParameterType = ParameterType::Int { min: 0, max: COUNT_MAX };
 
-/// All rules, by name. A static, so that no other crate compiles them again.
+/// All rules. A static, so that other crates do not compile them again.
 pub static LIBRARY: &[Definition] = &[
     Definition {
         name: "holds",
@@ -242,7 +239,7 @@ pub static LIBRARY: &[Definition] = &[
     },
 ];
 
-/// Every code of a check as a rule over time: unless a scenario says otherwise, it is never found.
+/// Every code of a check as a rule over time, with the default kind `never`.
 static CODES: LazyLock<Vec<Definition>> = LazyLock::new(|| {
     let of_check = |check: &'static Check| {
         let own = [NAMESPACE, NAME, EVERY];
@@ -258,23 +255,18 @@ static CODES: LazyLock<Vec<Definition>> = LazyLock::new(|| {
     crate::ALL.iter().flat_map(of_check).collect()
 });
 
-/// Gives the rule of a name, or of the code of a check.
+/// Finds a rule by its name, or by the code of a check.
 pub fn definition(name: &str) -> Option<&'static Definition> {
     LIBRARY.iter().chain(&*CODES).find(|definition| definition.name == name)
 }
 
-/// Why a property cannot be made.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PropertyError {
-    /// There is no such rule.
     #[error("there is no rule {name:?}; there are {}", known.join(", "))]
     UnknownRule {
-        /// The name that was given.
         name: String,
-        /// The names there are.
         known: Vec<&'static str>,
     },
-    /// A parameter does not fit.
     #[error(transparent)]
     Parameter(#[from] ParameterError),
 }
@@ -294,10 +286,7 @@ impl std::fmt::Debug for Property {
 }
 
 impl Property {
-    /// Makes a property of a rule, with the rule's name and kind; null parameters are all defaults.
-    ///
-    /// # Errors
-    /// [`PropertyError`] when the rule does not exist or a parameter does not fit.
+    /// Creates a property with the rule's name and default kind. Null parameters mean all defaults.
     pub fn new(rule: &str, parameters: &Value) -> Result<Self, PropertyError> {
         let known = || LIBRARY.iter().map(|definition| definition.name).collect();
         let definition = definition(rule)
@@ -307,41 +296,35 @@ impl Property {
         Ok(Self { name: definition.name.to_owned(), kind: definition.kind.with(WITHIN), definition, rule })
     }
 
-    /// Gives it a name of its own, for a rule that is used more than once.
+    /// Renames the property, for a rule that is used more than once.
     #[must_use]
     pub fn named(mut self, name: &str) -> Self {
         name.clone_into(&mut self.name);
         self
     }
 
-    /// Says when it must hold.
     #[must_use]
     pub fn must_hold(mut self, kind: Kind) -> Self {
         self.kind = kind;
         self
     }
 
-    /// Gives the name.
     pub fn name(&self) -> &str {
         &self.name
     }
 
-    /// Gives when it must hold.
     pub fn kind(&self) -> Kind {
         self.kind
     }
 
-    /// Gives the declaration of its rule.
     pub fn definition(&self) -> &'static Definition {
         self.definition
     }
 
-    /// Gives the rule.
     pub fn rule(&self) -> &dyn Judge {
         &*self.rule
     }
 
-    /// Gives the rule to judge with.
     pub fn rule_mut(&mut self) -> &mut dyn Judge {
         &mut *self.rule
     }

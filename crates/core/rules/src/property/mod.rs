@@ -1,9 +1,9 @@
-//! Rules over views of a cluster: judged once a rule is a check, judged over time a property.
+//! Rules that are evaluated over the course of a run.
 //!
-//! A [`Judge`] says which subjects a change touches and judges one subject over a [`view::View`]. A [`Property`] gives a
-//! rule a [`Kind`]: it must hold always, eventually after the faults stop, sometimes, or never. A [`Monitor`] follows a
-//! run commit by commit, judges only what each commit touches, and says in the end, as one [`Verdict`] each, what held,
-//! what was violated first, when and by which object, and what was never put to the test.
+//! A [`Judge`] names the subjects that a change affects, and evaluates one subject on a [`view::View`]. A
+//! [`Property`] adds a [`Kind`]: the rule must hold always, eventually after the faults stop, sometimes, or
+//! never. A [`Monitor`] follows a run commit by commit and evaluates only the affected subjects. It returns a
+//! [`Verdict`] for each property: held, violated (when and by which object), or never exercised.
 //!
 //! ```
 //! use object::{Time, Value, value};
@@ -29,8 +29,6 @@
 //! let verdicts = monitor.finish(std::time::Duration::from_secs(60), &view);
 //! assert_eq!(verdicts[0].outcome, Outcome::Violated);
 //! ```
-//!
-//! This crate must never know where a view comes from, what simulates it, or how a verdict is shown.
 
 mod census;
 mod formula;

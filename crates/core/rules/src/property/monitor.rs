@@ -1,4 +1,4 @@
-//! Following a run: after each commit, each property judges what the commit touches.
+//! Evaluates properties after each commit of a run.
 
 use crate::property::kind::Kind;
 use crate::property::library::Property;
@@ -12,22 +12,21 @@ use std::time::Duration;
 use store::{Event, Snapshot};
 use view::View;
 
-/// One commit, as a run reports it.
+/// One write transaction of a run.
 #[derive(Clone, Copy, Debug)]
 pub struct Commit<'a> {
-    /// When, since the run began.
+    /// The time since the start of the run.
     pub at: Duration,
-    /// The wall clock at that moment.
+    /// The simulated wall clock.
     pub now: Time,
-    /// The user agent of whoever wrote.
+    /// The writer's user agent.
     pub writer: &'a str,
-    /// What changed.
     pub events: &'a [Event],
-    /// Everything, just after.
+    /// The state after the commit.
     pub after: &'a Snapshot,
 }
 
-/// How far an `eventually` has come.
+/// The state of an `eventually` property.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Progress {
     /// The faults have not stopped yet.
@@ -43,21 +42,20 @@ struct Tracked {
     evaluations: u64,
     reached: u64,
     broken_count: u64,
-    /// The subjects that break the rule at present.
+    /// The subjects that currently violate the rule.
     broken: BTreeSet<Subject>,
-    /// Since when there are none.
+    /// Since when `broken` is empty.
     whole_since: Duration,
     progress: Progress,
     recovered_after: Option<Duration>,
     happened: bool,
-    /// The first violation by each object, in the order of time.
+    /// The first violation of each object, in time order.
     violations: Vec<Violation>,
 }
 
-/// The most objects whose violations are kept.
 const VIOLATIONS_MAX: usize = 1_000;
 
-/// Follows a run and judges properties.
+/// Follows a run and evaluates its properties.
 pub struct Monitor {
     tracked: Vec<Tracked>,
     /// The state after the last commit.
@@ -65,20 +63,19 @@ pub struct Monitor {
 }
 
 impl Monitor {
-    /// Makes a monitor.
     pub fn new(properties: impl IntoIterator<Item = Property>) -> Self {
         let tracked = properties.into_iter().map(Tracked::new).collect();
         Self { tracked, last: None }
     }
 
-    /// Begins with the state that a run starts from.
+    /// Starts from the initial state of a run.
     pub fn begin(&mut self, view: &View) {
         self.begin_anew(Duration::ZERO, view);
     }
 
-    /// Begins anew with another state in the middle of a run, as after a restore of etcd that no commit tells of.
+    /// Restarts from another state in the middle of a run, as after an etcd restore.
     ///
-    /// What was violated stays so; what rules remember of the course of events is gone.
+    /// Violations are kept; the rules' history is cleared.
     pub fn begin_anew(&mut self, at: Duration, view: &View) {
         let moment = Moment { at, view };
         for tracked in &mut self.tracked {
@@ -92,7 +89,6 @@ impl Monitor {
         self.last = Some(view.clone());
     }
 
-    /// Takes in a commit.
     pub fn commit(&mut self, commit: &Commit<'_>) {
         let after = View::new(commit.after.clone(), commit.now);
         let moment = Moment { at: commit.at, view: &after };
@@ -109,7 +105,6 @@ impl Monitor {
         self.last = Some(after);
     }
 
-    /// Takes in a fact.
     pub fn learn(&mut self, at: Duration, fact: &Fact<'_>) {
         let Some(view) = &self.last else { return };
         let moment = Moment { at, view };
@@ -120,31 +115,30 @@ impl Monitor {
         }
     }
 
-    /// Says that the last fault has ended: from here on runs the time of every `eventually`.
+    /// Starts the time limit of every `eventually` property.
     pub fn faults_stopped(&mut self, at: Duration) {
         for tracked in &mut self.tracked {
             tracked.progress = Progress::Recovering(at);
         }
     }
 
-    /// Gives the next deadline of an `eventually`, at which [`Monitor::pass_time`] wants to be called.
+    /// Returns the next `eventually` deadline. Call [`Monitor::pass_time`] at that time.
     pub fn next_deadline(&self) -> Option<Duration> {
         self.tracked.iter().filter_map(Tracked::deadline).min()
     }
 
-    /// Judges what time alone changes, and every `eventually` whose deadline has come.
+    /// Evaluates time-dependent rules, and every `eventually` whose deadline has passed.
     pub fn pass_time(&mut self, at: Duration, view: &View) {
         for tracked in &mut self.tracked {
             tracked.pass_time(&Moment { at, view });
         }
     }
 
-    /// Tells whether a property was violated so far.
     pub fn is_violated(&self) -> bool {
         self.tracked.iter().any(|tracked| !tracked.violations.is_empty())
     }
 
-    /// Ends the run and gives a verdict on each property, in the order in which they were given.
+    /// Ends the run and returns the verdicts, in the order of the properties.
     pub fn finish(mut self, at: Duration, view: &View) -> Vec<Verdict> {
         self.pass_time(at, view);
         self.tracked.into_iter().map(|tracked| tracked.conclude(at)).collect()
@@ -192,7 +186,8 @@ impl Tracked {
         for subject in subjects {
             self.evaluations += 1;
             let judgement = self.property.rule().judge(&subject, moment);
-            // A defect that never happens, or sometimes, is spoken of itself; else of its absence.
+            // For `never` and `sometimes` the property is about the defect itself; otherwise about its
+            // absence.
             let names_defect = self.property.rule().is_defect()
                 && matches!(self.property.kind(), Kind::Never | Kind::Sometimes);
             let judgement = if names_defect { judgement.reversed() } else { judgement };
@@ -209,7 +204,7 @@ impl Tracked {
         }
     }
 
-    /// Keeps the set of what is broken at present, and since when it is empty.
+    /// Updates the set of violating subjects.
     fn follow(&mut self, subject: Subject, judgement: Judgement, at: Duration) {
         if judgement == Judgement::Broken {
             self.broken.insert(subject);
@@ -218,7 +213,7 @@ impl Tracked {
         }
     }
 
-    /// Keeps the first violation by an object.
+    /// Records an object's first violation.
     fn violate(&mut self, subject: &Subject, moment: &Moment<'_>) {
         let is_known = self.violations.iter().any(|known| known.object == *subject);
         if is_known || self.violations.len() == VIOLATIONS_MAX {
@@ -240,7 +235,7 @@ impl Tracked {
         });
     }
 
-    /// Decides an `eventually` whose deadline has passed when a commit arrives, on the state before that.
+    /// Decides an overdue `eventually` on the state before the commit that has just arrived.
     fn decide_before(&mut self, at: Duration, before: &View) {
         if let Some(deadline) = self.deadline().filter(|deadline| *deadline < at) {
             self.decide(&Moment { at: deadline, view: before });

@@ -1,4 +1,4 @@
-//! A rule judged once, over one view: a check.
+//! Evaluates a rule once, on one view.
 
 use crate::property::rule::{Change, Explanation, Judge, Judgement, Moment, Touched};
 use crate::property::subject::Subject;
@@ -6,43 +6,32 @@ use std::time::Duration;
 use store::EventKind;
 use view::{Unread, View};
 
-/// What one look says.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Once {
-    /// How many subjects the rule applied to.
+    /// The number of subjects that the rule applied to.
     pub applied: usize,
-    /// Where it is broken, and why.
     pub broken: Vec<Broken>,
 }
 
-/// One subject that breaks a rule.
+/// A subject that violates a rule.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Broken {
-    /// The subject.
     pub subject: Subject,
-    /// What was seen.
     pub observed: String,
-    /// What is allowed.
     pub allowed: String,
-    /// What else is known.
     pub evidence: Vec<String>,
 }
 
-/// Why a rule could not be judged; never to be taken for a pass.
+/// Why a rule could not be evaluated. This is never a pass.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum NotJudged {
-    /// The rule needs the course of events.
     #[error("the rule needs the course of events, not one look")]
     NeedsHistory,
-    /// A resource that it needs could not be read.
     #[error(transparent)]
     Unread(Unread),
 }
 
-/// Judges a rule over everything in a view.
-///
-/// # Errors
-/// [`NotJudged`] when one look cannot tell.
+/// Evaluates a rule on every subject of a view.
 pub fn judge_once(rule: &mut dyn Judge, view: &View) -> Result<Once, NotJudged> {
     if rule.needs_history() {
         return Err(NotJudged::NeedsHistory);
@@ -54,7 +43,7 @@ pub fn judge_once(rule: &mut dyn Judge, view: &View) -> Result<Once, NotJudged> 
     Ok(judge_all(rule, view))
 }
 
-/// Judges a rule over everything in a view, for callers that know what could be read.
+/// Like [`judge_once`], for callers that have already checked what could be read.
 pub(crate) fn judge_all(rule: &mut dyn Judge, view: &View) -> Once {
     let moment = Moment { at: Duration::ZERO, view };
     let mut once = Once::default();
@@ -72,7 +61,7 @@ pub(crate) fn judge_all(rule: &mut dyn Judge, view: &View) -> Once {
     once
 }
 
-/// Lets a rule begin with what is there, and gives every subject.
+/// Feeds all existing objects to a rule, and returns every subject.
 pub(crate) fn take_in(rule: &mut dyn Judge, view: &View) -> impl Iterator<Item = Subject> + use<> {
     rule.forget();
     let mut touched = Touched::default();

@@ -1,4 +1,4 @@
-//! The rule: which subjects a change touches, and whether one subject is as it should be.
+//! The trait of rules that are evaluated incrementally.
 
 use crate::property::subject::Subject;
 use object::{GroupResource, ObjectExt, Value};
@@ -7,42 +7,38 @@ use std::time::Duration;
 use store::EventKind;
 use view::View;
 
-/// One change of one object.
 #[derive(Clone, Copy, Debug)]
 pub struct Change<'a> {
-    /// When, since the run began; zero for what was there from the beginning.
+    /// The time since the start of the run; zero for initial objects.
     pub at: Duration,
-    /// The revision of the commit.
     pub revision: u64,
-    /// What happened. What was there from the beginning comes as created.
+    /// Initial objects are reported as created.
     pub kind: EventKind,
-    /// Whether the object was there from the beginning, so that nobody wrote it.
+    /// Whether the object is part of the initial state.
     pub initial: bool,
-    /// The object's resource.
     pub resource: &'a GroupResource,
-    /// The object after the change; of a deletion the last state.
+    /// The object after the change, or its last state for a deletion.
     pub object: &'a Value,
-    /// The object before the change.
     pub previous: Option<&'a Value>,
-    /// The user agent of whoever wrote; empty when unknown.
+    /// The writer's user agent; empty if unknown.
     pub writer: &'a str,
-    /// Everything, just after the commit.
+    /// The state after the commit.
     pub after: &'a View,
 }
 
 impl<'a> Change<'a> {
-    /// Tells whether the object is of a resource, such as `pods` or `replicasets.apps`.
+    /// Returns whether the object belongs to a resource such as `pods` or `replicasets.apps`.
     pub fn is_of(&self, resource: &str) -> bool {
         let (name, group) = resource.split_once('.').unwrap_or((resource, ""));
         *self.resource.resource == *name && *self.resource.group == *group
     }
 
-    /// Gives the object as it is now; nothing after its deletion.
+    /// Returns the object, unless it was deleted.
     pub fn present(&self) -> Option<&'a Value> {
         (self.kind != EventKind::Deleted).then_some(self.object)
     }
 
-    /// Tells whether the desired state changed: the object is new, or its generation went up.
+    /// Returns whether the object is new or its generation increased.
     pub fn is_spec_change(&self) -> bool {
         match (self.kind, self.previous) {
             (EventKind::Created, _) => true,
@@ -52,28 +48,26 @@ impl<'a> Change<'a> {
     }
 }
 
-/// Something a rule may need to know that no view shows.
+/// Information that a rule needs and that no view contains.
 #[derive(Clone, Copy, Debug)]
 pub enum Fact<'a> {
-    /// Someone asked for an object to be created and does not know whether it was.
+    /// A client sent a create request and does not know whether it succeeded.
     CreateOutcomeUnknown {
-        /// The resource.
         resource: &'a GroupResource,
-        /// The object as it was to be created.
+        /// The object in the request.
         object: &'a Value,
     },
 }
 
-/// The subjects that a change touches.
+/// The subjects that a change affects.
 #[derive(Debug, Default)]
 pub struct Touched {
     pub(crate) subjects: BTreeSet<Subject>,
-    /// The one that was added last: pods of one workload mostly follow each other.
+    /// A cache: pods of one workload are mostly adjacent.
     last: Option<Subject>,
 }
 
 impl Touched {
-    /// Adds a subject.
     pub fn add(&mut self, subject: Subject) {
         if self.last.as_ref() != Some(&subject) {
             self.subjects.insert(subject.clone());
@@ -81,39 +75,34 @@ impl Touched {
         }
     }
 
-    /// Adds several subjects.
     pub fn extend(&mut self, subjects: impl IntoIterator<Item = Subject>) {
         self.subjects.extend(subjects);
     }
 }
 
-/// When and over what a rule is judged.
+/// The time and state at which a rule is evaluated.
 #[derive(Clone, Copy, Debug)]
 pub struct Moment<'a> {
-    /// When, since the run began.
+    /// The time since the start of the run.
     pub at: Duration,
-    /// Everything there is.
     pub view: &'a View,
 }
 
-/// What a rule says about one subject.
+/// The result of a rule for one subject.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Judgement {
-    /// The rule does not apply: its condition does not hold, or the subject is gone.
+    /// The rule does not apply, or the subject no longer exists.
     Idle,
-    /// All is well.
     Holds,
-    /// The rule is broken.
     Broken,
 }
 
 impl Judgement {
-    /// Gives [`Judgement::Holds`] or [`Judgement::Broken`].
     pub fn when(holds: bool) -> Self {
         if holds { Self::Holds } else { Self::Broken }
     }
 
-    /// Gives what is said of the opposite.
+    /// Returns the result of the negated rule.
     pub(crate) fn reversed(self) -> Self {
         match self {
             Self::Idle => Self::Idle,
@@ -123,61 +112,59 @@ impl Judgement {
     }
 }
 
-/// Why a rule says what it says, for people.
+/// The explanation of a result, for people.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Explanation {
-    /// What was seen, such as `200 live pods`.
+    /// For example `200 live pods`.
     pub observed: String,
-    /// What is allowed, such as `at most 100`.
+    /// For example `at most 100`.
     pub allowed: String,
-    /// What else is known, one sentence each.
+    /// Further details, one sentence each.
     pub evidence: Vec<String>,
 }
 
-/// The most evidence an explanation carries.
 pub(crate) const EVIDENCE_MAX: usize = 8;
 
-/// A rule: it follows changes, knows which subjects each one touches, and judges one subject at a time.
+/// A rule that observes changes, names the affected subjects, and evaluates one subject at a time.
 ///
-/// A rule keeps what it needs to judge cheaply, such as counts; a run begins with [`Judge::forget`], followed by all
-/// objects that are there, as created.
+/// It may keep state, such as counts. A run starts with [`Judge::forget`], followed by a creation for each
+/// initial object.
 pub trait Judge {
-    /// Gives the resources that the rule looks at, `*` for all: where one could not be read, the rule cannot be judged.
+    /// Returns the resources that the rule needs, or `*` for all.
     fn reads(&self) -> &'static [&'static str];
 
-    /// Tells whether the rule needs the course of events, so that one look at a cluster cannot judge it.
+    /// Returns whether the rule needs the history of a run, so that one view is not enough.
     fn needs_history(&self) -> bool {
         false
     }
 
-    /// Tells whether the rule names what is wrong, so that what never happens is that it is broken.
+    /// Returns whether the rule is named after a defect, so that `never` means that it is never violated.
     fn is_defect(&self) -> bool {
         false
     }
 
-    /// Tells whether time alone changes what the rule says.
+    /// Returns whether the result can change without a commit.
     fn changes_with_time(&self) -> bool {
         false
     }
 
-    /// Forgets everything.
+    /// Clears all state.
     fn forget(&mut self);
 
-    /// Takes in one change and names the subjects it touches.
+    /// Records a change and adds the affected subjects.
     fn observe(&mut self, change: &Change<'_>, touched: &mut Touched);
 
-    /// Takes in a fact and names the subjects it touches.
+    /// Records a fact and adds the affected subjects.
     fn learn(&mut self, _fact: &Fact<'_>, _touched: &mut Touched) {}
 
-    /// Judges one subject.
     fn judge(&self, subject: &Subject, moment: &Moment<'_>) -> Judgement;
 
-    /// Says since when a subject for which the rule holds has been well, where the rule knows better than the first
-    /// judgement that found it so.
+    /// Returns since when the rule has held for a subject, if the rule knows that more exactly than the
+    /// monitor.
     fn held_since(&self, _subject: &Subject) -> Option<Duration> {
         None
     }
 
-    /// Says why the rule judges a subject as it does; asked only when somebody wants to read it.
+    /// Explains the result for a subject. Called only when the text is needed.
     fn explain(&self, subject: &Subject, moment: &Moment<'_>) -> Explanation;
 }

@@ -1,4 +1,4 @@
-//! What a rule judges: one object, or a part of it.
+//! The thing that a rule is evaluated for.
 
 use object::{ObjectExt, Text, Value};
 use serde::Serialize;
@@ -7,19 +7,18 @@ use std::sync::LazyLock;
 
 static NOTHING: LazyLock<Text> = LazyLock::new(|| Text::from(""));
 
-/// What a rule is judged for: an object, a part of one, or the whole cluster.
+/// An object, a part of an object, or the whole cluster.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub struct Subject {
-    /// The kind; empty for the whole cluster.
+    /// Empty for the whole cluster.
     pub kind: Text,
-    /// The namespace; empty for what is in none.
+    /// Empty for a cluster-scoped object.
     pub namespace: Text,
-    /// The name.
     pub name: Text,
-    /// The uid; empty when unknown.
+    /// Empty if unknown.
     #[serde(skip)]
     pub uid: Text,
-    /// Which part of the object, such as a node's name for a DaemonSet; empty for the whole.
+    /// The part of the object, such as the node name for a DaemonSet; empty for the whole object.
     #[serde(skip_serializing_if = "is_empty")]
     pub part: Text,
 }
@@ -33,7 +32,6 @@ fn text(value: &Value) -> Text {
 }
 
 impl Subject {
-    /// Names an object.
     pub fn of(object: &Value) -> Self {
         let metadata = &object["metadata"];
         Self {
@@ -45,7 +43,7 @@ impl Subject {
         }
     }
 
-    /// Names the managing controller of an object, if it has one; it lives in the object's namespace.
+    /// Returns the controller of an object, in the object's namespace.
     pub fn controller_of(object: &Value) -> Option<Self> {
         let metadata = &object["metadata"];
         let owner = metadata["ownerReferences"].items().iter().find(|owner| owner["controller"].bool())?;
@@ -58,26 +56,24 @@ impl Subject {
         })
     }
 
-    /// Names an object of which nothing but the name is known.
+    /// Refers to an object whose UID is unknown.
     pub(crate) fn named(kind: &str, namespace: &str, name: &str) -> Self {
         let (uid, part) = (NOTHING.clone(), NOTHING.clone());
         Self { kind: kind.into(), namespace: namespace.into(), name: name.into(), uid, part }
     }
 
-    /// Names the whole cluster.
     pub fn cluster() -> Self {
         let nothing = || NOTHING.clone();
         Self { kind: nothing(), namespace: nothing(), name: nothing(), uid: nothing(), part: nothing() }
     }
 
-    /// Names a part of this.
     #[must_use]
     pub fn part(mut self, part: &str) -> Self {
         self.part = part.into();
         self
     }
 
-    /// Tells whether this names `object`: the uids decide where both are known.
+    /// Returns whether this refers to `object`. UIDs are compared if both are known.
     pub fn is(&self, object: &Value) -> bool {
         if !self.uid.is_empty() && !object.uid().is_empty() {
             return *self.uid == *object.uid();

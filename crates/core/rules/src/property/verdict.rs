@@ -1,21 +1,19 @@
-//! What a run says about a property.
+//! The result of a property in a run.
 
 use crate::property::kind::KindName;
 use crate::property::subject::Subject;
 use serde::{Serialize, Serializer};
 use std::time::Duration;
 
-/// How a property came out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Outcome {
-    /// It held wherever it was put to the test; a `sometimes` happened.
+    /// It held whenever it applied; for `sometimes`, it happened.
     Held,
-    /// It was violated.
     Violated,
     /// A `sometimes` did not happen; another run may show it.
     DidNotHappen,
-    /// It was never put to the test: the run proves nothing about it.
+    /// It never applied, so the run proves nothing about it.
     NeverReached,
     /// The run ended before the deadline of an `eventually` that did not hold yet.
     Undecided,
@@ -25,38 +23,34 @@ pub enum Outcome {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Violation {
-    /// When, since the run began.
+    /// The time since the start of the run.
     #[serde(rename = "atSeconds", serialize_with = "seconds")]
     pub at: Duration,
-    /// The revision of the state that violates it.
+    /// The revision of the violating state.
     pub revision: u64,
-    /// What violates it.
     pub object: Subject,
-    /// What was seen.
     pub observed: String,
-    /// What is allowed.
     pub allowed: String,
-    /// What else is known, one sentence each.
+    /// Further details, one sentence each.
     pub evidence: Vec<String>,
 }
 
-/// What a run says about a property.
+/// The result of a property in a run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Verdict {
     /// The property's name.
     pub property: String,
-    /// When it must hold.
     pub kind: KindName,
-    /// How it came out.
     pub outcome: Outcome,
-    /// How often its rule was judged.
+    /// The number of evaluations.
     pub evaluations: u64,
-    /// How often of these it was put to the test: its condition held.
+    /// The evaluations in which the rule applied.
     pub reached: u64,
-    /// How often of these its rule was broken; of an `eventually` that is no violation in itself.
+    /// The evaluations in which the rule did not hold. For `eventually`, these are not violations by
+    /// themselves.
     pub broken: u64,
-    /// Of an `eventually` that held: how long after the faults stopped it began to hold for good; zero if it held then.
+    /// For an `eventually` that held: the time from the end of the faults until it held permanently.
     #[serde(
         rename = "recoveredAfterSeconds",
         skip_serializing_if = "Option::is_none",

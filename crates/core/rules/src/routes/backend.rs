@@ -1,4 +1,4 @@
-//! The routes of an Ingress and what each leads to.
+//! The routes of an Ingress and their backends.
 
 use object::{GroupResource, ObjectExt, Value, value};
 use report::{Code, Evidence, ObjectRef, Outcome};
@@ -10,11 +10,11 @@ use crate::look::{Look, Lookup};
 
 const DEFINITIONS: &str = "customresourcedefinitions.apiextensions.k8s.io";
 
-/// The port by which an Ingress for the AWS load balancer controller says that no Service answers but what the
-/// annotation `alb.ingress.kubernetes.io/actions.NAME` describes.
+/// With this port name, the AWS Load Balancer Controller uses the annotation
+/// `alb.ingress.kubernetes.io/actions.NAME` instead of a Service.
 const ANNOTATED: &str = "use-annotation";
 
-/// One route: a host and path, or what is left when none matches.
+/// A host and path, or the default backend.
 pub(super) struct Route<'a> {
     ingress: &'a Value,
     name: String,
@@ -22,10 +22,10 @@ pub(super) struct Route<'a> {
     pointer: String,
 }
 
-/// Gives every route of an Ingress, each path its own, the default backend too.
+/// Returns a route for each path of an Ingress, and one for the default backend.
 pub(super) fn routes(ingress: &Value) -> Vec<Route<'_>> {
     let mut routes = Vec::new();
-    // Until v1beta1, as old dumps and manifests hold it, the default stood in `backend`.
+    // v1beta1 calls the default backend `backend`.
     for field in ["defaultBackend", "backend"] {
         let default = &ingress["spec"][field];
         if !default.is_null() {
@@ -47,7 +47,7 @@ pub(super) fn routes(ingress: &Value) -> Vec<Route<'_>> {
     routes
 }
 
-/// Follows a route to its end.
+/// Checks the backend of a route.
 pub(super) fn judge<'a>(
     look: &mut Look<'a>,
     route: Route<'a>,
@@ -78,7 +78,7 @@ pub(super) fn judge<'a>(
     }
 }
 
-/// Gives a backend's Service, its port by number or name, and where it stands; also in the form of v1beta1.
+/// Returns a backend's Service, port and JSON pointer, for v1 and v1beta1.
 fn service_of(backend: &Value) -> (&str, Value, &'static str) {
     let old = &backend["servicePort"];
     match backend["serviceName"].as_str() {
@@ -92,7 +92,7 @@ fn service_of(backend: &Value) -> (&str, Value, &'static str) {
     }
 }
 
-/// Judges a backend that is an object of the Ingress controller's own, such as a bucket: it must exist.
+/// Checks that a resource backend, such as a bucket, exists.
 fn resource_backend(look: &mut Look<'_>, namespace: &str, backend: &Value) -> Option<Problem> {
     let (group, kind, name) = (backend["apiGroup"].str(), backend["kind"].str(), backend["name"].str());
     let resource = resource_of(look, group, kind);
@@ -101,7 +101,7 @@ fn resource_backend(look: &mut Look<'_>, namespace: &str, backend: &Value) -> Op
     if !matches!(look.get(&text, namespace, name, so), Lookup::Absent) {
         return None;
     }
-    // Of a kind that is none of Kubernetes' own, nothing given may mean that nothing was exported.
+    // If the input has no object of a custom kind, the kind may not have been exported.
     if look.view().count(&*text) == 0 && !look.knows(DEFINITIONS, "", so) {
         return None;
     }
@@ -121,7 +121,7 @@ fn resource_backend(look: &mut Look<'_>, namespace: &str, backend: &Value) -> Op
     )
 }
 
-/// Gives the resource of a kind, by the cluster's own definitions where it has them.
+/// Returns the resource of a kind, using the cluster's CRDs where possible.
 fn resource_of(look: &Look<'_>, group: &str, kind: &str) -> GroupResource {
     let mut plurals = Plurals::new();
     for definition in look.view().list(DEFINITIONS) {

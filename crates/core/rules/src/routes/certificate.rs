@@ -1,4 +1,4 @@
-//! Certificates: as much of X.509 as tells until when one holds and for which names.
+//! The validity period and host names of an X.509 certificate.
 
 use base64ct::{Base64, Encoding};
 use object::Time;
@@ -9,24 +9,20 @@ use x509_cert::ext::pkix::name::GeneralName;
 
 const BEGIN: &str = "-----BEGIN ";
 
-/// What is known of a certificate.
 pub(crate) struct Certificate {
     pub(crate) not_before: Time,
     pub(crate) not_after: Time,
-    /// The DNS names it holds for; nothing if they could not be read.
+    /// The DNS names, or `None` if they could not be parsed.
     pub(crate) names: Option<Vec<String>>,
 }
 
-/// Why there is no certificate to judge.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Unreadable {
-    /// There is no PEM block of a certificate.
     NoBlock,
-    /// The block is no certificate.
     NotX509(String),
 }
 
-/// Reads the first certificate of a PEM text, which is the one that is served.
+/// Parses the first certificate of a PEM text, which is the leaf.
 pub(crate) fn read(pem: &str) -> Result<Certificate, Unreadable> {
     let der = block(pem, |label| label == "CERTIFICATE").ok_or(Unreadable::NoBlock)?;
     let parsed =
@@ -43,12 +39,11 @@ pub(crate) fn read(pem: &str) -> Result<Certificate, Unreadable> {
     })
 }
 
-/// Tells whether a PEM text holds a private key of any kind.
 pub(crate) fn holds_private_key(pem: &str) -> bool {
     block(pem, |label| label.ends_with("PRIVATE KEY")).is_some()
 }
 
-/// Tells whether one of the names covers a host: a wildcard stands for exactly one label (RFC 6125).
+/// Returns whether one of the names covers a host. A wildcard matches exactly one label (RFC 6125).
 pub(crate) fn covers(names: &[String], host: &str) -> bool {
     names.iter().any(|name| {
         if name.eq_ignore_ascii_case(host) {
@@ -70,11 +65,11 @@ fn names(body: &x509_cert::certificate::TbsCertificateInner<Raw>) -> Option<Vec<
         });
         return Some(dns.collect());
     }
-    // Clients look at alternative names only; the common name has not counted for years (RFC 9110, 4.3.4).
+    // Clients ignore the common name (RFC 9110, 4.3.4).
     Some(Vec::new())
 }
 
-/// Gives the contents of the first PEM block with a wanted label (RFC 7468).
+/// Returns the contents of the first PEM block with a matching label (RFC 7468).
 fn block(pem: &str, is_wanted: impl Fn(&str) -> bool) -> Option<Vec<u8>> {
     let mut rest = pem;
     while let Some(start) = rest.find(BEGIN) {
@@ -82,7 +77,7 @@ fn block(pem: &str, is_wanted: impl Fn(&str) -> bool) -> Option<Vec<u8>> {
         let (label, after) = rest.split_once("-----")?;
         let Some(end) = after.find(&format!("-----END {label}-----")) else { continue };
         if is_wanted(label) {
-            // Old forms of keys carry headers before an empty line.
+            // Legacy keys have headers before an empty line.
             let body = &after[..end];
             let body = body.split_once("\n\n").map_or(body, |(_, body)| body);
             let text: String = body.chars().filter(|c| !c.is_ascii_whitespace()).collect();

@@ -1,4 +1,4 @@
-//! The class of an Ingress: without a class nobody may serve it.
+//! The IngressClass of an Ingress. Without one, no controller may serve it.
 
 use object::{ObjectExt, Value};
 use report::{Code, Evidence, ObjectRef, Outcome};
@@ -7,7 +7,7 @@ use super::{Place, Problem, Problems};
 use crate::look::{Look, Lookup};
 
 const DEFAULT: &str = "ingressclass.kubernetes.io/is-default-class";
-/// The form before IngressClass; controllers that honour it need no object.
+/// The predecessor of IngressClass. Controllers that support it need no object.
 const ANNOTATION: &str = "kubernetes.io/ingress.class";
 
 pub(super) fn judge<'a>(look: &mut Look<'a>, ingress: &'a Value, problems: &mut Problems<'a>) {
@@ -41,7 +41,7 @@ pub(super) fn judge<'a>(look: &mut Look<'a>, ingress: &'a Value, problems: &mut 
     }
 }
 
-/// Gives the first Ingress that lacks a class as this one does: all of them lack the same default.
+/// Returns the first Ingress without a class, so that all of them share one finding.
 fn first<'a>(look: &Look<'a>, ingress: &'a Value) -> &'a Value {
     let lacks = |other: &&Value| {
         other["spec"]["ingressClassName"].is_null()

@@ -1,4 +1,4 @@
-//! The endpoints behind a Service's port, from EndpointSlices; from Endpoints only where there are no slices.
+//! The endpoints of a Service port, from EndpointSlices, or from Endpoints if there are no slices.
 
 use object::{ObjectExt, Time, Value};
 use std::collections::BTreeSet;
@@ -7,27 +7,26 @@ use view::View;
 use crate::look::Look;
 
 const SERVICE_NAME: &str = "kubernetes.io/service-name";
-/// When what the endpoints follow from changed last (`core/v1.EndpointsLastChangeTriggerTime`).
+/// `core/v1.EndpointsLastChangeTriggerTime`.
 const CHANGED: &str = "endpoints.kubernetes.io/last-change-trigger-time";
 
-/// What stands behind a port.
+/// The state of a port's endpoints.
 pub(crate) enum Behind {
-    /// Somebody ready.
     Ready,
-    /// Somebody ready, but not for this port.
+    /// There are ready endpoints, but only for other ports.
     OtherPortsOnly,
-    /// Some that are published although they are not ready, and nobody else.
+    /// There are only unready endpoints that `publishNotReadyAddresses` publishes.
     NotServing(u64),
-    /// Only endpoints that still serve while they end.
+    /// There are only terminating endpoints that still serve.
     Terminating(u64),
-    /// Nobody.
+    /// There are no ready endpoints.
     Nothing {
-        /// When that came about, where known.
+        /// When that began, if known.
         changed: Option<Time>,
     },
 }
 
-/// Gives the slices of a Service.
+/// Returns the EndpointSlices of a Service.
 fn slices<'v>(view: &'v View, service: &'v Value) -> Vec<&'v Value> {
     let mut slices: Vec<&Value> =
         view.with_label("endpointslices.discovery.k8s.io", SERVICE_NAME, service.name()).collect();
@@ -35,14 +34,14 @@ fn slices<'v>(view: &'v View, service: &'v Value) -> Vec<&'v Value> {
     slices
 }
 
-/// Gives the names of the pods in the slices of a Service.
+/// Returns the names of the pods in a Service's EndpointSlices.
 pub(crate) fn pods_of<'v>(view: &'v View, service: &'v Value) -> BTreeSet<&'v str> {
     let endpoints = slices(view, service).into_iter().flat_map(|slice| slice["endpoints"].items());
     let targets = endpoints.map(|endpoint| &endpoint["targetRef"]);
     targets.filter(|target| target["kind"] == "Pod").map(|target| target["name"].str()).collect()
 }
 
-/// Counts what stands behind the port of this name; nothing if it could not be read.
+/// Returns the state of the port with this name, or `None` if the endpoints could not be read.
 pub(crate) fn behind(look: &mut Look<'_>, service: &Value, port: &str) -> Option<Behind> {
     let (namespace, name) = (service.namespace(), service.name());
     let view = look.view();
@@ -58,16 +57,15 @@ pub(crate) fn behind(look: &mut Look<'_>, service: &Value, port: &str) -> Option
     look.knows("endpointslices.discovery.k8s.io", namespace, so).then_some(Behind::Nothing { changed: None })
 }
 
-/// Endpoints, counted.
 #[derive(Default)]
 struct Count {
-    /// Ready on whatever port.
+    /// Ready on any port.
     ready: u64,
-    /// Ready on the port.
+    /// Ready on this port.
     serving: u64,
-    /// Called ready on the port, and not ready.
+    /// Published on this port although not ready.
     published: u64,
-    /// On the port, ending and still serving.
+    /// Terminating and still serving on this port.
     ending: u64,
 }
 
@@ -86,14 +84,14 @@ impl Count {
 fn of_slices(slices: &[&Value], port: &str, publishes_unready: bool) -> Behind {
     let mut count = Count::default();
     for slice in slices {
-        // No ports means that there are none; a port without a number means all of them.
+        // A port without a number matches all ports; an empty list matches none.
         let has_port = slice["ports"].items().iter().any(|p| p["name"].str() == port || p["port"].is_null());
         for endpoint in slice["endpoints"].items() {
             let conditions = &endpoint["conditions"];
-            // What a condition does not say counts as ready (`discovery/v1.EndpointConditions`).
+            // An absent condition means ready (`discovery/v1.EndpointConditions`).
             let is_ready = conditions["ready"] != false;
             let is_serving = conditions["serving"].as_bool().unwrap_or(is_ready);
-            // With `publishNotReadyAddresses` all are called ready, and only `serving` tells which are.
+            // With `publishNotReadyAddresses`, `ready` is always true and only `serving` is meaningful.
             let is_published = publishes_unready && !is_serving;
             count.ready += u64::from(is_ready);
             count.serving += u64::from(is_ready && !is_published && has_port);

@@ -1,9 +1,8 @@
-//! Route health: every path of every Ingress ends at a backend that answers, under a certificate that holds; so does the
-//! certificate of every Gateway.
+//! Route health: every path of every Ingress has a ready backend, and the certificates of Ingresses and
+//! Gateways are valid.
 //!
-//! A route is followed through typed lists: Ingress, Service and port, EndpointSlices, the pods behind. Backends that
-//! have no endpoints by design (ExternalName, resources) are not asked for any; Services to which no route leads are
-//! no route's business.
+//! The check follows a route from the Ingress to the Service port, its EndpointSlices and their pods.
+//! ExternalName and resource backends need no endpoints. Services without a route are not checked here.
 
 mod backend;
 pub(crate) mod certificate;
@@ -81,19 +80,19 @@ const ISSUE_GRACE: Parameter = Parameter::duration(
 const EXPIRY_WARN: Parameter =
     Parameter::duration("expiry-warn", "21d", "how long before its expiry a certificate warns");
 
-/// What is wrong behind a route; routes with the same problem are one finding.
+/// A problem behind a route. Routes with the same problem share one finding.
 #[derive(Clone)]
 struct Problem {
     code: Code,
     outcome: Outcome,
-    /// What survives between runs, as in `Service shop/gone`.
+    /// Stable between runs, such as `Service shop/gone`.
     subject: String,
-    /// What follows the routes in the title.
+    /// The part of the title after the routes.
     title: String,
     evidence: Vec<Evidence>,
     why: &'static str,
     remedy: Vec<String>,
-    /// Objects that the problem lies with, such as the Service.
+    /// The objects that cause the problem, such as the Service.
     behind: Vec<ObjectRef>,
 }
 
@@ -132,14 +131,14 @@ impl Problem {
     }
 }
 
-/// Where a problem shows: an Ingress, the route in words, the place in the Ingress.
+/// An affected route: the Ingress, a description, and the JSON pointer.
 struct Place<'a> {
     ingress: &'a Value,
     route: String,
     evidence: Evidence,
 }
 
-/// Problems with the places where they show.
+/// Problems and the routes that they affect.
 #[derive(Default)]
 struct Problems<'a> {
     found: BTreeMap<(Code, String), (Problem, Vec<Place<'a>>)>,

@@ -1,4 +1,4 @@
-//! Services behind routes: they must exist, have the port, and somebody ready behind it.
+//! The Service of a route must exist, have the port, and have a ready endpoint.
 
 use std::collections::BTreeMap;
 
@@ -11,14 +11,14 @@ use crate::look::{Look, Lookup};
 use crate::words::{listed, plural};
 use crate::workload::{WITH_TEMPLATES, Wants};
 
-/// The Services judged so far: many routes lead to few Services.
+/// A cache of results, because many routes share a Service.
 #[derive(Default)]
 pub(super) struct Services {
     judged: BTreeMap<(String, String, String), Option<Problem>>,
 }
 
 impl Services {
-    /// Judges a Service and a port of it, given by number or name.
+    /// Checks a Service and one port, given by number or name.
     pub(super) fn judge(
         &mut self,
         look: &mut Look<'_>,
@@ -80,7 +80,7 @@ fn missing(namespace: &str, name: &str) -> Problem {
     .behind(service)
 }
 
-/// An ExternalName has neither endpoints nor, often, ports: only a port's name cannot be resolved without them.
+/// An ExternalName Service needs no endpoints. It needs ports only to resolve a port name.
 fn external(look: &mut Look<'_>, service: &Value, wanted: &Value) -> Option<Problem> {
     let ports = service["spec"]["ports"].items();
     let name = wanted["name"].as_str();
@@ -107,7 +107,7 @@ fn external(look: &mut Look<'_>, service: &Value, wanted: &Value) -> Option<Prob
     None
 }
 
-/// Gives name and namespace of the Service that a name inside the cluster stands for.
+/// Parses a cluster DNS name into the Service's name and namespace.
 fn inside(target: &str) -> Option<(&str, &str)> {
     let target = target.trim_end_matches('.');
     let target = target.strip_suffix(".cluster.local").unwrap_or(target).strip_suffix(".svc")?;
@@ -208,7 +208,7 @@ fn unserved(service: &Value, port: &Value) -> Problem {
         .behind(object.clone())
 }
 
-/// The endpoints of a Service without selector were given by hand, and their port has another name.
+/// The manually created endpoints of a Service without a selector use another port name.
 fn unserved_by_hand(object: &ObjectRef, port: &Value) -> Problem {
     let (number, name) = (port["port"].int(), port["name"].str());
     let wanted = if name.is_empty() { "without a name".to_owned() } else { format!("named {name}") };
@@ -220,7 +220,7 @@ fn unserved_by_hand(object: &ObjectRef, port: &Value) -> Problem {
         .behind(object.clone())
 }
 
-/// Judges a Service without any ready endpoint by what stands behind it.
+/// Finds out why a Service has no ready endpoint.
 fn nobody(look: &mut Look<'_>, service: &Value, changed: Option<Time>) -> Option<Problem> {
     let object = ObjectRef::of(service);
     let namespace = service.namespace();
@@ -281,7 +281,7 @@ fn nobody(look: &mut Look<'_>, service: &Value, changed: Option<Time>) -> Option
     Some(problem)
 }
 
-/// Gives as evidence what a pod says of its readiness, or that it is to go.
+/// Returns a pod's Ready condition or its deletion as evidence.
 fn readiness(pod: &Value) -> Evidence {
     let object = ObjectRef::of(pod);
     if let Some(due) = pod["metadata"]["deletionTimestamp"].as_str() {
@@ -300,7 +300,7 @@ fn unready_since(pod: &Value) -> Option<Time> {
     changed.max(pod["metadata"]["creationTimestamp"].as_time())
 }
 
-/// No pod at all: by intention if every workload it selects is scaled to zero.
+/// Checks a Service without pods. That is intended if all selected workloads are scaled to zero.
 fn without_pods(
     look: &mut Look<'_>,
     service: &Value,
@@ -355,7 +355,7 @@ fn without_pods(
     Some(no_endpoints(if is_settling { Outcome::Warn } else { Outcome::Fail }, title).evidence(evidence))
 }
 
-/// Gives as evidence where a workload says that it wants no pods.
+/// Returns the field that says that a workload desires no pods.
 fn wants_nothing(workload: &Value, wants: Wants) -> Evidence {
     match wants {
         Wants::NoNode => Evidence::new("/status/desiredNumberScheduled", "0"),

@@ -1,4 +1,4 @@
-//! Certificates of routes, at Ingresses and at Gateways: the Secret, what it holds, until when and for which hosts.
+//! The TLS Secrets of Ingresses and Gateways: their contents, validity and hosts.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -16,7 +16,7 @@ use crate::words::{listed, span};
 const CERTIFICATE: &str = "tls.crt";
 const KEY: &str = "tls.key";
 
-/// One use of a Secret, by an Ingress or by a listener of a Gateway.
+/// A reference to a Secret from an Ingress or a Gateway listener.
 struct Use<'a> {
     at: &'a Value,
     hosts: Vec<&'a str>,
@@ -28,7 +28,7 @@ pub(super) fn judge<'a>(look: &mut Look<'a>, ingresses: &[&'a Value], problems: 
     for ingress in ingresses {
         for (index, tls) in ingress["spec"]["tls"].items().iter().enumerate() {
             let secret = tls["secretName"].str();
-            // Without a Secret the controller's own certificate is served.
+            // Without a Secret the controller serves its default certificate.
             if !secret.is_empty() {
                 let hosts = tls["hosts"].items().iter().map(Value::str).collect();
                 let pointer = format!("/spec/tls/{index}/secretName");
@@ -133,7 +133,7 @@ fn of_certificate(
     secret: &ObjectRef,
     problem: impl Fn(Code, Outcome, String) -> Problem,
 ) -> Option<Problem> {
-    // Files may be old: what has run out by the latest moment at which they can have been read has run out.
+    // A dump may be old, so expiry is compared with the latest time at which it can have been taken.
     let (latest, name) = (look.latest(), &secret.name);
     let (from, until) = (certificate.not_before, certificate.not_after);
     let validity = Evidence::new("/data/tls.crt", format!("valid {from} to {until}")).on(secret.clone());
@@ -146,7 +146,8 @@ fn of_certificate(
                 .remedy(renew),
         );
     }
-    // One that begins later than the newest time in files was renewed in place, which leaves no other trace.
+    // A certificate that starts after the dump's newest timestamp was renewed in place, which leaves no other
+    // trace.
     if latest < from {
         let title = format!("the certificate in Secret {name} is not valid before {from}");
         return Some(
@@ -171,7 +172,7 @@ fn of_certificate(
             );
         }
     }
-    // A certificate that lives for days is not late weeks before its end.
+    // The warning period is shorter for short-lived certificates.
     let left = until.since(latest);
     let third = until.since(from) / 3;
     let warn: Duration = look.duration(&EXPIRY_WARN).min(third);
@@ -217,17 +218,17 @@ fn missing(look: &Look<'_>, namespace: &str, name: &str, uses: &[Use<'_>]) -> Pr
         .behind(object)
 }
 
-/// What a key of a Secret holds.
+/// The value of a Secret key.
 #[derive(PartialEq, Eq)]
 enum Content {
     Absent,
-    /// Not base64, so not from an API server as it stood.
+    /// Not base64, so it was edited after it left the API server.
     Garbled(String),
     Text(String),
 }
 
 impl Content {
-    /// Tells whether somebody put a placeholder where the value was.
+    /// Returns whether the value was replaced with a placeholder.
     fn is_masked(&self) -> bool {
         match self {
             Self::Absent => false,
@@ -241,7 +242,7 @@ impl Content {
     }
 }
 
-/// Placeholders that tools which copy clusters put where values were.
+/// Recognizes the placeholders of tools that dump clusters.
 fn is_placeholder(text: &str) -> bool {
     const WORDS: [&str; 8] =
         ["redacted", "replaced", "masked", "removed", "anonymi", "omitted", "hidden", "scrubbed"];

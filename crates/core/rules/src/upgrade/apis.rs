@@ -1,4 +1,4 @@
-//! Who speaks a version of an API that goes, and what is stored in a form that nobody will read.
+//! Clients that use a removed API version, and objects stored in one.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -65,7 +65,8 @@ pub(super) fn judge(look: &mut Look<'_>, upgrade: Upgrade) {
     }
 }
 
-/// Tells whether the old release serves a version of a kind, be it only if it is told to, and the new one cannot.
+/// Returns whether the old version can serve an API version, even if only with a flag, and the new version
+/// cannot.
 fn is_removed(api_version: &str, kind: &str, upgrade: Upgrade) -> bool {
     if upgrade.from.supported().is_none()
         && let Some(minor) = removed_in(api_version, kind)
@@ -79,8 +80,8 @@ fn is_removed(api_version: &str, kind: &str, upgrade: Upgrade) -> bool {
         && new.resource_for_kind(group, version, kind).is_none()
 }
 
-/// Tells whether, at some minor version on the way, a kind has no API version in common with the minor version before: what the
-/// old one stored the new one cannot read.
+/// Returns whether some minor version on the way shares no API version of a kind with its predecessor, and so
+/// cannot read the stored objects.
 fn is_unreadable(api_version: &str, kind: &str, upgrade: Upgrade) -> bool {
     let (group, _) = split_api_version(api_version);
     let versions = |release| {

@@ -1,4 +1,4 @@
-//! What the components of Kubernetes are told, and which of it the next release refuses.
+//! Flags and feature gates of Kubernetes components that the next version rejects.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,7 +10,7 @@ use super::{Upgrade, is_static};
 use crate::look::Look;
 use crate::nodes::{BEHIND_MAX, minor};
 
-/// ConfigMaps of kubeadm that hold the configuration of a component: the name, the key, the component.
+/// kubeadm's ConfigMaps with component configuration: name, key and component.
 const CONFIGURATIONS: [(&str, &str, &str); 2] =
     [("kubelet-config", "kubelet", "kubelet"), ("kube-proxy", "config.conf", "kube-proxy")];
 
@@ -22,7 +22,7 @@ const LISTED_AS: [(&str, &str); 2] = [
 
 pub(super) fn judge(look: &mut Look<'_>, upgrade: Upgrade) {
     let view = look.view();
-    // A component has a pod on each node of the control plane: it is one cause.
+    // A component has one pod per control plane node, and gets one finding.
     let mut seen = BTreeSet::new();
     for pod in view.list_in("pods", "kube-system").filter(|pod| is_static(pod)) {
         for container in pod["spec"]["containers"].items() {
@@ -60,7 +60,7 @@ pub(super) fn judge(look: &mut Look<'_>, upgrade: Upgrade) {
     }
 }
 
-/// Finds the feature gates that a component is told of and that the next release does not have, or does not let it set so.
+/// Reports feature gates that the next version has removed or locked to another value.
 fn refused(
     look: &mut Look<'_>,
     upgrade: Upgrade,

@@ -1,6 +1,6 @@
-//! Helm's stored releases: what a chart was made of, in the versions of that day. The next `helm upgrade` reads them all.
+//! Removed API versions in stored Helm releases. The next `helm upgrade` fails on them.
 //!
-//! Whoever reads a cluster puts the objects of a release beside its Secret, in a field `release`.
+//! `source` decodes each release into the field `release` of its Secret.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +13,7 @@ use super::removed::removed_in;
 use crate::look::Look;
 use crate::words::listed;
 
-/// A group of old that no release of today's tables has; the other built-in ones are still there, in newer versions.
+/// The only built-in group that no supported version has any more.
 const GONE_GROUP: &str = "extensions";
 
 pub(super) fn judge(look: &mut Look<'_>, upgrade: Upgrade) {
@@ -46,7 +46,7 @@ pub(super) fn judge(look: &mut Look<'_>, upgrade: Upgrade) {
     }
 }
 
-/// Tells whether a release serves a kind, as far as it is one of its own: custom resources are somebody else's.
+/// Returns whether a version serves a built-in kind. Custom resources count as served.
 fn is_served(api_version: &str, kind: &str, release: ClusterVersion) -> bool {
     let Some(release) = release.supported() else {
         return removed_in(api_version, kind).is_none_or(|minor| release.minor < minor);

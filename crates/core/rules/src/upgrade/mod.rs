@@ -1,6 +1,7 @@
-//! Upgrade readiness: what the next release of Kubernetes would refuse, forget or no longer say.
+//! Upgrade readiness: what the next Kubernetes version would reject, drop or stop reporting.
 //!
-//! What each release serves and knows is looked up in the tables of `schema`, which are made from upstream's own.
+//! The APIs, gates and metrics of each version come from the tables of `schema`, which are generated from
+//! upstream.
 
 mod apis;
 mod components;
@@ -40,7 +41,7 @@ pub(crate) const CHECK: Check = Check {
         "secrets",
         "services",
         "validatingwebhookconfigurations.admissionregistration.k8s.io",
-        // Kinds of which versions go between the releases that are known.
+        // Kinds that lose an API version between the supported versions.
         "clustertrustbundles.certificates.k8s.io",
         "deviceclasses.resource.k8s.io",
         "flowschemas.flowcontrol.apiserver.k8s.io",
@@ -137,7 +138,7 @@ const TARGET: Parameter = Parameter {
     meaning: "the release to upgrade to, such as 1.37; by default the one after the cluster's",
 };
 
-/// The two versions between which an upgrade leads; either may be older than those that can be simulated.
+/// The source and target versions. Either may be older than the simulated versions.
 #[derive(Clone, Copy)]
 struct Upgrade {
     from: ClusterVersion,
@@ -145,28 +146,28 @@ struct Upgrade {
 }
 
 impl Upgrade {
-    /// Tells whether it leads over the border between a release and the one before.
+    /// Returns whether the upgrade crosses from `minor - 1` to `minor`.
     fn reaches(self, minor: u32) -> bool {
         self.from.minor < minor && minor <= self.to.minor
     }
 
-    /// Gives the two versions whose tables are compared, unless the target is older than all tables.
+    /// Returns the two versions whose tables are compared, unless the target is older than all tables.
     fn tables(self) -> Option<(KubernetesVersion, KubernetesVersion)> {
         Some((self.from.nearest_supported(), self.to.supported()?))
     }
 }
 
-/// Gives the version that a cluster runs: as its API server or a copy's record reports it, or else that of its newest kubelet.
+/// Returns a cluster's version, from its API server or a copy's record, or else from its newest kubelet.
 pub fn cluster_version(view: &View) -> Option<ClusterVersion> {
     ClusterVersion::of(view.kubernetes_version(), view.list("nodes"))
 }
 
-/// Gives the version that a cluster runs, if it is known and can be simulated.
+/// Returns a cluster's version, if it is known and can be simulated.
 pub fn release_of(view: &View) -> Option<KubernetesVersion> {
     cluster_version(view)?.supported()
 }
 
-/// Tells whether a check or a code needs to know what Helm installed, which whoever reads a cluster has to be asked for.
+/// Returns whether a check or a code needs Helm releases, which sources read only on request.
 pub fn needs_releases(name: &str) -> bool {
     name == CHECK.name || name == Code::UPGRADE_RELEASE_BROKEN.as_str()
 }
@@ -208,7 +209,6 @@ fn look(look: &mut Look<'_>) {
     objects::judge(look, upgrade);
 }
 
-/// Tells whether a pod stands for a file on its node.
 fn is_static(pod: &Value) -> bool {
     pod.annotation("kubernetes.io/config.mirror").is_some()
 }

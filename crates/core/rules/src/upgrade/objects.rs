@@ -1,4 +1,4 @@
-//! Objects that say something else after the upgrade, or stand in its way.
+//! Objects whose meaning changes with the upgrade, or that block it.
 
 use std::collections::BTreeSet;
 
@@ -14,7 +14,7 @@ use crate::words::listed;
 const CLUSTER_ROLES: &str = "clusterroles.rbac.authorization.k8s.io";
 const ROLES: &str = "roles.rbac.authorization.k8s.io";
 const DEFINITIONS: &str = "customresourcedefinitions.apiextensions.k8s.io";
-/// What Prometheus adds to the name of a histogram.
+/// The suffixes of a Prometheus histogram.
 const SUFFIXES: [&str; 3] = ["_bucket", "_count", "_sum"];
 
 pub(super) fn judge(look: &mut Look<'_>, upgrade: Upgrade) {
@@ -29,12 +29,12 @@ pub(super) fn judge(look: &mut Look<'_>, upgrade: Upgrade) {
     webhooks(look);
 }
 
-/// Tells whether a rule's list names something, or everything.
+/// Returns whether a rule's list contains a value or `*`.
 fn has(list: &Value, wanted: &str) -> bool {
     list.items().iter().any(|item| *item == wanted || *item == "*")
 }
 
-/// Finds roles that let their holders get a stream of a pod, but not create one.
+/// Reports roles that allow `get` but not `create` on a pod's streaming subresources.
 fn rights(look: &mut Look<'_>) {
     let view = look.view();
     const STREAMS: [&str; 3] = ["pods/attach", "pods/exec", "pods/portforward"];
@@ -46,7 +46,7 @@ fn rights(look: &mut Look<'_>) {
         };
         let less = STREAMS.into_iter().filter(|stream| may("get", stream) && !may("create", stream));
         let less: Vec<&str> = less.collect();
-        // Kubernetes mends its own roles when it starts.
+        // The API server reconciles its built-in roles at startup.
         if less.is_empty() || role.label("kubernetes.io/bootstrapping").is_some() {
             continue;
         }
@@ -86,7 +86,7 @@ fn static_pods(look: &mut Look<'_>) {
     }
 }
 
-/// Finds alerts and dashboards that ask for metrics which are gone.
+/// Reports alerts and dashboards that query removed metrics.
 fn metrics(look: &mut Look<'_>, upgrade: Upgrade) {
     let Some((from, to)) = upgrade.tables() else { return };
     let gone: Vec<&str> = metrics_gone(from, to).collect();
@@ -116,7 +116,7 @@ fn walk(value: &Value, see: &mut impl FnMut(&str)) {
     }
 }
 
-/// Tells whether a text names a metric, and not one whose name only holds that of the metric.
+/// Returns whether a text contains exactly this metric name, not a longer one.
 fn asks_for(text: &str, metric: &str) -> bool {
     let is_name = |c: char| c.is_ascii_alphanumeric() || c == '_' || c == ':';
     text.match_indices(metric).any(|(at, _)| {
@@ -133,7 +133,7 @@ fn stored_versions(look: &mut Look<'_>) {
         let versions = definition["spec"]["versions"].items();
         let Some(current) = versions.iter().find(|version| version["storage"].bool()) else { continue };
         let old: Vec<&str> = stored.into_iter().filter(|version| current["name"] != *version).collect();
-        // Without the version among those of the definition nothing can be read: that is another finding.
+        // If the CRD lacks the stored version, another rule reports that.
         if old.is_empty() || !old.iter().all(|old| versions.iter().any(|version| version["name"] == *old)) {
             continue;
         }
@@ -145,7 +145,7 @@ fn stored_versions(look: &mut Look<'_>) {
     }
 }
 
-/// Finds webhooks that are asked before pods are made, must answer, and have all their pods on one node.
+/// Reports fail-closed pod webhooks whose pods are all on one node.
 fn webhooks(look: &mut Look<'_>) {
     let view = look.view();
     const RESOURCES: [&str; 2] = ["mutatingwebhookconfigurations", "validatingwebhookconfigurations"];
@@ -180,7 +180,7 @@ fn only_node<'a>(look: &Look<'a>, webhook: &Value) -> Option<&'a str> {
     nodes.first().copied().filter(|_| nodes.len() == 1)
 }
 
-/// Tells whether a webhook must answer before any pod is made.
+/// Returns whether a webhook must respond before any pod can be created.
 pub fn guards_pods(webhook: &Value) -> bool {
     let mut rules = webhook["rules"].items().iter();
     webhook["failurePolicy"] != "Ignore"

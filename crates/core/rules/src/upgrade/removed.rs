@@ -37,7 +37,7 @@ const REMOVED: [(u32, &str, &[&str]); 23] = [
     (29, "flowcontrol.apiserver.k8s.io/v1beta2", &["FlowSchema", "PriorityLevelConfiguration"]),
 ];
 
-/// Gives the first minor version that does not serve a kind in an API version, if that is 1.29 or older.
+/// Returns the minor version that removed an API version of a kind, if that is 1.29 or older.
 pub(super) fn removed_in(api_version: &str, kind: &str) -> Option<u32> {
     let found = REMOVED.iter().find(|(_, removed, kinds)| *removed == api_version && kinds.contains(&kind));
     found.map(|(minor, ..)| *minor)

@@ -1,4 +1,4 @@
-//! Attachments: volumes that do not reach the node of their pod, or do not leave another.
+//! Volumes that fail to attach to their pod's node, or to detach from another.
 
 use std::collections::BTreeSet;
 
@@ -11,13 +11,13 @@ use crate::look::Look;
 use crate::words::{cause, listed};
 use crate::workload;
 
-/// The claim a volume attachment serves, with the pods that use it.
+/// The PVC of a VolumeAttachment, and its pods.
 struct Served<'u, 'a> {
     claim: Option<ObjectRef>,
     pods: &'u [&'a Value],
 }
 
-/// Judges every attachment. Gives the pods whose waiting is thereby explained.
+/// Checks every VolumeAttachment, and returns the pods whose wait it explains.
 pub(super) fn judge<'a>(
     look: &mut Look<'a>,
     attachments: &[&'a Value],
@@ -66,12 +66,12 @@ fn attach_failed(look: &mut Look<'_>, attachment: &Value, served: &Served<'_, '_
         .collect();
     let pods: Vec<ObjectRef> = waiting.iter().map(|pod| ObjectRef::of(pod)).collect();
     let object = pods.first().cloned().unwrap_or_else(|| ObjectRef::of(attachment));
-    // An attachment is made for a pod; only where all were read can nobody wait for it.
+    // An attachment is known to be unused only if all pods were read.
     let nobody_waits = pods.is_empty() && look.has_all("pods") && look.has_all("persistentvolumes");
     let outcome = if nobody_waits { Outcome::Warn } else { Outcome::Fail };
     let (kind, name) = match &served.claim {
         Some(claim) => ("PersistentVolumeClaim", claim.full_name()),
-        // A volume that its pod describes itself has no object of its own.
+        // An inline volume has no PV.
         None if volume.is_empty() => ("VolumeAttachment", attachment.name().to_owned()),
         None => ("PersistentVolume", volume.to_owned()),
     };
@@ -159,8 +159,8 @@ fn detach_failed(look: &mut Look<'_>, attachment: &Value, served: &Served<'_, '_
     look.find(finding);
 }
 
-/// Tells whether a volume has to be attached to a node before pods there can use it. Shared file systems and folders of
-/// a node need not be, and a CSI driver says so itself (`storage/v1.CSIDriverSpec.attachRequired`).
+/// Returns whether a volume needs attaching. Shared file systems and host paths do not, and a CSI driver
+/// declares it (`storage/v1.CSIDriverSpec.attachRequired`).
 fn must_be_attached(look: &Look<'_>, volume: &Value) -> bool {
     const NEVER_ATTACHED: [&str; 6] = ["azureFile", "cephfs", "glusterfs", "hostPath", "local", "nfs"];
     let spec = &volume["spec"];
@@ -169,7 +169,7 @@ fn must_be_attached(look: &Look<'_>, volume: &Value) -> bool {
     is_needed && NEVER_ATTACHED.iter().all(|source| spec[*source].is_null())
 }
 
-/// A volume for one node that pods on two nodes use: the pod that came second waits for the first to end.
+/// Reports a single-node volume that pods on two nodes use. The second pod waits for the first to end.
 pub(super) fn on_two_nodes<'a>(
     look: &mut Look<'a>,
     claim: &'a Value,
@@ -180,7 +180,7 @@ pub(super) fn on_two_nodes<'a>(
     if volume.is_some_and(|volume| !must_be_attached(look, volume)) {
         return;
     }
-    // The controller goes by the volume, which may have more modes than the claim asks for (`util.IsMultiAttachAllowed`).
+    // The controller uses the PV's access modes, which may exceed the PVC's (`util.IsMultiAttachAllowed`).
     let holder = volume.unwrap_or(claim);
     let modes = holder["spec"]["accessModes"].items();
     let is_for_one = !modes.is_empty()

@@ -1,15 +1,15 @@
-//! Storage classes: which one a claim has, and whether anybody provisions for it.
+//! The StorageClass of a PVC, and whether its provisioner is installed.
 
 use std::collections::BTreeMap;
 
 use object::{ObjectExt, Value};
 use view::View;
 
-/// The class that claims without one get.
+/// The annotations that mark the default StorageClass.
 const DEFAULT: [&str; 2] =
     ["storageclass.kubernetes.io/is-default-class", "storageclass.beta.kubernetes.io/is-default-class"];
 
-/// Provisioners in the tree whose work CSI drivers have taken over (`csi-translation-lib/plugins`).
+/// In-tree provisioners and the CSI drivers that replaced them (`csi-translation-lib/plugins`).
 const MIGRATED: [(&str, &str); 7] = [
     ("kubernetes.io/aws-ebs", "ebs.csi.aws.com"),
     ("kubernetes.io/azure-disk", "disk.csi.azure.com"),
@@ -20,10 +20,10 @@ const MIGRATED: [(&str, &str); 7] = [
     ("kubernetes.io/vsphere-volume", "csi.vsphere.vmware.com"),
 ];
 
-/// The provisioner of volumes that are made by hand.
+/// The provisioner of manually created PVs.
 pub(super) const NONE: &str = "kubernetes.io/no-provisioner";
 
-/// Gives the name of the class a claim asks for; nothing if it names none, empty if it wants none.
+/// Returns a PVC's class: `None` if it is unset, and empty if the PVC explicitly has none.
 pub(super) fn of_claim(claim: &Value) -> Option<&str> {
     claim["spec"]["storageClassName"]
         .as_str()
@@ -39,34 +39,30 @@ pub(super) fn has_default(view: &View) -> bool {
     view.list("storageclasses.storage.k8s.io").any(is_default)
 }
 
-/// Whether somebody provisions for a class.
+/// Whether the provisioner of a StorageClass is installed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Driver {
-    /// There are signs of it.
     Installed,
-    /// There is no sign of it.
     Missing,
-    /// The signs could not be read.
+    /// The resources that would show it could not be read.
     Unknown,
-    /// None is wanted.
     NotNeeded,
 }
 
-/// The classes whose provisioner was looked for: many claims have few classes.
+/// A cache of results, because many PVCs share a class.
 #[derive(Default)]
 pub(super) struct Drivers {
     known: BTreeMap<String, Driver>,
 }
 
 impl Drivers {
-    /// Tells whether somebody provisions for a class.
     pub(super) fn of(&mut self, view: &View, class: &Value) -> Driver {
         *self.known.entry(class.name().to_owned()).or_insert_with(|| driver(view, class))
     }
 }
 
-/// Looks for signs of a class's provisioner: a CSIDriver, a node plugin, a volume it made, its lease, a pod told its
-/// name. A provisioner that is no CSI driver has no object of its own, so each sign suffices.
+/// Looks for any sign of a provisioner: a CSIDriver, a node plugin, a PV that it created, its Lease, or a pod
+/// configured with its name. A non-CSI provisioner has no object of its own.
 fn driver(view: &View, class: &Value) -> Driver {
     let provisioner = class["provisioner"].str();
     if provisioner == NONE {
@@ -102,14 +98,14 @@ fn has_made_volumes(view: &View, name: &str) -> bool {
     })
 }
 
-/// Provisioners elect a leader by a lease named after them, with what a name cannot hold replaced
+/// A provisioner's leader election Lease has its name, with invalid characters replaced
 /// (`external-provisioner`, `sig-storage-lib-external-provisioner`).
 fn has_lease(view: &View, name: &str) -> bool {
     let names = [name.replace('/', "-"), name.replace(['/', '.'], "-")];
     view.list("leases.coordination.k8s.io").any(|lease| names.iter().any(|name| name == lease.name()))
 }
 
-/// Provisioners whose pods are not called after them, with what their images are called.
+/// Provisioners and their image names, where the pods are not named after the provisioner.
 const IMAGES: [(&str, &str); 4] = [
     ("docker.io/hostpath", "storage-provisioner"),
     ("k8s.io/minikube-hostpath", "storage-provisioner"),
@@ -117,8 +113,8 @@ const IMAGES: [(&str, &str); 4] = [
     ("openebs.io/local", "provisioner-localpv"),
 ];
 
-/// Finds the pod of a provisioner that is no CSI driver, has made no volume yet, and knows its name without being told:
-/// `rancher.io/local-path` of kind and k3s runs from the image `local-path-provisioner`.
+/// Finds the pod of a non-CSI provisioner by its image. For example, `rancher.io/local-path` of kind and k3s
+/// runs `local-path-provisioner`.
 fn has_own_pod(view: &View, provisioner: &str) -> bool {
     let Some((_, name)) = provisioner.rsplit_once('/') else { return false };
     let image = IMAGES.iter().find(|(known, _)| *known == provisioner).map(|(_, image)| (*image).to_owned());

@@ -1,7 +1,7 @@
-//! Volume attachment: every claim is bound and used by the pods it is for, every volume reaches their node.
+//! Volume attachment: every PVC is bound and used by its pods, and every volume is attached to their node.
 //!
-//! Claims and pods are joined by their structure, never by likeness of names: a pod's volumes name claims, a
-//! StatefulSet's template, name and ordinal make one, an ephemeral volume's claim belongs to its pod.
+//! PVCs and pods are matched by structure, never by similar names: through a pod's volumes, a StatefulSet's
+//! claim template and ordinal, or an ephemeral volume.
 
 mod attach;
 mod class;
@@ -179,7 +179,7 @@ fn one_claim<'a>(look: &mut Look<'a>, claim: &'a Value, users: &Users<'a>) {
 
 fn lost(look: &mut Look<'_>, claim: &Value, users: &Users<'_>) {
     let volume = claim["spec"]["volumeName"].str();
-    // A volume that is there and belongs to another claim is as lost to this one.
+    // A PV that is bound to another PVC is also lost to this one.
     let title = match look.view().get("persistentvolumes", "", volume) {
         Some(other) => {
             let other = &other["spec"]["claimRef"];
@@ -203,7 +203,7 @@ fn lost(look: &mut Look<'_>, claim: &Value, users: &Users<'_>) {
     look.find(finding);
 }
 
-/// A claim that is being deleted while pods use it goes, with its data, the moment they end.
+/// Reports a PVC that is being deleted while in use. It and its data disappear when the pods end.
 fn deleting(look: &mut Look<'_>, claim: &Value, users: &Users<'_>) {
     let using = users.of_claim(claim);
     let Some(asked) = claim["metadata"]["deletionTimestamp"].as_time() else { return };
@@ -226,7 +226,7 @@ fn deleting(look: &mut Look<'_>, claim: &Value, users: &Users<'_>) {
     look.find(finding);
 }
 
-/// A claim that was deleted, that no pod uses, and that is there all the same.
+/// Reports an unused PVC that is stuck in Terminating.
 fn held(look: &mut Look<'_>, claim: &Value, asked: object::Time) {
     let so = || format!("what holds claim {}, which was deleted, is unknown", claim.full_name());
     if !look.knows("pods", claim.namespace(), so) {
@@ -244,10 +244,10 @@ fn held(look: &mut Look<'_>, claim: &Value, asked: object::Time) {
     look.find(finding);
 }
 
-/// Pods that name a claim which does not exist: one finding per claim.
+/// Reports each PVC that pods use and that does not exist.
 fn missing(look: &mut Look<'_>, users: &Users<'_>) {
     for (namespace, name, pods) in users.claims() {
-        // A manifest waits for nothing, and what is being deleted needs nothing any more.
+        // A manifest has no status, and a terminating pod no longer needs the PVC.
         let needs_it = |pod: &&Value| !pod["status"]["phase"].is_null() && !pod.is_deleting();
         let pods: Vec<&Value> = pods.iter().copied().filter(needs_it).collect();
         if pods.is_empty() {

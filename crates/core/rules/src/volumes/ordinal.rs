@@ -1,9 +1,9 @@
-//! Claims of StatefulSets: `<template>-<set>-<ordinal>` (`apps/statefulset/stateful_set_utils.go`).
+//! PVCs of StatefulSets: `<template>-<set>-<ordinal>` (`apps/statefulset/stateful_set_utils.go`).
 
 use object::{ObjectExt, Time, Value};
 use view::View;
 
-/// The StatefulSet a claim was made for, and for which of its pods.
+/// The StatefulSet and ordinal of a PVC.
 pub(super) struct Place<'a> {
     pub(super) set: &'a Value,
     pub(super) ordinal: i64,
@@ -18,12 +18,12 @@ impl Place<'_> {
         self.set["spec"]["ordinals"]["start"].int()
     }
 
-    /// Whether the set wants a pod of this ordinal now.
+    /// Whether the ordinal is within the desired replicas.
     pub(super) fn is_wanted(&self) -> bool {
         (self.start()..self.start().saturating_add(self.replicas())).contains(&self.ordinal)
     }
 
-    /// Says which replicas the set wants: `3 replicas`, `2 replicas from ordinal 5 on`.
+    /// Describes the desired replicas: `3 replicas`, `2 replicas from ordinal 5 on`.
     pub(super) fn wanted(&self) -> String {
         let count = crate::words::plural(self.replicas().unsigned_abs(), "replica");
         if self.start() == 0 { count } else { format!("{count} from ordinal {} on", self.start()) }
@@ -33,7 +33,7 @@ impl Place<'_> {
         format!("{}-{}", self.set.name(), self.ordinal)
     }
 
-    /// Whether the set waits for a pod of a lower ordinal before it makes this one.
+    /// Whether the StatefulSet is waiting for a pod with a lower ordinal.
     pub(super) fn is_held_back(&self, view: &View) -> bool {
         let is_ready = |ordinal: i64| {
             let pod = view.get("pods", self.set.namespace(), &format!("{}-{ordinal}", self.set.name()));
@@ -42,7 +42,7 @@ impl Place<'_> {
         self.set["spec"]["podManagementPolicy"] != "Parallel" && !(self.start()..self.ordinal).all(is_ready)
     }
 
-    /// When the number of replicas was last set, where managed fields tell.
+    /// When `replicas` was last set, according to the managed fields.
     pub(super) fn scaled_at(&self) -> Option<Time> {
         let owns_replicas = |entry: &&Value| !entry["fieldsV1"]["f:spec"]["f:replicas"].is_null();
         let entries = self.set["metadata"]["managedFields"].items().iter();
@@ -50,7 +50,7 @@ impl Place<'_> {
     }
 }
 
-/// Finds the StatefulSet a claim was made for; of several that could be, one that wants it now.
+/// Finds the StatefulSet of a PVC. Of several candidates, prefers one that desires the ordinal.
 pub(super) fn place<'a>(view: &'a View, claim: &Value) -> Option<Place<'a>> {
     let mut best = None;
     let (named, _) = claim.name().rsplit_once('-')?;
@@ -68,7 +68,7 @@ pub(super) fn place<'a>(view: &'a View, claim: &Value) -> Option<Place<'a>> {
     best
 }
 
-/// Reads the ordinal: decimal, without leading zeros, nothing before or behind.
+/// Parses the ordinal, which is decimal without leading zeros.
 fn ordinal(claim: &str, template: &str, set: &str) -> Option<i64> {
     let digits = claim.strip_prefix(template)?.strip_prefix('-')?.strip_prefix(set)?.strip_prefix('-')?;
     let is_plain =

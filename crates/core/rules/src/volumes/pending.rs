@@ -1,4 +1,4 @@
-//! Claims that wait to be bound, and classes that nobody provisions for.
+//! Pending PVCs, and StorageClasses without a provisioner.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,7 +12,7 @@ use crate::events;
 use crate::look::{Look, Lookup};
 use crate::words::cause;
 
-/// Why a claim is not bound. Claims of one class with the same reason are one finding.
+/// Why a PVC is not bound. PVCs with the same class and reason share one finding.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Reason {
     DriverMissing,
@@ -22,13 +22,13 @@ enum Reason {
     VolumeMissing,
     VolumeTaken,
     NotProvisioned,
-    /// A pod chose its node itself, so no scheduler chose one for the volume.
+    /// The pod sets `nodeName`, so the scheduler never selects a node for the volume.
     NoNodeChosen,
-    /// Files hold the claim without its class.
+    /// The input files have the PVC but not its class.
     ClassNotGiven,
 }
 
-/// Judges pending claims, then classes without a driver that no pending claim has told of.
+/// Checks pending PVCs, and then the remaining classes without a driver.
 pub(super) fn judge<'a>(look: &mut Look<'a>, claims: &[&'a Value], users: &Users<'a>) {
     let mut drivers = Drivers::default();
     let mut waiting: BTreeMap<(Reason, String), Vec<&Value>> = BTreeMap::new();
@@ -45,7 +45,7 @@ pub(super) fn judge<'a>(look: &mut Look<'a>, claims: &[&'a Value], users: &Users
         .collect();
     let asked: BTreeSet<&str> = claims.iter().filter_map(|claim| class::of_claim(claim)).collect();
     let classes = look.beside_of("storageclasses.storage.k8s.io", |_, class| asked.contains(class.name()));
-    // A driver may run in any namespace: who looks at one cannot say that it is missing everywhere.
+    // A driver may run in any namespace, so a view of one namespace cannot show that it is missing.
     if look.view().namespace().is_none() {
         for class in classes.into_iter().filter(|class| !told.contains(class.name())) {
             idle_class(look, class, &mut drivers);
@@ -56,7 +56,7 @@ pub(super) fn judge<'a>(look: &mut Look<'a>, claims: &[&'a Value], users: &Users
     }
 }
 
-/// What claims with the same reason share: the class, or the claim itself where the reason is its own.
+/// Returns the grouping key: the class, or the PVC itself if the reason is specific to it.
 fn shared(claim: &Value, reason: &Reason) -> String {
     match reason {
         Reason::DriverMissing | Reason::ClassMissing => class::of_claim(claim).unwrap_or_default().to_owned(),
@@ -95,8 +95,8 @@ fn reason(look: &mut Look<'_>, claim: &Value, users: &Users<'_>, drivers: &mut D
 
 const CLASSES: &str = "storageclasses.storage.k8s.io";
 
-/// Judges a claim whose class files do not hold: what its events say counts all the same. Classes that a live cluster
-/// keeps to itself are an error of the check already.
+/// Checks a PVC by its Events when the input files lack its class. On a live cluster, unread classes are
+/// already an error.
 fn without_class(look: &Look<'_>, claim: &Value) -> Option<Reason> {
     let was_refused = look.view().readable(CLASSES).is_err_and(|unread| !unread.is_not_given);
     let says = |reason| events::telling(look, claim, |event| event["reason"] == reason).is_some();
@@ -107,7 +107,7 @@ fn without_class(look: &Look<'_>, claim: &Value) -> Option<Reason> {
     Some(if has_failed { Reason::NotProvisioned } else { Reason::ClassNotGiven })
 }
 
-/// Tells whether a volume is kept for another claim, be it an earlier one of the same name.
+/// Returns whether a PV is reserved for another PVC, including an earlier one with the same name.
 fn is_taken(volume: &Value, claim: &Value) -> bool {
     let kept_for = &volume["spec"]["claimRef"];
     let is_other_name = kept_for["namespace"] != claim.namespace() || kept_for["name"] != claim.name();
@@ -140,7 +140,8 @@ fn of_class(
             look.note(format!("Claim {}: pending until its pod has a node", claim.full_name()));
             return None;
         }
-        // A scheduler binds a pod only after its claims (`volumebinding` plugin), so none has seen this one.
+        // The scheduler binds a pod only after its PVCs (`volumebinding` plugin), so it has not seen this
+        // pod.
         if !is_chosen {
             return Some(Reason::NoNodeChosen);
         }
@@ -290,7 +291,7 @@ fn volume_taken(look: &Look<'_>, claim: &Value, finding: impl FnOnce(Code, Strin
         })
 }
 
-/// A class whose driver is missing fails the first claim that names it.
+/// Reports a class without a driver, which would fail the first PVC that uses it.
 fn idle_class(look: &mut Look<'_>, class: &Value, drivers: &mut Drivers) {
     if drivers.of(look.view(), class) != Driver::Missing {
         return;

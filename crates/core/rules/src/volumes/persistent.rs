@@ -1,4 +1,4 @@
-//! Volumes: failed ones, ones that lie about, ones that no node can reach.
+//! PVs that are Failed, Released, or unreachable from every node.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,6 @@ use super::{PENDING_GRACE, RELEASED_WARN};
 use crate::look::Look;
 use crate::words::plural;
 
-/// Judges every volume.
 pub(super) fn judge<'a>(look: &mut Look<'a>, volumes: &[&'a Value], users: &Users<'a>) {
     let mut released: BTreeMap<(&str, &str), Vec<(&Value, Time)>> = BTreeMap::new();
     for volume in volumes {
@@ -20,7 +19,7 @@ pub(super) fn judge<'a>(look: &mut Look<'a>, volumes: &[&'a Value], users: &User
             "Released" => {
                 let asked = volume["metadata"]["deletionTimestamp"].as_time();
                 let policy = volume["spec"]["persistentVolumeReclaimPolicy"].str();
-                // Whatever the policy says, one that is being deleted should soon be gone.
+                // A PV that is being deleted should disappear soon, whatever its reclaim policy.
                 let policy = if asked.is_some() { "Delete" } else { policy };
                 let class = volume["spec"]["storageClassName"].str();
                 let since = asked.or_else(|| released_at(volume));
@@ -37,7 +36,7 @@ pub(super) fn judge<'a>(look: &mut Look<'a>, volumes: &[&'a Value], users: &User
     }
 }
 
-/// When a volume was released; before 1.29 its status does not say, but managed fields do.
+/// Returns when a PV was released. Before 1.29 only the managed fields record that.
 fn released_at(volume: &Value) -> Option<Time> {
     let owns_phase = |entry: &&Value| !entry["fieldsV1"]["f:status"]["f:phase"].is_null();
     let managed = volume["metadata"]["managedFields"].items().iter();
@@ -64,7 +63,7 @@ fn failed(look: &mut Look<'_>, volume: &Value) {
 }
 
 fn is_overdue(look: &Look<'_>, policy: &str, since: Time) -> bool {
-    // With Delete the driver removes it within moments; Retain leaves it for people.
+    // With `Delete` the driver removes it quickly; `Retain` leaves it to an administrator.
     let grace =
         if policy == "Delete" { look.duration(&PENDING_GRACE) } else { look.duration(&RELEASED_WARN) };
     !look.since(since).is_within(grace)
@@ -108,7 +107,7 @@ fn lie_about(look: &mut Look<'_>, policy: &str, class: &str, volumes: &[(&Value,
     look.find(finding);
 }
 
-/// A volume has the policy of its class unless somebody changed it; only the change that loses data is told.
+/// Reports a reclaim policy that differs from the class's, if the change can lose data.
 fn policy(look: &mut Look<'_>, volume: &Value) {
     let spec = &volume["spec"];
     let class = look.view().get("storageclasses.storage.k8s.io", "", spec["storageClassName"].str());
@@ -125,7 +124,7 @@ fn policy(look: &mut Look<'_>, volume: &Value) {
     look.find(look.finding(Code::VOLUME_POLICY_DRIFTED, volume, title).evidence(evidence));
 }
 
-/// A volume tied to nodes or zones of which none is left: pods that use it cannot be placed.
+/// Reports a PV whose node affinity matches no node, so its pods cannot be scheduled.
 fn unreachable_by_node<'a>(look: &mut Look<'a>, volume: &'a Value, users: &Users<'a>) {
     let terms = &volume["spec"]["nodeAffinity"]["required"];
     let claim = &volume["spec"]["claimRef"];

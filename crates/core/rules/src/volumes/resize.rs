@@ -1,4 +1,4 @@
-//! Claims that were to grow and do not, and classes of which too many are the default.
+//! Stuck PVC expansions, and multiple default StorageClasses.
 
 use object::{ObjectExt, Value};
 use report::{Code, Evidence, ObjectRef};
@@ -9,7 +9,7 @@ use crate::condition;
 use crate::look::Look;
 use crate::words::listed;
 
-/// What says that a volume cannot grow as asked for (`core/v1.PersistentVolumeClaimConditionType`).
+/// Conditions of a failed expansion (`core/v1.PersistentVolumeClaimConditionType`).
 const ERRORS: [&str; 2] = ["ControllerResizeError", "NodeResizeError"];
 
 pub(super) fn judge(look: &mut Look<'_>, claim: &Value, users: &Users<'_>) {

@@ -1,4 +1,4 @@
-//! Claims that are bound and used by nobody: left over, or a replica that lost its pod.
+//! Bound PVCs that no pod uses: leftovers, or a replica that lost its pod.
 
 use object::{ObjectExt, Time, Value};
 use report::{Code, Evidence, Finding, ObjectRef, Outcome};
@@ -9,7 +9,6 @@ use super::{UNUSED_FAIL, UNUSED_WARN};
 use crate::look::Look;
 use crate::workload::{WITH_TEMPLATES, Wants};
 
-/// Judges a bound claim that no pod uses.
 pub(super) fn judge<'a>(look: &mut Look<'a>, claim: &'a Value, users: &Users<'a>) {
     let namespace = claim.namespace();
     let so = || format!("whether claim {} is used is unknown", claim.full_name());
@@ -22,7 +21,7 @@ pub(super) fn judge<'a>(look: &mut Look<'a>, claim: &'a Value, users: &Users<'a>
     if is_excused(look, claim, users) {
         return;
     }
-    // Only a claim that nothing explains is a finding, and only if everything that might explain it was read.
+    // Report a PVC only if every resource that could explain it was read.
     if WITH_TEMPLATES.iter().any(|resource| !look.knows(resource, namespace, so)) {
         return;
     }
@@ -68,8 +67,8 @@ fn severity(look: &Look<'_>, since: Option<Time>) -> Option<Outcome> {
     }
 }
 
-/// Gives since when, at the latest, the claim has been idle: what its condition says (KEP-5541), else its creation, but
-/// not before an earlier view in which it was used.
+/// Returns since when a PVC has been unused: from its condition (KEP-5541) or its creation, but not before a
+/// previous view in which it was used.
 fn idle_since(look: &Look<'_>, claim: &Value, users: &Users<'_>) -> Option<Time> {
     let condition = claim.condition("Unused");
     let told = condition["lastTransitionTime"].as_time().filter(|_| condition["status"] == "True");
@@ -78,7 +77,7 @@ fn idle_since(look: &Look<'_>, claim: &Value, users: &Users<'_>) -> Option<Time>
     told.or(created).max(used_before.map(|previous| previous.now()))
 }
 
-/// Tells whether something explains why no pod uses the claim now; the explanation is noted.
+/// Returns whether there is a harmless reason why no pod uses the PVC, and notes it.
 fn is_excused<'a>(look: &mut Look<'a>, claim: &'a Value, users: &Users<'a>) -> bool {
     if let Some(template) = users.meant_for(claim) {
         let workload = ObjectRef::of(template.workload);
@@ -109,7 +108,7 @@ fn ended_at(pod: &Value) -> Option<Time> {
     finished.or_else(|| pod.condition("Ready")["lastTransitionTime"].as_time())
 }
 
-/// A workload wants pods with this claim and has none: the cause lies with the workload, so this only warns.
+/// A workload desires pods with this PVC and has none. The cause is in the workload, so this only warns.
 fn without_pod(look: &mut Look<'_>, claim: &Value, workload: &ObjectRef, users: &Users<'_>) {
     let since = idle_since(look, claim, users);
     if severity(look, since).is_none() {
@@ -136,7 +135,7 @@ fn of_set(look: &mut Look<'_>, claim: &Value, place: &Place<'_>, users: &Users<'
     if place.is_wanted() { lost_replica(look, claim, place) } else { beyond(look, claim, place, users) }
 }
 
-/// The set wants the pod, but the pod is not there or does not use the claim.
+/// The StatefulSet desires the pod, but the pod is missing or does not use the PVC.
 fn lost_replica(look: &mut Look<'_>, claim: &Value, place: &Place<'_>) {
     let set = ObjectRef::of(place.set);
     let pod_name = place.pod_name();
@@ -176,7 +175,7 @@ fn lost_replica(look: &mut Look<'_>, claim: &Value, place: &Place<'_>) {
     look.find(finding);
 }
 
-/// The set was scaled down and kept the claim.
+/// The StatefulSet was scaled down and retained the PVC.
 fn beyond(look: &mut Look<'_>, claim: &Value, place: &Place<'_>, users: &Users<'_>) {
     let set = ObjectRef::of(place.set);
     let since = idle_since(look, claim, users).max(place.scaled_at());
@@ -206,7 +205,7 @@ fn beyond(look: &mut Look<'_>, claim: &Value, place: &Place<'_>, users: &Users<'
 /// The resources that scale workloads.
 const SCALERS: [&str; 2] = ["horizontalpodautoscalers.autoscaling", "scaledobjects.keda.sh"];
 
-/// Finds an autoscaler that may want the ordinal again.
+/// Finds an autoscaler that may scale the StatefulSet up again.
 fn scaler(look: &Look<'_>, set: &Value) -> Option<String> {
     let view = look.view();
     let mut all = SCALERS.iter().flat_map(|resource| view.list_in(*resource, set.namespace()));

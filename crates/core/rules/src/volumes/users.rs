@@ -1,4 +1,4 @@
-//! Who uses which claim.
+//! The pods and workloads that use each PVC.
 
 use std::collections::BTreeMap;
 
@@ -10,13 +10,13 @@ use crate::workload::Template;
 
 type ByClaim<'a> = BTreeMap<&'a str, BTreeMap<String, Vec<&'a Value>>>;
 
-/// The pods of each claim, those that run or will apart from those that have ended.
+/// The pods of each PVC, with finished pods kept separately.
 pub(super) struct Users<'a> {
     live: ByClaim<'a>,
     ended: ByClaim<'a>,
-    /// The claims that workloads' templates name, by namespace and name.
+    /// The PVCs in workload templates, by namespace and name.
     meant: BTreeMap<(&'a str, &'a str), Template<'a>>,
-    /// The pods of each claim in an earlier view.
+    /// The pods of each PVC in the previous view.
     earlier: ByClaim<'a>,
 }
 
@@ -41,12 +41,12 @@ impl<'a> Users<'a> {
         }
     }
 
-    /// The workload that is to use a claim.
+    /// The workload whose template uses a PVC.
     pub(super) fn meant_for(&self, claim: &Value) -> Option<Template<'a>> {
         self.meant.get(&(claim.namespace(), claim.name())).copied()
     }
 
-    /// Tells whether a pod used a claim in an earlier view.
+    /// Returns whether a pod used the PVC in the previous view.
     pub(super) fn was_used(&self, claim: &Value) -> bool {
         !find(&self.earlier, claim.namespace(), claim.name()).is_empty()
     }
@@ -55,7 +55,7 @@ impl<'a> Users<'a> {
         self.live.is_empty() && self.ended.is_empty()
     }
 
-    /// The pods that use a claim and have not ended.
+    /// The unfinished pods that use a PVC.
     pub(super) fn of_claim(&self, claim: &Value) -> &[&'a Value] {
         self.of_name(claim.namespace(), claim.name())
     }
@@ -64,19 +64,19 @@ impl<'a> Users<'a> {
         find(&self.live, namespace, name)
     }
 
-    /// The pods that used a claim and have ended.
+    /// The finished pods that used a PVC.
     pub(super) fn ended_of(&self, claim: &Value) -> &[&'a Value] {
         find(&self.ended, claim.namespace(), claim.name())
     }
 
-    /// Every claim that pods use, with the pods.
+    /// Every PVC in use, with its pods.
     pub(super) fn claims(&self) -> impl Iterator<Item = (&'a str, &str, &[&'a Value])> {
         self.live.iter().flat_map(|(namespace, claims)| {
             claims.iter().map(move |(name, pods)| (*namespace, name.as_str(), pods.as_slice()))
         })
     }
 
-    /// A claim and its pods, as a finding lists them.
+    /// A PVC and its pods, as the affected objects of a finding.
     pub(super) fn affected(&self, claim: &Value) -> Vec<ObjectRef> {
         let pods = self.of_claim(claim).iter().map(|pod| ObjectRef::of(pod));
         [ObjectRef::of(claim)].into_iter().chain(pods).collect()
@@ -101,7 +101,7 @@ fn find<'u, 'a>(map: &'u ByClaim<'a>, namespace: &str, name: &str) -> &'u [&'a V
     map.get(namespace).and_then(|claims| claims.get(name)).map_or(&[], Vec::as_slice)
 }
 
-/// Gives the claims a pod uses: those its volumes name, and those of its ephemeral volumes, `<pod>-<volume>`.
+/// Returns a pod's PVCs, including those of ephemeral volumes, `<pod>-<volume>`.
 fn claims_of(pod: &Value) -> Vec<String> {
     let mut claims = Vec::new();
     for volume in pod["spec"]["volumes"].items() {
@@ -117,9 +117,9 @@ fn claims_of(pod: &Value) -> Vec<String> {
     claims
 }
 
-/// Tells whether a pod waits for its containers to be made, as it does while a volume is missing.
+/// Returns whether a pod is waiting for its containers to be created, as it does while a volume is missing.
 ///
-/// A pod is Pending while it pulls images and runs init containers as well; then its volumes are there already.
+/// A pod that pulls images or runs init containers is also Pending, but its volumes are mounted.
 pub(super) fn is_waiting(pod: &Value) -> bool {
     let has_begun = |status: &Value| {
         let (state, reason) = (&status["state"], status["state"]["waiting"]["reason"].str());

@@ -1,4 +1,4 @@
-//! Autoscalers that cannot do their work.
+//! HPAs that cannot scale.
 
 use object::{ObjectExt, Value};
 use report::{Code, Evidence, ObjectRef};
@@ -7,7 +7,7 @@ use super::{AUTOSCALER_GRACE, LIMIT_WARN};
 use crate::look::{Look, Lookup};
 use crate::{condition, workload};
 
-/// What may be wrong, by condition: its type, the status that says so, the code.
+/// Unhealthy conditions: type, status and code.
 const CONDITIONS: &[(&str, &str, Code)] = &[
     ("AbleToScale", "False", Code::AUTOSCALER_STUCK),
     ("ScalingActive", "False", Code::AUTOSCALER_NO_METRICS),
@@ -47,7 +47,7 @@ fn conditions(look: &mut Look<'_>, autoscaler: &Value) {
     for (kind, wrong, code) in CONDITIONS {
         let condition = autoscaler.condition(kind);
         let reason = condition["reason"].str();
-        // At zero replicas it is off, and a lower limit that holds is as it should be.
+        // An HPA is disabled at zero replicas, and reaching `minReplicas` is normal.
         if condition["status"] != *wrong || matches!(reason, "ScalingDisabled" | "TooFewReplicas") {
             continue;
         }

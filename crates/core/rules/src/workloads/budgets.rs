@@ -1,4 +1,4 @@
-//! Disruption budgets that let no node be drained.
+//! PDBs that block drains.
 
 use std::collections::BTreeMap;
 
@@ -31,7 +31,7 @@ fn blocks(look: &mut Look<'_>, budget: &Value) {
         return;
     }
     if healthy < pods || healthy < desired {
-        // It does what it is for.
+        // The PDB is protecting an unhealthy workload, as intended.
         return look.note(format!(
             "PodDisruptionBudget {}: allows no eviction while {healthy} of {pods} pods are well",
             budget.full_name()
@@ -68,7 +68,7 @@ fn is_unblocked_by_operator(look: &Look<'_>, budget: &Value) -> bool {
     on_cordon(budget).is_some_and(|action| action == OnCordon::Release || has_replica() == Some(true))
 }
 
-/// The API refuses to evict a pod that two budgets select (`pkg/registry/core/pod/storage/eviction.go`).
+/// The API server refuses to evict a pod that two PDBs select (`pkg/registry/core/pod/storage/eviction.go`).
 fn overlap(look: &mut Look<'_>, namespace: &str, budgets: &[(&Value, Selector)]) {
     let so = || format!("whether two budgets of namespace {namespace} select the same pod is unknown");
     look.knows("pods", namespace, so);

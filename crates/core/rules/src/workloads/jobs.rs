@@ -1,4 +1,4 @@
-//! Jobs that gave up, and CronJobs that do not run or do not succeed.
+//! Failed Jobs, and CronJobs that do not run or do not succeed.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use super::FAILED_WINDOW;
 use crate::look::Look;
 use crate::{condition, workload};
 
-/// How much later than its schedule a CronJob may start without a word.
+/// The tolerated delay of a CronJob's start.
 const LATE: Duration = Duration::from_mins(10);
 
 pub(super) fn has_ended(job: &Value) -> bool {
@@ -33,7 +33,7 @@ fn failed(look: &mut Look<'_>, job: &Value) {
     let failed = job.condition("Failed");
     let ago = look.since(condition::since(job, "Failed"));
     let title = format!("gave up {}, {}: {}", ago.ago(), failed["reason"].str(), condition::said(failed));
-    // The pods of the Job say more, where there are any.
+    // The Job's pods have more detail, if they exist.
     let mut finding = look
         .finding(Code::JOB_FAILED, job, title)
         .affecting([workload::top(job).unwrap_or_else(|| ObjectRef::of(job))])
@@ -44,7 +44,7 @@ fn failed(look: &mut Look<'_>, job: &Value) {
     look.find(finding);
 }
 
-/// Gives the longest time between two runs that a schedule can mean, whatever its time zone.
+/// Returns an upper bound for the time between two runs, in any time zone.
 fn longest_period(schedule: &str) -> Option<Duration> {
     const DAY: u64 = 24 * 3600;
     let seconds = match schedule.trim() {
@@ -56,7 +56,7 @@ fn longest_period(schedule: &str) -> Option<Duration> {
         text => {
             let fields: Vec<&str> = text.split_whitespace().filter(|field| !field.contains('=')).collect();
             let [_, hour, day, month, weekday] = *fields else { return None };
-            // A field that is not `*` may fit once in the next larger unit.
+            // A field other than `*` may match only once in the next larger unit.
             match () {
                 () if month != "*" => 366 * DAY,
                 () if day != "*" && weekday == "*" => 31 * DAY,
@@ -76,7 +76,7 @@ fn cron_job(look: &mut Look<'_>, cron_job: &Value) {
     let created = cron_job["metadata"]["creationTimestamp"].as_time();
     let (started, succeeded) = (status["lastScheduleTime"].as_time(), status["lastSuccessfulTime"].as_time());
     let idle = look.since(started);
-    // One that has never run may be new, or made for a day that is to come.
+    // A CronJob that has never run may be new, or scheduled for a future date.
     if started.is_some() && idle.has_reached(period + LATE) && status["active"].is_empty() {
         let title = format!(
             "has not started {}, though its schedule is {}",
@@ -89,7 +89,7 @@ fn cron_job(look: &mut Look<'_>, cron_job: &Value) {
             .evidence(Evidence::new("/status/lastScheduleTime", last));
         return look.find(finding);
     }
-    // Two periods: one run may fail without a word here, it is told of by itself.
+    // Allow two periods, because a single failed Job is reported separately.
     let without = look.since(succeeded.max(created));
     if started > succeeded && status["active"].is_empty() && without.has_reached(2 * period + LATE) {
         let title = match succeeded {

@@ -1,6 +1,6 @@
-//! Workload health: what a workload wants is there, it can be scaled, and its nodes can be drained.
+//! Workload health: every workload has its desired pods, can be scaled, and does not block drains.
 //!
-//! Pods that exist and are ill are judged by `pod-health`; here is what no pod tells of.
+//! `pod-health` covers existing pods that are unhealthy. This check covers what no pod shows.
 
 mod autoscalers;
 mod budgets;
@@ -176,7 +176,7 @@ pub(crate) const CHECK: Check = Check {
     look,
 };
 
-/// What follows when pods are refused.
+/// The symptoms of rejected pod creations.
 const SHORT: &[Code] = &[
     Code::ACCOUNT_MISSING,
     Code::DAEMON_PODS_MISSING,
@@ -187,9 +187,8 @@ const SHORT: &[Code] = &[
     Code::WORKLOAD_ROLLOUT_STUCK,
     Code::WORKLOAD_UNAVAILABLE,
 ];
-/// What follows when a workload is short of pods for a reason that is told.
+/// The symptom of missing pods whose cause is already reported.
 const COUNT: &[Code] = &[Code::WORKLOAD_MISCOUNTED];
-/// Why it matters that pods are refused.
 const MISSING: &str = "the workload is short of pods, and no pod tells of it";
 
 const PROGRESS_GRACE: Parameter =

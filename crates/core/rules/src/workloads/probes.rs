@@ -1,4 +1,4 @@
-//! Probes that cannot do what they are for.
+//! Misconfigured liveness, readiness and startup probes.
 
 use object::{ObjectExt, Selector, Value};
 use report::{Code, Evidence, ObjectRef};
@@ -6,7 +6,6 @@ use report::{Code, Evidence, ObjectRef};
 use crate::look::Look;
 use crate::workload::{Template, Wants};
 
-/// The probes of a container.
 const PROBES: [&str; 3] = ["livenessProbe", "readinessProbe", "startupProbe"];
 
 pub(super) fn judge(look: &mut Look<'_>, template: &Template<'_>) {
@@ -20,7 +19,7 @@ pub(super) fn judge(look: &mut Look<'_>, template: &Template<'_>) {
     }
 }
 
-/// A probe that names a port which the container does not have fails always: the kubelet finds nobody to ask.
+/// Reports a probe whose named port the container does not have. Such a probe always fails.
 fn ports(look: &mut Look<'_>, template: &Template<'_>, container: &Value, place: &str) {
     let (workload, name) = (template.workload, container["name"].str());
     for probe in PROBES {
@@ -46,14 +45,15 @@ fn ports(look: &mut Look<'_>, template: &Template<'_>, container: &Value, place:
     }
 }
 
-/// Gives when a probe is asked first and when it has failed for good, in seconds (`core/v1`, `Probe`: the defaults).
+/// Returns the seconds until a probe's first attempt and until its final failure (`core/v1.Probe` has the
+/// defaults).
 fn times(probe: &Value) -> (i64, i64) {
     let or = |field: &str, default| probe[field].as_i64().filter(|seconds| *seconds > 0).unwrap_or(default);
     let first = or("initialDelaySeconds", 0);
     (first, first + or("periodSeconds", 10) * (or("failureThreshold", 3) - 1))
 }
 
-/// A container that is given more time to become ready than to live is killed before it can.
+/// Reports a container whose liveness probe kills it before its readiness probe expects it to be ready.
 fn patience(look: &mut Look<'_>, template: &Template<'_>, container: &Value, place: &str) {
     let (liveness, readiness) = (&container["livenessProbe"], &container["readinessProbe"]);
     if liveness.is_null() || readiness.is_null() || !container["startupProbe"].is_null() {

@@ -1,4 +1,4 @@
-//! What controllers promise, judged at one moment by the properties that follow a run: `replicas-converge`, `no-orphans`.
+//! The properties `replicas-converge` and `no-orphans`, evaluated on one view.
 
 use std::collections::BTreeMap;
 
@@ -11,8 +11,8 @@ use crate::property::{Property, judge_all};
 use crate::words::listed;
 use crate::workload;
 
-/// The kinds whose pods are counted. Deployments act through ReplicaSets, Jobs wait between their tries, and the pod of a
-/// DaemonSet stays on a lost node where none is asked for any more.
+/// The kinds whose pods are counted. Deployments act through ReplicaSets, Jobs pause between retries, and a
+/// DaemonSet's pod stays on a lost node.
 const COUNTED: [(&str, &str); 2] = [("ReplicaSet", "replicasets.apps"), ("StatefulSet", "statefulsets.apps")];
 
 pub(super) fn judge(look: &mut Look<'_>) {
@@ -23,7 +23,7 @@ pub(super) fn judge(look: &mut Look<'_>) {
     orphans(look);
 }
 
-/// Workloads with another number of pods than they ask for, although nothing has changed for long.
+/// Reports workloads whose pod count has differed from the desired one for a long time.
 fn miscounted(look: &mut Look<'_>) {
     let kinds: Vec<Value> = COUNTED.iter().map(|(kind, _)| Value::from(*kind)).collect();
     let view = look.view();
@@ -38,7 +38,7 @@ fn miscounted(look: &mut Look<'_>) {
         let resource =
             COUNTED.iter().find(|(kind, _)| *kind == &*subject.kind).map(|(_, resource)| *resource);
         let found = resource.and_then(|resource| view.get(resource, &subject.namespace, &subject.name));
-        // A manifest has no status, and one of an older generation speaks of another spec.
+        // A manifest has no status, and the status of an older generation describes another spec.
         let Some(workload) = found.filter(|found| !found["status"].is_empty()) else { continue };
         let owned = view.owned_by(workload.uid()).map(|(_, object)| object);
         let written =
@@ -56,11 +56,11 @@ fn miscounted(look: &mut Look<'_>) {
     }
 }
 
-/// Objects that the garbage collector should have deleted with their owners.
+/// Reports objects that the garbage collector should have deleted.
 fn orphans(look: &mut Look<'_>) {
     let view = look.view();
     let mut missing: BTreeMap<(&str, &str, &str), Vec<&Value>> = BTreeMap::new();
-    // The last owner that was found: pods of one workload mostly follow each other.
+    // A cache: pods of one workload are mostly adjacent.
     let mut found = "";
     for resource in ["pods", "replicasets.apps", "jobs.batch"] {
         for object in view.list(resource).filter(|object| !object.is_deleting()) {
@@ -69,7 +69,7 @@ fn orphans(look: &mut Look<'_>) {
                     continue;
                 }
                 let Some(of_owner) = workload::resource_of(owner.kind) else { continue };
-                // Others have Jobs of their own.
+                // Other API groups have a kind `Job` too.
                 let group = of_owner.split_once('.').map_or("", |(_, group)| group);
                 if owner.api_version.split_once('/').map_or("", |(group, _)| group) != group {
                     continue;

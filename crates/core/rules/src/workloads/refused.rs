@@ -1,4 +1,4 @@
-//! Pods that are wanted and that the API server refuses: their controllers say so in a condition or in events.
+//! Workloads whose pod creations the API server rejects, according to a condition or an Event.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,8 @@ use crate::look::Look;
 use crate::words::cause;
 use crate::{condition, events, workload};
 
-/// What the API server's refusals say (`pkg/controller/controller_utils.go` puts them into `FailedCreate`), by code.
+/// Rejection messages, which `pkg/controller/controller_utils.go` copies into `FailedCreate`, and their
+/// codes.
 const REASONS: &[(&str, Code)] = &[
     ("exceeded quota", Code::WORKLOAD_OVER_QUOTA),
     ("failed quota", Code::WORKLOAD_OVER_QUOTA),
@@ -22,17 +23,15 @@ const REASONS: &[(&str, Code)] = &[
     ("limit to request ratio per", Code::WORKLOAD_OUTSIDE_LIMITS),
 ];
 
-/// One workload whose pods are refused.
 pub(crate) struct Refused<'a> {
-    /// The workload at the top.
+    /// The top-level workload.
     pub(crate) workload: ObjectRef,
-    /// The object that says so, where it was given.
+    /// The object that reports the rejection, if it is in the view.
     object: Option<&'a Value>,
     pub(crate) message: String,
     evidence: Evidence,
 }
 
-/// Finds workloads that have fewer pods than they want because their pods are refused.
 pub(crate) fn find<'a>(look: &Look<'a>) -> Vec<Refused<'a>> {
     let view = look.view();
     let mut found: BTreeMap<ObjectRef, Refused<'a>> = BTreeMap::new();
@@ -59,11 +58,11 @@ pub(crate) fn find<'a>(look: &Look<'a>) -> Vec<Refused<'a>> {
         let (kind, namespace, name) = (about["kind"].str(), event.namespace(), about["name"].str());
         let resource = workload::resource_of(kind);
         let object = resource.and_then(|resource| view.get(resource, namespace, name));
-        // An event outlives what it tells of.
+        // An Event outlives the problem.
         if object.is_some_and(|object| lacks(object) == 0) {
             continue;
         }
-        // Where all workloads are known, one that is not there any more lacks nothing.
+        // A workload that no longer exists needs no pods.
         if object.is_none() && resource.is_none_or(|resource| look.has_all_in(resource, namespace)) {
             continue;
         }
@@ -79,17 +78,17 @@ pub(crate) fn find<'a>(look: &Look<'a>) -> Vec<Refused<'a>> {
     found.into_values().collect()
 }
 
-/// Gives the workload that an object is a part of, or the object itself.
+/// Returns an object's controller, or the object itself.
 fn top(object: &Value) -> ObjectRef {
     workload::top(object).unwrap_or_else(|| ObjectRef::of(object))
 }
 
-/// Gives how many pods a workload wants and does not have, as its controller has counted.
+/// Returns how many desired pods a workload lacks, according to its status.
 fn lacks(object: &Value) -> i64 {
     let (spec, status) = (&object["spec"], &object["status"]);
     let (wanted, there) = match object.kind() {
         "DaemonSet" => (status["desiredNumberScheduled"].int(), status["currentNumberScheduled"].int()),
-        // What is refused there is a Job.
+        // A CronJob creates Jobs, not pods.
         "CronJob" => (0, 0),
         "Job" if super::jobs::has_ended(object) || spec["suspend"].bool() => (0, 0),
         "Job" => {
@@ -104,7 +103,6 @@ fn lacks(object: &Value) -> i64 {
     wanted.saturating_sub(there).max(0)
 }
 
-/// Judges them.
 pub(super) fn judge(look: &mut Look<'_>) {
     for refused in find(look) {
         let reason = REASONS.iter().find(|(said, _)| refused.message.contains(said));

@@ -1,4 +1,4 @@
-//! Roll-outs that stand still, and workloads with too few pods that are ready.
+//! Stalled rollouts, and workloads with too few Ready pods.
 
 use object::{ObjectExt, Value};
 use report::{Code, Evidence};
@@ -21,7 +21,7 @@ pub(super) fn judge(look: &mut Look<'_>) {
     }
 }
 
-/// Tells whether the controller has seen the newest spec; until then its status speaks of another.
+/// Returns whether `observedGeneration` is current. Until then the status describes an older spec.
 fn is_observed(object: &Value) -> bool {
     object["status"]["observedGeneration"].int() >= object.generation()
 }
@@ -67,7 +67,7 @@ fn deployment(look: &mut Look<'_>, deployment: &Value) {
     look.find(finding);
 }
 
-/// A StatefulSet says no times: only one that nobody changed lately and of which nothing is ready is surely ill.
+/// A StatefulSet's status has no timestamps, so it is reported only if it is unchanged and has no Ready pod.
 fn stateful_set(look: &mut Look<'_>, set: &Value) {
     let (spec, status) = (&set["spec"], &set["status"]);
     let wanted = spec["replicas"].as_i64().unwrap_or(1);
@@ -96,7 +96,7 @@ fn daemon_set(look: &mut Look<'_>, set: &Value) {
     if status.is_empty() || !is_observed(set) {
         return;
     }
-    // The pod on a node that nobody reaches counts as misplaced: it does not tolerate that taint, and stays.
+    // A pod on an unreachable node counts as misscheduled, because it does not tolerate that taint.
     let unready =
         look.view().list("nodes").filter(|node| node.condition("Ready")["status"] != "True").count();
     let misplaced = status["numberMisscheduled"].int().saturating_sub(unready as i64);
@@ -114,7 +114,7 @@ fn daemon_set(look: &mut Look<'_>, set: &Value) {
         look.find(finding);
     }
     let (wanted, there) = (status["desiredNumberScheduled"].int(), status["currentNumberScheduled"].int());
-    // A node that has just joined has none yet.
+    // A node that has just joined has no pod yet.
     let newest =
         look.view().list("nodes").filter_map(|node| node["metadata"]["creationTimestamp"].as_time()).max();
     let lasted = look.since(newest.max(set["metadata"]["creationTimestamp"].as_time()));

@@ -1,4 +1,4 @@
-//! Every workload has the pods it was asked to have, and its status says so.
+//! Every workload has its desired number of pods, and its status agrees.
 
 use super::Scope;
 use crate::parameters::Arguments;
@@ -8,7 +8,7 @@ use crate::property::subject::Subject;
 use object::{ObjectExt, Value};
 use view::View;
 
-/// The workloads that are judged, with their resources.
+/// The workload kinds and their resources.
 const WORKLOADS: &[(&str, &str)] = &[
     ("DaemonSet", "daemonsets.apps"),
     ("Deployment", "deployments.apps"),
@@ -17,7 +17,7 @@ const WORKLOADS: &[(&str, &str)] = &[
     ("StatefulSet", "statefulsets.apps"),
 ];
 
-/// One number of a workload that must be another.
+/// A count that differs from its desired value.
 struct Gap {
     what: &'static str,
     is: i64,
@@ -52,7 +52,6 @@ impl ReplicasConverge {
         (subject.is(object) && !object.is_deleting()).then_some(object)
     }
 
-    /// Gives what a workload still lacks.
     fn gaps(&self, workload: &Value, view: &View) -> Vec<Gap> {
         let status = &workload["status"];
         let count = self.census.of(workload.uid());
@@ -123,7 +122,7 @@ impl ReplicasConverge {
     }
 }
 
-/// Gives what a Job lacks: one that runs has as many pods as may run at once, of what is left to do.
+/// A running Job should have as many pods as its parallelism and remaining completions allow.
 fn job_gap(job: &Value, live: i64) -> Option<Gap> {
     let is = |kind: &str| job.condition(kind)["status"] == "True";
     if is("Complete") || is("Failed") {
@@ -135,7 +134,7 @@ fn job_gap(job: &Value, live: i64) -> Option<Gap> {
     let wanted = match spec["completions"].as_i64() {
         _ if spec["suspend"].bool() => 0,
         Some(completions) => parallelism.min(completions - succeeded),
-        // Without a number of completions, the first success ends the creating.
+        // Without `completions`, no pod is created after the first success.
         None if succeeded > 0 => live,
         None => parallelism,
     };

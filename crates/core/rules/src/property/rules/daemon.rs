@@ -1,4 +1,4 @@
-//! A DaemonSet has one live pod on a node (kubernetes#134937 speaks of duplicates that a stale cache caused).
+//! A DaemonSet has at most one live pod per node. In kubernetes#134937 a stale cache caused duplicates.
 
 use super::{Scope, counted};
 use crate::parameters::Arguments;
@@ -27,7 +27,7 @@ impl OneDaemonPodPerNode {
         }
     }
 
-    /// Gives the place that a pod takes.
+    /// Returns the DaemonSet and node of a pod.
     fn place(&self, pod: &Value) -> Option<Subject> {
         let owner = Subject::controller_of(pod).filter(|owner| &*owner.kind == "DaemonSet")?;
         let is_counted =
@@ -41,7 +41,7 @@ impl OneDaemonPodPerNode {
     }
 }
 
-/// Tells whether a DaemonSet may start a pod's successor before the pod is gone.
+/// Returns whether a DaemonSet has `maxSurge`.
 fn may_surge(daemonset: &Value) -> bool {
     let surge = &daemonset["spec"]["updateStrategy"]["rollingUpdate"]["maxSurge"];
     !(surge.is_null() || *surge == 0 || *surge == "0" || *surge == "0%")

@@ -1,4 +1,4 @@
-//! What a check finds, over time: its findings of one code, asked for every so often.
+//! The findings of one code as a property. The check runs periodically.
 
 use super::Scope;
 use crate::parameters::{Arguments, Parameters};
@@ -15,11 +15,11 @@ pub(crate) struct Found {
     parameters: Parameters,
     scope: Scope,
     every: Duration,
-    /// When the check looks again.
+    /// When the check runs next.
     next: Duration,
-    /// What it found last: the titles, by what they are about.
+    /// The titles of the last findings, by subject.
     found: BTreeMap<Subject, String>,
-    /// Whether there was anything to look at.
+    /// Whether the check had anything to check.
     has_looked: bool,
 }
 
@@ -57,7 +57,7 @@ impl Judge for Found {
         if change.at < self.next {
             return;
         }
-        // What is there from the beginning is looked at once.
+        // The initial objects trigger only one run.
         self.next = change.at + self.every.max(Duration::from_nanos(1));
         let result = self.check.run(change.after, None, &self.parameters);
         self.has_looked = result.outcome != Outcome::Skip;

@@ -1,4 +1,4 @@
-//! What a scenario itself demands of objects of a kind, as an expression.
+//! A scenario's own CEL requirement on the objects of a kind.
 
 use super::Scope;
 use crate::parameters::Arguments;
@@ -51,7 +51,7 @@ impl Judge for Holds {
             self.known.insert(subject.uid.clone(), (subject.clone(), change.resource.clone()));
             touched.add(subject);
         }
-        // What it owns may be part of the expression.
+        // The expression of an owner may refer to this object.
         for owner in change.previous.into_iter().chain([object]).flat_map(ObjectExt::owners) {
             if let Some((subject, _)) = self.known.get(owner.uid) {
                 touched.add(subject.clone());
@@ -61,7 +61,7 @@ impl Judge for Holds {
 
     fn judge(&self, subject: &Subject, moment: &Moment<'_>) -> Judgement {
         let Some(object) = self.find(subject, moment) else { return Judgement::Idle };
-        // A field that is not there yet makes nothing true.
+        // A missing field counts as false.
         Judgement::when(self.formula.holds(object, moment.view) == Ok(true))
     }
 

@@ -1,8 +1,8 @@
-//! A StatefulSet's pod is not replaced before the old one is known to have stopped.
+//! A StatefulSet's pod is not replaced until the old one is known to have stopped.
 //!
-//! The API server cannot hold two pods of one name, but a node can run the containers of a pod that the API server has
-//! forgotten. A pod that was removed while, by its last status, its containers ran on a node that still exists may run
-//! there still; its successor is then the second of one identity (kubernetes#59848).
+//! The API server cannot store two pods with one name, but a node can still run a pod that was removed from
+//! the API. If the pod's last status showed running containers and its node still exists, its replacement
+//! duplicates its identity (kubernetes#59848).
 
 use super::Scope;
 use crate::parameters::Arguments;
@@ -12,7 +12,8 @@ use crate::property::subject::Subject;
 use object::{ObjectExt, Text, Value};
 use std::collections::BTreeMap;
 
-/// What takes an identity: a pod that is there, and those removed while they may have run, by uid with their nodes.
+/// The holders of an identity: the existing pod, and removed pods that may still run, by UID with their
+/// nodes.
 #[derive(Default)]
 struct Identity {
     present: Option<Text>,
@@ -29,7 +30,7 @@ impl OnePodPerIdentity {
         Self { scope: Scope::new(arguments), identities: BTreeMap::new() }
     }
 
-    /// Gives the identity that a pod has: its StatefulSet by name, for one that is made anew takes over its pods'
+    /// Returns a pod's identity. It uses the StatefulSet's name, because a recreated set reuses its pod
     /// names.
     fn identity(&self, pod: &Value) -> Option<Subject> {
         let owner = Subject::controller_of(pod).filter(|owner| &*owner.kind == "StatefulSet")?;
@@ -48,7 +49,7 @@ impl OnePodPerIdentity {
     }
 }
 
-/// Gives the node on which the containers of a removed pod may still run.
+/// Returns the node on which a removed pod's containers may still run.
 fn may_run_on<'a>(pod: &'a Value, change: &Change<'_>) -> Option<&'a Text> {
     let node = pod["spec"]["nodeName"].as_text()?;
     let ran =

@@ -1,4 +1,4 @@
-//! The first rules.
+//! The built-in rules of scenarios.
 
 mod converge;
 mod daemon;
@@ -30,7 +30,7 @@ pub(crate) use writes::WritesBounded;
 
 use crate::parameters::Arguments;
 
-/// Which objects a rule judges.
+/// The objects that a rule applies to.
 #[derive(Debug, Default)]
 struct Scope {
     namespace: String,
@@ -48,7 +48,7 @@ impl Scope {
     }
 }
 
-/// Gives `1 pod` or `3 pods`.
+/// Formats `1 pod` or `3 pods`.
 fn counted(count: i64, what: &str) -> String {
     if count == 1 { format!("1 {what}") } else { format!("{count} {what}s") }
 }

@@ -1,4 +1,4 @@
-//! Every owner that an object names exists.
+//! Every owner reference points to an existing object.
 
 use super::Scope;
 use crate::parameters::Arguments;
@@ -11,7 +11,7 @@ pub(crate) struct NoOrphans {
     scope: Scope,
     /// The uids of all objects.
     existing: BTreeSet<Text>,
-    /// The owners of each object that has some, by its uid: a description and the uid of each.
+    /// A description and the UID of each owner, by the UID of the owned object.
     owners: BTreeMap<Text, Vec<(String, Text)>>,
 }
 
@@ -54,7 +54,7 @@ impl Judge for NoOrphans {
         if (had_owners || has_owners) && self.scope.covers(change.object.namespace(), "") {
             touched.add(Subject::of(change.object));
         }
-        // What was there from the beginning is touched by itself.
+        // Each initial object is already marked by its own change.
         if came_or_went && !change.initial {
             let owned = change.after.owned_by(uid).map(|(_, object)| object);
             touched.extend(owned.filter(|object| self.scope.covers(object.namespace(), "")).map(Subject::of));

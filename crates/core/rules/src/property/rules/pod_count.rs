@@ -1,4 +1,4 @@
-//! The number of live pods lies within bounds.
+//! The number of live pods stays within bounds.
 
 use super::counted;
 use crate::parameters::Arguments;
@@ -55,7 +55,7 @@ impl Judge for PodCount {
 
     fn observe(&mut self, change: &Change<'_>, touched: &mut Touched) {
         if change.initial {
-            // A cluster without a single pod has a count, too.
+            // Zero pods must be evaluated too.
             touched.add(Subject::cluster());
         }
         if !change.is_of("pods") {

@@ -1,4 +1,4 @@
-//! A ReplicaSet has no more live pods than it was asked to have (kubernetes#129795).
+//! A ReplicaSet has no more live pods than desired (kubernetes#129795).
 
 use super::{Scope, counted};
 use crate::parameters::Arguments;
@@ -8,13 +8,12 @@ use crate::property::subject::Subject;
 use object::{ObjectExt, Text, Value};
 use std::collections::BTreeMap;
 
-/// What is known of one ReplicaSet.
 struct Bound {
     replicas: i64,
-    /// The highest number of replicas that its controller may still be working towards: it falls to the desired number
-    /// once the controller has observed that, and no more pods are there.
+    /// The highest replica count that the controller may still be acting on. It drops to the desired count
+    /// once the controller has observed that count and no more pods exist.
     ceiling: i64,
-    /// Creates of its pods whose outcome nobody knows, since the controller last had seen everything.
+    /// Pod creations with an unknown outcome since the controller was last up to date.
     unknown: i64,
     /// Whether it ever had pods.
     is_reached: bool,

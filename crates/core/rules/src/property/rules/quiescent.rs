@@ -1,4 +1,4 @@
-//! Nothing is written any more but heartbeats.
+//! Eventually only heartbeats are written.
 
 use crate::parameters::Arguments;
 use crate::property::rule::{Change, EVIDENCE_MAX, Explanation, Judge, Judgement, Moment, Touched};
@@ -8,7 +8,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 use store::EventKind;
 
-/// Resources that are written for ever in a healthy cluster.
+/// Resources that a healthy cluster writes forever.
 const HEARTBEATS: &[&str] = &["leases.coordination.k8s.io", "events", "events.events.k8s.io"];
 
 pub(crate) struct Quiescent {
@@ -32,7 +32,7 @@ impl Quiescent {
     }
 }
 
-/// Tells whether a kubelet only said that its node is still there.
+/// Returns whether a node change is only a kubelet heartbeat.
 fn is_node_heartbeat(change: &Change<'_>) -> bool {
     let (true, EventKind::Updated, Some(previous)) = (change.is_of("nodes"), change.kind, change.previous)
     else {

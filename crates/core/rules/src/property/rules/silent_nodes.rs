@@ -1,6 +1,6 @@
-//! A node is called silent only when it is: when its lease, as the API server holds it, has not been renewed for a while.
+//! A node is marked NotReady only if its stored Lease has really expired.
 //!
-//! Whoever judges nodes by a cache that stands still calls those silent that are well (kubernetes#121793).
+//! A node controller with a stalled cache marks healthy nodes NotReady (kubernetes#121793).
 
 use super::Scope;
 use crate::parameters::Arguments;
@@ -10,13 +10,12 @@ use object::{ObjectExt, Time, Value};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// The namespace of nodes' leases.
 const LEASES: &str = "kube-node-lease";
 
 pub(crate) struct SilentNodes {
     scope: Scope,
     grace: Duration,
-    /// Of each node that was called silent, how old its lease was then.
+    /// The age of each node's Lease when the node was marked.
     lease_ages: BTreeMap<Subject, Duration>,
 }
 
@@ -30,7 +29,7 @@ fn is_silent(node: &Value) -> bool {
     node.condition("Ready")["status"] == "Unknown"
 }
 
-/// Gives how long ago a node renewed its lease; nothing when it has none.
+/// Returns the time since a node renewed its Lease, if it has one.
 fn lease_age(change: &Change<'_>) -> Option<Duration> {
     let lease = change.after.get("leases.coordination.k8s.io", LEASES, change.object.name())?;
     let renewed = Time::parse(lease["spec"]["renewTime"].str()).ok()?;
@@ -57,7 +56,7 @@ impl Judge for SilentNodes {
         let subject = Subject::of(change.object);
         match change.present().filter(|node| is_silent(node)) {
             Some(_) if change.initial || change.previous.is_some_and(is_silent) => {}
-            // A node that never had a lease is judged by nothing else.
+            // A node that never had a Lease is not evaluated.
             Some(_) => {
                 if let Some(age) = lease_age(change) {
                     self.lease_ages.insert(subject.clone(), age);

@@ -1,4 +1,4 @@
-//! Nobody takes pods away from a workload that nobody has changed: an upgrade that changes no spec restarts nothing
+//! No pod of an unchanged workload is deleted, so an upgrade that changes no spec restarts nothing
 //! (kubernetes#134773).
 
 use super::{Scope, counted};
@@ -9,14 +9,13 @@ use object::{ObjectExt, Text};
 use std::collections::{BTreeMap, BTreeSet};
 use store::EventKind;
 
-/// The kinds whose pods should stay.
 const KINDS: [&str; 4] = ["DaemonSet", "Deployment", "ReplicaSet", "StatefulSet"];
 
 pub(crate) struct PodsUndisturbed {
     scope: Scope,
-    /// The workloads that somebody has changed.
+    /// The workloads whose spec has changed.
     changed: BTreeSet<Subject>,
-    /// The pods that each workload has lost, and who took them.
+    /// The deleted pods of each workload, and the client that deleted them.
     lost: BTreeMap<Subject, Vec<String>>,
     /// The uids of pods that are being deleted or are gone.
     deleting: BTreeSet<Text>,
@@ -64,7 +63,7 @@ impl Judge for PodsUndisturbed {
         }
         let subject = Subject::named(&workload.kind, &workload.namespace, &workload.name);
         if change.initial {
-            // One that was there on its way out is none that anybody takes now.
+            // A pod that was already terminating does not count.
             if object.is_deleting() {
                 self.deleting.insert(object.uid().into());
             }

@@ -1,8 +1,8 @@
-//! A volume that one node may have at a time is not given to another while the first may still write.
+//! A single-node volume is not attached to a second node while the first may still write to it.
 //!
-//! A node has a volume from when its attachment says so until the attachment is gone and the node's status no longer
-//! shows the volume in use: a volume that was taken away by force may still be written to by a node that nobody reaches
-//! (kubernetes#120328). A node that is gone, or that somebody vouches for by the out-of-service taint, writes nothing.
+//! A node holds a volume from its attachment until the VolumeAttachment is gone and the node's status no
+//! longer lists the volume as in use. An unreachable node may still write after a force detach
+//! (kubernetes#120328). A deleted node, or one with the out-of-service taint, does not write.
 
 use super::Scope;
 use crate::parameters::Arguments;
@@ -26,7 +26,7 @@ impl OneNodePerVolume {
         Self { scope: Scope::new(arguments), nodes: BTreeMap::new() }
     }
 
-    /// Gives the volume of an attachment, if one node may have it at a time.
+    /// Returns the PV of an attachment, if only one node may use it.
     fn volume<'a>(&self, attachment: &Value, view: &'a View) -> Option<&'a Value> {
         let name = attachment["spec"]["source"]["persistentVolumeName"].str();
         let volume = view.get("persistentvolumes", "", name)?;
@@ -35,7 +35,7 @@ impl OneNodePerVolume {
         (is_single && self.scope.covers("", name)).then_some(volume)
     }
 
-    /// Lets go of what a node no longer has.
+    /// Releases the volumes that a node no longer holds.
     fn review(&mut self, node: &str, view: &View, touched: &mut Touched) {
         for (subject, nodes) in &mut self.nodes {
             if nodes.contains(node) && !may_write(&subject.name, node, view) {
@@ -46,7 +46,6 @@ impl OneNodePerVolume {
     }
 }
 
-/// Tells whether a node that had a volume may still write to it.
 fn may_write(volume: &str, node: &str, view: &View) -> bool {
     let Some(machine) = view.get("nodes", "", node) else { return false };
     if machine["spec"]["taints"].items().iter().any(|taint| taint["key"] == OUT_OF_SERVICE) {

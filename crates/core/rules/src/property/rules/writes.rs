@@ -1,4 +1,5 @@
-//! Controllers write no more than a multiple of its size for each change of a workload: amplification.
+//! Bounds write amplification: the controllers' writes per workload change are at most a multiple of the
+//! workload's size.
 
 use super::{Scope, counted};
 use crate::parameters::Arguments;
@@ -7,7 +8,6 @@ use crate::property::subject::Subject;
 use object::{ObjectExt, Text, Value};
 use std::collections::BTreeMap;
 
-/// What is known of one workload.
 #[derive(Default)]
 struct Account {
     changes: i64,
@@ -24,7 +24,7 @@ pub(crate) struct WritesBounded {
     accounts: BTreeMap<Text, Account>,
 }
 
-/// Gives the size of a workload, if it is one whose pods it manages itself.
+/// Returns the size of a workload that manages its pods directly.
 fn size(change: &Change<'_>, object: &Value) -> Option<i64> {
     let spec = &object["spec"];
     match () {
@@ -64,7 +64,7 @@ impl WritesBounded {
             account.changes += 1;
             account.size += now.max(before);
         } else if now > before {
-            // A DaemonSet grows with its nodes, a change of which nobody tells its spec.
+            // A DaemonSet grows with the nodes, without a spec change.
             account.size += now - before;
         }
         if !change.initial && change.writer.starts_with(&self.writer) {
