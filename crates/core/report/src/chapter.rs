@@ -8,7 +8,7 @@ use crate::{Chart, Figure, Finding, Outcome, Table};
 /// The number of objects of one resource that a check read.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
-pub struct Looked {
+pub struct ResourceCount {
     /// The resource, as in `pods` or `ingresses.networking.k8s.io`.
     pub resource: String,
     pub count: usize,
@@ -17,7 +17,7 @@ pub struct Looked {
     pub judged: bool,
 }
 
-impl Looked {
+impl ResourceCount {
     pub fn new(resource: impl Into<String>, count: usize) -> Self {
         Self { resource: resource.into(), count, judged: false }
     }
@@ -62,7 +62,7 @@ pub struct CheckResult {
     /// The worst outcome of its errors and counted findings.
     pub outcome: Outcome,
     #[serde(default)]
-    pub looked_at: Vec<Looked>,
+    pub looked_at: Vec<ResourceCount>,
     /// What could not be checked, one sentence each.
     #[serde(default)]
     pub errors: Vec<String>,
@@ -122,7 +122,7 @@ impl CheckResult {
     }
 
     #[must_use]
-    pub fn with_looked_at(mut self, looked_at: impl IntoIterator<Item = Looked>) -> Self {
+    pub fn with_looked_at(mut self, looked_at: impl IntoIterator<Item = ResourceCount>) -> Self {
         self.looked_at.extend(looked_at);
         self
     }

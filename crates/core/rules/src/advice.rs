@@ -6,11 +6,11 @@ use object::{ObjectExt, Selector, Value};
 use report::{Code, Evidence, ObjectRef, Rule};
 use view::View;
 
-use crate::catalogue::{Check, Layer, Stage};
-use crate::look::Look;
+use crate::check::{Check, Layer, Stage};
+use crate::context::CheckContext;
 use crate::settings::BINDINGS;
-use crate::words::listed;
-use crate::workload::{self, Template, Wants, with_templates};
+use crate::format::listed;
+use crate::workload::{self, Template, DesiredState, with_templates};
 
 pub(crate) const CHECK: Check = Check {
     name: "advice",
@@ -84,14 +84,14 @@ pub(crate) const CHECK: Check = Check {
                 &["add topologySpreadConstraints, or an anti-affinity"],
             ),
     ],
-    look,
+    evaluate,
 };
 
 /// Returns whether the advice applies to a container of a pod spec.
-type Concerns = fn(container: &Value, pod: &Value) -> bool;
+type Predicate = fn(container: &Value, pod: &Value) -> bool;
 
 /// Per-container advice: the code, the field, the condition and the message.
-const OF_CONTAINERS: &[(Code, &str, Concerns, &str)] = &[
+const OF_CONTAINERS: &[(Code, &str, Predicate, &str)] = &[
     (Code::CONTAINER_MAY_BE_ROOT, "securityContext/runAsNonRoot", may_be_root, "may run as root"),
     (
         Code::CONTAINER_NO_LIMIT,
@@ -150,31 +150,31 @@ fn has_probes_alike(container: &Value, _pod: &Value) -> bool {
     !container["livenessProbe"].is_null() && asked("livenessProbe") == asked("readinessProbe")
 }
 
-fn look(look: &mut Look<'_>) {
-    let count: usize = workload::WITH_TEMPLATES.iter().map(|resource| look.subjects(resource).len()).sum();
-    let view = look.view();
-    let protected = protected(look);
-    for template in look.facts().all_templates().filter(|template| is_meant(view, template)) {
-        containers(look, &template);
-        pods(look, &template);
+fn evaluate(context: &mut CheckContext<'_>) {
+    let count: usize = workload::WITH_TEMPLATES.iter().map(|resource| context.subjects(resource).len()).sum();
+    let view = context.view();
+    let protected = protected(context);
+    for template in context.indexes().all_templates().filter(|template| is_meant(view, template)) {
+        containers(context, &template);
+        pods(context, &template);
         let has_budget = protected.contains(&ObjectRef::of(template.workload));
-        together(look, &template, has_budget);
+        together(context, &template, has_budget);
     }
     for binding in BINDINGS.into_iter().flat_map(|resource| view.list(resource)) {
-        self::binding(look, binding);
+        self::binding(context, binding);
     }
-    if count == 0 && !look.has_found() {
-        look.skip_without("deployments.apps", "workloads");
+    if count == 0 && !context.has_found() {
+        context.skip_without("deployments.apps", "workloads");
     }
 }
 
 /// Returns whether users can act on the advice. The cluster's own components are configured by the vendor.
 fn is_meant(view: &View, template: &Template<'_>) -> bool {
     let is_own = template.workload.namespace() != "kube-system" || view.namespace() == Some("kube-system");
-    is_own && template.wants != Wants::Ended && template.workload.controller_of().is_none()
+    is_own && template.wants != DesiredState::Ended && template.workload.controller_of().is_none()
 }
 
-fn containers(look: &mut Look<'_>, template: &Template<'_>) {
+fn containers(context: &mut CheckContext<'_>, template: &Template<'_>) {
     let containers = template.spec["containers"].items();
     let runs_to_an_end = matches!(template.workload.kind(), "CronJob" | "Job");
     for (code, place, concerns, says) in OF_CONTAINERS {
@@ -193,12 +193,12 @@ fn containers(look: &mut Look<'_>, template: &Template<'_>) {
         let noun = if names.len() == 1 { "container" } else { "containers" };
         let title = format!("{says}: {noun} {}", listed(&names));
         let finding =
-            look.finding(*code, template.workload, title).evidence(Evidence::new(pointer, observed));
-        look.find(finding);
+            context.finding(*code, template.workload, title).evidence(Evidence::new(pointer, observed));
+        context.report(finding);
     }
 }
 
-fn pods(look: &mut Look<'_>, template: &Template<'_>) {
+fn pods(context: &mut CheckContext<'_>, template: &Template<'_>) {
     let spec = template.spec;
     let shared: Vec<&str> =
         ["hostIPC", "hostNetwork", "hostPID"].into_iter().filter(|field| spec[*field].bool()).collect();
@@ -206,59 +206,59 @@ fn pods(look: &mut Look<'_>, template: &Template<'_>) {
         let evidence =
             Evidence::new(format!("{}/spec/{first}", template.pointer()), "true").expected("absent");
         let title = format!("its pods have {}", listed(&shared));
-        look.find(look.finding(Code::POD_SHARES_HOST, template.workload, title).evidence(evidence));
+        context.report(context.finding(Code::POD_SHARES_HOST, template.workload, title).evidence(evidence));
     }
     let is_default = matches!(spec["serviceAccountName"].str(), "" | "default");
     if is_default && spec["automountServiceAccountToken"].as_bool() != Some(false) {
         let evidence = Evidence::new(format!("{}/spec/serviceAccountName", template.pointer()), "default");
         let title = "its pods carry the token of the account default";
-        look.find(look.finding(Code::POD_DEFAULT_ACCOUNT, template.workload, title).evidence(evidence));
+        context.report(context.finding(Code::POD_DEFAULT_ACCOUNT, template.workload, title).evidence(evidence));
     }
 }
 
 /// Returns the workloads whose pods a PDB selects.
-fn protected(look: &Look<'_>) -> BTreeSet<ObjectRef> {
+fn protected(context: &CheckContext<'_>) -> BTreeSet<ObjectRef> {
     let selected = |budget: &Value| {
         let selector = Selector::from_label_selector(&budget["spec"]["selector"]).ok();
-        selector.map_or(Vec::new(), |selector| look.facts().templates(budget.namespace(), &selector))
+        selector.map_or(Vec::new(), |selector| context.indexes().templates(budget.namespace(), &selector))
     };
-    let templates = look.view().list("poddisruptionbudgets.policy").flat_map(selected);
+    let templates = context.view().list("poddisruptionbudgets.policy").flat_map(selected);
     templates.map(|template| ObjectRef::of(template.workload)).collect()
 }
 
 /// Checks how the replicas of a workload are spread and protected.
-fn together(look: &mut Look<'_>, template: &Template<'_>, has_budget: bool) {
-    let (view, workload) = (look.view(), template.workload);
+fn together(context: &mut CheckContext<'_>, template: &Template<'_>, has_budget: bool) {
+    let (view, workload) = (context.view(), template.workload);
     let replicas = workload["spec"]["replicas"].int();
-    if replicas < 2 || template.wants != Wants::Pods {
+    if replicas < 2 || template.wants != DesiredState::Pods {
         return;
     }
-    if look.has_all_in("poddisruptionbudgets.policy", workload.namespace()) && !has_budget {
+    if context.has_all_in("poddisruptionbudgets.policy", workload.namespace()) && !has_budget {
         let title = format!("no disruption budget selects its {replicas} pods");
         let evidence = Evidence::new("/spec/replicas", replicas.to_string());
-        look.find(look.finding(Code::WORKLOAD_NO_BUDGET, workload, title).evidence(evidence));
+        context.report(context.finding(Code::WORKLOAD_NO_BUDGET, workload, title).evidence(evidence));
     }
     let selector = Selector::from_label_selector(&workload["spec"]["selector"]);
     let Ok(selector) = selector else { return };
-    let pods = look.facts().pods(workload.namespace(), &selector);
+    let pods = context.indexes().pods(workload.namespace(), &selector);
     let node = pods.first().map_or("", |pod| pod.node_name());
     let is_alone =
         pods.len() < 2 || node.is_empty() || pods.iter().any(|pod| pod["spec"]["nodeName"] != node);
     if !is_alone && view.count("nodes") > 1 {
         let title = format!("all its {} pods run on node {node}", pods.len());
         let evidence = Evidence::new("/spec/nodeName", node).on(ObjectRef::of(pods[0]));
-        look.find(look.finding(Code::WORKLOAD_ON_ONE_NODE, workload, title).evidence(evidence));
+        context.report(context.finding(Code::WORKLOAD_ON_ONE_NODE, workload, title).evidence(evidence));
     }
 }
 
 /// Checks ServiceAccount subjects only, because a cluster has no objects for users and groups.
-fn binding(look: &mut Look<'_>, binding: &Value) {
+fn binding(context: &mut CheckContext<'_>, binding: &Value) {
     let subjects = binding["subjects"].items();
     let is_missing = |subject: &Value| {
         let namespace = subject["namespace"].as_str().unwrap_or(binding.namespace());
         subject["kind"] == "ServiceAccount"
-            && look.has_all_in("serviceaccounts", namespace)
-            && look.view().get("serviceaccounts", namespace, subject["name"].str()).is_none()
+            && context.has_all_in("serviceaccounts", namespace)
+            && context.view().get("serviceaccounts", namespace, subject["name"].str()).is_none()
     };
     // Built-in bindings name ServiceAccounts of controllers that not every cluster runs.
     let is_built_in = binding.label("kubernetes.io/bootstrapping").is_some();
@@ -269,5 +269,5 @@ fn binding(look: &mut Look<'_>, binding: &Value) {
     let title =
         format!("gives {} to {}, which do not exist", binding["roleRef"]["name"].str(), listed(&names));
     let evidence = Evidence::new("/subjects", listed(&names)).expected("accounts that exist");
-    look.find(look.finding(Code::BINDING_FOR_NOBODY, binding, title).evidence(evidence));
+    context.report(context.finding(Code::BINDING_FOR_NOBODY, binding, title).evidence(evidence));
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use object::Time;
 use view::View;
 
-use crate::words::span;
+use crate::format::span;
 
 /// An age with less uncertainty than this is shown as exact.
 const BLUR: Duration = Duration::from_mins(1);

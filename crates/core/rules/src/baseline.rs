@@ -158,7 +158,7 @@ mod tests {
     #[test]
     fn what_could_not_be_looked_at_for_a_while_is_not_new_afterwards() {
         let view = View::from_objects([], Time::from_unix_seconds(0));
-        let look = |before: &Baseline, check: CheckResult| {
+        let context = |before: &Baseline, check: CheckResult| {
             let mut chapter = Chapter::of_checks("check", "Layer checks", [check]);
             let changes = before.compare(&mut chapter, &["pod-health"], &view);
             let mut draft = Draft::new("check", Source::default());
@@ -170,7 +170,7 @@ mod tests {
         let crashes = Finding::new("POD_CRASH_LOOP", Outcome::Fail, pod, "it ends again and again");
         let sick = || check().with_findings([crashes.clone()]);
         let nothing = Baseline { findings: BTreeMap::new(), source: String::new() };
-        let (first, _) = look(&nothing, sick());
+        let (first, _) = context(&nothing, sick());
         for (between, expected) in [
             (
                 check().with_errors(["pods could not be read".to_owned()]),
@@ -179,8 +179,8 @@ mod tests {
             (check(), "1 new, 0 worse, 0 gone; 0 as before"),
         ] {
             let before = Baseline::of(&first, String::new());
-            let (report, changes) = look(&before, between);
-            assert_eq!(look(&before.renewed(&report, changes), sick()).0.chapters[0].headline, expected);
+            let (report, changes) = context(&before, between);
+            assert_eq!(context(&before.renewed(&report, changes), sick()).0.chapters[0].headline, expected);
         }
     }
 }

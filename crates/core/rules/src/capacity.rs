@@ -10,11 +10,11 @@ use view::View;
 use view::placement::{Resources, matches_node, requests, tolerated};
 
 use crate::Parameter;
-use crate::catalogue::{Check, Layer, Stage};
-use crate::facts::Facts;
-use crate::look::Look;
+use crate::check::{Check, Layer, Stage};
+use crate::indexes::ViewIndexes;
+use crate::context::CheckContext;
 use crate::property::is_live;
-use crate::words::{listed, plural};
+use crate::format::{listed, plural};
 
 pub(crate) const CHECK: Check = Check {
     name: "capacity-health",
@@ -65,7 +65,7 @@ pub(crate) const CHECK: Check = Check {
             .see("concepts/scheduling-eviction/topology-spread-constraints")
             .matters("some of what runs there does not come back", ADD),
     ],
-    look,
+    evaluate,
 };
 
 const ADD: &[&str] = &["add a node", "or let pods ask for no more than they use"];
@@ -83,7 +83,7 @@ const ZONE: &str = "topology.kubernetes.io/zone";
 const WEIGHED: [&str; 2] = ["cpu", "memory"];
 
 /// A node and its free capacity.
-struct Room<'a> {
+struct NodeCapacity<'a> {
     node: &'a Value,
     free: Resources,
     /// The requests of the pods that would be rescheduled.
@@ -91,34 +91,34 @@ struct Room<'a> {
     pods: i64,
 }
 
-fn look(look: &mut Look<'_>) {
-    let nodes = look.beside("nodes");
-    let quotas = look.subjects("resourcequotas");
+fn evaluate(context: &mut CheckContext<'_>) {
+    let nodes = context.list_related("nodes");
+    let quotas = context.subjects("resourcequotas");
     for quota in &quotas {
-        self::quota(look, quota);
+        self::quota(context, quota);
     }
-    let is_known = look.view().namespace().is_none()
-        && look.knows("pods", "", || "how much room the nodes have left is unknown".to_owned());
+    let is_known = context.view().namespace().is_none()
+        && context.knows("pods", "", || "how much room the nodes have left is unknown".to_owned());
     if is_known {
-        let facts = look.facts();
-        let rooms: Vec<Room<'_>> =
-            nodes.iter().filter(|node| is_ordinary(node)).map(|node| Room::of(&facts, node)).collect();
-        if let Some(who) = grows(look.view(), &nodes) {
-            look.note(format!("{who} adds nodes when they are needed: room was not judged"));
+        let facts = context.indexes();
+        let rooms: Vec<NodeCapacity<'_>> =
+            nodes.iter().filter(|node| is_ordinary(node)).map(|node| NodeCapacity::of(&facts, node)).collect();
+        if let Some(who) = grows(context.view(), &nodes) {
+            context.note(format!("{who} adds nodes when they are needed: room was not judged"));
         } else {
             // If not even a rollout fits, a finding about node loss adds nothing.
-            if !rollouts(look, &rooms) {
-                losses(look, &rooms);
+            if !rollouts(context, &rooms) {
+                losses(context, &rooms);
             }
         }
         for node in &nodes {
-            addresses(look, node);
+            addresses(context, node);
         }
-        volumes(look);
-        service_addresses(look);
+        volumes(context);
+        service_addresses(context);
     }
     if nodes.is_empty() && quotas.is_empty() {
-        look.skip_without("nodes", "nodes");
+        context.skip_without("nodes", "nodes");
     }
 }
 
@@ -130,8 +130,8 @@ fn is_ordinary(node: &Value) -> bool {
         && !node["spec"]["taints"].items().iter().any(repels)
 }
 
-impl<'a> Room<'a> {
-    fn of(facts: &Facts<'a>, node: &'a Value) -> Self {
+impl<'a> NodeCapacity<'a> {
+    fn of(facts: &ViewIndexes<'a>, node: &'a Value) -> Self {
         let load = facts.load(node.name());
         let mut free = Resources::of(&node["status"]["allocatable"]);
         free.subtract(&load.asked);
@@ -162,40 +162,40 @@ fn grows(view: &View, nodes: &[&Value]) -> Option<&'static str> {
 }
 
 /// Compares the pods of each node, or else each zone, with the free capacity elsewhere.
-fn losses(look: &mut Look<'_>, rooms: &[Room<'_>]) {
-    let by_node: Vec<Vec<&Room<'_>>> = rooms.iter().map(|room| vec![room]).collect();
-    let mut zones: BTreeMap<&str, Vec<&Room<'_>>> = BTreeMap::new();
+fn losses(context: &mut CheckContext<'_>, rooms: &[NodeCapacity<'_>]) {
+    let by_node: Vec<Vec<&NodeCapacity<'_>>> = rooms.iter().map(|room| vec![room]).collect();
+    let mut zones: BTreeMap<&str, Vec<&NodeCapacity<'_>>> = BTreeMap::new();
     for room in rooms {
         zones.entry(room.node.label(ZONE).unwrap_or_default()).or_default().push(room);
     }
     if let Some((worst, what)) = worst_loss(rooms, &by_node) {
         let title = format!("if it is lost, {what}");
         let evidence = Evidence::new("/status/allocatable", "too little on the other nodes");
-        let finding = look.finding(Code::NODE_LOSS_NO_ROOM, worst[0].node, title).about(["nodes"]);
-        return look.find(finding.evidence(evidence));
+        let finding = context.finding(Code::NODE_LOSS_NO_ROOM, worst[0].node, title).about(["nodes"]);
+        return context.report(finding.evidence(evidence));
     }
-    let by_zone: Vec<Vec<&Room<'_>>> = zones.into_values().collect();
+    let by_zone: Vec<Vec<&NodeCapacity<'_>>> = zones.into_values().collect();
     if let Some((worst, what)) = worst_loss(rooms, &by_zone) {
         let zone = worst[0].node.label(ZONE).unwrap_or_default();
         let title = format!("if zone {zone} is lost with its {}, {what}", plural(worst.len() as u64, "node"));
-        let finding = look
+        let finding = context
             .finding(Code::ZONE_LOSS_NO_ROOM, worst[0].node, title)
             .about(["zones"])
             .affecting(worst.iter().map(|room| ObjectRef::of(room.node)))
             .evidence(Evidence::new(format!("/metadata/labels/{}", ZONE.replace('/', "~1")), zone));
-        look.find(finding);
+        context.report(finding);
     }
 }
 
 /// Finds the group of nodes whose loss leaves the largest shortfall. A single group is not checked.
 fn worst_loss<'g, 'a>(
-    all: &[Room<'a>],
-    groups: &'g [Vec<&'g Room<'a>>],
-) -> Option<(&'g Vec<&'g Room<'a>>, String)> {
+    all: &[NodeCapacity<'a>],
+    groups: &'g [Vec<&'g NodeCapacity<'a>>],
+) -> Option<(&'g Vec<&'g NodeCapacity<'a>>, String)> {
     if groups.len() < 2 {
         return None;
     }
-    let mut worst: Option<(f64, &Vec<&Room<'_>>, String)> = None;
+    let mut worst: Option<(f64, &Vec<&NodeCapacity<'_>>, String)> = None;
     for name in WEIGHED {
         let free: i64 = all.iter().map(|room| room.free.get(name).max(0)).sum();
         for group in groups {
@@ -227,11 +227,11 @@ fn amount(name: &str, amount: i64) -> String {
 }
 
 /// Reports Deployments whose surge pod fits on no node, and returns whether there are any.
-fn rollouts(look: &mut Look<'_>, rooms: &[Room<'_>]) -> bool {
-    let mut rooms: Vec<&Room<'_>> = rooms.iter().collect();
+fn rollouts(context: &mut CheckContext<'_>, rooms: &[NodeCapacity<'_>]) -> bool {
+    let mut rooms: Vec<&NodeCapacity<'_>> = rooms.iter().collect();
     rooms.sort_by_key(|room| std::cmp::Reverse(room.free.get("cpu")));
     let mut stuck: Vec<(i64, &Value)> = Vec::new();
-    for deployment in look.view().list("deployments.apps") {
+    for deployment in context.view().list("deployments.apps") {
         let (spec, status) = (&deployment["spec"], &deployment["status"]);
         let replicas = spec["replicas"].as_i64().unwrap_or(1);
         // Other rules cover Deployments that are unhealthy or rolling out.
@@ -243,7 +243,7 @@ fn rollouts(look: &mut Look<'_>, rooms: &[Room<'_>]) -> bool {
         let pod = &spec["template"];
         let asked = requests(pod);
         // A pod without requests always fits. If no node matches it, capacity is not the problem.
-        let is_meant = |room: &&Room<'_>| matches_node(pod, room.node);
+        let is_meant = |room: &&NodeCapacity<'_>| matches_node(pod, room.node);
         if WEIGHED.iter().all(|name| asked.get(name) == 0) || !rooms.iter().any(is_meant) {
             continue;
         }
@@ -264,12 +264,12 @@ fn rollouts(look: &mut Look<'_>, rooms: &[Room<'_>]) -> bool {
         count => format!("; likewise {}", plural(count as u64 - 1, "other Deployment")),
     };
     let title = format!("no node has room for one pod more, which asks for {}{more}", listed(&asked));
-    let finding = look
+    let finding = context
         .finding(Code::ROLLOUT_NO_ROOM, largest, title)
         .about(["roll-outs"])
         .affecting(stuck.iter().map(|(_, deployment)| ObjectRef::of(deployment)))
         .evidence(Evidence::new("/spec/strategy/rollingUpdate/maxUnavailable", "rounds down to 0"));
-    look.find(finding);
+    context.report(finding);
     true
 }
 
@@ -287,8 +287,8 @@ fn needs_room(spec: &Value, replicas: i64) -> bool {
 }
 
 /// Checks only amounts, because a quota on object counts is often meant to be exactly full.
-fn quota(look: &mut Look<'_>, quota: &Value) {
-    let nearly = look.count(&NEARLY) as f64;
+fn quota(context: &mut CheckContext<'_>, quota: &Value) {
+    let nearly = context.count(&NEARLY) as f64;
     let (hard, used) = (&quota["status"]["hard"], &quota["status"]["used"]);
     let is_amount =
         |name: &str| name.ends_with("cpu") || name.ends_with("memory") || name.contains("storage");
@@ -302,10 +302,10 @@ fn quota(look: &mut Look<'_>, quota: &Value) {
     if full.is_empty() {
         return;
     }
-    let finding = look
+    let finding = context
         .finding(Code::QUOTA_NEARLY_FULL, quota, format!("nearly used up: {}", listed(&full)))
         .evidence(Evidence::new("/status/used", full[0].clone()).expected("less"));
-    look.find(finding);
+    context.report(finding);
 }
 
 /// Returns the size and first address of an IPv4 range. Larger ranges are ignored.
@@ -317,29 +317,29 @@ fn range(cidr: &str) -> Option<(u32, u32)> {
 }
 
 /// Checks a node's `podCIDR` if its pods use it. Many CNI plugins have their own ranges.
-fn addresses(look: &mut Look<'_>, node: &Value) {
+fn addresses(context: &mut CheckContext<'_>, node: &Value) {
     let cidr = node["spec"]["podCIDR"].str();
     let Some((size, first)) = range(cidr) else { return };
     let is_inside = |pod: &&Value| match pod["status"]["podIP"].str().parse() {
         Ok(IpAddr::V4(address)) => u32::from(address).checked_sub(first).is_some_and(|at| at < size),
         _ => false,
     };
-    let pods = look.view().pods_on_node(node.name()).filter(|pod| is_live(pod, true));
+    let pods = context.view().pods_on_node(node.name()).filter(|pod| is_live(pod, true));
     let used = pods.filter(is_inside).count() as u64;
     // The network, broadcast and gateway addresses are reserved.
     let usable = u64::from(size).saturating_sub(3);
-    if usable == 0 || used * 100 < usable * look.count(&NEARLY) {
+    if usable == 0 || used * 100 < usable * context.count(&NEARLY) {
         return;
     }
     let title = format!("{used} of {usable} addresses for its pods are taken");
-    let finding = look
+    let finding = context
         .finding(Code::NODE_ADDRESSES_LOW, node, title)
         .evidence(Evidence::new("/spec/podCIDR", cidr).expected("a larger range"));
-    look.find(finding);
+    context.report(finding);
 }
 
-fn service_addresses(look: &mut Look<'_>) {
-    let view = look.view();
+fn service_addresses(context: &mut CheckContext<'_>) {
+    let view = context.view();
     let ranges: Vec<(&Value, u32)> = view
         .list("servicecidrs.networking.k8s.io")
         .flat_map(|object| object["spec"]["cidrs"].items().iter().map(move |cidr| (object, cidr)))
@@ -349,18 +349,18 @@ fn service_addresses(look: &mut Look<'_>) {
     let size: u64 = ranges.iter().map(|(_, size)| u64::from(*size)).sum();
     let is_short = |address: &&Value| !address.name().contains(':');
     let used = view.list("ipaddresses.networking.k8s.io").filter(is_short).count() as u64;
-    if used * 100 < size * look.count(&NEARLY) {
+    if used * 100 < size * context.count(&NEARLY) {
         return;
     }
     let title = format!("{used} of {size} addresses for Services are taken");
-    let finding = look
+    let finding = context
         .finding(Code::SERVICE_ADDRESSES_LOW, last, title)
         .evidence(Evidence::new("/spec/cidrs", size.to_string()).expected("more"));
-    look.find(finding);
+    context.report(finding);
 }
 
-fn volumes(look: &mut Look<'_>) {
-    let view = look.view();
+fn volumes(context: &mut CheckContext<'_>) {
+    let view = context.view();
     let mut attached: BTreeMap<(&str, &str), u64> = BTreeMap::new();
     for attachment in view.list("volumeattachments.storage.k8s.io") {
         let spec = &attachment["spec"];
@@ -371,17 +371,17 @@ fn volumes(look: &mut Look<'_>) {
             let name = driver["name"].str();
             let most = u64::try_from(driver["allocatable"]["count"].int()).unwrap_or_default();
             let held = attached.get(&(node.name(), name)).copied().unwrap_or_default();
-            if most == 0 || held * 100 < most * look.count(&NEARLY) {
+            if most == 0 || held * 100 < most * context.count(&NEARLY) {
                 continue;
             }
             let on = ObjectRef::new("v1", "Node", "", node.name());
             let title = format!("{held} of at most {most} volumes of {name} are attached to it");
             let evidence = Evidence::new(format!("/spec/drivers/{at}/allocatable/count"), most.to_string());
-            let finding = look
+            let finding = context
                 .finding_on(Code::NODE_VOLUMES_FULL, on, title)
                 .about(["Node", node.name(), name])
                 .evidence(evidence.on(ObjectRef::of(node)));
-            look.find(finding);
+            context.report(finding);
         }
     }
 }

@@ -3,7 +3,7 @@
 use object::{ObjectExt, Time, Value};
 use report::Evidence;
 
-use crate::words::cause;
+use crate::format::cause;
 
 /// Returns a field of a condition as evidence.
 pub(crate) fn evidence(object: &Value, kind: &str, field: &str, expected: &str) -> Evidence {

@@ -7,9 +7,9 @@ use report::{Code, Evidence, ObjectRef, Rule};
 use view::placement::{matches_node, requests};
 
 use crate::Parameter;
-use crate::catalogue::{Check, Layer, Stage};
-use crate::look::Look;
-use crate::words::listed;
+use crate::check::{Check, Layer, Stage};
+use crate::context::CheckContext;
+use crate::format::listed;
 use crate::workload;
 
 pub(crate) const CHECK: Check = Check {
@@ -72,7 +72,7 @@ pub(crate) const CHECK: Check = Check {
                 &["kubectl -n {namespace} describe resourceclaim {name}", "kubectl get resourceslices"],
             ),
     ],
-    look,
+    evaluate,
 };
 
 const GRACE: Parameter =
@@ -82,36 +82,36 @@ const GRACE: Parameter =
 const COUNTED: &[(&str, &str, &str)] =
     &[("nvidia.com/gpu.count", "nvidia.com/gpu", "nvidia.com/gpu.replicas")];
 
-fn look(look: &mut Look<'_>) {
-    let nodes = look.subjects("nodes");
-    let claims = look.subjects("resourceclaims.resource.k8s.io");
-    let view = look.view();
+fn evaluate(context: &mut CheckContext<'_>) {
+    let nodes = context.subjects("nodes");
+    let claims = context.subjects("resourceclaims.resource.k8s.io");
+    let view = context.view();
     let with_devices: Vec<&Value> =
         nodes.into_iter().filter(|node| devices(node).next().is_some() || is_labelled(node)).collect();
     if with_devices.is_empty() && claims.is_empty() {
-        return look.skip("no node has a GPU or another device");
+        return context.skip("no node has a GPU or another device");
     }
     for node in &with_devices {
-        lost(look, node);
-        not_advertised(look, node);
-        layout(look, node);
+        lost(context, node);
+        not_advertised(context, node);
+        layout(context, node);
     }
-    drivers(look, &with_devices);
-    look.knows("pods", "", || "whether pods have unhealthy devices is unknown".to_owned());
+    drivers(context, &with_devices);
+    context.knows("pods", "", || "whether pods have unhealthy devices is unknown".to_owned());
     for pod in view.list("pods") {
-        unhealthy(look, pod);
+        unhealthy(context, pod);
     }
-    scattered(look, &with_devices);
+    scattered(context, &with_devices);
     for claim in claims {
-        waiting(look, claim);
+        waiting(context, claim);
     }
-    pools(look);
+    pools(context);
     for policy in view.list("clusterpolicies.nvidia.com") {
         let state = policy["status"]["state"].str();
-        if state == "notReady" && !look.age(policy).is_within(look.duration(&GRACE)) {
+        if state == "notReady" && !context.age(policy).is_within(context.duration(&GRACE)) {
             let evidence = Evidence::new("/status/state", state).expected("ready");
-            look.find(
-                look.finding(Code::DEVICE_OPERATOR_NOT_READY, policy, "its state is notReady")
+            context.report(
+                context.finding(Code::DEVICE_OPERATOR_NOT_READY, policy, "its state is notReady")
                     .evidence(evidence),
             );
         }
@@ -139,22 +139,22 @@ fn count(value: &Value) -> i64 {
     Quantity::of(value).map_or(0, |quantity| quantity.approximate() as i64)
 }
 
-fn lost(look: &mut Look<'_>, node: &Value) {
+fn lost(context: &mut CheckContext<'_>, node: &Value) {
     for (name, there) in devices(node) {
         let usable = count(&node["status"]["allocatable"][name]);
         if usable < there {
             let title = format!("{} of {there} {name} cannot be used", there.saturating_sub(usable));
             let pointer = format!("/status/allocatable/{}", name.replace('/', "~1"));
-            let finding = look
+            let finding = context
                 .finding(Code::DEVICES_LOST, node, title)
                 .about(["Node", node.name(), name])
                 .evidence(Evidence::new(pointer, usable.to_string()).expected(there.to_string()));
-            look.find(finding);
+            context.report(finding);
         }
     }
 }
 
-fn not_advertised(look: &mut Look<'_>, node: &Value) {
+fn not_advertised(context: &mut CheckContext<'_>, node: &Value) {
     for (label, name, shared) in COUNTED {
         let Some(found) = node.label(label).and_then(|count| count.parse::<i64>().ok()) else { continue };
         // With MIG the GPUs are advertised in parts, and with another strategy under other names.
@@ -164,28 +164,28 @@ fn not_advertised(look: &mut Look<'_>, node: &Value) {
         let there = count(&node["status"]["capacity"][*name]);
         if !is_whole
             || there >= found.saturating_mul(sharing)
-            || look.age(node).is_within(look.duration(&GRACE))
+            || context.age(node).is_within(context.duration(&GRACE))
         {
             continue;
         }
         let title = format!("{found} GPUs were found on it, and {there} {name} are there for pods");
         let evidence =
             Evidence::new(format!("/metadata/labels/{}", label.replace('/', "~1")), found.to_string());
-        look.find(look.finding(Code::DEVICES_NOT_ADVERTISED, node, title).evidence(evidence));
+        context.report(context.finding(Code::DEVICES_NOT_ADVERTISED, node, title).evidence(evidence));
     }
 }
 
-fn layout(look: &mut Look<'_>, node: &Value) {
+fn layout(context: &mut CheckContext<'_>, node: &Value) {
     if node.label("nvidia.com/mig.config.state") == Some("failed") {
         let wanted = node.label("nvidia.com/mig.config").unwrap_or("asked for");
         let evidence =
             Evidence::new("/metadata/labels/nvidia.com~1mig.config.state", "failed").expected("success");
         let title = format!("the layout {wanted} of its GPUs could not be applied");
-        look.find(look.finding(Code::DEVICE_LAYOUT_FAILED, node, title).evidence(evidence));
+        context.report(context.finding(Code::DEVICE_LAYOUT_FAILED, node, title).evidence(evidence));
     }
 }
 
-fn drivers(look: &mut Look<'_>, nodes: &[&Value]) {
+fn drivers(context: &mut CheckContext<'_>, nodes: &[&Value]) {
     const DRIVER: &str = "nvidia.com/cuda.driver-version.full";
     let mut by_product: BTreeMap<&str, BTreeMap<&str, Vec<&Value>>> = BTreeMap::new();
     for node in nodes {
@@ -199,16 +199,16 @@ fn drivers(look: &mut Look<'_>, nodes: &[&Value]) {
         let told: Vec<String> =
             drivers.iter().map(|(driver, nodes)| format!("{driver} on {}", nodes.len())).collect();
         let title = format!("nodes with {product} have different drivers: {}", listed(&told));
-        let finding = look
+        let finding = context
             .finding(Code::DEVICE_DRIVERS_DIFFER, fewest[0], title)
             .about(["nodes with", product])
             .affecting(fewest.iter().map(|node| ObjectRef::of(node)));
-        look.find(finding);
+        context.report(finding);
     }
 }
 
 /// Reads the device health that the kubelet reports for each container (KEP-4680).
-fn unhealthy(look: &mut Look<'_>, pod: &Value) {
+fn unhealthy(context: &mut CheckContext<'_>, pod: &Value) {
     for status in pod["status"]["containerStatuses"].items() {
         for resource in status["allocatedResourcesStatus"].items() {
             let ill = resource["resources"].items().iter().find(|device| device["health"] == "Unhealthy");
@@ -220,20 +220,20 @@ fn unhealthy(look: &mut Look<'_>, pod: &Value) {
             );
             let evidence =
                 Evidence::new("/status/containerStatuses", "health: Unhealthy").expected("Healthy");
-            look.find(look.finding(Code::DEVICE_UNHEALTHY, pod, title).evidence(evidence));
+            context.report(context.finding(Code::DEVICE_UNHEALTHY, pod, title).evidence(evidence));
         }
     }
 }
 
 /// Reports pods that request more devices than any one node has free, although the cluster has enough in
 /// total.
-fn scattered(look: &mut Look<'_>, nodes: &[&Value]) {
-    let view = look.view();
-    if !look.has_all("pods") {
+fn scattered(context: &mut CheckContext<'_>, nodes: &[&Value]) {
+    let view = context.view();
+    if !context.has_all("pods") {
         return;
     }
     // Free devices, by resource and node.
-    let facts = look.facts();
+    let facts = context.indexes();
     let free = |node: &Value, name: &str| {
         let used = facts.load(node.name()).asked.get(name);
         (count(&node["status"]["allocatable"][name]) - used).max(0)
@@ -256,25 +256,25 @@ fn scattered(look: &mut Look<'_>, nodes: &[&Value]) {
             }
             let title =
                 format!("waits for {wanted} {name}: {all} are free, but no more than {most} on one node");
-            let finding = look
+            let finding = context
                 .finding(Code::DEVICES_SCATTERED, pod, title)
                 .owned_by(workload::of_pod(view, pod))
                 .evidence(Evidence::new("/spec/containers", format!("{wanted} {name}")));
-            look.find(finding);
+            context.report(finding);
         }
     }
 }
 
-fn waiting(look: &mut Look<'_>, claim: &Value) {
+fn waiting(context: &mut CheckContext<'_>, claim: &Value) {
     let is_given = !claim["status"]["allocation"].is_null();
     let pod = claim.owners().find(|owner| owner.kind == "Pod");
-    let pod = pod.and_then(|owner| look.view().get("pods", claim.namespace(), owner.name));
-    let waited = look.age(claim);
+    let pod = pod.and_then(|owner| context.view().get("pods", claim.namespace(), owner.name));
+    let waited = context.age(claim);
     // A ResourceClaim is allocated only for a waiting pod.
-    if is_given || claim.is_deleting() || pod.is_none() || waited.is_within(look.duration(&GRACE)) {
+    if is_given || claim.is_deleting() || pod.is_none() || waited.is_within(context.duration(&GRACE)) {
         return;
     }
-    let finding = look
+    let finding = context
         .finding(
             Code::RESOURCE_CLAIM_WAITING,
             claim,
@@ -282,13 +282,13 @@ fn waiting(look: &mut Look<'_>, claim: &Value) {
         )
         .affecting(pod.map(ObjectRef::of))
         .evidence(Evidence::new("/spec/devices", "not allocated").expected("allocated"));
-    look.find(finding);
+    context.report(finding);
 }
 
 /// A pool counts only when all its slices of the newest generation are there.
-fn pools(look: &mut Look<'_>) {
+fn pools(context: &mut CheckContext<'_>) {
     let mut pools: BTreeMap<(&str, &str), Vec<&Value>> = BTreeMap::new();
-    for slice in look.view().list("resourceslices.resource.k8s.io") {
+    for slice in context.view().list("resourceslices.resource.k8s.io") {
         let key = (slice["spec"]["driver"].str(), slice["spec"]["pool"]["name"].str());
         pools.entry(key).or_default().push(slice);
     }
@@ -297,12 +297,12 @@ fn pools(look: &mut Look<'_>) {
         let Some(newest) = slices.iter().max_by_key(generation) else { continue };
         let there = slices.iter().filter(|slice| generation(slice) == generation(&newest)).count() as i64;
         let wanted = newest["spec"]["pool"]["resourceSliceCount"].int();
-        if there >= wanted || look.age(newest).is_within(look.duration(&GRACE)) {
+        if there >= wanted || context.age(newest).is_within(context.duration(&GRACE)) {
             continue;
         }
         let title = format!("{driver} has told {there} of {wanted} slices of pool {pool}");
         let evidence = Evidence::new("/spec/pool/resourceSliceCount", wanted.to_string());
-        let finding = look.finding(Code::DEVICE_POOL_INCOMPLETE, newest, title).about(["pool", driver, pool]);
-        look.find(finding.evidence(evidence));
+        let finding = context.finding(Code::DEVICE_POOL_INCOMPLETE, newest, title).about(["pool", driver, pool]);
+        context.report(finding.evidence(evidence));
     }
 }

@@ -3,7 +3,7 @@
 use object::{ObjectExt, Time, Value};
 use report::{Evidence, ObjectRef};
 
-use crate::look::Look;
+use crate::context::CheckContext;
 
 /// Generic messages. Another Event of the same object has the cause.
 const EMPTY_WORDS: [&str; 6] = [
@@ -17,11 +17,11 @@ const EMPTY_WORDS: [&str; 6] = [
 
 /// Returns the most informative Event about an object; of equals, the newest.
 pub(crate) fn telling<'a>(
-    look: &Look<'a>,
+    context: &CheckContext<'a>,
     object: &Value,
     is_meant: impl Fn(&Value) -> bool,
 ) -> Option<&'a Value> {
-    let facts = look.facts();
+    let facts = context.indexes();
     // Files may lack uids.
     let is_about = |event: &&Value| {
         let uid = about_whom(event)["uid"].str();

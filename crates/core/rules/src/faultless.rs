@@ -2,7 +2,7 @@
 //! must have created and deleted each one equally often (Sun and others, "Automatic Reliability Testing for
 //! Cluster Management Controllers", OSDI 2022).
 
-use crate::likeness::{Invented, is_sign_of_life};
+use crate::equivalence::{GeneratedNames, is_sign_of_life};
 use crate::property::{KindName, Outcome, Subject, Verdict, Violation};
 use object::{FieldPath, ObjectExt, Text, Value, json, name_fits};
 use std::collections::{BTreeMap, BTreeSet};
@@ -83,7 +83,7 @@ struct Group {
 /// The creations and deletions of a run and, once it has finished, its final objects.
 #[derive(Clone, Debug, Default)]
 pub struct Tally {
-    names: Invented,
+    names: GeneratedNames,
     groups: BTreeMap<Name, Group>,
     /// When the deletion of still existing objects was requested, by UID.
     marked: BTreeMap<Text, Stamp>,
@@ -108,7 +108,7 @@ pub struct Difference {
 impl Tally {
     /// Starts from the initial state of a run.
     pub fn begin(state: &Snapshot) -> Self {
-        Self { names: Invented::of(state), ..Self::default() }
+        Self { names: GeneratedNames::of(state), ..Self::default() }
     }
 
     fn group(&mut self, object: &Value) -> &mut Group {

@@ -3,8 +3,8 @@
 use object::{ObjectExt, Value};
 use report::{Code, Evidence, ObjectRef, Rule};
 
-use crate::catalogue::{Check, Layer, Stage};
-use crate::look::{Look, Lookup};
+use crate::check::{Check, Layer, Stage};
+use crate::context::{CheckContext, Lookup};
 use crate::{Parameter, condition};
 
 pub(crate) const CHECK: Check = Check {
@@ -60,7 +60,7 @@ pub(crate) const CHECK: Check = Check {
             &["correct the backend's name, bring the Service back, or take the rule away"],
         ),
     ],
-    look,
+    evaluate,
 };
 
 const GRACE: Parameter =
@@ -77,35 +77,35 @@ const ROUTES: [&str; 5] = [
     "udproutes.gateway.networking.k8s.io",
 ];
 
-fn look(look: &mut Look<'_>) {
-    let classes = look.beside(CLASSES);
-    let gateways = look.subjects(GATEWAYS);
-    let routes: Vec<&Value> = ROUTES.iter().flat_map(|resource| look.subjects(resource)).collect();
+fn evaluate(context: &mut CheckContext<'_>) {
+    let classes = context.list_related(CLASSES);
+    let gateways = context.subjects(GATEWAYS);
+    let routes: Vec<&Value> = ROUTES.iter().flat_map(|resource| context.subjects(resource)).collect();
     if gateways.is_empty() && routes.is_empty() {
-        return look.skip("there are no Gateways");
+        return context.skip("there are no Gateways");
     }
     for class in classes {
-        if let Some((what, evidence)) = troubled(look, class, class, &["Accepted"], "/status") {
-            look.find(look.finding(Code::GATEWAY_CLASS_REFUSED, class, what).evidence(evidence));
+        if let Some((what, evidence)) = troubled(context, class, class, &["Accepted"], "/status") {
+            context.report(context.finding(Code::GATEWAY_CLASS_REFUSED, class, what).evidence(evidence));
         }
     }
     for gateway in gateways {
-        self::gateway(look, gateway);
+        self::gateway(context, gateway);
     }
     for route in routes {
-        self::route(look, route);
+        self::route(context, route);
     }
 }
 
 /// Returns whether an unlisted custom resource is known not to exist. For files this holds only in a full
 /// dump.
-fn knows_all(look: &Look<'_>, resource: &str) -> bool {
-    ["namespaces", "services", resource].iter().all(|resource| look.has_all(resource))
+fn knows_all(context: &CheckContext<'_>, resource: &str) -> bool {
+    ["namespaces", "services", resource].iter().all(|resource| context.has_all(resource))
 }
 
 /// Finds a condition that has been False for longer than the grace period.
 fn troubled(
-    look: &Look<'_>,
+    context: &CheckContext<'_>,
     object: &Value,
     part: &Value,
     kinds: &[&str],
@@ -119,8 +119,8 @@ fn troubled(
         condition["status"] == bad && !is_old
     });
     for condition in wrong {
-        let lasted = look.since(condition["lastTransitionTime"].as_time());
-        if !lasted.is_within(look.duration(&GRACE)) {
+        let lasted = context.since(condition["lastTransitionTime"].as_time());
+        if !lasted.is_within(context.duration(&GRACE)) {
             let (kind, reason) = (condition["type"].str(), condition["reason"].str());
             let title = format!(
                 "{kind} is {}, {reason}, {}: {}",
@@ -135,74 +135,74 @@ fn troubled(
     None
 }
 
-fn gateway(look: &mut Look<'_>, gateway: &Value) {
+fn gateway(context: &mut CheckContext<'_>, gateway: &Value) {
     let class = gateway["spec"]["gatewayClassName"].str();
-    if look.view().get(CLASSES, "", class).is_none() && knows_all(look, CLASSES) {
+    if context.view().get(CLASSES, "", class).is_none() && knows_all(context, CLASSES) {
         let evidence = Evidence::new("/spec/gatewayClassName", class).expected("a class that exists");
         let title = format!("its class {class} does not exist");
-        return look.find(look.finding(Code::GATEWAY_CLASS_MISSING, gateway, title).evidence(evidence));
+        return context.report(context.finding(Code::GATEWAY_CLASS_MISSING, gateway, title).evidence(evidence));
     }
-    if let Some((what, evidence)) = troubled(look, gateway, gateway, &["Accepted", "Programmed"], "/status") {
+    if let Some((what, evidence)) = troubled(context, gateway, gateway, &["Accepted", "Programmed"], "/status") {
         let class = ObjectRef::new("gateway.networking.k8s.io/v1", "GatewayClass", "", class);
-        let finding = look.finding(Code::GATEWAY_NOT_PROGRAMMED, gateway, what).affecting([class]);
-        return look.find(finding.evidence(evidence));
+        let finding = context.finding(Code::GATEWAY_NOT_PROGRAMMED, gateway, what).affecting([class]);
+        return context.report(finding.evidence(evidence));
     }
     for (at, listener) in gateway["status"]["listeners"].items().iter().enumerate() {
         let kinds = ["Accepted", "Conflicted", "Programmed", "ResolvedRefs"];
         if let Some((what, evidence)) =
-            troubled(look, gateway, listener, &kinds, &format!("/status/listeners/{at}"))
+            troubled(context, gateway, listener, &kinds, &format!("/status/listeners/{at}"))
         {
             let name = listener["name"].str();
-            let finding = look
+            let finding = context
                 .finding(Code::GATEWAY_LISTENER_BROKEN, gateway, format!("listener {name}: {what}"))
                 .about(["Gateway", gateway.namespace(), gateway.name(), name])
                 .evidence(evidence);
-            look.find(finding);
+            context.report(finding);
         }
     }
 }
 
-fn route(look: &mut Look<'_>, route: &Value) {
-    if knows_all(look, GATEWAYS) {
+fn route(context: &mut CheckContext<'_>, route: &Value) {
+    if knows_all(context, GATEWAYS) {
         for parent in route["spec"]["parentRefs"].items() {
-            parent_exists(look, route, parent);
+            parent_exists(context, route, parent);
         }
     }
     let mut is_explained = false;
     for (rule, backends) in route["spec"]["rules"].items().iter().enumerate() {
         for (at, backend) in backends["backendRefs"].items().iter().enumerate() {
             is_explained |=
-                !backend_answers(look, route, backend, &format!("/spec/rules/{rule}/backendRefs/{at}"));
+                !backend_answers(context, route, backend, &format!("/spec/rules/{rule}/backendRefs/{at}"));
         }
     }
     for (at, parent) in route["status"]["parents"].items().iter().enumerate() {
         let pointer = format!("/status/parents/{at}");
-        let told = troubled(look, route, parent, &["Accepted", "ResolvedRefs"], &pointer);
+        let told = troubled(context, route, parent, &["Accepted", "ResolvedRefs"], &pointer);
         if let Some((what, evidence)) = told.filter(|_| !is_explained) {
             let gateway = parent["parentRef"]["name"].str();
-            let finding = look
+            let finding = context
                 .finding(Code::GATEWAY_ROUTE_REFUSED, route, format!("at Gateway {gateway}: {what}"))
                 .about([route.kind(), route.namespace(), route.name(), gateway])
                 .evidence(evidence);
-            look.find(finding);
+            context.report(finding);
         }
     }
 }
 
-fn parent_exists(look: &mut Look<'_>, route: &Value, parent: &Value) {
+fn parent_exists(context: &mut CheckContext<'_>, route: &Value, parent: &Value) {
     let namespace = parent["namespace"].as_str().unwrap_or(route.namespace());
     let name = parent["name"].str();
     let is_gateway = parent["kind"].as_str().unwrap_or("Gateway") == "Gateway";
-    if !is_gateway || look.view().get(GATEWAYS, namespace, name).is_some() {
+    if !is_gateway || context.view().get(GATEWAYS, namespace, name).is_some() {
         return;
     }
     let title = format!("its Gateway {namespace}/{name} does not exist");
     let evidence = Evidence::new("/spec/parentRefs", name).expected("a Gateway that exists");
-    look.find(look.finding(Code::GATEWAY_PARENT_MISSING, route, title).evidence(evidence));
+    context.report(context.finding(Code::GATEWAY_PARENT_MISSING, route, title).evidence(evidence));
 }
 
 /// Checks one backend and returns whether it is healthy.
-fn backend_answers(look: &mut Look<'_>, route: &Value, backend: &Value, pointer: &str) -> bool {
+fn backend_answers(context: &mut CheckContext<'_>, route: &Value, backend: &Value, pointer: &str) -> bool {
     let kind = backend["kind"].as_str().unwrap_or("Service");
     if kind != "Service" || backend["weight"].as_i64() == Some(0) {
         return true;
@@ -211,7 +211,7 @@ fn backend_answers(look: &mut Look<'_>, route: &Value, backend: &Value, pointer:
     let (name, port) = (backend["name"].str(), backend["port"].int());
     let service = ObjectRef::new("v1", "Service", namespace, name);
     let so = || format!("whether {service}, to which {} leads, exists is unknown", route.full_name());
-    let (code, title, expected) = match look.get("services", namespace, name, so) {
+    let (code, title, expected) = match context.get("services", namespace, name, so) {
         Lookup::Unknown => return true,
         Lookup::Absent => (
             Code::GATEWAY_SERVICE_MISSING,
@@ -223,11 +223,11 @@ fn backend_answers(look: &mut Look<'_>, route: &Value, backend: &Value, pointer:
             if port != 0 && !ports.iter().any(|has| has["port"].int() == port) {
                 let has: Vec<String> = ports.iter().map(|port| port["port"].int().to_string()).collect();
                 let title =
-                    format!("Service {name} has no port {port}; it has {}", crate::words::listed(&has));
+                    format!("Service {name} has no port {port}; it has {}", crate::format::listed(&has));
                 (Code::GATEWAY_PORT_MISSING, title, format!("one of {}", has.join(", ")))
             } else if namespace != route.namespace()
-                && knows_all(look, GRANTS)
-                && !is_granted(look, route, &service)
+                && knows_all(context, GRANTS)
+                && !is_granted(context, route, &service)
             {
                 let title =
                     format!("no ReferenceGrant of namespace {namespace} lets it lead to Service {name}");
@@ -238,17 +238,17 @@ fn backend_answers(look: &mut Look<'_>, route: &Value, backend: &Value, pointer:
         }
     };
     let observed = if port == 0 { name.to_owned() } else { format!("{name}:{port}") };
-    let finding = look
+    let finding = context
         .finding(code, route, format!("{} {}: {title}", route.kind(), route.name()))
         .about([route.kind(), route.namespace(), route.name(), &service.to_string()])
         .affecting([ObjectRef::of(route), service])
         .evidence(Evidence::new(pointer, observed).expected(expected));
-    look.find(finding);
+    context.report(finding);
     false
 }
 
-fn is_granted(look: &Look<'_>, route: &Value, service: &ObjectRef) -> bool {
-    let mut grants = look.view().list_in(GRANTS, &service.namespace);
+fn is_granted(context: &CheckContext<'_>, route: &Value, service: &ObjectRef) -> bool {
+    let mut grants = context.view().list_in(GRANTS, &service.namespace);
     grants.any(|grant| {
         let from = grant["spec"]["from"].items().iter();
         let mut from =

@@ -32,7 +32,7 @@
 //! - A resource that could not be read is an error of the checks that need it, never a pass.
 //! - One root cause is one finding, however many pods show it. Its identity has no pod suffix, count or time.
 //! - Something that only looks wrong, such as the PVC of a workload scaled to zero, is a note with a reason.
-//! - No rule scans all pods for each pod; shared indexes are in `Facts`.
+//! - No rule scans all pods for each pod; shared indexes are in `ViewIndexes`.
 //! - In a run, a commit costs in proportion to what it touches. Codes of checks are instead evaluated every
 //!   ten virtual seconds.
 //! - A property that was never exercised does not pass.
@@ -42,15 +42,15 @@ mod age;
 mod api;
 pub mod baseline;
 mod capacity;
-mod catalogue;
+mod check;
 mod condition;
 mod devices;
 mod events;
-mod facts;
+mod indexes;
 pub mod faultless;
 mod gateways;
-pub mod likeness;
-mod look;
+pub mod equivalence;
+mod context;
 pub mod manifests;
 mod nodes;
 mod operators;
@@ -63,11 +63,11 @@ mod settings;
 mod upgrade;
 mod volumes;
 pub mod waivers;
-mod words;
+mod format;
 mod workload;
 mod workloads;
 
-pub use catalogue::{ALL, Check, Layer, Stage, find, find_rule, run_all};
+pub use check::{ALL, Check, Layer, Stage, find, find_rule, run_all};
 pub use parameters::{Arguments, Parameter, ParameterError, ParameterType, Parameters};
 pub use report::Rule;
 pub use upgrade::{ClusterVersion, cluster_version, guards_pods, needs_releases, release_of};

@@ -3,7 +3,7 @@
 //! A view does not keep objects as they were written, and this crate has no API server. So the rule is declared here, and
 //! the caller that has both evaluates it: see `trial::validate_manifests`.
 
-use crate::catalogue::{Check, Layer, Stage};
+use crate::check::{Check, Layer, Stage};
 use report::Code;
 use report::Rule;
 
@@ -21,5 +21,5 @@ pub const CHECK: Check = Check {
         "kubectl apply fails for this object, and the objects applied with it may be left without it",
         &[],
     )],
-    look: |look| look.skip("the input has no manifests"),
+    evaluate: |context| context.skip("the input has no manifests"),
 };

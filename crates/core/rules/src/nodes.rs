@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use object::{ObjectExt, Time, Value};
 use report::{Code, Evidence, ObjectRef, Rule};
 
-use crate::catalogue::{Check, Layer, Stage};
-use crate::look::Look;
-use crate::words::listed;
+use crate::check::{Check, Layer, Stage};
+use crate::context::CheckContext;
+use crate::format::listed;
 use crate::{Parameter, condition};
 
 pub(crate) const CHECK: Check = Check {
@@ -89,7 +89,7 @@ pub(crate) const CHECK: Check = Check {
             &["see that the cloud-controller-manager runs and may read the node's instance"],
         ),
     ],
-    look,
+    evaluate,
 };
 
 const READY_GRACE: Parameter =
@@ -129,34 +129,34 @@ const LEASES: &str = "leases.coordination.k8s.io";
 /// How many minor versions a kubelet may be behind its API server (kubernetes.io, Version Skew Policy).
 pub(crate) const BEHIND_MAX: u64 = 3;
 
-fn look(look: &mut Look<'_>) {
-    let mut nodes = look.subjects("nodes");
-    let view = look.view();
+fn evaluate(context: &mut CheckContext<'_>) {
+    let mut nodes = context.subjects("nodes");
+    let view = context.view();
     if view.namespace().is_some() {
         nodes.retain(|node| view.pods_on_node(node.name()).next().is_some());
     }
     nodes.retain(|node| !node["status"]["conditions"].is_empty());
     if nodes.is_empty() {
-        return look.skip_without("nodes", "nodes");
+        return context.skip_without("nodes", "nodes");
     }
-    look.beside(LEASES);
-    look.knows("pods", "", || "how many pods each node runs is unknown".to_owned());
+    context.list_related(LEASES);
+    context.knows("pods", "", || "how many pods each node runs is unknown".to_owned());
     // A kubelet is never newer than the API server, so the newest kubelet is a lower bound.
     let server = view.kubernetes_version().and_then(minor);
     let newest = nodes.iter().filter_map(|node| minor(kubelet(node))).chain(server).max();
     let heard = view.list_in(LEASES, "kube-node-lease").filter_map(renewed).max();
-    pools(look, &nodes);
+    pools(context, &nodes);
     for node in nodes {
         if let Some(taint) = LEAVING.iter().find(|taint| taint_of(node, taint).is_some()) {
-            look.note(format!("Node {}: about to go, as its taint {taint} says", node.name()));
+            context.note(format!("Node {}: about to go, as its taint {taint} says", node.name()));
             continue;
         }
-        readiness(look, node, heard);
-        troubles(look, node);
-        cordoned(look, node);
-        uninitialized(look, node);
-        full(look, node);
-        version(look, node, server, newest);
+        readiness(context, node, heard);
+        troubles(context, node);
+        cordoned(context, node);
+        uninitialized(context, node);
+        full(context, node);
+        version(context, node, server, newest);
     }
 }
 
@@ -182,7 +182,7 @@ const SYSTEM: [(&str, &str); 4] = [
 ];
 
 /// Reports pools with differing nodes, unless a recent join or cordon suggests an upgrade in progress.
-fn pools(look: &mut Look<'_>, nodes: &[&Value]) {
+fn pools(context: &mut CheckContext<'_>, nodes: &[&Value]) {
     let mut pools: BTreeMap<(&str, &str), Vec<&Value>> = BTreeMap::new();
     for node in nodes {
         if let Some((label, pool)) = POOLS.iter().find_map(|label| Some((*label, node.label(label)?))) {
@@ -191,7 +191,7 @@ fn pools(look: &mut Look<'_>, nodes: &[&Value]) {
     }
     for ((label, pool), nodes) in pools {
         let is_moving = |node: &&Value| {
-            node["spec"]["unschedulable"].bool() || look.age(node).is_within(look.duration(&CORDON_WARN))
+            node["spec"]["unschedulable"].bool() || context.age(node).is_within(context.duration(&CORDON_WARN))
         };
         if nodes.iter().any(is_moving) {
             continue;
@@ -207,7 +207,7 @@ fn pools(look: &mut Look<'_>, nodes: &[&Value]) {
         let Some((value, fewest)) = values.iter().min_by_key(|(_, nodes)| nodes.len()) else { continue };
         let told: Vec<String> =
             values.iter().map(|(value, nodes)| format!("{value} on {}", nodes.len())).collect();
-        let finding = look
+        let finding = context
             .finding(
                 Code::NODE_POOL_MIXED,
                 fewest[0],
@@ -216,7 +216,7 @@ fn pools(look: &mut Look<'_>, nodes: &[&Value]) {
             .about(["pool", label, pool])
             .affecting(fewest.iter().map(|node| ObjectRef::of(node)))
             .evidence(Evidence::new(format!("/status/nodeInfo/{field}"), *value));
-        look.find(finding);
+        context.report(finding);
     }
 }
 
@@ -224,14 +224,14 @@ fn taint_of<'a>(node: &'a Value, key: &str) -> Option<&'a Value> {
     node["spec"]["taints"].items().iter().find(|taint| taint["key"] == key)
 }
 
-fn readiness(look: &mut Look<'_>, node: &Value, heard: Option<Time>) {
+fn readiness(context: &mut CheckContext<'_>, node: &Value, heard: Option<Time>) {
     let ready = node.condition("Ready");
-    let lasted = look.since(condition::since(node, "Ready"));
+    let lasted = context.since(condition::since(node, "Ready"));
     if ready["status"] == "True" {
-        return lease(look, node, heard);
+        return lease(context, node, heard);
     }
-    if lasted.is_within(look.duration(&READY_GRACE)) {
-        return look.note(format!("Node {}: not ready only {}", node.name(), lasted.lasted()));
+    if lasted.is_within(context.duration(&READY_GRACE)) {
+        return context.note(format!("Node {}: not ready only {}", node.name(), lasted.lasted()));
     }
     let (code, what) = match ready["status"].str() {
         "False" => (Code::NODE_NOT_READY, "not ready"),
@@ -240,10 +240,10 @@ fn readiness(look: &mut Look<'_>, node: &Value, heard: Option<Time>) {
     };
     let why = condition::said(ready);
     let why = if why.is_empty() { why } else { format!(": {why}") };
-    let finding = look
+    let finding = context
         .finding(code, node, format!("{what} {}{why}", lasted.lasted()))
         .evidence(condition::evidence(node, "Ready", "status", "True"));
-    look.find(finding);
+    context.report(finding);
 }
 
 fn renewed(lease: &Value) -> Option<Time> {
@@ -252,82 +252,82 @@ fn renewed(lease: &Value) -> Option<Time> {
 
 /// Reports a Ready node whose Lease is much older than the others, which means that the node controller is
 /// not running.
-fn lease(look: &mut Look<'_>, node: &Value, heard: Option<Time>) {
-    let Some(lease) = look.view().get(LEASES, "kube-node-lease", node.name()) else { return };
+fn lease(context: &mut CheckContext<'_>, node: &Value, heard: Option<Time>) {
+    let Some(lease) = context.view().get(LEASES, "kube-node-lease", node.name()) else { return };
     let (Some(renewed), Some(last)) = (renewed(lease), heard) else { return };
-    if renewed + look.duration(&SILENT_GRACE) > last {
+    if renewed + context.duration(&SILENT_GRACE) > last {
         return;
     }
     let title = format!(
         "called ready, but its kubelet renewed its lease {} for the last time",
-        look.since(renewed).ago()
+        context.since(renewed).ago()
     );
     let evidence = Evidence::new("/spec/renewTime", renewed.rfc3339()).expected(format!("about {last}"));
-    let finding = look.finding(Code::NODE_SILENT, node, title).evidence(evidence.on(ObjectRef::of(lease)));
-    look.find(finding.remedy("see that the controller manager runs: it should have noticed"));
+    let finding = context.finding(Code::NODE_SILENT, node, title).evidence(evidence.on(ObjectRef::of(lease)));
+    context.report(finding.remedy("see that the controller manager runs: it should have noticed"));
 }
 
-fn troubles(look: &mut Look<'_>, node: &Value) {
+fn troubles(context: &mut CheckContext<'_>, node: &Value) {
     for (kind, code, what) in TROUBLES {
         let condition = node.condition(kind);
         if condition["status"] != "True" {
             continue;
         }
-        let lasted = look.since(condition::since(node, kind));
-        if lasted.is_within(look.duration(&READY_GRACE)) {
-            look.note(format!("Node {}: {what} only {}", node.name(), lasted.lasted()));
+        let lasted = context.since(condition::since(node, kind));
+        if lasted.is_within(context.duration(&READY_GRACE)) {
+            context.note(format!("Node {}: {what} only {}", node.name(), lasted.lasted()));
             continue;
         }
         let said = condition::said(condition);
         let title = format!("{what} {}{}{said}", lasted.lasted(), if said.is_empty() { "" } else { ": " });
-        let finding = look
+        let finding = context
             .finding(*code, node, title)
             .about(["Node", node.name(), kind])
             .evidence(condition::evidence(node, kind, "status", "False"));
-        look.find(finding);
+        context.report(finding);
     }
 }
 
-fn cordoned(look: &mut Look<'_>, node: &Value) {
+fn cordoned(context: &mut CheckContext<'_>, node: &Value) {
     if !node["spec"]["unschedulable"].bool() {
         return;
     }
     let taint = taint_of(node, "node.kubernetes.io/unschedulable");
-    let lasted = look.since(taint.and_then(|taint| taint["timeAdded"].as_time()));
-    if !lasted.has_reached(look.duration(&CORDON_WARN)) {
-        return look.note(format!("Node {}: cordoned {}", node.name(), lasted.lasted()));
+    let lasted = context.since(taint.and_then(|taint| taint["timeAdded"].as_time()));
+    if !lasted.has_reached(context.duration(&CORDON_WARN)) {
+        return context.note(format!("Node {}: cordoned {}", node.name(), lasted.lasted()));
     }
-    let finding = look
+    let finding = context
         .finding(Code::NODE_CORDONED, node, format!("has been cordoned {}", lasted.lasted()))
         .evidence(Evidence::new("/spec/unschedulable", "true").expected("absent"));
-    look.find(finding);
+    context.report(finding);
 }
 
-fn uninitialized(look: &mut Look<'_>, node: &Value) {
+fn uninitialized(context: &mut CheckContext<'_>, node: &Value) {
     const TAINT: &str = "node.cloudprovider.kubernetes.io/uninitialized";
-    let age = look.age(node);
-    if taint_of(node, TAINT).is_none() || age.is_within(look.duration(&READY_GRACE)) {
+    let age = context.age(node);
+    if taint_of(node, TAINT).is_none() || age.is_within(context.duration(&READY_GRACE)) {
         return;
     }
     let title = format!("joined {} and no cloud controller has set it up", age.ago());
-    let finding = look
+    let finding = context
         .finding(Code::NODE_UNINITIALIZED, node, title)
         .evidence(Evidence::new("/spec/taints", TAINT).expected("absent"));
-    look.find(finding);
+    context.report(finding);
 }
 
-fn full(look: &mut Look<'_>, node: &Value) {
+fn full(context: &mut CheckContext<'_>, node: &Value) {
     let room = &node["status"]["allocatable"]["pods"];
     let room = room.as_i64().or_else(|| room.str().parse().ok()).unwrap_or_default();
-    let pods = look.facts().load(node.name()).pods;
+    let pods = context.indexes().load(node.name()).pods;
     // A virtual node has capacity for one pod.
     if room < 10 || pods.saturating_mul(20) < room.saturating_mul(19) {
         return;
     }
-    let finding = look
+    let finding = context
         .finding(Code::NODE_FULL, node, format!("runs {pods} pods, and {room} are the most"))
         .evidence(Evidence::new("/status/allocatable/pods", room.to_string()));
-    look.find(finding);
+    context.report(finding);
 }
 
 fn kubelet(node: &Value) -> &str {
@@ -340,7 +340,7 @@ pub(crate) fn minor(version: &str) -> Option<u64> {
     (numbers.next()? == "1").then(|| numbers.next()?.parse().ok())?
 }
 
-fn version(look: &mut Look<'_>, node: &Value, server: Option<u64>, newest: Option<u64>) {
+fn version(context: &mut CheckContext<'_>, node: &Value, server: Option<u64>, newest: Option<u64>) {
     let (Some(own), Some(newest)) = (minor(kubelet(node)), newest) else { return };
     let runs = kubelet(node).trim_start_matches('v');
     let (code, title, expected) = if server.is_some_and(|server| own > server) {
@@ -358,6 +358,6 @@ fn version(look: &mut Look<'_>, node: &Value, server: Option<u64>, newest: Optio
         return;
     };
     let evidence = Evidence::new("/status/nodeInfo/kubeletVersion", kubelet(node)).expected(expected);
-    let finding = look.finding(code, node, title).evidence(evidence);
-    look.find(finding);
+    let finding = context.finding(code, node, title).evidence(evidence);
+    context.report(finding);
 }

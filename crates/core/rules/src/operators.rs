@@ -4,8 +4,8 @@ use object::{ObjectExt, Value};
 use report::{Code, Evidence, Rule};
 use view::View;
 
-use crate::catalogue::{Check, Layer, Stage};
-use crate::look::Look;
+use crate::check::{Check, Layer, Stage};
+use crate::context::CheckContext;
 use crate::{Parameter, condition};
 
 pub(crate) const CHECK: Check = Check {
@@ -53,7 +53,7 @@ pub(crate) const CHECK: Check = Check {
         Rule::new(Code::SNAPSHOT_FAILED)
             .matters("it cannot be restored", &["kubectl -n {namespace} describe volumesnapshot {name}"]),
     ],
-    look,
+    evaluate,
 };
 
 const DESCRIBE: &[&str] = &["kubectl describe it, and read the log of its operator"];
@@ -134,18 +134,18 @@ const RESOURCES: &[&str] = &[
     SNAPSHOTS,
 ];
 
-fn look(look: &mut Look<'_>) {
-    let count: usize = RESOURCES.iter().map(|resource| look.subjects(resource).len()).sum();
+fn evaluate(context: &mut CheckContext<'_>) {
+    let count: usize = RESOURCES.iter().map(|resource| context.subjects(resource).len()).sum();
     if count == 0 {
-        return look.skip("there are no objects of operators that it knows");
+        return context.skip("there are no objects of operators that it knows");
     }
     for (resource, kind, wrong, code) in ROWS {
-        for object in look.view().list(*resource).filter(|object| !object.is_deleting()) {
-            judge(look, object, kind, wrong, *code);
+        for object in context.view().list(*resource).filter(|object| !object.is_deleting()) {
+            judge(context, object, kind, wrong, *code);
         }
     }
     for (resource, path, wrong, code) in FIELDS {
-        let view = look.view();
+        let view = context.view();
         for object in view.list(*resource).filter(|object| !is_outdated(view, object)) {
             let value = path.iter().fold(object, |value, field| &value[*field]);
             if wrong.contains(&value.str()) {
@@ -153,28 +153,28 @@ fn look(look: &mut Look<'_>) {
                 let said = if message.is_empty() { object["status"]["failureReason"].str() } else { message };
                 let title = format!("{}{}{said}", value.str(), if said.is_empty() { "" } else { ": " });
                 let evidence = Evidence::new(format!("/{}", path.join("/")), value.str());
-                look.find(look.finding(*code, object, title).evidence(evidence));
+                context.report(context.finding(*code, object, title).evidence(evidence));
             }
         }
     }
-    for snapshot in look.view().list(SNAPSHOTS) {
+    for snapshot in context.view().list(SNAPSHOTS) {
         let error = &snapshot["status"]["error"];
         if !error.is_empty() && !snapshot["status"]["readyToUse"].bool() {
             let said = error["message"].as_str().unwrap_or("no reason is given");
             let evidence = Evidence::new("/status/error/message", said).expected("absent");
-            look.find(look.finding(Code::SNAPSHOT_FAILED, snapshot, said).evidence(evidence));
+            context.report(context.finding(Code::SNAPSHOT_FAILED, snapshot, said).evidence(evidence));
         }
     }
 }
 
-fn judge(look: &mut Look<'_>, object: &Value, kind: &str, wrong: &str, code: Code) {
+fn judge(context: &mut CheckContext<'_>, object: &Value, kind: &str, wrong: &str, code: Code) {
     let condition = object.condition(kind);
     let is_old = condition["observedGeneration"].as_i64().is_some_and(|seen| seen < object.generation());
     if condition["status"] != wrong || is_old || object["spec"]["suspend"].bool() {
         return;
     }
-    let lasted = look.since(condition::since(object, kind));
-    if lasted.is_within(look.duration(&GRACE)) {
+    let lasted = context.since(condition::since(object, kind));
+    if lasted.is_within(context.duration(&GRACE)) {
         return;
     }
     let state = if wrong == "True" { kind.to_lowercase() } else { format!("not {}", kind.to_lowercase()) };
@@ -182,8 +182,8 @@ fn judge(look: &mut Look<'_>, object: &Value, kind: &str, wrong: &str, code: Cod
     let title = format!("{state} {}{}{said}", lasted.lasted(), if said.is_empty() { "" } else { ": " });
     let expected = if wrong == "True" { "False" } else { "True" };
     let finding =
-        look.finding(code, object, title).evidence(condition::evidence(object, kind, "status", expected));
-    look.find(finding);
+        context.finding(code, object, title).evidence(condition::evidence(object, kind, "status", expected));
+    context.report(finding);
 }
 
 /// Returns whether the same schedule has a later backup. Only the last one counts.

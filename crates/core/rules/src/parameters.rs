@@ -1,6 +1,6 @@
 //! Parameters of rules, with a type, a default and bounds. Scenario files and `--param` set them.
 
-use crate::property::Formula;
+use crate::property::{Formula, FormulaError};
 use object::{GoDuration, Value};
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -112,8 +112,7 @@ fn duration(text: &str) -> Option<Duration> {
     if let Some(days) = text.strip_suffix('d') {
         return Some(Duration::from_secs(days.parse::<u64>().ok()?.checked_mul(86_400)?));
     }
-    let duration = GoDuration::parse(text).ok()?;
-    (duration.as_nanos() >= 0).then(|| duration.to_std())
+    GoDuration::parse_non_negative(text).ok()
 }
 
 /// An invalid parameter. `rule` is the name of the rule or check.
@@ -134,7 +133,7 @@ pub enum ParameterError {
     Expression {
         rule: String,
         name: String,
-        why: String,
+        why: FormulaError,
     },
     #[error("{0:?} names no parameter of a check, as pod-health.not-ready-grace does")]
     NoCheck(String),
@@ -186,8 +185,7 @@ impl Arguments {
         }
         let mut arguments = Self::defaults(declared);
         for (key, value) in given.entries() {
-            let read = |of: ParameterType| of.read(value).ok_or_else(|| object::json::to_string(value));
-            arguments.set(rule, declared, key.as_str(), read)?;
+            arguments.set(rule, declared, key.as_str(), &object::json::to_string(value), |of| of.read(value))?;
         }
         for parameter in declared {
             let is_required = matches!(parameter.of, ParameterType::Required | ParameterType::Expression);
@@ -196,11 +194,8 @@ impl Arguments {
                 return Err(ParameterError::Missing { rule, name });
             }
             if parameter.of == ParameterType::Expression {
-                let formula = Formula::new(&arguments.text(parameter.name));
-                let formula = formula.and_then(|formula| {
-                    if formula.is_demand() { Ok(()) } else { Err("it is neither true nor false".to_owned()) }
-                });
-                formula.map_err(|why| ParameterError::Expression { rule, name, why })?;
+                Formula::boolean(&arguments.text(parameter.name))
+                    .map_err(|why| ParameterError::Expression { rule, name, why })?;
             }
         }
         Ok(arguments)
@@ -211,16 +206,17 @@ impl Arguments {
         rule: &str,
         declared: &[Parameter],
         name: &str,
-        read: impl FnOnce(ParameterType) -> Result<Setting, String>,
+        given: &str,
+        read: impl FnOnce(ParameterType) -> Option<Setting>,
     ) -> Result<(), ParameterError> {
         let (rule, known) = (rule.to_owned(), || declared.iter().map(|parameter| parameter.name).collect());
         let parameter = declared.iter().find(|parameter| parameter.name == name);
         let Some(parameter) = parameter else {
             return Err(ParameterError::Unknown { rule, name: name.to_owned(), known: known() });
         };
-        let setting = read(parameter.of).map_err(|value| {
+        let setting = read(parameter.of).ok_or_else(|| {
             let (name, expected) = (name.to_owned(), parameter.of.describe());
-            ParameterError::Type { rule, name, expected, value }
+            ParameterError::Type { rule, name, expected, value: given.to_owned() }
         })?;
         self.0.insert(parameter.name, setting);
         Ok(())
@@ -262,8 +258,7 @@ impl Parameters {
         let (check, parameter) = name.split_once('.').ok_or_else(unknown)?;
         let check = crate::find(check).ok_or_else(unknown)?;
         let arguments = self.0.entry(check.name).or_insert_with(|| Arguments::defaults(check.parameters));
-        let read = |of: ParameterType| of.parse(value).ok_or_else(|| value.to_owned());
-        arguments.set(check.name, check.parameters, parameter, read)
+        arguments.set(check.name, check.parameters, parameter, value, |of| of.parse(value))
     }
 
     pub(crate) fn of_one(check: &crate::Check, arguments: Arguments) -> Self {

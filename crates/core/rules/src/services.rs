@@ -6,13 +6,13 @@ use object::{ObjectExt, Selector, Value};
 use report::{Code, Evidence, ObjectRef, Rule};
 
 use crate::Parameter;
-use crate::catalogue::{Check, Layer, Stage};
+use crate::check::{Check, Layer, Stage};
 use crate::condition;
-use crate::look::Look;
+use crate::context::CheckContext;
 use crate::property::is_live;
-use crate::routes::endpoints::{self, Behind};
-use crate::words::{listed, plural};
-use crate::workload::{WITH_TEMPLATES, Wants, with_templates};
+use crate::routes::endpoints::{self, EndpointState};
+use crate::format::{listed, plural};
+use crate::workload::{WITH_TEMPLATES, DesiredState, with_templates};
 
 pub(crate) const CHECK: Check = Check {
     name: "service-health",
@@ -77,7 +77,7 @@ pub(crate) const CHECK: Check = Check {
             &["compare its selector with the labels of the pods it is for", "or delete it"],
         ),
     ],
-    look,
+    evaluate,
 };
 
 const GRACE: Parameter =
@@ -85,57 +85,57 @@ const GRACE: Parameter =
 const ADDRESS_GRACE: Parameter =
     Parameter::duration("address-grace", "10m", "how long a load balancer may have no address");
 
-fn look(look: &mut Look<'_>) {
-    let services = look.subjects("services");
-    let policies = look.subjects("networkpolicies.networking.k8s.io");
+fn evaluate(context: &mut CheckContext<'_>) {
+    let services = context.subjects("services");
+    let policies = context.subjects("networkpolicies.networking.k8s.io");
     if services.is_empty() && policies.is_empty() {
-        return look.skip_without("services", "Services");
+        return context.skip_without("services", "Services");
     }
     for service in services.into_iter().filter(|service| !service.is_deleting()) {
-        address(look, service);
+        address(context, service);
         if service["spec"]["type"] != "ExternalName" && !service["spec"]["selector"].is_empty() {
-            leads_somewhere(look, service);
+            leads_somewhere(context, service);
         }
     }
     for policy in policies.iter().filter(|policy| !policy.is_deleting()) {
-        selects_somebody(look, policy);
+        selects_somebody(context, policy);
     }
     let namespaces: BTreeSet<&str> = policies.iter().map(|policy| policy.namespace()).collect();
     for namespace in namespaces {
-        names(look, namespace);
+        names(context, namespace);
     }
 }
 
-fn address(look: &mut Look<'_>, service: &Value) {
+fn address(context: &mut CheckContext<'_>, service: &Value) {
     let is_waiting =
         service["spec"]["type"] == "LoadBalancer" && service["status"]["loadBalancer"]["ingress"].is_empty();
-    let waited = look.age(service);
+    let waited = context.age(service);
     // A manifest has no address yet.
-    if !is_waiting || service.uid().is_empty() || waited.is_within(look.duration(&ADDRESS_GRACE)) {
+    if !is_waiting || service.uid().is_empty() || waited.is_within(context.duration(&ADDRESS_GRACE)) {
         return;
     }
-    let finding = look
+    let finding = context
         .finding(Code::SERVICE_NO_ADDRESS, service, format!("has waited for an address {}", waited.lasted()))
         .evidence(Evidence::new("/status/loadBalancer", "empty").expected("an address"));
-    look.find(finding);
+    context.report(finding);
 }
 
-fn leads_somewhere(look: &mut Look<'_>, service: &Value) {
-    if look.age(service).is_within(look.duration(&GRACE)) {
+fn leads_somewhere(context: &mut CheckContext<'_>, service: &Value) {
+    if context.age(service).is_within(context.duration(&GRACE)) {
         return;
     }
-    left_out(look, service);
+    left_out(context, service);
     for port in service["spec"]["ports"].items() {
-        match endpoints::behind(look, service, port["name"].str()) {
-            Some(Behind::Nothing { .. }) => return nobody(look, service),
-            Some(Behind::OtherPortsOnly) => {
+        match endpoints::behind(context, service, port["name"].str()) {
+            Some(EndpointState::Nothing { .. }) => return nobody(context, service),
+            Some(EndpointState::OtherPortsOnly) => {
                 let target = object::json::to_string(&port["targetPort"]);
                 let number = port["port"].int();
                 let title = format!("port {number} leads to port {target} of its pods, which none has");
-                let finding = look
+                let finding = context
                     .finding(Code::SERVICE_PORT_UNSERVED, service, title)
                     .evidence(Evidence::new("/spec/ports", format!("{number} → {target}")));
-                look.find(finding);
+                context.report(finding);
             }
             _ => {}
         }
@@ -144,18 +144,18 @@ fn leads_somewhere(look: &mut Look<'_>, service: &Value) {
 
 /// Reports pods that are missing from the endpoints. If there are no endpoints at all, that is reported
 /// instead.
-fn left_out(look: &mut Look<'_>, service: &Value) {
-    let endpoints = endpoints::pods_of(look.view(), service);
+fn left_out(context: &mut CheckContext<'_>, service: &Value) {
+    let endpoints = endpoints::pods_of(context.view(), service);
     if endpoints.is_empty() {
         return;
     }
     let selector = Selector::from_map(&service["spec"]["selector"]);
-    let mut missing = look.facts().pods(service.namespace(), &selector);
-    let grace = look.duration(&GRACE);
+    let mut missing = context.indexes().pods(service.namespace(), &selector);
+    let grace = context.duration(&GRACE);
     missing.retain(|pod| {
         is_live(pod, true)
             && pod.condition("Ready")["status"] == "True"
-            && !look.since(condition::since(pod, "Ready")).is_within(grace)
+            && !context.since(condition::since(pod, "Ready")).is_within(grace)
             && !endpoints.contains(pod.name())
     });
     if missing.is_empty() {
@@ -163,17 +163,17 @@ fn left_out(look: &mut Look<'_>, service: &Value) {
     }
     let title = format!("leaves out {}", plural(missing.len() as u64, "ready pod"));
     let known: Vec<&str> = endpoints.into_iter().collect();
-    let finding = look
+    let finding = context
         .finding(Code::SERVICE_ENDPOINTS_STALE, service, title)
         .affecting(missing.into_iter().map(ObjectRef::of))
         .evidence(Evidence::new("endpoints", listed(&known)));
-    look.find(finding);
+    context.report(finding);
 }
 
-fn nobody(look: &mut Look<'_>, service: &Value) {
+fn nobody(context: &mut CheckContext<'_>, service: &Value) {
     let namespace = service.namespace();
     let selector = Selector::from_map(&service["spec"]["selector"]);
-    let mut pods = look.facts().pods(namespace, &selector);
+    let mut pods = context.indexes().pods(namespace, &selector);
     pods.retain(|pod| is_live(pod, true));
     let is_ready = |pod: &&&Value| pod.condition("Ready")["status"] == "True" && !pod.is_deleting();
     let ready = pods.iter().filter(is_ready).count() as u64;
@@ -181,51 +181,51 @@ fn nobody(look: &mut Look<'_>, service: &Value) {
     if ready > 0 {
         let title = format!("has no endpoint, although it selects {}", plural(ready, "ready pod"));
         let evidence = Evidence::new("/spec/selector", selected);
-        return look.find(look.finding(Code::SERVICE_NO_ENDPOINTS, service, title).evidence(evidence));
+        return context.report(context.finding(Code::SERVICE_NO_ENDPOINTS, service, title).evidence(evidence));
     }
     let name = service.full_name();
     if !pods.is_empty() {
-        return look
+        return context
             .note(format!("Service {name}: none of its {} is ready", plural(pods.len() as u64, "pod")));
     }
-    if let Some(template) = look.facts().templates(namespace, &selector).first() {
-        let wants = if template.wants == Wants::Pods { "has no pod" } else { template.wants.words() };
-        return look.note(format!("Service {name}: {} {wants}", ObjectRef::of(template.workload)));
+    if let Some(template) = context.indexes().templates(namespace, &selector).first() {
+        let wants = if template.wants == DesiredState::Pods { "has no pod" } else { template.wants.words() };
+        return context.note(format!("Service {name}: {} {wants}", ObjectRef::of(template.workload)));
     }
     let so = || format!("whom Service {name} selects is unknown");
-    if !look.knows("pods", namespace, so)
-        || WITH_TEMPLATES.iter().any(|resource| !look.has_all_in(resource, namespace))
+    if !context.knows("pods", namespace, so)
+        || WITH_TEMPLATES.iter().any(|resource| !context.has_all_in(resource, namespace))
     {
         return;
     }
-    let finding = look
+    let finding = context
         .finding(Code::SERVICE_SELECTS_NOTHING, service, "its selector matches no pod and no workload")
         .evidence(Evidence::new("/spec/selector", selected).expected("labels of pods"));
-    look.find(finding);
+    context.report(finding);
 }
 
-fn selects_somebody(look: &mut Look<'_>, policy: &Value) {
+fn selects_somebody(context: &mut CheckContext<'_>, policy: &Value) {
     let namespace = policy.namespace();
     let selector = &policy["spec"]["podSelector"];
     let Ok(selects) = Selector::from_label_selector(selector) else { return };
     // An empty selector also matches future pods.
     if selector.is_empty()
-        || look.age(policy).is_within(look.duration(&GRACE))
-        || !look.facts().pods(namespace, &selects).is_empty()
-        || !look.facts().templates(namespace, &selects).is_empty()
-        || ["pods"].iter().chain(&WITH_TEMPLATES).any(|resource| !look.has_all_in(resource, namespace))
+        || context.age(policy).is_within(context.duration(&GRACE))
+        || !context.indexes().pods(namespace, &selects).is_empty()
+        || !context.indexes().templates(namespace, &selects).is_empty()
+        || ["pods"].iter().chain(&WITH_TEMPLATES).any(|resource| !context.has_all_in(resource, namespace))
     {
         return;
     }
-    let finding = look
+    let finding = context
         .finding(Code::POLICY_SELECTS_NOTHING, policy, "its podSelector matches no pod and no workload")
         .evidence(Evidence::new("/spec/podSelector", object::json::to_string(selector)));
-    look.find(finding);
+    context.report(finding);
 }
 
 /// NetworkPolicies are additive: a pod can use DNS if any policy that selects it allows that.
-fn names(look: &mut Look<'_>, namespace: &str) {
-    let view = look.view();
+fn names(context: &mut CheckContext<'_>, namespace: &str) {
+    let view = context.view();
     let limits = |policy: &&Value| policy["spec"]["policyTypes"].items().iter().any(|kind| *kind == "Egress");
     let policies = view.list_in("networkpolicies.networking.k8s.io", namespace).filter(limits);
     let policies: Vec<(&Value, Selector)> = policies
@@ -236,7 +236,7 @@ fn names(look: &mut Look<'_>, namespace: &str) {
     let so =
         || format!("whether policies of namespace {namespace} keep pods from asking for names is unknown");
     if policies.is_empty()
-        || !look.knows("pods", namespace, so) && view.list_in("pods", namespace).next().is_none()
+        || !context.knows("pods", namespace, so) && view.list_in("pods", namespace).next().is_none()
     {
         return;
     }
@@ -244,7 +244,7 @@ fn names(look: &mut Look<'_>, namespace: &str) {
     let mut limited: BTreeMap<&str, (&Value, bool)> = BTreeMap::new();
     for (policy, selector) in &policies {
         let is_open = lets_ask(policy);
-        let pods = look.facts().pods(namespace, selector);
+        let pods = context.indexes().pods(namespace, selector);
         for pod in pods.into_iter().filter(|pod| !pod["spec"]["hostNetwork"].bool()) {
             limited.entry(pod.name()).or_insert((policy, false)).1 |= is_open;
         }
@@ -255,10 +255,10 @@ fn names(look: &mut Look<'_>, namespace: &str) {
             continue;
         }
         let title = format!("keeps Pod {pod} from asking for names: no rule lets it reach port 53");
-        let finding = look
+        let finding = context
             .finding(Code::POLICY_BLOCKS_NAMES, first, title)
             .evidence(Evidence::new("/spec/policyTypes", "Egress").expected("a rule for port 53"));
-        look.find(finding);
+        context.report(finding);
     }
 }
 

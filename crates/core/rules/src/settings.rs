@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use object::{ObjectExt, Value};
 use report::{Code, Evidence, Rule};
 
-use crate::catalogue::{Check, Layer, Stage};
-use crate::look::{Look, Lookup};
-use crate::words::listed;
+use crate::check::{Check, Layer, Stage};
+use crate::context::{CheckContext, Lookup};
+use crate::format::listed;
 use crate::workload::{self, Template, WITH_TEMPLATES, with_templates};
 
 pub(crate) const CHECK: Check = Check {
@@ -70,7 +70,7 @@ pub(crate) const CHECK: Check = Check {
                 &["create the headless Service"],
             ),
     ],
-    look,
+    evaluate,
 };
 
 const NEXT: &str = "pods that run go on; the next one does not start";
@@ -112,27 +112,27 @@ pub(crate) const BINDINGS: [&str; 2] =
 
 const APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 
-fn look(look: &mut Look<'_>) {
-    let configs = look.subjects("configmaps");
-    let count: usize = WITH_TEMPLATES.iter().map(|resource| look.subjects(resource).len()).sum();
-    for template in look.facts().all_templates() {
-        references(look, &template);
+fn evaluate(context: &mut CheckContext<'_>) {
+    let configs = context.subjects("configmaps");
+    let count: usize = WITH_TEMPLATES.iter().map(|resource| context.subjects(resource).len()).sum();
+    for template in context.indexes().all_templates() {
+        references(context, &template);
     }
     for config in &configs {
-        edited(look, config);
+        edited(context, config);
     }
-    let bindings: Vec<&Value> = BINDINGS.into_iter().flat_map(|resource| look.subjects(resource)).collect();
+    let bindings: Vec<&Value> = BINDINGS.into_iter().flat_map(|resource| context.subjects(resource)).collect();
     for binding in &bindings {
-        role(look, binding);
+        role(context, binding);
     }
-    labels(look);
-    if count + configs.len() + bindings.len() == 0 && !look.has_found() {
-        look.skip_without("deployments.apps", "workloads");
+    labels(context);
+    if count + configs.len() + bindings.len() == 0 && !context.has_found() {
+        context.skip_without("deployments.apps", "workloads");
     }
 }
 
 /// A reference to another object.
-struct Name<'a> {
+struct Reference<'a> {
     name: &'a str,
     /// The enclosing map, which may have `optional`.
     beside: &'a Value,
@@ -140,7 +140,7 @@ struct Name<'a> {
 }
 
 /// Collects the references at a path. `pointer` is the JSON pointer of `value`.
-fn follow<'a>(value: &'a Value, path: &str, pointer: &str, found: &mut Vec<Name<'a>>) {
+fn follow<'a>(value: &'a Value, path: &str, pointer: &str, found: &mut Vec<Reference<'a>>) {
     match path.split_once('.') {
         Some(("*", rest)) => {
             for (at, item) in value.items().iter().enumerate() {
@@ -153,14 +153,14 @@ fn follow<'a>(value: &'a Value, path: &str, pointer: &str, found: &mut Vec<Name<
         Some(_) => {}
         None => found.extend(value[path].as_str().map(|name| {
             let pointer = format!("{pointer}/{path}");
-            Name { name, beside: value, pointer }
+            Reference { name, beside: value, pointer }
         })),
     }
 }
 
-fn references(look: &mut Look<'_>, template: &Template<'_>) {
+fn references(context: &mut CheckContext<'_>, template: &Template<'_>) {
     let workload = template.workload;
-    if workload.is_deleting() || template.wants == workload::Wants::Ended {
+    if workload.is_deleting() || template.wants == workload::DesiredState::Ended {
         return;
     }
     let mut missing: BTreeMap<(Code, &str), String> = BTreeMap::new();
@@ -168,13 +168,13 @@ fn references(look: &mut Look<'_>, template: &Template<'_>) {
         let mut found = Vec::new();
         follow(template.spec, path, &format!("{}/spec", template.pointer()), &mut found);
         let namespace = if *is_namespaced { workload.namespace() } else { "" };
-        for Name { name, beside, pointer } in found {
+        for Reference { name, beside, pointer } in found {
             let is_fine =
                 name.is_empty() || beside["optional"].bool() || missing.contains_key(&(*code, name));
             let so = || {
                 format!("whether what {} {} names exists is unknown", workload.kind(), workload.full_name())
             };
-            if !is_fine && matches!(look.get(resource, namespace, name, so), Lookup::Absent) {
+            if !is_fine && matches!(context.get(resource, namespace, name, so), Lookup::Absent) {
                 missing.insert((*code, name), pointer);
             }
         }
@@ -182,20 +182,20 @@ fn references(look: &mut Look<'_>, template: &Template<'_>) {
     let of_set = workload["spec"]["serviceName"].as_str().filter(|name| !name.is_empty());
     if let Some(service) = of_set.filter(|_| workload.kind() == "StatefulSet") {
         let so = || format!("whether the Service of StatefulSet {} exists is unknown", workload.full_name());
-        if matches!(look.get("services", workload.namespace(), service, so), Lookup::Absent) {
+        if matches!(context.get("services", workload.namespace(), service, so), Lookup::Absent) {
             missing.insert((Code::STATEFULSET_SERVICE_MISSING, service), "/spec/serviceName".to_owned());
         }
     }
     for ((code, name), path) in missing {
-        let finding = look
+        let finding = context
             .finding(code, workload, format!("names {name}, which does not exist"))
             .about([workload.kind(), workload.namespace(), workload.name(), name])
             .evidence(Evidence::new(path, name).expected("one that exists"));
-        look.find(finding);
+        context.report(finding);
     }
 }
 
-fn edited(look: &mut Look<'_>, config: &Value) {
+fn edited(context: &mut CheckContext<'_>, config: &Value) {
     let Some(applied) = config.annotation(APPLIED).and_then(|text| object::json::parse(text.as_bytes()).ok())
     else {
         return;
@@ -206,7 +206,7 @@ fn edited(look: &mut Look<'_>, config: &Value) {
     if changed.is_empty() {
         return;
     }
-    let finding = look
+    let finding = context
         .finding(
             Code::CONFIG_EDITED,
             config,
@@ -216,10 +216,10 @@ fn edited(look: &mut Look<'_>, config: &Value) {
             Evidence::new("/data", listed(&changed))
                 .expected("as in the annotation last-applied-configuration"),
         );
-    look.find(finding);
+    context.report(finding);
 }
 
-fn role(look: &mut Look<'_>, binding: &Value) {
+fn role(context: &mut CheckContext<'_>, binding: &Value) {
     let role = &binding["roleRef"];
     let (kind, name) = (role["kind"].str(), role["name"].str());
     let (resource, namespace) = match kind {
@@ -228,22 +228,22 @@ fn role(look: &mut Look<'_>, binding: &Value) {
         _ => return,
     };
     let so = || format!("whether {kind} {name}, which a binding gives, exists is unknown");
-    if matches!(look.get(resource, namespace, name, so), Lookup::Absent) {
-        let finding = look
+    if matches!(context.get(resource, namespace, name, so), Lookup::Absent) {
+        let finding = context
             .finding(
                 Code::BINDING_ROLE_MISSING,
                 binding,
                 format!("gives {kind} {name}, which does not exist"),
             )
             .evidence(Evidence::new("/roleRef/name", name).expected("a role that exists"));
-        look.find(finding);
+        context.report(finding);
     }
 }
 
 /// Reports selectors that use a removed label which no node has.
-fn labels(look: &mut Look<'_>) {
-    let view = look.view();
-    if view.count("nodes") == 0 || !look.has_all("nodes") {
+fn labels(context: &mut CheckContext<'_>) {
+    let view = context.view();
+    if view.count("nodes") == 0 || !context.has_all("nodes") {
         return;
     }
     let is_carried = |label: &str| view.list("nodes").any(|node| node.label(label).is_some());
@@ -259,7 +259,7 @@ fn labels(look: &mut Look<'_>) {
             if selects(&object["spec"], today).is_some() {
                 continue;
             }
-            let finding = look
+            let finding = context
                 .finding(
                     Code::LABEL_GONE,
                     object,
@@ -267,7 +267,7 @@ fn labels(look: &mut Look<'_>) {
                 )
                 .about([object.kind(), object.namespace(), object.name(), label])
                 .evidence(Evidence::new(format!("/spec{path}"), *label).expected(*today));
-            look.find(finding);
+            context.report(finding);
         }
     }
 }

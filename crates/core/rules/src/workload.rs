@@ -4,7 +4,7 @@ use object::{ObjectExt, Value};
 use report::ObjectRef;
 use view::View;
 
-use crate::look::Look;
+use crate::context::CheckContext;
 
 /// Returns a pod's top-level owner, or the pod itself.
 ///
@@ -51,7 +51,7 @@ fn deployment<'a>(replica_set: &'a str, hash: &str) -> Option<&'a str> {
 
 /// Whether a workload currently desires pods.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Wants {
+pub(crate) enum DesiredState {
     Pods,
     /// It is scaled to zero.
     Nothing,
@@ -64,7 +64,7 @@ pub(crate) enum Wants {
     Sometimes,
 }
 
-impl Wants {
+impl DesiredState {
     /// Returns a phrase that follows the workload's name.
     pub(crate) fn words(self) -> &'static str {
         match self {
@@ -84,7 +84,7 @@ pub(crate) struct Template<'a> {
     pub(crate) workload: &'a Value,
     pub(crate) labels: &'a Value,
     pub(crate) spec: &'a Value,
-    pub(crate) wants: Wants,
+    pub(crate) wants: DesiredState,
 }
 
 impl Template<'_> {
@@ -129,37 +129,37 @@ fn template<'a>(resource: &str, workload: &'a Value) -> Template<'a> {
     let spec = &workload["spec"];
     let (template, wants) = match resource {
         "cronjobs.batch" => {
-            let wants = if spec["suspend"].bool() { Wants::Suspended } else { Wants::Sometimes };
+            let wants = if spec["suspend"].bool() { DesiredState::Suspended } else { DesiredState::Sometimes };
             (&spec["jobTemplate"]["spec"]["template"], wants)
         }
         "jobs.batch" => (&spec["template"], job_wants(workload)),
         "daemonsets.apps" => (&spec["template"], daemon_wants(workload)),
         // `replicas` defaults to 1.
-        _ if spec["replicas"].as_i64() == Some(0) => (&spec["template"], Wants::Nothing),
-        _ => (&spec["template"], Wants::Pods),
+        _ if spec["replicas"].as_i64() == Some(0) => (&spec["template"], DesiredState::Nothing),
+        _ => (&spec["template"], DesiredState::Pods),
     };
     Template { workload, labels: &template["metadata"]["labels"], spec: &template["spec"], wants }
 }
 
 /// Uses the counts in the DaemonSet's status.
-fn daemon_wants(set: &Value) -> Wants {
+fn daemon_wants(set: &Value) -> DesiredState {
     let status = &set["status"];
     let is_counted = status["observedGeneration"].as_i64() == Some(set.generation());
     if is_counted && status["desiredNumberScheduled"].as_i64() == Some(0) {
-        Wants::NoNode
+        DesiredState::NoNode
     } else {
-        Wants::Pods
+        DesiredState::Pods
     }
 }
 
-pub(crate) fn job_wants(job: &Value) -> Wants {
+pub(crate) fn job_wants(job: &Value) -> DesiredState {
     let is_true = |kind| job.condition(kind)["status"] == "True";
     if is_true("Complete") || is_true("Failed") {
-        Wants::Ended
+        DesiredState::Ended
     } else if job["spec"]["suspend"].bool() {
-        Wants::Suspended
+        DesiredState::Suspended
     } else {
-        Wants::Pods
+        DesiredState::Pods
     }
 }
 
@@ -173,7 +173,7 @@ pub(crate) fn resource_of(kind: &str) -> Option<&'static str> {
 }
 
 /// Returns the name of a later, completed Job of the same CronJob.
-pub(crate) fn later_success<'a>(look: &Look<'a>, job: &Value) -> Option<&'a str> {
+pub(crate) fn later_success<'a>(context: &CheckContext<'a>, job: &Value) -> Option<&'a str> {
     let created = |job: &Value| job["metadata"]["creationTimestamp"].as_time();
     let (cron_job, since) = (job.controller_of()?, created(job)?);
     let is_later = |other: &&&Value| {
@@ -181,7 +181,7 @@ pub(crate) fn later_success<'a>(look: &Look<'a>, job: &Value) -> Option<&'a str>
             && created(other).is_some_and(|at| at > since)
             && other.condition("Complete")["status"] == "True"
     };
-    let facts = look.facts();
+    let facts = context.indexes();
     let jobs = facts.controlled_by(job.namespace(), cron_job.kind, cron_job.name);
     jobs.iter().find(is_later).map(|job| job.name())
 }

@@ -26,8 +26,21 @@ pub enum Problem {
     NotAnObject {
         /// The zero-based index of the value, after Lists are flattened.
         position: usize,
-        reason: String,
+        reason: InvalidObject,
     },
+}
+
+/// Why a value cannot be part of a view.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum InvalidObject {
+    #[error("it has no kind")]
+    NoKind,
+    #[error("it has no apiVersion")]
+    NoApiVersion,
+    #[error(transparent)]
+    ApiVersion(#[from] object::GroupVersionError),
+    #[error(transparent)]
+    Name(#[from] store::Unplaceable),
 }
 
 /// A List nested deeper than this is reported as [`Problem::NotAnObject`].
@@ -48,7 +61,7 @@ pub(crate) fn collect(
         plurals.learn(object);
     }
     let mut gathering =
-        Gathering { plurals, indexes, snapshot: Snapshot::empty(), resources: BTreeMap::new() };
+        SnapshotBuilder { plurals, indexes, snapshot: Snapshot::empty(), resources: BTreeMap::new() };
     let problems =
         objects.into_iter().enumerate().filter_map(|(at, object)| gathering.add(at, object)).collect();
     (gathering.snapshot, problems)
@@ -77,7 +90,7 @@ pub fn inherit_kind(item: &mut Value, list: &Value) {
     }
 }
 
-struct Gathering<'a> {
+struct SnapshotBuilder<'a> {
     plurals: Plurals,
     indexes: &'a Indexes,
     snapshot: Snapshot,
@@ -85,16 +98,16 @@ struct Gathering<'a> {
     resources: BTreeMap<(String, String), GroupResource>,
 }
 
-impl Gathering<'_> {
+impl SnapshotBuilder<'_> {
     fn add(&mut self, position: usize, object: Value) -> Option<Problem> {
-        let not_an_object = |reason: String| Some(Problem::NotAnObject { position, reason });
+        let not_an_object = |reason| Some(Problem::NotAnObject { position, reason });
         let resource = match self.resource(&object) {
             Ok(resource) => resource,
             Err(reason) => return not_an_object(reason),
         };
         let stored = match self.snapshot.insert(&resource, object.clone(), self.indexes) {
             Ok(stored) => stored?,
-            Err(reason) => return not_an_object(reason.to_string()),
+            Err(reason) => return not_an_object(reason.into()),
         };
         let identical = stored == object;
         let (stored_at, revision) = (stored.revision(), object.revision());
@@ -105,19 +118,19 @@ impl Gathering<'_> {
         Some(Problem::Duplicate { resource, object: object.full_name().into(), kept, dropped, identical })
     }
 
-    fn resource(&mut self, object: &Value) -> Result<GroupResource, String> {
+    fn resource(&mut self, object: &Value) -> Result<GroupResource, InvalidObject> {
         let (api_version, kind) = (object.api_version(), object.kind());
         if kind.is_empty() {
-            return Err("it has no kind".to_owned());
+            return Err(InvalidObject::NoKind);
         }
         if api_version.is_empty() {
-            return Err("it has no apiVersion".to_owned());
+            return Err(InvalidObject::NoApiVersion);
         }
         let key = (api_version.to_owned(), kind.to_owned());
         if let Some(resource) = self.resources.get(&key) {
             return Ok(resource.clone());
         }
-        let group = GroupVersion::parse(api_version).map_err(|error| error.to_string())?.group;
+        let group = GroupVersion::parse(api_version)?.group;
         let resource = self.plurals.resource(&group, kind);
         self.resources.insert(key, resource.clone());
         Ok(resource)

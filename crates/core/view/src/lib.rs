@@ -23,8 +23,8 @@
 //! [`placement`] has the scheduling predicates that the simulated scheduler and the checks share.
 
 mod collect;
-mod newest;
-pub mod operated;
+mod dump_time;
+pub mod externally_managed;
 pub mod placement;
 mod plurals;
 mod shift;
@@ -32,8 +32,8 @@ mod times;
 mod unread;
 mod view;
 
-pub use collect::{Problem, inherit_kind};
-pub use newest::{latest_time, newest_time};
+pub use collect::{InvalidObject, Problem, inherit_kind};
+pub use dump_time::{latest_time, newest_time};
 pub use plurals::{Plurals, group_of_today};
 pub use shift::shift_times;
 pub use times::mend_times;

@@ -1,6 +1,6 @@
 //! Normalizes timestamps that another tool has reformatted.
 
-use crate::newest::is_time;
+use crate::dump_time::is_time;
 use object::{Key, Time, Value};
 
 /// Values nested deeper than this are not changed.

@@ -18,11 +18,11 @@ pub struct View {
     snapshot: Snapshot,
     now: Time,
     latest: Time,
-    about: Arc<About>,
+    about: Arc<ViewMetadata>,
 }
 
 #[derive(Clone, Debug, Default)]
-struct About {
+struct ViewMetadata {
     unread: Vec<Unread>,
     problems: Vec<Problem>,
     source: String,
@@ -30,7 +30,7 @@ struct About {
     namespace: Option<Text>,
 }
 
-static NOTHING: LazyLock<Arc<About>> = LazyLock::new(Arc::default);
+static NOTHING: LazyLock<Arc<ViewMetadata>> = LazyLock::new(Arc::default);
 static INVOLVED_UID: LazyLock<IndexBy> = LazyLock::new(|| IndexBy::field(&["involvedObject", "uid"]));
 static REGARDING_UID: LazyLock<IndexBy> = LazyLock::new(|| IndexBy::field(&["regarding", "uid"]));
 
@@ -50,7 +50,7 @@ impl View {
     /// Like [`View::from_objects`], with known plurals.
     pub fn from_objects_with(objects: impl IntoIterator<Item = Value>, now: Time, plurals: Plurals) -> Self {
         let (snapshot, problems) = collect(objects, plurals, &Indexes::kubernetes());
-        Self { snapshot, now, latest: now, about: Arc::new(About { problems, ..About::default() }) }
+        Self { snapshot, now, latest: now, about: Arc::new(ViewMetadata { problems, ..About::default() }) }
     }
 
     #[must_use]

@@ -32,7 +32,7 @@ pub fn html(report: &Report) -> Result<String, WriteError> {
 }
 
 /// The collapsed findings of one code.
-struct Alike<'a> {
+struct CollapsedFindings<'a> {
     code: &'a str,
     count: usize,
     findings: Vec<&'a Finding>,
@@ -42,7 +42,7 @@ struct Alike<'a> {
 const ALIKE_MAX: usize = 20;
 
 /// Splits findings into visible and collapsed ones, keeping their order.
-fn part(findings: Vec<&Finding>) -> (Vec<&Finding>, Vec<Alike<'_>>) {
+fn part(findings: Vec<&Finding>) -> (Vec<&Finding>, Vec<CollapsedFindings<'_>>) {
     let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
     let (mut shown, mut alike) = (Vec::new(), BTreeMap::<&str, Vec<&Finding>>::new());
     for finding in findings {
@@ -55,7 +55,7 @@ fn part(findings: Vec<&Finding>) -> (Vec<&Finding>, Vec<Alike<'_>>) {
         }
     }
     let alike = alike.into_iter();
-    (shown, alike.map(|(code, findings)| Alike { code, count: findings.len(), findings }).collect())
+    (shown, alike.map(|(code, findings)| CollapsedFindings { code, count: findings.len(), findings }).collect())
 }
 
 /// Groups a chapter's findings by layer, the layer with the worst finding first.
@@ -85,7 +85,7 @@ struct LayerPage<'a> {
     name: &'a str,
     findings: Vec<&'a Finding>,
     /// The collapsed findings, by code.
-    alike: Vec<Alike<'a>>,
+    alike: Vec<CollapsedFindings<'a>>,
 }
 
 #[derive(Template)]

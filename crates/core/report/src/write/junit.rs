@@ -25,7 +25,7 @@ pub fn junit(report: &Report) -> Result<String, WriteError> {
 fn suite(chapter: &Chapter) -> TestSuite {
     let mut suite = TestSuite::new(&chapter.id);
     for check in &chapter.checks {
-        let said = Said {
+        let said = CaseResult {
             outcome: check.outcome,
             findings: &check.findings,
             errors: &check.errors,
@@ -45,7 +45,7 @@ fn own_case(chapter: &Chapter) -> TestCase {
     let counted = chapter.findings.iter().filter(|finding| finding.counts()).map(|finding| finding.outcome);
     let error = (!chapter.errors.is_empty()).then_some(Outcome::Error);
     let skip = chapter.skipped.as_ref().map(|_| Outcome::Skip);
-    let said = Said {
+    let said = CaseResult {
         outcome: counted.chain(error).chain(skip).max().unwrap_or(Outcome::Pass),
         findings: &chapter.findings,
         errors: &chapter.errors,
@@ -57,14 +57,14 @@ fn own_case(chapter: &Chapter) -> TestCase {
 }
 
 /// The result of a check or a chapter.
-struct Said<'a> {
+struct CaseResult<'a> {
     outcome: Outcome,
     findings: &'a [Finding],
     errors: &'a [String],
     skipped: Option<&'a str>,
 }
 
-impl Said<'_> {
+impl CaseResult<'_> {
     fn case(&self, name: &str) -> TestCase {
         let body = self.body();
         let is_bad = matches!(self.outcome, Outcome::Fail | Outcome::Error);

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::{Value, json};
 
 use super::WriteError;
@@ -73,14 +74,6 @@ fn result(finding: &Finding, source: &Source) -> Value {
 
 /// Percent-encodes a path as a URI reference (RFC 3986).
 fn path(text: &str) -> String {
-    let mut reference = String::new();
-    for byte in text.bytes() {
-        match byte {
-            b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'-' | b'.' | b'_' | b'~' | b'/' => {
-                reference.push(byte.into())
-            }
-            _ => reference.push_str(&format!("%{byte:02X}")),
-        }
-    }
-    reference
+    const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~').remove(b'/');
+    utf8_percent_encode(text, RESERVED).to_string()
 }

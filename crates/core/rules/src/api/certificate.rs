@@ -5,23 +5,23 @@ use object::Value;
 use report::{Code, Evidence, ObjectRef};
 
 use super::EXPIRY_WARN;
-use crate::look::Look;
+use crate::context::CheckContext;
 use crate::routes::certificate;
 
 /// Checks a `caBundle` with one certificate. In a larger bundle another certificate may be valid.
-pub(super) fn judge(look: &mut Look<'_>, object: &Value, what: &str, (bundle, pointer): (&Value, &str)) {
+pub(super) fn judge(context: &mut CheckContext<'_>, object: &Value, what: &str, (bundle, pointer): (&Value, &str)) {
     let pem = Base64::decode_vec(bundle.str()).ok().and_then(|bytes| String::from_utf8(bytes).ok());
     let Some(pem) = pem.filter(|pem| pem.matches("-----BEGIN CERTIFICATE-----").count() == 1) else { return };
     let Ok(read) = certificate::read(&pem) else { return };
     let until = read.not_after;
-    let (code, title) = if until < look.latest() {
+    let (code, title) = if until < context.latest() {
         (Code::API_CERTIFICATE_EXPIRED, format!("{what}: its caBundle expired at {until}"))
-    } else if until < look.now() + look.duration(&EXPIRY_WARN) {
+    } else if until < context.now() + context.duration(&EXPIRY_WARN) {
         (Code::API_CERTIFICATE_EXPIRES_SOON, format!("{what}: its caBundle expires at {until}"))
     } else {
         return;
     };
     let object = ObjectRef::of(object);
     let evidence = Evidence::new(pointer, until.rfc3339()).expected("later");
-    look.find(look.finding_on(code, object, title).evidence(evidence));
+    context.report(context.finding_on(code, object, title).evidence(evidence));
 }

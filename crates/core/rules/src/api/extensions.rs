@@ -6,34 +6,34 @@ use report::{Code, Evidence, ObjectRef};
 use super::webhooks::unanswered;
 use super::{GRACE, certificate};
 use crate::condition;
-use crate::look::Look;
+use crate::context::CheckContext;
 
-pub(super) fn judge(look: &mut Look<'_>) {
-    let view = look.view();
+pub(super) fn judge(context: &mut CheckContext<'_>) {
+    let view = context.view();
     for service in view.list("apiservices.apiregistration.k8s.io") {
-        certificate::judge(look, service, "its extension", (&service["spec"]["caBundle"], "/spec/caBundle"));
-        aggregated(look, service);
+        certificate::judge(context, service, "its extension", (&service["spec"]["caBundle"], "/spec/caBundle"));
+        aggregated(context, service);
     }
     for definition in view.list("customresourcedefinitions.apiextensions.k8s.io") {
         let webhook = &definition["spec"]["conversion"]["webhook"]["clientConfig"];
         let pointer = "/spec/conversion/webhook/clientConfig/caBundle";
-        certificate::judge(look, definition, "its conversion", (&webhook["caBundle"], pointer));
-        self::definition(look, definition);
-        if let Some(why) = unanswered(look, definition, &webhook["service"]) {
+        certificate::judge(context, definition, "its conversion", (&webhook["caBundle"], pointer));
+        self::definition(context, definition);
+        if let Some(why) = unanswered(context, definition, &webhook["service"]) {
             let title = format!("objects in another version cannot be converted: {why}");
             let evidence = Evidence::new("/spec/conversion/webhook/clientConfig/service", why);
-            look.find(look.finding(Code::DEFINITION_REFUSED, definition, title).evidence(evidence));
+            context.report(context.finding(Code::DEFINITION_REFUSED, definition, title).evidence(evidence));
         }
     }
 }
 
-fn aggregated(look: &mut Look<'_>, service: &Value) {
+fn aggregated(context: &mut CheckContext<'_>, service: &Value) {
     let condition = service.condition("Available");
-    let lasted = look.since(condition::since(service, "Available"));
-    if condition["status"] != "False" || lasted.is_within(look.duration(&GRACE)) {
+    let lasted = context.since(condition::since(service, "Available"));
+    if condition["status"] != "False" || lasted.is_within(context.duration(&GRACE)) {
         return;
     }
-    let view = look.view();
+    let view = context.view();
     // The consequences: namespaces stuck in Terminating, and HPAs without metrics.
     let namespaces = view
         .list("namespaces")
@@ -44,21 +44,21 @@ fn aggregated(look: &mut Look<'_>, service: &Value) {
         group.ends_with("metrics.k8s.io") && message.contains(group)
     });
     let title = format!("does not answer {}: {}", lasted.lasted(), condition::said(condition));
-    let finding = look
+    let finding = context
         .finding(Code::API_UNAVAILABLE, service, title)
         .affecting(namespaces.chain(autoscalers).map(ObjectRef::of))
         .evidence(condition::evidence(service, "Available", "status", "True"));
-    look.find(finding);
+    context.report(finding);
 }
 
-fn definition(look: &mut Look<'_>, definition: &Value) {
+fn definition(context: &mut CheckContext<'_>, definition: &Value) {
     for kind in ["NamesAccepted", "Established"] {
         let condition = definition.condition(kind);
-        let lasted = look.since(condition::since(definition, kind));
-        if condition["status"] == "False" && !lasted.is_within(look.duration(&GRACE)) {
+        let lasted = context.since(condition::since(definition, kind));
+        if condition["status"] == "False" && !lasted.is_within(context.duration(&GRACE)) {
             let title = format!("not served {}: {}", lasted.lasted(), condition::said(condition));
             let evidence = condition::evidence(definition, kind, "status", "True");
-            return look.find(look.finding(Code::DEFINITION_REFUSED, definition, title).evidence(evidence));
+            return context.report(context.finding(Code::DEFINITION_REFUSED, definition, title).evidence(evidence));
         }
     }
     let versions = definition["spec"]["versions"].items();
@@ -71,6 +71,6 @@ fn definition(look: &mut Look<'_>, definition: &Value) {
             "/status/storedVersions",
             object::json::to_string(&definition["status"]["storedVersions"]),
         );
-        look.find(look.finding(Code::DEFINITION_VERSION_LOST, definition, title).evidence(evidence));
+        context.report(context.finding(Code::DEFINITION_VERSION_LOST, definition, title).evidence(evidence));
     }
 }

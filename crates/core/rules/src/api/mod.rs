@@ -7,8 +7,8 @@ mod leftovers;
 mod webhooks;
 
 use crate::Parameter;
-use crate::catalogue::{Check, Layer, Stage};
-use crate::look::Look;
+use crate::check::{Check, Layer, Stage};
+use crate::context::CheckContext;
 use report::Code;
 use report::Rule;
 
@@ -86,7 +86,7 @@ pub(crate) const CHECK: Check = Check {
             &["bring its Service back, or delete the configuration"],
         ),
     ],
-    look,
+    evaluate,
 };
 
 const CERTIFICATE: &str = "the API server does not trust the extension without it, and every call fails";
@@ -102,7 +102,7 @@ const DELETION_FAIL: Parameter =
 const EXPIRY_WARN: Parameter =
     Parameter::duration("expiry-warn", "14d", "how long before its expiry a certificate warns");
 
-fn look(look: &mut Look<'_>) {
+fn evaluate(context: &mut CheckContext<'_>) {
     let kinds = [
         "apiservices.apiregistration.k8s.io",
         "validatingwebhookconfigurations.admissionregistration.k8s.io",
@@ -111,11 +111,11 @@ fn look(look: &mut Look<'_>) {
         "certificatesigningrequests.certificates.k8s.io",
         "namespaces",
     ];
-    let count: usize = kinds.map(|kind| look.subjects(kind).len()).iter().sum();
+    let count: usize = kinds.map(|kind| context.subjects(kind).len()).iter().sum();
     if count == 0 {
-        return look.skip_without("namespaces", "namespaces");
+        return context.skip_without("namespaces", "namespaces");
     }
-    webhooks::judge(look);
-    extensions::judge(look);
-    leftovers::judge(look);
+    webhooks::judge(context);
+    extensions::judge(context);
+    leftovers::judge(context);
 }

@@ -4,8 +4,8 @@ use object::{ObjectExt, Value};
 use report::{Code, Evidence, ObjectRef};
 
 use super::{GRACE, certificate};
-use crate::look::{Look, Lookup};
-use crate::routes::endpoints::{self, Behind};
+use crate::context::{CheckContext, Lookup};
+use crate::routes::endpoints::{self, EndpointState};
 use crate::workloads::refused;
 
 const CONFIGURATIONS: [&str; 2] = [
@@ -13,30 +13,30 @@ const CONFIGURATIONS: [&str; 2] = [
     "mutatingwebhookconfigurations.admissionregistration.k8s.io",
 ];
 
-pub(super) fn judge(look: &mut Look<'_>) {
-    let view = look.view();
+pub(super) fn judge(context: &mut CheckContext<'_>) {
+    let view = context.view();
     for configuration in CONFIGURATIONS.into_iter().flat_map(|resource| view.list(resource)) {
         for (at, webhook) in configuration["webhooks"].items().iter().enumerate() {
             let pointer = format!("/webhooks/{at}/clientConfig/caBundle");
             let bundle = (&webhook["clientConfig"]["caBundle"], pointer.as_str());
-            certificate::judge(look, configuration, webhook["name"].str(), bundle);
-            if let Some(why) = unanswered(look, configuration, &webhook["clientConfig"]["service"]) {
-                down(look, configuration, at, webhook, &why);
+            certificate::judge(context, configuration, webhook["name"].str(), bundle);
+            if let Some(why) = unanswered(context, configuration, &webhook["clientConfig"]["service"]) {
+                down(context, configuration, at, webhook, &why);
             }
         }
     }
 }
 
 /// Returns why a webhook's Service has no backend, if it has none.
-pub(super) fn unanswered(look: &mut Look<'_>, object: &Value, service: &Value) -> Option<String> {
+pub(super) fn unanswered(context: &mut CheckContext<'_>, object: &Value, service: &Value) -> Option<String> {
     let (namespace, name) = (service["namespace"].str(), service["name"].str());
     // A webhook with a URL is outside the cluster.
-    if name.is_empty() || look.age(object).is_within(look.duration(&GRACE)) {
+    if name.is_empty() || context.age(object).is_within(context.duration(&GRACE)) {
         return None;
     }
     let so =
         || format!("whether Service {namespace}/{name}, which {} names, exists is unknown", object.name());
-    let found = match look.get("services", namespace, name, so) {
+    let found = match context.get("services", namespace, name, so) {
         Lookup::Unknown => return None,
         Lookup::Absent => return Some(format!("Service {namespace}/{name} does not exist")),
         Lookup::Found(found) => found,
@@ -49,25 +49,25 @@ pub(super) fn unanswered(look: &mut Look<'_>, object: &Value, service: &Value) -
     let Some(port) = ports.iter().find(|port| port["port"].int() == wanted) else {
         return Some(format!("Service {namespace}/{name} has no port {wanted}"));
     };
-    let behind = endpoints::behind(look, found, port["name"].str())?;
-    matches!(behind, Behind::Nothing { .. } | Behind::OtherPortsOnly)
+    let behind = endpoints::behind(context, found, port["name"].str())?;
+    matches!(behind, EndpointState::Nothing { .. } | EndpointState::OtherPortsOnly)
         .then(|| format!("Service {namespace}/{name} has no ready endpoint"))
 }
 
-fn down(look: &mut Look<'_>, configuration: &Value, at: usize, webhook: &Value, why: &str) {
+fn down(context: &mut CheckContext<'_>, configuration: &Value, at: usize, webhook: &Value, why: &str) {
     let (name, client) = (webhook["name"].str(), &webhook["clientConfig"]["service"]);
     // `Fail` is the default in `admissionregistration.k8s.io/v1`.
     let is_needed = webhook["failurePolicy"].as_str().unwrap_or("Fail") == "Fail";
     let code = if is_needed { Code::WEBHOOK_DOWN } else { Code::WEBHOOK_IDLE };
     let service = ObjectRef::new("v1", "Service", client["namespace"].str(), client["name"].str());
-    let refused = refused::find(look).into_iter().filter(|refused| refused.message.contains(name));
+    let refused = rejected::find(context).into_iter().filter(|refused| refused.message.contains(name));
     let refused: Vec<ObjectRef> = refused.map(|refused| refused.workload).collect();
     let stopped = match refused.len() {
         0 => String::new(),
         1 => format!("; it stops {}", refused[0]),
         count => format!("; it stops {count} workloads, {} among them", refused[0]),
     };
-    let finding = look
+    let finding = context
         .finding(code, configuration, format!("webhook {name}: {why}{stopped}"))
         .about([configuration.kind(), configuration.name(), name])
         .affecting(refused)
@@ -76,5 +76,5 @@ fn down(look: &mut Look<'_>, configuration: &Value, at: usize, webhook: &Value, 
             format!("/webhooks/{at}/failurePolicy"),
             if is_needed { "Fail" } else { "Ignore" },
         ));
-    look.find(finding);
+    context.report(finding);
 }

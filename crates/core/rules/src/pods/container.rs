@@ -5,10 +5,10 @@ use report::{Code, ObjectRef, Outcome};
 
 use super::symptom::Symptom;
 use crate::age::Age;
-use crate::look::Look;
+use crate::context::CheckContext;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Role {
+pub(super) enum ContainerRole {
     /// Runs once before the others.
     Init,
     /// An init container that keeps running: `restartPolicy: Always` (KEP-753).
@@ -19,13 +19,13 @@ pub(super) enum Role {
 
 /// A container with its pod and the pod's workload.
 #[derive(Clone, Copy)]
-pub(super) struct Place<'p, 'a> {
+pub(super) struct ContainerRef<'p, 'a> {
     pub(super) pod: &'a Value,
     pub(super) owner: &'p ObjectRef,
     pub(super) container: &'p Container<'a>,
 }
 
-impl<'a> Place<'_, 'a> {
+impl<'a> ContainerRef<'_, 'a> {
     /// Creates a symptom for this container.
     pub(super) fn symptom(&self, code: Code, outcome: Outcome, title: String) -> Symptom<'a> {
         Symptom::new(self.pod, code, outcome, self.owner, title).subject(self.subject())
@@ -40,7 +40,7 @@ impl<'a> Place<'_, 'a> {
 #[derive(Clone, Copy)]
 pub(super) struct Container<'a> {
     pub(super) name: &'a str,
-    pub(super) role: Role,
+    pub(super) role: ContainerRole,
     pub(super) spec: &'a Value,
     pub(super) status: &'a Value,
     /// `initContainerStatuses` or `containerStatuses`.
@@ -64,9 +64,9 @@ impl<'a> Container<'a> {
 
     fn subject(&self) -> String {
         match self.role {
-            Role::Init => format!("init container {}", self.name),
-            Role::Sidecar => format!("sidecar {}", self.name),
-            Role::Main => format!("container {}", self.name),
+            ContainerRole::Init => format!("init container {}", self.name),
+            ContainerRole::Sidecar => format!("sidecar {}", self.name),
+            ContainerRole::Main => format!("container {}", self.name),
         }
     }
 
@@ -111,9 +111,9 @@ impl<'a> Container<'a> {
         let ended = &self.status["state"]["terminated"];
         let succeeded = !ended.is_null() && ended["exitCode"].int() == 0;
         match self.role {
-            Role::Sidecar => false,
-            Role::Init => succeeded,
-            Role::Main => succeeded && matches!(self.restart_policy(pod), "Never" | "OnFailure"),
+            ContainerRole::Sidecar => false,
+            ContainerRole::Init => succeeded,
+            ContainerRole::Main => succeeded && matches!(self.restart_policy(pod), "Never" | "OnFailure"),
         }
     }
 }
@@ -128,9 +128,9 @@ pub(super) fn containers(pod: &Value) -> Vec<Container<'_>> {
             let name = spec["name"].str();
             let Some(index) = statuses.iter().position(|status| status["name"] == name) else { continue };
             let role = match (specs, spec["restartPolicy"].str()) {
-                ("containers", _) => Role::Main,
-                (_, "Always") => Role::Sidecar,
-                _ => Role::Init,
+                ("containers", _) => ContainerRole::Main,
+                (_, "Always") => ContainerRole::Sidecar,
+                _ => ContainerRole::Init,
             };
             let status = &statuses[index];
             all.push(Container { name, role, spec, status, list, index, spec_list: specs, spec_index });
@@ -149,8 +149,8 @@ pub(super) fn unready_since(pod: &Value) -> Option<Time> {
 }
 
 /// Returns how long the pod has not been Ready, or `None` if it is Ready.
-pub(super) fn unready(look: &Look<'_>, pod: &Value) -> Option<Age> {
-    (pod.condition("Ready")["status"] != "True").then(|| look.since(unready_since(pod)))
+pub(super) fn unready(context: &CheckContext<'_>, pod: &Value) -> Option<Age> {
+    (pod.condition("Ready")["status"] != "True").then(|| context.since(unready_since(pod)))
 }
 
 pub(super) fn created(pod: &Value) -> Option<Time> {

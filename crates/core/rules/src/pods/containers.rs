@@ -3,13 +3,13 @@
 use object::{ObjectExt, Value};
 use report::{Code, Evidence, ObjectRef, Outcome};
 
-use super::container::{Container, Place, Role, containers, unready, unready_since};
+use super::container::{Container, ContainerRef, ContainerRole, containers, unready, unready_since};
 use super::restarts;
 use super::symptom::Symptom;
 use super::{CREATING_GRACE, NOT_READY_GRACE, START_GRACE, WAITING_GRACE, condition_evidence, is_of_job};
 use crate::events;
-use crate::look::Look;
-use crate::words::{cause, listed};
+use crate::context::CheckContext;
+use crate::format::{cause, listed};
 
 pub(crate) const STUCK_CREATING: Code = Code::POD_STUCK_CREATING;
 
@@ -35,16 +35,16 @@ const START_REASONS: [&str; 8] = [
     "CreatePodSandboxError",
 ];
 /// Checks each container of a scheduled pod, and the pod as a whole only if no container has a problem.
-pub(super) fn judge<'a>(look: &mut Look<'a>, pod: &'a Value, owner: &ObjectRef) -> Vec<Symptom<'a>> {
+pub(super) fn judge<'a>(context: &mut CheckContext<'a>, pod: &'a Value, owner: &ObjectRef) -> Vec<Symptom<'a>> {
     let all = containers(pod);
     if let Some(blocking) = blocking_init(pod, &all) {
-        let place = Place { pod, owner, container: &blocking };
-        return of_container(look, place).or_else(|| stuck_init(look, place)).into_iter().collect();
+        let place = ContainerRef { pod, owner, container: &blocking };
+        return of_container(context, place).or_else(|| stuck_init(context, place)).into_iter().collect();
     }
-    let running = all.iter().filter(|container| container.role != Role::Init);
+    let running = all.iter().filter(|container| container.role != ContainerRole::Init);
     let symptoms: Vec<Symptom<'a>> =
-        running.filter_map(|container| of_container(look, Place { pod, owner, container })).collect();
-    if symptoms.is_empty() { of_pod(look, pod, owner, &all).into_iter().collect() } else { symptoms }
+        running.filter_map(|container| of_container(context, ContainerRef { pod, owner, container })).collect();
+    if symptoms.is_empty() { of_pod(context, pod, owner, &all).into_iter().collect() } else { symptoms }
 }
 
 /// Returns the init container or sidecar that blocks the pod's start.
@@ -53,40 +53,40 @@ fn blocking_init<'a>(pod: &Value, all: &[Container<'a>]) -> Option<Container<'a>
         return None;
     }
     all.iter().copied().find(|container| match container.role {
-        Role::Init => container.status["state"]["terminated"]["exitCode"].as_i64() != Some(0),
-        Role::Sidecar => !container.status["started"].bool(),
-        Role::Main => false,
+        ContainerRole::Init => container.status["state"]["terminated"]["exitCode"].as_i64() != Some(0),
+        ContainerRole::Sidecar => !container.status["started"].bool(),
+        ContainerRole::Main => false,
     })
 }
 
-fn of_container<'a>(look: &mut Look<'a>, place: Place<'_, 'a>) -> Option<Symptom<'a>> {
-    let Place { pod, container, .. } = place;
+fn of_container<'a>(context: &mut CheckContext<'a>, place: ContainerRef<'_, 'a>) -> Option<Symptom<'a>> {
+    let ContainerRef { pod, container, .. } = place;
     if container.is_done(pod) {
         return None;
     }
-    restarts::judge(look, place)
-        .or_else(|| waiting(look, place))
-        .or_else(|| not_ready(look, place))
-        .or_else(|| not_restarted(look, place))
-        .or_else(|| restarts::judge_rate(look, place))
+    restarts::judge(context, place)
+        .or_else(|| waiting(context, place))
+        .or_else(|| not_ready(context, place))
+        .or_else(|| not_restarted(context, place))
+        .or_else(|| restarts::judge_rate(context, place))
 }
 
-fn waiting<'a>(look: &mut Look<'a>, place: Place<'_, 'a>) -> Option<Symptom<'a>> {
-    let Place { pod, container, .. } = place;
+fn waiting<'a>(context: &mut CheckContext<'a>, place: ContainerRef<'_, 'a>) -> Option<Symptom<'a>> {
+    let ContainerRef { pod, container, .. } = place;
     let reason = container.waiting_reason();
-    let waited = unready(look, pod)?;
+    let waited = unready(context, pod)?;
     let is_image = IMAGE_REASONS.contains(&reason);
     let grace = match reason {
         // CrashLoopBackOff is checked with the restarts, and creation with the pod.
         "" | "ContainerCreating" | "PodInitializing" | "CrashLoopBackOff" => return None,
-        "InvalidImageName" | "ErrImageNeverPull" => look.duration(&START_GRACE),
-        _ if START_REASONS.contains(&reason) => look.duration(&START_GRACE),
-        _ if is_image => look.duration(&WAITING_GRACE),
-        _ => look.duration(&NOT_READY_GRACE),
+        "InvalidImageName" | "ErrImageNeverPull" => context.duration(&START_GRACE),
+        _ if START_REASONS.contains(&reason) => context.duration(&START_GRACE),
+        _ if is_image => context.duration(&WAITING_GRACE),
+        _ => context.duration(&NOT_READY_GRACE),
     };
     if waited.is_within(grace) {
         let (pod, what) = (pod.full_name(), place.subject());
-        look.note(format!("Pod {pod}: {what} shows {reason} only {}", waited.lasted()));
+        context.note(format!("Pod {pod}: {what} shows {reason} only {}", waited.lasted()));
         return None;
     }
     let code = match reason {
@@ -98,7 +98,7 @@ fn waiting<'a>(look: &mut Look<'a>, place: Place<'_, 'a>) -> Option<Symptom<'a>>
     let image = container.spec["image"].str();
     let what = if is_image { format!(" of image {image}") } else { String::new() };
     // During back-off only the kubelet's Events still have the cause.
-    let event = events::telling(look, pod, events::is_warning);
+    let event = events::telling(context, pod, events::is_warning);
     let event =
         event.filter(|event| !events::names_a_cause(message) && events::names_a_cause(events::said(event)));
     let said = event.map_or(message, events::said);
@@ -126,18 +126,18 @@ fn waiting<'a>(look: &mut Look<'a>, place: Place<'_, 'a>) -> Option<Symptom<'a>>
     })
 }
 
-fn not_ready<'a>(look: &mut Look<'a>, place: Place<'_, 'a>) -> Option<Symptom<'a>> {
-    let Place { pod, container, .. } = place;
-    if container.role == Role::Init || container.is_ready() || !container.is_running() || is_of_job(pod) {
+fn not_ready<'a>(context: &mut CheckContext<'a>, place: ContainerRef<'_, 'a>) -> Option<Symptom<'a>> {
+    let ContainerRef { pod, container, .. } = place;
+    if container.role == ContainerRole::Init || container.is_ready() || !container.is_running() || is_of_job(pod) {
         return None;
     }
-    unready(look, pod)?;
+    unready(context, pod)?;
     let since = unready_since(pod).max(container.running_since());
-    let waited = look.since(since);
-    if waited.is_within(look.duration(&NOT_READY_GRACE)) {
+    let waited = context.since(since);
+    if waited.is_within(context.duration(&NOT_READY_GRACE)) {
         return None;
     }
-    let failing = events::telling(look, pod, |event| event["reason"] == "Unhealthy");
+    let failing = events::telling(context, pod, |event| event["reason"] == "Unhealthy");
     let why = failing.map_or(String::new(), |event| format!(": {}", cause(events::said(event))));
     let title = if unready_since(pod) <= container.running_since() {
         format!("{} has run {} without becoming ready{why}", place.subject(), waited.lasted())
@@ -165,18 +165,18 @@ fn not_ready<'a>(look: &mut Look<'a>, place: Place<'_, 'a>) -> Option<Symptom<'a
 }
 
 /// Checks a container that terminated without completing and was not restarted.
-fn not_restarted<'a>(look: &mut Look<'a>, place: Place<'_, 'a>) -> Option<Symptom<'a>> {
-    let Place { pod, container, .. } = place;
+fn not_restarted<'a>(context: &mut CheckContext<'a>, place: ContainerRef<'_, 'a>) -> Option<Symptom<'a>> {
+    let ContainerRef { pod, container, .. } = place;
     let end = &container.status["state"]["terminated"];
-    if end.is_null() || container.role == Role::Init || is_of_job(pod) {
+    if end.is_null() || container.role == ContainerRole::Init || is_of_job(pod) {
         return None;
     }
     let since = end["finishedAt"].as_time().or_else(|| unready_since(pod));
-    let ended = look.since(since);
-    if ended.is_within(look.duration(&NOT_READY_GRACE)) {
+    let ended = context.since(since);
+    if ended.is_within(context.duration(&NOT_READY_GRACE)) {
         return None;
     }
-    let never = container.restart_policy(pod) == "Never" && container.role == Role::Main;
+    let never = container.restart_policy(pod) == "Never" && container.role == ContainerRole::Main;
     let (why_not, remedy) = if never {
         (
             "its restart policy is Never",
@@ -207,14 +207,14 @@ fn not_restarted<'a>(look: &mut Look<'a>, place: Place<'_, 'a>) -> Option<Sympto
 }
 
 /// Checks an init container that does not finish.
-fn stuck_init<'a>(look: &mut Look<'a>, place: Place<'_, 'a>) -> Option<Symptom<'a>> {
-    let Place { pod, owner, container } = place;
+fn stuck_init<'a>(context: &mut CheckContext<'a>, place: ContainerRef<'_, 'a>) -> Option<Symptom<'a>> {
+    let ContainerRef { pod, owner, container } = place;
     if !container.is_running() {
-        return stuck_creating(look, pod, owner);
+        return stuck_creating(context, pod, owner);
     }
     let started = container.running_since();
-    let ran = look.since(started);
-    if ran.is_within(look.duration(&NOT_READY_GRACE)) || is_of_job(pod) {
+    let ran = context.since(started);
+    if ran.is_within(context.duration(&NOT_READY_GRACE)) || is_of_job(pod) {
         return None;
     }
     let title = format!("{} has run {} and the pod waits for it", place.subject(), ran.lasted());
@@ -231,7 +231,7 @@ fn stuck_init<'a>(look: &mut Look<'a>, place: Place<'_, 'a>) -> Option<Symptom<'
 
 /// Checks pod-level problems: a stuck ContainerCreating, and readiness gates.
 fn of_pod<'a>(
-    look: &mut Look<'a>,
+    context: &mut CheckContext<'a>,
     pod: &'a Value,
     owner: &ObjectRef,
     all: &[Container<'a>],
@@ -239,19 +239,19 @@ fn of_pod<'a>(
     let is_creating =
         |c: &&Container<'_>| matches!(c.waiting_reason(), "ContainerCreating" | "PodInitializing");
     if all.iter().any(|container| is_creating(&container)) || all.is_empty() {
-        return stuck_creating(look, pod, owner);
+        return stuck_creating(context, pod, owner);
     }
-    gates(look, pod, owner, all)
+    gates(context, pod, owner, all)
 }
 
-fn stuck_creating<'a>(look: &mut Look<'a>, pod: &'a Value, owner: &ObjectRef) -> Option<Symptom<'a>> {
-    let waited = unready(look, pod)?;
-    if waited.is_within(look.duration(&CREATING_GRACE)) {
+fn stuck_creating<'a>(context: &mut CheckContext<'a>, pod: &'a Value, owner: &ObjectRef) -> Option<Symptom<'a>> {
+    let waited = unready(context, pod)?;
+    if waited.is_within(context.duration(&CREATING_GRACE)) {
         return None;
     }
-    let is_young = waited.is_within(look.duration(&NOT_READY_GRACE));
+    let is_young = waited.is_within(context.duration(&NOT_READY_GRACE));
     let outcome = if is_young { Outcome::Warn } else { Outcome::Fail };
-    let event = events::telling(look, pod, events::is_warning);
+    let event = events::telling(context, pod, events::is_warning);
     let why = event.map_or(String::new(), |event| format!(": {}", cause(events::said(event))));
     let title = if containers(pod).is_empty() {
         let node = pod.node_name();
@@ -260,7 +260,7 @@ fn stuck_creating<'a>(look: &mut Look<'a>, pod: &'a Value, owner: &ObjectRef) ->
         format!("its containers have been in creation {}{why}", waited.lasted())
     };
     if event.is_none() {
-        look.misses("events", "", "");
+        context.misses("events", "", "");
     }
     let mut symptom = Symptom::new(pod, STUCK_CREATING, outcome, owner, title)
         .since(unready_since(pod))
@@ -275,20 +275,20 @@ fn stuck_creating<'a>(look: &mut Look<'a>, pod: &'a Value, owner: &ObjectRef) ->
 }
 
 fn gates<'a>(
-    look: &mut Look<'a>,
+    context: &mut CheckContext<'a>,
     pod: &'a Value,
     owner: &ObjectRef,
     all: &[Container<'a>],
 ) -> Option<Symptom<'a>> {
     let ready = pod.condition("Ready");
-    let is_up = |c: &Container<'_>| c.role == Role::Init || c.is_ready();
+    let is_up = |c: &Container<'_>| c.role == ContainerRole::Init || c.is_ready();
     // A completed container makes the pod not Ready by design. A completed init container is normal.
-    let is_over = |c: &Container<'_>| c.role != Role::Init && c.is_done(pod);
+    let is_over = |c: &Container<'_>| c.role != ContainerRole::Init && c.is_done(pod);
     if ready["status"] != "False" || is_of_job(pod) || all.iter().any(is_over) {
         return None;
     }
-    let waited = unready(look, pod)?;
-    if waited.is_within(look.duration(&NOT_READY_GRACE)) || !all.iter().all(is_up) {
+    let waited = unready(context, pod)?;
+    if waited.is_within(context.duration(&NOT_READY_GRACE)) || !all.iter().all(is_up) {
         return None;
     }
     let is_open = |gate: &&str| pod.condition(gate)["status"] != "True";

@@ -5,29 +5,29 @@ use report::{Code, Evidence, ObjectRef, Outcome};
 
 use super::symptom::Symptom;
 use super::{NODE_GRACE, TERMINATING_FAIL, TERMINATING_WARN, condition_evidence, container};
-use crate::look::Look;
+use crate::context::CheckContext;
 use crate::workload;
 
 /// Checks whether the pod's node still reports its status. All pods of a node become one finding.
-pub(super) fn judge<'a>(look: &mut Look<'a>, pod: &'a Value) -> Option<Symptom<'a>> {
+pub(super) fn judge<'a>(context: &mut CheckContext<'a>, pod: &'a Value) -> Option<Symptom<'a>> {
     let node_name = pod.node_name();
     let phase = pod.phase();
     if node_name.is_empty() || matches!(phase, "Succeeded" | "Failed") {
         return None;
     }
     let is_lost_by_itself = phase == "Unknown" || pod["status"]["reason"] == "NodeLost";
-    if !is_lost_by_itself && look.facts().is_ready_node(node_name) {
+    if !is_lost_by_itself && context.indexes().is_ready_node(node_name) {
         return None;
     }
-    let view = look.view();
+    let view = context.view();
     let node_ref = || ObjectRef::new("v1", "Node", "", node_name);
     let node = view.get("nodes", "", node_name);
     if node.is_none() {
-        look.misses("nodes", "", node_name);
+        context.misses("nodes", "", node_name);
     }
     let (code, title, since, evidence) = match node {
-        None if look.lacks_node(node_name) => {
-            let since = container::unready_since(pod).max(last_seen(look, node_name));
+        None if context.lacks_node(node_name) => {
+            let since = container::unready_since(pod).max(last_seen(context, node_name));
             let title = format!("bound to node {node_name}, which does not exist");
             let evidence = Evidence::new("/spec/nodeName", node_name).expected("a node that exists");
             (Code::POD_NODE_GONE, title, since, evidence)
@@ -53,7 +53,7 @@ pub(super) fn judge<'a>(look: &mut Look<'a>, pod: &'a Value) -> Option<Symptom<'
         }
         _ => return None,
     };
-    if look.since(since).is_within(look.duration(&NODE_GRACE)) {
+    if context.since(since).is_within(context.duration(&NODE_GRACE)) {
         return None;
     }
     Some(
@@ -73,8 +73,8 @@ pub(super) fn judge<'a>(look: &mut Look<'a>, pod: &'a Value) -> Option<Symptom<'
 }
 
 /// Returns the time of the previous view, if that still had the node.
-fn last_seen(look: &Look<'_>, node_name: &str) -> Option<Time> {
-    let previous = look.previous()?;
+fn last_seen(context: &CheckContext<'_>, node_name: &str) -> Option<Time> {
+    let previous = context.previous()?;
     previous.get("nodes", "", node_name).map(|_| previous.now())
 }
 
@@ -87,23 +87,23 @@ fn is_unready(node: &Value) -> bool {
 }
 
 /// Checks a pod that is being deleted.
-pub(super) fn terminating<'a>(look: &mut Look<'a>, pod: &'a Value) -> Option<Symptom<'a>> {
+pub(super) fn terminating<'a>(context: &mut CheckContext<'a>, pod: &'a Value) -> Option<Symptom<'a>> {
     // `deletionTimestamp` already includes the grace period (`metav1.ObjectMeta`).
     let due = pod["metadata"]["deletionTimestamp"].as_time()?;
-    let late = look.since(due);
-    if late.is_within(look.duration(&TERMINATING_WARN)) {
+    let late = context.since(due);
+    if late.is_within(context.duration(&TERMINATING_WARN)) {
         return None;
     }
-    let is_long = late.has_reached(look.duration(&TERMINATING_FAIL));
+    let is_long = late.has_reached(context.duration(&TERMINATING_FAIL));
     let outcome = if is_long { Outcome::Fail } else { Outcome::Warn };
     let finalizers: Vec<&str> = pod["metadata"]["finalizers"].items().iter().map(Value::str).collect();
     let held = if finalizers.is_empty() {
         "its kubelet has not confirmed the end of its containers".to_owned()
     } else {
-        format!("held by {}", crate::words::listed(&finalizers))
+        format!("held by {}", crate::format::listed(&finalizers))
     };
     let title = format!("terminating past its grace period {}, {held}", late.lasted());
-    let owner = workload::of_pod(look.view(), pod);
+    let owner = workload::of_pod(context.view(), pod);
     let symptom = Symptom::new(pod, Code::POD_TERMINATING_STUCK, outcome, &owner, title)
         .since(Some(due))
         .because("its name, volumes and devices are not free; a StatefulSet or a drain waits for it")

@@ -5,7 +5,7 @@
 
 mod container;
 mod containers;
-mod ended;
+mod failed;
 mod lost;
 mod probes;
 mod references;
@@ -16,10 +16,10 @@ mod symptom;
 use object::{ObjectExt, Value};
 use report::{Code, ObjectRef, Rule};
 
-use crate::catalogue::{Check, Layer, Stage};
+use crate::check::{Check, Layer, Stage};
 use crate::condition::evidence as condition_evidence;
-use crate::look::Look;
-use crate::words::plural;
+use crate::context::CheckContext;
+use crate::format::plural;
 use crate::{Parameter, workload};
 use symptom::Symptom;
 
@@ -89,7 +89,7 @@ pub(crate) const CHECK: Check = Check {
         Rule::new(Code::POD_UNSCHEDULABLE).see("concepts/scheduling-eviction/assign-pod-node"),
         Rule::new(Code::POD_WAITING),
     ],
-    look,
+    evaluate,
 };
 
 const NOT_READY_GRACE: Parameter = Parameter::duration(
@@ -137,68 +137,68 @@ const ENDED_WINDOW: Parameter =
 pub(crate) const WAITS_FOR_VOLUME: &[Code] =
     &[containers::STUCK_CREATING, schedule::UNSCHEDULABLE, schedule::NOT_SCHEDULED];
 
-fn look(look: &mut Look<'_>) {
-    let pods = look.subjects("pods");
+fn evaluate(context: &mut CheckContext<'_>) {
+    let pods = context.subjects("pods");
     if pods.is_empty() {
-        return look.skip_without("pods", "pods");
+        return context.skip_without("pods", "pods");
     }
     let with_status: Vec<&Value> =
         pods.iter().copied().filter(|pod| !pod["status"]["phase"].is_null()).collect();
     if with_status.is_empty() {
-        return look.skip("no pod has a status: these are manifests, not a cluster");
+        return context.skip("no pod has a status: these are manifests, not a cluster");
     }
     if with_status.len() < pods.len() {
         let count = (pods.len() - with_status.len()) as u64;
-        look.note(format!("{} without a status: not judged", plural(count, "pod")));
+        context.note(format!("{} without a status: not judged", plural(count, "pod")));
     }
     let mut symptoms = Vec::new();
-    let mut ended = ended::Ended::default();
+    let mut ended = failed::FailedPods::default();
     // A cache: pods of one workload are mostly adjacent.
     let mut owner: Option<(&str, ObjectRef)> = None;
     for pod in with_status {
         let controller = pod.controller_of().map_or("", |controller| controller.uid);
         let of_last = owner.take().filter(|(uid, _)| !uid.is_empty() && *uid == controller);
-        let of_pod = of_last.map_or_else(|| workload::of_pod(look.view(), pod), |(_, owner)| owner);
-        judge(look, pod, &of_pod, &mut ended, &mut symptoms);
+        let of_pod = of_last.map_or_else(|| workload::of_pod(context.view(), pod), |(_, owner)| owner);
+        judge(context, pod, &of_pod, &mut ended, &mut symptoms);
         owner = Some((controller, of_pod));
     }
-    ended.conclude(look, &mut symptoms);
+    ended.conclude(context, &mut symptoms);
     for finding in symptom::group(symptoms) {
-        look.find(finding);
+        context.report(finding);
     }
 }
 
 fn judge<'a>(
-    look: &mut Look<'a>,
+    context: &mut CheckContext<'a>,
     pod: &'a Value,
     owner: &ObjectRef,
-    ended: &mut ended::Ended<'a>,
+    ended: &mut failed::FailedPods<'a>,
     symptoms: &mut Vec<Symptom<'a>>,
 ) {
-    if let Some(symptom) = lost::judge(look, pod) {
+    if let Some(symptom) = lost::judge(context, pod) {
         return symptoms.push(symptom);
     }
     if pod.is_deleting() {
-        return symptoms.extend(lost::terminating(look, pod));
+        return symptoms.extend(lost::terminating(context, pod));
     }
     match pod.phase() {
         "Succeeded" => return,
         "Failed" => return ended.add(pod),
         _ => {}
     }
-    if is_suspended(look, pod) {
+    if is_suspended(context, pod) {
         return;
     }
-    let missing = references::judge(look, pod, owner);
+    let missing = references::judge(context, pod, owner);
     if !missing.is_empty() {
         return symptoms.extend(missing);
     }
     if pod.node_name().is_empty() {
-        return symptoms.extend(schedule::judge(look, pod, owner));
+        return symptoms.extend(schedule::judge(context, pod, owner));
     }
     let told = symptoms.len();
-    symptoms.extend(containers::judge(look, pod, owner));
-    if is_held_back(look, pod) {
+    symptoms.extend(containers::judge(context, pod, owner));
+    if is_held_back(context, pod) {
         for symptom in &mut symptoms[told..] {
             symptom.title.push_str("; its StatefulSet has another template by now, and waits for this pod");
             symptom.remedy.insert(
@@ -215,9 +215,9 @@ fn judge<'a>(
 
 /// Returns whether a pod blocks its StatefulSet's rollout. No pod is replaced until the existing ones are
 /// Ready, so fixing the template is not enough (kubernetes.io, StatefulSets, "Forced rollback").
-fn is_held_back(look: &Look<'_>, pod: &Value) -> bool {
+fn is_held_back(context: &CheckContext<'_>, pod: &Value) -> bool {
     let owner = pod.controller_of().filter(|owner| owner.kind == "StatefulSet");
-    let set = owner.and_then(|owner| look.view().get("statefulsets.apps", pod.namespace(), owner.name));
+    let set = owner.and_then(|owner| context.view().get("statefulsets.apps", pod.namespace(), owner.name));
     let Some(set) = set else { return false };
     let revision = pod.label("controller-revision-hash").unwrap_or_default();
     let newest = set["status"]["updateRevision"].as_str().unwrap_or(revision);
@@ -227,12 +227,12 @@ fn is_held_back(look: &Look<'_>, pod: &Value) -> bool {
 }
 
 /// Returns whether the pod belongs to a suspended Job, and so is about to be deleted.
-fn is_suspended(look: &mut Look<'_>, pod: &Value) -> bool {
+fn is_suspended(context: &mut CheckContext<'_>, pod: &Value) -> bool {
     let Some(owner) = pod.controller_of().filter(|owner| owner.kind == "Job") else { return false };
-    let job = look.view().get("jobs.batch", pod.namespace(), owner.name);
-    let suspended = job.is_some_and(|job| workload::job_wants(job) == workload::Wants::Suspended);
+    let job = context.view().get("jobs.batch", pod.namespace(), owner.name);
+    let suspended = job.is_some_and(|job| workload::job_wants(job) == workload::DesiredState::Suspended);
     if suspended {
-        look.note(format!("Pod {}: its Job {} is suspended", pod.full_name(), owner.name));
+        context.note(format!("Pod {}: its Job {} is suspended", pod.full_name(), owner.name));
     }
     suspended
 }

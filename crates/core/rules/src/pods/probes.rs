@@ -2,21 +2,21 @@
 
 use object::Value;
 
-use super::container::Place;
+use super::container::ContainerRef;
 use crate::events;
-use crate::look::Look;
+use crate::context::CheckContext;
 
 /// Event messages of a probe that causes a restart (`kubelet/prober/prober.go`, `kuberuntime_manager.go`).
 const KILLING: [&str; 2] = ["Liveness probe", "Startup probe"];
 
 /// Returns the Event of the probe that makes the kubelet kill a container.
-pub(super) fn killed_by<'a>(look: &Look<'a>, place: Place<'_, 'a>) -> Option<&'a Value> {
+pub(super) fn killed_by<'a>(context: &CheckContext<'a>, place: ContainerRef<'_, 'a>) -> Option<&'a Value> {
     let probes = [&place.container.spec["livenessProbe"], &place.container.spec["startupProbe"]];
     if probes.iter().all(|probe| probe.is_null()) {
         return None;
     }
     let container = format!("{{{}}}", place.container.name);
-    events::telling(look, place.pod, |event| {
+    events::telling(context, place.pod, |event| {
         let field = event["involvedObject"]["fieldPath"].str();
         let is_its = field.is_empty() || field.ends_with(&container);
         is_its

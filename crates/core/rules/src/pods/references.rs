@@ -6,8 +6,8 @@ use report::{Code, Evidence, ObjectRef, Outcome};
 use super::START_GRACE;
 use super::container;
 use super::symptom::Symptom;
-use crate::look::{Look, Lookup};
-use crate::words::listed;
+use crate::context::{CheckContext, Lookup};
+use crate::format::listed;
 
 /// A required ConfigMap or Secret.
 struct Reference<'a> {
@@ -29,14 +29,14 @@ impl Reference<'_> {
 }
 
 /// Checks a pod's references. A new pod gets a grace period, because the object may be applied just after it.
-pub(super) fn judge<'a>(look: &mut Look<'a>, pod: &'a Value, owner: &ObjectRef) -> Vec<Symptom<'a>> {
-    if look.age(pod).is_within(look.duration(&START_GRACE)) {
+pub(super) fn judge<'a>(context: &mut CheckContext<'a>, pod: &'a Value, owner: &ObjectRef) -> Vec<Symptom<'a>> {
+    if context.age(pod).is_within(context.duration(&START_GRACE)) {
         return Vec::new();
     }
     let mut symptoms: Vec<Symptom<'a>> = Vec::new();
     for reference in references(pod) {
         let so = || format!("whether what Pod {} reads exists is unknown", pod.full_name());
-        let absent = match look.get(reference.resource(), pod.namespace(), reference.name, so) {
+        let absent = match context.get(reference.resource(), pod.namespace(), reference.name, so) {
             Lookup::Unknown => continue,
             Lookup::Absent => Vec::new(),
             Lookup::Found(object) => match absent_keys(object, &reference.keys) {

@@ -8,22 +8,22 @@ use std::time::Duration;
 use object::{ObjectExt, Time, Value};
 use report::{Code, Evidence, Outcome};
 
-use super::container::{Container, Place, Role, containers, unready, unready_since};
+use super::container::{Container, ContainerRef, ContainerRole, containers, unready, unready_since};
 use super::probes;
 use super::symptom::Symptom;
 use super::{
     OOM_FAIL, OOM_WINDOW, RESTARTS_FAIL, RESTARTS_WARN, RESTARTS_WINDOW, START_GRACE, WAITING_GRACE,
 };
 use crate::events;
-use crate::look::Look;
-use crate::words::{cause, plural, span};
+use crate::context::CheckContext;
+use crate::format::{cause, plural, span};
 
 /// The kubelet resets the back-off after a container has run this long (`kubelet.go`: twice
 /// `MaxContainerBackOff`, which is 5 minutes).
 const FORGIVEN_AFTER: Duration = Duration::from_secs(10 * 60);
 
 /// A container's terminations.
-struct History<'a> {
+struct RestartHistory<'a> {
     /// `restartCount`.
     total: u64,
     /// The last `terminated` state.
@@ -37,15 +37,15 @@ struct History<'a> {
     is_counted: bool,
 }
 
-impl<'a> History<'a> {
-    fn of(look: &Look<'_>, pod: &Value, container: &Container<'a>) -> Option<Self> {
+impl<'a> RestartHistory<'a> {
+    fn of(context: &CheckContext<'_>, pod: &Value, container: &Container<'a>) -> Option<Self> {
         let (end, pointer) = container.last_end()?;
         let (started, finished) = (end["startedAt"].as_time(), end["finishedAt"].as_time());
-        let window = look.duration(&RESTARTS_WINDOW);
+        let window = context.duration(&RESTARTS_WINDOW);
         let total = container.restarts();
-        let is_within = |time: Option<Time>| time.is_some() && look.since(time).may_be_within(window);
+        let is_within = |time: Option<Time>| time.is_some() && context.since(time).may_be_within(window);
         let glance = u64::from(is_within(finished)) + u64::from(total >= 2 && is_within(started));
-        let (in_window, is_counted) = match counted(look, pod, container, window) {
+        let (in_window, is_counted) = match counted(context, pod, container, window) {
             Some((count, true)) if is_within(finished) => (count, true),
             Some((_, true)) => (0, true),
             Some((count, false)) => (count.max(glance), false),
@@ -68,8 +68,8 @@ impl<'a> History<'a> {
         format!("{reason}, exit code {}", self.end["exitCode"].int())
     }
 
-    fn ago(&self, look: &Look<'_>) -> String {
-        look.since(self.finished).ago()
+    fn ago(&self, context: &CheckContext<'_>) -> String {
+        context.since(self.finished).ago()
     }
 
     fn evidence(&self, container: &Container<'_>) -> Vec<Evidence> {
@@ -85,13 +85,13 @@ impl<'a> History<'a> {
 
 /// Counts restarts since the previous view, scaled to the window if that view is older. The flag says whether
 /// the view covers the window.
-fn counted(look: &Look<'_>, pod: &Value, container: &Container<'_>, window: Duration) -> Option<(u64, bool)> {
-    let previous = look.previous()?;
+fn counted(context: &CheckContext<'_>, pod: &Value, container: &Container<'_>, window: Duration) -> Option<(u64, bool)> {
+    let previous = context.previous()?;
     let earlier =
         previous.get("pods", pod.namespace(), pod.name()).filter(|earlier| earlier.uid() == pod.uid())?;
     let before = containers(earlier).into_iter().find(|before| before.name == container.name)?;
     let count = container.restarts().saturating_sub(before.restarts());
-    let elapsed = look.now().since(previous.now());
+    let elapsed = context.now().since(previous.now());
     if elapsed <= window {
         return Some((count, elapsed == window));
     }
@@ -100,22 +100,22 @@ fn counted(look: &Look<'_>, pod: &Value, container: &Container<'_>, window: Dura
 }
 
 /// Checks for OOMKilled and CrashLoopBackOff.
-pub(super) fn judge<'a>(look: &mut Look<'a>, place: Place<'_, 'a>) -> Option<Symptom<'a>> {
-    let Place { pod, container, .. } = place;
-    let Some(history) = History::of(look, pod, container) else {
-        return unrecorded(look, place);
+pub(super) fn judge<'a>(context: &mut CheckContext<'a>, place: ContainerRef<'_, 'a>) -> Option<Symptom<'a>> {
+    let ContainerRef { pod, container, .. } = place;
+    let Some(history) = RestartHistory::of(context, pod, container) else {
+        return unrecorded(context, place);
     };
-    out_of_memory(look, place, &history).or_else(|| crash_loop(look, place, &history))
+    out_of_memory(context, place, &history).or_else(|| crash_loop(context, place, &history))
 }
 
 fn out_of_memory<'a>(
-    look: &mut Look<'a>,
-    place: Place<'_, 'a>,
-    history: &History<'a>,
+    context: &mut CheckContext<'a>,
+    place: ContainerRef<'_, 'a>,
+    history: &RestartHistory<'a>,
 ) -> Option<Symptom<'a>> {
-    let Place { pod, container, .. } = place;
-    let window = look.duration(&OOM_WINDOW);
-    let is_within = |time: Option<Time>| look.since(time).may_be_within(window);
+    let ContainerRef { pod, container, .. } = place;
+    let window = context.duration(&OOM_WINDOW);
+    let is_within = |time: Option<Time>| context.since(time).may_be_within(window);
     // A termination without a time may be old, so it matters only if the container is not Ready.
     let is_over = history.finished.is_none() && container.is_ready();
     if !history.is_oom() || is_over || !is_within(history.finished) {
@@ -127,15 +127,15 @@ fn out_of_memory<'a>(
         history.in_window >= 2
             || history.started.is_some() && is_within(history.started) && history.total >= 2
     };
-    let is_loop = container.waiting_reason() == "CrashLoopBackOff" && is_established(look, pod, history);
-    let is_bad = is_loop || again && history.total >= look.count(&OOM_FAIL);
+    let is_loop = container.waiting_reason() == "CrashLoopBackOff" && is_established(context, pod, history);
+    let is_bad = is_loop || again && history.total >= context.count(&OOM_FAIL);
     let outcome = if is_bad { Outcome::Fail } else { Outcome::Warn };
     let limit = &container.spec["resources"]["limits"]["memory"];
     let now = if container.is_running() && container.is_ready() { "; it runs and is ready now" } else { "" };
     let title = format!(
         "{} was killed for want of memory {}, {} so far{now}",
         place.subject(),
-        history.ago(look),
+        history.ago(context),
         plural(history.total, "restart")
     );
     let mut symptom = place
@@ -155,24 +155,24 @@ fn out_of_memory<'a>(
     )
 }
 
-fn crash_loop<'a>(look: &mut Look<'a>, place: Place<'_, 'a>, history: &History<'a>) -> Option<Symptom<'a>> {
-    let Place { pod, container, .. } = place;
+fn crash_loop<'a>(context: &mut CheckContext<'a>, place: ContainerRef<'_, 'a>, history: &RestartHistory<'a>) -> Option<Symptom<'a>> {
+    let ContainerRef { pod, container, .. } = place;
     let is_backing_off = container.waiting_reason() == "CrashLoopBackOff";
     let is_loop = if is_backing_off {
-        is_established(look, pod, history)
+        is_established(context, pod, history)
     } else {
-        let enough = look.count(&RESTARTS_FAIL);
+        let enough = context.count(&RESTARTS_FAIL);
         let is_repeated = !history.is_counted && history.in_window >= 2 && history.total >= enough;
-        let glance = is_repeated && !has_recovered(look, container, history);
+        let glance = is_repeated && !has_recovered(context, container, history);
         !is_nodes_doing(history) && (history.in_window >= enough || glance)
     };
     if !is_loop {
         if is_backing_off {
-            look.note(format!(
+            context.note(format!(
                 "Pod {}: {} ended {} and is about to be restarted",
                 pod.full_name(),
                 place.subject(),
-                history.ago(look)
+                history.ago(context)
             ));
         }
         return None;
@@ -182,24 +182,24 @@ fn crash_loop<'a>(look: &mut Look<'a>, place: Place<'_, 'a>, history: &History<'
         "{} ends again and again: {}{ran}, {}, {} so far",
         place.subject(),
         history.how(),
-        history.ago(look),
+        history.ago(context),
         plural(history.total, "restart")
     );
-    let mut symptom = loop_symptom(look, place, title).since(history.finished);
+    let mut symptom = loop_symptom(context, place, title).since(history.finished);
     symptom.evidence.extend(history.evidence(container));
     Some(symptom)
 }
 
 /// Returns whether the current run has lasted so much longer than the previous one that the crash loop is
 /// over.
-fn has_recovered(look: &Look<'_>, container: &Container<'_>, history: &History<'_>) -> bool {
+fn has_recovered(context: &CheckContext<'_>, container: &Container<'_>, history: &RestartHistory<'_>) -> bool {
     let enough = FORGIVEN_AFTER.max(history.ran().unwrap_or_default() * 2);
-    container.is_ready() && look.since(container.running_since()).has_reached(enough)
+    container.is_ready() && context.since(container.running_since()).has_reached(enough)
 }
 
-fn loop_symptom<'a>(look: &Look<'a>, place: Place<'_, 'a>, title: String) -> Symptom<'a> {
-    let Place { container, .. } = place;
-    let probe = probes::killed_by(look, place);
+fn loop_symptom<'a>(context: &CheckContext<'a>, place: ContainerRef<'_, 'a>, title: String) -> Symptom<'a> {
+    let ContainerRef { container, .. } = place;
+    let probe = probes::killed_by(context, place);
     let killed = probe
         .map_or(String::new(), |event| format!("; killed by its kubelet: {}", cause(events::said(event))));
     let mut symptom = place
@@ -216,20 +216,20 @@ fn loop_symptom<'a>(look: &Look<'a>, place: Place<'_, 'a>, title: String) -> Sym
 }
 
 /// Distinguishes a crash loop from the back-off after a single crash.
-fn is_established(look: &Look<'_>, pod: &Value, history: &History<'_>) -> bool {
-    if look.age(pod).is_within(look.duration(&START_GRACE)) {
+fn is_established(context: &CheckContext<'_>, pod: &Value, history: &RestartHistory<'_>) -> bool {
+    if context.age(pod).is_within(context.duration(&START_GRACE)) {
         return false;
     }
-    let waited = unready(look, pod).is_some_and(|waited| !waited.is_within(look.duration(&WAITING_GRACE)));
+    let waited = unready(context, pod).is_some_and(|waited| !waited.is_within(context.duration(&WAITING_GRACE)));
     let short_lived = history.ran().is_none_or(|ran| ran < FORGIVEN_AFTER);
     waited || history.total >= 3 && short_lived
 }
 
 /// Checks a container in back-off that has no recorded termination.
-fn unrecorded<'a>(look: &mut Look<'a>, place: Place<'_, 'a>) -> Option<Symptom<'a>> {
-    let Place { pod, container, .. } = place;
-    let waited = unready(look, pod)?;
-    if container.waiting_reason() != "CrashLoopBackOff" || waited.is_within(look.duration(&WAITING_GRACE)) {
+fn unrecorded<'a>(context: &mut CheckContext<'a>, place: ContainerRef<'_, 'a>) -> Option<Symptom<'a>> {
+    let ContainerRef { pod, container, .. } = place;
+    let waited = unready(context, pod)?;
+    if container.waiting_reason() != "CrashLoopBackOff" || waited.is_within(context.duration(&WAITING_GRACE)) {
         return None;
     }
     let title = format!(
@@ -237,28 +237,28 @@ fn unrecorded<'a>(look: &mut Look<'a>, place: Place<'_, 'a>) -> Option<Symptom<'
         place.subject(),
         plural(container.restarts(), "restart")
     );
-    Some(loop_symptom(look, place, title).since(unready_since(pod)))
+    Some(loop_symptom(context, place, title).since(unready_since(pod)))
 }
 
 /// Checks restarts that are frequent, but not a crash loop.
-pub(super) fn judge_rate<'a>(look: &mut Look<'a>, place: Place<'_, 'a>) -> Option<Symptom<'a>> {
-    let Place { pod, container, .. } = place;
-    let history = History::of(look, pod, container)?;
-    let warn = look.count(&RESTARTS_WARN);
+pub(super) fn judge_rate<'a>(context: &mut CheckContext<'a>, place: ContainerRef<'_, 'a>) -> Option<Symptom<'a>> {
+    let ContainerRef { pod, container, .. } = place;
+    let history = RestartHistory::of(context, pod, container)?;
+    let warn = context.count(&RESTARTS_WARN);
     if history.total < warn {
         return None;
     }
     if is_nodes_doing(&history) {
-        look.note(format!("Pod {}: {} was restarted with its node", pod.full_name(), place.subject()));
+        context.note(format!("Pod {}: {} was restarted with its node", pod.full_name(), place.subject()));
         return None;
     }
     let enough = if history.is_counted { warn } else { 1 };
     if history.in_window < enough {
-        let told = format!("{}, the last {}", plural(history.total, "restart"), history.ago(look));
-        look.note(format!("Pod {}: {}: {told}", pod.full_name(), place.subject()));
+        let told = format!("{}, the last {}", plural(history.total, "restart"), history.ago(context));
+        context.note(format!("Pod {}: {}: {told}", pod.full_name(), place.subject()));
         return None;
     }
-    let window = span(look.duration(&RESTARTS_WINDOW));
+    let window = span(context.duration(&RESTARTS_WINDOW));
     let counted = if history.is_counted { "" } else { "at least " };
     let title = format!(
         "{} was restarted {counted}{} in the last {window} ({}), {} in all",
@@ -270,7 +270,7 @@ pub(super) fn judge_rate<'a>(look: &mut Look<'a>, place: Place<'_, 'a>) -> Optio
     let mut symptom = place
         .symptom(Code::POD_RESTARTS, Outcome::Warn, title)
         .since(history.finished)
-        .because(if container.role == Role::Init {
+        .because(if container.role == ContainerRole::Init {
             "the pod's own containers start only after it has succeeded"
         } else {
             "what ends now and then today may end all the time under load"
@@ -281,7 +281,7 @@ pub(super) fn judge_rate<'a>(look: &mut Look<'a>, place: Place<'_, 'a>) -> Optio
 }
 
 /// Returns whether a node reboot caused the termination.
-fn is_nodes_doing(history: &History<'_>) -> bool {
+fn is_nodes_doing(history: &RestartHistory<'_>) -> bool {
     match history.end["reason"].str() {
         // containerd reports this when it cannot find the container's process.
         "Unknown" => history.end["exitCode"] == 255,

@@ -6,31 +6,31 @@ use report::{Code, Evidence, ObjectRef, Outcome};
 use super::symptom::Symptom;
 use super::{NOT_READY_GRACE, SCHEDULING_GRACE, condition_evidence, container};
 use crate::events;
-use crate::look::Look;
+use crate::context::CheckContext;
 
 pub(crate) const UNSCHEDULABLE: Code = Code::POD_UNSCHEDULABLE;
 pub(crate) const NOT_SCHEDULED: Code = Code::POD_NOT_SCHEDULED;
 
-pub(super) fn judge<'a>(look: &mut Look<'a>, pod: &'a Value, owner: &ObjectRef) -> Option<Symptom<'a>> {
+pub(super) fn judge<'a>(context: &mut CheckContext<'a>, pod: &'a Value, owner: &ObjectRef) -> Option<Symptom<'a>> {
     let condition = pod.condition("PodScheduled");
     let reason = condition["reason"].str();
     if reason == "SchedulingGated" || !pod["spec"]["schedulingGates"].is_empty() {
-        look.note(format!("Pod {}: held back by a scheduling gate", pod.full_name()));
+        context.note(format!("Pod {}: held back by a scheduling gate", pod.full_name()));
         return None;
     }
     let since = condition["lastTransitionTime"].as_time().or_else(|| container::created(pod));
-    let waited = look.since(since);
-    if waited.is_within(look.duration(&SCHEDULING_GRACE)) {
+    let waited = context.since(since);
+    if waited.is_within(context.duration(&SCHEDULING_GRACE)) {
         return None;
     }
     if pod["spec"]["priority"].int() < 0 {
-        look.note(format!("Pod {}: a placeholder of negative priority that waits for room", pod.full_name()));
+        context.note(format!("Pod {}: a placeholder of negative priority that waits for room", pod.full_name()));
         return None;
     }
-    let scaling = events::telling(look, pod, |event| event["reason"] == "TriggeredScaleUp");
+    let scaling = events::telling(context, pod, |event| event["reason"] == "TriggeredScaleUp");
     let nominated = pod["status"]["nominatedNodeName"].str();
-    if (scaling.is_some() || !nominated.is_empty()) && waited.is_within(look.duration(&NOT_READY_GRACE)) {
-        look.note(format!("Pod {}: room is being made for it", pod.full_name()));
+    if (scaling.is_some() || !nominated.is_empty()) && waited.is_within(context.duration(&NOT_READY_GRACE)) {
+        context.note(format!("Pod {}: room is being made for it", pod.full_name()));
         return None;
     }
     let why =
@@ -41,7 +41,7 @@ pub(super) fn judge<'a>(look: &mut Look<'a>, pod: &'a Value, owner: &ObjectRef) 
             .since(since)
             .because(why)
             .evidence(condition_evidence(pod, "PodScheduled", "reason", "a node"));
-        let failed = events::telling(look, pod, |event| event["reason"] == "FailedScheduling");
+        let failed = events::telling(context, pod, |event| event["reason"] == "FailedScheduling");
         symptom.evidence.extend(failed.map(events::evidence));
         return Some(symptom.command("describe pod", "").remedy(
             "compare its requests, node selector, affinity and tolerations with what the nodes offer",

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use object::{ObjectExt, Time, Value};
 use report::{Code, Evidence, Finding, ObjectRef, Outcome};
 
-use crate::words::plural;
+use crate::format::plural;
 
 pub(super) struct Symptom<'a> {
     pub(super) pod: &'a Value,

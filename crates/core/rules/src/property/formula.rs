@@ -1,25 +1,38 @@
 //! CEL expressions that users write about objects.
 
-use cel::{COST_MAX, Environment, Program, Shape, Type, Val};
+use cel::{COST_MAX, Environment, EvalError, Issues, Program, Shape, Type, Val};
 use object::{ObjectExt, Value};
 use view::View;
+
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum FormulaError {
+    #[error("{0}")]
+    Compile(Issues),
+    #[error("it is neither true nor false")]
+    NotBoolean,
+    #[error("{0}")]
+    Evaluate(EvalError),
+    #[error("its value is of another type")]
+    WrongType,
+}
 
 /// An expression with the variables `object` and `owned`, the objects that it owns.
 pub struct Formula(Program);
 
 impl Formula {
-    pub fn new(text: &str) -> Result<Self, String> {
+    pub fn new(text: &str) -> Result<Self, FormulaError> {
         let environment = Environment::new().with("object", Shape::any()).with("owned", Shape::any());
-        environment.compile(text).map(Self).map_err(|issues| issues.to_string())
+        environment.compile(text).map(Self).map_err(FormulaError::Compile)
     }
 
-    /// Returns whether the result can be a boolean.
-    pub fn is_demand(&self) -> bool {
-        matches!(self.0.output(), Type::Bool | Type::Dyn)
+    /// Compiles an expression whose result can be a boolean.
+    pub fn boolean(text: &str) -> Result<Self, FormulaError> {
+        let formula = Self::new(text)?;
+        matches!(formula.0.output(), Type::Bool | Type::Dyn).then_some(formula).ok_or(FormulaError::NotBoolean)
     }
 
     /// Evaluates it as a boolean. A missing field is an error.
-    pub fn holds(&self, object: &Value, view: &View) -> Result<bool, String> {
+    pub fn holds(&self, object: &Value, view: &View) -> Result<bool, FormulaError> {
         self.evaluate(object, view, |value| match value {
             Val::Bool(holds) => Some(holds),
             _ => None,
@@ -27,7 +40,7 @@ impl Formula {
     }
 
     /// Evaluates it as a number.
-    pub fn number(&self, object: &Value, view: &View) -> Result<f64, String> {
+    pub fn number(&self, object: &Value, view: &View) -> Result<f64, FormulaError> {
         self.evaluate(object, view, |value| match value {
             Val::Int(number) => Some(number as f64),
             Val::Uint(number) => Some(number as f64),
@@ -42,14 +55,14 @@ impl Formula {
         object: &Value,
         view: &View,
         read: impl FnOnce(Val<'_>) -> Option<T>,
-    ) -> Result<T, String> {
+    ) -> Result<T, FormulaError> {
         let owned: Value = if self.0.uses("owned") && !object.uid().is_empty() {
             view.owned_by(object.uid()).map(|(_, owned)| owned.clone()).collect()
         } else {
             Value::from(Vec::<Value>::new())
         };
         let outcome = self.0.evaluate(&[Some(Val::native(object)), Some(Val::native(&owned))], COST_MAX);
-        let value = outcome.value.map_err(|fault| fault.to_string())?;
-        read(value).ok_or_else(|| "its value is of another type".to_owned())
+        let value = outcome.value.map_err(FormulaError::Evaluate)?;
+        read(value).ok_or(FormulaError::WrongType)
     }
 }

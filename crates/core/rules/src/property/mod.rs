@@ -30,7 +30,7 @@
 //! assert_eq!(verdicts[0].outcome, Outcome::Violated);
 //! ```
 
-mod census;
+mod pod_counts;
 mod formula;
 mod kind;
 mod library;
@@ -42,13 +42,13 @@ mod rules;
 mod subject;
 mod verdict;
 
-pub use formula::Formula;
+pub use formula::{Formula, FormulaError};
 pub use kind::{Kind, KindName, UnknownKind};
 pub use library::{Definition, LIBRARY, Property, PropertyError, definition};
 pub use monitor::{Commit, Monitor};
 pub(crate) use once::judge_all;
-pub use once::{NotJudged, Once, judge_once};
+pub use once::{EvaluationError, Evaluation, judge_once};
 pub use pods::{is_live, is_ready};
-pub use rule::{Change, Explanation, Fact, Judge, Judgement, Moment, Touched};
+pub use rule::{Change, Explanation, Fact, Judge, Judgement, EvaluationPoint, AffectedSubjects};
 pub use subject::Subject;
 pub use verdict::{Outcome, Verdict, Violation};

@@ -3,7 +3,7 @@
 use crate::property::kind::Kind;
 use crate::property::library::Property;
 use crate::property::once::take_in;
-use crate::property::rule::{Change, Fact, Judgement, Moment, Touched};
+use crate::property::rule::{Change, Fact, Judgement, EvaluationPoint, AffectedSubjects};
 use crate::property::subject::Subject;
 use crate::property::verdict::{Outcome, Verdict, Violation};
 use object::Time;
@@ -77,7 +77,7 @@ impl Monitor {
     ///
     /// Violations are kept; the rules' history is cleared.
     pub fn begin_anew(&mut self, at: Duration, view: &View) {
-        let moment = Moment { at, view };
+        let moment = EvaluationPoint { at, view };
         for tracked in &mut self.tracked {
             let subjects: BTreeSet<Subject> = take_in(tracked.property.rule_mut(), view).collect();
             if !tracked.broken.is_empty() {
@@ -91,12 +91,12 @@ impl Monitor {
 
     pub fn commit(&mut self, commit: &Commit<'_>) {
         let after = View::new(commit.after.clone(), commit.now);
-        let moment = Moment { at: commit.at, view: &after };
+        let moment = EvaluationPoint { at: commit.at, view: &after };
         for tracked in &mut self.tracked {
             if let Some(before) = &self.last {
                 tracked.decide_before(commit.at, before);
             }
-            let mut touched = Touched::default();
+            let mut touched = AffectedSubjects::default();
             for event in commit.events {
                 tracked.property.rule_mut().observe(&change(commit, event, &after), &mut touched);
             }
@@ -107,9 +107,9 @@ impl Monitor {
 
     pub fn learn(&mut self, at: Duration, fact: &Fact<'_>) {
         let Some(view) = &self.last else { return };
-        let moment = Moment { at, view };
+        let moment = EvaluationPoint { at, view };
         for tracked in &mut self.tracked {
-            let mut touched = Touched::default();
+            let mut touched = AffectedSubjects::default();
             tracked.property.rule_mut().learn(fact, &mut touched);
             tracked.judge(touched.subjects, &moment);
         }
@@ -130,7 +130,7 @@ impl Monitor {
     /// Evaluates time-dependent rules, and every `eventually` whose deadline has passed.
     pub fn pass_time(&mut self, at: Duration, view: &View) {
         for tracked in &mut self.tracked {
-            tracked.pass_time(&Moment { at, view });
+            tracked.pass_time(&EvaluationPoint { at, view });
         }
     }
 
@@ -182,7 +182,7 @@ impl Tracked {
         }
     }
 
-    fn judge(&mut self, subjects: BTreeSet<Subject>, moment: &Moment<'_>) {
+    fn judge(&mut self, subjects: BTreeSet<Subject>, moment: &EvaluationPoint<'_>) {
         for subject in subjects {
             self.evaluations += 1;
             let judgement = self.property.rule().judge(&subject, moment);
@@ -214,7 +214,7 @@ impl Tracked {
     }
 
     /// Records an object's first violation.
-    fn violate(&mut self, subject: &Subject, moment: &Moment<'_>) {
+    fn violate(&mut self, subject: &Subject, moment: &EvaluationPoint<'_>) {
         let is_known = self.violations.iter().any(|known| known.object == *subject);
         if is_known || self.violations.len() == VIOLATIONS_MAX {
             return;
@@ -238,26 +238,26 @@ impl Tracked {
     /// Decides an overdue `eventually` on the state before the commit that has just arrived.
     fn decide_before(&mut self, at: Duration, before: &View) {
         if let Some(deadline) = self.deadline().filter(|deadline| *deadline < at) {
-            self.decide(&Moment { at: deadline, view: before });
+            self.decide(&EvaluationPoint { at: deadline, view: before });
         }
     }
 
-    fn pass_time(&mut self, moment: &Moment<'_>) {
+    fn pass_time(&mut self, moment: &EvaluationPoint<'_>) {
         match self.deadline() {
             Some(deadline) if deadline <= moment.at => {
-                self.decide(&Moment { at: deadline, view: moment.view });
+                self.decide(&EvaluationPoint { at: deadline, view: moment.view });
             }
             _ => self.judge_by_time(moment),
         }
     }
 
-    fn judge_by_time(&mut self, moment: &Moment<'_>) {
+    fn judge_by_time(&mut self, moment: &EvaluationPoint<'_>) {
         if self.property.rule().changes_with_time() {
             self.judge(BTreeSet::from([Subject::cluster()]), moment);
         }
     }
 
-    fn decide(&mut self, moment: &Moment<'_>) {
+    fn decide(&mut self, moment: &EvaluationPoint<'_>) {
         self.judge_by_time(moment);
         let Progress::Recovering(since) = self.progress else { return };
         self.progress = Progress::Decided;

@@ -1,21 +1,21 @@
 //! Evaluates a rule once, on one view.
 
-use crate::property::rule::{Change, Explanation, Judge, Judgement, Moment, Touched};
+use crate::property::rule::{Change, Explanation, Judge, Judgement, EvaluationPoint, AffectedSubjects};
 use crate::property::subject::Subject;
 use std::time::Duration;
 use store::EventKind;
 use view::{Unread, View};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Once {
+pub struct Evaluation {
     /// The number of subjects that the rule applied to.
     pub applied: usize,
-    pub broken: Vec<Broken>,
+    pub broken: Vec<BrokenSubject>,
 }
 
 /// A subject that violates a rule.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Broken {
+pub struct BrokenSubject {
     pub subject: Subject,
     pub observed: String,
     pub allowed: String,
@@ -24,7 +24,7 @@ pub struct Broken {
 
 /// Why a rule could not be evaluated. This is never a pass.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum NotJudged {
+pub enum EvaluationError {
     #[error("the rule needs the course of events, not one look")]
     NeedsHistory,
     #[error(transparent)]
@@ -32,21 +32,21 @@ pub enum NotJudged {
 }
 
 /// Evaluates a rule on every subject of a view.
-pub fn judge_once(rule: &mut dyn Judge, view: &View) -> Result<Once, NotJudged> {
+pub fn judge_once(rule: &mut dyn Judge, view: &View) -> Result<Evaluation, EvaluationError> {
     if rule.needs_history() {
-        return Err(NotJudged::NeedsHistory);
+        return Err(EvaluationError::NeedsHistory);
     }
     for resource in rule.reads() {
         let unread = if *resource == "*" { view.unread().first() } else { view.readable(*resource).err() };
-        unread.map_or(Ok(()), |unread| Err(NotJudged::Unread(unread.clone())))?;
+        unread.map_or(Ok(()), |unread| Err(EvaluationError::Unread(unread.clone())))?;
     }
     Ok(judge_all(rule, view))
 }
 
 /// Like [`judge_once`], for callers that have already checked what could be read.
-pub(crate) fn judge_all(rule: &mut dyn Judge, view: &View) -> Once {
-    let moment = Moment { at: Duration::ZERO, view };
-    let mut once = Once::default();
+pub(crate) fn judge_all(rule: &mut dyn Judge, view: &View) -> Evaluation {
+    let moment = EvaluationPoint { at: Duration::ZERO, view };
+    let mut once = Evaluation::default();
     for subject in take_in(rule, view) {
         match rule.judge(&subject, &moment) {
             Judgement::Idle => {}
@@ -54,7 +54,7 @@ pub(crate) fn judge_all(rule: &mut dyn Judge, view: &View) -> Once {
             Judgement::Broken => {
                 once.applied += 1;
                 let Explanation { observed, allowed, evidence } = rule.explain(&subject, &moment);
-                once.broken.push(Broken { subject, observed, allowed, evidence });
+                once.broken.push(BrokenSubject { subject, observed, allowed, evidence });
             }
         }
     }
@@ -64,7 +64,7 @@ pub(crate) fn judge_all(rule: &mut dyn Judge, view: &View) -> Once {
 /// Feeds all existing objects to a rule, and returns every subject.
 pub(crate) fn take_in(rule: &mut dyn Judge, view: &View) -> impl Iterator<Item = Subject> + use<> {
     rule.forget();
-    let mut touched = Touched::default();
+    let mut touched = AffectedSubjects::default();
     for (resource, object) in view.snapshot().iter() {
         let change = Change {
             at: Duration::ZERO,

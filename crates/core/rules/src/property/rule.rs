@@ -61,13 +61,13 @@ pub enum Fact<'a> {
 
 /// The subjects that a change affects.
 #[derive(Debug, Default)]
-pub struct Touched {
+pub struct AffectedSubjects {
     pub(crate) subjects: BTreeSet<Subject>,
     /// A cache: pods of one workload are mostly adjacent.
     last: Option<Subject>,
 }
 
-impl Touched {
+impl AffectedSubjects {
     pub fn add(&mut self, subject: Subject) {
         if self.last.as_ref() != Some(&subject) {
             self.subjects.insert(subject.clone());
@@ -82,7 +82,7 @@ impl Touched {
 
 /// The time and state at which a rule is evaluated.
 #[derive(Clone, Copy, Debug)]
-pub struct Moment<'a> {
+pub struct EvaluationPoint<'a> {
     /// The time since the start of the run.
     pub at: Duration,
     pub view: &'a View,
@@ -152,12 +152,12 @@ pub trait Judge {
     fn forget(&mut self);
 
     /// Records a change and adds the affected subjects.
-    fn observe(&mut self, change: &Change<'_>, touched: &mut Touched);
+    fn observe(&mut self, change: &Change<'_>, touched: &mut AffectedSubjects);
 
     /// Records a fact and adds the affected subjects.
-    fn learn(&mut self, _fact: &Fact<'_>, _touched: &mut Touched) {}
+    fn learn(&mut self, _fact: &Fact<'_>, _touched: &mut AffectedSubjects) {}
 
-    fn judge(&self, subject: &Subject, moment: &Moment<'_>) -> Judgement;
+    fn judge(&self, subject: &Subject, moment: &EvaluationPoint<'_>) -> Judgement;
 
     /// Returns since when the rule has held for a subject, if the rule knows that more exactly than the
     /// monitor.
@@ -166,5 +166,5 @@ pub trait Judge {
     }
 
     /// Explains the result for a subject. Called only when the text is needed.
-    fn explain(&self, subject: &Subject, moment: &Moment<'_>) -> Explanation;
+    fn explain(&self, subject: &Subject, moment: &EvaluationPoint<'_>) -> Explanation;
 }

@@ -5,8 +5,8 @@ use report::{Code, Evidence, ObjectRef, Outcome};
 use view::Plurals;
 
 use super::service::Services;
-use super::{Place, Problem, Problems};
-use crate::look::{Look, Lookup};
+use super::{AffectedRoute, RouteProblem, RouteProblems};
+use crate::context::{CheckContext, Lookup};
 
 const DEFINITIONS: &str = "customresourcedefinitions.apiextensions.k8s.io";
 
@@ -49,32 +49,32 @@ pub(super) fn routes(ingress: &Value) -> Vec<Route<'_>> {
 
 /// Checks the backend of a route.
 pub(super) fn judge<'a>(
-    look: &mut Look<'a>,
+    context: &mut CheckContext<'a>,
     route: Route<'a>,
     services: &mut Services,
-    problems: &mut Problems<'a>,
+    problems: &mut RouteProblems<'a>,
 ) {
     let namespace = route.ingress.namespace();
     let (problem, evidence) = if route.backend["resource"].is_null() {
         let (name, port, field) = service_of(route.backend);
         if port["name"] == ANNOTATED {
             let ingress = route.ingress.full_name();
-            look.note(format!(
+            context.note(format!(
                 "Ingress {ingress}: {name} is an action of the load balancer, told by an annotation"
             ));
             return;
         }
         let port_text = port["name"].as_str().map_or_else(|| port["number"].int().to_string(), str::to_owned);
         let evidence = Evidence::new(format!("{}/{field}", route.pointer), format!("{name}:{port_text}"));
-        (services.judge(look, namespace, name, &port), evidence)
+        (services.judge(context, namespace, name, &port), evidence)
     } else {
         let resource = &route.backend["resource"];
         let pointer = format!("{}/resource", route.pointer);
         let observed = format!("{} {}", resource["kind"].str(), resource["name"].str());
-        (resource_backend(look, namespace, resource), Evidence::new(pointer, observed))
+        (resource_backend(context, namespace, resource), Evidence::new(pointer, observed))
     };
     if let Some(problem) = problem {
-        problems.add(problem, Place { ingress: route.ingress, route: route.name, evidence });
+        problems.add(problem, AffectedRoute { ingress: route.ingress, route: route.name, evidence });
     }
 }
 
@@ -93,22 +93,22 @@ fn service_of(backend: &Value) -> (&str, Value, &'static str) {
 }
 
 /// Checks that a resource backend, such as a bucket, exists.
-fn resource_backend(look: &mut Look<'_>, namespace: &str, backend: &Value) -> Option<Problem> {
+fn resource_backend(context: &mut CheckContext<'_>, namespace: &str, backend: &Value) -> Option<RouteProblem> {
     let (group, kind, name) = (backend["apiGroup"].str(), backend["kind"].str(), backend["name"].str());
-    let resource = resource_of(look, group, kind);
+    let resource = resource_of(context, group, kind);
     let so = || format!("whether backend {kind} {namespace}/{name} exists is unknown");
     let text = resource.to_string();
-    if !matches!(look.get(&text, namespace, name, so), Lookup::Absent) {
+    if !matches!(context.get(&text, namespace, name, so), Lookup::Absent) {
         return None;
     }
     // If the input has no object of a custom kind, the kind may not have been exported.
-    if look.view().count(&*text) == 0 && !look.knows(DEFINITIONS, "", so) {
+    if context.view().count(&*text) == 0 && !context.knows(DEFINITIONS, "", so) {
         return None;
     }
     let object = ObjectRef::new("", kind, namespace, name);
     let title = format!("{kind} {name} does not exist");
     Some(
-        Problem::new(Code::ROUTE_RESOURCE_MISSING, Outcome::Fail, object.to_string(), title)
+        RouteProblem::new(Code::ROUTE_RESOURCE_MISSING, Outcome::Fail, object.to_string(), title)
             .evidence(Evidence::new("", "absent").expected("present").on(object.clone()))
             .because("the route has nothing to answer from")
             .remedy(format!(
@@ -122,9 +122,9 @@ fn resource_backend(look: &mut Look<'_>, namespace: &str, backend: &Value) -> Op
 }
 
 /// Returns the resource of a kind, using the cluster's CRDs where possible.
-fn resource_of(look: &Look<'_>, group: &str, kind: &str) -> GroupResource {
+fn resource_of(context: &CheckContext<'_>, group: &str, kind: &str) -> GroupResource {
     let mut plurals = Plurals::new();
-    for definition in look.view().list(DEFINITIONS) {
+    for definition in context.view().list(DEFINITIONS) {
         plurals.learn(definition);
     }
     plurals.resource(group, kind)

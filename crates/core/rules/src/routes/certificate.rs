@@ -17,16 +17,16 @@ pub(crate) struct Certificate {
 }
 
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum Unreadable {
+pub(crate) enum CertificateError {
     NoBlock,
     NotX509(String),
 }
 
 /// Parses the first certificate of a PEM text, which is the leaf.
-pub(crate) fn read(pem: &str) -> Result<Certificate, Unreadable> {
-    let der = block(pem, |label| label == "CERTIFICATE").ok_or(Unreadable::NoBlock)?;
+pub(crate) fn read(pem: &str) -> Result<Certificate, CertificateError> {
+    let der = block(pem, |label| label == "CERTIFICATE").ok_or(CertificateError::NoBlock)?;
     let parsed =
-        CertificateInner::<Raw>::from_der(&der).map_err(|error| Unreadable::NotX509(error.to_string()))?;
+        CertificateInner::<Raw>::from_der(&der).map_err(|error| CertificateError::NotX509(error.to_string()))?;
     let body = parsed.tbs_certificate();
     let time = |time: x509_cert::time::Time| {
         Time::from_unix_seconds(i64::try_from(time.to_unix_duration().as_secs()).unwrap_or(i64::MAX))

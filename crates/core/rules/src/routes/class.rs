@@ -3,56 +3,56 @@
 use object::{ObjectExt, Value};
 use report::{Code, Evidence, ObjectRef, Outcome};
 
-use super::{Place, Problem, Problems};
-use crate::look::{Look, Lookup};
+use super::{AffectedRoute, RouteProblem, RouteProblems};
+use crate::context::{CheckContext, Lookup};
 
 const DEFAULT: &str = "ingressclass.kubernetes.io/is-default-class";
 /// The predecessor of IngressClass. Controllers that support it need no object.
 const ANNOTATION: &str = "kubernetes.io/ingress.class";
 
-pub(super) fn judge<'a>(look: &mut Look<'a>, ingress: &'a Value, problems: &mut Problems<'a>) {
+pub(super) fn judge<'a>(context: &mut CheckContext<'a>, ingress: &'a Value, problems: &mut RouteProblems<'a>) {
     let so = || format!("whether a controller serves Ingress {} is unknown", ingress.full_name());
     let route = "every route".to_owned();
     let Some(name) = ingress["spec"]["ingressClassName"].as_str() else {
-        if ingress.annotation(ANNOTATION).is_none() && look.knows("ingressclasses.networking.k8s.io", "", so)
+        if ingress.annotation(ANNOTATION).is_none() && context.knows("ingressclasses.networking.k8s.io", "", so)
         {
-            let has_default = look
+            let has_default = context
                 .view()
                 .list("ingressclasses.networking.k8s.io")
                 .any(|class| class.annotation(DEFAULT) == Some("true"));
             if !has_default {
                 let evidence = Evidence::new("/spec/ingressClassName", "absent").expected("a class");
-                problems.add(no_class(first(look, ingress)), Place { ingress, route, evidence });
+                problems.add(no_class(first(context, ingress)), AffectedRoute { ingress, route, evidence });
             }
         }
         return;
     };
-    if matches!(look.get("ingressclasses.networking.k8s.io", "", name, so), Lookup::Absent) {
+    if matches!(context.get("ingressclasses.networking.k8s.io", "", name, so), Lookup::Absent) {
         let class = ObjectRef::new("networking.k8s.io/v1", "IngressClass", "", name);
         let title = format!("IngressClass {name} does not exist");
-        let problem = Problem::new(Code::ROUTE_CLASS_MISSING, Outcome::Fail, class.to_string(), title)
+        let problem = RouteProblem::new(Code::ROUTE_CLASS_MISSING, Outcome::Fail, class.to_string(), title)
             .evidence(Evidence::new("", "absent").expected("present").on(class.clone()))
             .because("no controller takes the Ingress for its own, so no route of it is served")
             .remedy("kubectl get ingressclasses")
             .remedy("install the controller with its class, or name one that exists")
             .behind(class);
         let evidence = Evidence::new("/spec/ingressClassName", name);
-        problems.add(problem, Place { ingress, route, evidence });
+        problems.add(problem, AffectedRoute { ingress, route, evidence });
     }
 }
 
 /// Returns the first Ingress without a class, so that all of them share one finding.
-fn first<'a>(look: &Look<'a>, ingress: &'a Value) -> &'a Value {
+fn first<'a>(context: &CheckContext<'a>, ingress: &'a Value) -> &'a Value {
     let lacks = |other: &&Value| {
         other["spec"]["ingressClassName"].is_null()
             && other.annotation(ANNOTATION).is_none()
             && !other.is_deleting()
     };
-    look.view().list("ingresses.networking.k8s.io").find(lacks).unwrap_or(ingress)
+    context.view().list("ingresses.networking.k8s.io").find(lacks).unwrap_or(ingress)
 }
 
-fn no_class(ingress: &Value) -> Problem {
-    Problem::new(
+fn no_class(ingress: &Value) -> RouteProblem {
+    RouteProblem::new(
         Code::ROUTE_NO_CLASS,
         Outcome::Warn,
         ObjectRef::of(ingress).to_string(),

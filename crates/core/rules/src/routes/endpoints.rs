@@ -4,14 +4,14 @@ use object::{ObjectExt, Time, Value};
 use std::collections::BTreeSet;
 use view::View;
 
-use crate::look::Look;
+use crate::context::CheckContext;
 
 const SERVICE_NAME: &str = "kubernetes.io/service-name";
 /// `core/v1.EndpointsLastChangeTriggerTime`.
 const CHANGED: &str = "endpoints.kubernetes.io/last-change-trigger-time";
 
 /// The state of a port's endpoints.
-pub(crate) enum Behind {
+pub(crate) enum EndpointState {
     Ready,
     /// There are ready endpoints, but only for other ports.
     OtherPortsOnly,
@@ -42,9 +42,9 @@ pub(crate) fn pods_of<'v>(view: &'v View, service: &'v Value) -> BTreeSet<&'v st
 }
 
 /// Returns the state of the port with this name, or `None` if the endpoints could not be read.
-pub(crate) fn behind(look: &mut Look<'_>, service: &Value, port: &str) -> Option<Behind> {
+pub(crate) fn behind(context: &mut CheckContext<'_>, service: &Value, port: &str) -> Option<EndpointState> {
     let (namespace, name) = (service.namespace(), service.name());
-    let view = look.view();
+    let view = context.view();
     let slices = slices(view, service);
     if !slices.is_empty() {
         let publishes_unready = service["spec"]["publishNotReadyAddresses"].bool();
@@ -54,11 +54,11 @@ pub(crate) fn behind(look: &mut Look<'_>, service: &Value, port: &str) -> Option
         return Some(of_endpoints(endpoints, port));
     }
     let so = || format!("whether Service {namespace}/{name} has endpoints is unknown");
-    look.knows("endpointslices.discovery.k8s.io", namespace, so).then_some(Behind::Nothing { changed: None })
+    context.knows("endpointslices.discovery.k8s.io", namespace, so).then_some(EndpointState::Nothing { changed: None })
 }
 
 #[derive(Default)]
-struct Count {
+struct EndpointCounts {
     /// Ready on any port.
     ready: u64,
     /// Ready on this port.
@@ -69,20 +69,20 @@ struct Count {
     ending: u64,
 }
 
-impl Count {
-    fn conclude(&self, changed: Option<Time>) -> Behind {
+impl EndpointCounts {
+    fn conclude(&self, changed: Option<Time>) -> EndpointState {
         match self {
-            Self { serving: 1.., .. } => Behind::Ready,
-            Self { published: 1.., .. } => Behind::NotServing(self.published),
-            Self { ready: 1.., .. } => Behind::OtherPortsOnly,
-            Self { ending: 1.., .. } => Behind::Terminating(self.ending),
-            _ => Behind::Nothing { changed },
+            Self { serving: 1.., .. } => EndpointState::Ready,
+            Self { published: 1.., .. } => EndpointState::NotServing(self.published),
+            Self { ready: 1.., .. } => EndpointState::OtherPortsOnly,
+            Self { ending: 1.., .. } => EndpointState::Terminating(self.ending),
+            _ => EndpointState::Nothing { changed },
         }
     }
 }
 
-fn of_slices(slices: &[&Value], port: &str, publishes_unready: bool) -> Behind {
-    let mut count = Count::default();
+fn of_slices(slices: &[&Value], port: &str, publishes_unready: bool) -> EndpointState {
+    let mut count = EndpointCounts::default();
     for slice in slices {
         // A port without a number matches all ports; an empty list matches none.
         let has_port = slice["ports"].items().iter().any(|p| p["name"].str() == port || p["port"].is_null());
@@ -104,8 +104,8 @@ fn of_slices(slices: &[&Value], port: &str, publishes_unready: bool) -> Behind {
     count.conclude(changed)
 }
 
-fn of_endpoints(endpoints: &Value, port: &str) -> Behind {
-    let mut count = Count::default();
+fn of_endpoints(endpoints: &Value, port: &str) -> EndpointState {
+    let mut count = EndpointCounts::default();
     for subset in endpoints["subsets"].items() {
         let addresses = subset["addresses"].items().len() as u64;
         count.ready += addresses;

@@ -17,10 +17,10 @@ use object::{ObjectExt, Value};
 use report::{Code, Evidence, Finding, ObjectRef, Outcome, Rule};
 
 use crate::Parameter;
-use crate::catalogue::{Check, Layer, Stage};
+use crate::check::{Check, Layer, Stage};
 use crate::gateways::GATEWAYS;
-use crate::look::Look;
-use crate::words::listed;
+use crate::context::CheckContext;
+use crate::format::listed;
 use crate::workload::with_templates;
 
 pub(crate) const CHECK: Check = Check {
@@ -64,7 +64,7 @@ pub(crate) const CHECK: Check = Check {
         Rule::new(Code::ROUTE_TLS_SECRET_MISSING),
         Rule::new(Code::ROUTE_TLS_TYPE),
     ],
-    look,
+    evaluate,
 };
 
 const ENDPOINT_GRACE: Parameter = Parameter::duration(
@@ -82,7 +82,7 @@ const EXPIRY_WARN: Parameter =
 
 /// A problem behind a route. Routes with the same problem share one finding.
 #[derive(Clone)]
-struct Problem {
+struct RouteProblem {
     code: Code,
     outcome: Outcome,
     /// Stable between runs, such as `Service shop/gone`.
@@ -96,7 +96,7 @@ struct Problem {
     behind: Vec<ObjectRef>,
 }
 
-impl Problem {
+impl RouteProblem {
     fn new(code: Code, outcome: Outcome, subject: String, title: String) -> Self {
         Self {
             code,
@@ -132,7 +132,7 @@ impl Problem {
 }
 
 /// An affected route: the Ingress, a description, and the JSON pointer.
-struct Place<'a> {
+struct AffectedRoute<'a> {
     ingress: &'a Value,
     route: String,
     evidence: Evidence,
@@ -140,12 +140,12 @@ struct Place<'a> {
 
 /// Problems and the routes that they affect.
 #[derive(Default)]
-struct Problems<'a> {
-    found: BTreeMap<(Code, String), (Problem, Vec<Place<'a>>)>,
+struct RouteProblems<'a> {
+    found: BTreeMap<(Code, String), (RouteProblem, Vec<AffectedRoute<'a>>)>,
 }
 
-impl<'a> Problems<'a> {
-    fn add(&mut self, problem: Problem, place: Place<'a>) {
+impl<'a> RouteProblems<'a> {
+    fn add(&mut self, problem: RouteProblem, place: AffectedRoute<'a>) {
         let key = (problem.code, problem.subject.clone());
         self.found.entry(key).or_insert_with(|| (problem, Vec::new())).1.push(place);
     }
@@ -155,7 +155,7 @@ impl<'a> Problems<'a> {
     }
 }
 
-fn finding(problem: Problem, places: &[Place<'_>]) -> Option<Finding> {
+fn finding(problem: RouteProblem, places: &[AffectedRoute<'_>]) -> Option<Finding> {
     let first = places.first()?;
     let mut routes: Vec<&str> = places.iter().map(|place| place.route.as_str()).collect();
     routes.dedup();
@@ -183,26 +183,26 @@ fn finding(problem: Problem, places: &[Place<'_>]) -> Option<Finding> {
     Some(finding)
 }
 
-fn look(look: &mut Look<'_>) {
-    let ingresses = look.subjects("ingresses.networking.k8s.io");
+fn evaluate(context: &mut CheckContext<'_>) {
+    let ingresses = context.subjects("ingresses.networking.k8s.io");
     let ingresses: Vec<&Value> = ingresses.into_iter().filter(|ingress| !ingress.is_deleting()).collect();
-    let gateways = look.subjects(GATEWAYS);
+    let gateways = context.subjects(GATEWAYS);
     if ingresses.is_empty() && gateways.is_empty() {
-        return look.skip_without("ingresses.networking.k8s.io", "Ingresses");
+        return context.skip_without("ingresses.networking.k8s.io", "Ingresses");
     }
     for resource in ["services", "endpointslices.discovery.k8s.io"] {
-        look.beside(resource);
+        context.list_related(resource);
     }
-    let mut problems = Problems::default();
+    let mut problems = RouteProblems::default();
     let mut services = service::Services::default();
     for ingress in &ingresses {
-        class::judge(look, ingress, &mut problems);
+        class::judge(context, ingress, &mut problems);
         for route in backend::routes(ingress) {
-            backend::judge(look, route, &mut services, &mut problems);
+            backend::judge(context, route, &mut services, &mut problems);
         }
     }
-    tls::judge(look, &ingresses, &mut problems);
+    tls::judge(context, &ingresses, &mut problems);
     for finding in problems.into_findings() {
-        look.find(finding);
+        context.report(finding);
     }
 }

@@ -5,46 +5,46 @@ use std::collections::BTreeMap;
 use object::{ObjectExt, Selector, Time, Value};
 use report::{Code, Evidence, ObjectRef, Outcome};
 
-use super::endpoints::{self, Behind};
-use super::{ENDPOINT_GRACE, Problem};
-use crate::look::{Look, Lookup};
-use crate::words::{listed, plural};
-use crate::workload::{WITH_TEMPLATES, Wants};
+use super::endpoints::{self, EndpointState};
+use super::{ENDPOINT_GRACE, RouteProblem};
+use crate::context::{CheckContext, Lookup};
+use crate::format::{listed, plural};
+use crate::workload::{WITH_TEMPLATES, DesiredState};
 
 /// A cache of results, because many routes share a Service.
 #[derive(Default)]
 pub(super) struct Services {
-    judged: BTreeMap<(String, String, String), Option<Problem>>,
+    judged: BTreeMap<(String, String, String), Option<RouteProblem>>,
 }
 
 impl Services {
     /// Checks a Service and one port, given by number or name.
     pub(super) fn judge(
         &mut self,
-        look: &mut Look<'_>,
+        context: &mut CheckContext<'_>,
         namespace: &str,
         name: &str,
         port: &Value,
-    ) -> Option<Problem> {
+    ) -> Option<RouteProblem> {
         let key = (namespace.to_owned(), name.to_owned(), object::json::to_string(port));
         if let Some(known) = self.judged.get(&key) {
             return known.clone();
         }
-        let problem = judge(look, namespace, name, port);
+        let problem = judge(context, namespace, name, port);
         self.judged.insert(key, problem.clone());
         problem
     }
 }
 
-fn judge(look: &mut Look<'_>, namespace: &str, name: &str, wanted: &Value) -> Option<Problem> {
+fn judge(context: &mut CheckContext<'_>, namespace: &str, name: &str, wanted: &Value) -> Option<RouteProblem> {
     let so = || format!("whether Service {namespace}/{name} exists is unknown");
-    let service = match look.get("services", namespace, name, so) {
+    let service = match context.get("services", namespace, name, so) {
         Lookup::Unknown => return None,
         Lookup::Absent => return Some(missing(namespace, name)),
         Lookup::Found(service) => service,
     };
     if service["spec"]["type"] == "ExternalName" {
-        return external(look, service, wanted);
+        return external(context, service, wanted);
     }
     let ports = service["spec"]["ports"].items();
     let fits = |port: &&Value| match wanted["name"].as_str() {
@@ -52,7 +52,7 @@ fn judge(look: &mut Look<'_>, namespace: &str, name: &str, wanted: &Value) -> Op
         None => port["port"].int() == wanted["number"].int(),
     };
     match ports.iter().find(fits) {
-        Some(port) => behind_port(look, service, port),
+        Some(port) => behind_port(context, service, port),
         None => Some(port_missing(service, wanted, ports)),
     }
 }
@@ -65,9 +65,9 @@ fn command(service: &ObjectRef, verb: &str) -> String {
     )
 }
 
-fn missing(namespace: &str, name: &str) -> Problem {
+fn missing(namespace: &str, name: &str) -> RouteProblem {
     let service = ObjectRef::new("v1", "Service", namespace, name);
-    Problem::new(
+    RouteProblem::new(
         Code::ROUTE_SERVICE_MISSING,
         Outcome::Fail,
         service.to_string(),
@@ -81,7 +81,7 @@ fn missing(namespace: &str, name: &str) -> Problem {
 }
 
 /// An ExternalName Service needs no endpoints. It needs ports only to resolve a port name.
-fn external(look: &mut Look<'_>, service: &Value, wanted: &Value) -> Option<Problem> {
+fn external(context: &mut CheckContext<'_>, service: &Value, wanted: &Value) -> Option<RouteProblem> {
     let ports = service["spec"]["ports"].items();
     let name = wanted["name"].as_str();
     if name.is_some_and(|name| !ports.iter().any(|port| port["name"] == name)) {
@@ -89,18 +89,18 @@ fn external(look: &mut Look<'_>, service: &Value, wanted: &Value) -> Option<Prob
     }
     let target = service["spec"]["externalName"].str();
     if let Some((name, namespace)) = inside(target) {
-        if look.view().namespace().is_some_and(|only| only != namespace) {
-            look.note(format!("Service {}: leads to {target}, which was not looked at", service.full_name()));
+        if context.view().namespace().is_some_and(|only| only != namespace) {
+            context.note(format!("Service {}: leads to {target}, which was not looked at", service.full_name()));
             return None;
         }
         let so =
             || format!("whether {target}, where Service {} leads, exists is unknown", service.full_name());
-        return match look.get("services", namespace, name, so) {
+        return match context.get("services", namespace, name, so) {
             Lookup::Absent => Some(leads_nowhere(service, target, name, namespace)),
             _ => None,
         };
     }
-    look.note(format!(
+    context.note(format!(
         "Service {}: leads out of the cluster to {target}, without endpoints by design",
         service.full_name()
     ));
@@ -114,10 +114,10 @@ fn inside(target: &str) -> Option<(&str, &str)> {
     target.split_once('.').filter(|(_, namespace)| !namespace.contains('.'))
 }
 
-fn leads_nowhere(service: &Value, target: &str, name: &str, namespace: &str) -> Problem {
+fn leads_nowhere(service: &Value, target: &str, name: &str, namespace: &str) -> RouteProblem {
     let (object, missing) = (ObjectRef::of(service), ObjectRef::new("v1", "Service", namespace, name));
     let title = format!("Service {} leads to {target}, and there is no {missing}", object.name);
-    Problem::new(Code::ROUTE_SERVICE_MISSING, Outcome::Fail, object.to_string(), title)
+    RouteProblem::new(Code::ROUTE_SERVICE_MISSING, Outcome::Fail, object.to_string(), title)
         .evidence(Evidence::new("/spec/externalName", target).on(object.clone()))
         .evidence(Evidence::new("", "absent").expected("present").on(missing))
         .because("the name cannot be resolved, so the route answers with an error")
@@ -126,7 +126,7 @@ fn leads_nowhere(service: &Value, target: &str, name: &str, namespace: &str) -> 
         .behind(object)
 }
 
-fn port_missing(service: &Value, wanted: &Value, ports: &[Value]) -> Problem {
+fn port_missing(service: &Value, wanted: &Value, ports: &[Value]) -> RouteProblem {
     let object = ObjectRef::of(service);
     let asked = wanted["name"]
         .as_str()
@@ -140,7 +140,7 @@ fn port_missing(service: &Value, wanted: &Value, ports: &[Value]) -> Problem {
         .collect();
     let has = if has.is_empty() { "none".to_owned() } else { listed(&has) };
     let title = format!("Service {} has no port {asked}; it has {has}", object.name);
-    Problem::new(Code::ROUTE_PORT_MISSING, Outcome::Fail, format!("{object} port {asked}"), title)
+    RouteProblem::new(Code::ROUTE_PORT_MISSING, Outcome::Fail, format!("{object} port {asked}"), title)
         .evidence(Evidence::new("/spec/ports", has).expected(format!("port {asked}")).on(object.clone()))
         .because("the Ingress controller cannot build the route and answers with an error")
         .remedy(command(&object, "describe"))
@@ -148,14 +148,14 @@ fn port_missing(service: &Value, wanted: &Value, ports: &[Value]) -> Problem {
         .behind(object)
 }
 
-fn behind_port(look: &mut Look<'_>, service: &Value, port: &Value) -> Option<Problem> {
+fn behind_port(context: &mut CheckContext<'_>, service: &Value, port: &Value) -> Option<RouteProblem> {
     let object = ObjectRef::of(service);
-    match endpoints::behind(look, service, port["name"].str())? {
-        Behind::Ready => None,
-        Behind::OtherPortsOnly => Some(unserved(service, port)),
-        Behind::NotServing(count) => Some(not_serving(&object, count)),
-        Behind::Terminating(count) => Some(
-            Problem::new(
+    match endpoints::behind(context, service, port["name"].str())? {
+        EndpointState::Ready => None,
+        EndpointState::OtherPortsOnly => Some(unserved(service, port)),
+        EndpointState::NotServing(count) => Some(not_serving(&object, count)),
+        EndpointState::Terminating(count) => Some(
+            RouteProblem::new(
                 Code::ROUTE_NO_ENDPOINTS,
                 Outcome::Warn,
                 object.to_string(),
@@ -169,17 +169,17 @@ fn behind_port(look: &mut Look<'_>, service: &Value, port: &Value) -> Option<Pro
             .remedy(command(&object, "describe"))
             .behind(object),
         ),
-        Behind::Nothing { changed } => nobody(look, service, changed),
+        EndpointState::Nothing { changed } => nobody(context, service, changed),
     }
 }
 
-fn not_serving(object: &ObjectRef, count: u64) -> Problem {
+fn not_serving(object: &ObjectRef, count: u64) -> RouteProblem {
     let title = format!(
         "{} of Service {} published although not ready (publishNotReadyAddresses), and nobody else answers",
         if count == 1 { "the one endpoint".to_owned() } else { format!("all {count} endpoints") },
         if count == 1 { format!("{} is", object.name) } else { format!("{} are", object.name) },
     );
-    Problem::new(Code::ROUTE_NO_ENDPOINTS, Outcome::Warn, object.to_string(), title)
+    RouteProblem::new(Code::ROUTE_NO_ENDPOINTS, Outcome::Warn, object.to_string(), title)
         .evidence(
             Evidence::new("/spec/publishNotReadyAddresses", "true")
                 .expected("endpoints that serve")
@@ -190,7 +190,7 @@ fn not_serving(object: &ObjectRef, count: u64) -> Problem {
         .behind(object.clone())
 }
 
-fn unserved(service: &Value, port: &Value) -> Problem {
+fn unserved(service: &Value, port: &Value) -> RouteProblem {
     let object = &ObjectRef::of(service);
     if service["spec"]["selector"].is_empty() {
         return unserved_by_hand(object, port);
@@ -201,7 +201,7 @@ fn unserved(service: &Value, port: &Value) -> Problem {
     };
     let number = port["port"].int();
     let title = format!("pods behind Service {} are ready, but none has port {target}", object.name);
-    Problem::new(Code::ROUTE_PORT_UNSERVED, Outcome::Fail, format!("{object} port {number}"), title)
+    RouteProblem::new(Code::ROUTE_PORT_UNSERVED, Outcome::Fail, format!("{object} port {number}"), title)
         .evidence(Evidence::new("/spec/ports", format!("{number} → {target}")).on(object.clone()))
         .because("the Service has endpoints, but not for this port")
         .remedy("name the port in the containers of the pods, or correct targetPort in the Service")
@@ -209,11 +209,11 @@ fn unserved(service: &Value, port: &Value) -> Problem {
 }
 
 /// The manually created endpoints of a Service without a selector use another port name.
-fn unserved_by_hand(object: &ObjectRef, port: &Value) -> Problem {
+fn unserved_by_hand(object: &ObjectRef, port: &Value) -> RouteProblem {
     let (number, name) = (port["port"].int(), port["name"].str());
     let wanted = if name.is_empty() { "without a name".to_owned() } else { format!("named {name}") };
     let title = format!("the endpoints given to Service {} have no port {wanted}", object.name);
-    Problem::new(Code::ROUTE_PORT_UNSERVED, Outcome::Fail, format!("{object} port {number}"), title)
+    RouteProblem::new(Code::ROUTE_PORT_UNSERVED, Outcome::Fail, format!("{object} port {number}"), title)
         .evidence(Evidence::new("/spec/ports", format!("{number}, {wanted}")).on(object.clone()))
         .because("endpoints and Service are joined by the name of the port, and these are not")
         .remedy("name the port in the EndpointSlice or Endpoints as the Service does")
@@ -221,12 +221,12 @@ fn unserved_by_hand(object: &ObjectRef, port: &Value) -> Problem {
 }
 
 /// Finds out why a Service has no ready endpoint.
-fn nobody(look: &mut Look<'_>, service: &Value, changed: Option<Time>) -> Option<Problem> {
+fn nobody(context: &mut CheckContext<'_>, service: &Value, changed: Option<Time>) -> Option<RouteProblem> {
     let object = ObjectRef::of(service);
     let namespace = service.namespace();
     let selector = &service["spec"]["selector"];
     let no_endpoints = |outcome, title: String| {
-        Problem::new(Code::ROUTE_NO_ENDPOINTS, outcome, object.to_string(), title)
+        RouteProblem::new(Code::ROUTE_NO_ENDPOINTS, outcome, object.to_string(), title)
             .because("there is nobody to answer; the Ingress controller answers with 503")
             .remedy(command(&object, "describe"))
             .behind(object.clone())
@@ -237,13 +237,13 @@ fn nobody(look: &mut Look<'_>, service: &Value, changed: Option<Time>) -> Option
     }
     let selector = Selector::from_map(selector);
     let so = || format!("why {object} has no ready endpoints is unknown");
-    if !look.knows("pods", namespace, so) {
+    if !context.knows("pods", namespace, so) {
         return None;
     }
-    let mut pods = look.facts().pods(namespace, &selector);
+    let mut pods = context.indexes().pods(namespace, &selector);
     pods.retain(|pod| !pod.is_finished());
     if pods.is_empty() {
-        return without_pods(look, service, &selector, changed, no_endpoints);
+        return without_pods(context, service, &selector, changed, no_endpoints);
     }
     let (going, staying): (Vec<&Value>, Vec<&Value>) = pods.into_iter().partition(|pod| pod.is_deleting());
     let (ready, unready): (Vec<&Value>, Vec<&Value>) =
@@ -265,8 +265,8 @@ fn nobody(look: &mut Look<'_>, service: &Value, changed: Option<Time>) -> Option
         (since, going, format!("Service {name} has no ready endpoint: {count} about to end"))
     };
     let since = since.max(changed);
-    let unanswered = look.since(since);
-    let is_settling = unanswered.is_within(look.duration(&ENDPOINT_GRACE));
+    let unanswered = context.since(since);
+    let is_settling = unanswered.is_within(context.duration(&ENDPOINT_GRACE));
     let for_long = since.map_or(String::new(), |_| format!(", {}", unanswered.lasted()));
     let outcome = if is_settling { Outcome::Warn } else { Outcome::Fail };
     let mut problem = no_endpoints(outcome, format!("{title}{for_long}"));
@@ -302,32 +302,32 @@ fn unready_since(pod: &Value) -> Option<Time> {
 
 /// Checks a Service without pods. That is intended if all selected workloads are scaled to zero.
 fn without_pods(
-    look: &mut Look<'_>,
+    context: &mut CheckContext<'_>,
     service: &Value,
     selector: &Selector,
     changed: Option<Time>,
-    no_endpoints: impl Fn(Outcome, String) -> Problem,
-) -> Option<Problem> {
+    no_endpoints: impl Fn(Outcome, String) -> RouteProblem,
+) -> Option<RouteProblem> {
     let (namespace, name) = (service.namespace(), service.name());
-    let templates = look.facts().templates(namespace, selector);
+    let templates = context.indexes().templates(namespace, selector);
     let so = || format!("whether the workload of Service {namespace}/{name} is scaled to zero is unknown");
-    if templates.is_empty() && WITH_TEMPLATES.iter().any(|resource| !look.knows(resource, namespace, so)) {
+    if templates.is_empty() && WITH_TEMPLATES.iter().any(|resource| !context.knows(resource, namespace, so)) {
         return None;
     }
     let evidence = Evidence::new("/spec/selector", object::json::to_string(&service["spec"]["selector"]))
         .expected("pods")
         .on(ObjectRef::of(service));
-    if let Some(first) = templates.first().filter(|_| templates.iter().all(|t| t.wants != Wants::Pods)) {
+    if let Some(first) = templates.first().filter(|_| templates.iter().all(|t| t.wants != DesiredState::Pods)) {
         let workload = ObjectRef::of(first.workload);
         let title = format!("nobody answers, for {workload} {}", first.wants.words());
         let service = ObjectRef::of(service);
         return Some(
-            Problem::new(Code::ROUTE_SCALED_TO_ZERO, Outcome::Warn, service.to_string(), title)
+            RouteProblem::new(Code::ROUTE_SCALED_TO_ZERO, Outcome::Warn, service.to_string(), title)
                 .evidence(evidence)
                 .evidence(wants_nothing(first.workload, first.wants).on(workload.clone()))
                 .because("it looks intended, but whoever follows the route gets an error")
                 .remedy(match first.wants {
-                    Wants::Nothing => format!(
+                    DesiredState::Nothing => format!(
                         "kubectl -n {} scale {}/{} --replicas=1",
                         redact::shell_word(namespace),
                         redact::shell_word(&workload.kind.to_lowercase()),
@@ -346,8 +346,8 @@ fn without_pods(
         );
     }
     let since = changed.max(service["metadata"]["creationTimestamp"].as_time());
-    let is_settling = look.since(since).is_within(look.duration(&ENDPOINT_GRACE));
-    let why = match templates.iter().find(|template| template.wants == Wants::Pods) {
+    let is_settling = context.since(since).is_within(context.duration(&ENDPOINT_GRACE));
+    let why = match templates.iter().find(|template| template.wants == DesiredState::Pods) {
         Some(template) => format!("{} has no pod", ObjectRef::of(template.workload)),
         None => "its selector matches no pod and no workload".to_owned(),
     };
@@ -356,12 +356,12 @@ fn without_pods(
 }
 
 /// Returns the field that says that a workload desires no pods.
-fn wants_nothing(workload: &Value, wants: Wants) -> Evidence {
+fn wants_nothing(workload: &Value, wants: DesiredState) -> Evidence {
     match wants {
-        Wants::NoNode => Evidence::new("/status/desiredNumberScheduled", "0"),
-        Wants::Suspended => Evidence::new("/spec/suspend", "true"),
-        Wants::Sometimes => Evidence::new("/spec/schedule", workload["spec"]["schedule"].str()),
-        Wants::Ended => Evidence::new("/status/conditions", "ended"),
-        Wants::Nothing | Wants::Pods => Evidence::new("/spec/replicas", "0"),
+        DesiredState::NoNode => Evidence::new("/status/desiredNumberScheduled", "0"),
+        DesiredState::Suspended => Evidence::new("/spec/suspend", "true"),
+        DesiredState::Sometimes => Evidence::new("/spec/schedule", workload["spec"]["schedule"].str()),
+        DesiredState::Ended => Evidence::new("/status/conditions", "ended"),
+        DesiredState::Nothing | DesiredState::Pods => Evidence::new("/spec/replicas", "0"),
     }
 }

@@ -7,24 +7,24 @@ use base64ct::{Base64, Encoding};
 use object::{ObjectExt, Value};
 use report::{Code, Evidence, ObjectRef, Outcome};
 
-use super::certificate::{self, Certificate, Unreadable};
-use super::{EXPIRY_WARN, ISSUE_GRACE, Place, Problem, Problems};
+use super::certificate::{self, Certificate, CertificateError};
+use super::{EXPIRY_WARN, ISSUE_GRACE, AffectedRoute, RouteProblem, RouteProblems};
 use crate::gateways::GATEWAYS;
-use crate::look::{Look, Lookup};
-use crate::words::{listed, span};
+use crate::context::{CheckContext, Lookup};
+use crate::format::{listed, span};
 
 const CERTIFICATE: &str = "tls.crt";
 const KEY: &str = "tls.key";
 
 /// A reference to a Secret from an Ingress or a Gateway listener.
-struct Use<'a> {
+struct SecretUse<'a> {
     at: &'a Value,
     hosts: Vec<&'a str>,
     pointer: String,
 }
 
-pub(super) fn judge<'a>(look: &mut Look<'a>, ingresses: &[&'a Value], problems: &mut Problems<'a>) {
-    let mut uses: BTreeMap<(&str, &str), Vec<Use<'a>>> = BTreeMap::new();
+pub(super) fn judge<'a>(context: &mut CheckContext<'a>, ingresses: &[&'a Value], problems: &mut RouteProblems<'a>) {
+    let mut uses: BTreeMap<(&str, &str), Vec<SecretUse<'a>>> = BTreeMap::new();
     for ingress in ingresses {
         for (index, tls) in ingress["spec"]["tls"].items().iter().enumerate() {
             let secret = tls["secretName"].str();
@@ -32,7 +32,7 @@ pub(super) fn judge<'a>(look: &mut Look<'a>, ingresses: &[&'a Value], problems: 
             if !secret.is_empty() {
                 let hosts = tls["hosts"].items().iter().map(Value::str).collect();
                 let pointer = format!("/spec/tls/{index}/secretName");
-                uses.entry((ingress.namespace(), secret)).or_default().push(Use {
+                uses.entry((ingress.namespace(), secret)).or_default().push(SecretUse {
                     at: ingress,
                     hosts,
                     pointer,
@@ -40,7 +40,7 @@ pub(super) fn judge<'a>(look: &mut Look<'a>, ingresses: &[&'a Value], problems: 
             }
         }
     }
-    for gateway in look.view().list(GATEWAYS).filter(|gateway| !gateway.is_deleting()) {
+    for gateway in context.view().list(GATEWAYS).filter(|gateway| !gateway.is_deleting()) {
         for (index, listener) in gateway["spec"]["listeners"].items().iter().enumerate() {
             let references = listener["tls"]["certificateRefs"].items().iter().enumerate();
             for (at, reference) in
@@ -49,33 +49,33 @@ pub(super) fn judge<'a>(look: &mut Look<'a>, ingresses: &[&'a Value], problems: 
                 let namespace = reference["namespace"].as_str().unwrap_or(gateway.namespace());
                 let hosts = listener["hostname"].as_str().into_iter().collect();
                 let pointer = format!("/spec/listeners/{index}/tls/certificateRefs/{at}/name");
-                let of_gateway = Use { at: gateway, hosts, pointer };
+                let of_gateway = SecretUse { at: gateway, hosts, pointer };
                 uses.entry((namespace, reference["name"].str())).or_default().push(of_gateway);
             }
         }
     }
     for ((namespace, secret), uses) in uses {
-        let Some(problem) = of_secret(look, namespace, secret, &uses) else { continue };
+        let Some(problem) = of_secret(context, namespace, secret, &uses) else { continue };
         for of_route in uses {
             let hosts =
                 if of_route.hosts.is_empty() { "every host".to_owned() } else { listed(&of_route.hosts) };
             let evidence = Evidence::new(of_route.pointer, secret);
-            let place = Place { ingress: of_route.at, route: format!("TLS of {hosts}"), evidence };
+            let place = AffectedRoute { ingress: of_route.at, route: format!("TLS of {hosts}"), evidence };
             problems.add(problem.clone(), place);
         }
     }
 }
 
-fn of_secret(look: &mut Look<'_>, namespace: &str, name: &str, uses: &[Use<'_>]) -> Option<Problem> {
+fn of_secret(context: &mut CheckContext<'_>, namespace: &str, name: &str, uses: &[SecretUse<'_>]) -> Option<RouteProblem> {
     let so = || format!("whether the certificate in Secret {namespace}/{name} holds is unknown");
-    let secret = match look.get("secrets", namespace, name, so) {
+    let secret = match context.get("secrets", namespace, name, so) {
         Lookup::Unknown => return None,
-        Lookup::Absent => return Some(missing(look, namespace, name, uses)),
+        Lookup::Absent => return Some(missing(context, namespace, name, uses)),
         Lookup::Found(secret) => secret,
     };
     let object = ObjectRef::of(secret);
     let problem = |code, outcome, title: String| {
-        Problem::new(code, outcome, object.to_string(), title)
+        RouteProblem::new(code, outcome, object.to_string(), title)
             .because("browsers are shown the controller's own certificate, or the connection fails")
             .behind(object.clone())
     };
@@ -86,7 +86,7 @@ fn of_secret(look: &mut Look<'_>, namespace: &str, name: &str, uses: &[Use<'_>])
             .remedy("put a certificate and its key into the Secret, or have an issuer do it")
     };
     for key in [CERTIFICATE, KEY] {
-        if content(secret, key) == Content::Absent {
+        if content(secret, key) == SecretValue::Absent {
             let evidence = Evidence::new(format!("/data/{key}"), "absent").expected("PEM");
             let kind = secret["type"].as_str().filter(|kind| *kind != "kubernetes.io/tls");
             let kind = kind.map_or(String::new(), |kind| format!("; it is of type {kind}"));
@@ -95,13 +95,13 @@ fn of_secret(look: &mut Look<'_>, namespace: &str, name: &str, uses: &[Use<'_>])
     }
     let (crt, key) = (content(secret, CERTIFICATE), content(secret, KEY));
     if crt.is_masked()
-        || matches!((&crt, &key), (Content::Text(a), Content::Text(b)) if a == b && !a.is_empty())
+        || matches!((&crt, &key), (SecretValue::Text(a), SecretValue::Text(b)) if a == b && !a.is_empty())
     {
-        look.error(format!("Secret {namespace}/{name} was masked where these objects were taken; {}", so()));
+        context.error(format!("Secret {namespace}/{name} was masked where these objects were taken; {}", so()));
         return None;
     }
     let text = match &crt {
-        Content::Text(text) => text.as_str(),
+        SecretValue::Text(text) => text.as_str(),
         _ => {
             let evidence = Evidence::new(format!("/data/{CERTIFICATE}"), "not base64").expected("PEM");
             return Some(invalid(format!("Secret {name} holds no certificate"), evidence));
@@ -109,11 +109,11 @@ fn of_secret(look: &mut Look<'_>, namespace: &str, name: &str, uses: &[Use<'_>])
     };
     let certificate = match certificate::read(text) {
         Ok(certificate) => certificate,
-        Err(Unreadable::NoBlock) => {
+        Err(CertificateError::NoBlock) => {
             let evidence = Evidence::new(format!("/data/{CERTIFICATE}"), "no PEM block CERTIFICATE");
             return Some(invalid(format!("Secret {name} holds no certificate"), evidence.expected("PEM")));
         }
-        Err(Unreadable::NotX509(error)) => {
+        Err(CertificateError::NotX509(error)) => {
             let evidence =
                 Evidence::new(format!("/data/{CERTIFICATE}"), error).expected("an X.509 certificate");
             return Some(invalid(format!("the certificate in Secret {name} cannot be read"), evidence));
@@ -123,23 +123,23 @@ fn of_secret(look: &mut Look<'_>, namespace: &str, name: &str, uses: &[Use<'_>])
         let evidence = Evidence::new(format!("/data/{KEY}"), "no PEM block PRIVATE KEY").expected("PEM");
         return Some(invalid(format!("Secret {name} holds no private key"), evidence));
     }
-    of_certificate(look, &certificate, uses, &object, problem).or_else(|| of_type(&object, secret, problem))
+    of_certificate(context, &certificate, uses, &object, problem).or_else(|| of_type(&object, secret, problem))
 }
 
 fn of_certificate(
-    look: &Look<'_>,
+    context: &CheckContext<'_>,
     certificate: &Certificate,
-    uses: &[Use<'_>],
+    uses: &[SecretUse<'_>],
     secret: &ObjectRef,
-    problem: impl Fn(Code, Outcome, String) -> Problem,
-) -> Option<Problem> {
+    problem: impl Fn(Code, Outcome, String) -> RouteProblem,
+) -> Option<RouteProblem> {
     // A dump may be old, so expiry is compared with the latest time at which it can have been taken.
-    let (latest, name) = (look.latest(), &secret.name);
+    let (latest, name) = (context.latest(), &secret.name);
     let (from, until) = (certificate.not_before, certificate.not_after);
     let validity = Evidence::new("/data/tls.crt", format!("valid {from} to {until}")).on(secret.clone());
     let renew = "renew it; if an issuer should have done so, look at its Certificate and orders";
     if latest >= until {
-        let title = format!("the certificate in Secret {name} expired {}", look.since(until).ago());
+        let title = format!("the certificate in Secret {name} expired {}", context.since(until).ago());
         return Some(
             problem(Code::ROUTE_TLS_EXPIRED, Outcome::Fail, title)
                 .evidence(validity.expected("valid now"))
@@ -175,7 +175,7 @@ fn of_certificate(
     // The warning period is shorter for short-lived certificates.
     let left = until.since(latest);
     let third = until.since(from) / 3;
-    let warn: Duration = look.duration(&EXPIRY_WARN).min(third);
+    let warn: Duration = context.duration(&EXPIRY_WARN).min(third);
     (left < warn).then(|| {
         let title = format!("the certificate in Secret {name} expires in {}", span(left));
         problem(Code::ROUTE_TLS_EXPIRES_SOON, Outcome::Warn, title).evidence(validity).remedy(renew)
@@ -185,8 +185,8 @@ fn of_certificate(
 fn of_type(
     object: &ObjectRef,
     secret: &Value,
-    problem: impl Fn(Code, Outcome, String) -> Problem,
-) -> Option<Problem> {
+    problem: impl Fn(Code, Outcome, String) -> RouteProblem,
+) -> Option<RouteProblem> {
     let kind = secret["type"].as_str().unwrap_or("Opaque");
     (kind != "kubernetes.io/tls").then(|| {
         let title = format!("Secret {} is of type {kind}, not kubernetes.io/tls", secret.name());
@@ -197,17 +197,17 @@ fn of_type(
     })
 }
 
-fn missing(look: &Look<'_>, namespace: &str, name: &str, uses: &[Use<'_>]) -> Problem {
+fn missing(context: &CheckContext<'_>, namespace: &str, name: &str, uses: &[SecretUse<'_>]) -> RouteProblem {
     let object = ObjectRef::new("v1", "Secret", namespace, name);
-    let has_issuer = |of_route: &Use<'_>| {
+    let has_issuer = |of_route: &SecretUse<'_>| {
         let annotations = of_route.at["metadata"]["annotations"].entries();
         annotations.map(|(key, _)| key.as_str()).any(|key| key.starts_with("cert-manager.io/"))
     };
-    let is_young = |of_route: &Use<'_>| look.age(of_route.at).is_within(look.duration(&ISSUE_GRACE));
+    let is_young = |of_route: &SecretUse<'_>| context.age(of_route.at).is_within(context.duration(&ISSUE_GRACE));
     let is_being_issued = uses.iter().all(|of_route| has_issuer(of_route) && is_young(of_route));
     let outcome = if is_being_issued { Outcome::Warn } else { Outcome::Fail };
     let title = format!("Secret {name} does not exist");
-    Problem::new(Code::ROUTE_TLS_SECRET_MISSING, outcome, object.to_string(), title)
+    RouteProblem::new(Code::ROUTE_TLS_SECRET_MISSING, outcome, object.to_string(), title)
         .evidence(Evidence::new("", "absent").expected("present").on(object.clone()))
         .because("browsers are shown the controller's own certificate, or the connection fails")
         .remedy(format!(
@@ -220,14 +220,14 @@ fn missing(look: &Look<'_>, namespace: &str, name: &str, uses: &[Use<'_>]) -> Pr
 
 /// The value of a Secret key.
 #[derive(PartialEq, Eq)]
-enum Content {
+enum SecretValue {
     Absent,
     /// Not base64, so it was edited after it left the API server.
     Garbled(String),
     Text(String),
 }
 
-impl Content {
+impl SecretValue {
     /// Returns whether the value was replaced with a placeholder.
     fn is_masked(&self) -> bool {
         match self {
@@ -251,14 +251,14 @@ fn is_placeholder(text: &str) -> bool {
     !lower.contains("-----begin ") && (is_one_character || WORDS.iter().any(|word| lower.contains(word)))
 }
 
-fn content(secret: &Value, key: &str) -> Content {
+fn content(secret: &Value, key: &str) -> SecretValue {
     if let Some(text) = secret["stringData"][key].as_str() {
-        return Content::Text(text.to_owned());
+        return SecretValue::Text(text.to_owned());
     }
-    let Some(encoded) = secret["data"][key].as_str() else { return Content::Absent };
+    let Some(encoded) = secret["data"][key].as_str() else { return SecretValue::Absent };
     let compact: String = encoded.chars().filter(|c| !c.is_ascii_whitespace()).collect();
     match Base64::decode_vec(&compact) {
-        Ok(bytes) => Content::Text(String::from_utf8_lossy(&bytes).into_owned()),
-        Err(_) => Content::Garbled(encoded.to_owned()),
+        Ok(bytes) => SecretValue::Text(String::from_utf8_lossy(&bytes).into_owned()),
+        Err(_) => SecretValue::Garbled(encoded.to_owned()),
     }
 }

@@ -8,8 +8,8 @@ use schema::{KubernetesVersion, Schema, split_api_version};
 
 use super::Upgrade;
 use super::removed::removed_in;
-use crate::look::Look;
-use crate::words::{listed, plural};
+use crate::context::CheckContext;
+use crate::format::{listed, plural};
 
 /// Field managers that are upgraded with the control plane. Their entries in `managedFields` keep the API version of the day
 /// on which they were written, and the user has nothing to change.
@@ -21,10 +21,10 @@ const CONTROL_PLANE: [&str; 5] = [
     "kube-scheduler",
 ];
 
-pub(super) fn judge(look: &mut Look<'_>, upgrade: Upgrade) {
+pub(super) fn judge(context: &mut CheckContext<'_>, upgrade: Upgrade) {
     let mut used: BTreeMap<(String, String), BTreeMap<String, ObjectRef>> = BTreeMap::new();
     let mut lost: BTreeMap<(String, String), Vec<ObjectRef>> = BTreeMap::new();
-    for (_, object) in look.view().snapshot().iter() {
+    for (_, object) in context.view().snapshot().iter() {
         let mut note = |api_version: &str, who: &str| {
             if is_removed(api_version, object.kind(), upgrade) && !CONTROL_PLANE.contains(&who) {
                 let clients = used.entry((api_version.to_owned(), object.kind().to_owned())).or_default();
@@ -51,17 +51,17 @@ pub(super) fn judge(look: &mut Look<'_>, upgrade: Upgrade) {
             listed(&named)
         );
         let Some(object) = clients.values().next().cloned() else { continue };
-        let finding = look.finding_on(Code::UPGRADE_API_REMOVED, object, title);
+        let finding = context.finding_on(Code::UPGRADE_API_REMOVED, object, title);
         let affected: BTreeSet<ObjectRef> = clients.into_values().collect();
-        look.find(finding.about([api_version.as_str(), kind.as_str()]).affecting(affected));
+        context.report(finding.about([api_version.as_str(), kind.as_str()]).affecting(affected));
     }
     for ((api_version, kind), objects) in lost {
         let count = plural(objects.len() as u64, "object");
         let title = format!("{count} of {api_version} {kind} cannot be read by {}", upgrade.to);
         let evidence = Evidence::new("/apiVersion", api_version.as_str());
         let finding =
-            look.finding_on(Code::UPGRADE_OBJECTS_LOST, objects[0].clone(), title).evidence(evidence);
-        look.find(finding.about([api_version.as_str(), kind.as_str()]).affecting(objects));
+            context.finding_on(Code::UPGRADE_OBJECTS_LOST, objects[0].clone(), title).evidence(evidence);
+        context.report(finding.about([api_version.as_str(), kind.as_str()]).affecting(objects));
     }
 }
 

@@ -7,7 +7,7 @@ use report::{Code, Evidence};
 use schema::{feature_gate, is_feature_gate};
 
 use super::{Upgrade, is_static};
-use crate::look::Look;
+use crate::context::CheckContext;
 use crate::nodes::{BEHIND_MAX, minor};
 
 /// kubeadm's ConfigMaps with component configuration: name, key and component.
@@ -20,8 +20,8 @@ const LISTED_AS: [(&str, &str); 2] = [
     ("RuntimeClassInImageCriApi", "RuntimeClassInImageCriAPI"),
 ];
 
-pub(super) fn judge(look: &mut Look<'_>, upgrade: Upgrade) {
-    let view = look.view();
+pub(super) fn judge(context: &mut CheckContext<'_>, upgrade: Upgrade) {
+    let view = context.view();
     // A component has one pod per control plane node, and gets one finding.
     let mut seen = BTreeSet::new();
     for pod in view.list_in("pods", "kube-system").filter(|pod| is_static(pod)) {
@@ -31,7 +31,7 @@ pub(super) fn judge(look: &mut Look<'_>, upgrade: Upgrade) {
                 let set = gates.split(',').filter_map(|gate| gate.split_once('='));
                 let set = set.map(|(name, on)| (name.trim().to_owned(), on.trim() == "true"));
                 if seen.insert((container["name"].str(), gates)) {
-                    refused(look, upgrade, pod, container["name"].str(), set.collect());
+                    refused(context, upgrade, pod, container["name"].str(), set.collect());
                 }
             }
         }
@@ -39,11 +39,11 @@ pub(super) fn judge(look: &mut Look<'_>, upgrade: Upgrade) {
     for (name, key, component) in CONFIGURATIONS {
         let Some(config) = view.get("configmaps", "kube-system", name) else { continue };
         let Ok(text) = yaml::parse(config["data"][key].str()) else {
-            look.error(format!("ConfigMap kube-system/{name}: {key} is no YAML"));
+            context.error(format!("ConfigMap kube-system/{name}: {key} is no YAML"));
             continue;
         };
         let gates = text["featureGates"].entries().map(|(name, on)| (name.to_string(), on.bool()));
-        refused(look, upgrade, config, component, gates.collect());
+        refused(context, upgrade, config, component, gates.collect());
     }
     // The version skew policy allows kubelets older than 1.25 to be only two minor versions behind.
     let to = u64::from(upgrade.to.minor);
@@ -55,14 +55,14 @@ pub(super) fn judge(look: &mut Look<'_>, upgrade: Upgrade) {
             format!("its kubelet 1.{own} is too old for {}, which takes 1.{oldest} and later", upgrade.to);
         let evidence = Evidence::new("/status/nodeInfo/kubeletVersion", version)
             .expected(format!("1.{oldest} or later"));
-        let finding = look.finding(Code::UPGRADE_KUBELET_TOO_OLD, node, title).evidence(evidence);
-        look.find(finding);
+        let finding = context.finding(Code::UPGRADE_KUBELET_TOO_OLD, node, title).evidence(evidence);
+        context.report(finding);
     }
 }
 
 /// Reports feature gates that the next version has removed or locked to another value.
 fn refused(
-    look: &mut Look<'_>,
+    context: &mut CheckContext<'_>,
     upgrade: Upgrade,
     object: &Value,
     component: &str,
@@ -79,7 +79,7 @@ fn refused(
             Some(_) => continue,
         };
         let evidence = Evidence::new("featureGates", format!("{name}={on}"));
-        let finding = look.finding(Code::UPGRADE_GATE_REFUSED, object, title).evidence(evidence);
-        look.find(finding.about([component, name]));
+        let finding = context.finding(Code::UPGRADE_GATE_REFUSED, object, title).evidence(evidence);
+        context.report(finding.about([component, name]));
     }
 }

@@ -10,18 +10,18 @@ use schema::{ClusterVersion, Schema, split_api_version};
 
 use super::Upgrade;
 use super::removed::removed_in;
-use crate::look::Look;
-use crate::words::listed;
+use crate::context::CheckContext;
+use crate::format::listed;
 
 /// The only built-in group that no supported version has any more.
 const GONE_GROUP: &str = "extensions";
 
-pub(super) fn judge(look: &mut Look<'_>, upgrade: Upgrade) {
-    for secret in look.view().list("secrets").filter(|secret| !secret["release"].is_null()) {
+pub(super) fn judge(context: &mut CheckContext<'_>, upgrade: Upgrade) {
+    for secret in context.view().list("secrets").filter(|secret| !secret["release"].is_null()) {
         let release = &secret["release"];
         let name = release["name"].str();
         if let Some(why) = release["error"].as_str() {
-            look.error(format!("Helm release {}/{name} could not be read: {why}", secret.namespace()));
+            context.error(format!("Helm release {}/{name} could not be read: {why}", secret.namespace()));
             continue;
         }
         let mut gone: BTreeMap<String, Vec<&str>> = BTreeMap::new();
@@ -38,11 +38,11 @@ pub(super) fn judge(look: &mut Look<'_>, upgrade: Upgrade) {
         let kinds: Vec<&str> = gone.keys().map(String::as_str).collect();
         let title = format!("holds {}, which {} does not serve", listed(&kinds), upgrade.to);
         let release = ObjectRef::new("helm.sh/v3", "Release", secret.namespace(), name);
-        let mut finding = look.finding_on(Code::UPGRADE_RELEASE_BROKEN, release, title);
+        let mut finding = context.finding_on(Code::UPGRADE_RELEASE_BROKEN, release, title);
         for (kind, names) in &gone {
             finding = finding.evidence(Evidence::new(kind.as_str(), listed(names)).on(ObjectRef::of(secret)));
         }
-        look.find(finding);
+        context.report(finding);
     }
 }
 

@@ -17,8 +17,8 @@ use report::Code;
 use schema::{KubernetesVersion, VersionError};
 use view::View;
 
-use crate::catalogue::{Check, Layer, Stage};
-use crate::look::Look;
+use crate::check::{Check, Layer, Stage};
+use crate::context::CheckContext;
 use crate::parameters::{Parameter, ParameterType};
 use report::Rule;
 
@@ -128,7 +128,7 @@ pub(crate) const CHECK: Check = Check {
                 ],
             ),
     ],
-    look,
+    evaluate,
 };
 
 const TARGET: Parameter = Parameter {
@@ -172,15 +172,15 @@ pub fn needs_releases(name: &str) -> bool {
     name == CHECK.name || name == Code::UPGRADE_RELEASE_BROKEN.as_str()
 }
 
-fn look(look: &mut Look<'_>) {
-    let Some(from) = cluster_version(look.view()) else {
-        return look.skip("the cluster's version is not known: neither the API server nor a Node reports it");
+fn evaluate(context: &mut CheckContext<'_>) {
+    let Some(from) = cluster_version(context.view()) else {
+        return context.skip("the cluster's version is not known: neither the API server nor a Node reports it");
     };
     let latest = ClusterVersion::from(KubernetesVersion::LATEST);
-    let to = match look.text(&TARGET).as_str() {
-        "" if from.minor == latest.minor => return look.skip(&format!("no release after {from} is known")),
+    let to = match context.text(&TARGET).as_str() {
+        "" if from.minor == latest.minor => return context.skip(&format!("no release after {from} is known")),
         "" if from.minor > latest.minor => {
-            return look.skip(&format!("the cluster runs {from}, and no release after {latest} is known"));
+            return context.skip(&format!("the cluster runs {from}, and no release after {latest} is known"));
         }
         "" => ClusterVersion { minor: from.minor + 1, from_kubelets: false },
         target => match KubernetesVersion::parse(target) {
@@ -188,25 +188,25 @@ fn look(look: &mut Look<'_>) {
             Err(VersionError::Unknown(minor)) if minor < latest.minor => {
                 ClusterVersion { minor, from_kubelets: false }
             }
-            Err(error) => return look.error(format!("the target: {error}")),
+            Err(error) => return context.error(format!("the target: {error}")),
         },
     };
     if to.minor < from.minor {
-        return look
+        return context
             .error(format!("the cluster runs {from}, which is newer than {to}: an upgrade leads forward"));
     }
     if from.supported().is_none() {
         let oldest = KubernetesVersion::OLDEST_SUPPORTED;
-        look.note(format!(
+        context.note(format!(
             "upgrade from {from} to {to}: feature gates, metrics and alpha APIs that were removed in {oldest} or earlier were not checked"
         ));
     }
     let upgrade = Upgrade { from, to };
-    look.subjects("pods");
-    apis::judge(look, upgrade);
-    helm::judge(look, upgrade);
-    components::judge(look, upgrade);
-    objects::judge(look, upgrade);
+    context.subjects("pods");
+    apis::judge(context, upgrade);
+    helm::judge(context, upgrade);
+    components::judge(context, upgrade);
+    objects::judge(context, upgrade);
 }
 
 fn is_static(pod: &Value) -> bool {

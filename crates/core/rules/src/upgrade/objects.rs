@@ -7,9 +7,9 @@ use report::{Code, Evidence, ObjectRef};
 use schema::metrics_gone;
 
 use super::{Upgrade, is_static};
-use crate::look::Look;
+use crate::context::CheckContext;
 use crate::property::is_ready;
-use crate::words::listed;
+use crate::format::listed;
 
 const CLUSTER_ROLES: &str = "clusterroles.rbac.authorization.k8s.io";
 const ROLES: &str = "roles.rbac.authorization.k8s.io";
@@ -17,16 +17,16 @@ const DEFINITIONS: &str = "customresourcedefinitions.apiextensions.k8s.io";
 /// The suffixes of a Prometheus histogram.
 const SUFFIXES: [&str; 3] = ["_bucket", "_count", "_sum"];
 
-pub(super) fn judge(look: &mut Look<'_>, upgrade: Upgrade) {
+pub(super) fn judge(context: &mut CheckContext<'_>, upgrade: Upgrade) {
     if upgrade.reaches(35) {
-        rights(look);
+        rights(context);
     }
     if upgrade.reaches(34) || upgrade.reaches(37) {
-        static_pods(look);
+        static_pods(context);
     }
-    metrics(look, upgrade);
-    stored_versions(look);
-    webhooks(look);
+    metrics(context, upgrade);
+    stored_versions(context);
+    webhooks(context);
 }
 
 /// Returns whether a rule's list contains a value or `*`.
@@ -35,8 +35,8 @@ fn has(list: &Value, wanted: &str) -> bool {
 }
 
 /// Reports roles that allow `get` but not `create` on a pod's streaming subresources.
-fn rights(look: &mut Look<'_>) {
-    let view = look.view();
+fn rights(context: &mut CheckContext<'_>) {
+    let view = context.view();
     const STREAMS: [&str; 3] = ["pods/attach", "pods/exec", "pods/portforward"];
     for role in view.list(CLUSTER_ROLES).chain(view.list(ROLES)) {
         let may = |verb: &str, stream: &str| {
@@ -51,15 +51,15 @@ fn rights(look: &mut Look<'_>) {
             continue;
         }
         let title = format!("its holders may get {} and not create them", listed(&less));
-        let finding = look
+        let finding = context
             .finding(Code::UPGRADE_RIGHTS_SHRINK, role, title)
             .evidence(Evidence::new("/rules", "get").expected("create"));
-        look.find(finding);
+        context.report(finding);
     }
 }
 
-fn static_pods(look: &mut Look<'_>) {
-    for pod in look.view().list("pods").filter(|pod| is_static(pod)) {
+fn static_pods(context: &mut CheckContext<'_>) {
+    for pod in context.view().list("pods").filter(|pod| is_static(pod)) {
         let spec = &pod["spec"];
         let sources = |volume: &Value| volume["projected"]["sources"].items().to_vec();
         let volumes = spec["volumes"]
@@ -79,18 +79,18 @@ fn static_pods(look: &mut Look<'_>) {
             "a static pod reads a {}",
             if reference.starts_with("secret") { "Secret" } else { "ConfigMap" }
         );
-        let finding = look
+        let finding = context
             .finding(Code::UPGRADE_STATIC_POD_REFUSED, pod, title)
             .evidence(Evidence::new("/spec", reference));
-        look.find(finding);
+        context.report(finding);
     }
 }
 
 /// Reports alerts and dashboards that query removed metrics.
-fn metrics(look: &mut Look<'_>, upgrade: Upgrade) {
+fn metrics(context: &mut CheckContext<'_>, upgrade: Upgrade) {
     let Some((from, to)) = upgrade.tables() else { return };
     let gone: Vec<&str> = metrics_gone(from, to).collect();
-    let view = look.view();
+    let view = context.view();
     if gone.is_empty() {
         return;
     }
@@ -103,8 +103,8 @@ fn metrics(look: &mut Look<'_>, upgrade: Upgrade) {
         }
         let found: Vec<&str> = found.into_iter().copied().collect();
         let title = format!("asks for {}, which {} does not export", listed(&found), upgrade.to);
-        let finding = look.finding(Code::UPGRADE_METRIC_GONE, object, title);
-        look.find(finding);
+        let finding = context.finding(Code::UPGRADE_METRIC_GONE, object, title);
+        context.report(finding);
     }
 }
 
@@ -126,8 +126,8 @@ fn asks_for(text: &str, metric: &str) -> bool {
     })
 }
 
-fn stored_versions(look: &mut Look<'_>) {
-    for definition in look.view().list(DEFINITIONS) {
+fn stored_versions(context: &mut CheckContext<'_>) {
+    for definition in context.view().list(DEFINITIONS) {
         let stored: Vec<&str> =
             definition["status"]["storedVersions"].items().iter().map(Value::str).collect();
         let versions = definition["spec"]["versions"].items();
@@ -140,14 +140,14 @@ fn stored_versions(look: &mut Look<'_>) {
         let title =
             format!("objects may be stored as {} still, not as {}", listed(&old), current["name"].str());
         let evidence = Evidence::new("/status/storedVersions", listed(&old)).expected(current["name"].str());
-        let finding = look.finding(Code::UPGRADE_VERSION_STORED, definition, title).evidence(evidence);
-        look.find(finding);
+        let finding = context.finding(Code::UPGRADE_VERSION_STORED, definition, title).evidence(evidence);
+        context.report(finding);
     }
 }
 
 /// Reports fail-closed pod webhooks whose pods are all on one node.
-fn webhooks(look: &mut Look<'_>) {
-    let view = look.view();
+fn webhooks(context: &mut CheckContext<'_>) {
+    let view = context.view();
     const RESOURCES: [&str; 2] = ["mutatingwebhookconfigurations", "validatingwebhookconfigurations"];
     if view.count("nodes") < 2 {
         return;
@@ -157,25 +157,25 @@ fn webhooks(look: &mut Look<'_>) {
             let webhooks = configuration["webhooks"].items().iter().enumerate();
             let alone: Vec<(usize, &str, &str)> = webhooks
                 .filter(|(_, webhook)| guards_pods(webhook))
-                .filter_map(|(at, webhook)| Some((at, webhook["name"].str(), only_node(look, webhook)?)))
+                .filter_map(|(at, webhook)| Some((at, webhook["name"].str(), only_node(context, webhook)?)))
                 .collect();
             let Some(&(first, _, node)) = alone.first() else { continue };
             let names: Vec<&str> = alone.iter().map(|(_, name, _)| *name).collect();
             let title =
                 format!("{} must answer before a pod is made, and runs on node {node} only", listed(&names));
             let evidence = Evidence::new(format!("/webhooks/{first}/failurePolicy"), "Fail");
-            let finding = look.finding(Code::UPGRADE_WEBHOOK_ALONE, configuration, title).evidence(evidence);
-            look.find(finding.affecting([ObjectRef::new("v1", "Node", "", node)]));
+            let finding = context.finding(Code::UPGRADE_WEBHOOK_ALONE, configuration, title).evidence(evidence);
+            context.report(finding.affecting([ObjectRef::new("v1", "Node", "", node)]));
         }
     }
 }
 
 /// The node that has all ready pods behind a webhook's Service.
-fn only_node<'a>(look: &Look<'a>, webhook: &Value) -> Option<&'a str> {
+fn only_node<'a>(context: &CheckContext<'a>, webhook: &Value) -> Option<&'a str> {
     let service = &webhook["clientConfig"]["service"];
     let namespace = service["namespace"].str();
-    let service = look.view().get("services", namespace, service["name"].str())?;
-    let pods = look.facts().pods(namespace, &Selector::from_map(&service["spec"]["selector"]));
+    let service = context.view().get("services", namespace, service["name"].str())?;
+    let pods = context.indexes().pods(namespace, &Selector::from_map(&service["spec"]["selector"]));
     let nodes: BTreeSet<&str> = pods.iter().filter(|pod| is_ready(pod)).map(|pod| pod.node_name()).collect();
     nodes.first().copied().filter(|_| nodes.len() == 1)
 }

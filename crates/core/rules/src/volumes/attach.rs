@@ -5,54 +5,54 @@ use std::collections::BTreeSet;
 use object::{ObjectExt, Value};
 use report::{Code, Evidence, Finding, ObjectRef, Outcome};
 
-use super::users::{Users, is_waiting};
+use super::users::{ClaimUsers, is_waiting};
 use super::{ATTACH_GRACE, DETACH_GRACE, LOST_NODE_GRACE};
-use crate::look::Look;
-use crate::words::{cause, listed};
+use crate::context::CheckContext;
+use crate::format::{cause, listed};
 use crate::workload;
 
 /// The PVC of a VolumeAttachment, and its pods.
-struct Served<'u, 'a> {
+struct AttachedClaim<'u, 'a> {
     claim: Option<ObjectRef>,
     pods: &'u [&'a Value],
 }
 
 /// Checks every VolumeAttachment, and returns the pods whose wait it explains.
 pub(super) fn judge<'a>(
-    look: &mut Look<'a>,
+    context: &mut CheckContext<'a>,
     attachments: &[&'a Value],
-    users: &Users<'a>,
+    users: &ClaimUsers<'a>,
 ) -> BTreeSet<ObjectRef> {
     let mut explained = BTreeSet::new();
     for attachment in attachments {
-        let served = served(look, attachment, users);
+        let served = served(context, attachment, users);
         if attachment.is_deleting() {
-            detach_failed(look, attachment, &served);
+            detach_failed(context, attachment, &served);
         } else if attachment["status"]["attached"] != true && !attachment["status"]["attachError"].is_null() {
-            explained.extend(attach_failed(look, attachment, &served));
-        } else if is_of_lost_node(look, attachment) {
-            lost_node(look, attachment, &served);
+            explained.extend(attach_failed(context, attachment, &served));
+        } else if is_of_lost_node(context, attachment) {
+            lost_node(context, attachment, &served);
         }
     }
     explained
 }
 
-fn served<'u, 'a>(look: &Look<'a>, attachment: &Value, users: &'u Users<'a>) -> Served<'u, 'a> {
+fn served<'u, 'a>(context: &CheckContext<'a>, attachment: &Value, users: &'u ClaimUsers<'a>) -> AttachedClaim<'u, 'a> {
     let volume = attachment["spec"]["source"]["persistentVolumeName"].str();
-    let volume = look.view().get("persistentvolumes", "", volume);
+    let volume = context.view().get("persistentvolumes", "", volume);
     let Some(claim) = volume.map(|volume| &volume["spec"]["claimRef"]).filter(|claim| !claim.is_null())
     else {
-        return Served { claim: None, pods: &[] };
+        return AttachedClaim { claim: None, pods: &[] };
     };
     let (namespace, name) = (claim["namespace"].str(), claim["name"].str());
-    Served {
+    AttachedClaim {
         claim: Some(ObjectRef::new("v1", "PersistentVolumeClaim", namespace, name)),
         pods: users.of_name(namespace, name),
     }
 }
 
-fn attach_failed(look: &mut Look<'_>, attachment: &Value, served: &Served<'_, '_>) -> Vec<ObjectRef> {
-    if look.age(attachment).is_within(look.duration(&ATTACH_GRACE)) {
+fn attach_failed(context: &mut CheckContext<'_>, attachment: &Value, served: &AttachedClaim<'_, '_>) -> Vec<ObjectRef> {
+    if context.age(attachment).is_within(context.duration(&ATTACH_GRACE)) {
         return Vec::new();
     }
     let node = attachment.node_name();
@@ -67,7 +67,7 @@ fn attach_failed(look: &mut Look<'_>, attachment: &Value, served: &Served<'_, '_
     let pods: Vec<ObjectRef> = waiting.iter().map(|pod| ObjectRef::of(pod)).collect();
     let object = pods.first().cloned().unwrap_or_else(|| ObjectRef::of(attachment));
     // An attachment is known to be unused only if all pods were read.
-    let nobody_waits = pods.is_empty() && look.has_all("pods") && look.has_all("persistentvolumes");
+    let nobody_waits = pods.is_empty() && context.has_all("pods") && context.has_all("persistentvolumes");
     let outcome = if nobody_waits { Outcome::Warn } else { Outcome::Fail };
     let (kind, name) = match &served.claim {
         Some(claim) => ("PersistentVolumeClaim", claim.full_name()),
@@ -101,18 +101,18 @@ fn attach_failed(look: &mut Look<'_>, attachment: &Value, served: &Served<'_, '_
              node.kubernetes.io/out-of-service",
         );
     if let Some(pod) = waiting.first() {
-        finding = finding.owned_by(workload::of_pod(look.view(), pod));
+        finding = finding.owned_by(workload::of_pod(context.view(), pod));
     }
-    look.find(finding);
+    context.report(finding);
     pods
 }
 
-fn is_of_lost_node(look: &Look<'_>, attachment: &Value) -> bool {
-    look.lacks_node(attachment.node_name())
-        && !look.age(attachment).is_within(look.duration(&LOST_NODE_GRACE))
+fn is_of_lost_node(context: &CheckContext<'_>, attachment: &Value) -> bool {
+    context.lacks_node(attachment.node_name())
+        && !context.age(attachment).is_within(context.duration(&LOST_NODE_GRACE))
 }
 
-fn lost_node(look: &mut Look<'_>, attachment: &Value, served: &Served<'_, '_>) {
+fn lost_node(context: &mut CheckContext<'_>, attachment: &Value, served: &AttachedClaim<'_, '_>) {
     let node = attachment.node_name();
     let waiting: Vec<ObjectRef> =
         served.pods.iter().filter(|pod| is_waiting(pod)).map(|pod| ObjectRef::of(pod)).collect();
@@ -127,16 +127,16 @@ fn lost_node(look: &mut Look<'_>, attachment: &Value, served: &Served<'_, '_>) {
         .because("the volume can be attached nowhere else before it is detached here")
         .remedy("see that the attach-detach controller and the driver's attacher run; they should detach it")
         .remedy(format!("kubectl describe volumeattachment {}", redact::name_argument(attachment.name())));
-    look.find(finding);
+    context.report(finding);
 }
 
-fn detach_failed(look: &mut Look<'_>, attachment: &Value, served: &Served<'_, '_>) {
+fn detach_failed(context: &mut CheckContext<'_>, attachment: &Value, served: &AttachedClaim<'_, '_>) {
     let Some(asked) = attachment["metadata"]["deletionTimestamp"].as_time() else { return };
-    let waited = look.since(asked);
-    if is_of_lost_node(look, attachment) {
-        return lost_node(look, attachment, served);
+    let waited = context.since(asked);
+    if is_of_lost_node(context, attachment) {
+        return lost_node(context, attachment, served);
     }
-    if waited.is_within(look.duration(&DETACH_GRACE)) {
+    if waited.is_within(context.duration(&DETACH_GRACE)) {
         return;
     }
     let claim = served.claim.as_ref().map_or("no claim".to_owned(), ToString::to_string);
@@ -156,28 +156,28 @@ fn detach_failed(look: &mut Look<'_>, attachment: &Value, served: &Served<'_, '_
     if !error.is_empty() {
         finding = finding.evidence(Evidence::new("/status/detachError/message", error));
     }
-    look.find(finding);
+    context.report(finding);
 }
 
 /// Returns whether a volume needs attaching. Shared file systems and host paths do not, and a CSI driver
 /// declares it (`storage/v1.CSIDriverSpec.attachRequired`).
-fn must_be_attached(look: &Look<'_>, volume: &Value) -> bool {
+fn must_be_attached(context: &CheckContext<'_>, volume: &Value) -> bool {
     const NEVER_ATTACHED: [&str; 6] = ["azureFile", "cephfs", "glusterfs", "hostPath", "local", "nfs"];
     let spec = &volume["spec"];
-    let driver = look.view().get("csidrivers.storage.k8s.io", "", spec["csi"]["driver"].str());
+    let driver = context.view().get("csidrivers.storage.k8s.io", "", spec["csi"]["driver"].str());
     let is_needed = driver.is_none_or(|driver| driver["spec"]["attachRequired"] != false);
     is_needed && NEVER_ATTACHED.iter().all(|source| spec[*source].is_null())
 }
 
 /// Reports a single-node volume that pods on two nodes use. The second pod waits for the first to end.
 pub(super) fn on_two_nodes<'a>(
-    look: &mut Look<'a>,
+    context: &mut CheckContext<'a>,
     claim: &'a Value,
-    users: &Users<'a>,
+    users: &ClaimUsers<'a>,
     explained: &BTreeSet<ObjectRef>,
 ) {
-    let volume = look.view().get("persistentvolumes", "", claim["spec"]["volumeName"].str());
-    if volume.is_some_and(|volume| !must_be_attached(look, volume)) {
+    let volume = context.view().get("persistentvolumes", "", claim["spec"]["volumeName"].str());
+    if volume.is_some_and(|volume| !must_be_attached(context, volume)) {
         return;
     }
     // The controller uses the PV's access modes, which may exceed the PVC's (`util.IsMultiAttachAllowed`).
@@ -195,13 +195,13 @@ pub(super) fn on_two_nodes<'a>(
         .iter()
         .copied()
         .filter(|pod| is_waiting(pod) && !pod.node_name().is_empty() && !pod.is_deleting())
-        .filter(|pod| !look.age(pod).is_within(look.duration(&ATTACH_GRACE)))
+        .filter(|pod| !context.age(pod).is_within(context.duration(&ATTACH_GRACE)))
         .collect();
     let Some(first) = waiting.first() else {
         if !pods.iter().any(|pod| is_waiting(pod)) {
             let nodes: Vec<&str> = nodes.into_iter().collect();
             let name = claim.full_name();
-            look.note(format!("Claim {name}: ReadWriteOnce, yet pods run with it on {}", listed(&nodes)));
+            context.note(format!("Claim {name}: ReadWriteOnce, yet pods run with it on {}", listed(&nodes)));
         }
         return;
     };
@@ -214,19 +214,19 @@ pub(super) fn on_two_nodes<'a>(
         pods.iter().filter(is_holder).map(|pod| ObjectRef::of(pod).to_string()).collect();
     let title = format!(
         "has waited {} for claim {}, which {} holds on another node",
-        look.age(first).lasted(),
+        context.age(first).lasted(),
         claim.name(),
         if holders.is_empty() { "another pod".to_owned() } else { listed(&holders) }
     );
     let modes: Vec<&str> = modes.iter().map(Value::str).collect();
     let finding = Finding::new(Code::VOLUME_MULTI_ATTACH, Outcome::Fail, ObjectRef::of(first), title)
         .about(["PersistentVolumeClaim", &claim.full_name()])
-        .owned_by(workload::of_pod(look.view(), first))
+        .owned_by(workload::of_pod(context.view(), first))
         .affecting(refs)
         .affecting([ObjectRef::of(claim)])
         .evidence(Evidence::new("/spec/nodeName", first.node_name()))
         .evidence(Evidence::new("/spec/accessModes", modes.join(", ")).on(ObjectRef::of(holder)))
         .because("a volume of one node cannot follow while the old pod lives; a rolling update so waits for ever")
         .remedy("use strategy Recreate for a Deployment with such a claim, or a StatefulSet, or a ReadWriteMany volume");
-    look.find(finding);
+    context.report(finding);
 }

@@ -17,12 +17,12 @@ use std::collections::BTreeSet;
 use object::{ObjectExt, Value};
 use report::{Code, Evidence, Finding, ObjectRef, Outcome, Rule};
 
-use crate::catalogue::{Check, Layer, Stage};
-use crate::look::Look;
-use crate::words::{listed, plural};
+use crate::check::{Check, Layer, Stage};
+use crate::context::CheckContext;
+use crate::format::{listed, plural};
 use crate::workload::with_templates;
 use crate::{Parameter, pods};
-use users::Users;
+use users::ClaimUsers;
 
 pub(crate) const CHECK: Check = Check {
     name: "volume-attachment",
@@ -103,7 +103,7 @@ pub(crate) const CHECK: Check = Check {
         ),
         Rule::new(Code::VOLUME_RELEASED).drift(),
     ],
-    look,
+    evaluate,
 };
 
 const PENDING_GRACE: Parameter =
@@ -123,64 +123,64 @@ const RESIZE_GRACE: Parameter =
 const RELEASED_WARN: Parameter =
     Parameter::duration("released-warn", "7d", "how long a retained volume may lie about");
 
-fn look(look: &mut Look<'_>) {
-    let claims = look.subjects("persistentvolumeclaims");
-    let volumes = look.beside_of("persistentvolumes", |namespace, volume| {
+fn evaluate(context: &mut CheckContext<'_>) {
+    let claims = context.subjects("persistentvolumeclaims");
+    let volumes = context.list_cluster_scoped("persistentvolumes", |namespace, volume| {
         volume["spec"]["claimRef"]["namespace"] == namespace
     });
     let names: BTreeSet<&str> = volumes.iter().map(|volume| volume.name()).collect();
-    let attachments = look.beside_of("volumeattachments.storage.k8s.io", |_, attachment| {
+    let attachments = context.list_cluster_scoped("volumeattachments.storage.k8s.io", |_, attachment| {
         let volume = attachment["spec"]["source"]["persistentVolumeName"].str();
         names.contains(volume)
     });
-    let pods = if claims.is_empty() { look.beside("pods") } else { look.subjects("pods") };
-    let users = Users::of(look, &pods);
+    let pods = if claims.is_empty() { context.list_related("pods") } else { context.subjects("pods") };
+    let users = ClaimUsers::of(context, &pods);
     let has_run = pods.iter().any(|pod| !pod["status"]["phase"].is_null());
     if claims.is_empty() && volumes.is_empty() && attachments.is_empty() && (users.is_empty() || !has_run) {
-        return look.skip_without("persistentvolumeclaims", "claims or volumes");
+        return context.skip_without("persistentvolumeclaims", "claims or volumes");
     }
     let bound = claims.iter().filter(|claim| claim.phase() == "Bound");
     if let Some(first) = bound.clone().next() {
         let so = || format!("the volumes of bound claims, as {}, were not judged", first.full_name());
-        look.knows("persistentvolumes", "", so);
+        context.knows("persistentvolumes", "", so);
     }
     let without_status = claims.iter().filter(|claim| claim["status"]["phase"].is_null()).count();
     if without_status > 0 {
         let count = plural(without_status as u64, "claim");
-        look.note(format!(
+        context.note(format!(
             "{count} without a status, as manifests are: whether they are bound was not judged"
         ));
     }
     if without_status == claims.len() && volumes.is_empty() && without_status > 0 {
-        return look.skip("no claim has a status: these are manifests, not a cluster");
+        return context.skip("no claim has a status: these are manifests, not a cluster");
     }
-    missing(look, &users);
-    pending::judge(look, &claims, &users);
+    missing(context, &users);
+    pending::judge(context, &claims, &users);
     for claim in &claims {
-        one_claim(look, claim, &users);
-        resize::judge(look, claim, &users);
+        one_claim(context, claim, &users);
+        resize::judge(context, claim, &users);
     }
-    resize::defaults(look);
-    let explained = attach::judge(look, &attachments, &users);
+    resize::defaults(context);
+    let explained = attach::judge(context, &attachments, &users);
     for claim in &claims {
-        attach::on_two_nodes(look, claim, &users, &explained);
+        attach::on_two_nodes(context, claim, &users, &explained);
     }
-    persistent::judge(look, &volumes, &users);
+    persistent::judge(context, &volumes, &users);
 }
 
-fn one_claim<'a>(look: &mut Look<'a>, claim: &'a Value, users: &Users<'a>) {
+fn one_claim<'a>(context: &mut CheckContext<'a>, claim: &'a Value, users: &ClaimUsers<'a>) {
     match claim.phase() {
-        _ if claim.is_deleting() => deleting(look, claim, users),
-        "Lost" => lost(look, claim, users),
-        "Bound" if users.of_claim(claim).is_empty() => unused::judge(look, claim, users),
+        _ if claim.is_deleting() => deleting(context, claim, users),
+        "Lost" => lost(context, claim, users),
+        "Bound" if users.of_claim(claim).is_empty() => unused::judge(context, claim, users),
         _ => {}
     }
 }
 
-fn lost(look: &mut Look<'_>, claim: &Value, users: &Users<'_>) {
+fn lost(context: &mut CheckContext<'_>, claim: &Value, users: &ClaimUsers<'_>) {
     let volume = claim["spec"]["volumeName"].str();
     // A PV that is bound to another PVC is also lost to this one.
-    let title = match look.view().get("persistentvolumes", "", volume) {
+    let title = match context.view().get("persistentvolumes", "", volume) {
         Some(other) => {
             let other = &other["spec"]["claimRef"];
             format!(
@@ -200,19 +200,19 @@ fn lost(look: &mut Look<'_>, claim: &Value, users: &Users<'_>) {
         )
         .because("pods that use the claim cannot start again; a new volume would be empty")
         .remedy("restore the volume from a backup or a snapshot under the same name, or make the claim anew");
-    look.find(finding);
+    context.report(finding);
 }
 
 /// Reports a PVC that is being deleted while in use. It and its data disappear when the pods end.
-fn deleting(look: &mut Look<'_>, claim: &Value, users: &Users<'_>) {
+fn deleting(context: &mut CheckContext<'_>, claim: &Value, users: &ClaimUsers<'_>) {
     let using = users.of_claim(claim);
     let Some(asked) = claim["metadata"]["deletionTimestamp"].as_time() else { return };
-    let waited = look.since(asked);
-    if waited.is_within(look.duration(&PENDING_GRACE)) {
+    let waited = context.since(asked);
+    if waited.is_within(context.duration(&PENDING_GRACE)) {
         return;
     }
     if using.is_empty() {
-        return held(look, claim, asked);
+        return held(context, claim, asked);
     }
     let title = format!("was deleted {} and is only kept while pods use it", waited.ago());
     let finding = Finding::new(Code::CLAIM_DELETED_IN_USE, Outcome::Warn, ObjectRef::of(claim), title)
@@ -223,17 +223,17 @@ fn deleting(look: &mut Look<'_>, claim: &Value, users: &Users<'_>) {
             "the next restart of its last pod deletes the claim; with reclaim policy Delete the data too",
         )
         .remedy("copy the data, or set the volume's reclaim policy to Retain, before the pod ends");
-    look.find(finding);
+    context.report(finding);
 }
 
 /// Reports an unused PVC that is stuck in Terminating.
-fn held(look: &mut Look<'_>, claim: &Value, asked: object::Time) {
+fn held(context: &mut CheckContext<'_>, claim: &Value, asked: object::Time) {
     let so = || format!("what holds claim {}, which was deleted, is unknown", claim.full_name());
-    if !look.knows("pods", claim.namespace(), so) {
+    if !context.knows("pods", claim.namespace(), so) {
         return;
     }
     let finalizers: Vec<&str> = claim["metadata"]["finalizers"].items().iter().map(Value::str).collect();
-    let ago = look.since(asked).ago();
+    let ago = context.since(asked).ago();
     let title = format!("was deleted {ago} and no pod uses it, yet it is held by {}", listed(&finalizers));
     let finding = Finding::new(Code::CLAIM_DELETION_STUCK, Outcome::Warn, ObjectRef::of(claim), title)
         .since(asked.rfc3339())
@@ -241,11 +241,11 @@ fn held(look: &mut Look<'_>, claim: &Value, asked: object::Time) {
         .evidence(Evidence::new("/metadata/finalizers", finalizers.join(", ")).expected("none"))
         .because("its volume is kept and paid for, its name is taken, and its namespace cannot be deleted")
         .remedy("see that the controllers that own these finalizers run");
-    look.find(finding);
+    context.report(finding);
 }
 
 /// Reports each PVC that pods use and that does not exist.
-fn missing(look: &mut Look<'_>, users: &Users<'_>) {
+fn missing(context: &mut CheckContext<'_>, users: &ClaimUsers<'_>) {
     for (namespace, name, pods) in users.claims() {
         // A manifest has no status, and a terminating pod no longer needs the PVC.
         let needs_it = |pod: &&Value| !pod["status"]["phase"].is_null() && !pod.is_deleting();
@@ -254,10 +254,10 @@ fn missing(look: &mut Look<'_>, users: &Users<'_>) {
             continue;
         }
         let so = || format!("whether claim {namespace}/{name} that pods use exists is unknown");
-        let found = look.get("persistentvolumeclaims", namespace, name, so);
+        let found = context.get("persistentvolumeclaims", namespace, name, so);
         let waited = pods.iter().filter_map(|pod| pod["metadata"]["creationTimestamp"].as_time()).min();
-        let is_young = look.since(waited).is_within(look.duration(&ATTACH_GRACE));
-        if !matches!(found, crate::look::Lookup::Absent) || is_young {
+        let is_young = context.since(waited).is_within(context.duration(&ATTACH_GRACE));
+        if !matches!(found, crate::context::Lookup::Absent) || is_young {
             continue;
         }
         let claim = ObjectRef::new("v1", "PersistentVolumeClaim", namespace, name);
@@ -277,7 +277,7 @@ fn missing(look: &mut Look<'_>, users: &Users<'_>) {
         };
         let mut finding = Finding::new(Code::CLAIM_MISSING, Outcome::Fail, ObjectRef::of(first), title)
             .about(["PersistentVolumeClaim", namespace, name])
-            .owned_by(crate::workload::of_pod(look.view(), first))
+            .owned_by(crate::workload::of_pod(context.view(), first))
             .affecting(pods.iter().map(|pod| ObjectRef::of(pod)))
             .evidence(Evidence::new("/spec/volumes", format!("claim {name}")))
             .evidence(Evidence::new("", "absent").expected("present").on(claim))
@@ -287,6 +287,6 @@ fn missing(look: &mut Look<'_>, users: &Users<'_>) {
         if let Some(since) = waited {
             finding = finding.since(since.rfc3339());
         }
-        look.find(finding);
+        context.report(finding);
     }
 }

@@ -4,12 +4,12 @@ use object::{ObjectExt, Time, Value};
 use view::View;
 
 /// The StatefulSet and ordinal of a PVC.
-pub(super) struct Place<'a> {
+pub(super) struct StatefulSetSlot<'a> {
     pub(super) set: &'a Value,
     pub(super) ordinal: i64,
 }
 
-impl Place<'_> {
+impl StatefulSetSlot<'_> {
     pub(super) fn replicas(&self) -> i64 {
         self.set["spec"]["replicas"].as_i64().unwrap_or(1)
     }
@@ -25,7 +25,7 @@ impl Place<'_> {
 
     /// Describes the desired replicas: `3 replicas`, `2 replicas from ordinal 5 on`.
     pub(super) fn wanted(&self) -> String {
-        let count = crate::words::plural(self.replicas().unsigned_abs(), "replica");
+        let count = crate::format::plural(self.replicas().unsigned_abs(), "replica");
         if self.start() == 0 { count } else { format!("{count} from ordinal {} on", self.start()) }
     }
 
@@ -51,7 +51,7 @@ impl Place<'_> {
 }
 
 /// Finds the StatefulSet of a PVC. Of several candidates, prefers one that desires the ordinal.
-pub(super) fn place<'a>(view: &'a View, claim: &Value) -> Option<Place<'a>> {
+pub(super) fn place<'a>(view: &'a View, claim: &Value) -> Option<StatefulSetSlot<'a>> {
     let mut best = None;
     let (named, _) = claim.name().rsplit_once('-')?;
     // `data-shop-db-0` may be claim `data` of set `shop-db`, or claim `data-shop` of set `db`.
@@ -59,7 +59,7 @@ pub(super) fn place<'a>(view: &'a View, claim: &Value) -> Option<Place<'a>> {
     for set in names.filter_map(|name| view.get("statefulsets.apps", claim.namespace(), name)) {
         for template in set["spec"]["volumeClaimTemplates"].items() {
             let Some(ordinal) = ordinal(claim.name(), template.name(), set.name()) else { continue };
-            let place = Place { set, ordinal };
+            let place = StatefulSetSlot { set, ordinal };
             if place.is_wanted() || best.is_none() {
                 best = Some(place);
             }

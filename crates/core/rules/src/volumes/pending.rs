@@ -7,14 +7,14 @@ use report::{Code, Evidence, Finding, ObjectRef, Outcome};
 
 use super::PENDING_GRACE;
 use super::class::{self, Driver, Drivers};
-use super::users::Users;
+use super::users::ClaimUsers;
 use crate::events;
-use crate::look::{Look, Lookup};
-use crate::words::cause;
+use crate::context::{CheckContext, Lookup};
+use crate::format::cause;
 
 /// Why a PVC is not bound. PVCs with the same class and reason share one finding.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Reason {
+enum PendingReason {
     DriverMissing,
     ClassMissing,
     NoClass,
@@ -29,67 +29,67 @@ enum Reason {
 }
 
 /// Checks pending PVCs, and then the remaining classes without a driver.
-pub(super) fn judge<'a>(look: &mut Look<'a>, claims: &[&'a Value], users: &Users<'a>) {
+pub(super) fn judge<'a>(context: &mut CheckContext<'a>, claims: &[&'a Value], users: &ClaimUsers<'a>) {
     let mut drivers = Drivers::default();
-    let mut waiting: BTreeMap<(Reason, String), Vec<&Value>> = BTreeMap::new();
+    let mut waiting: BTreeMap<(PendingReason, String), Vec<&Value>> = BTreeMap::new();
     for claim in claims {
         let is_pending = claim.phase() == "Pending" && !claim.is_deleting();
-        if is_pending && let Some(reason) = reason(look, claim, users, &mut drivers) {
+        if is_pending && let Some(reason) = reason(context, claim, users, &mut drivers) {
             waiting.entry((reason.clone(), shared(claim, &reason))).or_default().push(claim);
         }
     }
     let told: BTreeSet<&str> = waiting
         .iter()
-        .filter(|((reason, _), _)| *reason == Reason::DriverMissing)
+        .filter(|((reason, _), _)| *reason == PendingReason::DriverMissing)
         .map(|((_, class), _)| class.as_str())
         .collect();
     let asked: BTreeSet<&str> = claims.iter().filter_map(|claim| class::of_claim(claim)).collect();
-    let classes = look.beside_of("storageclasses.storage.k8s.io", |_, class| asked.contains(class.name()));
+    let classes = context.list_cluster_scoped("storageclasses.storage.k8s.io", |_, class| asked.contains(class.name()));
     // A driver may run in any namespace, so a view of one namespace cannot show that it is missing.
-    if look.view().namespace().is_none() {
+    if context.view().namespace().is_none() {
         for class in classes.into_iter().filter(|class| !told.contains(class.name())) {
-            idle_class(look, class, &mut drivers);
+            idle_class(context, class, &mut drivers);
         }
     }
     for ((reason, _), claims) in &waiting {
-        report(look, reason, claims, users);
+        report(context, reason, claims, users);
     }
 }
 
 /// Returns the grouping key: the class, or the PVC itself if the reason is specific to it.
-fn shared(claim: &Value, reason: &Reason) -> String {
+fn shared(claim: &Value, reason: &PendingReason) -> String {
     match reason {
-        Reason::DriverMissing | Reason::ClassMissing => class::of_claim(claim).unwrap_or_default().to_owned(),
-        Reason::NoClass => String::new(),
+        PendingReason::DriverMissing | PendingReason::ClassMissing => class::of_claim(claim).unwrap_or_default().to_owned(),
+        PendingReason::NoClass => String::new(),
         _ => claim.full_name(),
     }
 }
 
-fn reason(look: &mut Look<'_>, claim: &Value, users: &Users<'_>, drivers: &mut Drivers) -> Option<Reason> {
-    if look.age(claim).is_within(look.duration(&PENDING_GRACE)) {
+fn reason(context: &mut CheckContext<'_>, claim: &Value, users: &ClaimUsers<'_>, drivers: &mut Drivers) -> Option<PendingReason> {
+    if context.age(claim).is_within(context.duration(&PENDING_GRACE)) {
         return None;
     }
     let volume = claim["spec"]["volumeName"].str();
     if !volume.is_empty() {
         let so = || format!("why claim {} is not bound is unknown", claim.full_name());
-        return match look.get("persistentvolumes", "", volume, so) {
-            Lookup::Absent => Some(Reason::VolumeMissing),
-            Lookup::Found(volume) if is_taken(volume, claim) => Some(Reason::VolumeTaken),
-            _ => Some(Reason::NotProvisioned),
+        return match context.get("persistentvolumes", "", volume, so) {
+            Lookup::Absent => Some(PendingReason::VolumeMissing),
+            Lookup::Found(volume) if is_taken(volume, claim) => Some(PendingReason::VolumeTaken),
+            _ => Some(PendingReason::NotProvisioned),
         };
     }
     let so = || format!("why claim {} is pending is unknown", claim.full_name());
     let name = match class::of_claim(claim) {
-        Some("") => return Some(Reason::NoVolume),
-        None if !look.knows(CLASSES, "", so) => return without_class(look, claim),
-        None if class::has_default(look.view()) => return Some(Reason::NotProvisioned),
-        None => return Some(Reason::NoClass),
+        Some("") => return Some(PendingReason::NoVolume),
+        None if !context.knows(CLASSES, "", so) => return without_class(context, claim),
+        None if class::has_default(context.view()) => return Some(PendingReason::NotProvisioned),
+        None => return Some(PendingReason::NoClass),
         Some(name) => name,
     };
-    match look.get(CLASSES, "", name, so) {
-        Lookup::Unknown => without_class(look, claim),
-        Lookup::Absent => Some(Reason::ClassMissing),
-        Lookup::Found(class) => of_class(look, claim, class, users, drivers),
+    match context.get(CLASSES, "", name, so) {
+        Lookup::Unknown => without_class(context, claim),
+        Lookup::Absent => Some(PendingReason::ClassMissing),
+        Lookup::Found(class) => of_class(context, claim, class, users, drivers),
     }
 }
 
@@ -97,14 +97,14 @@ const CLASSES: &str = "storageclasses.storage.k8s.io";
 
 /// Checks a PVC by its Events when the input files lack its class. On a live cluster, unread classes are
 /// already an error.
-fn without_class(look: &Look<'_>, claim: &Value) -> Option<Reason> {
-    let was_refused = look.view().readable(CLASSES).is_err_and(|unread| !unread.is_not_given);
-    let says = |reason| events::telling(look, claim, |event| event["reason"] == reason).is_some();
+fn without_class(context: &CheckContext<'_>, claim: &Value) -> Option<PendingReason> {
+    let was_refused = context.view().readable(CLASSES).is_err_and(|unread| !unread.is_not_given);
+    let says = |reason| events::telling(context, claim, |event| event["reason"] == reason).is_some();
     if was_refused || says("WaitForFirstConsumer") {
         return None;
     }
-    let has_failed = events::telling(look, claim, events::is_warning).is_some();
-    Some(if has_failed { Reason::NotProvisioned } else { Reason::ClassNotGiven })
+    let has_failed = events::telling(context, claim, events::is_warning).is_some();
+    Some(if has_failed { PendingReason::NotProvisioned } else { PendingReason::ClassNotGiven })
 }
 
 /// Returns whether a PV is reserved for another PVC, including an earlier one with the same name.
@@ -116,42 +116,42 @@ fn is_taken(volume: &Value, claim: &Value) -> bool {
 }
 
 fn of_class(
-    look: &mut Look<'_>,
+    context: &mut CheckContext<'_>,
     claim: &Value,
     class: &Value,
-    users: &Users<'_>,
+    users: &ClaimUsers<'_>,
     drivers: &mut Drivers,
-) -> Option<Reason> {
+) -> Option<PendingReason> {
     let consumers = users.of_claim(claim);
     if class::waits_for_consumer(class) && consumers.is_empty() {
-        look.note(format!("Claim {}: pending until a pod uses it (WaitForFirstConsumer)", claim.full_name()));
+        context.note(format!("Claim {}: pending until a pod uses it (WaitForFirstConsumer)", claim.full_name()));
         return None;
     }
-    match drivers.of(look.view(), class) {
-        Driver::Missing => return Some(Reason::DriverMissing),
-        Driver::NotNeeded if !class::waits_for_consumer(class) => return Some(Reason::NoVolume),
+    match drivers.of(context.view(), class) {
+        Driver::Missing => return Some(PendingReason::DriverMissing),
+        Driver::NotNeeded if !class::waits_for_consumer(class) => return Some(PendingReason::NoVolume),
         _ => {}
     }
     if class::waits_for_consumer(class) {
         let is_chosen = claim.annotation("volume.kubernetes.io/selected-node").is_some();
         let is_bound = consumers.iter().any(|pod| !pod.node_name().is_empty());
         let since = consumers.iter().filter_map(|pod| pod["metadata"]["creationTimestamp"].as_time()).min();
-        if !is_chosen && !is_bound || look.since(since).is_within(look.duration(&PENDING_GRACE)) {
-            look.note(format!("Claim {}: pending until its pod has a node", claim.full_name()));
+        if !is_chosen && !is_bound || context.since(since).is_within(context.duration(&PENDING_GRACE)) {
+            context.note(format!("Claim {}: pending until its pod has a node", claim.full_name()));
             return None;
         }
         // The scheduler binds a pod only after its PVCs (`volumebinding` plugin), so it has not seen this
         // pod.
         if !is_chosen {
-            return Some(Reason::NoNodeChosen);
+            return Some(PendingReason::NoNodeChosen);
         }
     }
-    Some(Reason::NotProvisioned)
+    Some(PendingReason::NotProvisioned)
 }
 
-fn report(look: &mut Look<'_>, reason: &Reason, claims: &[&Value], users: &Users<'_>) {
+fn report(context: &mut CheckContext<'_>, reason: &PendingReason, claims: &[&Value], users: &ClaimUsers<'_>) {
     let Some(first) = claims.first() else { return };
-    let lasted = look.age(first).lasted();
+    let lasted = context.age(first).lasted();
     let class_name = class::of_claim(first).unwrap_or_default();
     let class_ref = ObjectRef::new("storage.k8s.io/v1", "StorageClass", "", class_name);
     let affected: Vec<ObjectRef> = claims.iter().flat_map(|claim| users.affected(claim)).collect();
@@ -165,10 +165,10 @@ fn report(look: &mut Look<'_>, reason: &Reason, claims: &[&Value], users: &Users
     let class_evidence =
         Evidence::new("/spec/storageClassName", if class_name.is_empty() { "absent" } else { class_name });
     let finding = match reason {
-        Reason::DriverMissing => {
-            let class = look.view().get("storageclasses.storage.k8s.io", "", class_name);
+        PendingReason::DriverMissing => {
+            let class = context.view().get("storageclasses.storage.k8s.io", "", class_name);
             let provisioner = class.map_or("", |class| class["provisioner"].str());
-            let missing = match look.view().namespace() {
+            let missing = match context.view().namespace() {
                 None => "which is not installed",
                 Some(_) => "of which nothing is to be seen; other namespaces were not looked at",
             };
@@ -188,7 +188,7 @@ fn report(look: &mut Look<'_>, reason: &Reason, claims: &[&Value], users: &Users
                     "install {provisioner}, or make the claim anew with a class that has a driver"
                 ))
         }
-        Reason::ClassMissing => {
+        PendingReason::ClassMissing => {
             finding(Code::CLAIM_CLASS_MISSING, format!("pending {lasted}: class {class_name} does not exist"))
                 .about(["StorageClass", class_name])
                 .evidence(class_evidence)
@@ -196,21 +196,21 @@ fn report(look: &mut Look<'_>, reason: &Reason, claims: &[&Value], users: &Users
                 .remedy("kubectl get storageclasses")
                 .remedy("create the class, or make the claim anew with one that exists")
         }
-        Reason::NoClass => finding(
+        PendingReason::NoClass => finding(
             Code::CLAIM_NO_CLASS,
             format!("pending {lasted}: it names no class and the cluster has no default one"),
         )
         .about(["default StorageClass"])
         .evidence(class_evidence.expected("a class, or a default class"))
         .remedy("name a class in the claim, or mark one with storageclass.kubernetes.io/is-default-class"),
-        Reason::NoVolume => finding(
+        PendingReason::NoVolume => finding(
             Code::CLAIM_NO_VOLUME,
             format!("pending {lasted}: nobody provisions for it and no volume made by hand fits"),
         )
         .evidence(class_evidence)
         .remedy("kubectl get persistentvolumes")
         .remedy("make a volume of its class, size and access modes"),
-        Reason::VolumeMissing => {
+        PendingReason::VolumeMissing => {
             let volume = first["spec"]["volumeName"].str();
             finding(
                 Code::CLAIM_VOLUME_MISSING,
@@ -219,8 +219,8 @@ fn report(look: &mut Look<'_>, reason: &Reason, claims: &[&Value], users: &Users
             .evidence(Evidence::new("/spec/volumeName", volume).expected("a volume that exists"))
             .remedy("restore the volume, or make the claim anew without spec.volumeName")
         }
-        Reason::VolumeTaken => volume_taken(look, first, finding),
-        Reason::ClassNotGiven => {
+        PendingReason::VolumeTaken => volume_taken(context, first, finding),
+        PendingReason::ClassNotGiven => {
             let title =
                 format!("pending {lasted}; whether it waits by design, its class {class_name} would tell");
             let mut finding = finding(Code::CLAIM_PENDING, title).evidence(class_evidence).remedy(format!(
@@ -231,7 +231,7 @@ fn report(look: &mut Look<'_>, reason: &Reason, claims: &[&Value], users: &Users
             finding.outcome = Outcome::Warn;
             finding
         }
-        Reason::NoNodeChosen => {
+        PendingReason::NoNodeChosen => {
             let bound = users.of_claim(first).iter().find(|pod| !pod.node_name().is_empty());
             let pod = bound.map_or("its pod".to_owned(), |pod| ObjectRef::of(pod).to_string());
             finding(
@@ -248,8 +248,8 @@ fn report(look: &mut Look<'_>, reason: &Reason, claims: &[&Value], users: &Users
                  kubernetes.io/hostname",
             )
         }
-        Reason::NotProvisioned => {
-            let event = events::telling(look, first, events::is_warning);
+        PendingReason::NotProvisioned => {
+            let event = events::telling(context, first, events::is_warning);
             let why = event.map_or(String::new(), |event| format!(": {}", cause(events::said(event))));
             let mut finding =
                 finding(Code::CLAIM_PENDING, format!("pending {lasted} although it should be bound{why}"))
@@ -264,18 +264,18 @@ fn report(look: &mut Look<'_>, reason: &Reason, claims: &[&Value], users: &Users
             finding
         }
     };
-    look.find(finding);
+    context.report(finding);
 }
 
-fn volume_taken(look: &Look<'_>, claim: &Value, finding: impl FnOnce(Code, String) -> Finding) -> Finding {
+fn volume_taken(context: &CheckContext<'_>, claim: &Value, finding: impl FnOnce(Code, String) -> Finding) -> Finding {
     let name = claim["spec"]["volumeName"].str();
-    let volume = look.view().get("persistentvolumes", "", name);
+    let volume = context.view().get("persistentvolumes", "", name);
     let kept_for = volume.map(|volume| &volume["spec"]["claimRef"]);
     let text = |field: &str| kept_for.map_or("", |claim| claim[field].str());
     let (other, uid) = (format!("{}/{}", text("namespace"), text("name")), text("uid"));
     let is_former = other == claim.full_name();
     let whom = if is_former { "an earlier claim of this name".to_owned() } else { format!("claim {other}") };
-    let lasted = look.age(claim).lasted();
+    let lasted = context.age(claim).lasted();
     let title = format!("pending {lasted}: it asks for volume {name}, which is kept for {whom}");
     let volume = ObjectRef::new("v1", "PersistentVolume", "", name);
     let read = if is_former { ("/spec/claimRef/uid", uid) } else { ("/spec/claimRef/name", other.as_str()) };
@@ -292,8 +292,8 @@ fn volume_taken(look: &Look<'_>, claim: &Value, finding: impl FnOnce(Code, Strin
 }
 
 /// Reports a class without a driver, which would fail the first PVC that uses it.
-fn idle_class(look: &mut Look<'_>, class: &Value, drivers: &mut Drivers) {
-    if drivers.of(look.view(), class) != Driver::Missing {
+fn idle_class(context: &mut CheckContext<'_>, class: &Value, drivers: &mut Drivers) {
+    if drivers.of(context.view(), class) != Driver::Missing {
         return;
     }
     let provisioner = class["provisioner"].str();
@@ -303,5 +303,5 @@ fn idle_class(look: &mut Look<'_>, class: &Value, drivers: &mut Drivers) {
         .because("the next claim of this class stays pending, and its pod with it")
         .remedy("kubectl get csidrivers,csinodes")
         .remedy("install the driver, or delete the class");
-    look.find(finding);
+    context.report(finding);
 }

@@ -5,17 +5,17 @@ use std::collections::BTreeMap;
 use object::{ObjectExt, Time, Value};
 use report::{Code, Evidence, Finding, ObjectRef, Outcome};
 
-use super::users::{Users, is_waiting};
+use super::users::{ClaimUsers, is_waiting};
 use super::{PENDING_GRACE, RELEASED_WARN};
-use crate::look::Look;
-use crate::words::plural;
+use crate::context::CheckContext;
+use crate::format::plural;
 
-pub(super) fn judge<'a>(look: &mut Look<'a>, volumes: &[&'a Value], users: &Users<'a>) {
+pub(super) fn judge<'a>(context: &mut CheckContext<'a>, volumes: &[&'a Value], users: &ClaimUsers<'a>) {
     let mut released: BTreeMap<(&str, &str), Vec<(&Value, Time)>> = BTreeMap::new();
     for volume in volumes {
-        policy(look, volume);
+        policy(context, volume);
         match volume.phase() {
-            "Failed" => failed(look, volume),
+            "Failed" => failed(context, volume),
             "Released" => {
                 let asked = volume["metadata"]["deletionTimestamp"].as_time();
                 let policy = volume["spec"]["persistentVolumeReclaimPolicy"].str();
@@ -23,16 +23,16 @@ pub(super) fn judge<'a>(look: &mut Look<'a>, volumes: &[&'a Value], users: &User
                 let policy = if asked.is_some() { "Delete" } else { policy };
                 let class = volume["spec"]["storageClassName"].str();
                 let since = asked.or_else(|| released_at(volume));
-                if let Some(since) = since.filter(|since| is_overdue(look, policy, *since)) {
+                if let Some(since) = since.filter(|since| is_overdue(context, policy, *since)) {
                     released.entry((policy, class)).or_default().push((volume, since));
                 }
             }
-            "Bound" => unreachable_by_node(look, volume, users),
+            "Bound" => unreachable_by_node(context, volume, users),
             _ => {}
         }
     }
     for ((policy, class), volumes) in released {
-        lie_about(look, policy, class, &volumes);
+        lie_about(context, policy, class, &volumes);
     }
 }
 
@@ -46,7 +46,7 @@ fn released_at(volume: &Value) -> Option<Time> {
         .or_else(|| volume["metadata"]["creationTimestamp"].as_time())
 }
 
-fn failed(look: &mut Look<'_>, volume: &Value) {
+fn failed(context: &mut CheckContext<'_>, volume: &Value) {
     let message = volume["status"]["message"].str();
     let finding = Finding::new(
         Code::VOLUME_FAILED,
@@ -59,23 +59,23 @@ fn failed(look: &mut Look<'_>, volume: &Value) {
     .because("the storage behind it is still there and paid for, and nobody will try again")
     .remedy(format!("kubectl describe persistentvolume {}", redact::name_argument(volume.name())))
     .remedy("delete what lies behind it by hand, then the volume");
-    look.find(finding);
+    context.report(finding);
 }
 
-fn is_overdue(look: &Look<'_>, policy: &str, since: Time) -> bool {
+fn is_overdue(context: &CheckContext<'_>, policy: &str, since: Time) -> bool {
     // With `Delete` the driver removes it quickly; `Retain` leaves it to an administrator.
     let grace =
-        if policy == "Delete" { look.duration(&PENDING_GRACE) } else { look.duration(&RELEASED_WARN) };
-    !look.since(since).is_within(grace)
+        if policy == "Delete" { context.duration(&PENDING_GRACE) } else { context.duration(&RELEASED_WARN) };
+    !context.since(since).is_within(grace)
 }
 
-fn lie_about(look: &mut Look<'_>, policy: &str, class: &str, volumes: &[(&Value, Time)]) {
+fn lie_about(context: &mut CheckContext<'_>, policy: &str, class: &str, volumes: &[(&Value, Time)]) {
     let Some((first, since)) = volumes.iter().min_by_key(|(_, since)| *since) else { return };
     let claim = &first["spec"]["claimRef"];
     let count = plural(volumes.len() as u64, "volume");
     let claims = if volumes.len() == 1 { "its claim" } else { "their claims" };
     let was = if volumes.len() == 1 { "its claim was" } else { "their claims were" };
-    let longest = look.since(*since).lasted();
+    let longest = context.since(*since).lasted();
     let longest = if volumes.len() == 1 { longest } else { format!("the oldest {longest}") };
     let (code, title, why, remedy) = if policy == "Delete" {
         (
@@ -104,13 +104,13 @@ fn lie_about(look: &mut Look<'_>, policy: &str, class: &str, volumes: &[(&Value,
         .evidence(Evidence::new("/spec/persistentVolumeReclaimPolicy", policy))
         .because(why)
         .remedy(remedy);
-    look.find(finding);
+    context.report(finding);
 }
 
 /// Reports a reclaim policy that differs from the class's, if the change can lose data.
-fn policy(look: &mut Look<'_>, volume: &Value) {
+fn policy(context: &mut CheckContext<'_>, volume: &Value) {
     let spec = &volume["spec"];
-    let class = look.view().get("storageclasses.storage.k8s.io", "", spec["storageClassName"].str());
+    let class = context.view().get("storageclasses.storage.k8s.io", "", spec["storageClassName"].str());
     let keeps = class.is_some_and(|class| class["reclaimPolicy"] == "Retain");
     let is_made = volume.annotation("pv.kubernetes.io/provisioned-by").is_some();
     if !keeps || !is_made || spec["persistentVolumeReclaimPolicy"] != "Delete" || volume.is_deleting() {
@@ -121,24 +121,24 @@ fn policy(look: &mut Look<'_>, volume: &Value) {
         spec["storageClassName"].str()
     );
     let evidence = Evidence::new("/spec/persistentVolumeReclaimPolicy", "Delete").expected("Retain");
-    look.find(look.finding(Code::VOLUME_POLICY_DRIFTED, volume, title).evidence(evidence));
+    context.report(context.finding(Code::VOLUME_POLICY_DRIFTED, volume, title).evidence(evidence));
 }
 
 /// Reports a PV whose node affinity matches no node, so its pods cannot be scheduled.
-fn unreachable_by_node<'a>(look: &mut Look<'a>, volume: &'a Value, users: &Users<'a>) {
+fn unreachable_by_node<'a>(context: &mut CheckContext<'a>, volume: &'a Value, users: &ClaimUsers<'a>) {
     let terms = &volume["spec"]["nodeAffinity"]["required"];
     let claim = &volume["spec"]["claimRef"];
     let (namespace, name) = (claim["namespace"].str(), claim["name"].str());
     let waiting: Vec<&Value> =
         users.of_name(namespace, name).iter().copied().filter(|pod| is_waiting(pod)).collect();
     let Some(first) = waiting.first() else { return };
-    if terms.is_null() || look.age(first).is_within(look.duration(&PENDING_GRACE)) {
+    if terms.is_null() || context.age(first).is_within(context.duration(&PENDING_GRACE)) {
         return;
     }
     let so = || format!("whether a node can reach the volume of claim {namespace}/{name} is unknown");
-    if !look.knows("nodes", "", so)
-        || look.view().count("nodes") == 0
-        || look.view().list("nodes").any(|node| view::placement::matches_selector(terms, node))
+    if !context.knows("nodes", "", so)
+        || context.view().count("nodes") == 0
+        || context.view().list("nodes").any(|node| view::placement::matches_selector(terms, node))
     {
         return;
     }
@@ -146,7 +146,7 @@ fn unreachable_by_node<'a>(look: &mut Look<'a>, volume: &'a Value, users: &Users
         format!("waits for claim {name}: its volume {} is tied to nodes of which none exists", volume.name());
     let finding = Finding::new(Code::VOLUME_NODE_GONE, Outcome::Fail, ObjectRef::of(first), title)
         .about(["PersistentVolumeClaim", namespace, name])
-        .owned_by(crate::workload::of_pod(look.view(), first))
+        .owned_by(crate::workload::of_pod(context.view(), first))
         .affecting(waiting.iter().map(|pod| ObjectRef::of(pod)))
         .affecting([ObjectRef::new("v1", "PersistentVolumeClaim", namespace, name), ObjectRef::of(volume)])
         .evidence(
@@ -159,5 +159,5 @@ fn unreachable_by_node<'a>(look: &mut Look<'a>, volume: &'a Value, users: &Users
         .remedy(
             "or, if the data is replicated or backed up, delete claim and pod so that both are made anew",
         );
-    look.find(finding);
+    context.report(finding);
 }

@@ -4,15 +4,15 @@ use object::{ObjectExt, Value};
 use report::{Code, Evidence, ObjectRef};
 
 use super::RESIZE_GRACE;
-use super::users::Users;
+use super::users::ClaimUsers;
 use crate::condition;
-use crate::look::Look;
-use crate::words::listed;
+use crate::context::CheckContext;
+use crate::format::listed;
 
 /// Conditions of a failed expansion (`core/v1.PersistentVolumeClaimConditionType`).
 const ERRORS: [&str; 2] = ["ControllerResizeError", "NodeResizeError"];
 
-pub(super) fn judge(look: &mut Look<'_>, claim: &Value, users: &Users<'_>) {
+pub(super) fn judge(context: &mut CheckContext<'_>, claim: &Value, users: &ClaimUsers<'_>) {
     let state = claim["status"]["allocatedResourceStatuses"]["storage"].str();
     let error = ERRORS.iter().find(|kind| claim.condition(kind)["status"] == "True");
     if state.ends_with("Infeasible") || error.is_some() {
@@ -21,36 +21,36 @@ pub(super) fn judge(look: &mut Look<'_>, claim: &Value, users: &Users<'_>) {
         let asked = claim["spec"]["resources"]["requests"]["storage"].str();
         let evidence = Evidence::new("/spec/resources/requests/storage", asked);
         let title = format!("cannot grow to {asked}{said}");
-        return look.find(look.finding(Code::CLAIM_RESIZE_FAILED, claim, title).evidence(evidence));
+        return context.report(context.finding(Code::CLAIM_RESIZE_FAILED, claim, title).evidence(evidence));
     }
     for kind in ["Resizing", "FileSystemResizePending"] {
-        let lasted = look.since(condition::since(claim, kind));
+        let lasted = context.since(condition::since(claim, kind));
         // The filesystem grows when a pod mounts it.
         let waits_for_pod = kind == "FileSystemResizePending" && users.of_claim(claim).is_empty();
         if claim.condition(kind)["status"] == "True"
             && !waits_for_pod
-            && lasted.has_reached(look.duration(&RESIZE_GRACE))
+            && lasted.has_reached(context.duration(&RESIZE_GRACE))
         {
             let title = format!("has been about to grow {}", lasted.lasted());
             let evidence = condition::evidence(claim, kind, "status", "absent");
-            return look.find(look.finding(Code::CLAIM_RESIZE_STUCK, claim, title).evidence(evidence));
+            return context.report(context.finding(Code::CLAIM_RESIZE_STUCK, claim, title).evidence(evidence));
         }
     }
 }
 
-pub(super) fn defaults(look: &mut Look<'_>) {
+pub(super) fn defaults(context: &mut CheckContext<'_>) {
     const DEFAULT: &str = "storageclass.kubernetes.io/is-default-class";
-    let classes = look.view().list("storageclasses.storage.k8s.io");
+    let classes = context.view().list("storageclasses.storage.k8s.io");
     let defaults: Vec<&Value> = classes.filter(|class| class.annotation(DEFAULT) == Some("true")).collect();
-    if defaults.len() < 2 || look.view().namespace().is_some() {
+    if defaults.len() < 2 || context.view().namespace().is_some() {
         return;
     }
     let names: Vec<&str> = defaults.iter().map(|class| class.name()).collect();
     let pointer = format!("/metadata/annotations/{}", DEFAULT.replace('/', "~1"));
-    let finding = look
+    let finding = context
         .finding(Code::CLASS_MANY_DEFAULTS, defaults[0], format!("{} are all the default", listed(&names)))
         .about(["default StorageClass"])
         .affecting(defaults.iter().map(|class| ObjectRef::of(class)))
         .evidence(Evidence::new(pointer, "true"));
-    look.find(finding);
+    context.report(finding);
 }

@@ -3,31 +3,31 @@
 use object::{ObjectExt, Time, Value};
 use report::{Code, Evidence, Finding, ObjectRef, Outcome};
 
-use super::ordinal::{self, Place};
-use super::users::Users;
+use super::ordinal::{self, StatefulSetSlot};
+use super::users::ClaimUsers;
 use super::{UNUSED_FAIL, UNUSED_WARN};
-use crate::look::Look;
-use crate::workload::{WITH_TEMPLATES, Wants};
+use crate::context::CheckContext;
+use crate::workload::{WITH_TEMPLATES, DesiredState};
 
-pub(super) fn judge<'a>(look: &mut Look<'a>, claim: &'a Value, users: &Users<'a>) {
+pub(super) fn judge<'a>(context: &mut CheckContext<'a>, claim: &'a Value, users: &ClaimUsers<'a>) {
     let namespace = claim.namespace();
     let so = || format!("whether claim {} is used is unknown", claim.full_name());
-    if !look.knows("pods", namespace, so) || !look.knows("statefulsets.apps", namespace, so) {
+    if !context.knows("pods", namespace, so) || !context.knows("statefulsets.apps", namespace, so) {
         return;
     }
-    if let Some(place) = ordinal::place(look.view(), claim) {
-        return of_set(look, claim, &place, users);
+    if let Some(place) = ordinal::place(context.view(), claim) {
+        return of_set(context, claim, &place, users);
     }
-    if is_excused(look, claim, users) {
+    if is_excused(context, claim, users) {
         return;
     }
     // Report a PVC only if every resource that could explain it was read.
-    if WITH_TEMPLATES.iter().any(|resource| !look.knows(resource, namespace, so)) {
+    if WITH_TEMPLATES.iter().any(|resource| !context.knows(resource, namespace, so)) {
         return;
     }
-    let since = idle_since(look, claim, users);
-    let Some(mut outcome) = severity(look, since) else { return };
-    let mut finding_title = format!("bound, and used by nobody {}", look.since(since).lasted());
+    let since = idle_since(context, claim, users);
+    let Some(mut outcome) = severity(context, since) else { return };
+    let mut finding_title = format!("bound, and used by nobody {}", context.since(since).lasted());
     if let Some(owner) = claim.controller_of() {
         finding_title = format!("{finding_title}; {} {} owns it and may need it", owner.kind, owner.name);
         outcome = Outcome::Warn;
@@ -43,7 +43,7 @@ pub(super) fn judge<'a>(look: &mut Look<'a>, claim: &'a Value, users: &Users<'a>
             redact::name_argument(claim.name())
         ))
         .remedy("find out whose data it is; then use it, archive it, or delete the claim");
-    look.find(finding);
+    context.report(finding);
 }
 
 fn unused(claim: &Value, code: Code, outcome: Outcome, title: String, since: Option<Time>) -> Finding {
@@ -58,33 +58,33 @@ fn unused(claim: &Value, code: Code, outcome: Outcome, title: String, since: Opt
     }
 }
 
-fn severity(look: &Look<'_>, since: Option<Time>) -> Option<Outcome> {
-    let idle = look.since(since);
-    if idle.has_reached(look.duration(&UNUSED_FAIL)) {
+fn severity(context: &CheckContext<'_>, since: Option<Time>) -> Option<Outcome> {
+    let idle = context.since(since);
+    if idle.has_reached(context.duration(&UNUSED_FAIL)) {
         Some(Outcome::Fail)
     } else {
-        (!idle.is_within(look.duration(&UNUSED_WARN))).then_some(Outcome::Warn)
+        (!idle.is_within(context.duration(&UNUSED_WARN))).then_some(Outcome::Warn)
     }
 }
 
 /// Returns since when a PVC has been unused: from its condition (KEP-5541) or its creation, but not before a
 /// previous view in which it was used.
-fn idle_since(look: &Look<'_>, claim: &Value, users: &Users<'_>) -> Option<Time> {
+fn idle_since(context: &CheckContext<'_>, claim: &Value, users: &ClaimUsers<'_>) -> Option<Time> {
     let condition = claim.condition("Unused");
     let told = condition["lastTransitionTime"].as_time().filter(|_| condition["status"] == "True");
     let created = claim["metadata"]["creationTimestamp"].as_time();
-    let used_before = look.previous().filter(|_| users.was_used(claim));
+    let used_before = context.previous().filter(|_| users.was_used(claim));
     told.or(created).max(used_before.map(|previous| previous.now()))
 }
 
 /// Returns whether there is a harmless reason why no pod uses the PVC, and notes it.
-fn is_excused<'a>(look: &mut Look<'a>, claim: &'a Value, users: &Users<'a>) -> bool {
+fn is_excused<'a>(context: &mut CheckContext<'a>, claim: &'a Value, users: &ClaimUsers<'a>) -> bool {
     if let Some(template) = users.meant_for(claim) {
         let workload = ObjectRef::of(template.workload);
-        if template.wants == Wants::Pods {
-            without_pod(look, claim, &workload, users);
+        if template.wants == DesiredState::Pods {
+            without_pod(context, claim, &workload, users);
         } else {
-            look.note(format!(
+            context.note(format!(
                 "Claim {}: {workload}, which uses it, {}",
                 claim.full_name(),
                 template.wants.words()
@@ -94,9 +94,9 @@ fn is_excused<'a>(look: &mut Look<'a>, claim: &'a Value, users: &Users<'a>) -> b
     }
     let ended = users.ended_of(claim);
     let last = ended.iter().filter_map(|pod| ended_at(pod)).max();
-    let is_recent = look.since(last).may_be_within(look.duration(&UNUSED_FAIL));
+    let is_recent = context.since(last).may_be_within(context.duration(&UNUSED_FAIL));
     if let Some(pod) = ended.first().filter(|_| is_recent) {
-        look.note(format!("Claim {}: Pod {}, which used it, has ended", claim.full_name(), pod.name()));
+        context.note(format!("Claim {}: Pod {}, which used it, has ended", claim.full_name(), pod.name()));
         return true;
     }
     false
@@ -109,9 +109,9 @@ fn ended_at(pod: &Value) -> Option<Time> {
 }
 
 /// A workload desires pods with this PVC and has none. The cause is in the workload, so this only warns.
-fn without_pod(look: &mut Look<'_>, claim: &Value, workload: &ObjectRef, users: &Users<'_>) {
-    let since = idle_since(look, claim, users);
-    if severity(look, since).is_none() {
+fn without_pod(context: &mut CheckContext<'_>, claim: &Value, workload: &ObjectRef, users: &ClaimUsers<'_>) {
+    let since = idle_since(context, claim, users);
+    if severity(context, since).is_none() {
         return;
     }
     let title = format!("bound, and {workload}, which is to use it, has no pod");
@@ -124,26 +124,26 @@ fn without_pod(look: &mut Look<'_>, claim: &Value, workload: &ObjectRef, users: 
             redact::shell_word(&workload.kind.to_lowercase()),
             redact::name_argument(&workload.name)
         ));
-    look.find(finding);
+    context.report(finding);
 }
 
-fn of_set(look: &mut Look<'_>, claim: &Value, place: &Place<'_>, users: &Users<'_>) {
+fn of_set(context: &mut CheckContext<'_>, claim: &Value, place: &StatefulSetSlot<'_>, users: &ClaimUsers<'_>) {
     let set = ObjectRef::of(place.set);
     if place.replicas() == 0 {
-        return look.note(format!("Claim {}: {set}, which uses it, is scaled to zero", claim.full_name()));
+        return context.note(format!("Claim {}: {set}, which uses it, is scaled to zero", claim.full_name()));
     }
-    if place.is_wanted() { lost_replica(look, claim, place) } else { beyond(look, claim, place, users) }
+    if place.is_wanted() { lost_replica(context, claim, place) } else { beyond(context, claim, place, users) }
 }
 
 /// The StatefulSet desires the pod, but the pod is missing or does not use the PVC.
-fn lost_replica(look: &mut Look<'_>, claim: &Value, place: &Place<'_>) {
+fn lost_replica(context: &mut CheckContext<'_>, claim: &Value, place: &StatefulSetSlot<'_>) {
     let set = ObjectRef::of(place.set);
     let pod_name = place.pod_name();
-    let pod = look.view().get("pods", claim.namespace(), &pod_name);
+    let pod = context.view().get("pods", claim.namespace(), &pod_name);
     let status = &place.set["status"];
     let is_settling = status["observedGeneration"].int() < place.set.generation();
     if place.set.is_deleting() || is_settling {
-        return look.note(format!("Claim {}: {set} is about to change its pods", claim.full_name()));
+        return context.note(format!("Claim {}: {set} is about to change its pods", claim.full_name()));
     }
     let (what, mut outcome) = match pod {
         Some(pod) if pod.is_finished() => (format!("its pod {pod_name} has ended"), Outcome::Fail),
@@ -151,7 +151,7 @@ fn lost_replica(look: &mut Look<'_>, claim: &Value, place: &Place<'_>) {
         None => (format!("its pod {pod_name} does not exist"), Outcome::Fail),
     };
     let is_rolling = status["currentRevision"] != status["updateRevision"];
-    if pod.is_none() && (is_rolling || place.is_held_back(look.view())) {
+    if pod.is_none() && (is_rolling || place.is_held_back(context.view())) {
         outcome = Outcome::Warn;
     }
     let mut evidence = Evidence::new("/spec/replicas", place.replicas().to_string());
@@ -172,21 +172,21 @@ fn lost_replica(look: &mut Look<'_>, claim: &Value, place: &Place<'_>) {
             redact::shell_word(claim.namespace()),
             redact::name_argument(&pod_name)
         ));
-    look.find(finding);
+    context.report(finding);
 }
 
 /// The StatefulSet was scaled down and retained the PVC.
-fn beyond(look: &mut Look<'_>, claim: &Value, place: &Place<'_>, users: &Users<'_>) {
+fn beyond(context: &mut CheckContext<'_>, claim: &Value, place: &StatefulSetSlot<'_>, users: &ClaimUsers<'_>) {
     let set = ObjectRef::of(place.set);
-    let since = idle_since(look, claim, users).max(place.scaled_at());
-    let Some(mut outcome) = severity(look, since) else { return };
+    let since = idle_since(context, claim, users).max(place.scaled_at());
+    let Some(mut outcome) = severity(context, since) else { return };
     let mut title =
         format!("bound, but belongs to ordinal {} of {set}, which wants {}", place.ordinal, place.wanted());
     let so = || format!("whether an autoscaler wants claim {} again is unknown", claim.full_name());
-    if let Some(scaler) = scaler(look, place.set) {
+    if let Some(scaler) = scaler(context, place.set) {
         title = format!("{title}; {scaler} may scale it up again");
         outcome = Outcome::Warn;
-    } else if !look.knows(SCALERS[0], claim.namespace(), so) {
+    } else if !context.knows(SCALERS[0], claim.namespace(), so) {
         title = format!("{title}; an autoscaler may scale it up again");
         outcome = Outcome::Warn;
     }
@@ -199,15 +199,15 @@ fn beyond(look: &mut Look<'_>, claim: &Value, place: &Place<'_>, users: &Users<'
         .evidence(Evidence::new(pointer, policy).on(set))
         .because("it costs money, and when the set grows again the new replica starts from this old data")
         .remedy("see that the replica's data was moved before it was scaled away; then archive or delete the claim");
-    look.find(finding);
+    context.report(finding);
 }
 
 /// The resources that scale workloads.
 const SCALERS: [&str; 2] = ["horizontalpodautoscalers.autoscaling", "scaledobjects.keda.sh"];
 
 /// Finds an autoscaler that may scale the StatefulSet up again.
-fn scaler(look: &Look<'_>, set: &Value) -> Option<String> {
-    let view = look.view();
+fn scaler(context: &CheckContext<'_>, set: &Value) -> Option<String> {
+    let view = context.view();
     let mut all = SCALERS.iter().flat_map(|resource| view.list_in(*resource, set.namespace()));
     all.find(|scaler| {
         let target = &scaler["spec"]["scaleTargetRef"];

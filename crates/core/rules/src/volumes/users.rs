@@ -5,13 +5,13 @@ use std::collections::BTreeMap;
 use object::{ObjectExt, Value};
 use report::ObjectRef;
 
-use crate::look::Look;
+use crate::context::CheckContext;
 use crate::workload::Template;
 
 type ByClaim<'a> = BTreeMap<&'a str, BTreeMap<String, Vec<&'a Value>>>;
 
 /// The pods of each PVC, with finished pods kept separately.
-pub(super) struct Users<'a> {
+pub(super) struct ClaimUsers<'a> {
     live: ByClaim<'a>,
     ended: ByClaim<'a>,
     /// The PVCs in workload templates, by namespace and name.
@@ -20,12 +20,12 @@ pub(super) struct Users<'a> {
     earlier: ByClaim<'a>,
 }
 
-impl<'a> Users<'a> {
-    pub(super) fn of(look: &Look<'a>, pods: &[&'a Value]) -> Self {
+impl<'a> ClaimUsers<'a> {
+    pub(super) fn of(context: &CheckContext<'a>, pods: &[&'a Value]) -> Self {
         let (ended, live) = pods.iter().partition::<Vec<&Value>, _>(|pod| has_ended(pod));
-        let earlier = look.previous().into_iter().flat_map(|previous| previous.list("pods"));
+        let earlier = context.previous().into_iter().flat_map(|previous| previous.list("pods"));
         let mut meant = BTreeMap::new();
-        for template in look.facts().all_templates() {
+        for template in context.indexes().all_templates() {
             for volume in template.spec["volumes"].items() {
                 let name = volume["persistentVolumeClaim"]["claimName"].str();
                 if !name.is_empty() {

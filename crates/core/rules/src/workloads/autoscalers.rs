@@ -4,7 +4,7 @@ use object::{ObjectExt, Value};
 use report::{Code, Evidence, ObjectRef};
 
 use super::{AUTOSCALER_GRACE, LIMIT_WARN};
-use crate::look::{Look, Lookup};
+use crate::context::{CheckContext, Lookup};
 use crate::{condition, workload};
 
 /// Unhealthy conditions: type, status and code.
@@ -14,24 +14,24 @@ const CONDITIONS: &[(&str, &str, Code)] = &[
     ("ScalingLimited", "True", Code::AUTOSCALER_AT_LIMIT),
 ];
 
-pub(super) fn judge(look: &mut Look<'_>) {
-    for autoscaler in look.view().list("horizontalpodautoscalers.autoscaling") {
-        if !target_is_missing(look, autoscaler) {
-            conditions(look, autoscaler);
+pub(super) fn judge(context: &mut CheckContext<'_>) {
+    for autoscaler in context.view().list("horizontalpodautoscalers.autoscaling") {
+        if !target_is_missing(context, autoscaler) {
+            conditions(context, autoscaler);
         }
     }
 }
 
-fn target_is_missing(look: &mut Look<'_>, autoscaler: &Value) -> bool {
+fn target_is_missing(context: &mut CheckContext<'_>, autoscaler: &Value) -> bool {
     let target = &autoscaler["spec"]["scaleTargetRef"];
     let (kind, name, namespace) = (target["kind"].str(), target["name"].str(), autoscaler.namespace());
     let Some(resource) = workload::resource_of(kind) else { return false };
     let so = || format!("whether {kind} {namespace}/{name}, which an autoscaler names, exists is unknown");
-    if !matches!(look.get(resource, namespace, name, so), Lookup::Absent) {
+    if !matches!(context.get(resource, namespace, name, so), Lookup::Absent) {
         return false;
     }
     let missing = ObjectRef::new(target["apiVersion"].str(), kind, namespace, name);
-    let finding = look
+    let finding = context
         .finding(
             Code::AUTOSCALER_TARGET_MISSING,
             autoscaler,
@@ -39,11 +39,11 @@ fn target_is_missing(look: &mut Look<'_>, autoscaler: &Value) -> bool {
         )
         .evidence(Evidence::new("/spec/scaleTargetRef/name", name))
         .evidence(Evidence::new("", "absent").expected("present").on(missing));
-    look.find(finding);
+    context.report(finding);
     true
 }
 
-fn conditions(look: &mut Look<'_>, autoscaler: &Value) {
+fn conditions(context: &mut CheckContext<'_>, autoscaler: &Value) {
     for (kind, wrong, code) in CONDITIONS {
         let condition = autoscaler.condition(kind);
         let reason = condition["reason"].str();
@@ -55,15 +55,15 @@ fn conditions(look: &mut Look<'_>, autoscaler: &Value) {
         if is_limit && spec["minReplicas"].as_i64().unwrap_or(1) == spec["maxReplicas"].int() {
             continue;
         }
-        let lasted = look.since(condition::since(autoscaler, kind));
-        if lasted.is_within(look.duration(if is_limit { &LIMIT_WARN } else { &AUTOSCALER_GRACE })) {
+        let lasted = context.since(condition::since(autoscaler, kind));
+        if lasted.is_within(context.duration(if is_limit { &LIMIT_WARN } else { &AUTOSCALER_GRACE })) {
             continue;
         }
         let title = format!("{reason} {}: {}", lasted.lasted(), condition::said(condition));
         let expected = if *wrong == "True" { "False" } else { "True" };
-        let finding = look
+        let finding = context
             .finding(*code, autoscaler, title)
             .evidence(condition::evidence(autoscaler, kind, "status", expected));
-        return look.find(finding);
+        return context.report(finding);
     }
 }

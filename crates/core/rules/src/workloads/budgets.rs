@@ -4,25 +4,25 @@ use std::collections::BTreeMap;
 
 use object::{ObjectExt, Selector, Value};
 use report::{Code, Evidence, ObjectRef};
-use view::operated::{OnCordon, on_cordon};
+use view::externally_managed::{OnCordon, on_cordon};
 
-use crate::look::Look;
-use crate::words::listed;
+use crate::context::CheckContext;
+use crate::format::listed;
 
-pub(super) fn judge(look: &mut Look<'_>) {
+pub(super) fn judge(context: &mut CheckContext<'_>) {
     let mut by_namespace: BTreeMap<&str, Vec<(&Value, Selector)>> = BTreeMap::new();
-    for budget in look.view().list("poddisruptionbudgets.policy") {
-        blocks(look, budget);
+    for budget in context.view().list("poddisruptionbudgets.policy") {
+        blocks(context, budget);
         if let Ok(selector) = Selector::from_label_selector(&budget["spec"]["selector"]) {
             by_namespace.entry(budget.namespace()).or_default().push((budget, selector));
         }
     }
     for (namespace, budgets) in by_namespace.into_iter().filter(|(_, budgets)| budgets.len() > 1) {
-        overlap(look, namespace, &budgets);
+        overlap(context, namespace, &budgets);
     }
 }
 
-fn blocks(look: &mut Look<'_>, budget: &Value) {
+fn blocks(context: &mut CheckContext<'_>, budget: &Value) {
     let status = &budget["status"];
     let (healthy, desired) = (status["currentHealthy"].int(), status["desiredHealthy"].int());
     let is_observed = status["observedGeneration"].int() >= budget.generation();
@@ -32,32 +32,32 @@ fn blocks(look: &mut Look<'_>, budget: &Value) {
     }
     if healthy < pods || healthy < desired {
         // The PDB is protecting an unhealthy workload, as intended.
-        return look.note(format!(
+        return context.note(format!(
             "PodDisruptionBudget {}: allows no eviction while {healthy} of {pods} pods are well",
             budget.full_name()
         ));
     }
-    if is_unblocked_by_operator(look, budget) {
+    if is_unblocked_by_operator(context, budget) {
         let name = budget.full_name();
-        return look.note(format!(
+        return context.note(format!(
             "PodDisruptionBudget {name}: allows 0 disruptions until its operator sees a cordon"
         ));
     }
     let all = if pods == 1 { "its one pod is".to_owned() } else { format!("all its {pods} pods are") };
     let title = format!("allows no eviction although {all} well: {desired} must stay");
-    let finding = look
+    let finding = context
         .finding(Code::BUDGET_BLOCKS_DRAIN, budget, title)
         .evidence(Evidence::new("/status/disruptionsAllowed", "0").expected("1 or more"))
         .evidence(
             Evidence::new("/status/desiredHealthy", desired.to_string())
                 .expected(format!("less than {pods}")),
         );
-    look.find(finding);
+    context.report(finding);
 }
 
 /// A switchover needs a Ready replica: a pod of the same owner that the PDB does not select.
-fn is_unblocked_by_operator(look: &Look<'_>, budget: &Value) -> bool {
-    let view = look.view();
+fn is_unblocked_by_operator(context: &CheckContext<'_>, budget: &Value) -> bool {
+    let view = context.view();
     let has_replica = || {
         let selector = Selector::from_label_selector(&budget["spec"]["selector"]).ok()?;
         let owner = view.pods_matching(budget.namespace(), &selector).next()?.controller_of()?;
@@ -69,12 +69,12 @@ fn is_unblocked_by_operator(look: &Look<'_>, budget: &Value) -> bool {
 }
 
 /// The API server refuses to evict a pod that two PDBs select (`pkg/registry/core/pod/storage/eviction.go`).
-fn overlap(look: &mut Look<'_>, namespace: &str, budgets: &[(&Value, Selector)]) {
+fn overlap(context: &mut CheckContext<'_>, namespace: &str, budgets: &[(&Value, Selector)]) {
     let so = || format!("whether two budgets of namespace {namespace} select the same pod is unknown");
-    look.knows("pods", namespace, so);
+    context.knows("pods", namespace, so);
     let mut selecting: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
     for (budget, selector) in budgets {
-        for pod in look.facts().pods(namespace, selector) {
+        for pod in context.indexes().pods(namespace, selector) {
             selecting.entry(pod.name()).or_default().push(budget.name());
         }
     }
@@ -89,10 +89,10 @@ fn overlap(look: &mut Look<'_>, namespace: &str, budgets: &[(&Value, Selector)])
         let all =
             names.iter().map(|name| ObjectRef::new("policy/v1", "PodDisruptionBudget", namespace, name));
         let title = format!("{} all select Pod {pod}", listed(&names));
-        let finding = look
+        let finding = context
             .finding(Code::BUDGETS_OVERLAP, budget, title)
             .affecting(all)
             .evidence(Evidence::new("/spec/selector", object::json::to_string(&budget["spec"]["selector"])));
-        look.find(finding);
+        context.report(finding);
     }
 }

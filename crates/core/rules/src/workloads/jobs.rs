@@ -6,7 +6,7 @@ use object::{ObjectExt, Value};
 use report::{Code, Evidence, ObjectRef, Outcome};
 
 use super::FAILED_WINDOW;
-use crate::look::Look;
+use crate::context::CheckContext;
 use crate::{condition, workload};
 
 /// The tolerated delay of a CronJob's start.
@@ -16,32 +16,32 @@ pub(super) fn has_ended(job: &Value) -> bool {
     ["Complete", "Failed"].iter().any(|kind| job.condition(kind)["status"] == "True")
 }
 
-pub(super) fn judge(look: &mut Look<'_>) {
-    let view = look.view();
+pub(super) fn judge(context: &mut CheckContext<'_>) {
+    let view = context.view();
     for job in view.list("jobs.batch").filter(|job| job.condition("Failed")["status"] == "True") {
-        failed(look, job);
+        failed(context, job);
     }
     for cron_job in view.list("cronjobs.batch").filter(|cron_job| !cron_job["spec"]["suspend"].bool()) {
-        self::cron_job(look, cron_job);
+        self::cron_job(context, cron_job);
     }
 }
 
-fn failed(look: &mut Look<'_>, job: &Value) {
-    if let Some(later) = workload::later_success(look, job) {
-        return look.note(format!("Job {}: failed, and the later run {later} succeeded", job.full_name()));
+fn failed(context: &mut CheckContext<'_>, job: &Value) {
+    if let Some(later) = workload::later_success(context, job) {
+        return context.note(format!("Job {}: failed, and the later run {later} succeeded", job.full_name()));
     }
     let failed = job.condition("Failed");
-    let ago = look.since(condition::since(job, "Failed"));
+    let ago = context.since(condition::since(job, "Failed"));
     let title = format!("gave up {}, {}: {}", ago.ago(), failed["reason"].str(), condition::said(failed));
     // The Job's pods have more detail, if they exist.
-    let mut finding = look
+    let mut finding = context
         .finding(Code::JOB_FAILED, job, title)
         .affecting([workload::top(job).unwrap_or_else(|| ObjectRef::of(job))])
         .evidence(condition::evidence(job, "Failed", "reason", "Complete"));
-    if ago.has_reached(look.duration(&FAILED_WINDOW)) {
+    if ago.has_reached(context.duration(&FAILED_WINDOW)) {
         finding.outcome = Outcome::Warn;
     }
-    look.find(finding);
+    context.report(finding);
 }
 
 /// Returns an upper bound for the time between two runs, in any time zone.
@@ -70,12 +70,12 @@ fn longest_period(schedule: &str) -> Option<Duration> {
     Some(Duration::from_secs(seconds + 3600))
 }
 
-fn cron_job(look: &mut Look<'_>, cron_job: &Value) {
+fn cron_job(context: &mut CheckContext<'_>, cron_job: &Value) {
     let status = &cron_job["status"];
     let Some(period) = longest_period(cron_job["spec"]["schedule"].str()) else { return };
     let created = cron_job["metadata"]["creationTimestamp"].as_time();
     let (started, succeeded) = (status["lastScheduleTime"].as_time(), status["lastSuccessfulTime"].as_time());
-    let idle = look.since(started);
+    let idle = context.since(started);
     // A CronJob that has never run may be new, or scheduled for a future date.
     if started.is_some() && idle.has_reached(period + LATE) && status["active"].is_empty() {
         let title = format!(
@@ -84,23 +84,23 @@ fn cron_job(look: &mut Look<'_>, cron_job: &Value) {
             cron_job["spec"]["schedule"].str()
         );
         let last = status["lastScheduleTime"].str();
-        let finding = look
+        let finding = context
             .finding(Code::CRONJOB_LATE, cron_job, title)
             .evidence(Evidence::new("/status/lastScheduleTime", last));
-        return look.find(finding);
+        return context.report(finding);
     }
     // Allow two periods, because a single failed Job is reported separately.
-    let without = look.since(succeeded.max(created));
+    let without = context.since(succeeded.max(created));
     if started > succeeded && status["active"].is_empty() && without.has_reached(2 * period + LATE) {
         let title = match succeeded {
             Some(_) => format!("runs, and last succeeded {}", without.ago()),
             None => "runs, and has never succeeded".to_owned(),
         };
         let last = status["lastSuccessfulTime"].as_str().unwrap_or("absent");
-        let finding = look
+        let finding = context
             .finding(Code::CRONJOB_FAILS, cron_job, title)
             .evidence(Evidence::new("/status/lastSuccessfulTime", last).expected("after the last start"));
-        look.find(finding);
+        context.report(finding);
     }
 }
 

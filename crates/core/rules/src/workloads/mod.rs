@@ -6,13 +6,13 @@ mod autoscalers;
 mod budgets;
 mod jobs;
 mod probes;
-mod promises;
+mod invariants;
 pub(crate) mod refused;
 mod rollout;
 
 use crate::Parameter;
-use crate::catalogue::{Check, Layer, Stage};
-use crate::look::Look;
+use crate::check::{Check, Layer, Stage};
+use crate::context::CheckContext;
 use crate::workload::with_templates;
 use report::Code;
 use report::Rule;
@@ -173,7 +173,7 @@ pub(crate) const CHECK: Check = Check {
             )
             .explains(SHORT),
     ],
-    look,
+    evaluate,
 };
 
 /// The symptoms of rejected pod creations.
@@ -200,7 +200,7 @@ const LIMIT_WARN: Parameter =
 const FAILED_WINDOW: Parameter =
     Parameter::duration("failed-window", "1d", "how long ago a Job that gave up still fails, not warns");
 
-fn look(look: &mut Look<'_>) {
+fn evaluate(context: &mut CheckContext<'_>) {
     let kinds = [
         "deployments.apps",
         "statefulsets.apps",
@@ -211,17 +211,17 @@ fn look(look: &mut Look<'_>) {
         "horizontalpodautoscalers.autoscaling",
         "poddisruptionbudgets.policy",
     ];
-    let count: usize = kinds.map(|kind| look.subjects(kind).len()).iter().sum();
-    refused::judge(look);
-    if count == 0 && !look.has_found() {
-        return look.skip_without("deployments.apps", "workloads");
+    let count: usize = kinds.map(|kind| context.subjects(kind).len()).iter().sum();
+    rejected::judge(context);
+    if count == 0 && !context.has_found() {
+        return context.skip_without("deployments.apps", "workloads");
     }
-    rollout::judge(look);
-    jobs::judge(look);
-    autoscalers::judge(look);
-    budgets::judge(look);
-    promises::judge(look);
-    for template in look.facts().all_templates() {
-        probes::judge(look, &template);
+    rollout::judge(context);
+    jobs::judge(context);
+    autoscalers::judge(context);
+    budgets::judge(context);
+    invariants::judge(context);
+    for template in context.indexes().all_templates() {
+        probes::judge(context, &template);
     }
 }

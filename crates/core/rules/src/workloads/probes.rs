@@ -3,24 +3,24 @@
 use object::{ObjectExt, Selector, Value};
 use report::{Code, Evidence, ObjectRef};
 
-use crate::look::Look;
-use crate::workload::{Template, Wants};
+use crate::context::CheckContext;
+use crate::workload::{Template, DesiredState};
 
 const PROBES: [&str; 3] = ["livenessProbe", "readinessProbe", "startupProbe"];
 
-pub(super) fn judge(look: &mut Look<'_>, template: &Template<'_>) {
-    if template.workload.is_deleting() || template.wants == Wants::Ended {
+pub(super) fn judge(context: &mut CheckContext<'_>, template: &Template<'_>) {
+    if template.workload.is_deleting() || template.wants == DesiredState::Ended {
         return;
     }
     for (at, container) in template.spec["containers"].items().iter().enumerate() {
         let place = format!("{}/spec/containers/{at}", template.pointer());
-        ports(look, template, container, &place);
-        patience(look, template, container, &place);
+        ports(context, template, container, &place);
+        patience(context, template, container, &place);
     }
 }
 
 /// Reports a probe whose named port the container does not have. Such a probe always fails.
-fn ports(look: &mut Look<'_>, template: &Template<'_>, container: &Value, place: &str) {
+fn ports(context: &mut CheckContext<'_>, template: &Template<'_>, container: &Value, place: &str) {
     let (workload, name) = (template.workload, container["name"].str());
     for probe in PROBES {
         for kind in ["httpGet", "tcpSocket"] {
@@ -31,16 +31,16 @@ fn ports(look: &mut Look<'_>, template: &Template<'_>, container: &Value, place:
             }
             let title = format!("the {probe} of container {name} asks port {port}, which it does not have");
             let labels = Selector::from_map(template.labels);
-            let mut pods = look.facts().pods(workload.namespace(), &labels);
-            pods.retain(|pod| crate::workload::of_pod(look.view(), pod) == ObjectRef::of(workload));
-            let finding = look
+            let mut pods = context.indexes().pods(workload.namespace(), &labels);
+            pods.retain(|pod| crate::workload::of_pod(context.view(), pod) == ObjectRef::of(workload));
+            let finding = context
                 .finding(Code::PROBE_PORT_MISSING, workload, title)
                 .about([workload.kind(), workload.namespace(), workload.name(), name, probe])
                 .affecting(pods.into_iter().map(ObjectRef::of))
                 .evidence(
                     Evidence::new(format!("{place}/{probe}/{kind}/port"), port).expected("a named port"),
                 );
-            look.find(finding);
+            context.report(finding);
         }
     }
 }
@@ -54,7 +54,7 @@ fn times(probe: &Value) -> (i64, i64) {
 }
 
 /// Reports a container whose liveness probe kills it before its readiness probe expects it to be ready.
-fn patience(look: &mut Look<'_>, template: &Template<'_>, container: &Value, place: &str) {
+fn patience(context: &mut CheckContext<'_>, template: &Template<'_>, container: &Value, place: &str) {
     let (liveness, readiness) = (&container["livenessProbe"], &container["readinessProbe"]);
     if liveness.is_null() || readiness.is_null() || !container["startupProbe"].is_null() {
         return;
@@ -68,9 +68,9 @@ fn patience(look: &mut Look<'_>, template: &Template<'_>, container: &Value, pla
         "container {name} is first asked whether it is ready after {asked} s, and killed after {killed} s if it does \
          not answer its livenessProbe"
     );
-    let finding = look
+    let finding = context
         .finding(Code::PROBES_CONTRADICT, workload, title)
         .about([workload.kind(), workload.namespace(), workload.name(), name])
         .evidence(Evidence::new(format!("{place}/livenessProbe"), format!("gives up after {killed} s")));
-    look.find(finding);
+    context.report(finding);
 }

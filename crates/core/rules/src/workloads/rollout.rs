@@ -5,19 +5,19 @@ use report::{Code, Evidence};
 
 use super::PROGRESS_GRACE;
 use crate::condition;
-use crate::look::Look;
-use crate::words::plural;
+use crate::context::CheckContext;
+use crate::format::plural;
 
-pub(super) fn judge(look: &mut Look<'_>) {
-    let view = look.view();
+pub(super) fn judge(context: &mut CheckContext<'_>) {
+    let view = context.view();
     for deployment in view.list("deployments.apps").filter(|deployment| !deployment.is_deleting()) {
-        self::deployment(look, deployment);
+        self::deployment(context, deployment);
     }
     for set in view.list("statefulsets.apps").filter(|set| !set.is_deleting()) {
-        stateful_set(look, set);
+        stateful_set(context, set);
     }
     for set in view.list("daemonsets.apps").filter(|set| !set.is_deleting()) {
-        daemon_set(look, set);
+        daemon_set(context, set);
     }
 }
 
@@ -26,7 +26,7 @@ fn is_observed(object: &Value) -> bool {
     object["status"]["observedGeneration"].int() >= object.generation()
 }
 
-fn deployment(look: &mut Look<'_>, deployment: &Value) {
+fn deployment(context: &mut CheckContext<'_>, deployment: &Value) {
     let (spec, status) = (&deployment["spec"], &deployment["status"]);
     let wanted = spec["replicas"].as_i64().unwrap_or(1);
     if wanted == 0 || spec["paused"].bool() || status.is_empty() || !is_observed(deployment) {
@@ -34,23 +34,23 @@ fn deployment(look: &mut Look<'_>, deployment: &Value) {
     }
     let progressing = deployment.condition("Progressing");
     if progressing["status"] == "False" && progressing["reason"] == "ProgressDeadlineExceeded" {
-        let lasted = look.since(condition::since(deployment, "Progressing"));
+        let lasted = context.since(condition::since(deployment, "Progressing"));
         let (updated, available) = (status["updatedReplicas"].int(), status["availableReplicas"].int());
         let title = format!(
             "its roll-out stands still, {}: {updated} of {wanted} replicas are of the new template, {available} available",
             lasted.lasted()
         );
-        let finding = look
+        let finding = context
             .finding(Code::WORKLOAD_ROLLOUT_STUCK, deployment, title)
             .evidence(condition::evidence(deployment, "Progressing", "reason", "NewReplicaSetAvailable"));
-        return look.find(finding);
+        return context.report(finding);
     }
     if deployment.condition("Available")["status"] != "False" {
         return;
     }
-    let lasted = look.since(condition::since(deployment, "Available"));
-    if lasted.is_within(look.duration(&PROGRESS_GRACE)) {
-        return look.note(format!(
+    let lasted = context.since(condition::since(deployment, "Available"));
+    if lasted.is_within(context.duration(&PROGRESS_GRACE)) {
+        return context.note(format!(
             "Deployment {}: unavailable only {}",
             deployment.full_name(),
             lasted.lasted()
@@ -58,17 +58,17 @@ fn deployment(look: &mut Look<'_>, deployment: &Value) {
     }
     let available = status["availableReplicas"].int();
     let title = format!("{available} of {wanted} replicas available, {}", lasted.lasted());
-    let finding = look.finding(Code::WORKLOAD_UNAVAILABLE, deployment, title).evidence(condition::evidence(
+    let finding = context.finding(Code::WORKLOAD_UNAVAILABLE, deployment, title).evidence(condition::evidence(
         deployment,
         "Available",
         "status",
         "True",
     ));
-    look.find(finding);
+    context.report(finding);
 }
 
 /// A StatefulSet's status has no timestamps, so it is reported only if it is unchanged and has no Ready pod.
-fn stateful_set(look: &mut Look<'_>, set: &Value) {
+fn stateful_set(context: &mut CheckContext<'_>, set: &Value) {
     let (spec, status) = (&set["spec"], &set["status"]);
     let wanted = spec["replicas"].as_i64().unwrap_or(1);
     let is_rolling = status["currentRevision"] != status["updateRevision"];
@@ -76,32 +76,32 @@ fn stateful_set(look: &mut Look<'_>, set: &Value) {
     if wanted == 0 || status["readyReplicas"].int() > 0 || !is_quiet {
         return;
     }
-    let youngest = look.view().list_in("pods", set.namespace());
+    let youngest = context.view().list_in("pods", set.namespace());
     let youngest = youngest.filter(|pod| pod.controller_of().is_some_and(|owner| owner.uid == set.uid()));
     let youngest = youngest.filter_map(|pod| pod["metadata"]["creationTimestamp"].as_time()).max();
-    let lasted = look.since(youngest.max(set["metadata"]["creationTimestamp"].as_time()));
-    if lasted.is_within(look.duration(&PROGRESS_GRACE)) {
+    let lasted = context.since(youngest.max(set["metadata"]["creationTimestamp"].as_time()));
+    if lasted.is_within(context.duration(&PROGRESS_GRACE)) {
         return;
     }
     let there = status["replicas"].int();
     let title = format!("none of {wanted} replicas is ready; {there} are there");
-    let finding = look
+    let finding = context
         .finding(Code::WORKLOAD_UNAVAILABLE, set, title)
         .evidence(Evidence::new("/status/readyReplicas", "0").expected(wanted.to_string()));
-    look.find(finding);
+    context.report(finding);
 }
 
-fn daemon_set(look: &mut Look<'_>, set: &Value) {
+fn daemon_set(context: &mut CheckContext<'_>, set: &Value) {
     let status = &set["status"];
     if status.is_empty() || !is_observed(set) {
         return;
     }
     // A pod on an unreachable node counts as misscheduled, because it does not tolerate that taint.
     let unready =
-        look.view().list("nodes").filter(|node| node.condition("Ready")["status"] != "True").count();
+        context.view().list("nodes").filter(|node| node.condition("Ready")["status"] != "True").count();
     let misplaced = status["numberMisscheduled"].int().saturating_sub(unready as i64);
     if misplaced > 0 {
-        let finding = look
+        let finding = context
             .finding(
                 Code::DAEMON_MISPLACED,
                 set,
@@ -111,19 +111,19 @@ fn daemon_set(look: &mut Look<'_>, set: &Value) {
                 Evidence::new("/status/numberMisscheduled", status["numberMisscheduled"].int().to_string())
                     .expected("0"),
             );
-        look.find(finding);
+        context.report(finding);
     }
     let (wanted, there) = (status["desiredNumberScheduled"].int(), status["currentNumberScheduled"].int());
     // A node that has just joined has no pod yet.
     let newest =
-        look.view().list("nodes").filter_map(|node| node["metadata"]["creationTimestamp"].as_time()).max();
-    let lasted = look.since(newest.max(set["metadata"]["creationTimestamp"].as_time()));
-    if there >= wanted || lasted.is_within(look.duration(&PROGRESS_GRACE)) {
+        context.view().list("nodes").filter_map(|node| node["metadata"]["creationTimestamp"].as_time()).max();
+    let lasted = context.since(newest.max(set["metadata"]["creationTimestamp"].as_time()));
+    if there >= wanted || lasted.is_within(context.duration(&PROGRESS_GRACE)) {
         return;
     }
     let finding =
-        look.finding(Code::DAEMON_PODS_MISSING, set, format!("runs on {there} of {wanted} nodes")).evidence(
+        context.finding(Code::DAEMON_PODS_MISSING, set, format!("runs on {there} of {wanted} nodes")).evidence(
             Evidence::new("/status/currentNumberScheduled", there.to_string()).expected(wanted.to_string()),
         );
-    look.find(finding);
+    context.report(finding);
 }

@@ -2,8 +2,8 @@
 
 use super::Scope;
 use crate::parameters::Arguments;
-use crate::property::census::Census;
-use crate::property::rule::{Change, Explanation, Judge, Judgement, Moment, Touched};
+use crate::property::pod_counts::PodCounts;
+use crate::property::rule::{Change, Explanation, Judge, Judgement, EvaluationPoint, AffectedSubjects};
 use crate::property::subject::Subject;
 use object::{ObjectExt, Value};
 use view::View;
@@ -18,7 +18,7 @@ const WORKLOADS: &[(&str, &str)] = &[
 ];
 
 /// A count that differs from its desired value.
-struct Gap {
+struct CountMismatch {
     what: &'static str,
     is: i64,
     wanted: i64,
@@ -28,7 +28,7 @@ pub(crate) struct ReplicasConverge {
     scope: Scope,
     kinds: Vec<String>,
     ready: bool,
-    census: Census,
+    census: PodCounts,
 }
 
 impl ReplicasConverge {
@@ -37,7 +37,7 @@ impl ReplicasConverge {
             scope: Scope::new(arguments),
             kinds: arguments.texts("kinds"),
             ready: arguments.bool("ready"),
-            census: Census::new(false),
+            census: PodCounts::new(false),
         }
     }
 
@@ -52,23 +52,23 @@ impl ReplicasConverge {
         (subject.is(object) && !object.is_deleting()).then_some(object)
     }
 
-    fn gaps(&self, workload: &Value, view: &View) -> Vec<Gap> {
+    fn gaps(&self, workload: &Value, view: &View) -> Vec<CountMismatch> {
         let status = &workload["status"];
         let count = self.census.of(workload.uid());
         let desired = workload["spec"]["replicas"].as_i64().unwrap_or(1);
-        let observed = Gap {
+        let observed = CountMismatch {
             what: "status.observedGeneration",
             is: status["observedGeneration"].int(),
             wanted: workload.generation(),
         };
         let pods = |wanted: i64| {
             [
-                Gap { what: "live pods", is: count.live, wanted },
-                Gap { what: "ready pods", is: count.ready, wanted },
+                CountMismatch { what: "live pods", is: count.live, wanted },
+                CountMismatch { what: "ready pods", is: count.ready, wanted },
             ]
         };
         let field =
-            |what: &'static str, name: &str, wanted: i64| Gap { what, is: status[name].int(), wanted };
+            |what: &'static str, name: &str, wanted: i64| CountMismatch { what, is: status[name].int(), wanted };
         let mut gaps = match workload.kind() {
             "ReplicaSet" | "StatefulSet" => {
                 let [live, ready] = pods(desired);
@@ -96,23 +96,23 @@ impl ReplicasConverge {
         gaps
     }
 
-    fn deployment_gaps(&self, deployment: &Value, desired: i64, view: &View) -> Vec<Gap> {
+    fn deployment_gaps(&self, deployment: &Value, desired: i64, view: &View) -> Vec<CountMismatch> {
         let status = &deployment["status"];
         let sets = view.owned_by(deployment.uid()).filter(|(_, object)| object.kind() == "ReplicaSet");
         let asked: i64 = sets.map(|(_, set)| set["spec"]["replicas"].as_i64().unwrap_or(1)).sum();
         let mut gaps = vec![
-            Gap { what: "replicas of its ReplicaSets", is: asked, wanted: desired },
-            Gap { what: "status.replicas", is: status["replicas"].int(), wanted: desired },
+            CountMismatch { what: "replicas of its ReplicaSets", is: asked, wanted: desired },
+            CountMismatch { what: "status.replicas", is: status["replicas"].int(), wanted: desired },
         ];
         if !deployment["spec"]["paused"].bool() {
-            gaps.push(Gap {
+            gaps.push(CountMismatch {
                 what: "status.updatedReplicas",
                 is: status["updatedReplicas"].int(),
                 wanted: desired,
             });
         }
         if self.ready {
-            gaps.push(Gap {
+            gaps.push(CountMismatch {
                 what: "status.readyReplicas",
                 is: status["readyReplicas"].int(),
                 wanted: desired,
@@ -123,7 +123,7 @@ impl ReplicasConverge {
 }
 
 /// A running Job should have as many pods as its parallelism and remaining completions allow.
-fn job_gap(job: &Value, live: i64) -> Option<Gap> {
+fn job_gap(job: &Value, live: i64) -> Option<CountMismatch> {
     let is = |kind: &str| job.condition(kind)["status"] == "True";
     if is("Complete") || is("Failed") {
         return None;
@@ -138,7 +138,7 @@ fn job_gap(job: &Value, live: i64) -> Option<Gap> {
         None if succeeded > 0 => live,
         None => parallelism,
     };
-    Some(Gap { what: "live pods", is: live, wanted })
+    Some(CountMismatch { what: "live pods", is: live, wanted })
 }
 
 impl Judge for ReplicasConverge {
@@ -157,7 +157,7 @@ impl Judge for ReplicasConverge {
         self.census.forget();
     }
 
-    fn observe(&mut self, change: &Change<'_>, touched: &mut Touched) {
+    fn observe(&mut self, change: &Change<'_>, touched: &mut AffectedSubjects) {
         if change.is_of("pods") {
             self.census.observe(change, touched);
             return;
@@ -171,14 +171,14 @@ impl Judge for ReplicasConverge {
         }
     }
 
-    fn judge(&self, subject: &Subject, moment: &Moment<'_>) -> Judgement {
+    fn judge(&self, subject: &Subject, moment: &EvaluationPoint<'_>) -> Judgement {
         match self.find(subject, moment.view) {
             Some(workload) => Judgement::when(self.gaps(workload, moment.view).is_empty()),
             None => Judgement::Idle,
         }
     }
 
-    fn explain(&self, subject: &Subject, moment: &Moment<'_>) -> Explanation {
+    fn explain(&self, subject: &Subject, moment: &EvaluationPoint<'_>) -> Explanation {
         let Some(workload) = self.find(subject, moment.view) else { return Explanation::default() };
         let gaps = self.gaps(workload, moment.view);
         let Some(first) = gaps.first() else {

@@ -3,7 +3,7 @@
 use super::{Scope, counted};
 use crate::parameters::Arguments;
 use crate::property::pods::{is_live, target_node};
-use crate::property::rule::{Change, EVIDENCE_MAX, Explanation, Judge, Judgement, Moment, Touched};
+use crate::property::rule::{Change, EVIDENCE_MAX, Explanation, Judge, Judgement, EvaluationPoint, AffectedSubjects};
 use crate::property::subject::Subject;
 use object::{ObjectExt, Text, Value};
 use std::collections::{BTreeMap, BTreeSet};
@@ -57,7 +57,7 @@ impl Judge for OneDaemonPodPerNode {
         self.surging.clear();
     }
 
-    fn observe(&mut self, change: &Change<'_>, touched: &mut Touched) {
+    fn observe(&mut self, change: &Change<'_>, touched: &mut AffectedSubjects) {
         if change.is_of("daemonsets.apps") {
             let uid: Text = change.object.uid().into();
             if change.present().is_some_and(may_surge) {
@@ -89,14 +89,14 @@ impl Judge for OneDaemonPodPerNode {
         }
     }
 
-    fn judge(&self, subject: &Subject, _moment: &Moment<'_>) -> Judgement {
+    fn judge(&self, subject: &Subject, _moment: &EvaluationPoint<'_>) -> Judgement {
         match self.pods.get(subject) {
             Some(pods) => Judgement::when(pods.len() <= self.allowed(subject)),
             None => Judgement::Idle,
         }
     }
 
-    fn explain(&self, subject: &Subject, _moment: &Moment<'_>) -> Explanation {
+    fn explain(&self, subject: &Subject, _moment: &EvaluationPoint<'_>) -> Explanation {
         let pods = self.pods.get(subject);
         let count = pods.map_or(0, |pods| i64::try_from(pods.len()).unwrap_or(i64::MAX));
         Explanation {

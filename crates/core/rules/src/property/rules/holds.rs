@@ -3,7 +3,7 @@
 use super::Scope;
 use crate::parameters::Arguments;
 use crate::property::formula::Formula;
-use crate::property::rule::{Change, Explanation, Judge, Judgement, Moment, Touched};
+use crate::property::rule::{Change, Explanation, Judge, Judgement, EvaluationPoint, AffectedSubjects};
 use crate::property::subject::Subject;
 use object::{GroupResource, ObjectExt, Text, Value};
 use std::collections::BTreeMap;
@@ -29,7 +29,7 @@ impl Holds {
         }
     }
 
-    fn find<'a>(&self, subject: &Subject, moment: &Moment<'a>) -> Option<&'a Value> {
+    fn find<'a>(&self, subject: &Subject, moment: &EvaluationPoint<'a>) -> Option<&'a Value> {
         let object = moment.view.get(&self.known.get(&subject.uid)?.1, &subject.namespace, &subject.name)?;
         subject.is(object).then_some(object)
     }
@@ -44,7 +44,7 @@ impl Judge for Holds {
         self.known.clear();
     }
 
-    fn observe(&mut self, change: &Change<'_>, touched: &mut Touched) {
+    fn observe(&mut self, change: &Change<'_>, touched: &mut AffectedSubjects) {
         let object = change.object;
         if object.kind() == self.kind && self.scope.covers(object.namespace(), object.name()) {
             let subject = Subject::of(object);
@@ -59,18 +59,18 @@ impl Judge for Holds {
         }
     }
 
-    fn judge(&self, subject: &Subject, moment: &Moment<'_>) -> Judgement {
+    fn judge(&self, subject: &Subject, moment: &EvaluationPoint<'_>) -> Judgement {
         let Some(object) = self.find(subject, moment) else { return Judgement::Idle };
         // A missing field counts as false.
         Judgement::when(self.formula.holds(object, moment.view) == Ok(true))
     }
 
-    fn explain(&self, subject: &Subject, moment: &Moment<'_>) -> Explanation {
+    fn explain(&self, subject: &Subject, moment: &EvaluationPoint<'_>) -> Explanation {
         let found = self.find(subject, moment).map(|object| self.formula.holds(object, moment.view));
         let observed = match found {
             None => "it is gone".to_owned(),
             Some(Ok(holds)) => holds.to_string(),
-            Some(Err(why)) => why,
+            Some(Err(error)) => error.to_string(),
         };
         Explanation { observed, allowed: self.text.clone(), evidence: Vec::new() }
     }

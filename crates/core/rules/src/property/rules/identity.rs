@@ -7,7 +7,7 @@
 use super::Scope;
 use crate::parameters::Arguments;
 use crate::property::pods::is_terminal;
-use crate::property::rule::{Change, Explanation, Judge, Judgement, Moment, Touched};
+use crate::property::rule::{Change, Explanation, Judge, Judgement, EvaluationPoint, AffectedSubjects};
 use crate::property::subject::Subject;
 use object::{ObjectExt, Text, Value};
 use std::collections::BTreeMap;
@@ -38,7 +38,7 @@ impl OnePodPerIdentity {
         covered.then(|| Subject { uid: Text::from(""), ..owner }.part(&format!("pod {}", pod.name())))
     }
 
-    fn node_gone(&mut self, node: &str, touched: &mut Touched) {
+    fn node_gone(&mut self, node: &str, touched: &mut AffectedSubjects) {
         for (subject, identity) in &mut self.identities {
             let before = identity.forgotten.len();
             identity.forgotten.retain(|_, ran_on| **ran_on != *node);
@@ -73,7 +73,7 @@ impl Judge for OnePodPerIdentity {
         self.identities.clear();
     }
 
-    fn observe(&mut self, change: &Change<'_>, touched: &mut Touched) {
+    fn observe(&mut self, change: &Change<'_>, touched: &mut AffectedSubjects) {
         if change.is_of("nodes") && change.present().is_none() {
             self.node_gone(change.object.name(), touched);
         }
@@ -99,14 +99,14 @@ impl Judge for OnePodPerIdentity {
         }
     }
 
-    fn judge(&self, subject: &Subject, _moment: &Moment<'_>) -> Judgement {
+    fn judge(&self, subject: &Subject, _moment: &EvaluationPoint<'_>) -> Judgement {
         match self.identities.get(subject) {
             Some(Identity { present: Some(_), forgotten }) => Judgement::when(forgotten.is_empty()),
             _ => Judgement::Idle,
         }
     }
 
-    fn explain(&self, subject: &Subject, _moment: &Moment<'_>) -> Explanation {
+    fn explain(&self, subject: &Subject, _moment: &EvaluationPoint<'_>) -> Explanation {
         let Some(identity) = self.identities.get(subject) else { return Explanation::default() };
         let describe = |(uid, node): (&Text, &Text)| {
             format!("pod {uid} was removed while its containers ran on node {node}, which still exists")

@@ -2,7 +2,7 @@
 
 mod converge;
 mod daemon;
-mod found;
+mod finding;
 mod holds;
 mod identity;
 mod orphans;
@@ -16,7 +16,7 @@ mod writes;
 
 pub(crate) use converge::ReplicasConverge;
 pub(crate) use daemon::OneDaemonPodPerNode;
-pub(crate) use found::Found;
+pub(crate) use finding::CheckFinding;
 pub(crate) use holds::Holds;
 pub(crate) use identity::OnePodPerIdentity;
 pub(crate) use orphans::NoOrphans;

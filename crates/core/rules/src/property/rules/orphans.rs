@@ -2,7 +2,7 @@
 
 use super::Scope;
 use crate::parameters::Arguments;
-use crate::property::rule::{Change, Explanation, Judge, Judgement, Moment, Touched};
+use crate::property::rule::{Change, Explanation, Judge, Judgement, EvaluationPoint, AffectedSubjects};
 use crate::property::subject::Subject;
 use object::{ObjectExt, Text};
 use std::collections::{BTreeMap, BTreeSet};
@@ -36,7 +36,7 @@ impl Judge for NoOrphans {
         self.owners.clear();
     }
 
-    fn observe(&mut self, change: &Change<'_>, touched: &mut Touched) {
+    fn observe(&mut self, change: &Change<'_>, touched: &mut AffectedSubjects) {
         let Some(uid) = change.object["metadata"]["uid"].as_text() else { return };
         let owners = || {
             let describe = |owner: object::OwnerReference<'_>| format!("{} {}", owner.kind, owner.name);
@@ -61,14 +61,14 @@ impl Judge for NoOrphans {
         }
     }
 
-    fn judge(&self, subject: &Subject, _moment: &Moment<'_>) -> Judgement {
+    fn judge(&self, subject: &Subject, _moment: &EvaluationPoint<'_>) -> Judgement {
         if !self.owners.contains_key(&subject.uid) {
             return Judgement::Idle;
         }
         Judgement::when(self.missing(subject).next().is_none())
     }
 
-    fn explain(&self, subject: &Subject, _moment: &Moment<'_>) -> Explanation {
+    fn explain(&self, subject: &Subject, _moment: &EvaluationPoint<'_>) -> Explanation {
         let missing: Vec<&str> = self.missing(subject).collect();
         Explanation {
             observed: format!("its owner {} does not exist", missing.join(", ")),

@@ -3,7 +3,7 @@
 use super::counted;
 use crate::parameters::Arguments;
 use crate::property::pods::is_live;
-use crate::property::rule::{Change, Explanation, Judge, Judgement, Moment, Touched};
+use crate::property::rule::{Change, Explanation, Judge, Judgement, EvaluationPoint, AffectedSubjects};
 use crate::property::subject::Subject;
 use object::{ObjectExt, Value};
 
@@ -53,7 +53,7 @@ impl Judge for PodCount {
         self.count = 0;
     }
 
-    fn observe(&mut self, change: &Change<'_>, touched: &mut Touched) {
+    fn observe(&mut self, change: &Change<'_>, touched: &mut AffectedSubjects) {
         if change.initial {
             // Zero pods must be evaluated too.
             touched.add(Subject::cluster());
@@ -69,11 +69,11 @@ impl Judge for PodCount {
         }
     }
 
-    fn judge(&self, _subject: &Subject, _moment: &Moment<'_>) -> Judgement {
+    fn judge(&self, _subject: &Subject, _moment: &EvaluationPoint<'_>) -> Judgement {
         Judgement::when((self.at_least..=self.at_most).contains(&self.count))
     }
 
-    fn explain(&self, _subject: &Subject, _moment: &Moment<'_>) -> Explanation {
+    fn explain(&self, _subject: &Subject, _moment: &EvaluationPoint<'_>) -> Explanation {
         Explanation {
             observed: counted(self.count, "live pod"),
             allowed: format!("{} to {}", self.at_least, self.at_most),

@@ -2,13 +2,13 @@
 
 use super::{Scope, counted};
 use crate::parameters::Arguments;
-use crate::property::census::Census;
-use crate::property::rule::{Change, Explanation, Fact, Judge, Judgement, Moment, Touched};
+use crate::property::pod_counts::PodCounts;
+use crate::property::rule::{Change, Explanation, Fact, Judge, Judgement, EvaluationPoint, AffectedSubjects};
 use crate::property::subject::Subject;
 use object::{ObjectExt, Text, Value};
 use std::collections::BTreeMap;
 
-struct Bound {
+struct ReplicaBound {
     replicas: i64,
     /// The highest replica count that the controller may still be acting on. It drops to the desired count
     /// once the controller has observed that count and no more pods exist.
@@ -26,8 +26,8 @@ pub(crate) struct PodsBounded {
     scope: Scope,
     slack: i64,
     count_deleting: bool,
-    census: Census,
-    bounds: BTreeMap<Text, Bound>,
+    census: PodCounts,
+    bounds: BTreeMap<Text, ReplicaBound>,
 }
 
 impl PodsBounded {
@@ -37,7 +37,7 @@ impl PodsBounded {
             scope: Scope::new(arguments),
             slack: arguments.int("slack"),
             count_deleting,
-            census: Census::new(count_deleting),
+            census: PodCounts::new(count_deleting),
             bounds: BTreeMap::new(),
         }
     }
@@ -45,7 +45,7 @@ impl PodsBounded {
     fn observe_replicaset(&mut self, replicaset: &Value) {
         let Some(uid) = replicaset["metadata"]["uid"].as_text() else { return };
         let replicas = replicaset["spec"]["replicas"].as_i64().unwrap_or(1);
-        let bound = self.bounds.entry(uid.clone()).or_insert(Bound {
+        let bound = self.bounds.entry(uid.clone()).or_insert(ReplicaBound {
             replicas,
             ceiling: replicas,
             unknown: 0,
@@ -85,9 +85,9 @@ impl Judge for PodsBounded {
         self.bounds.clear();
     }
 
-    fn observe(&mut self, change: &Change<'_>, touched: &mut Touched) {
+    fn observe(&mut self, change: &Change<'_>, touched: &mut AffectedSubjects) {
         if change.is_of("pods") {
-            let mut owners = Touched::default();
+            let mut owners = AffectedSubjects::default();
             self.census.observe(change, &mut owners);
             for owner in owners.subjects {
                 self.settle(&owner.uid);
@@ -106,7 +106,7 @@ impl Judge for PodsBounded {
         }
     }
 
-    fn learn(&mut self, fact: &Fact<'_>, _touched: &mut Touched) {
+    fn learn(&mut self, fact: &Fact<'_>, _touched: &mut AffectedSubjects) {
         let Fact::CreateOutcomeUnknown { resource, object } = fact;
         let owner =
             object.controller_of().filter(|_| &*resource.resource == "pods" && resource.group.is_empty());
@@ -115,7 +115,7 @@ impl Judge for PodsBounded {
         }
     }
 
-    fn judge(&self, subject: &Subject, _moment: &Moment<'_>) -> Judgement {
+    fn judge(&self, subject: &Subject, _moment: &EvaluationPoint<'_>) -> Judgement {
         match self.bounds.get(&subject.uid) {
             Some(bound) if bound.is_reached => {
                 let live = self.census.of(&subject.uid).live;
@@ -125,7 +125,7 @@ impl Judge for PodsBounded {
         }
     }
 
-    fn explain(&self, subject: &Subject, _moment: &Moment<'_>) -> Explanation {
+    fn explain(&self, subject: &Subject, _moment: &EvaluationPoint<'_>) -> Explanation {
         let Some(bound) = self.bounds.get(&subject.uid) else { return Explanation::default() };
         let live = self.census.of(&subject.uid).live;
         let mut allowed = format!("at most {}", bound.ceiling + bound.unknown + self.slack);

@@ -1,7 +1,7 @@
 //! Eventually only heartbeats are written.
 
 use crate::parameters::Arguments;
-use crate::property::rule::{Change, EVIDENCE_MAX, Explanation, Judge, Judgement, Moment, Touched};
+use crate::property::rule::{Change, EVIDENCE_MAX, Explanation, Judge, Judgement, EvaluationPoint, AffectedSubjects};
 use crate::property::subject::Subject;
 use object::{ObjectExt, Value};
 use std::collections::VecDeque;
@@ -72,7 +72,7 @@ impl Judge for Quiescent {
         self.latest.clear();
     }
 
-    fn observe(&mut self, change: &Change<'_>, touched: &mut Touched) {
+    fn observe(&mut self, change: &Change<'_>, touched: &mut AffectedSubjects) {
         let is_ignored = self.ignored.iter().any(|resource| change.is_of(resource));
         if change.initial || is_ignored || is_node_heartbeat(change) {
             return;
@@ -93,7 +93,7 @@ impl Judge for Quiescent {
         touched.add(Subject::cluster());
     }
 
-    fn judge(&self, _subject: &Subject, moment: &Moment<'_>) -> Judgement {
+    fn judge(&self, _subject: &Subject, moment: &EvaluationPoint<'_>) -> Judgement {
         match self.last {
             Some(last) => Judgement::when(moment.at.saturating_sub(last) >= self.quiet),
             None => Judgement::Idle,
@@ -104,7 +104,7 @@ impl Judge for Quiescent {
         self.last
     }
 
-    fn explain(&self, _subject: &Subject, moment: &Moment<'_>) -> Explanation {
+    fn explain(&self, _subject: &Subject, moment: &EvaluationPoint<'_>) -> Explanation {
         let ago = moment.at.saturating_sub(self.last.unwrap_or_default());
         Explanation {
             observed: format!("the last of {} writes {:.1} s ago", self.writes, ago.as_secs_f64()),

@@ -4,7 +4,7 @@
 
 use super::Scope;
 use crate::parameters::Arguments;
-use crate::property::rule::{Change, Explanation, Judge, Judgement, Moment, Touched};
+use crate::property::rule::{Change, Explanation, Judge, Judgement, EvaluationPoint, AffectedSubjects};
 use crate::property::subject::Subject;
 use object::{ObjectExt, Time, Value};
 use std::collections::BTreeMap;
@@ -49,7 +49,7 @@ impl Judge for SilentNodes {
         self.lease_ages.clear();
     }
 
-    fn observe(&mut self, change: &Change<'_>, touched: &mut Touched) {
+    fn observe(&mut self, change: &Change<'_>, touched: &mut AffectedSubjects) {
         if !change.is_of("nodes") || !self.scope.covers("", change.object.name()) {
             return;
         }
@@ -70,7 +70,7 @@ impl Judge for SilentNodes {
         }
     }
 
-    fn judge(&self, subject: &Subject, moment: &Moment<'_>) -> Judgement {
+    fn judge(&self, subject: &Subject, moment: &EvaluationPoint<'_>) -> Judgement {
         match self.lease_ages.get(subject) {
             Some(age) => Judgement::when(*age >= self.grace),
             None if moment.view.get("nodes", "", &subject.name).is_some() => Judgement::Holds,
@@ -78,7 +78,7 @@ impl Judge for SilentNodes {
         }
     }
 
-    fn explain(&self, subject: &Subject, _moment: &Moment<'_>) -> Explanation {
+    fn explain(&self, subject: &Subject, _moment: &EvaluationPoint<'_>) -> Explanation {
         let age = self.lease_ages.get(subject).copied().unwrap_or_default();
         Explanation {
             observed: format!("called silent {} s after it renewed its lease", age.as_secs()),

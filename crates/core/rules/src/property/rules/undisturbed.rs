@@ -3,7 +3,7 @@
 
 use super::{Scope, counted};
 use crate::parameters::Arguments;
-use crate::property::rule::{Change, EVIDENCE_MAX, Explanation, Judge, Judgement, Moment, Touched};
+use crate::property::rule::{Change, EVIDENCE_MAX, Explanation, Judge, Judgement, EvaluationPoint, AffectedSubjects};
 use crate::property::subject::Subject;
 use object::{ObjectExt, Text};
 use std::collections::{BTreeMap, BTreeSet};
@@ -47,7 +47,7 @@ impl Judge for PodsUndisturbed {
         self.deleting.clear();
     }
 
-    fn observe(&mut self, change: &Change<'_>, touched: &mut Touched) {
+    fn observe(&mut self, change: &Change<'_>, touched: &mut AffectedSubjects) {
         let object = change.object;
         let is_workload = KINDS.contains(&object.kind()) && object.controller_of().is_none();
         if is_workload && (change.is_spec_change() || object.is_deleting()) && !change.initial {
@@ -80,14 +80,14 @@ impl Judge for PodsUndisturbed {
         }
     }
 
-    fn judge(&self, subject: &Subject, _moment: &Moment<'_>) -> Judgement {
+    fn judge(&self, subject: &Subject, _moment: &EvaluationPoint<'_>) -> Judgement {
         if self.changed.contains(subject) {
             return Judgement::Idle;
         }
         Judgement::when(!self.lost.contains_key(subject))
     }
 
-    fn explain(&self, subject: &Subject, _moment: &Moment<'_>) -> Explanation {
+    fn explain(&self, subject: &Subject, _moment: &EvaluationPoint<'_>) -> Explanation {
         let lost = self.lost.get(subject).map_or(&[][..], Vec::as_slice);
         let count = i64::try_from(lost.len()).unwrap_or(i64::MAX);
         Explanation {

@@ -6,7 +6,7 @@
 
 use super::Scope;
 use crate::parameters::Arguments;
-use crate::property::rule::{Change, Explanation, Judge, Judgement, Moment, Touched};
+use crate::property::rule::{Change, Explanation, Judge, Judgement, EvaluationPoint, AffectedSubjects};
 use crate::property::subject::Subject;
 use object::{ObjectExt, Text, Value};
 use std::collections::{BTreeMap, BTreeSet};
@@ -36,7 +36,7 @@ impl OneNodePerVolume {
     }
 
     /// Releases the volumes that a node no longer holds.
-    fn review(&mut self, node: &str, view: &View, touched: &mut Touched) {
+    fn review(&mut self, node: &str, view: &View, touched: &mut AffectedSubjects) {
         for (subject, nodes) in &mut self.nodes {
             if nodes.contains(node) && !may_write(&subject.name, node, view) {
                 nodes.remove(node);
@@ -77,7 +77,7 @@ impl Judge for OneNodePerVolume {
         self.nodes.clear();
     }
 
-    fn observe(&mut self, change: &Change<'_>, touched: &mut Touched) {
+    fn observe(&mut self, change: &Change<'_>, touched: &mut AffectedSubjects) {
         if change.is_of("nodes") {
             return self.review(change.object.name(), change.after, touched);
         }
@@ -96,14 +96,14 @@ impl Judge for OneNodePerVolume {
         }
     }
 
-    fn judge(&self, subject: &Subject, _moment: &Moment<'_>) -> Judgement {
+    fn judge(&self, subject: &Subject, _moment: &EvaluationPoint<'_>) -> Judgement {
         match self.nodes.get(subject) {
             Some(nodes) if !nodes.is_empty() => Judgement::when(nodes.len() == 1),
             _ => Judgement::Idle,
         }
     }
 
-    fn explain(&self, subject: &Subject, moment: &Moment<'_>) -> Explanation {
+    fn explain(&self, subject: &Subject, moment: &EvaluationPoint<'_>) -> Explanation {
         let nodes = self.nodes.get(subject).into_iter().flatten();
         let describe = |node: &Text| {
             let machine = moment.view.get("nodes", "", node);

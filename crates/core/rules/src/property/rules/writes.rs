@@ -3,13 +3,13 @@
 
 use super::{Scope, counted};
 use crate::parameters::Arguments;
-use crate::property::rule::{Change, Explanation, Judge, Judgement, Moment, Touched};
+use crate::property::rule::{Change, Explanation, Judge, Judgement, EvaluationPoint, AffectedSubjects};
 use crate::property::subject::Subject;
 use object::{ObjectExt, Text, Value};
 use std::collections::BTreeMap;
 
 #[derive(Default)]
-struct Account {
+struct WriteCount {
     changes: i64,
     /// The sum of the workload's sizes over its changes.
     size: i64,
@@ -21,7 +21,7 @@ pub(crate) struct WritesBounded {
     factor: f64,
     base: i64,
     writer: String,
-    accounts: BTreeMap<Text, Account>,
+    accounts: BTreeMap<Text, WriteCount>,
 }
 
 /// Returns the size of a workload that manages its pods directly.
@@ -51,7 +51,7 @@ impl WritesBounded {
         }
     }
 
-    fn observe_workload(&mut self, change: &Change<'_>, now: i64, touched: &mut Touched) {
+    fn observe_workload(&mut self, change: &Change<'_>, now: i64, touched: &mut AffectedSubjects) {
         let subject = Subject::of(change.object);
         if change.present().is_none() {
             self.accounts.remove(&subject.uid);
@@ -73,7 +73,7 @@ impl WritesBounded {
         touched.add(subject);
     }
 
-    fn allowed(&self, account: &Account) -> i64 {
+    fn allowed(&self, account: &WriteCount) -> i64 {
         (self.factor * account.size as f64).ceil() as i64 + self.base * account.changes
     }
 }
@@ -91,7 +91,7 @@ impl Judge for WritesBounded {
         self.accounts.clear();
     }
 
-    fn observe(&mut self, change: &Change<'_>, touched: &mut Touched) {
+    fn observe(&mut self, change: &Change<'_>, touched: &mut AffectedSubjects) {
         if let Some(now) = size(change, change.object) {
             if self.scope.covers(change.object.namespace(), change.object.name()) {
                 self.observe_workload(change, now, touched);
@@ -106,14 +106,14 @@ impl Judge for WritesBounded {
         }
     }
 
-    fn judge(&self, subject: &Subject, _moment: &Moment<'_>) -> Judgement {
+    fn judge(&self, subject: &Subject, _moment: &EvaluationPoint<'_>) -> Judgement {
         match self.accounts.get(&subject.uid) {
             Some(account) if account.writes > 0 => Judgement::when(account.writes <= self.allowed(account)),
             _ => Judgement::Idle,
         }
     }
 
-    fn explain(&self, subject: &Subject, _moment: &Moment<'_>) -> Explanation {
+    fn explain(&self, subject: &Subject, _moment: &EvaluationPoint<'_>) -> Explanation {
         let Some(account) = self.accounts.get(&subject.uid) else { return Explanation::default() };
         Explanation {
             observed: format!("{} by {}*", counted(account.writes, "write"), self.writer),

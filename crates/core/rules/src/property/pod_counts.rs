@@ -1,7 +1,7 @@
 //! Incremental counts of pods by controller.
 
 use crate::property::pods::{is_live, is_ready};
-use crate::property::rule::{Change, Touched};
+use crate::property::rule::{Change, AffectedSubjects};
 use crate::property::subject::Subject;
 use object::{Text, Value};
 use std::collections::BTreeMap;
@@ -15,12 +15,12 @@ pub(crate) struct Count {
 
 /// The number of live pods of each controller, by its uid.
 #[derive(Debug, Default)]
-pub(crate) struct Census {
+pub(crate) struct PodCounts {
     count_deleting: bool,
     owners: BTreeMap<Text, Count>,
 }
 
-impl Census {
+impl PodCounts {
     pub(crate) fn new(count_deleting: bool) -> Self {
         Self { count_deleting, owners: BTreeMap::new() }
     }
@@ -34,7 +34,7 @@ impl Census {
     }
 
     /// Records a pod change, and marks the controllers whose count changed.
-    pub(crate) fn observe(&mut self, change: &Change<'_>, touched: &mut Touched) {
+    pub(crate) fn observe(&mut self, change: &Change<'_>, touched: &mut AffectedSubjects) {
         let before = change.previous.and_then(|pod| self.contribution(pod));
         let after = change.present().and_then(|pod| self.contribution(pod));
         if before == after {

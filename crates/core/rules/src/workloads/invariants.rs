@@ -6,33 +6,33 @@ use object::{ObjectExt, Value, value};
 use report::{Code, Evidence, ObjectRef};
 
 use super::PROGRESS_GRACE;
-use crate::look::Look;
+use crate::context::CheckContext;
 use crate::property::{Property, judge_all};
-use crate::words::listed;
+use crate::format::listed;
 use crate::workload;
 
 /// The kinds whose pods are counted. Deployments act through ReplicaSets, Jobs pause between retries, and a
 /// DaemonSet's pod stays on a lost node.
 const COUNTED: [(&str, &str); 2] = [("ReplicaSet", "replicasets.apps"), ("StatefulSet", "statefulsets.apps")];
 
-pub(super) fn judge(look: &mut Look<'_>) {
-    if look.view().count("pods") == 0 {
+pub(super) fn judge(context: &mut CheckContext<'_>) {
+    if context.view().count("pods") == 0 {
         return;
     }
-    miscounted(look);
-    orphans(look);
+    miscounted(context);
+    orphans(context);
 }
 
 /// Reports workloads whose pod count has differed from the desired one for a long time.
-fn miscounted(look: &mut Look<'_>) {
+fn miscounted(context: &mut CheckContext<'_>) {
     let kinds: Vec<Value> = COUNTED.iter().map(|(kind, _)| Value::from(*kind)).collect();
-    let view = look.view();
+    let view = context.view();
     let Ok(mut converge) = Property::new("replicas-converge", &value!({"kinds": Value::from(kinds)})) else {
         return;
     };
     for broken in judge_all(converge.rule_mut(), view).broken {
         let subject = &broken.subject;
-        if !look.has_all_in("pods", &subject.namespace) {
+        if !context.has_all_in("pods", &subject.namespace) {
             continue;
         }
         let resource =
@@ -42,23 +42,23 @@ fn miscounted(look: &mut Look<'_>) {
         let Some(workload) = found.filter(|found| !found["status"].is_empty()) else { continue };
         let owned = view.owned_by(workload.uid()).map(|(_, object)| object);
         let written =
-            workload["metadata"]["managedFields"].items().iter().map(|of| look.since(of["time"].as_time()));
-        let mut changed = owned.chain([workload]).map(|object| look.age(object)).chain(written);
-        if changed.any(|age| age.is_within(look.duration(&PROGRESS_GRACE))) {
+            workload["metadata"]["managedFields"].items().iter().map(|of| context.since(of["time"].as_time()));
+        let mut changed = owned.chain([workload]).map(|object| context.age(object)).chain(written);
+        if changed.any(|age| age.is_within(context.duration(&PROGRESS_GRACE))) {
             continue;
         }
         let top = workload::top(workload).unwrap_or_else(|| ObjectRef::of(workload));
         let title = format!("{}, and it asks for {}", broken.observed, broken.allowed);
-        let finding = look
+        let finding = context
             .finding_on(Code::WORKLOAD_MISCOUNTED, top, title)
             .evidence(Evidence::new("/spec", broken.allowed).on(ObjectRef::of(workload)));
-        look.find(finding);
+        context.report(finding);
     }
 }
 
 /// Reports objects that the garbage collector should have deleted.
-fn orphans(look: &mut Look<'_>) {
-    let view = look.view();
+fn orphans(context: &mut CheckContext<'_>) {
+    let view = context.view();
     let mut missing: BTreeMap<(&str, &str, &str), Vec<&Value>> = BTreeMap::new();
     // A cache: pods of one workload are mostly adjacent.
     let mut found = "";
@@ -78,7 +78,7 @@ fn orphans(look: &mut Look<'_>) {
                 let is_gone = there.is_none_or(|there| !there.uid().is_empty() && there.uid() != owner.uid);
                 if !is_gone {
                     found = owner.uid;
-                } else if look.has_all_in(of_owner, object.namespace()) {
+                } else if context.has_all_in(of_owner, object.namespace()) {
                     missing.entry((object.namespace(), owner.kind, owner.name)).or_default().push(object);
                 }
             }
@@ -87,11 +87,11 @@ fn orphans(look: &mut Look<'_>) {
     for ((_, kind, name), objects) in missing {
         let names: Vec<&str> = objects.iter().map(|object| object.name()).collect();
         let title = format!("its owner, {kind} {name}, does not exist; left behind: {}", listed(&names));
-        let finding = look
+        let finding = context
             .finding(Code::OWNER_MISSING, objects[0], title)
             .about([kind, objects[0].namespace(), name])
             .affecting(objects.iter().map(|object| ObjectRef::of(object)))
             .evidence(Evidence::new("/metadata/ownerReferences", name).expected("an owner that exists"));
-        look.find(finding);
+        context.report(finding);
     }
 }

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use object::{ObjectExt, Value};
 use report::{Code, Evidence, ObjectRef};
 
-use crate::look::Look;
-use crate::words::cause;
+use crate::context::CheckContext;
+use crate::format::cause;
 use crate::{condition, events, workload};
 
 /// Rejection messages, which `pkg/controller/controller_utils.go` copies into `FailedCreate`, and their
@@ -23,7 +23,7 @@ const REASONS: &[(&str, Code)] = &[
     ("limit to request ratio per", Code::WORKLOAD_OUTSIDE_LIMITS),
 ];
 
-pub(crate) struct Refused<'a> {
+pub(crate) struct RejectedWorkload<'a> {
     /// The top-level workload.
     pub(crate) workload: ObjectRef,
     /// The object that reports the rejection, if it is in the view.
@@ -32,9 +32,9 @@ pub(crate) struct Refused<'a> {
     evidence: Evidence,
 }
 
-pub(crate) fn find<'a>(look: &Look<'a>) -> Vec<Refused<'a>> {
-    let view = look.view();
-    let mut found: BTreeMap<ObjectRef, Refused<'a>> = BTreeMap::new();
+pub(crate) fn find<'a>(context: &CheckContext<'a>) -> Vec<RejectedWorkload<'a>> {
+    let view = context.view();
+    let mut found: BTreeMap<ObjectRef, RejectedWorkload<'a>> = BTreeMap::new();
     let resources = ["deployments.apps", "replicasets.apps", "replicationcontrollers"];
     for object in resources.into_iter().flat_map(|resource| view.list(resource)) {
         let failure = object.condition("ReplicaFailure");
@@ -42,7 +42,7 @@ pub(crate) fn find<'a>(look: &Look<'a>) -> Vec<Refused<'a>> {
             continue;
         }
         let workload = top(object);
-        found.entry(workload.clone()).or_insert_with(|| Refused {
+        found.entry(workload.clone()).or_insert_with(|| RejectedWorkload {
             workload,
             object: Some(object),
             message: failure["message"].str().to_owned(),
@@ -63,12 +63,12 @@ pub(crate) fn find<'a>(look: &Look<'a>) -> Vec<Refused<'a>> {
             continue;
         }
         // A workload that no longer exists needs no pods.
-        if object.is_none() && resource.is_none_or(|resource| look.has_all_in(resource, namespace)) {
+        if object.is_none() && resource.is_none_or(|resource| context.has_all_in(resource, namespace)) {
             continue;
         }
         let own = ObjectRef::new(about["apiVersion"].str(), kind, namespace, name);
         let workload = object.map_or(own, top);
-        found.entry(workload.clone()).or_insert_with(|| Refused {
+        found.entry(workload.clone()).or_insert_with(|| RejectedWorkload {
             workload,
             object,
             message: events::said(event).to_owned(),
@@ -103,8 +103,8 @@ fn lacks(object: &Value) -> i64 {
     wanted.saturating_sub(there).max(0)
 }
 
-pub(super) fn judge(look: &mut Look<'_>) {
-    for refused in find(look) {
+pub(super) fn judge(context: &mut CheckContext<'_>) {
+    for refused in find(context) {
         let reason = REASONS.iter().find(|(said, _)| refused.message.contains(said));
         let code = reason.map_or(Code::WORKLOAD_PODS_REFUSED, |(_, code)| *code);
         let missing = refused.object.map(lacks).filter(|missing| *missing > 0);
@@ -119,10 +119,10 @@ pub(super) fn judge(look: &mut Look<'_>) {
         let quota =
             quota.map(|name| ObjectRef::new("v1", "ResourceQuota", &refused.workload.namespace, name));
         let affected = quota.map(|quota| [refused.workload.clone(), quota]);
-        let finding = look
+        let finding = context
             .finding_on(code, refused.workload, title)
             .affecting(affected.into_iter().flatten())
             .evidence(refused.evidence);
-        look.find(finding);
+        context.report(finding);
     }
 }

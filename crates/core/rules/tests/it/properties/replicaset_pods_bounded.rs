@@ -1,6 +1,6 @@
 //! `replicaset-pods-bounded`: what counts, what is tolerated, and what is not.
 
-use crate::run::{Run, pod, workload};
+use crate::properties::run::{Run, pod, workload};
 use object::{Value, value};
 use rules::property::{Outcome, Verdict};
 

@@ -1,6 +1,6 @@
 //! Keeps `docs/report.schema.json` true: what is written is described, what is described is written.
 
-mod common;
+use crate::common;
 
 use std::collections::BTreeSet;
 
@@ -10,7 +10,7 @@ use report::{
 use serde_json::Value;
 
 fn schema() -> Value {
-    serde_json::from_str(include_str!("../../../../docs/report.schema.json")).unwrap()
+    serde_json::from_str(include_str!("../../../../../docs/report.schema.json")).unwrap()
 }
 
 /// Walks a value beside its schema and collects what does not fit and which properties were seen.

@@ -1,7 +1,7 @@
 //! A report in which every field of the format is set.
 
 use report::{
-    Chapter, Chart, ChartKind, CheckResult, Draft, Evidence, Figure, Finding, Goal, Looked, NotGiven,
+    Chapter, Chart, ChartKind, CheckResult, Draft, Evidence, Figure, Finding, Goal, ResourceCount, NotGiven,
     ObjectRef, Outcome, Problem, ProblemKind, Report, Source, Standing, Table, Unread,
 };
 
@@ -50,7 +50,7 @@ pub fn whole() -> Report {
     crashing.stages = vec!["provisioning".to_owned()];
     let compute = CheckResult::new("pod-health", "compute", "every pod runs and is ready")
         .with_stages(["provisioning", "drift"])
-        .with_looked_at([Looked::new("pods", 45).judged(), Looked::new("replicasets.apps", 1600)])
+        .with_looked_at([ResourceCount::new("pods", 45).judged(), ResourceCount::new("replicasets.apps", 1600)])
         .with_findings([planted(), crashing])
         .with_notes(["Pod shop/mailer-1: 14 restarts, the last 25 days ago".to_owned()]);
     let network = CheckResult::new("route-health", "networking", "every route answers")

@@ -82,7 +82,7 @@ fn first_difference(left: &Value, right: &Value, path: String) -> (String, Strin
 }
 
 fn groups(state: &Snapshot) -> Groups {
-    let names = Invented::of(state);
+    let names = GeneratedNames::of(state);
     let mut groups = Groups::new();
     for (resource, object) in state.iter() {
         if is_sign_of_life(object) {
@@ -99,7 +99,7 @@ fn groups(state: &Snapshot) -> Groups {
 
 /// Maps generated names to stable ones: the owner's name and a `#`.
 #[derive(Clone, Debug, Default)]
-pub struct Invented(BTreeMap<String, String>);
+pub struct GeneratedNames(BTreeMap<String, String>);
 
 /// Returns whether an object is only a heartbeat.
 pub fn is_sign_of_life(object: &Value) -> bool {
@@ -121,7 +121,7 @@ fn storage(resource: &str, object: &Value) -> Option<String> {
     }
 }
 
-impl Invented {
+impl GeneratedNames {
     pub fn of(state: &Snapshot) -> Self {
         let mut names = Self::default();
         // Each round resolves one more level of ownership.

@@ -5,14 +5,14 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use object::{Time, Value};
-use report::{CheckResult, Code, Finding, Looked, NotGiven, ObjectRef};
+use report::{CheckResult, Code, Finding, ResourceCount, NotGiven, ObjectRef};
 use view::{Unread, View};
 
 use crate::age::Age;
-use crate::catalogue::Stage;
-use crate::facts::Facts;
+use crate::check::Stage;
+use crate::indexes::ViewIndexes;
 use crate::parameters::Arguments;
-use crate::words::listed;
+use crate::format::listed;
 use crate::{Check, Parameter, Rule};
 
 /// More notes per check would bury the rest of the report.
@@ -31,14 +31,14 @@ pub(crate) enum Lookup<'a> {
 
 /// A resource that could not be read, and the questions that remain open as a result.
 #[derive(Default)]
-struct Gap {
+struct UnreadResource {
     /// Empty for all namespaces.
     namespaces: BTreeSet<String>,
     /// Empty if the check is about this resource itself.
     questions: BTreeSet<String>,
 }
 
-impl Gap {
+impl UnreadResource {
     fn is_everywhere(&self) -> bool {
         self.namespaces.is_empty()
     }
@@ -61,15 +61,15 @@ impl Gap {
 }
 
 /// The inputs and accumulated results of one run of a check.
-pub(crate) struct Look<'a> {
+pub(crate) struct CheckContext<'a> {
     view: &'a View,
-    facts: Rc<Facts<'a>>,
+    facts: Rc<ViewIndexes<'a>>,
     previous: Option<&'a View>,
     arguments: Arguments,
     rules: &'static [Rule],
-    looked_at: BTreeMap<&'static str, Looked>,
+    looked_at: BTreeMap<&'static str, ResourceCount>,
     errors: BTreeSet<String>,
-    gaps: BTreeMap<(String, String), Gap>,
+    gaps: BTreeMap<(String, String), UnreadResource>,
     /// Resources that the input files lack, with the objects that were looked up by name.
     not_given: BTreeMap<String, BTreeSet<String>>,
     notes: Vec<String>,
@@ -77,11 +77,11 @@ pub(crate) struct Look<'a> {
     skipped: Option<String>,
 }
 
-impl<'a> Look<'a> {
+impl<'a> CheckContext<'a> {
     pub(crate) fn new(
         check: &Check,
         view: &'a View,
-        facts: Rc<Facts<'a>>,
+        facts: Rc<ViewIndexes<'a>>,
         previous: Option<&'a View>,
         arguments: Arguments,
     ) -> Self {
@@ -107,7 +107,7 @@ impl<'a> Look<'a> {
     }
 
     /// Returns the shared indexes. Reading them records no error.
-    pub(crate) fn facts(&self) -> Rc<Facts<'a>> {
+    pub(crate) fn indexes(&self) -> Rc<ViewIndexes<'a>> {
         self.facts.clone()
     }
 
@@ -168,29 +168,29 @@ impl<'a> Look<'a> {
             }
         }
         let objects: Vec<&Value> = self.view.list(resource).collect();
-        self.looked_at.insert(resource, Looked::new(resource, objects.len()).judged());
+        self.looked_at.insert(resource, ResourceCount::new(resource, objects.len()).judged());
         objects
     }
 
     /// Lists a cluster-scoped resource. In a view of one namespace, keeps only the objects for which
     /// `concerns` is true.
-    pub(crate) fn beside_of(
+    pub(crate) fn list_cluster_scoped(
         &mut self,
         resource: &'static str,
         concerns: impl Fn(&str, &Value) -> bool,
     ) -> Vec<&'a Value> {
-        let mut objects = self.beside(resource);
+        let mut objects = self.list_related(resource);
         if let Some(namespace) = self.view.namespace() {
             objects.retain(|object| concerns(namespace, object));
         }
-        self.looked_at.insert(resource, Looked::new(resource, objects.len()).judged());
+        self.looked_at.insert(resource, ResourceCount::new(resource, objects.len()).judged());
         objects
     }
 
-    /// Lists a supporting resource. It is an error only where [`Look::knows`] needs it.
-    pub(crate) fn beside(&mut self, resource: &'static str) -> Vec<&'a Value> {
+    /// Lists a supporting resource. It is an error only where [`CheckContext::knows`] needs it.
+    pub(crate) fn list_related(&mut self, resource: &'static str) -> Vec<&'a Value> {
         let objects: Vec<&Value> = self.view.list(resource).collect();
-        self.looked_at.insert(resource, Looked::new(resource, objects.len()));
+        self.looked_at.insert(resource, ResourceCount::new(resource, objects.len()));
         objects
     }
 
@@ -269,7 +269,7 @@ impl<'a> Look<'a> {
         self.notes.push(note);
     }
 
-    pub(crate) fn find(&mut self, finding: Finding) {
+    pub(crate) fn report(&mut self, finding: Finding) {
         self.findings.push(finding);
     }
 
@@ -325,7 +325,7 @@ impl<'a> Look<'a> {
 }
 
 /// Returns the gap for an unread resource, creating it if necessary.
-fn miss<'g>(gaps: &'g mut BTreeMap<(String, String), Gap>, unread: &Unread) -> &'g mut Gap {
+fn miss<'g>(gaps: &'g mut BTreeMap<(String, String), UnreadResource>, unread: &Unread) -> &'g mut UnreadResource {
     let key = (unread.resource.to_string(), unread.reason.to_string());
     let is_new = !gaps.contains_key(&key);
     let gap = gaps.entry(key).or_default();

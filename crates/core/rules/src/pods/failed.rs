@@ -7,16 +7,16 @@ use report::{Code, Evidence, ObjectRef, Outcome};
 
 use super::symptom::Symptom;
 use super::{ENDED_WINDOW, RESTARTS_FAIL, RESTARTS_WINDOW, condition_evidence, container};
-use crate::look::{Look, Lookup};
-use crate::words::{cause, plural};
-use crate::workload::{self, Wants};
+use crate::context::{CheckContext, Lookup};
+use crate::format::{cause, plural};
+use crate::workload::{self, DesiredState};
 
 /// Controllers that replace a pod that failed.
 const REPLACING: [&str; 5] = ["ReplicaSet", "ReplicationController", "StatefulSet", "DaemonSet", "Node"];
 
 /// Failed pods, grouped by owner.
 #[derive(Default)]
-pub(super) struct Ended<'a> {
+pub(super) struct FailedPods<'a> {
     of_jobs: BTreeMap<(&'a str, &'a str), Vec<&'a Value>>,
     replaced: BTreeMap<ObjectRef, Vec<&'a Value>>,
     /// Pods that a kubelet rejected, by controller.
@@ -32,7 +32,7 @@ fn is_rejected(pod: &Value) -> bool {
         || message.starts_with("Pod was rejected")
 }
 
-impl<'a> Ended<'a> {
+impl<'a> FailedPods<'a> {
     pub(super) fn add(&mut self, pod: &'a Value) {
         match pod.controller_of() {
             Some(owner) if is_rejected(pod) => {
@@ -50,56 +50,56 @@ impl<'a> Ended<'a> {
         }
     }
 
-    pub(super) fn conclude(self, look: &mut Look<'a>, symptoms: &mut Vec<Symptom<'a>>) {
+    pub(super) fn conclude(self, context: &mut CheckContext<'a>, symptoms: &mut Vec<Symptom<'a>>) {
         for ((namespace, job), pods) in self.of_jobs {
-            symptoms.extend(of_job(look, namespace, job, &pods));
+            symptoms.extend(of_job(context, namespace, job, &pods));
         }
         for (owner, pods) in self.replaced {
-            symptoms.extend(leftovers(look, &owner, &pods));
+            symptoms.extend(leftovers(context, &owner, &pods));
         }
         for (owner, pods) in self.rejected {
-            symptoms.extend(rejected(look, &owner, &pods));
+            symptoms.extend(rejected(context, &owner, &pods));
         }
         for pod in self.others {
-            symptoms.push(alone(look, pod));
+            symptoms.push(alone(context, pod));
         }
     }
 }
 
 /// Checks the failed pods of a Job. They do not matter if the Job succeeded.
-fn of_job<'a>(look: &mut Look<'a>, namespace: &str, name: &str, pods: &[&'a Value]) -> Vec<Symptom<'a>> {
+fn of_job<'a>(context: &mut CheckContext<'a>, namespace: &str, name: &str, pods: &[&'a Value]) -> Vec<Symptom<'a>> {
     let count = plural(pods.len() as u64, "failed pod");
     let so = || format!("whether the failed pods of Job {namespace}/{name} matter is unknown");
-    let job = match look.get("jobs.batch", namespace, name, so) {
+    let job = match context.get("jobs.batch", namespace, name, so) {
         Lookup::Unknown => {
-            let is_alone = look.view().readable("jobs.batch").is_err_and(|unread| unread.is_not_given);
-            return pods.iter().filter(|_| is_alone).map(|pod| alone(look, pod)).collect();
+            let is_alone = context.view().readable("jobs.batch").is_err_and(|unread| unread.is_not_given);
+            return pods.iter().filter(|_| is_alone).map(|pod| alone(context, pod)).collect();
         }
         Lookup::Absent => {
-            look.note(format!("{count} of Job {namespace}/{name}, which is gone"));
+            context.note(format!("{count} of Job {namespace}/{name}, which is gone"));
             return Vec::new();
         }
         Lookup::Found(job) => job,
     };
     if job.condition("Failed")["status"] != "True" {
         let state = match workload::job_wants(job) {
-            Wants::Ended => "which succeeded in the end",
-            Wants::Suspended => "which is suspended",
+            DesiredState::Ended => "which succeeded in the end",
+            DesiredState::Suspended => "which is suspended",
             _ => "which still tries",
         };
-        look.note(format!("{count} of Job {namespace}/{name}, {state}"));
+        context.note(format!("{count} of Job {namespace}/{name}, {state}"));
         return Vec::new();
     }
-    if let Some(later) = workload::later_success(look, job) {
-        look.note(format!("{count} of Job {namespace}/{name}; its CronJob's later run {later} succeeded"));
+    if let Some(later) = workload::later_success(context, job) {
+        context.note(format!("{count} of Job {namespace}/{name}; its CronJob's later run {later} succeeded"));
         return Vec::new();
     }
     let failed = job.condition("Failed");
     let since = failed["lastTransitionTime"].as_time();
-    let owner = pods.first().map(|pod| workload::of_pod(look.view(), pod));
+    let owner = pods.first().map(|pod| workload::of_pod(context.view(), pod));
     let owner = owner.unwrap_or_else(|| ObjectRef::of(job));
-    let is_paused = is_of_suspended(look, job);
-    let outcome = if is_paused { Outcome::Warn } else { severity(look, since) };
+    let is_paused = is_of_suspended(context, job);
+    let outcome = if is_paused { Outcome::Warn } else { severity(context, since) };
     let paused = if is_paused { "; its CronJob is suspended" } else { "" };
     let symptom = |pod: &&'a Value| {
         let title = format!("Job {name} failed, {}: {}{paused}", failed["reason"].str(), ending(pod));
@@ -118,28 +118,28 @@ fn of_job<'a>(look: &mut Look<'a>, namespace: &str, name: &str, pods: &[&'a Valu
 }
 
 /// Returns whether a Job's CronJob is suspended.
-fn is_of_suspended(look: &Look<'_>, job: &Value) -> bool {
+fn is_of_suspended(context: &CheckContext<'_>, job: &Value) -> bool {
     let cron_job = job.controller_of().filter(|owner| owner.kind == "CronJob");
-    let cron_job = cron_job.and_then(|owner| look.view().get("cronjobs.batch", job.namespace(), owner.name));
+    let cron_job = cron_job.and_then(|owner| context.view().get("cronjobs.batch", job.namespace(), owner.name));
     cron_job.is_some_and(|cron_job| cron_job["spec"]["suspend"].bool())
 }
 
 /// Checks failed pods that a controller replaces. A few are leftovers; many in a short time are a fault.
-fn leftovers<'a>(look: &mut Look<'a>, owner: &ObjectRef, pods: &[&'a Value]) -> Vec<Symptom<'a>> {
-    if !is_replaced(look, owner) {
-        return pods.iter().map(|pod| alone(look, pod)).collect();
+fn leftovers<'a>(context: &mut CheckContext<'a>, owner: &ObjectRef, pods: &[&'a Value]) -> Vec<Symptom<'a>> {
+    if !is_replaced(context, owner) {
+        return pods.iter().map(|pod| alone(context, pod)).collect();
     }
-    let window = look.duration(&RESTARTS_WINDOW);
-    let is_recent = |pod: &&&Value| look.since(ended_at(pod)).may_be_within(window);
+    let window = context.duration(&RESTARTS_WINDOW);
+    let is_recent = |pod: &&&Value| context.since(ended_at(pod)).may_be_within(window);
     let recent: Vec<&Value> = pods.iter().filter(is_recent).copied().collect();
     let Some(first) = pods.first() else { return Vec::new() };
-    let owner = workload::of_pod(look.view(), first);
-    if (recent.len() as u64) < look.count(&RESTARTS_FAIL) {
+    let owner = workload::of_pod(context.view(), first);
+    if (recent.len() as u64) < context.count(&RESTARTS_FAIL) {
         let reasons: BTreeSet<&str> = pods.iter().map(|pod| pod["status"]["reason"].str()).collect();
         let reasons: Vec<&str> = reasons.into_iter().filter(|reason| !reason.is_empty()).collect();
         let reasons = if reasons.is_empty() { "Failed".to_owned() } else { reasons.join(", ") };
         let count = plural(pods.len() as u64, "leftover pod");
-        look.note(format!("{count} of {owner} ({reasons}): its controller replaces them"));
+        context.note(format!("{count} of {owner} ({reasons}): its controller replaces them"));
         return Vec::new();
     }
     let symptom = |pod: &&'a Value| {
@@ -160,21 +160,21 @@ fn leftovers<'a>(look: &mut Look<'a>, owner: &ObjectRef, pods: &[&'a Value]) -> 
 
 /// Returns whether a controller's failed pods have been replaced. If the input has only the failed pod, it is
 /// reported.
-fn is_replaced(look: &Look<'_>, owner: &ObjectRef) -> bool {
+fn is_replaced(context: &CheckContext<'_>, owner: &ObjectRef) -> bool {
     let is_live = |pod: &&Value| !pod.is_finished();
-    look.view().readable_in("pods", &owner.namespace).is_ok()
-        || look.facts().controlled_by(&owner.namespace, &owner.kind, &owner.name).iter().any(is_live)
+    context.view().readable_in("pods", &owner.namespace).is_ok()
+        || context.indexes().controlled_by(&owner.namespace, &owner.kind, &owner.name).iter().any(is_live)
 }
 
 /// Checks rejected pods. A stale scheduler can cause one; repeated rejections with no running pod mean a
 /// missing resource.
-fn rejected<'a>(look: &mut Look<'a>, controller: &ObjectRef, pods: &[&'a Value]) -> Vec<Symptom<'a>> {
-    let view = look.view();
+fn rejected<'a>(context: &mut CheckContext<'a>, controller: &ObjectRef, pods: &[&'a Value]) -> Vec<Symptom<'a>> {
+    let view = context.view();
     let last = pods.iter().filter_map(|pod| container::created(pod)).max();
     let is_newer = |pod: &&Value| pod.phase() != "Failed" && container::created(pod) >= last;
     let Some(first) = pods.first() else { return Vec::new() };
-    let is_over = look
-        .facts()
+    let is_over = context
+        .indexes()
         .controlled_by(&controller.namespace, &controller.kind, &controller.name)
         .iter()
         .any(is_newer);
@@ -182,7 +182,7 @@ fn rejected<'a>(look: &mut Look<'a>, controller: &ObjectRef, pods: &[&'a Value])
     if is_over || is_chance {
         let count = plural(pods.len() as u64, "pod");
         let since = if is_over { "another runs since" } else { "its controller makes another" };
-        look.note(format!("{count} of {controller} refused by a kubelet; {since}"));
+        context.note(format!("{count} of {controller} refused by a kubelet; {since}"));
         return Vec::new();
     }
     let owner = workload::of_pod(view, first);
@@ -204,16 +204,16 @@ fn rejected<'a>(look: &mut Look<'a>, controller: &ObjectRef, pods: &[&'a Value])
 }
 
 /// Checks a failed pod that no controller replaces.
-fn alone<'a>(look: &mut Look<'a>, pod: &'a Value) -> Symptom<'a> {
-    let owner = workload::of_pod(look.view(), pod);
+fn alone<'a>(context: &mut CheckContext<'a>, pod: &'a Value) -> Symptom<'a> {
+    let owner = workload::of_pod(context.view(), pod);
     let since = ended_at(pod);
     let symptom = match pod.controller_of() {
         Some(controller) => {
             let (kind, name) = (controller.kind, controller.name);
             let title = format!("failed: {}; whether its {kind} replaces it is not known", ending(pod));
             // A pod that was given on its own is the subject of the user's question.
-            let is_alone = look.view().readable_in("pods", pod.namespace()).is_err();
-            let outcome = if is_alone { severity(look, since) } else { Outcome::Warn };
+            let is_alone = context.view().readable_in("pods", pod.namespace()).is_err();
+            let outcome = if is_alone { severity(context, since) } else { Outcome::Warn };
             Symptom::new(pod, Code::POD_FAILED, outcome, &owner, title)
                 .because("what it did may not be done any more: what its controller does about it shows only there")
                 .command("describe pod", "")
@@ -221,7 +221,7 @@ fn alone<'a>(look: &mut Look<'a>, pod: &'a Value) -> Symptom<'a> {
         }
         None => {
             let title = format!("failed and nobody replaces it: {}", ending(pod));
-            Symptom::new(pod, Code::POD_FAILED, severity(look, since), &owner, title)
+            Symptom::new(pod, Code::POD_FAILED, severity(context, since), &owner, title)
                 .because("it has no controller that would start another, so what it did is not done any more")
                 .command("describe pod", "")
                 .remedy("delete it if it is of no use, or let a controller run it")
@@ -236,8 +236,8 @@ fn alone<'a>(look: &mut Look<'a>, pod: &'a Value) -> Symptom<'a> {
     }
 }
 
-fn severity(look: &Look<'_>, since: Option<Time>) -> Outcome {
-    if look.since(since).has_reached(look.duration(&ENDED_WINDOW)) { Outcome::Warn } else { Outcome::Fail }
+fn severity(context: &CheckContext<'_>, since: Option<Time>) -> Outcome {
+    if context.since(since).has_reached(context.duration(&ENDED_WINDOW)) { Outcome::Warn } else { Outcome::Fail }
 }
 
 fn ended_at(pod: &Value) -> Option<Time> {

@@ -1,6 +1,6 @@
 //! What the writers promise to the people and programs that read reports.
 
-mod common;
+use crate::common;
 
 use report::write::{TextOptions, from_json, html, json, junit, markdown, prometheus, sarif, text};
 use report::{Chapter, CheckResult, Draft, Evidence, Finding, ObjectRef, Outcome, Report, Source, Unread};

@@ -1,8 +1,8 @@
 //! The other rules, over hand-made runs.
 
-use crate::run::{Run, owner, pod, workload};
+use crate::properties::run::{Run, owner, pod, workload};
 use object::{Value, value};
-use rules::property::{Kind, NotJudged, Outcome, Property, Verdict, judge_once};
+use rules::property::{Kind, EvaluationError, Outcome, Property, Verdict, judge_once};
 use std::time::Duration;
 use view::{Unread, View};
 
@@ -300,7 +300,7 @@ fn a_node_that_renews_its_lease_is_not_called_silent() {
     let lease = value!({
         "apiVersion": "coordination.k8s.io/v1", "kind": "Lease",
         "metadata": {"name": "n1", "namespace": "kube-node-lease", "uid": "l1"},
-        "spec": {"renewTime": crate::run::epoch().rfc3339_micros()},
+        "spec": {"renewTime": crate::properties::run::epoch().rfc3339_micros()},
     });
     let after = |seconds: u64| {
         let there = [("nodes", node("True")), ("leases.coordination.k8s.io", lease.clone())];
@@ -402,7 +402,7 @@ fn writes_are_counted_against_changes_and_size() {
 fn a_rule_judged_once_is_a_check() {
     let objects =
         [workload("ReplicaSet", "web", 1), pod("ReplicaSet", "web", "a"), pod("ReplicaSet", "web", "b")];
-    let view = View::from_objects(objects, crate::run::epoch());
+    let view = View::from_objects(objects, crate::properties::run::epoch());
     let judge = |rule: &str, view: &View| {
         let mut property = Property::new(rule, &Value::Null).unwrap();
         judge_once(property.rule_mut(), view)
@@ -410,11 +410,11 @@ fn a_rule_judged_once_is_a_check() {
     let once = judge("replicaset-pods-bounded", &view).unwrap();
     assert_eq!((once.applied, once.broken[0].allowed.as_str()), (1, "at most 1"));
     assert_eq!(judge("no-orphans", &view).unwrap().applied, 2);
-    assert_eq!(judge("quiescent", &view), Err(NotJudged::NeedsHistory));
+    assert_eq!(judge("quiescent", &view), Err(EvaluationError::NeedsHistory));
     let unread = Unread::new("pods", None, "forbidden");
     let partial = view.with_unread(unread.clone());
-    assert_eq!(judge("replicaset-pods-bounded", &partial), Err(NotJudged::Unread(unread.clone())));
-    assert_eq!(judge("no-orphans", &partial), Err(NotJudged::Unread(unread)));
+    assert_eq!(judge("replicaset-pods-bounded", &partial), Err(EvaluationError::Unread(unread.clone())));
+    assert_eq!(judge("no-orphans", &partial), Err(EvaluationError::Unread(unread)));
 }
 
 #[test]
@@ -455,7 +455,7 @@ fn parameters_are_typed() {
 
 /// A node that is ready or not since a minute after the beginning.
 fn node(ready: &str) -> Value {
-    let since = (crate::run::epoch() + Duration::from_secs(60)).rfc3339();
+    let since = (crate::properties::run::epoch() + Duration::from_secs(60)).rfc3339();
     let condition = value!({"type": "Ready", "status": ready, "lastTransitionTime": since});
     value!({"apiVersion": "v1", "kind": "Node", "metadata": {"name": "keel"}, "status": {"conditions": [condition]}})
 }

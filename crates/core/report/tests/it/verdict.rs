@@ -1,7 +1,7 @@
 //! The verdict and its exit code.
 
 use report::{
-    Chapter, CheckResult, Draft, Finding, Looked, NotGiven, ObjectRef, Outcome, Problem, ProblemKind, Source,
+    Chapter, CheckResult, Draft, Finding, ResourceCount, NotGiven, ObjectRef, Outcome, Problem, ProblemKind, Source,
     Standing, Verdict,
 };
 
@@ -34,7 +34,7 @@ fn each_verdict_has_its_exit_code() {
 #[test]
 fn a_part_of_a_cluster_is_never_proven() {
     let pods =
-        |count| check_result().with_looked_at([Looked::new("pods", count).judged(), Looked::new("nodes", 9)]);
+        |count| check_result().with_looked_at([ResourceCount::new("pods", count).judged(), ResourceCount::new("nodes", 9)]);
     let lacking = || [NotGiven::new("nodes", ["worker-1".to_owned()]), NotGiven::new("events", [])];
     check(draft([pods(1).with_not_given(true, [])]), Verdict::NothingWrong, 0);
     let report = draft([pods(2).with_not_given(true, lacking())]).conclude();
@@ -120,8 +120,8 @@ fn findings_stand_worst_first() {
 
 #[test]
 fn one_of_a_resource_is_written_in_the_singular() {
-    let looked = |resource, count| Looked::new(resource, count).judged();
-    let words = |looked: Looked| {
+    let looked = |resource, count| ResourceCount::new(resource, count).judged();
+    let words = |looked: ResourceCount| {
         draft([check_result().with_looked_at([looked]).with_not_given(true, [])]).conclude().verdict.words
     };
     assert_eq!(words(looked("ingresses.networking.k8s.io", 1)), "nothing wrong in 1 ingress");

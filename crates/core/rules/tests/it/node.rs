@@ -8,7 +8,7 @@ use view::View;
 
 #[test]
 fn each_cause_is_found_once_and_every_family_finds_something() {
-    let list = object::json::parse(include_bytes!("fixtures/node/cluster.json")).expect("a List");
+    let list = object::json::parse(include_bytes!("../fixtures/node/cluster.json")).expect("a List");
     let now = view::newest_time([&list]).expect("a time") + Duration::from_mins(30);
     let mut parameters = Parameters::default();
     parameters.set("node-health.cordon-warn", "5m").expect("a parameter");

@@ -1,11 +1,10 @@
 //! The recorded cluster: its planted defects are found, its lookalikes are not, and each finding goes with its defect.
 
-mod common;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use common::{brief, harbor, run};
+use crate::common::{brief, harbor, run};
 use object::{ObjectExt, Value, value};
 use report::{CheckResult, ObjectRef, Outcome};
 use rules::Parameters;

@@ -23,7 +23,7 @@ pub(crate) struct Load {
     pub(crate) movable: Resources,
 }
 
-pub(crate) struct Facts<'a> {
+pub(crate) struct ViewIndexes<'a> {
     view: &'a View,
     pods: OnceCell<ByLabel<'a, &'a Value>>,
     templates: OnceCell<ByLabel<'a, Template<'a>>>,
@@ -33,7 +33,7 @@ pub(crate) struct Facts<'a> {
     ready_nodes: OnceCell<BTreeSet<&'a str>>,
 }
 
-impl<'a> Facts<'a> {
+impl<'a> ViewIndexes<'a> {
     pub(crate) fn of(view: &'a View) -> Self {
         Self {
             view,
@@ -188,7 +188,7 @@ mod tests {
             })
         };
         let view = View::from_objects((0..40).map(pod), Time::parse("2026-01-31T09:30:00Z").unwrap());
-        let facts = Facts::of(&view);
+        let facts = ViewIndexes::of(&view);
         let mut found = 0;
         for text in
             ["", "app=web", "app=web,tier=b", "tier in (a,b)", "app!=web", "tier", "!tier", "app in (db)"]

@@ -6,8 +6,8 @@ use std::rc::Rc;
 use report::{CheckResult, Code, Finding, ObjectRef, Rule};
 use view::View;
 
-use crate::facts::Facts;
-use crate::look::Look;
+use crate::indexes::ViewIndexes;
+use crate::context::CheckContext;
 use crate::{
     Parameter, Parameters, advice, api, capacity, devices, gateways, manifests, nodes, operators, pods,
     routes, services, settings, upgrade, volumes, workloads,
@@ -90,25 +90,25 @@ pub struct Check {
     /// Codes of other checks that any of its findings suppresses on the affected objects.
     pub explains: &'static [Code],
     pub rules: &'static [Rule],
-    pub(crate) look: fn(&mut Look<'_>),
+    pub(crate) evaluate: fn(&mut CheckContext<'_>),
 }
 
 impl Check {
     /// Runs the check. With a `previous` view, restart rates are counted instead of estimated.
     pub fn run(&self, view: &View, previous: Option<&View>, parameters: &Parameters) -> CheckResult {
-        self.judge(view, Rc::new(Facts::of(view)), previous, parameters)
+        self.judge(view, Rc::new(ViewIndexes::of(view)), previous, parameters)
     }
 
     fn judge<'a>(
         &self,
         view: &'a View,
-        facts: Rc<Facts<'a>>,
+        facts: Rc<ViewIndexes<'a>>,
         previous: Option<&'a View>,
         parameters: &Parameters,
     ) -> CheckResult {
-        let mut look = Look::new(self, view, facts, previous, parameters.of(self));
-        (self.look)(&mut look);
-        look.finish(self)
+        let mut context = CheckContext::new(self, view, facts, previous, parameters.of(self));
+        (self.evaluate)(&mut context);
+        context.finish(self)
     }
 
     pub fn stages_of(&self, rule: &Rule) -> &'static [Stage] {
@@ -185,7 +185,7 @@ pub fn run_all(
             || wanted.iter().any(|w| names(check, w) || check.rule(w).is_some())
     };
     let checks: Vec<&Check> = ALL.iter().filter(is_wanted).collect();
-    let facts = Rc::new(Facts::of(view));
+    let facts = Rc::new(ViewIndexes::of(view));
     let mut results: Vec<CheckResult> =
         checks.iter().map(|check| check.judge(view, facts.clone(), previous, parameters)).collect();
     explain(&mut results);

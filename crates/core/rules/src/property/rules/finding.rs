@@ -2,14 +2,14 @@
 
 use super::Scope;
 use crate::parameters::{Arguments, Parameters};
-use crate::property::rule::{Change, Explanation, Judge, Judgement, Moment, Touched};
+use crate::property::rule::{Change, Explanation, Judge, Judgement, EvaluationPoint, AffectedSubjects};
 use crate::property::subject::Subject;
 use crate::{Check, find_rule};
 use report::{Code, Outcome};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-pub(crate) struct Found {
+pub(crate) struct CheckFinding {
     check: &'static Check,
     code: Code,
     parameters: Parameters,
@@ -23,7 +23,7 @@ pub(crate) struct Found {
     has_looked: bool,
 }
 
-impl Found {
+impl CheckFinding {
     pub(crate) fn new(code: &str, arguments: &Arguments) -> Self {
         let (check, rule) = find_rule(code).expect("a property is made of a code that exists");
         Self {
@@ -39,7 +39,7 @@ impl Found {
     }
 }
 
-impl Judge for Found {
+impl Judge for CheckFinding {
     fn reads(&self) -> &'static [&'static str] {
         self.check.reads
     }
@@ -53,7 +53,7 @@ impl Judge for Found {
         self.found.clear();
     }
 
-    fn observe(&mut self, change: &Change<'_>, touched: &mut Touched) {
+    fn observe(&mut self, change: &Change<'_>, touched: &mut AffectedSubjects) {
         if change.at < self.next {
             return;
         }
@@ -73,14 +73,14 @@ impl Judge for Found {
         touched.add(Subject::cluster());
     }
 
-    fn judge(&self, subject: &Subject, _moment: &Moment<'_>) -> Judgement {
+    fn judge(&self, subject: &Subject, _moment: &EvaluationPoint<'_>) -> Judgement {
         if *subject == Subject::cluster() && (!self.has_looked || !self.found.is_empty()) {
             return Judgement::Idle;
         }
         Judgement::when(!self.found.contains_key(subject))
     }
 
-    fn explain(&self, subject: &Subject, _moment: &Moment<'_>) -> Explanation {
+    fn explain(&self, subject: &Subject, _moment: &EvaluationPoint<'_>) -> Explanation {
         Explanation {
             observed: self.found.get(subject).cloned().unwrap_or_else(|| "nothing".to_owned()),
             allowed: format!("no {}", self.code),

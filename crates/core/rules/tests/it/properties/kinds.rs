@@ -1,6 +1,6 @@
 //! When a property must hold: always, eventually, sometimes, never; and what is reported when it was not tested.
 
-use crate::run::{Run, pod, workload};
+use crate::properties::run::{Run, pod, workload};
 use object::{Value, value};
 use rules::property::{Kind, Outcome, Verdict};
 use std::time::Duration;

@@ -1,0 +1,6 @@
+//! The integration tests of `report`.
+
+mod common;
+mod schema;
+mod verdict;
+mod writers;

@@ -1,0 +1,8 @@
+//! The integration tests of `rules`.
+
+mod codes;
+mod common;
+mod fixtures;
+mod harbor;
+mod node;
+mod properties;

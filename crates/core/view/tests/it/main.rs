@@ -1,0 +1,4 @@
+//! The integration tests of `view`.
+
+mod plurals;
+mod view;
