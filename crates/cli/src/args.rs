@@ -67,7 +67,7 @@ pub(crate) fn parse() -> Result<(Cli, ArgMatches), ExitCode> {
         let text = error.render().to_string();
         if error.use_stderr() && redact::text(&text) != text {
             // clap repeats the argument that it rejects.
-            crate::output::complain(text.trim_end());
+            crate::output::print_stderr(text.trim_end());
         } else {
             drop(error.print());
         }

@@ -11,7 +11,7 @@ use std::time::Duration;
 const WIDTH_ELSEWHERE: usize = 100;
 
 /// The interval of progress lines when stderr is not a terminal.
-const TOLD_EVERY: Duration = Duration::from_secs(15);
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(15);
 
 /// Lines longer than this are hard to read, however wide the terminal.
 const WIDTH_MAX: usize = 120;
@@ -91,7 +91,7 @@ impl Console {
             let bar = ProgressBar::hidden();
             bar.set_prefix(what.to_owned());
             if !self.quiet {
-                tell(&bar);
+                print_progress(&bar);
             }
             return bar;
         }
@@ -105,14 +105,14 @@ impl Console {
 }
 
 /// Prints progress lines until the bar is finished.
-fn tell(bar: &ProgressBar) {
+fn print_progress(bar: &ProgressBar) {
     let bar = bar.downgrade();
     std::thread::spawn(move || {
         loop {
-            std::thread::sleep(TOLD_EVERY);
+            std::thread::sleep(PROGRESS_INTERVAL);
             let Some(bar) = bar.upgrade().filter(|bar| !bar.is_finished()) else { return };
             let count = bar.length().map_or(String::new(), |length| format!(" {}/{length}", bar.position()));
-            crate::output::complain(&format!("{}{count} {}", bar.prefix(), bar.message()));
+            crate::output::print_stderr(&format!("{}{count} {}", bar.prefix(), bar.message()));
         }
     });
 }

@@ -9,11 +9,6 @@ pub(crate) fn read(path: &Path, bytes_max: u64) -> Result<String, Failure> {
     host::files::read_text(path, bytes_max).map_err(|error| Failure::usage(error.to_string()))
 }
 
-// TRANSITION: call `host::secret::resolve`.
-pub(crate) fn kept_at(reference: &str, directory: &Path) -> Result<redact::Secret, Failure> {
-    Ok(host::secret::resolve(reference, directory)?)
-}
-
 /// Replaces a file atomically.
 pub(crate) fn write(path: &Path, text: &str) -> Result<(), Failure> {
     write_for(Readers::Default, path, text)

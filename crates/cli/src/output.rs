@@ -64,7 +64,7 @@ impl OutputArgs {
     }
 
     pub(crate) fn output(&self) -> Output {
-        let place = self.output.clone().map_or(Place::Terminal, Place::File);
+        let place = self.output.clone().map_or(Destination::Terminal, Destination::File);
         Output { format: self.format(), place }
     }
 }
@@ -73,11 +73,11 @@ impl OutputArgs {
 #[derive(Debug)]
 pub(crate) struct Output {
     format: Format,
-    place: Place,
+    place: Destination,
 }
 
 #[derive(Debug)]
-enum Place {
+enum Destination {
     Terminal,
     /// A file, and a summary on the terminal.
     File(PathBuf),
@@ -92,15 +92,15 @@ pub(crate) const FILES: [(&str, Format); 3] =
 impl Output {
     /// Text on stdout.
     pub(crate) fn terminal() -> Self {
-        Self { format: Format::Text, place: Place::Terminal }
+        Self { format: Format::Text, place: Destination::Terminal }
     }
 
     pub(crate) fn terminal_as(format: Format) -> Self {
-        Self { format, place: Place::Terminal }
+        Self { format, place: Destination::Terminal }
     }
 
     pub(crate) fn to_folder(format: Format, folder: &Path) -> Self {
-        Self { format, place: Place::Folder(folder.to_owned()) }
+        Self { format, place: Destination::Folder(folder.to_owned()) }
     }
 
     /// Keeps the format, and writes no file.
@@ -110,7 +110,7 @@ impl Output {
 
     /// Returns whether the report goes to stdout as text.
     pub(crate) fn is_for_people(&self) -> bool {
-        self.format == Format::Text && !matches!(self.place, Place::File(_))
+        self.format == Format::Text && !matches!(self.place, Destination::File(_))
     }
 
     pub(crate) fn allows_progress(&self) -> bool {
@@ -121,15 +121,15 @@ impl Output {
     pub(crate) fn write_text(&self, text: &str, console: &Console) -> Result<(), Failure> {
         let text =
             &if self.format == Format::Json { redact::json(text).into_owned() } else { redact::text(text) };
-        let Place::File(path) = &self.place else { return print(text) };
+        let Destination::File(path) = &self.place else { return print(text) };
         files::write(path, text)?;
         if console.quiet { Ok(()) } else { print(&format!("written: {}\n", path.display())) }
     }
 
     pub(crate) fn write(&self, report: &Report, console: &Console) -> Result<(), Failure> {
         match &self.place {
-            Place::Terminal => print(&render(report, self.format, console, console.colours_output())?),
-            Place::File(path) => {
+            Destination::Terminal => print(&render(report, self.format, console, console.colours_output())?),
+            Destination::File(path) => {
                 files::write(path, &render(report, self.format, console, false)?)?;
                 if console.quiet {
                     return Ok(());
@@ -137,7 +137,7 @@ impl Output {
                 let summary = render(report, Format::Text, console, console.colours_output())?;
                 print(&format!("{summary}\nreport: {}\n", path.display()))
             }
-            Place::Folder(folder) => {
+            Destination::Folder(folder) => {
                 write_folder(folder, report, console)?;
                 if self.format != Format::Text {
                     return print(&render(report, self.format, console, false)?);
@@ -155,7 +155,7 @@ impl Output {
     /// usage error writes nothing.
     pub(crate) fn keep(&self, report: &Report, console: &Console) -> Result<(), Failure> {
         match &self.place {
-            Place::Folder(folder) if report.verdict.result != Verdict::Usage => {
+            Destination::Folder(folder) if report.verdict.result != Verdict::Usage => {
                 write_folder(folder, report, console)
             }
             _ => Ok(()),
@@ -203,12 +203,12 @@ pub(crate) fn print(text: &str) -> Result<(), Failure> {
 }
 
 /// Writes a line to the standard error, redacted.
-pub(crate) fn complain(text: &str) {
-    complain_with_label("", text);
+pub(crate) fn print_stderr(text: &str) {
+    print_stderr_with_label("", text);
 }
 
 /// Like the function above, with a prefix that is not redacted and may be coloured.
-pub(crate) fn complain_with_label(label: &str, text: &str) {
+pub(crate) fn print_stderr_with_label(label: &str, text: &str) {
     // If this fails, there is nowhere left to report it.
     drop(writeln!(std::io::stderr().lock(), "{label}{}", redact::text(text)));
 }

@@ -14,7 +14,7 @@ pub(crate) fn install() {
         *LAST.lock().unwrap_or_else(PoisonError::into_inner) = words(panic);
         let trace = Backtrace::capture();
         if trace.status() == BacktraceStatus::Captured {
-            crate::output::complain(&trace.to_string());
+            crate::output::print_stderr(&trace.to_string());
         }
     }));
 }

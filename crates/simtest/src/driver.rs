@@ -310,7 +310,7 @@ impl Driver {
 struct PendingRequest {
     number: u64,
     answer: Option<oneshot::Sender<ApiResponse>>,
-    events: Option<(UnboundedSender<std::io::Result<bytes::Bytes>>, apiserver::EventForm)>,
+    events: Option<(UnboundedSender<std::io::Result<bytes::Bytes>>, apiserver::EventEncoder)>,
 }
 
 impl PendingRequest {

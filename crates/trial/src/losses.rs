@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use steps::{Action, Step, Target};
 use view::View;
-use view::operated::{is_per_node_pod, is_virtual_node};
+use view::externally_managed::{is_per_node_pod, is_virtual_node};
 
 /// When the loss begins.
 const BEGIN: Duration = Duration::from_secs(60);

@@ -5,7 +5,7 @@
 
 use apiserver::{AdmissionPlugin, MemoryDriver, Request, Server, ServerOptions, was_stored};
 use object::{GroupVersionResource, ObjectExt, Value, value};
-use report::{CheckResult, Evidence, Finding, Looked, NotGiven, ObjectRef, Outcome};
+use report::{CheckResult, Evidence, Finding, NotGiven, ObjectRef, Outcome, ResourceCount};
 use rules::manifests::CHECK;
 use schema::{KubernetesVersion, Resource, Schema, Verb, split_api_version};
 use std::collections::{BTreeMap, BTreeSet};
@@ -85,7 +85,7 @@ pub fn validate_manifests<'a>(
     let is_partial = not_given.is_some() || view.unread().iter().any(|unread| unread.is_not_given);
     let result = CheckResult::new(CHECK.name, CHECK.layer.as_str(), CHECK.description)
         .with_stages(CHECK.stages.iter().map(|stage| stage.as_str()))
-        .with_looked_at([Looked::new("manifests", validated).judged()])
+        .with_looked_at([ResourceCount::new("manifests", validated).judged()])
         .with_not_given(is_partial, not_given)
         .with_notes(notes)
         .with_findings(findings);

@@ -4,8 +4,8 @@
 //! A scenario is `{name, nodes, kubelet, steps}`. The fake kubelets and the comparison are in the crate
 //! `conformance`.
 
-use super::https::{Asked, Endpoint};
-use super::plane::Plane;
+use super::https::{ApiRequest, Endpoint};
+use super::plane::ControlPlane;
 use crate::Failure;
 use conformance::compare::{self, KINDS, MergedRuns, RunSummary};
 use conformance::kubelets::{self, KubeletAction, Kubelets};
@@ -44,7 +44,7 @@ pub(super) fn read(path: &Path) -> Result<Value, Failure> {
 pub(super) fn record(
     scenario: &Value,
     times: usize,
-    start: impl Fn() -> Result<Plane, Failure>,
+    start: impl Fn() -> Result<ControlPlane, Failure>,
 ) -> Result<Value, Failure> {
     Ok(recording(scenario, &play_all(scenario, times, start)?))
 }
@@ -53,7 +53,7 @@ pub(super) fn record(
 pub(super) fn compare(
     recorded: &Value,
     times: usize,
-    start: impl Fn() -> Result<Plane, Failure>,
+    start: impl Fn() -> Result<ControlPlane, Failure>,
 ) -> Result<bool, Failure> {
     let scenario = &recorded["scenario"];
     let ours = play_all(scenario, times, start)?;
@@ -68,7 +68,7 @@ pub(super) fn compare(
 fn play_all(
     scenario: &Value,
     times: usize,
-    start: impl Fn() -> Result<Plane, Failure>,
+    start: impl Fn() -> Result<ControlPlane, Failure>,
 ) -> Result<MergedRuns, Failure> {
     let runs: Result<Vec<RunSummary>, Failure> =
         (0..times.max(1)).map(|_| ScenarioRunner::play(&start()?.endpoint, scenario)).collect();
@@ -113,7 +113,7 @@ fn recording(scenario: &Value, merged: &MergedRuns) -> Value {
 }
 
 /// Creates a Deployment of so many pods on ten nodes; returns how many of them became ready in a second.
-pub(super) fn ready_a_second(plane: &Plane, pods: i32) -> Result<f64, Failure> {
+pub(super) fn ready_a_second(plane: &ControlPlane, pods: i32) -> Result<f64, Failure> {
     let mut nodes = Value::map();
     (0..10).for_each(|n| nodes.set(&[&format!("n{n}")], value!({"zone": "a"})));
     let deployments = "/apis/apps/v1/namespaces/play/deployments";
@@ -214,7 +214,7 @@ impl ScenarioRunner {
             ("Accept".to_owned(), "application/json".to_owned()),
             ("Content-Type".to_owned(), kind.to_owned()),
         ];
-        let asked = Asked { method, path, headers, body: body.map(json::to_vec), lines: None };
+        let asked = ApiRequest { method, path, headers, body: body.map(json::to_vec), lines: None };
         let answer = self.endpoint.ask(&asked);
         let answer = answer.map_err(|error| Failure::new(format!("{method} {path}: {error}"), ""))?;
         Ok((answer.status, json::parse(&answer.body).unwrap_or_default()))

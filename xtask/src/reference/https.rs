@@ -19,8 +19,6 @@ pub(super) struct Endpoint {
     client: Arc<Client>,
 }
 
-pub(super) use ApiRequest as Asked; // TRANSITION
-
 #[derive(Default)]
 pub(super) struct ApiRequest<'a> {
     pub(super) method: &'a str,

@@ -15,8 +15,6 @@ const TOKENS: &str = "admintoken,admin,admin,\"system:masters\"\nusertoken,alice
 const START_TIMEOUT: Duration = Duration::from_secs(120);
 const POLL: Duration = Duration::from_millis(100);
 
-pub(super) use ControlPlane as Plane; // TRANSITION
-
 /// A running control plane.
 pub(super) struct ControlPlane {
     /// The name for messages.

@@ -1,6 +1,6 @@
 //! `seaworthy canary`: the hidden command that the pods of `check --active` run.
 
-use super::Answer;
+use super::CommandOutput;
 use crate::failure::Failure;
 use clap::Args;
 
@@ -10,7 +10,7 @@ pub(crate) struct CanaryArgs {
     words: Vec<String>,
 }
 
-pub(super) fn run(args: &CanaryArgs) -> Result<Answer, Failure> {
+pub(super) fn run(args: &CanaryArgs) -> Result<CommandOutput, Failure> {
     let output = active_checks::canary::run(&args.words, crate::runtime::handle());
-    output.map(Answer::Text).map_err(|error| Failure::usage(error.to_string()))
+    output.map(CommandOutput::Text).map_err(|error| Failure::usage(error.to_string()))
 }

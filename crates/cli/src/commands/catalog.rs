@@ -3,7 +3,7 @@
 mod verify;
 
 use super::workflow::{RunArgs, run_workflows, usage};
-use super::{Answer, workflow};
+use super::{CommandOutput, workflow};
 use crate::args::EXIT_CODES;
 use crate::console::Console;
 use crate::failure::Failure;
@@ -76,10 +76,10 @@ impl CatalogArgs {
     }
 }
 
-pub(super) fn run(args: &CatalogArgs, console: &Console) -> Result<Answer, Failure> {
+pub(super) fn run(args: &CatalogArgs, console: &Console) -> Result<CommandOutput, Failure> {
     match &args.command {
         CatalogCommand::List { .. } => Ok(list()),
-        CatalogCommand::Show(args) => show(args).map(Answer::Text),
+        CatalogCommand::Show(args) => show(args).map(CommandOutput::Text),
         CatalogCommand::Run(args) => {
             let names: Vec<String> = args.files().iter().map(|name| name.display().to_string()).collect();
             let mut library = Library::default();
@@ -106,28 +106,10 @@ fn find(name: &str) -> Result<&'static Entry, Failure> {
 
 /// Returns the roles that one command line of a workflow needs.
 fn command_roles(argv: &[String]) -> Result<Vec<Role>, Box<dyn std::error::Error + Send + Sync>> {
-    // TRANSITION: the whole body becomes `super::required_roles(argv).map_err(|failure| failure.message.into())`.
-    let mut command = std::process::Command::new(std::env::current_exe()?);
-    let output =
-        host::process::output(command.args(&argv[1..]).arg("--rbac"), std::time::Duration::from_secs(60))?;
-    if !output.status.success() {
-        return Err(String::from_utf8_lossy(&output.stderr).trim().into());
-    }
-    let strings =
-        |list: &Value| -> Vec<String> { list.items().iter().map(|item| item.str().to_owned()).collect() };
-    let rule = |rule: &Value| api::rbac::PolicyRule {
-        api_group: rule["apiGroups"][0].str().to_owned(),
-        resources: strings(&rule["resources"]),
-        resource_names: strings(&rule["resourceNames"]),
-        verbs: strings(&rule["verbs"]),
-    };
-    let role = |role: &Value| {
-        Role::new("", role["metadata"]["namespace"].str(), role["rules"].items().iter().map(rule))
-    };
-    Ok(yaml::parse_all(&String::from_utf8_lossy(&output.stdout))?.iter().map(role).collect())
+    super::required_roles(argv).map_err(|failure| failure.message.into())
 }
 
-fn list() -> Answer {
+fn list() -> CommandOutput {
     let mut table = Table::new("Entries", ["name", "layer", "stage", "proves"]);
     for entry in ENTRIES {
         for workflow in &entry.library().workflows {
@@ -141,7 +123,7 @@ fn list() -> Answer {
     chapter.tables.push(table);
     let mut draft = Draft::new("catalog list", Source::new("catalogue", "of this program"));
     draft.chapters.push(chapter);
-    Answer::Report(Box::new(draft.conclude()))
+    CommandOutput::Report(Box::new(draft.conclude()))
 }
 
 fn show(args: &ShowArgs) -> Result<String, Failure> {

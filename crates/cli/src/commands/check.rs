@@ -2,13 +2,13 @@
 
 mod active;
 mod baseline;
-mod catalogue;
+mod list;
 mod publish;
 mod watch;
 
-pub(super) use catalogue::role;
+pub(super) use list::role;
 
-use super::Answer;
+use super::CommandOutput;
 use crate::args::EXIT_CODES;
 use crate::console::Console;
 use crate::failure::Failure;
@@ -21,7 +21,7 @@ use report::{Chapter, Code, Draft, Finding, Outcome, Problem, ProblemKind, Repor
 use rules::baseline::{Baseline, FindingChange};
 use rules::manifests::CHECK as MANIFESTS;
 use rules::{Check, Layer, Parameters, Rule, Stage};
-use source::{Loaded, Options, Trouble};
+use source::{LoadProblem, Loaded, Options};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -178,7 +178,7 @@ impl TypedValueParser for Named {
 }
 
 /// Runs the command.
-pub(super) fn run(args: &CheckArgs, console: &Console) -> Result<Answer, Failure> {
+pub(super) fn run(args: &CheckArgs, console: &Console) -> Result<CommandOutput, Failure> {
     let is_due = |check: &Check| {
         let has_files = args.only.is_empty() && args.source.live().is_none();
         args.list || args.advice && check.is_advice() || has_files && check.name == MANIFESTS.name
@@ -197,13 +197,13 @@ pub(super) fn run(args: &CheckArgs, console: &Console) -> Result<Answer, Failure
     if args.rbac {
         let mut role = role(reads.into_iter());
         role.rules.extend(args.active.rbac_rules().into_iter().chain(args.publish.rbac_rules()));
-        return Ok(Answer::Text(role.to_compact_yaml()));
+        return Ok(CommandOutput::Roles { text: role.to_compact_yaml(), roles: vec![role] });
     }
     if args.list {
-        return Ok(Answer::Text(catalogue::list(&wanted, args.output.format())?));
+        return Ok(CommandOutput::Text(list::list(&wanted, args.output.format())?));
     }
     if args.publish.withdraw {
-        return args.publish.take_back(&args.source).map(Answer::Text);
+        return args.publish.take_back(&args.source).map(CommandOutput::Text);
     }
     let waivers = args.waivers.read()?;
     let plan = Plan { active, names, reads: reads.into_iter().collect(), parameters, severities, waivers };
@@ -215,7 +215,7 @@ pub(super) fn run(args: &CheckArgs, console: &Console) -> Result<Answer, Failure
     if let Some(path) = &args.save_baseline {
         baseline::save(&report, path)?;
     }
-    Ok(Answer::Report(Box::new(report)))
+    Ok(CommandOutput::Report(Box::new(report)))
 }
 
 impl CheckArgs {
@@ -334,7 +334,7 @@ fn set_severities<'a>(findings: impl Iterator<Item = &'a mut Finding>, severitie
 fn compare(draft: &mut Draft, previous: &Loaded) {
     let (objects, then) = (previous.objects, previous.view.now().rfc3339());
     draft.notes.push(format!("compared with {objects} objects as of {then}"));
-    let said = |trouble: &Trouble| format!("in what was given by --previous: {trouble}");
+    let said = |trouble: &LoadProblem| format!("in what was given by --previous: {trouble}");
     let problems =
         previous.troubles.iter().map(|trouble| Problem::new(ProblemKind::CouldNotLook, said(trouble)));
     draft.problems.extend(problems);

@@ -1,6 +1,6 @@
 //! `seaworthy codes`: the registry of finding codes.
 
-use super::Answer;
+use super::CommandOutput;
 use crate::failure::Failure;
 use crate::output::Format;
 use clap::Args;
@@ -15,11 +15,11 @@ pub(crate) struct CodesArgs {
     format: Format,
 }
 
-pub(super) fn run(args: &CodesArgs) -> Result<Answer, Failure> {
+pub(super) fn run(args: &CodesArgs) -> Result<CommandOutput, Failure> {
     let rows = Code::ALL
         .iter()
         .map(|code| (code.as_str(), code.outcome().to_string(), code.family().commands(), code.meaning()));
-    Ok(Answer::Text(match args.format {
+    Ok(CommandOutput::Text(match args.format {
         Format::Text => rows
             .map(|(code, outcome, commands, meaning)| {
                 format!("{code:<32} {outcome:<5} {meaning} ({commands})\n")

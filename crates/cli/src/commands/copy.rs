@@ -1,6 +1,6 @@
 //! `seaworthy copy`: takes, shows, renames, anonymises, loads and compares copies of clusters.
 
-use super::Answer;
+use super::CommandOutput;
 use crate::args::EXIT_CODES;
 use crate::console::Console;
 use crate::failure::Failure;
@@ -176,7 +176,7 @@ impl CopyArgs {
     }
 }
 
-pub(super) fn run(args: &CopyArgs, console: &Console) -> Result<Answer, Failure> {
+pub(super) fn run(args: &CopyArgs, console: &Console) -> Result<CommandOutput, Failure> {
     let report = match &args.what {
         CopyCommand::Take(args) => take(args, console),
         CopyCommand::Show(args) => show(args, console),
@@ -185,7 +185,7 @@ pub(super) fn run(args: &CopyArgs, console: &Console) -> Result<Answer, Failure>
         CopyCommand::Load(args) => load(args, console),
         CopyCommand::Diff(args) => diff(args, console),
     };
-    report.map(|report| Answer::Report(Box::new(report)))
+    report.map(|report| CommandOutput::Report(Box::new(report)))
 }
 
 fn read_cluster(config: &ClientConfig, options: &Options<'_>) -> Result<Loaded, SourceError> {

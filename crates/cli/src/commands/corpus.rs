@@ -1,6 +1,6 @@
 //! `seaworthy corpus`: historical failures, each broken and fixed, and how soon a search finds them.
 
-use super::{Answer, programs};
+use super::{CommandOutput, programs};
 use crate::args::EXIT_CODES;
 use crate::console::Console;
 use crate::failure::Failure;
@@ -40,7 +40,7 @@ pub(crate) struct CorpusArgs {
     budget: Duration,
 }
 
-pub(super) fn run(args: &CorpusArgs, console: &Console) -> Result<Answer, Failure> {
+pub(super) fn run(args: &CorpusArgs, console: &Console) -> Result<CommandOutput, Failure> {
     if let Some(wrong) = args.names.iter().find(|name| library::corpus().all(|known| known != *name)) {
         return Err(Failure::usage(format!("the corpus has no {wrong}")).hint("seaworthy corpus lists it"));
     }
@@ -104,7 +104,7 @@ pub(super) fn run(args: &CorpusArgs, console: &Console) -> Result<Answer, Failur
         }
         print(&format!("| {} |\n", row.join(" | ")))?;
     }
-    Ok(Answer::Rendered { text: String::new(), code })
+    Ok(CommandOutput::Rendered { text: String::new(), code })
 }
 
 fn fails(run: &RunResult) -> bool {

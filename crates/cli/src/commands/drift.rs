@@ -1,6 +1,6 @@
 //! `seaworthy drift`: compares declared objects with those in a cluster.
 
-use super::Answer;
+use super::CommandOutput;
 use crate::args::EXIT_CODES;
 use crate::console::Console;
 use crate::failure::Failure;
@@ -42,7 +42,7 @@ pub(crate) struct DriftArgs {
     pub output: OutputArgs,
 }
 
-pub(super) fn run(args: &DriftArgs, console: &Console) -> Result<Answer, Failure> {
+pub(super) fn run(args: &DriftArgs, console: &Console) -> Result<CommandOutput, Failure> {
     let declared = read(&args.declared)?;
     let earlier = args.since.as_deref().map(|path| earlier(path, &args.source)).transpose()?;
     let running = args.source.load_with_releases(console, None)?;
@@ -73,7 +73,7 @@ pub(super) fn run(args: &DriftArgs, console: &Console) -> Result<Answer, Failure
         result = result.with_findings(added_since(&earlier.view, &running.view));
     }
     draft.chapters.push(Chapter::of_checks("drift", "Declared and running", [result]));
-    Ok(Answer::Report(Box::new(draft.conclude())))
+    Ok(CommandOutput::Report(Box::new(draft.conclude())))
 }
 
 /// Reads the declared manifests. An unreadable file is an error, because skipping it would hide drift.

@@ -5,7 +5,7 @@ mod job;
 mod target;
 
 use super::scenario_input::Changes;
-use super::{Answer, programs};
+use super::{CommandOutput, programs};
 use crate::args::EXIT_CODES;
 use crate::console::Console;
 use crate::failure::Failure;
@@ -117,7 +117,7 @@ impl ExploreArgs {
     }
 }
 
-pub(super) fn run(args: &ExploreArgs, console: &Console) -> Result<Answer, Failure> {
+pub(super) fn run(args: &ExploreArgs, console: &Console) -> Result<CommandOutput, Failure> {
     sim::quiet_panics();
     let mut draft = Draft::new("explore", Source::default());
     let (file, has_made_up_steps) = target::read(args, &mut draft, console)?;
@@ -140,7 +140,7 @@ pub(super) fn run(args: &ExploreArgs, console: &Console) -> Result<Answer, Failu
     let path = args.output.clone().unwrap_or_else(|| ["seaworthy-explore", file.name()].iter().collect());
     let (directory, mut progress) = SearchDirectory::open(&path, &file, &settings, &search.written)?;
     if args.job.job {
-        return job::write(args, &directory, &search.written).map(Answer::Text);
+        return job::write(args, &directory, &search.written).map(CommandOutput::Text);
     }
     if args.job.merge.is_empty() {
         spend(args, &search, &directory, &mut progress, &bar)?;
@@ -150,12 +150,12 @@ pub(super) fn run(args: &ExploreArgs, console: &Console) -> Result<Answer, Failu
     directory.save(&progress)?;
     bar.finish_and_clear();
     if args.job.shard.is_some() {
-        return Ok(Answer::Text(directory::line(&progress)?));
+        return Ok(CommandOutput::Text(directory::line(&progress)?));
     }
     draft.notes.extend(search.notes);
     let report = explore::search_report::report(&path, draft, &progress);
     Output::to_folder(args.format, &path).keep(&report, console)?;
-    Ok(Answer::Report(Box::new(report)))
+    Ok(CommandOutput::Report(Box::new(report)))
 }
 
 /// Searches until the budget is used up. The state is saved periodically, so that Ctrl-C loses little.

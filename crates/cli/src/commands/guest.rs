@@ -3,7 +3,7 @@
 mod new;
 mod test;
 
-use super::Answer;
+use super::CommandOutput;
 use super::programs::cache_directory;
 use crate::args::EXIT_CODES;
 use crate::console::Console;
@@ -45,16 +45,16 @@ struct BuildArgs {
     out: Option<PathBuf>,
 }
 
-pub(super) fn run(args: &GuestArgs, console: &Console) -> Result<Answer, Failure> {
+pub(super) fn run(args: &GuestArgs, console: &Console) -> Result<CommandOutput, Failure> {
     let mut library = Library::open(&cache_directory()?);
     match &args.what {
         GuestSubcommand::List => {
             let releases = library.releases();
             if releases.is_empty() {
                 let hint = "seaworthy guest build kubernetes@1.36.3";
-                return Ok(Answer::Text(format!("no release of Kubernetes is built; try: {hint}\n")));
+                return Ok(CommandOutput::Text(format!("no release of Kubernetes is built; try: {hint}\n")));
             }
-            Ok(Answer::Text(releases.iter().map(|it| format!("{KUBERNETES}{it}\n")).collect()))
+            Ok(CommandOutput::Text(releases.iter().map(|it| format!("{KUBERNETES}{it}\n")).collect()))
         }
         GuestSubcommand::Test(args) => test::run(args, &mut library, console),
         GuestSubcommand::New(args) => new::run(args),
@@ -73,14 +73,14 @@ pub(super) fn run(args: &GuestArgs, console: &Console) -> Result<Answer, Failure
                     "{} is built: --component controller-manager=guest:{}\n",
                     args.package, args.package
                 );
-                Ok(Answer::Text(text))
+                Ok(CommandOutput::Text(text))
             }
             None => build(args, &library, console),
         },
     }
 }
 
-fn build(args: &BuildArgs, library: &Library, console: &Console) -> Result<Answer, Failure> {
+fn build(args: &BuildArgs, library: &Library, console: &Console) -> Result<CommandOutput, Failure> {
     let here = std::env::current_dir().map_err(|error| Failure::usage(format!("this folder: {error}")))?;
     let out = match &args.out {
         Some(out) => here.join(out),
@@ -105,7 +105,7 @@ fn build(args: &BuildArgs, library: &Library, console: &Console) -> Result<Answe
     bar.finish_and_clear();
     built.map_err(|error| build_failure(&error))?;
     let shown = out.strip_prefix(&here).unwrap_or(&out).display();
-    Ok(Answer::Text(format!(
+    Ok(CommandOutput::Text(format!(
         "{shown} is built: seaworthy simulate SCENARIO --component NAME=guest:{shown}\n"
     )))
 }

@@ -1,6 +1,6 @@
 //! `seaworthy completions` and `seaworthy man`: what shells and `man` are told of the command line, by its one definition.
 
-use super::Answer;
+use super::CommandOutput;
 use crate::failure::Failure;
 use clap::Args;
 use clap_complete::Shell;
@@ -26,18 +26,18 @@ pub(crate) struct ManArgs {
 }
 
 /// Gives the script for a shell.
-pub(super) fn completions(args: &CompletionsArgs) -> Result<Answer, Failure> {
+pub(super) fn completions(args: &CompletionsArgs) -> Result<CommandOutput, Failure> {
     let mut script = Vec::new();
     clap_complete::generate(args.shell, &mut crate::args::command(), "seaworthy", &mut script);
     let script = String::from_utf8(script).map_err(|error| Failure::internal(error.to_string()))?;
-    Ok(Answer::Text(script))
+    Ok(CommandOutput::Text(script))
 }
 
 /// Writes the pages.
-pub(super) fn man(args: &ManArgs) -> Result<Answer, Failure> {
+pub(super) fn man(args: &ManArgs) -> Result<CommandOutput, Failure> {
     let folder = &args.folder;
     std::fs::create_dir_all(folder)
         .and_then(|()| clap_mangen::generate_to(crate::args::command(), folder))
         .map_err(|error| Failure::usage(format!("{} could not be written: {error}", folder.display())))?;
-    Ok(Answer::Text(format!("written: {}\n", folder.join("seaworthy.1").display())))
+    Ok(CommandOutput::Text(format!("written: {}\n", folder.join("seaworthy.1").display())))
 }

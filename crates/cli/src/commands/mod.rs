@@ -30,9 +30,10 @@ mod workflow;
 use crate::args::Cli;
 use crate::console::Console;
 use crate::failure::Failure;
-use crate::output::{Output, complain_with_label, print};
+use crate::output::{Output, print, print_stderr_with_label};
 use crate::panics::guard;
-use clap::{ArgMatches, Subcommand};
+use api::rbac::Role;
+use clap::{ArgMatches, FromArgMatches, Subcommand};
 use report::{Draft, Report, Source};
 use std::process::ExitCode;
 
@@ -65,11 +66,13 @@ pub(crate) enum Command {
 }
 
 /// The result of a command.
-pub(crate) enum Answer {
+pub(crate) enum CommandOutput {
     /// A report; its verdict determines the exit code.
     Report(Box<Report>),
     /// Plain output with exit code 0, such as a list of checks.
     Text(String),
+    /// The output of `--rbac`, and the roles in it.
+    Roles { text: String, roles: Vec<Role> },
     /// Output that is already in the requested format, with its exit code.
     Rendered { text: String, code: u8 },
 }
@@ -134,7 +137,7 @@ impl Command {
         }
     }
 
-    fn run(&self, console: &Console) -> Result<Answer, Failure> {
+    fn run(&self, console: &Console) -> Result<CommandOutput, Failure> {
         match self {
             Self::Trial(args) => trial::run(args, console),
             Self::Check(args) => check::run(args, console),
@@ -173,35 +176,58 @@ pub(crate) fn run(cli: &Cli, matches: &ArgMatches) -> ExitCode {
     let (answer, said) = match guard(|| may_write.and_then(|()| run_and_waive(command, matches, &console))) {
         Ok(answer) => (answer, false),
         Err(failure) => {
-            tell(&failure, &console);
-            (Answer::Report(Box::new(failed(command.name(), &failure))), true)
+            print_failure(&failure, &console);
+            (CommandOutput::Report(Box::new(failed(command.name(), &failure))), true)
         }
     };
-    if let (Command::Check(args), Answer::Report(report)) = (command, &answer)
+    if let (Command::Check(args), CommandOutput::Report(report)) = (command, &answer)
         && args.must_keep_baseline_at_output(report)
     {
         output = output.on_terminal();
     }
     let (written, code) = match &answer {
-        Answer::Text(text) => (print(text), 0),
-        Answer::Rendered { text, code } => (guard(|| output.write_text(text, &console)), *code),
+        CommandOutput::Text(text) | CommandOutput::Roles { text, .. } => (print(text), 0),
+        CommandOutput::Rendered { text, code } => (guard(|| output.write_text(text, &console)), *code),
         // The error is already on stderr, so a text report would repeat it.
-        Answer::Report(report) if said && output.is_for_people() => {
+        CommandOutput::Report(report) if said && output.is_for_people() => {
             (guard(|| output.keep(report, &console)), report.verdict.exit_code)
         }
-        Answer::Report(report) => (guard(|| output.write(report, &console)), command.exit_code(report)),
+        CommandOutput::Report(report) => {
+            (guard(|| output.write(report, &console)), command.exit_code(report))
+        }
     };
     let Err(failure) = written else { return ExitCode::from(code) };
-    tell(&failure, &console);
+    print_failure(&failure, &console);
     let could_not_write = failed(command.name(), &failure).verdict.exit_code;
     ExitCode::from(worse(code, could_not_write))
 }
 
-fn run_and_waive(command: &Command, matches: &ArgMatches, console: &Console) -> Result<Answer, Failure> {
+/// Returns the roles that a command line would print with `--rbac`.
+fn required_roles(argv: &[String]) -> Result<Vec<Role>, Failure> {
+    let matches =
+        crate::args::command().try_get_matches_from(argv.iter().map(String::as_str).chain(["--rbac"]));
+    let parsed = matches.and_then(|matches| Ok((Cli::from_arg_matches(&matches)?, matches)));
+    let (cli, matches) = parsed.map_err(|error| Failure::usage(error.to_string().trim()))?;
+    // After `--`, the flag would be a positional argument, and the command would really run.
+    let leaf = std::iter::successors(Some(&matches), |matches| Some(matches.subcommand()?.1)).last();
+    let has_flag = leaf.is_some_and(|leaf| matches!(leaf.try_get_one::<bool>("rbac"), Ok(Some(true))));
+    match has_flag.then(|| cli.command.run(&Console::new(&cli))).transpose()? {
+        Some(CommandOutput::Roles { roles, .. }) => Ok(roles),
+        _ => Err(Failure::usage("the command does not report the RBAC permissions that it needs")),
+    }
+}
+
+fn run_and_waive(
+    command: &Command,
+    matches: &ArgMatches,
+    console: &Console,
+) -> Result<CommandOutput, Failure> {
     crate::logging::install(matches!(command, Command::Serve(_)))?;
     let waivers = crate::waivers::for_report(matches)?;
     Ok(match (command.run(console)?, waivers) {
-        (Answer::Report(report), Some(waivers)) => Answer::Report(Box::new(waivers.apply_to_report(*report))),
+        (CommandOutput::Report(report), Some(waivers)) => {
+            CommandOutput::Report(Box::new(waivers.apply_to_report(*report)))
+        }
         (answer, _) => answer,
     })
 }
@@ -213,13 +239,13 @@ fn failed(command: &str, failure: &Failure) -> Report {
 }
 
 /// Prints a failure and its hints on stderr.
-fn tell(failure: &Failure, console: &Console) {
+fn print_failure(failure: &Failure, console: &Console) {
     let paint = |style: &str, text: &str| {
         if console.colours_errors() { format!("\x1b[{style}m{text}\x1b[0m") } else { text.to_owned() }
     };
-    complain_with_label(&(paint("1;31", "error:") + " "), &failure.message);
+    print_stderr_with_label(&(paint("1;31", "error:") + " "), &failure.message);
     for hint in &failure.hints {
-        complain_with_label(&(paint("1;36", " hint:") + " "), hint);
+        print_stderr_with_label(&(paint("1;36", " hint:") + " "), hint);
     }
 }
 

@@ -3,7 +3,7 @@
 mod load;
 mod remote;
 
-use super::Answer;
+use super::CommandOutput;
 use crate::args::EXIT_CODES;
 use crate::console::Console;
 use crate::failure::Failure;
@@ -115,14 +115,15 @@ pub(crate) struct ProbeArgs {
     pub output: OutputArgs,
 }
 
-pub(super) fn run(args: &ProbeArgs, console: &Console) -> Result<Answer, Failure> {
+pub(super) fn run(args: &ProbeArgs, console: &Console) -> Result<CommandOutput, Failure> {
     if args.list {
-        return Ok(Answer::Text(PROTOCOLS.iter().map(|protocol| listed(protocol)).collect()));
+        return Ok(CommandOutput::Text(PROTOCOLS.iter().map(|protocol| listed(protocol)).collect()));
     }
     if args.rbac {
         let reads = [("services", args.services), ("ingresses.networking.k8s.io", args.ingresses)];
         let reads = reads.into_iter().filter(|(_, is_read)| *is_read).map(|(resource, _)| resource);
-        return Ok(Answer::Text(super::check::role(reads).to_compact_yaml()));
+        let role = super::check::role(reads);
+        return Ok(CommandOutput::Roles { text: role.to_compact_yaml(), roles: vec![role] });
     }
     let (devices, servers): (Vec<&String>, Vec<&String>) =
         args.targets.iter().partition(|target| is_gpu(target));
@@ -149,7 +150,7 @@ pub(super) fn run(args: &ProbeArgs, console: &Console) -> Result<Answer, Failure
         let report = args.remote.run(namespace, &files, options.concat(), lasts, &args.source)?;
         draft.source.name += &format!(", from namespace {namespace}");
         (draft.chapters, draft.problems) = (report.chapters, report.problems);
-        return Ok(Answer::Report(Box::new(draft.conclude())));
+        return Ok(CommandOutput::Report(Box::new(draft.conclude())));
     }
     let mut results = block_on(probe::probe_all(&targets, args.timeout));
     if let Some(path) = &args.remember {
@@ -165,7 +166,7 @@ pub(super) fn run(args: &ProbeArgs, console: &Console) -> Result<Answer, Failure
     )?;
     draft.chapters.push(chapter);
     draft.chapters.extend(under_load);
-    Ok(Answer::Report(Box::new(draft.conclude())))
+    Ok(CommandOutput::Report(Box::new(draft.conclude())))
 }
 
 /// Applies `--remember`, and updates its file with the servers that have responded.
@@ -182,7 +183,7 @@ fn is_gpu(target: &str) -> bool {
 }
 
 /// Probes this machine's GPUs.
-fn probe_devices(target: &str, limit: Duration) -> Result<Answer, Failure> {
+fn probe_devices(target: &str, limit: Duration) -> Result<CommandOutput, Failure> {
     let wanted = match target.split_once('?') {
         Some((_, option)) => {
             let count = option.strip_prefix("devices=").and_then(|count| count.parse().ok());
@@ -192,7 +193,7 @@ fn probe_devices(target: &str, limit: Duration) -> Result<Answer, Failure> {
     };
     let mut draft = Draft::new("probe", Source::new("devices", "of this machine"));
     draft.chapters.push(probe::gpu::chapter(wanted, limit));
-    Ok(Answer::Report(Box::new(draft.conclude())))
+    Ok(CommandOutput::Report(Box::new(draft.conclude())))
 }
 
 fn spec_failure(error: SpecError) -> Failure {

@@ -1,13 +1,13 @@
 //! `seaworthy rehearse`: simulates an upgrade, or applies it to a live cluster.
 
-use super::Answer;
+use super::CommandOutput;
 use super::programs::{self, Controllers};
 use super::simulate::seeds;
 use crate::args::EXIT_CODES;
 use crate::console::Console;
 use crate::failure::Failure;
 use crate::files;
-use crate::output::{OutputArgs, complain};
+use crate::output::{OutputArgs, print_stderr};
 use crate::runtime::block_on;
 use crate::sources::{SourceArgs, draft};
 use clap::Args;
@@ -99,7 +99,7 @@ pub(crate) struct RehearseArgs {
     pub output: OutputArgs,
 }
 
-pub(super) fn run(args: &RehearseArgs, console: &Console) -> Result<Answer, Failure> {
+pub(super) fn run(args: &RehearseArgs, console: &Console) -> Result<CommandOutput, Failure> {
     sim::quiet_panics();
     if !args.source.is_given() {
         return Err(Failure::usage("there is no cluster to rehearse on")
@@ -116,7 +116,7 @@ pub(super) fn run(args: &RehearseArgs, console: &Console) -> Result<Answer, Fail
     if loaded.objects == 0 && !loaded.troubles.is_empty() {
         // No input could be read, so the report has only those problems.
         draft.unread.clear();
-        return Ok(Answer::Report(Box::new(draft.conclude())));
+        return Ok(CommandOutput::Report(Box::new(draft.conclude())));
     }
     let plan = match given {
         Some(plan) => plan,
@@ -134,11 +134,11 @@ pub(super) fn run(args: &RehearseArgs, console: &Console) -> Result<Answer, Fail
         let lossy = plan.lossy_evictions(&loaded.view, Direction::Forward { from: 1 });
         let comment: String =
             rehearse::lossy_eviction_notice(&lossy).lines().map(|line| format!("# {line}\n")).collect();
-        return Ok(Answer::Text(comment + &plan.to_yaml()));
+        return Ok(CommandOutput::Text(comment + &plan.to_yaml()));
     }
     if args.live {
         draft.chapters = vec![live(args, &plan, &loaded.view, &reads, console, &mut draft.next)?];
-        return Ok(Answer::Report(Box::new(draft.conclude())));
+        return Ok(CommandOutput::Report(Box::new(draft.conclude())));
     }
     if let Some(runs) = rules::cluster_version(&loaded.view).filter(|runs| runs.supported().is_none()) {
         // The user chose the plan's starting version, so the upgrade to that version is not covered.
@@ -163,7 +163,7 @@ pub(super) fn run(args: &RehearseArgs, console: &Console) -> Result<Answer, Fail
     bar.finish_and_clear();
     draft.chapters = chapters.map_err(refuse)?;
     draft.notes.extend(notes.take());
-    Ok(Answer::Report(Box::new(draft.conclude())))
+    Ok(CommandOutput::Report(Box::new(draft.conclude())))
 }
 
 fn refuse(error: rehearse::PlanError) -> Failure {
@@ -202,7 +202,7 @@ fn live(
     let bar = console.progress("upgrade");
     // An upgrade may take hours, so progress is logged if there is no terminal.
     let is_logged = bar.is_hidden() && !console.quiet;
-    let progress = |what: &str| if is_logged { complain(what) } else { bar.set_message(what.to_owned()) };
+    let progress = |what: &str| if is_logged { print_stderr(what) } else { bar.set_message(what.to_owned()) };
     let upgraded = block_on(live_cluster::upgrade(&access, reads, plan, direction, &progress));
     bar.finish_and_clear();
     let upgraded = upgraded.map_err(|why| Failure {
@@ -229,11 +229,11 @@ fn live(
 
 /// Announces the losses, even with `--quiet`, and asks on a terminal.
 fn confirm(lossy: &[LossyEviction], is_confirmed: bool) -> Result<(), Failure> {
-    complain(&rehearse::lossy_eviction_notice(lossy));
+    print_stderr(&rehearse::lossy_eviction_notice(lossy));
     if is_confirmed || !std::io::stdin().is_terminal() || !std::io::stderr().is_terminal() {
         return Ok(());
     }
-    complain("Continue? [y/N]");
+    print_stderr("Continue? [y/N]");
     let mut answer = String::new();
     if std::io::stdin().read_line(&mut answer).is_ok()
         && matches!(answer.trim().to_lowercase().as_str(), "y" | "yes")

@@ -1,6 +1,6 @@
 //! `seaworthy replay`: repeats a run and verifies that it is identical.
 
-use super::Answer;
+use super::CommandOutput;
 use super::programs;
 use super::scenario_input::find_run;
 
@@ -49,7 +49,7 @@ pub(crate) struct ReplayArgs {
     pub output: OutputArgs,
 }
 
-pub(super) fn run(args: &ReplayArgs, console: &Console) -> Result<Answer, Failure> {
+pub(super) fn run(args: &ReplayArgs, console: &Console) -> Result<CommandOutput, Failure> {
     let format = args.output.format();
     let (mut key, file) = find_run(&args.key, args.file.as_deref())?;
     programs::load(&file, &mut key.settings, console)?;
@@ -76,14 +76,14 @@ pub(super) fn run(args: &ReplayArgs, console: &Console) -> Result<Answer, Failur
     if format == Format::Json {
         let json =
             serde_json::to_string_pretty(&again.result).map_err(|e| Failure::internal(e.to_string()))?;
-        return Ok(Answer::Rendered { text: json + "\n", code });
+        return Ok(CommandOutput::Rendered { text: json + "\n", code });
     }
     if format != Format::Text {
         let scenario = file.name().to_owned();
         let findings = if has_failed { again.result.findings.clone() } else { Vec::new() };
         let one = CampaignResult { scenario, runs: vec![again.result], findings };
         let report = campaign_report::report("replay", &file, args.file.as_deref(), &key.settings, &one)?;
-        return Ok(Answer::Report(Box::new(report)));
+        return Ok(CommandOutput::Report(Box::new(report)));
     }
     let mut text = String::new();
     if args.trace {
@@ -101,7 +101,7 @@ pub(super) fn run(args: &ReplayArgs, console: &Console) -> Result<Answer, Failur
         let _ = writeln!(text, "{}: {}\n", finding.subject, finding.message);
     }
     if again.result.is_timed_out() {
-        return Ok(Answer::Rendered { text, code });
+        return Ok(CommandOutput::Rendered { text, code });
     }
     let proof = if key.trace_hash.is_some() { "as the key says" } else { "twice" };
     let _ = writeln!(
@@ -126,5 +126,5 @@ pub(super) fn run(args: &ReplayArgs, console: &Console) -> Result<Answer, Failur
         let value = figure.value.map_or("nothing to measure".to_owned(), |value| value.to_string());
         let _ = writeln!(text, "  {:<28} {value}", figure.name);
     }
-    Ok(Answer::Rendered { text, code })
+    Ok(CommandOutput::Rendered { text, code })
 }

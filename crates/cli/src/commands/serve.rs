@@ -1,6 +1,6 @@
 //! `seaworthy serve`: runs tasks on schedules and triggers, and serves a web UI.
 
-use super::{Answer, Command};
+use super::{Command, CommandOutput};
 use crate::args::Cli;
 use crate::failure::Failure;
 use crate::files;
@@ -139,10 +139,10 @@ pub(super) fn parse_name(text: &str) -> Result<String, String> {
         .ok_or_else(|| "a name has small letters, digits, hyphens and dots".to_owned())
 }
 
-pub(super) fn run(args: &ServeArgs) -> Result<Answer, Failure> {
+pub(super) fn run(args: &ServeArgs) -> Result<CommandOutput, Failure> {
     if args.show_token {
         let token = files::read(&daemon::token_file(&args.state), FILE_BYTES_MAX);
-        return Ok(Answer::Text(
+        return Ok(CommandOutput::Text(
             token.map_err(|failure| failure.hint("name the server's folder by --state"))? + "\n",
         ));
     }
@@ -166,7 +166,7 @@ pub(super) fn run(args: &ServeArgs) -> Result<Answer, Failure> {
         return Err(Failure::usage(format!("--pages {}: there is no such folder", path.display())));
     }
     if args.dry_run {
-        return Ok(Answer::Text(redact::text(&config.describe(host::clock::now()))));
+        return Ok(CommandOutput::Text(redact::text(&config.describe(host::clock::now()))));
     }
     let token = |place: &Option<String>| place.as_deref().map(|place| secret(place, here)).transpose();
     let options = ServeOptions {
@@ -185,7 +185,7 @@ pub(super) fn run(args: &ServeArgs) -> Result<Answer, Failure> {
         .access(),
     };
     block_on(daemon::serve(config, &options)).map_err(|error| Failure::usage(error.to_string()))?;
-    Ok(Answer::Text(String::new()))
+    Ok(CommandOutput::Text(String::new()))
 }
 
 fn secret(place: &str, directory: &Path) -> Result<redact::Secret, Failure> {

@@ -3,7 +3,7 @@
 mod curves;
 mod twin;
 
-use super::Answer;
+use super::CommandOutput;
 use super::programs;
 use super::scenario_input::{Changes, read};
 use crate::args::EXIT_CODES;
@@ -82,7 +82,7 @@ pub(super) fn seeds(text: &str) -> Result<Range<u64>, String> {
     if range.is_empty() { Err("there is no seed in it".to_owned()) } else { Ok(range) }
 }
 
-pub(super) fn run(args: &SimulateArgs, console: &Console) -> Result<Answer, Failure> {
+pub(super) fn run(args: &SimulateArgs, console: &Console) -> Result<CommandOutput, Failure> {
     let format = args.output.format();
     let file = read(&args.file)?;
     let mut settings = args.changes.settings(&file)?;
@@ -123,16 +123,16 @@ pub(super) fn run(args: &SimulateArgs, console: &Console) -> Result<Answer, Fail
         Format::Json => {
             let json = serde_json::to_string_pretty(&result)
                 .map_err(|error| Failure::internal(error.to_string()))?;
-            Ok(Answer::Rendered { text: json + "\n", code })
+            Ok(CommandOutput::Rendered { text: json + "\n", code })
         }
         Format::Text => {
             let text = describe(file.title(), own, &result, started.elapsed().as_secs_f64());
-            Ok(Answer::Rendered { text, code })
+            Ok(CommandOutput::Rendered { text, code })
         }
         _ => {
             let report = campaign_report::report("simulate", &file, own, &campaign.settings, &result)?;
             assert_eq!(report.verdict.exit_code, code, "text and report must judge alike");
-            Ok(Answer::Report(Box::new(report)))
+            Ok(CommandOutput::Report(Box::new(report)))
         }
     }
 }

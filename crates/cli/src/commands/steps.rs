@@ -1,12 +1,12 @@
 //! `seaworthy steps`: runs a file of steps against a live cluster.
 
-use super::Answer;
+use super::CommandOutput;
 use super::probe::fetch;
 use crate::args::EXIT_CODES;
 use crate::console::Console;
 use crate::failure::Failure;
 use crate::files;
-use crate::output::{OutputArgs, complain};
+use crate::output::{OutputArgs, print_stderr};
 use crate::runtime::block_on;
 use crate::sources::{SourceArgs, parse_duration};
 use api::rbac::Role;
@@ -94,10 +94,11 @@ impl StepsArgs {
     }
 }
 
-pub(super) fn run(args: &StepsArgs, console: &Console) -> Result<Answer, Failure> {
+pub(super) fn run(args: &StepsArgs, console: &Console) -> Result<CommandOutput, Failure> {
     if args.rbac {
         let document = |role: &Role| format!("---\n{}", yaml::to_string(&role.to_value()));
-        return Ok(Answer::Text(args.roles()?.iter().map(document).collect()));
+        let roles = args.roles()?;
+        return Ok(CommandOutput::Roles { text: roles.iter().map(document).collect(), roles });
     }
     args.with_file(|file, steps| run_file(args, file, steps, console))
 }
@@ -107,13 +108,13 @@ fn run_file(
     file: &StepsFile<'_>,
     steps: &[Step],
     console: &Console,
-) -> Result<Answer, Failure> {
+) -> Result<CommandOutput, Failure> {
     let resources: BTreeSet<&str> = rules::ALL.iter().flat_map(|check| check.reads.iter().copied()).collect();
     let resources: Vec<&str> = resources.into_iter().collect();
     let progress = |done: &StepOutcome| {
         if !console.quiet {
             let how = done.failure.as_ref().map_or_else(|| "done".to_owned(), |why| format!("failed: {why}"));
-            complain(&format!("{} {how}", done.name));
+            print_stderr(&format!("{} {how}", done.name));
         }
     };
     let database = args.writes_to.as_deref().filter(|address| !address.is_empty()).map(|address| {
@@ -145,5 +146,5 @@ fn run_file(
     let mut draft = Draft::new("steps", Source::new("steps", file.name));
     draft.chapters.push(steps::chapter(file.name, steps, &done));
     draft.chapters.extend(written.transpose()?);
-    Ok(Answer::Report(Box::new(draft.conclude())))
+    Ok(CommandOutput::Report(Box::new(draft.conclude())))
 }

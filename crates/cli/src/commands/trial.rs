@@ -1,6 +1,6 @@
 //! `seaworthy trial`: the main job, on the user's cluster or on the demo cluster.
 
-use super::{Answer, programs};
+use super::{CommandOutput, programs};
 use crate::args::EXIT_CODES;
 use crate::console::Console;
 use crate::failure::Failure;
@@ -57,11 +57,11 @@ impl TrialArgs {
     }
 }
 
-pub(super) fn run(args: &TrialArgs, console: &Console) -> Result<Answer, Failure> {
+pub(super) fn run(args: &TrialArgs, console: &Console) -> Result<CommandOutput, Failure> {
     sim::quiet_panics();
     let mut draft = if args.source.is_given() { of_source(args, console)? } else { of_demo(args, console)? };
     draft.strict |= args.strict;
-    Ok(Answer::Report(Box::new(draft.conclude())))
+    Ok(CommandOutput::Report(Box::new(draft.conclude())))
 }
 
 /// Runs the trial on the user's cluster.

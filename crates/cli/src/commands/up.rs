@@ -2,10 +2,10 @@
 
 mod recorded_run;
 
-use super::Answer;
+use super::CommandOutput;
 use crate::console::Console;
 use crate::failure::Failure;
-use crate::output::{complain, print};
+use crate::output::{print, print_stderr};
 use crate::sources::parse_duration;
 use clap::{Args, ValueEnum};
 use object::{ObjectExt, Value};
@@ -132,7 +132,7 @@ fn address(text: &str) -> Result<SocketAddr, String> {
     parsed.map_err(|_| "it is no IP address with a port, such as 127.0.0.1:6443".to_owned())
 }
 
-pub(super) fn run(args: &UpArgs, console: &Console) -> Result<Answer, Failure> {
+pub(super) fn run(args: &UpArgs, console: &Console) -> Result<CommandOutput, Failure> {
     let kubeconfig = args.kubeconfig.as_deref().map(open_kubeconfig).transpose()?;
     let key = args.recorded.run.as_ref();
     let recorded = key
@@ -146,7 +146,7 @@ pub(super) fn run(args: &UpArgs, console: &Console) -> Result<Answer, Failure> {
     let stand_ins = plan.stand_ins.as_deref().and_then(super::programs::stand_ins_note);
     for note in version_note.iter().chain(&plan.manifests.note()).chain(&stand_ins).filter(|_| !console.quiet)
     {
-        complain(&format!("note: {note}"));
+        print_stderr(&format!("note: {note}"));
     }
     let options = ServeOptions {
         listen: args.listen,
@@ -162,7 +162,7 @@ pub(super) fn run(args: &UpArgs, console: &Console) -> Result<Answer, Failure> {
     server.stop_on_signal();
     create(&server, &plan)?;
     if !server.wait_for_nodes() && !console.quiet {
-        complain("note: not every node has registered yet");
+        print_stderr("note: not every node has registered yet");
     }
     if let Some(time) = args.after {
         server.advance(time);
@@ -184,7 +184,7 @@ pub(super) fn run(args: &UpArgs, console: &Console) -> Result<Answer, Failure> {
         std::thread::spawn(move || recorded_run::interact(run, show).then(|| stopper.stop()));
     }
     server.until_stopped().map_err(failure)?;
-    Ok(Answer::Text(if console.quiet { String::new() } else { "stopped\n".to_owned() }))
+    Ok(CommandOutput::Text(if console.quiet { String::new() } else { "stopped\n".to_owned() }))
 }
 
 fn spec(args: &UpArgs) -> Result<ClusterSpec, Failure> {

@@ -4,7 +4,7 @@ mod run;
 pub(super) use run::{RunArgs, run_workflows};
 mod show;
 
-use super::Answer;
+use super::CommandOutput;
 use crate::args::EXIT_CODES;
 use crate::console::Console;
 use crate::failure::Failure;
@@ -169,19 +169,19 @@ impl WorkflowArgs {
     }
 }
 
-pub(super) fn run(args: &WorkflowArgs, console: &Console) -> Result<Answer, Failure> {
+pub(super) fn run(args: &WorkflowArgs, console: &Console) -> Result<CommandOutput, Failure> {
     match &args.command {
         WorkflowCommand::Run(args) => run::run(args, console),
         WorkflowCommand::Lint(args) => lint(args),
         WorkflowCommand::List(args) => list(args),
         WorkflowCommand::Show(args) => show::run(args),
-        WorkflowCommand::Inside { words } => {
-            agent::run(words, crate::runtime::handle()).map(|()| Answer::Text(String::new())).map_err(usage)
-        }
+        WorkflowCommand::Inside { words } => agent::run(words, crate::runtime::handle())
+            .map(|()| CommandOutput::Text(String::new()))
+            .map_err(usage),
     }
 }
 
-fn lint(args: &LintArgs) -> Result<Answer, Failure> {
+fn lint(args: &LintArgs) -> Result<CommandOutput, Failure> {
     let library = args.files.read()?;
     let of_document = |outcome: Outcome, error: &DocumentError| {
         let position = error.position.map(|position| format!(":{}:{}", position.line, position.column));
@@ -217,7 +217,7 @@ fn lint(args: &LintArgs) -> Result<Answer, Failure> {
         Finding::new(Code::WORKFLOW_INVALID, outcome, workflow_ref(&location), message)
     }));
     draft.chapters.push(chapter);
-    Ok(Answer::Report(Box::new(draft.conclude())))
+    Ok(CommandOutput::Report(Box::new(draft.conclude())))
 }
 
 fn counts(library: &Library) -> String {
@@ -232,7 +232,7 @@ pub(super) fn display_paths(paths: &[PathBuf]) -> String {
     paths.iter().map(|path| path.display().to_string()).collect::<Vec<_>>().join(", ")
 }
 
-fn list(args: &ListArgs) -> Result<Answer, Failure> {
+fn list(args: &ListArgs) -> Result<CommandOutput, Failure> {
     let library = args.files.read()?;
     let mut table = Table::new("Workflows", ["name", "kind", "parameters", "file"]);
     let kinds = [
@@ -260,5 +260,5 @@ fn list(args: &ListArgs) -> Result<Answer, Failure> {
             .map(|error| format!("{error}; seaworthy workflow lint tells all that is wrong.")),
     );
     draft.chapters.push(chapter);
-    Ok(Answer::Report(Box::new(draft.conclude())))
+    Ok(CommandOutput::Report(Box::new(draft.conclude())))
 }

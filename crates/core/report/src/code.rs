@@ -106,13 +106,6 @@ impl fmt::Display for Code {
     }
 }
 
-// TRANSITION: `Finding::new` will take only a `Code`.
-impl AsRef<str> for Code {
-    fn as_ref(&self) -> &str {
-        self.as_str()
-    }
-}
-
 /// Compares [`crate::Finding::code`], which is text because a stored report may come from another release.
 impl PartialEq<Code> for String {
     fn eq(&self, code: &Code) -> bool {

@@ -5,7 +5,7 @@ use std::fmt;
 use object::{ObjectExt, Value};
 use serde::{Deserialize, Serialize};
 
-use crate::Outcome;
+use crate::{Code, Outcome};
 
 /// A reference to a Kubernetes object.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -170,8 +170,12 @@ pub struct Finding {
 impl Finding {
     /// Creates a finding whose subject is the object. Use [`Finding::about`] if the object's name changes
     /// between runs.
-    pub fn new(code: impl AsRef<str>, outcome: Outcome, object: ObjectRef, title: impl Into<String>) -> Self {
-        let code = code.as_ref();
+    pub fn new(code: Code, outcome: Outcome, object: ObjectRef, title: impl Into<String>) -> Self {
+        Self::unregistered(code.as_str(), outcome, object, title)
+    }
+
+    /// Like [`Finding::new`], for a code that is not in the registry, such as one read from stored data.
+    pub fn unregistered(code: &str, outcome: Outcome, object: ObjectRef, title: impl Into<String>) -> Self {
         let subject = object.to_string();
         Self {
             identity: identity(code, &subject),
@@ -273,12 +277,8 @@ mod tests {
     use super::*;
 
     fn finding(code: &str, pod: &str) -> Finding {
-        Finding::new(code, Outcome::Fail, ObjectRef::new("v1", "Pod", "shop", pod), "it crashes").about([
-            "Deployment",
-            "shop",
-            "cart",
-            "container app",
-        ])
+        Finding::unregistered(code, Outcome::Fail, ObjectRef::new("v1", "Pod", "shop", pod), "it crashes")
+            .about(["Deployment", "shop", "cart", "container app"])
     }
 
     #[test]

@@ -40,7 +40,7 @@ mod rule;
 mod verdict;
 pub mod write;
 
-pub use chapter::{Chapter, CheckResult, ResourceCount, NotGiven, plural};
+pub use chapter::{Chapter, CheckResult, NotGiven, ResourceCount, plural};
 pub use code::{Code, Family};
 pub use figure::{Chart, ChartKind, Figure, Goal, Mark, Series, Table};
 pub use finding::{Evidence, Finding, ObjectRef, Standing};

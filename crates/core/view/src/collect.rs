@@ -40,7 +40,7 @@ pub enum InvalidObject {
     #[error(transparent)]
     ApiVersion(#[from] object::GroupVersionError),
     #[error(transparent)]
-    Name(#[from] store::Unplaceable),
+    Name(#[from] store::InsertError),
 }
 
 /// A List nested deeper than this is reported as [`Problem::NotAnObject`].

@@ -47,7 +47,6 @@ mod loaded;
 mod parallel;
 mod record;
 pub mod redact;
-mod transition; // TRANSITION
 
 pub use cluster::{
     DataError, OBJECTS_MAX, PAGE_OBJECTS, apply_dry, data_of, read_cluster, read_data, read_secret,
@@ -60,4 +59,3 @@ pub use loaded::{CUSTOM, LoadProblem, Loaded, NowFrom, Objects, Options, Origin,
 pub use record::{
     PLACEHOLDER_ANNOTATION, RECORD_FORMAT, RECORD_PATH, ReadList, Record, RecordError, UnreadList,
 };
-pub use transition::*; // TRANSITION

@@ -43,7 +43,6 @@ pub mod table;
 
 pub use age::human_duration;
 pub use non_resource::{Document, NonResourceRequest, NonResourceResponse, answer};
-pub use object::JsonPath; // TRANSITION
 pub use openapi::RETURN_DELETED;
 pub use openapi_cache::prepare;
 pub use presenter::{MetaVersion, NotAcceptable, OutputForm, Presenter};

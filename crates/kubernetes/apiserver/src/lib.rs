@@ -95,10 +95,3 @@ pub use server::{AdmissionPlugin, Server, ServerOptions, TokenTable};
 pub use status::{OPTIMISTIC_LOCK, StatusError};
 pub use watch::{WatchEvent, WatchEventKind, WatchFilter, WatchFrom, WatchStart};
 pub use webhook_client::ANSWER_ANNOTATION;
-
-pub use ContainerRequest as ContainerCall; // TRANSITION
-pub use ContainerStream as Wants; // TRANSITION
-pub use EventEncoder as EventForm; // TRANSITION
-pub use RestoreError as NotRestored; // TRANSITION
-pub use StatusError as Refusal; // TRANSITION
-pub use StorageLocator as Exports; // TRANSITION

@@ -11,9 +11,6 @@ pub fn sha256_hex(bytes: &[u8]) -> String {
     sha256(bytes).iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
-// TRANSITION
-pub use sha256_hex as hex;
-
 #[cfg(test)]
 mod tests {
     use super::sha256_hex;

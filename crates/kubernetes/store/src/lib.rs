@@ -44,6 +44,6 @@ mod transaction;
 pub use event::{Event, EventKind};
 pub use index::{IndexBy, Indexes};
 pub use key::{ObjectKey, ResourceName};
-pub use snapshot::{Snapshot, Unplaceable};
+pub use snapshot::{InsertError, Snapshot};
 pub use store::{Error, Limits, Statistics, Store};
-pub use transaction::{CommitError, Committed, Conflict, Op, Precondition, Transaction, Unmet};
+pub use transaction::{CommitError, Committed, Conflict, ConflictReason, Op, Precondition, Transaction};

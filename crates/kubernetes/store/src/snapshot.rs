@@ -21,7 +21,7 @@ pub struct Snapshot {
 
 /// Why an object cannot be inserted into a snapshot.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Unplaceable {
+pub enum InsertError {
     /// The value is not a map.
     #[error("not an object")]
     NotAnObject,
@@ -54,13 +54,13 @@ impl Snapshot {
         resource: &GroupResource,
         object: Value,
         indexes: &Indexes,
-    ) -> Result<Option<Value>, Unplaceable> {
+    ) -> Result<Option<Value>, InsertError> {
         if object.as_map().is_none() {
-            return Err(Unplaceable::NotAnObject);
+            return Err(InsertError::NotAnObject);
         }
         let (namespace, name) = (object.namespace(), object.name());
         if !can_form_key(namespace, name) {
-            return Err(Unplaceable::Key { namespace: namespace.to_owned(), name: name.to_owned() });
+            return Err(InsertError::Key { namespace: namespace.to_owned(), name: name.to_owned() });
         }
         let key = ObjectKey::new(namespace, name);
         self.revision = self.revision.max(object.revision());

@@ -17,8 +17,8 @@ pub enum Op {
 
 impl Op {
     /// Returns the operation's implicit precondition that `current` violates, if any.
-    pub(crate) fn unmet(&self, current: Option<&Value>) -> Option<Unmet> {
-        (matches!(self, Self::Delete { .. }) && current.is_none()).then_some(Unmet::NotFound)
+    pub(crate) fn unmet(&self, current: Option<&Value>) -> Option<ConflictReason> {
+        (matches!(self, Self::Delete { .. }) && current.is_none()).then_some(ConflictReason::NotFound)
     }
 }
 
@@ -65,18 +65,20 @@ impl Precondition {
     }
 
     /// Returns the condition that `current` violates, if any.
-    pub(crate) fn unmet(&self, current: Option<&Value>) -> Option<Unmet> {
+    pub(crate) fn unmet(&self, current: Option<&Value>) -> Option<ConflictReason> {
         let Some(current) = current else {
             let wants_one = self.exists == Some(true) || self.revision.is_some() || self.uid.is_some();
-            return wants_one.then_some(Unmet::NotFound);
+            return wants_one.then_some(ConflictReason::NotFound);
         };
         if self.exists == Some(false) {
-            return Some(Unmet::Exists);
+            return Some(ConflictReason::Exists);
         }
         if self.uid.as_deref().is_some_and(|uid| uid != current.uid()) {
-            return Some(Unmet::Uid);
+            return Some(ConflictReason::Uid);
         }
-        self.revision.is_some_and(|revision| revision != current.revision()).then_some(Unmet::Revision)
+        self.revision
+            .is_some_and(|revision| revision != current.revision())
+            .then_some(ConflictReason::Revision)
     }
 }
 
@@ -137,7 +139,7 @@ pub struct Committed {
 
 /// The part of a precondition that failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Unmet {
+pub enum ConflictReason {
     /// The object does not exist.
     #[error("it does not exist")]
     NotFound,
@@ -157,7 +159,7 @@ pub struct Conflict {
     pub resource: GroupResource,
     pub namespace: Text,
     pub name: Text,
-    pub unmet: Unmet,
+    pub unmet: ConflictReason,
     /// The currently stored object.
     pub current: Option<Value>,
     /// The store's revision at the time of the conflict.

@@ -73,7 +73,7 @@ fn ambient() -> (SystemTime, u64, Vec<u8>) {
 
 #[test]
 fn in_a_run_time_and_chance_are_the_seeds_and_beside_it_the_machines() {
-    let scratch = testkit::Scratch::new();
+    let scratch = testkit::TestDir::new();
     let file = scratch.path().join("now");
     let real_now = || {
         // File timestamps come from the kernel's real clock.

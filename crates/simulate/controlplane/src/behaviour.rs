@@ -7,9 +7,6 @@ use crate::command::{Script, words};
 use object::{ObjectExt, Text, Time, Value};
 use std::time::Duration;
 
-pub use {ByteUsage as Use, ContainerSelector as Target, ResourceUsage as Usage}; // TRANSITION
-pub use {DurationRange as Span, ExecStub as Reply, ExitBehaviour as Course}; // TRANSITION
-
 /// A range from which a duration is drawn at each use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct DurationRange {

@@ -93,8 +93,3 @@ pub use webhooks::{
     status_error_text,
 };
 pub use world::{Commit, EtcdFaults, MetricsScraper, Observer, ProgramFailure, UnknownCreateObserver, World};
-
-pub use {ComponentOptions as Orders, ProgramContext as Place, ProgramFailure as Failure}; // TRANSITION
-pub use {FeatureGates as Gates, QueueKind as Queue, TrafficGenerator as Sending}; // TRANSITION
-pub use {HttpEvent as Heard, HttpStub as Page, ReceiptKind as Received}; // TRANSITION
-pub use {MetricLoad as Load, WebhookRequest as Question, WebhookResponse as Replied}; // TRANSITION

@@ -76,7 +76,7 @@ pub(crate) fn split_unique_name(name: &str) -> Option<(&str, &str)> {
 
 /// Returns the name of the VolumeAttachment of a volume and a node (`csi_attacher.go`, `getAttachmentName`).
 pub(crate) fn attachment_name(driver: &str, handle: &str, node: &str) -> String {
-    format!("csi-{}", sha256::hex(format!("{handle}{driver}{node}").as_bytes()))
+    format!("csi-{}", sha256::sha256_hex(format!("{handle}{driver}{node}").as_bytes()))
 }
 
 /// Returns whether a driver's volumes must be attached, which is the default without a CSIDriver object

@@ -2,7 +2,7 @@
 
 use crate::search::{Bug, Symptom};
 use crate::story::{Operation, Story, describe};
-use controlplane::Received;
+use controlplane::ReceiptKind;
 use object::{ObjectExt, Value, value};
 use report::duration::timestamp;
 use report::write::{BugPage, LaneRow, WriteError};
@@ -252,14 +252,14 @@ fn trace(run: &Run) -> String {
                 }
             }
             HistoryEntry::Receipt(it) => match &it.what {
-                Received::Watch { after, .. } => {
+                ReceiptKind::Watch { after, .. } => {
                     add("watch", &it.client, value!({"resource": &it.resource, "revision": *after}))
                 }
-                Received::Event(event) if event.kind == apiserver::WatchEventKind::Bookmark => {}
-                Received::Event(event) => {
+                ReceiptKind::Event(event) if event.kind == apiserver::WatchEventKind::Bookmark => {}
+                ReceiptKind::Event(event) => {
                     add("event", &it.client, about(&event.object).with(&["event"], event.kind.as_str()))
                 }
-                Received::Response { verb, name, code } => {
+                ReceiptKind::Response { verb, name, code } => {
                     add(
                         "refusal",
                         &it.client,

@@ -3,7 +3,9 @@
 use crate::bug_report::{SCENARIO_FILE, SUMMARY_FILE};
 use crate::search::{BUGS_MAX, SearchState};
 use object::ObjectExt;
-use report::{Chapter, CheckResult, Code, Draft, Finding, Looked, ObjectRef, Outcome, Report, Table, plural};
+use report::{
+    Chapter, CheckResult, Code, Draft, Finding, ObjectRef, Outcome, Report, ResourceCount, Table, plural,
+};
 use std::path::{Path, PathBuf};
 
 /// Returns the directory of a bug, given the directory of its search and its index in the search's state.
@@ -83,7 +85,7 @@ pub fn report(directory: &Path, mut draft: Draft, progress: &SearchState) -> Rep
     let check = CheckResult::new("search", "fault", "the runs with faults that were tried end well");
     chapter.checks.push(
         check
-            .with_looked_at([Looked::new("runs", runs)])
+            .with_looked_at([ResourceCount::new("runs", runs)])
             .with_findings(findings)
             .with_errors(is_unknown.then(|| unknown.to_owned())),
     );

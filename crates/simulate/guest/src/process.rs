@@ -10,7 +10,10 @@ use crate::frames::{GuestMessage, HostMessage};
 use crate::instance::{Snapshot, Template, Termination};
 use crate::recording::{GuestExecutor, PrefixRecordings, TerminationWithLog};
 use apiserver::{EventEncoder, HttpRequest, HttpResponse, User};
-use controlplane::{Failure, Orders, Place, Program, Question, Replied, SERVING, World};
+use controlplane::{
+    ComponentOptions, Program, ProgramContext, ProgramFailure, SERVING, WebhookRequest, WebhookResponse,
+    World,
+};
 use object::{Text, Time};
 use schema::KubernetesVersion;
 use sim::sync::Notify;
@@ -57,7 +60,7 @@ impl LoadedProgram {
         Ok(Self { template, booted, container, release, past: None })
     }
 
-    fn arguments(&self, orders: &Orders) -> Vec<String> {
+    fn arguments(&self, orders: &ComponentOptions) -> Vec<String> {
         let flags = self.release.map(|release| orders.flags(release)).unwrap_or_default();
         std::iter::once(self.container.name.clone())
             .chain(flags)
@@ -67,7 +70,7 @@ impl LoadedProgram {
 }
 
 impl Program for LoadedProgram {
-    fn run(&self, ctx: Ctx, place: Place) -> Pin<Box<dyn Future<Output = ()>>> {
+    fn run(&self, ctx: Ctx, place: ProgramContext) -> Pin<Box<dyn Future<Output = ()>>> {
         let process = ctx.process_name();
         let seed = ctx.choose("guest-entropy", &process, u64::MAX);
         let name = (&*process, ctx.incarnation());
@@ -101,7 +104,7 @@ impl Program for LoadedProgram {
             let is_crash = !matches!(end, Termination::Exited(_)) || panic.is_some();
             let failure = (end != Termination::Exited(0) && !lost_lease).then(|| {
                 let (process, why) = (process.to_string(), end.to_string());
-                Failure { process, at: ctx.now(), why, log, is_crash }
+                ProgramFailure { process, at: ctx.now(), why, log, is_crash }
             });
             place.end(&ctx, failure);
             ctx.exit(&end.to_string()).await;
@@ -129,7 +132,7 @@ async fn take_questions(ctx: Ctx, mailbox: Rc<Mailbox>) {
         let mailbox = mailbox.clone();
         ctx.spawn("question", async move {
             let Ok(question) = connection.recv().await else { return };
-            let Question { port, target, body } = question.take();
+            let WebhookRequest { port, target, body } = question.take();
             mailbox.asked.borrow_mut().insert(id, connection);
             mailbox.put(&HostMessage::Serve { id, port, target: &target, body: &body });
         });
@@ -164,7 +167,7 @@ impl Mailbox {
 async fn run(
     ctx: &Ctx,
     guest: &RefCell<GuestExecutor>,
-    place: &Place,
+    place: &ProgramContext,
     mailbox: &Rc<Mailbox>,
 ) -> TerminationWithLog {
     let process = ctx.process_name();
@@ -207,7 +210,7 @@ async fn run(
 }
 
 /// Adds a guest's log lines to the trace, and keeps the last few.
-fn log(ctx: &Ctx, place: &Place, lines: &[String]) {
+fn log(ctx: &Ctx, place: &ProgramContext, lines: &[String]) {
     if lines.is_empty() {
         return;
     }
@@ -216,7 +219,13 @@ fn log(ctx: &Ctx, place: &Place, lines: &[String]) {
     if let Some(line) = recovered.filter(|_| !failures.iter().any(|it| it.is_crash && it.process == process))
     {
         let why = "the program panicked, and went on".to_owned();
-        failures.push(Failure { process, at: ctx.now(), why, log: vec![line.clone()], is_crash: true });
+        failures.push(ProgramFailure {
+            process,
+            at: ctx.now(),
+            why,
+            log: vec![line.clone()],
+            is_crash: true,
+        });
     }
     let mut logged = place.world.program_logs.borrow_mut();
     let kept = logged.entry((*ctx.process_name()).into()).or_default();
@@ -234,7 +243,7 @@ fn nanoseconds(now: Instant) -> u64 {
     u64::try_from(now.elapsed().as_nanos()).unwrap_or(u64::MAX - 1) + 1
 }
 
-fn carry_out(ctx: &Ctx, said: GuestMessage, place: &Place, mailbox: &Rc<Mailbox>) {
+fn carry_out(ctx: &Ctx, said: GuestMessage, place: &ProgramContext, mailbox: &Rc<Mailbox>) {
     match said {
         GuestMessage::Cancel { id } => place.client.cancel(u64::from(id)),
         // The caller of `ask` has already received it.
@@ -242,7 +251,7 @@ fn carry_out(ctx: &Ctx, said: GuestMessage, place: &Place, mailbox: &Rc<Mailbox>
         GuestMessage::Served { id, code, body } => {
             let asked = mailbox.asked.borrow_mut().remove(&id);
             // The caller may have given up.
-            let _ = asked.map(|connection| connection.send(Replied(code, body), "webhook"));
+            let _ = asked.map(|connection| connection.send(WebhookResponse(code, body), "webhook"));
         }
         GuestMessage::Request { id, request } if !is_for_api(&request) => {
             let (ctx, world, mailbox) = (ctx.clone(), place.world.clone(), mailbox.clone());
@@ -254,8 +263,8 @@ fn carry_out(ctx: &Ctx, said: GuestMessage, place: &Place, mailbox: &Rc<Mailbox>
             request.certificate_user = Some(mailbox.user.clone());
             let (ctx, mailbox) = (ctx.clone(), mailbox.clone());
             let mut form = EventEncoder::default();
-            let listener = move |heard: controlplane::Heard| match heard {
-                controlplane::Heard::Response(response) => {
+            let listener = move |heard: controlplane::HttpEvent| match heard {
+                controlplane::HttpEvent::Response(response) => {
                     let HttpResponse { code, headers, body } = *response;
                     mailbox.put(&HostMessage::Head { id, code, headers: &headers });
                     if let Some(wanted) = body.events() {
@@ -265,7 +274,7 @@ fn carry_out(ctx: &Ctx, said: GuestMessage, place: &Place, mailbox: &Rc<Mailbox>
                         mailbox.put(&HostMessage::End { id });
                     }
                 }
-                controlplane::Heard::Event(event) => {
+                controlplane::HttpEvent::Event(event) => {
                     let mut bytes = form.write(&event, Time::from_nanos(ctx.wall()));
                     if matches!(form, EventEncoder::Channels) {
                         // Chunks are length-prefixed, because frames are concatenated.
@@ -274,8 +283,8 @@ fn carry_out(ctx: &Ctx, said: GuestMessage, place: &Place, mailbox: &Rc<Mailbox>
                     *mailbox.events.borrow_mut().entry(u64::from(id)).or_default() += 1;
                     mailbox.put(&HostMessage::Body { id, bytes: &bytes });
                 }
-                controlplane::Heard::End => mailbox.put(&HostMessage::End { id }),
-                controlplane::Heard::Lost => mailbox.put(&HostMessage::Lost { id }),
+                controlplane::HttpEvent::End => mailbox.put(&HostMessage::End { id }),
+                controlplane::HttpEvent::Lost => mailbox.put(&HostMessage::Lost { id }),
             };
             place.client.send_request(u64::from(id), request, Box::new(listener));
         }

@@ -1,7 +1,7 @@
 //! The history of a run: every state of etcd, and what each process had received.
 
 use apiserver::{Verb, WatchEventKind, WatchFilter};
-use controlplane::{Commit, Receipt, Received, World};
+use controlplane::{Commit, Receipt, ReceiptKind, World};
 use object::{ObjectExt, Text, Time, Value};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -67,8 +67,8 @@ impl History {
         world.observe_receipts(Box::new(move |at, receipt| {
             if !matches!(
                 receipt.what,
-                Received::Response { code: ..400, .. }
-                    | Received::Response { verb: Verb::Get, code: 404, .. }
+                ReceiptKind::Response { code: ..400, .. }
+                    | ReceiptKind::Response { verb: Verb::Get, code: 404, .. }
             ) {
                 receipts.borrow_mut().push(at.elapsed(), HistoryEntry::Receipt(receipt.clone()));
             }
@@ -128,10 +128,10 @@ impl History {
         let mut beliefs = InformerCaches::default();
         let own =
             self.receipts().take_while(|(place, _)| *place < end).filter(|(_, it)| *it.client == *process);
-        for (place, receipt) in own.filter(|(_, it)| !matches!(it.what, Received::Response { .. })) {
+        for (place, receipt) in own.filter(|(_, it)| !matches!(it.what, ReceiptKind::Response { .. })) {
             let watched = beliefs.0.entry(receipt.resource.clone()).or_default();
             match &receipt.what {
-                Received::Watch { filter, after } => {
+                ReceiptKind::Watch { filter, after } => {
                     let is_new = !watched.filters.contains(filter);
                     watched.filters.extend(is_new.then(|| (**filter).clone()));
                     // A watch that does not resume the previous one follows a list, or starts with one.
@@ -145,7 +145,7 @@ impl History {
                         watched.revision = after.unwrap_or_default();
                     }
                 }
-                Received::Event(event) if event.kind != WatchEventKind::Error => {
+                ReceiptKind::Event(event) if event.kind != WatchEventKind::Error => {
                     watched.revision = event.object.revision();
                     match event.kind {
                         WatchEventKind::Bookmark => {}

@@ -44,9 +44,3 @@ pub use run::{
 };
 
 pub use twin::{TwinRuns, WriteCounts};
-
-// TRANSITION
-pub use {
-    HistoryEntry as Happening, OutageTracker as Answers, ServiceOutage as Silence, SimulatedUser as User,
-    SkippedObjects as LeftOut, StepResult as StepEnd, TimeSeries as Course, replay_with as replay_keeping,
-};

@@ -3,7 +3,7 @@
 use crate::format::{MODEL, ScenarioFile, Settings};
 use crate::run::{RecordOptions, RunError, RunResult, run};
 use controlplane::Component;
-use rules::likeness;
+use rules::equivalence;
 use serde::Serialize;
 use std::collections::BTreeMap;
 
@@ -51,7 +51,7 @@ pub(crate) fn twins(file: &ScenarioFile, settings: &Settings, seed: u64) -> Resu
     }
     let model = run(file, &plain, seed, &RecordOptions::default())?;
     let guest = run(file, settings, seed, &RecordOptions::default())?;
-    let differences = likeness::differences(&model.state, &guest.state, ["model", "guest"]);
+    let differences = equivalence::differences(&model.state, &guest.state, ["model", "guest"]);
     let (model, guest) = (model.result, guest.result);
     let verdicts = model.verdicts.iter().zip(&guest.verdicts).filter(|(a, b)| a.outcome != b.outcome);
     let verdicts = verdicts

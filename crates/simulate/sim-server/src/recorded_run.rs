@@ -3,7 +3,7 @@
 use explore::story::describe;
 use object::{GoDuration, ObjectExt, Time, name_fits};
 use report::duration::timestamp;
-use rules::likeness::is_sign_of_life;
+use rules::equivalence::is_sign_of_life;
 use scenario::{History, RunResult};
 use schema::{KubernetesVersion, Schema};
 use std::collections::BTreeSet;

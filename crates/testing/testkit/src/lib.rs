@@ -33,4 +33,3 @@ pub use http::{AcceptedConnection, Connection, HttpReply, HttpRequest, HttpServe
 pub use poll::poll;
 pub use skip::{Unavailable, find_tool, shared_data, skip, with_tools};
 pub use test_dir::TestDir;
-pub use test_dir::TestDir as Scratch; // TRANSITION

@@ -9,7 +9,7 @@ use schema::{ClusterVersion, KubernetesVersion};
 use std::collections::BTreeSet;
 use std::time::Duration;
 use view::View;
-use view::operated::is_virtual_node;
+use view::externally_managed::is_virtual_node;
 
 const KIND: &str = "UpgradePlan";
 /// The default of `soak`.

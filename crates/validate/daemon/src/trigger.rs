@@ -2,8 +2,8 @@
 //! occurs. A list therefore detects the same events as a watch, and scaling a Deployment does not count as a
 //! rollout.
 
-use api_formats::JsonPath;
 use document::{Fields, Node, Read};
+use object::JsonPath;
 use object::{ObjectExt, Selector, Time, Value, json, names, sha256, value};
 use regex::Regex;
 use std::time::Duration;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use object::{ObjectExt, Value};
-use report::{CheckResult, Code, Finding, Looked, ObjectRef, Rule};
+use report::{CheckResult, Code, Finding, ObjectRef, ResourceCount, Rule};
 use view::View;
 
 use crate::declared::{desired_state, in_namespace};
@@ -81,7 +81,9 @@ pub fn compare(declared: &[Declaration], running: &View) -> CheckResult {
     CheckResult::new("drift", "drift", "what runs is what was declared")
         .with_errors(summarize(&unknown).map(|(who, why)| format!("{who}: {why}")))
         .with_notes(notes)
-        .with_looked_at(looked_at.into_iter().map(|(resource, count)| Looked::new(resource, count).judged()))
+        .with_looked_at(
+            looked_at.into_iter().map(|(resource, count)| ResourceCount::new(resource, count).judged()),
+        )
         .with_findings(findings)
 }
 

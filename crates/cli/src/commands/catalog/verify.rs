@@ -1,11 +1,11 @@
 //! `seaworthy catalog verify`: checks entries against the policy and runs them on their fixtures.
 
 use super::command_roles;
-use crate::commands::Answer;
+use crate::commands::CommandOutput;
 use crate::commands::workflow::{display_paths, usage};
 use crate::console::Console;
 use crate::failure::Failure;
-use crate::output::{OutputArgs, complain};
+use crate::output::{OutputArgs, print_stderr};
 use clap::Args;
 use object::Value;
 use report::{Draft, Source};
@@ -32,7 +32,7 @@ pub(super) struct VerifyArgs {
     pub output: OutputArgs,
 }
 
-pub(super) fn run(args: &VerifyArgs, console: &Console) -> Result<Answer, Failure> {
+pub(super) fn run(args: &VerifyArgs, console: &Console) -> Result<CommandOutput, Failure> {
     let library = Library::read(&args.paths).map_err(usage)?;
     if let Some(error) = library.errors.iter().chain(&library.warnings).next() {
         return Err(Failure::usage(error.to_string()).hint("seaworthy workflow lint tells all that is wrong"));
@@ -47,7 +47,7 @@ pub(super) fn run(args: &VerifyArgs, console: &Console) -> Result<Answer, Failur
         if !console.quiet {
             let FixtureOutcome { workflow, fixture, is_as_expected, duration } = outcome;
             let result = if is_as_expected { "as it should" } else { "not as it should" };
-            complain(&format!(
+            print_stderr(&format!(
                 "{workflow} on a cluster that is {fixture}: {result} ({:.1} s)",
                 duration.as_secs_f64()
             ));
@@ -61,7 +61,7 @@ pub(super) fn run(args: &VerifyArgs, console: &Console) -> Result<Answer, Failur
     };
     let mut draft = Draft::new("catalog verify", Source::new("workflows", display_paths(&args.paths)));
     draft.chapters.push(verifier.verify(&library, &workflows));
-    Ok(Answer::Report(Box::new(draft.conclude())))
+    Ok(CommandOutput::Report(Box::new(draft.conclude())))
 }
 
 /// Returns the scenario of a three-node cluster with the given sections.

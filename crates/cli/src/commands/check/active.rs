@@ -2,7 +2,7 @@
 
 use crate::console::Console;
 use crate::failure::Failure;
-use crate::output::complain;
+use crate::output::print_stderr;
 use crate::runtime::block_on;
 use crate::sources::{SourceArgs, parse_duration};
 use active_checks::{CHECKS, Check, Options};
@@ -54,7 +54,7 @@ impl ActiveArgs {
         }
         let progress = |text: &str| {
             if !console.quiet {
-                complain(text);
+                print_stderr(text);
             }
         };
         let options = Options { image: &self.image, step_timeout: self.step_timeout };

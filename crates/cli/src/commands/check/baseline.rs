@@ -2,7 +2,7 @@
 
 use crate::failure::Failure;
 use crate::files;
-use crate::output::complain;
+use crate::output::print_stderr;
 use report::Report;
 use rules::baseline::Baseline;
 use std::path::Path;
@@ -40,7 +40,7 @@ pub(super) fn may_replace(report: &Report, path: &Path) -> bool {
     let old = path.is_file().then(|| files::read(path, BYTES_MAX).ok()).flatten();
     let may = rules::baseline::may_replace(report, old.as_deref());
     if !may {
-        complain(&format!(
+        print_stderr(&format!(
             "note: the baseline {} was not written, because this run could not read all of its input",
             path.display()
         ));

@@ -1,10 +1,10 @@
 //! `check --watch`: the whole report once, then what changed since the look before.
 
 use super::{CheckArgs, Plan, look};
-use crate::commands::Answer;
+use crate::commands::CommandOutput;
 use crate::console::Console;
 use crate::failure::Failure;
-use crate::output::{complain, print};
+use crate::output::{print, print_stderr};
 use rules::baseline::{Baseline, ChangeKind};
 use std::time::Duration;
 
@@ -18,7 +18,7 @@ pub(super) fn run(
     baseline: Option<Baseline>,
     every: Duration,
     console: &Console,
-) -> Result<Answer, Failure> {
+) -> Result<CommandOutput, Failure> {
     let output = args.output.output();
     if !output.is_for_people() {
         let message = "--watch writes text to the terminal, in no other format and to no file";
@@ -41,7 +41,7 @@ pub(super) fn run(
                 }
                 before = before.renewed(&report, changes);
             }
-            Err(failure) => complain(&format!("could not look: {}", failure.message)),
+            Err(failure) => print_stderr(&format!("could not look: {}", failure.message)),
         }
     }
 }

@@ -1,6 +1,6 @@
 //! `seaworthy guest new`: writes a scenario for an operator.
 
-use crate::commands::{Answer, scenario_input};
+use crate::commands::{CommandOutput, scenario_input};
 use crate::failure::Failure;
 use crate::files;
 use clap::Args;
@@ -38,7 +38,7 @@ pub(super) struct NewArgs {
     out: PathBuf,
 }
 
-pub(super) fn run(args: &NewArgs) -> Result<Answer, Failure> {
+pub(super) fn run(args: &NewArgs) -> Result<CommandOutput, Failure> {
     let objects_path = args.out.with_extension("objects.yaml");
     if let Some(taken) = [&args.out, &objects_path].into_iter().find(|path| path.exists()) {
         let message = format!("{} is there already", taken.display());
@@ -61,7 +61,7 @@ pub(super) fn run(args: &NewArgs) -> Result<Answer, Failure> {
         failure.hint(format!("{out} and {objects} are written, and do not run until that is mended"))
     })?;
     let notes: String = generated.notes.iter().map(|note| format!("note: {note}\n")).collect();
-    Ok(Answer::Text(format!(
+    Ok(CommandOutput::Text(format!(
         "{notes}{out} is written. Build the operator, then run it:\n  seaworthy guest build ./cmd -o {}\n  seaworthy simulate \
          {out} --seeds 20\n",
         args.program

@@ -3,7 +3,7 @@
 use crate::commands::scenario_input::{manifests, read};
 use crate::commands::simulate::seeds;
 use crate::commands::time_limit::TimeLimit;
-use crate::commands::{Answer, programs};
+use crate::commands::{CommandOutput, programs};
 use crate::console::Console;
 use crate::failure::Failure;
 use clap::Args;
@@ -49,7 +49,11 @@ const TEST_PROCESS: &str = "go-test";
 const DEFINITIONS: &str = "config/crd/bases";
 const WEBHOOKS: &str = "config/webhook";
 
-pub(super) fn run(args: &TestArgs, library: &mut Library, console: &Console) -> Result<Answer, Failure> {
+pub(super) fn run(
+    args: &TestArgs,
+    library: &mut Library,
+    console: &Console,
+) -> Result<CommandOutput, Failure> {
     let here = std::env::current_dir().map_err(|error| Failure::usage(format!("this folder: {error}")))?;
     let root = here.ancestors().find(|directory| directory.join("go.mod").is_file()).unwrap_or(&here);
     let file = match &args.scenario {
@@ -130,11 +134,11 @@ fn failures(run: &RunResult) -> Vec<String> {
     findings.chain(violations).collect()
 }
 
-fn answer(args: &TestArgs, runs: &[RunResult]) -> Answer {
+fn answer(args: &TestArgs, runs: &[RunResult]) -> CommandOutput {
     let failed: Vec<&RunResult> = runs.iter().filter(|run| !failures(run).is_empty()).collect();
     let (package, runs) = (&args.package, runs.len());
     let Some(first) = failed.first() else {
-        return Answer::Text(format!("ok: the tests of {package} pass with {runs} seeds\n"));
+        return CommandOutput::Text(format!("ok: the tests of {package} pass with {runs} seeds\n"));
     };
     let seed = first.seed;
     let mut text = format!("FAIL: the tests of {package} fail with {} of {runs} seeds\n", failed.len());
@@ -146,5 +150,5 @@ fn answer(args: &TestArgs, runs: &[RunResult]) -> Answer {
         .filter_map(|(name, value)| Some(format!(" {name} {}", redact::shell_word(value.as_ref()?))))
         .collect();
     text += &format!("\nagain: seaworthy guest test {package}{given} --seeds {seed}..{}\n", seed + 1);
-    Answer::Rendered { text, code: 1 }
+    CommandOutput::Rendered { text, code: 1 }
 }

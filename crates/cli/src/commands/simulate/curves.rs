@@ -1,7 +1,7 @@
 //! `seaworthy simulate --load` and `--over`: one campaign for each value.
 
 use super::SimulateArgs;
-use crate::commands::{Answer, programs};
+use crate::commands::{CommandOutput, programs};
 use crate::console::Console;
 use crate::failure::Failure;
 use explore::campaign_report::curves::{Point, chapter};
@@ -44,7 +44,7 @@ pub(super) fn run(
     own: Option<&str>,
     console: &Console,
     bar: &indicatif::ProgressBar,
-) -> Result<Answer, Failure> {
+) -> Result<CommandOutput, Failure> {
     let (file, (axis, mut points)) = (campaign.file, points(args, &campaign.settings)?);
     points.sort_by(|one, other| one.value.total_cmp(&other.value));
     points.dedup_by(|one, other| one.value == other.value);
@@ -74,5 +74,5 @@ pub(super) fn run(
     bar.finish_and_clear();
     let mut draft = Draft::new("simulate", Source::new("simulation", file.name()));
     draft.chapters.push(curves);
-    Ok(Answer::Report(Box::new(draft.conclude())))
+    Ok(CommandOutput::Report(Box::new(draft.conclude())))
 }

@@ -1,6 +1,6 @@
 //! `seaworthy simulate --twin`: models and programs side by side.
 
-use crate::commands::Answer;
+use crate::commands::CommandOutput;
 use crate::failure::Failure;
 use crate::output::Format;
 use indicatif::ProgressBar;
@@ -9,7 +9,11 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 /// Runs each seed twice and reports the differences.
-pub(super) fn run(campaign: &Campaign<'_>, format: Format, bar: &ProgressBar) -> Result<Answer, Failure> {
+pub(super) fn run(
+    campaign: &Campaign<'_>,
+    format: Format,
+    bar: &ProgressBar,
+) -> Result<CommandOutput, Failure> {
     let (file, settings) = (campaign.file, &campaign.settings);
     let scenario = file.resolve(settings).map_err(|error| Failure::usage(error.to_string()))?;
     if scenario.topology.components.values().all(|what| what == MODEL) {
@@ -29,7 +33,7 @@ pub(super) fn run(campaign: &Campaign<'_>, format: Format, bar: &ProgressBar) ->
         }
         _ => describe(file, &all),
     };
-    Ok(Answer::Rendered { text, code })
+    Ok(CommandOutput::Rendered { text, code })
 }
 
 fn describe(file: &ScenarioFile, all: &[TwinRuns]) -> String {

@@ -3,7 +3,7 @@
 use crate::commands::{programs, scenario_input};
 use crate::console::Console;
 use crate::failure::Failure;
-use crate::output::{complain, print};
+use crate::output::{print, print_stderr};
 use clap::Args;
 use object::Time;
 use report::duration::timestamp;
@@ -48,7 +48,7 @@ pub(super) fn open(
     let run = run.map_err(|error| Failure::usage(error.to_string()))?;
     let (history, mut result) = (run.history.expect("it was kept"), run.result);
     if let Some((at, _)) = history.entries.last().filter(|_| !history.is_whole()) {
-        complain(&format!("note: the run is too long to keep; it is shown up to {}", timestamp(*at)));
+        print_stderr(&format!("note: the run is too long to keep; it is shown up to {}", timestamp(*at)));
         result.virtual_time = *at;
     }
     let mut run = RecordedRun::new(version, history, result);

@@ -1,10 +1,10 @@
 //! `seaworthy workflow run`.
 
-use super::{Answer, ChoiceArgs, FilesArgs, display_paths, parse_pair, usage};
+use super::{ChoiceArgs, CommandOutput, FilesArgs, display_paths, parse_pair, usage};
 use crate::console::Console;
 use crate::failure::Failure;
 use crate::files;
-use crate::output::{OutputArgs, complain};
+use crate::output::{OutputArgs, print_stderr};
 use crate::sources::SourceArgs;
 use clap::{Args, ValueEnum};
 use kubeclient::ClientConfig;
@@ -89,13 +89,13 @@ enum RunnerKind {
 
 impl RunArgs {
     /// Returns the Role if `--rbac` is given.
-    pub(in crate::commands) fn role(&self) -> Option<Answer> {
-        self.rbac
-            .then(|| Answer::Text(object::yaml::to_string(&ClusterRunner::role(&self.namespace).to_value())))
+    pub(in crate::commands) fn role(&self) -> Option<CommandOutput> {
+        let role = self.rbac.then(|| ClusterRunner::role(&self.namespace))?;
+        Some(CommandOutput::Roles { text: object::yaml::to_string(&role.to_value()), roles: vec![role] })
     }
 }
 
-pub(super) fn run(args: &RunArgs, console: &Console) -> Result<Answer, Failure> {
+pub(super) fn run(args: &RunArgs, console: &Console) -> Result<CommandOutput, Failure> {
     if let Some(role) = args.role() {
         return Ok(role);
     }
@@ -109,7 +109,7 @@ pub(in crate::commands) fn run_workflows(
     library: Library,
     source: &str,
     console: &Console,
-) -> Result<Answer, Failure> {
+) -> Result<CommandOutput, Failure> {
     let secrets: Vec<(String, Value)> = args
         .config_from
         .iter()
@@ -164,7 +164,7 @@ pub(in crate::commands) fn run_workflows(
         let overrides: Vec<(String, Value)> = overrides.into_iter().chain(secrets.clone()).collect();
         draft.chapters.push(run.workflow(workflow, &overrides).chapter());
     }
-    Ok(Answer::Report(Box::new(draft.conclude())))
+    Ok(CommandOutput::Report(Box::new(draft.conclude())))
 }
 
 /// Prints progress. When the output of concurrent steps interleaves, the name of the step is repeated.
@@ -173,22 +173,22 @@ fn print_event(event: RunEvent<'_>, current_step: &mut String) {
         RunEvent::Started(step) => {
             current_step.clear();
             current_step.push_str(step);
-            complain(&format!("> {step}"));
+            print_stderr(&format!("> {step}"));
         }
         RunEvent::Line(step, line) => {
             if current_step != step {
                 current_step.clear();
                 current_step.push_str(step);
-                complain(&format!("> {step}"));
+                print_stderr(&format!("> {step}"));
             }
-            complain(&format!("  {line}"));
+            print_stderr(&format!("  {line}"));
         }
         RunEvent::Ended(step, result) => {
             let reason =
                 if result.reason.is_empty() { String::new() } else { format!(": {}", result.reason) };
-            complain(&format!("< {step} {}{reason}", result.status.as_str()));
+            print_stderr(&format!("< {step} {}{reason}", result.status.as_str()));
         }
-        RunEvent::Paused(step) => complain(&format!("> {step} is paused; press Enter to let it go on")),
+        RunEvent::Paused(step) => print_stderr(&format!("> {step} is paused; press Enter to let it go on")),
     }
 }
 

@@ -1,6 +1,6 @@
 //! `seaworthy workflow show`: prints the plan of a workflow, with templates and parameters expanded.
 
-use super::{Answer, ChoiceArgs, FilesArgs};
+use super::{ChoiceArgs, CommandOutput, FilesArgs};
 use crate::failure::Failure;
 use clap::Args;
 use object::{Value, yaml};
@@ -21,7 +21,7 @@ pub(super) struct ShowArgs {
     yaml: bool,
 }
 
-pub(super) fn run(args: &ShowArgs) -> Result<Answer, Failure> {
+pub(super) fn run(args: &ShowArgs) -> Result<CommandOutput, Failure> {
     let library = args.files.read_valid()?;
     let mut output = String::new();
     for (workflow, overrides) in args.choice.choose(&library)? {
@@ -40,7 +40,7 @@ pub(super) fn run(args: &ShowArgs) -> Result<Answer, Failure> {
             output += &redact::text(&listed);
         }
     }
-    Ok(Answer::Text(output))
+    Ok(CommandOutput::Text(output))
 }
 
 fn write_steps(steps: &[Step], depth: usize, out: &mut String) {

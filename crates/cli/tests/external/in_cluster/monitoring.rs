@@ -42,7 +42,7 @@ impl Prometheus {
             let url = format!(
                 "http://127.0.0.1:{}/api/v1/query?time={}",
                 self.server.port,
-                source::clock().unix_seconds() + ahead_seconds
+                host::clock::now().unix_seconds() + ahead_seconds
             );
             (query, parsed(&curl(&url, &["--data-urlencode", &format!("query={query}")]).1))
         };

@@ -55,7 +55,10 @@ fn part(findings: Vec<&Finding>) -> (Vec<&Finding>, Vec<CollapsedFindings<'_>>) 
         }
     }
     let alike = alike.into_iter();
-    (shown, alike.map(|(code, findings)| CollapsedFindings { code, count: findings.len(), findings }).collect())
+    (
+        shown,
+        alike.map(|(code, findings)| CollapsedFindings { code, count: findings.len(), findings }).collect(),
+    )
 }
 
 /// Groups a chapter's findings by layer, the layer with the worst finding first.

@@ -61,7 +61,8 @@ mod tests {
         let check = |name: &str, stages: &[&str]| {
             CheckResult::new(name, "storage", "").with_stages(stages.iter().copied())
         };
-        let mut finding = Finding::new("A", Outcome::Warn, ObjectRef::new("v1", "Pod", "a", "b"), "");
+        let mut finding =
+            Finding::unregistered("A", Outcome::Warn, ObjectRef::new("v1", "Pod", "a", "b"), "");
         finding.stages = vec!["drift".to_owned()];
         let checks = [
             check("a", &["provisioning", "drift"]).with_findings([finding]),

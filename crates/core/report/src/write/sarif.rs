@@ -74,6 +74,7 @@ fn result(finding: &Finding, source: &Source) -> Value {
 
 /// Percent-encodes a path as a URI reference (RFC 3986).
 fn path(text: &str) -> String {
-    const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~').remove(b'/');
+    const RESERVED: &AsciiSet =
+        &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~').remove(b'/');
     utf8_percent_encode(text, RESERVED).to_string()
 }

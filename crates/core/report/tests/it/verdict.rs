@@ -1,12 +1,12 @@
 //! The verdict and its exit code.
 
 use report::{
-    Chapter, CheckResult, Draft, Finding, ResourceCount, NotGiven, ObjectRef, Outcome, Problem, ProblemKind, Source,
-    Standing, Verdict,
+    Chapter, CheckResult, Draft, Finding, NotGiven, ObjectRef, Outcome, Problem, ProblemKind, ResourceCount,
+    Source, Standing, Verdict,
 };
 
 fn finding(outcome: Outcome) -> Finding {
-    Finding::new("CODE", outcome, ObjectRef::new("v1", "Pod", "shop", "cart"), "wrong")
+    Finding::unregistered("CODE", outcome, ObjectRef::new("v1", "Pod", "shop", "cart"), "wrong")
 }
 
 fn check_result() -> CheckResult {
@@ -33,8 +33,10 @@ fn each_verdict_has_its_exit_code() {
 
 #[test]
 fn a_part_of_a_cluster_is_never_proven() {
-    let pods =
-        |count| check_result().with_looked_at([ResourceCount::new("pods", count).judged(), ResourceCount::new("nodes", 9)]);
+    let pods = |count| {
+        check_result()
+            .with_looked_at([ResourceCount::new("pods", count).judged(), ResourceCount::new("nodes", 9)])
+    };
     let lacking = || [NotGiven::new("nodes", ["worker-1".to_owned()]), NotGiven::new("events", [])];
     check(draft([pods(1).with_not_given(true, [])]), Verdict::NothingWrong, 0);
     let report = draft([pods(2).with_not_given(true, lacking())]).conclude();
@@ -112,7 +114,8 @@ fn a_standing_set_after_the_check_was_judged_still_takes_effect() {
 #[test]
 fn findings_stand_worst_first() {
     let warned = finding(Outcome::Warn);
-    let failed = Finding::new("OTHER", Outcome::Fail, ObjectRef::new("v1", "Pod", "zoo", "zebra"), "wrong");
+    let failed =
+        Finding::unregistered("OTHER", Outcome::Fail, ObjectRef::new("v1", "Pod", "zoo", "zebra"), "wrong");
     let report =
         draft([check_result().with_findings([warned]), check_result().with_findings([failed])]).conclude();
     assert_eq!(report.findings().map(|f| f.outcome).collect::<Vec<_>>(), [Outcome::Fail, Outcome::Warn]);

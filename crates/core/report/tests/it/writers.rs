@@ -89,7 +89,7 @@ fn what_other_programs_read_stays_as_it_is() {
 fn hostile() -> Report {
     let pod = ObjectRef::new("v1", "Pod", "sho\"p", "x|y");
     let title = "<b>@all</b> | see #12 `x` [y](http://example.com)\nnext";
-    let finding = Finding::new("POD_FAILED", Outcome::Fail, pod, title);
+    let finding = Finding::new(report::Code::POD_FAILED, Outcome::Fail, pod, title);
     let check = CheckResult::new("pod-health", "compute", "every pod runs").with_findings([finding]);
     let mut draft = Draft::new("check", Source::new("context", "here"));
     draft.chapters.push(Chapter::of_checks("check", "Layer checks", [check]));
@@ -116,7 +116,8 @@ fn texts_of_users_stay_texts_in_every_format() {
 #[test]
 fn a_very_sick_cluster_is_counted_where_its_findings_have_no_room() {
     let of = |at: usize| ObjectRef::new("v1", "Pod", &format!("shop-{at}"), "x");
-    let findings = (0..6_000).map(|at| Finding::new("POD_FAILED", Outcome::Fail, of(at), "failed"));
+    let findings =
+        (0..6_000).map(|at| Finding::new(report::Code::POD_FAILED, Outcome::Fail, of(at), "failed"));
     let check = CheckResult::new("pod-health", "compute", "every pod runs").with_findings(findings);
     let mut draft = Draft::new("check", Source::new("context", "here"));
     draft.chapters.push(Chapter::of_checks("check", "Layer checks", [check]));
@@ -150,9 +151,10 @@ fn html_needs_nothing_else_and_escapes_what_it_is_given() {
 fn html_shows_failures_before_what_was_looked_at_and_folds_what_is_long() {
     let message = "the volume is still attached to another node ".repeat(20);
     let pod = |at: usize| ObjectRef::new("v1", "Pod", "data", &format!("ledger-{at}"));
-    let mut finding = Finding::new("VOLUME_ATTACH_FAILED", Outcome::Fail, pod(0), "waits for its volume")
-        .affecting((0..40).map(pod))
-        .evidence(Evidence::new("/status/attachError/message", message.clone()));
+    let mut finding =
+        Finding::new(report::Code::VOLUME_ATTACH_FAILED, Outcome::Fail, pod(0), "waits for its volume")
+            .affecting((0..40).map(pod))
+            .evidence(Evidence::new("/status/attachError/message", message.clone()));
     finding.evidence.extend((0..20).map(|at| Evidence::new(format!("/spec/volumes/{at}"), "data")));
     let check =
         CheckResult::new("volume-attachment", "storage", "every claim is in use").with_findings([finding]);
@@ -188,9 +190,9 @@ fn html_opens_what_counts_and_folds_what_was_expected() {
 #[test]
 fn html_folds_the_many_findings_of_one_code_and_keeps_the_others_in_sight() {
     let claim = |at: usize| ObjectRef::new("v1", "PersistentVolumeClaim", "data", &format!("claim-{at:04}"));
-    let unused =
-        (0..1_500).map(|at| Finding::new("CLAIM_UNUSED", Outcome::Fail, claim(at), "used by nobody"));
-    let lost = Finding::new("CLAIM_LOST", Outcome::Fail, claim(9_999), "its volume is gone");
+    let unused = (0..1_500)
+        .map(|at| Finding::new(report::Code::CLAIM_UNUSED, Outcome::Fail, claim(at), "used by nobody"));
+    let lost = Finding::new(report::Code::CLAIM_LOST, Outcome::Fail, claim(9_999), "its volume is gone");
     let check = CheckResult::new("volume-attachment", "storage", "every claim is in use")
         .with_findings(unused.chain([lost]));
     let mut draft = Draft::new("check", Source::new("manifests", "here").objects(12_345));

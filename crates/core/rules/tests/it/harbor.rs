@@ -1,6 +1,5 @@
 //! The recorded cluster: its planted defects are found, its lookalikes are not, and each finding goes with its defect.
 
-
 use std::collections::BTreeSet;
 use std::time::Duration;
 

@@ -5,7 +5,7 @@ use flate2::write::{DeflateEncoder, GzEncoder};
 use object::ObjectExt;
 use source::{Loaded, Options, read_path, read_stream};
 use std::io::Write;
-use testkit::Scratch;
+use testkit::TestDir;
 
 const POD: &str = "{apiVersion: v1, kind: Pod, metadata: {name: a, namespace: x}}\n";
 const NODE: &str = r#"{"apiVersion": "v1", "kind": "Node", "metadata": {"name": "n"}}"#;
@@ -79,7 +79,7 @@ fn archives_are_read_in_every_order() {
 
 #[test]
 fn an_archive_is_known_by_its_content_also_in_a_folder() {
-    let folder = Scratch::new();
+    let folder = TestDir::new();
     for (name, content) in [("b.bin", gzip(POD.as_bytes())), ("c.yaml", zip(&[("n.json", NODE.as_bytes())]))]
     {
         std::fs::write(folder.path().join(name), content).unwrap();
@@ -92,7 +92,7 @@ fn an_archive_is_known_by_its_content_also_in_a_folder() {
 
 #[test]
 fn names_in_archives_lead_nowhere() {
-    let folder = Scratch::new();
+    let folder = TestDir::new();
     folder.write("in/a.txt", "");
     let names: [(&str, &[u8]); 2] =
         [("../../outside.yaml", POD.as_bytes()), ("/etc/\u{1b}[2Jhere.yaml", b"a: [")];

@@ -5,7 +5,7 @@ use object::{ObjectExt, Value, json, value};
 use source::{Loaded, NowFrom, Options, Origin, Progress, SourceError};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
-use testkit::{HttpReply, HttpRequest, HttpServer, Scratch};
+use testkit::{HttpReply, HttpRequest, HttpServer, TestDir};
 
 /// The moment the played servers tell.
 const DATE: &str = "Sat, 31 Jan 2026 09:30:00 GMT";
@@ -70,7 +70,7 @@ fn server(
     })
 }
 
-fn access(folder: &Scratch, url: &str) -> ClientConfig {
+fn access(folder: &TestDir, url: &str) -> ClientConfig {
     let text = format!(
         "{{kind: Config, apiVersion: v1, current-context: play, \
          contexts: [{{name: play, context: {{cluster: c, user: u}}}}, {{name: other, context: {{cluster: c}}}}], \
@@ -86,7 +86,7 @@ fn access(folder: &Scratch, url: &str) -> ClientConfig {
 }
 
 fn read(server: &HttpServer) -> Loaded {
-    read_cluster(&access(&Scratch::new(), &server.url()), &Options::default()).expect("the server answers")
+    read_cluster(&access(&TestDir::new(), &server.url()), &Options::default()).expect("the server answers")
 }
 
 fn unread(loaded: &Loaded) -> Vec<String> {
@@ -222,7 +222,7 @@ fn only_what_is_asked_for_is_read_and_of_the_rest_nothing_is_said() {
     let report = |progress: &Progress| reported.borrow_mut().push((progress.done, progress.total));
     let resources: &[&str] = &["pods", "deployments.apps", "ingresses.networking.k8s.io", "jobs.batch"];
     let options = Options { resources: Some(resources), progress: Some(&report), ..Options::default() };
-    let loaded = read_cluster(&access(&Scratch::new(), &server.url()), &options).unwrap();
+    let loaded = read_cluster(&access(&TestDir::new(), &server.url()), &options).unwrap();
     assert_eq!((loaded.objects, server.requests().len()), (4, 7), "{:?}", server.requests());
     assert_eq!(reported.into_inner()[..3], [(1, 3), (2, 3), (3, 3)]);
     assert_eq!(loaded.view.count("buckets.x.io"), 1, "the Ingress names one, so it is read");
@@ -252,7 +252,7 @@ fn custom_resources_are_glanced_at_where_they_are_few() {
         path => refuse(403, path),
     });
     let options = Options { resources: Some(&["pods", source::CUSTOM]), ..Options::default() };
-    let loaded = read_cluster(&access(&Scratch::new(), &server.url()), &options).unwrap();
+    let loaded = read_cluster(&access(&TestDir::new(), &server.url()), &options).unwrap();
     assert_eq!((loaded.view.count("peers.x.io"), loaded.view.count("reports.x.io")), (1, 0));
     assert_eq!(
         (lists_of(&server, "/apis/x.io/v1/reports"), lists_of(&server, "/apis/apps/v1/deployments")),
@@ -355,9 +355,9 @@ fn one_namespace_is_read_without_rights_on_the_others() {
         };
     let within = |namespace| Options { namespace: Some(namespace), ..Options::default() };
     let server = played();
-    let loaded = read_cluster(&access(&Scratch::new(), &server.url()), &within("shop")).unwrap();
+    let loaded = read_cluster(&access(&TestDir::new(), &server.url()), &within("shop")).unwrap();
     assert_eq!((loaded.objects, unread(&loaded)), (3, Vec::new()));
-    let error = read_cluster(&access(&Scratch::new(), &server.url()), &within("shpo")).unwrap_err();
+    let error = read_cluster(&access(&TestDir::new(), &server.url()), &within("shpo")).unwrap_err();
     assert_eq!(error.to_string(), "there is no namespace shpo in context play");
 }
 
@@ -367,12 +367,12 @@ fn what_is_too_slow_is_unread_and_the_rest_is_read() {
         "/api/v1/pods" => list("PodList", &["x/a"]),
         _ => list("ServiceList", &[]).after(Duration::from_secs(3)),
     });
-    let mut access = access(&Scratch::new(), &server.url());
+    let mut access = access(&TestDir::new(), &server.url());
     access.request_timeout = Duration::from_secs(1);
     let loaded =
         read_cluster(&access, &Options::default()).expect_err("the kubeconfig is gone with its folder");
     assert!(matches!(loaded, SourceError::Open(OpenError::NoSuchFile { .. })));
-    let folder = Scratch::new();
+    let folder = TestDir::new();
     access.kubeconfigs = self::access(&folder, &server.url()).kubeconfigs;
     let loaded = read_cluster(&access, &Options::default()).unwrap();
     assert_eq!(loaded.view.count("pods"), 1);
@@ -398,14 +398,14 @@ fn what_discovery_does_not_tell_is_not_taken_for_absent() {
 #[test]
 fn credentials_that_are_not_accepted_end_the_reading() {
     let server = HttpServer::start(|_| refuse(401, "Unauthorized"));
-    let folder = Scratch::new();
+    let folder = TestDir::new();
     let error = read_cluster(&access(&folder, &server.url()), &Options::default()).unwrap_err();
     assert!(matches!(&error, SourceError::Discovery { source, .. } if source.code() == Some(401)), "{error}");
 }
 
 #[test]
 fn a_server_that_is_not_there_is_named() {
-    let folder = Scratch::new();
+    let folder = TestDir::new();
     // Port 9 of the loopback, "discard", is served by nobody.
     let error = read_cluster(&access(&folder, "http://127.0.0.1:9"), &Options::default()).unwrap_err();
     let text = error.to_string();
@@ -418,7 +418,7 @@ fn a_server_that_is_not_there_is_named() {
 
 #[test]
 fn kubeconfigs_that_cannot_be_used_say_why() {
-    let folder = Scratch::new();
+    let folder = TestDir::new();
     let good = access(&folder, "http://127.0.0.1:9");
     let error = |access: &ClientConfig| read_cluster(access, &Options::default()).unwrap_err();
 

@@ -3,7 +3,7 @@
 use object::{ObjectExt, Time};
 use source::{Loaded, Options, SourceError, read_objects, read_path, read_stream};
 use std::fmt::Write;
-use testkit::{Case, Scratch, each_file};
+use testkit::{Case, TestDir, each_file};
 
 #[test]
 fn files_are_read_as_the_data_says() {
@@ -19,7 +19,7 @@ fn answer(case: &Case) -> String {
         at: case.text("at").map(|at| Time::parse(at).expect("a time")),
         ..Options::default()
     };
-    let folder = Scratch::new();
+    let folder = TestDir::new();
     if case.command == "objects" {
         folder.write("given.yaml", &case.input);
         let given = read_objects(&[folder.path().join("given.yaml")], None).expect("objects");
@@ -116,7 +116,7 @@ fn error(result: Result<Loaded, SourceError>) -> SourceError {
 
 #[test]
 fn a_path_that_does_not_exist_is_told_from_one_that_cannot_be_read() {
-    let folder = Scratch::new();
+    let folder = TestDir::new();
     let missing = read_path(&folder.path().join("nothing.yaml"), &Options::default());
     assert!(matches!(error(missing), SourceError::NoSuchPath { .. }));
 }
@@ -124,7 +124,7 @@ fn a_path_that_does_not_exist_is_told_from_one_that_cannot_be_read() {
 #[cfg(unix)]
 #[test]
 fn links_are_followed_once() {
-    let folder = Scratch::new();
+    let folder = TestDir::new();
     folder.write("dump/a/pod.yaml", "{apiVersion: v1, kind: Pod, metadata: {name: a}}");
     std::os::unix::fs::symlink(folder.path().join("dump"), folder.path().join("dump/a/round")).unwrap();
     std::os::unix::fs::symlink("nowhere", folder.path().join("dump/gone.yaml")).unwrap();
@@ -135,7 +135,7 @@ fn links_are_followed_once() {
 
 #[test]
 fn what_is_read_is_reported_on_the_way() {
-    let folder = Scratch::new();
+    let folder = TestDir::new();
     for name in ["b", "a"] {
         folder.write(&format!("{name}.yaml"), "{apiVersion: v1, kind: Pod, metadata: {name: a}}");
     }

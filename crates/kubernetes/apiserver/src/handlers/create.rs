@@ -6,7 +6,7 @@ use crate::object_meta;
 use crate::response::Response;
 use crate::status::StatusError;
 use object::{ObjectExt, Value};
-use store::{Transaction, Unmet};
+use store::{ConflictReason, Transaction};
 
 /// The maximum number of attempts to generate an unused name.
 const NAME_ATTEMPTS_MAX: usize = 8;
@@ -95,7 +95,7 @@ impl<D: Driver> Call<'_, D> {
         }
         match self.commit(Transaction::create(&self.storage, object)).await? {
             Ok(committed) => Ok(Some(committed.object)),
-            Err(CommitError::Conflict(conflict)) if conflict.unmet == Unmet::Exists => Ok(None),
+            Err(CommitError::Conflict(conflict)) if conflict.unmet == ConflictReason::Exists => Ok(None),
             Err(error) => Err(commit_error_status(error)),
         }
     }

@@ -13,7 +13,7 @@ use crate::status::{OPTIMISTIC_LOCK, StatusError};
 use api::{Options, Preconditions};
 use object::{GroupResource, ObjectExt, Time, Value, value};
 use std::time::Duration;
-use store::{Op, Precondition, Transaction, Unmet};
+use store::{ConflictReason, Op, Precondition, Transaction};
 
 /// The maximum number of retries after conflicts.
 const ATTEMPTS_MAX: usize = 1_000;
@@ -319,8 +319,8 @@ impl<D: Driver> Call<'_, D> {
         match self.commit(transaction).await? {
             Ok(committed) => Ok(Deleted { object: committed.object, gone: true }),
             Err(CommitError::Conflict(conflict)) => match conflict.unmet {
-                Unmet::NotFound if marked => Ok(Deleted { object, gone: true }),
-                Unmet::NotFound => Err(StatusError::not_found(&self.storage, object.name())),
+                ConflictReason::NotFound if marked => Ok(Deleted { object, gone: true }),
+                ConflictReason::NotFound => Err(StatusError::not_found(&self.storage, object.name())),
                 _ => {
                     let current = conflict.current.unwrap_or_default();
                     let refused = self.check_preconditions(&current, preconditions);

@@ -5,7 +5,7 @@
 //! - [`FieldSet`] is a set of paths in `fieldsV1` form.
 //! - [`Type`] describes how a value is traversed.
 //! - [`compare`], [`merge`] and [`remove`] operate on typed values.
-//! - [`Writer`] computes the effect of a write on the managed fields and, for an apply, on the object.
+//! - [`FieldManager`] computes the effect of a write on the managed fields and, for an apply, on the object.
 
 mod compare;
 mod conflict;
@@ -33,4 +33,4 @@ pub use scale::{ReplicasPath, from_scale, to_scale};
 pub use server_side::ApplyError;
 pub use set::FieldSet;
 pub use types::{Type, validation_message};
-pub use write::{Convert, Reset, Writer};
+pub use write::{Convert, FieldManager, ResetFields};

@@ -9,7 +9,7 @@ use super::managers::{self, Entry, ManagerId, Operation};
 use super::merge::{merge, remove};
 use super::set::FieldSet;
 use super::types::{Type, validation_message};
-use super::write::{Comparisons, Writer, strip};
+use super::write::{Comparisons, FieldManager, strip};
 use object::{ObjectExt, Text, Value, json};
 use schema::split_api_version;
 
@@ -45,7 +45,7 @@ struct Applied {
     entries: Vec<Entry>,
 }
 
-impl Writer<'_> {
+impl FieldManager<'_> {
     /// Applies `config` to the live object, removes the fields that the manager no longer applies, and
     /// updates the managed fields. For an object that does not exist yet, `live` is empty.
     ///

@@ -37,7 +37,7 @@ static UNMANAGED: LazyLock<FieldSet> = LazyLock::new(|| {
 ///
 /// Upstream: `GetResetFields` of the strategies.
 #[derive(Clone, Debug, Default)]
-pub enum Reset {
+pub enum ResetFields {
     /// Every field can be changed.
     #[default]
     Nothing,
@@ -45,7 +45,7 @@ pub enum Reset {
     Fields(FieldSet),
 }
 
-impl Reset {
+impl ResetFields {
     /// Returns the fields without those that are reset.
     #[must_use]
     pub fn filter(&self, fields: FieldSet) -> FieldSet {
@@ -62,7 +62,7 @@ pub type Convert<'a> = &'a dyn Fn(&Value, &str) -> Option<(Value, Type<'a>)>;
 
 /// The field manager and context of one write.
 #[derive(Clone, Copy)]
-pub struct Writer<'a> {
+pub struct FieldManager<'a> {
     pub manager: &'a str,
     /// The API version of the request.
     pub api_version: &'a str,
@@ -75,7 +75,7 @@ pub struct Writer<'a> {
     /// Whether the schema may have changed since the object was written, as a CRD's can.
     pub is_custom: bool,
     /// The fields that this write cannot change.
-    pub reset: &'a Reset,
+    pub reset: &'a ResetFields,
     /// Converts objects to other API versions.
     pub convert: Convert<'a>,
     pub now: Time,
@@ -89,7 +89,7 @@ pub(super) struct Comparisons<'a> {
 }
 
 impl<'a> Comparisons<'a> {
-    pub(super) fn new(writer: &Writer<'_>, old: &'a Value, new: &'a Value) -> Self {
+    pub(super) fn new(writer: &FieldManager<'_>, old: &'a Value, new: &'a Value) -> Self {
         let own = compare(writer.ty, old, new).map(|fields| writer.reset.filter(fields));
         Self { old, new, made: vec![(writer.api_version.into(), Some(own))] }
     }
@@ -100,7 +100,7 @@ impl<'a> Comparisons<'a> {
     }
 
     /// Returns the comparison in a version; `None` if that version is not known.
-    pub(super) fn get(&mut self, writer: &Writer<'_>, version: &object::Text) -> Option<&Comparison> {
+    pub(super) fn get(&mut self, writer: &FieldManager<'_>, version: &object::Text) -> Option<&Comparison> {
         let at = match self.made.iter().position(|(other, _)| other == version) {
             Some(at) => at,
             None => {
@@ -116,7 +116,7 @@ impl<'a> Comparisons<'a> {
     }
 }
 
-impl Writer<'_> {
+impl FieldManager<'_> {
     /// Returns the managed fields after a create, update or patch, or null if there are none.
     ///
     /// `sent` is the `managedFields` value in the request, if any. An empty list, or a list with one empty

@@ -1,7 +1,7 @@
 //! Server-side apply: text fixtures and property tests.
 
 use object::{Time, Value, json, value, yaml};
-use patch::apply::{ApplyError, Conflict, Reset, Type, Writer};
+use patch::apply::{ApplyError, Conflict, FieldManager, ResetFields, Type};
 use proptest::prelude::*;
 use schema::{KubernetesVersion, Schema};
 
@@ -21,20 +21,20 @@ impl Object {
         if self.kind == "Deployment" { "apps/v1" } else { "v1" }
     }
 
-    fn with_writer<T>(&mut self, manager: &str, work: impl FnOnce(Writer<'_>, &Value) -> T) -> T {
+    fn with_writer<T>(&mut self, manager: &str, work: impl FnOnce(FieldManager<'_>, &Value) -> T) -> T {
         let schema = Schema::for_version(KubernetesVersion::V1_36);
         let (group, version) = schema::split_api_version(self.api_version());
         let ty = schema.type_for_kind(group, version, self.kind).expect("a built-in kind");
         let empty = ty.zero();
         self.now += 1;
-        let writer = Writer {
+        let writer = FieldManager {
             manager,
             api_version: self.api_version(),
             subresource: "",
             ty: Type::from(ty),
             empty: &empty,
             is_custom: false,
-            reset: &Reset::Nothing,
+            reset: &ResetFields::Nothing,
             convert: &|_, _| None,
             now: Time::from_unix_seconds(self.now),
         };

@@ -4,7 +4,8 @@ use object::{GroupResource, ObjectExt, Value, value};
 use proptest::prelude::*;
 use std::collections::BTreeMap;
 use store::{
-    CommitError, Error, EventKind, IndexBy, Indexes, Limits, Op, Precondition, Store, Transaction, Unmet,
+    CommitError, ConflictReason, Error, EventKind, IndexBy, Indexes, Limits, Op, Precondition, Store,
+    Transaction,
 };
 
 const CASES: u32 = 1000;
@@ -146,7 +147,7 @@ impl Model {
     }
 
     /// Applies writes to the newest state. The error is the first failed precondition.
-    fn write(&mut self, writes: &[Transaction]) -> Result<Vec<(Value, bool)>, Unmet> {
+    fn write(&mut self, writes: &[Transaction]) -> Result<Vec<(Value, bool)>, ConflictReason> {
         let revision = self.revision + 1;
         let mut state = self.head().clone();
         let (mut results, mut events) = (Vec::new(), Vec::new());
@@ -156,14 +157,14 @@ impl Model {
             let asked = precondition.exists == Some(true) || matches!(op, Op::Delete { .. });
             match &current {
                 None if asked || precondition.uid.is_some() || precondition.revision.is_some() => {
-                    return Err(Unmet::NotFound);
+                    return Err(ConflictReason::NotFound);
                 }
-                Some(_) if precondition.exists == Some(false) => return Err(Unmet::Exists),
+                Some(_) if precondition.exists == Some(false) => return Err(ConflictReason::Exists),
                 Some(object) if precondition.uid.as_deref().is_some_and(|uid| uid != object.uid()) => {
-                    return Err(Unmet::Uid);
+                    return Err(ConflictReason::Uid);
                 }
                 Some(object) if precondition.revision.is_some_and(|wanted| wanted != object.revision()) => {
-                    return Err(Unmet::Revision);
+                    return Err(ConflictReason::Revision);
                 }
                 _ => {}
             }

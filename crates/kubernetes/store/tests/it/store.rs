@@ -2,8 +2,8 @@
 
 use object::{ObjectExt, Value, value};
 use store::{
-    CommitError, Error, Event, EventKind, IndexBy, Indexes, Limits, ObjectKey, Op, Precondition, Snapshot,
-    Store, Transaction, Unplaceable,
+    CommitError, Error, Event, EventKind, IndexBy, Indexes, InsertError, Limits, ObjectKey, Op, Precondition,
+    Snapshot, Store, Transaction,
 };
 
 fn pod(name: &str) -> Value {
@@ -114,7 +114,7 @@ fn places_that_form_no_key_are_refused() {
         let refused = store.commit(Transaction::put("pods", object.clone()));
         assert!(matches!(refused, Err(CommitError::BadKey { .. })), "{namespace}/{name}: {refused:?}");
         let inserted = Snapshot::empty().insert(&"pods".parse_resource(), object, &Indexes::none());
-        assert!(matches!(inserted, Err(Unplaceable::Key { .. })), "{inserted:?}");
+        assert!(matches!(inserted, Err(InsertError::Key { .. })), "{inserted:?}");
     }
 }
 

@@ -20,7 +20,6 @@ mod table;
 
 pub use resolve::Resolution;
 pub use response::{Backend, Hop, Reachability, RouteResult, RouteStatus};
-pub use response::{RouteResult as Answer, RouteStatus as Status}; // TRANSITION
 pub use sockets::{ListeningContainer, Socket, Sockets};
 
 pub(crate) use agent::{Role, run};

@@ -286,5 +286,5 @@ fn back_off(restarts: i64) -> Duration {
 
 /// Derives a container ID deterministically from a text.
 fn container_id(text: &str) -> Text {
-    format!("containerd://{}", sha256::hex(&sha256::sha256(text.as_bytes()))).into()
+    format!("containerd://{}", sha256::sha256_hex(&sha256::sha256(text.as_bytes()))).into()
 }

@@ -7,7 +7,7 @@ use object::{ObjectExt, Selector, Time, Value, value};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use view::View;
-use view::operated::{OnCordon, is_fargate_node, is_per_node_pod, is_virtual_node, on_cordon};
+use view::externally_managed::{OnCordon, is_fargate_node, is_per_node_pod, is_virtual_node, on_cordon};
 
 /// A Lease is held if it was renewed within its duration plus this time before the newest one; a dump takes time to write.
 const LEASE_SLACK: Duration = Duration::from_secs(300);

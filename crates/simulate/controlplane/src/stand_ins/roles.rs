@@ -6,7 +6,7 @@ use crate::machinery::is_pod_ready;
 use object::{ObjectExt, Selector, Value};
 use std::collections::{BTreeMap, BTreeSet};
 use view::View;
-use view::operated::{OnCordon, on_cordon};
+use view::externally_managed::{OnCordon, on_cordon};
 
 /// Values of a label that mark the leader.
 const LEADER: [&str; 4] = ["primary", "master", "leader", "active"];

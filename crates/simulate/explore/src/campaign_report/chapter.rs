@@ -2,7 +2,7 @@
 
 use super::phrases::{describe_property, describe_settings, format_duration, share_of_runs};
 use super::replay_command;
-use report::{Chapter, CheckResult, Code, Evidence, Figure, Finding, Looked, ObjectRef, Table};
+use report::{Chapter, CheckResult, Code, Evidence, Figure, Finding, ObjectRef, ResourceCount, Table};
 use rules::property::{Outcome, Verdict, Violation};
 use scenario::{CampaignResult, FaultReport, FindingKind, RunResult, Scenario, Settings};
 use std::collections::BTreeSet;
@@ -129,7 +129,8 @@ impl ChapterBuilder<'_> {
             self.result.runs.iter().filter_map(|run| run.verdict(&property.name)).collect();
         let evaluations: u64 = verdicts.iter().map(|verdict| verdict.evaluations).sum();
         let evaluations = usize::try_from(evaluations).unwrap_or(usize::MAX);
-        let looked = [Looked::new("runs", verdicts.len()), Looked::new("evaluations", evaluations)];
+        let looked =
+            [ResourceCount::new("runs", verdicts.len()), ResourceCount::new("evaluations", evaluations)];
         CheckResult::new(&property.name, "property", &describe_property(property))
             .with_looked_at(looked)
             .with_findings(self.violation(property))
@@ -190,7 +191,10 @@ impl ChapterBuilder<'_> {
         let fired = usize::try_from(fired).unwrap_or(usize::MAX);
         let description = format!("it takes effect ({kinds}), so that the runs prove something about it");
         let check = CheckResult::new(&format!("fault {plan} fired"), "fault", &description)
-            .with_looked_at([Looked::new("runs", self.result.runs.len()), Looked::new("effects", fired)])
+            .with_looked_at([
+                ResourceCount::new("runs", self.result.runs.len()),
+                ResourceCount::new("effects", fired),
+            ])
             .with_findings(self.findings_about(plan));
         Some(check)
     }

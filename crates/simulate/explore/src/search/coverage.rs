@@ -2,9 +2,9 @@
 //! were in force.
 
 use apiserver::{WatchEventKind, WatchFilter};
-use controlplane::Received;
+use controlplane::ReceiptKind;
 use object::ObjectExt;
-use rules::likeness::is_sign_of_life;
+use rules::equivalence::is_sign_of_life;
 use scenario::HistoryEntry;
 use scenario::Run;
 use std::collections::{BTreeMap, BTreeSet};
@@ -41,10 +41,10 @@ pub(super) fn cells(run: &Run, processes: &[String]) -> BTreeMap<String, Duratio
         match happening {
             HistoryEntry::Restore(_) => changes.clear(),
             HistoryEntry::Receipt(receipt) => match (watches.get_mut(&*receipt.client), &receipt.what) {
-                (Some(own), Received::Watch { filter, after }) => {
+                (Some(own), ReceiptKind::Watch { filter, after }) => {
                     own.insert(&receipt.resource, (filter, after.unwrap_or(u64::MAX)));
                 }
-                (Some(own), Received::Event(event)) if event.kind != WatchEventKind::Error => {
+                (Some(own), ReceiptKind::Event(event)) if event.kind != WatchEventKind::Error => {
                     own.entry(&receipt.resource)
                         .and_modify(|(_, revision)| *revision = event.object.revision());
                 }

@@ -1,7 +1,7 @@
 //! Generates faults at the events of a run. Each is something that can happen to a client in a real cluster.
 
 use super::coverage::phase;
-use controlplane::{Received, SPARE_SERVER, Trigger};
+use controlplane::{ReceiptKind, SPARE_SERVER, Trigger};
 use object::{FieldPath, ObjectExt, Text, Value, value};
 use scenario::History;
 use scenario::rewrite::span;
@@ -202,7 +202,7 @@ impl TriggerPoints {
         for (_, receipt) in
             history.receipts().filter(|(_, it)| processes.iter().any(|name| **name == *it.client))
         {
-            if let Received::Event(event) = &receipt.what
+            if let ReceiptKind::Event(event) = &receipt.what
                 && !event.object.name().is_empty()
             {
                 seen.entry(event.object.revision()).or_default().insert(receipt.client.clone());

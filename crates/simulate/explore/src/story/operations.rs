@@ -1,9 +1,9 @@
 //! Describes the operations of a run, and finds those that another run lacks.
 
-use controlplane::{LOAD_AGENT, Received};
+use controlplane::{LOAD_AGENT, ReceiptKind};
 use object::{FieldPath, ObjectExt, Value};
+use rules::equivalence::{GeneratedNames, is_sign_of_life};
 use rules::faultless::shown;
-use rules::likeness::{Invented, is_sign_of_life};
 use scenario::{History, HistoryEntry};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -116,7 +116,7 @@ fn verb(event: &Event) -> (&'static str, Vec<FieldPath>) {
 }
 
 pub(super) fn acts(history: &History, users: &BTreeSet<&str>) -> Vec<Operation> {
-    let (mut acts, mut names) = (Vec::new(), Invented::of(history.state(0)));
+    let (mut acts, mut names) = (Vec::new(), GeneratedNames::of(history.state(0)));
     let mut lives: BTreeMap<String, usize> =
         history.state(0).iter().map(|(_, object)| (named(object), 1)).collect();
     // Numbers the successive objects with one name, by UID.
@@ -190,7 +190,7 @@ pub(super) fn acts(history: &History, users: &BTreeSet<&str>) -> Vec<Operation> 
             HistoryEntry::Receipt(receipt)
                 if !receipt.client.starts_with('(') && !users.contains(&*receipt.client) =>
             {
-                if let Received::Response { verb, name, code } = &receipt.what
+                if let ReceiptKind::Response { verb, name, code } = &receipt.what
                     && !receipt.resource.starts_with("events")
                 {
                     let text = format!(

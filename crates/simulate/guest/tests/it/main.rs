@@ -1,7 +1,8 @@
 //! Programs in the simulation. They are built with the installed Go; without it, these tests are skipped.
 
 use controlplane::{
-    Cluster, ClusterConfig, Fault, Hosting, Program as _, Programs, Question, Replied, SERVING, Target,
+    Cluster, ClusterConfig, Fault, Hosting, Program as _, Programs, SERVING, Target, WebhookRequest,
+    WebhookResponse,
 };
 use guest::go::{BuildError, Program};
 use guest::{Container, Guest, HostMessage, Limits, LoadedProgram, RunningGuest, Template, Termination};
@@ -275,9 +276,10 @@ fn a_program_serves_webhooks_with_the_files_that_it_was_given() {
         async move {
             let connection = ctx.connect("hosted", SERVING).await.expect("it serves");
             let began = ctx.now();
-            let question = Question { port: 9443, target: "/greet".to_owned(), body: "hello".to_owned() };
+            let question =
+                WebhookRequest { port: 9443, target: "/greet".to_owned(), body: "hello".to_owned() };
             connection.send(question, "webhook").expect("it hears");
-            let Replied(code, body) = connection.recv().await.expect("it answers").take();
+            let WebhookResponse(code, body) = connection.recv().await.expect("it answers").take();
             *told.borrow_mut() =
                 Some((code, body, ctx.now().elapsed().as_secs() - began.elapsed().as_secs()));
         }

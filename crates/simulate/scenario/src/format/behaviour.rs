@@ -1,8 +1,10 @@
 //! Parses `behaviours`, which describes how simulated containers behave.
 
 use super::model::BehaviourRule;
-use controlplane::Page;
-use controlplane::behaviour::{Behaviour, Course, Reply, Span, Target, Usage, Use};
+use controlplane::HttpStub;
+use controlplane::behaviour::{
+    Behaviour, ByteUsage, ContainerSelector, DurationRange, ExecStub, ExitBehaviour, ResourceUsage,
+};
 use document::{Fields, Node, Read};
 use object::Quantity;
 use std::time::Duration;
@@ -15,7 +17,7 @@ pub(crate) fn read_behaviours(node: &Node<'_>) -> Read<Vec<BehaviourRule>> {
 fn read_behaviour(node: &Node<'_>) -> Read<BehaviourRule> {
     let mut fields = node.fields()?;
     let at = fields.or("at", Duration::ZERO, Node::duration)?;
-    let target = fields.or("pods", Target::default(), read_target)?;
+    let target = fields.or("pods", ContainerSelector::default(), read_target)?;
     let default = Behaviour::default();
     let behaviour = Behaviour {
         image_missing: fields.or("imageMissing", default.image_missing, Node::bool)?,
@@ -26,10 +28,10 @@ fn read_behaviour(node: &Node<'_>) -> Read<BehaviourRule> {
         },
         course: read_course(&mut fields)?.unwrap_or(default.course),
         stop: fields.or("stopsAfter", default.stop, read_span)?,
-        usage: Usage {
+        usage: ResourceUsage {
             cpu_milli: fields.or("cpu", 0, read_cores)?,
-            memory: fields.or("memory", Use::default(), read_use)?,
-            disk: fields.or("disk", Use::default(), read_use)?,
+            memory: fields.or("memory", ByteUsage::default(), read_use)?,
+            disk: fields.or("disk", ByteUsage::default(), read_use)?,
         },
         log: fields.text("log")?.into(),
         replies: fields.or("exec", Vec::new(), |node| node.items()?.iter().map(read_reply).collect())?,
@@ -40,9 +42,9 @@ fn read_behaviour(node: &Node<'_>) -> Read<BehaviourRule> {
 }
 
 /// Parses the response to an exec in the container.
-fn read_reply(node: &Node<'_>) -> Read<Reply> {
+fn read_reply(node: &Node<'_>) -> Read<ExecStub> {
     let mut fields = node.fields()?;
-    let reply = Reply {
+    let reply = ExecStub {
         command: fields.require("command")?.text()?.into(),
         output: fields.text("output")?.into(),
         code: fields.or("code", 0, |node| node.int(0, 255))?.try_into().unwrap_or(u8::MAX),
@@ -52,9 +54,9 @@ fn read_reply(node: &Node<'_>) -> Read<Reply> {
 }
 
 /// Parses the HTTP response for a path.
-fn read_page(node: &Node<'_>) -> Read<Page> {
+fn read_page(node: &Node<'_>) -> Read<HttpStub> {
     let mut fields = node.fields()?;
-    let page = Page {
+    let page = HttpStub {
         path: fields.or("path", "/".to_owned(), |node| node.text().map(str::to_owned))?.into(),
         output: fields.text("output")?.into(),
         code: fields.or("code", 200, |node| node.int(200, 599))?.try_into().unwrap_or(200),
@@ -63,14 +65,14 @@ fn read_page(node: &Node<'_>) -> Read<Page> {
     Ok(page)
 }
 
-fn read_target(node: &Node<'_>) -> Read<Target> {
+fn read_target(node: &Node<'_>) -> Read<ContainerSelector> {
     let mut fields = node.fields()?;
     let label = fields.maybe("label", |node| {
         let pair = node.text()?.split_once('=');
         pair.map(|(key, value)| (key.into(), value.into()))
             .ok_or_else(|| node.error("a label looks like key=value"))
     })?;
-    let target = Target {
+    let target = ContainerSelector {
         namespace: fields.text("namespace")?.into(),
         label,
         name_prefix: fields.text("namePrefix")?.into(),
@@ -81,16 +83,17 @@ fn read_target(node: &Node<'_>) -> Read<Target> {
 }
 
 /// Parses how the container exits, if it does.
-fn read_course(fields: &mut Fields<'_>) -> Read<Option<Course>> {
+fn read_course(fields: &mut Fields<'_>) -> Read<Option<ExitBehaviour>> {
     let exits = fields.maybe("exits", |node| {
         let mut fields = node.fields()?;
         let after = read_span(&fields.require("after")?)?;
         let code = fields.or("code", 0, |node| node.int(0, 255))?;
         fields.finish()?;
-        Ok(Course::Exits { after, code: i32::try_from(code).unwrap_or(255) })
+        Ok(ExitBehaviour::Exits { after, code: i32::try_from(code).unwrap_or(255) })
     })?;
-    let killed = fields.maybe("oomKilledAfter", |node| Ok(Course::OomKilled { after: read_span(node)? }))?;
-    let hangs = fields.maybe("hangsAfter", |node| Ok(Course::Hangs { after: read_span(node)? }))?;
+    let killed =
+        fields.maybe("oomKilledAfter", |node| Ok(ExitBehaviour::OomKilled { after: read_span(node)? }))?;
+    let hangs = fields.maybe("hangsAfter", |node| Ok(ExitBehaviour::Hangs { after: read_span(node)? }))?;
     let mut given = [exits, killed, hangs].into_iter().flatten();
     match (given.next(), given.next()) {
         (course, None) => Ok(course),
@@ -99,16 +102,16 @@ fn read_course(fields: &mut Fields<'_>) -> Read<Option<Course>> {
 }
 
 /// Parses resource usage: `{start: 64Mi, growthPerSecond: 1Mi, max: 2Gi}`, or a single quantity.
-fn read_use(node: &Node<'_>) -> Read<Use> {
+fn read_use(node: &Node<'_>) -> Read<ByteUsage> {
     if node.value.as_map().is_none() {
-        return Ok(Use::steady(read_bytes(node)?));
+        return Ok(ByteUsage::steady(read_bytes(node)?));
     }
     let mut fields = node.fields()?;
     let growth_bytes_per_s = read_bytes(&fields.require("growthPerSecond")?)?;
     let bytes_max = read_bytes(&fields.require("max")?)?;
     let start_bytes = fields.or("start", 0, read_bytes)?;
     fields.finish()?;
-    Ok(Use { start_bytes, growth_bytes_per_s, bytes_max })
+    Ok(ByteUsage { start_bytes, growth_bytes_per_s, bytes_max })
 }
 
 /// Parses a CPU quantity as millicores.
@@ -126,13 +129,13 @@ fn read_amount(node: &Node<'_>) -> Read<Quantity> {
 }
 
 /// Parses a range of durations: `{min: 1s, max: 5s}`, or a single duration.
-fn read_span(node: &Node<'_>) -> Read<Span> {
+fn read_span(node: &Node<'_>) -> Read<DurationRange> {
     if node.value.as_map().is_none() {
         let only = node.duration()?;
-        return Ok(Span::new(only, only));
+        return Ok(DurationRange::new(only, only));
     }
     let mut fields = node.fields()?;
     let (min, max) = (fields.require("min")?.duration()?, fields.require("max")?.duration()?);
     fields.finish()?;
-    if max < min { Err(node.error("max is less than min")) } else { Ok(Span::new(min, max)) }
+    if max < min { Err(node.error("max is less than min")) } else { Ok(DurationRange::new(min, max)) }
 }

@@ -1,7 +1,7 @@
 //! Parses `figures`, the measurements of a run.
 
 use super::model::{FigureKind, FigureSpec, ObjectSelector, PropertySpec};
-use controlplane::Queue;
+use controlplane::QueueKind;
 use document::{Fields, Node, Read};
 
 pub(super) fn read_figures(node: &Node<'_>, properties: &[PropertySpec]) -> Read<Vec<FigureSpec>> {
@@ -53,7 +53,7 @@ pub const FIGURES: [(&str, &str, &str); 9] = [
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LoadFigure {
     /// The maximum length of a queue.
-    Length(Queue),
+    Length(QueueKind),
     /// The longest wait in any queue, in seconds.
     Wait,
     /// Seconds from the end of the faults until no queue was overloaded; no value if one still was at the
@@ -64,10 +64,10 @@ pub enum LoadFigure {
 }
 
 pub(super) const LOAD_FIGURES: [(&str, LoadFigure); 7] = [
-    ("serverQueue", LoadFigure::Length(Queue::Server)),
-    ("etcdQueue", LoadFigure::Length(Queue::Etcd)),
-    ("cacheQueue", LoadFigure::Length(Queue::Cache)),
-    ("clientQueue", LoadFigure::Length(Queue::Client)),
+    ("serverQueue", LoadFigure::Length(QueueKind::Server)),
+    ("etcdQueue", LoadFigure::Length(QueueKind::Etcd)),
+    ("cacheQueue", LoadFigure::Length(QueueKind::Cache)),
+    ("clientQueue", LoadFigure::Length(QueueKind::Client)),
     ("wait", LoadFigure::Wait),
     ("recovery", LoadFigure::Recovery),
     ("requestAmplification", LoadFigure::Amplification),

@@ -221,7 +221,7 @@ impl ScenarioFile {
                 self.invalid("no fix is known: it is not of the corpus, and has no topology.bugs".to_owned())
             );
         }
-        let mut known = controlplane::Gates::of(scenario.version);
+        let mut known = controlplane::FeatureGates::of(scenario.version);
         for (name, on) in &settings.gates {
             known
                 .set(name, *on)

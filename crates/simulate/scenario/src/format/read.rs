@@ -181,7 +181,7 @@ pub(crate) fn read_metadata(node: &Node<'_>) -> Read<(String, String, String, St
 
 fn read_gates(node: &Node<'_>, version: KubernetesVersion) -> Read<BTreeMap<String, bool>> {
     let mut gates = BTreeMap::new();
-    let mut known = controlplane::Gates::of(version);
+    let mut known = controlplane::FeatureGates::of(version);
     for (name, on) in node.entries()? {
         let on_or_off = on.bool()?;
         known.set(name, on_or_off).map_err(|error| {

@@ -270,7 +270,7 @@ fn is_owner(owner: &ObjectSelector, object: &Value) -> bool {
 /// Returns the differences between the results and the scenario's expectations.
 pub(crate) fn compare(
     expectations: &[crate::format::Expectation],
-    gates: &controlplane::Gates,
+    gates: &controlplane::FeatureGates,
     result: &RunResult,
 ) -> Vec<super::Finding> {
     let applies = |expectation: &&crate::format::Expectation| {

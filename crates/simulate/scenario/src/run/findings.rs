@@ -3,12 +3,12 @@
 use super::workload::StepProgress;
 use super::{Finding, FindingKind, RunResult, figures};
 use crate::format::Scenario;
-use controlplane::Gates;
+use controlplane::FeatureGates;
 use rules::property::Outcome;
 
 /// Reports a program that failed, with the tail of its log.
-pub(super) fn failure(failure: &controlplane::Failure) -> Finding {
-    let controlplane::Failure { process, at, why, log, .. } = failure;
+pub(super) fn failure(failure: &controlplane::ProgramFailure) -> Finding {
+    let controlplane::ProgramFailure { process, at, why, log, .. } = failure;
     let log: String = log.iter().map(|line| format!("\n  | {line}")).collect();
     let message = format!("{process}, {:.1} s into the run: {why}{log}", at.elapsed().as_secs_f64());
     Finding { kind: FindingKind::ProgramFailed, subject: process.clone(), message }
@@ -57,7 +57,7 @@ pub(super) fn findings(scenario: &Scenario, result: &RunResult, log: &[StepProgr
             add(FindingKind::StepFailed, &step.name, message);
         }
     }
-    let mut gates = Gates::of(scenario.version);
+    let mut gates = FeatureGates::of(scenario.version);
     for (name, on) in &scenario.gates {
         gates.set(name, *on).expect("the cluster was made with these gates");
     }

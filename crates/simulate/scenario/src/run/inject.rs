@@ -33,7 +33,7 @@ struct FaultState {
     /// Set for an API fault.
     id: Option<FaultId>,
     holding: Option<Rc<Holding>>,
-    sent: Option<Rc<controlplane::Sending>>,
+    sent: Option<Rc<controlplane::TrafficGenerator>>,
     /// The value of [`Injector::affected`] when a fault below the API started.
     before: u64,
     /// Whether the fault has started.

@@ -2,7 +2,7 @@
 
 use super::{Figure, TimeSeries};
 use crate::format::{Deadlines, LoadFigure, PropertySpec, RunRule};
-use controlplane::{OVERLOADED, Queue, World};
+use controlplane::{OVERLOADED, QueueKind, World};
 use object::Value;
 use rules::property::{Kind, Outcome, Subject, Verdict, Violation};
 use std::time::Duration;
@@ -10,17 +10,17 @@ use std::time::Duration;
 /// Queues must stay short this long before a deadline, because an overloaded queue can be short for a moment.
 const CALM: Duration = Duration::from_secs(10);
 
-fn queue_name(queue: Queue) -> &'static str {
+fn queue_name(queue: QueueKind) -> &'static str {
     match queue {
-        Queue::Server => "API server",
-        Queue::Etcd => "etcd",
-        Queue::Cache => "watch cache",
-        Queue::Client => "client",
+        QueueKind::Server => "API server",
+        QueueKind::Etcd => "etcd",
+        QueueKind::Cache => "watch cache",
+        QueueKind::Client => "client",
     }
 }
 
 /// Returns the queue that was overloaded last, and until when.
-fn last_overload(world: &World) -> Option<(Duration, Queue)> {
+fn last_overload(world: &World) -> Option<(Duration, QueueKind)> {
     world.work.meters.borrow().iter().map(|(queue, meter)| (meter.overloaded_until, *queue)).max()
 }
 

@@ -1,7 +1,7 @@
 //! Custom resources in every section of a scenario.
 
 use crate::{run, scenario};
-use controlplane::{Place, Program, Question, Replied, SERVING};
+use controlplane::{Program, ProgramContext, SERVING, WebhookRequest, WebhookResponse};
 use rules::property::Outcome;
 use scenario::{FindingKind, ScenarioFile};
 use std::pin::Pin;
@@ -147,19 +147,19 @@ properties: [{rule: holds, parameters: {kind: Namespace, expression: owned.size(
 struct Yes;
 
 impl Program for Yes {
-    fn run(&self, ctx: sim::Ctx, _: Place) -> Pin<Box<dyn Future<Output = ()>>> {
+    fn run(&self, ctx: sim::Ctx, _: ProgramContext) -> Pin<Box<dyn Future<Output = ()>>> {
         Box::pin(async move {
             let listener = ctx.listen(SERVING);
             loop {
                 let connection = listener.accept().await;
-                let question: Question = connection.recv().await.expect("a question").take();
+                let question: WebhookRequest = connection.recv().await.expect("a question").take();
                 let uid =
                     object::json::parse(question.body.as_bytes()).expect("JSON")["request"]["uid"].clone();
                 let answer = object::value!({
                     "apiVersion": "admission.k8s.io/v1", "kind": "AdmissionReview",
                     "response": {"uid": uid, "allowed": true},
                 });
-                connection.send(Replied(200, answer.to_string()), "webhook").expect("it waits");
+                connection.send(WebhookResponse(200, answer.to_string()), "webhook").expect("it waits");
             }
         })
     }

@@ -99,7 +99,7 @@ fn every_strategy_gives_several_orders_and_keeps_that_of_each_watch() {
             let (run, history) =
                 play(&format!("{{at: 4s, reorder: {{client: KCM, strategy: {strategy}, seed: {seed}}}}}"));
             let seen = history.receipts().filter_map(|(_, it)| match &it.what {
-                controlplane::Received::Event(event) if &*it.resource == "pods" => {
+                controlplane::ReceiptKind::Event(event) if &*it.resource == "pods" => {
                     Some(event.object.revision())
                 }
                 _ => None,

@@ -230,7 +230,7 @@ fn a_certificate_gets_other_names_and_keeps_its_dates() {
     assert!(!host.contains("acme"), "{host}");
     let pem = Base64::decode_vec(of("Secret")["data"]["tls.crt"].str()).expect("base64");
     assert_eq!(
-        source::tls::valid_until(&pem).map(|until| until.rfc3339()).as_deref(),
+        host::tls::valid_until(&pem).map(|until| until.rfc3339()).as_deref(),
         Some("2027-03-04T00:00:00Z")
     );
     let body: String =

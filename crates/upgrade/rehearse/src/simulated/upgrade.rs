@@ -13,7 +13,7 @@ use schema::{KubernetesVersion, Resource, Schema};
 use std::collections::BTreeSet;
 use std::time::Duration;
 use view::View;
-use view::operated::is_virtual_node;
+use view::externally_managed::is_virtual_node;
 
 /// The checks and rules that run before the first step. `upgrade-readiness` must be first.
 const PREFLIGHT: [&str; 5] = [

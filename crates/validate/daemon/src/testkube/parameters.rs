@@ -2,7 +2,7 @@
 
 use super::error::TestkubeError;
 use crate::task::TemplatePart;
-use api_formats::JsonPath;
+use object::JsonPath;
 use object::Value;
 use regex::Regex;
 use std::sync::LazyLock;

@@ -4,7 +4,7 @@ use super::error::TestkubeError;
 use crate::trigger::{
     CREATED, DELETED, EventType, FieldMatch, MatchOperator, Trigger, WatchTarget, is_api_version, plain,
 };
-use api_formats::JsonPath;
+use object::JsonPath;
 use object::{GoDuration, Key, ObjectExt, Requirement, Selector, Value};
 use regex::Regex;
 use std::rc::Rc;

@@ -107,8 +107,12 @@ impl RequestContext<'_> {
         let sql = "SELECT check_name, stages, max(outcome = 'fail') FROM shown_findings
                    WHERE gone IS NULL AND standing = 'counted' AND outcome != 'error' AND stages != '' GROUP BY identity";
         for (name, stages, fails) in store.rows::<(String, String, bool)>(sql, &[])? {
-            let mut finding =
-                Finding::new("", if fails { Outcome::Fail } else { Outcome::Warn }, ObjectRef::default(), "");
+            let mut finding = Finding::unregistered(
+                "",
+                if fails { Outcome::Fail } else { Outcome::Warn },
+                ObjectRef::default(),
+                "",
+            );
             finding.stages = stages.split(' ').map(str::to_owned).collect();
             if let Some(check) = checks.iter_mut().find(|check| check.name == name) {
                 check.findings.push(finding);

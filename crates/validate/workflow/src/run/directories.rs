@@ -256,7 +256,7 @@ mod tests {
 
     #[test]
     fn nothing_is_written_outside() {
-        let temp_dir = testkit::Scratch::new();
+        let temp_dir = testkit::TestDir::new();
         let directories = SharedDirectories::create(temp_dir.path().join("own"), &[], false).unwrap();
         directories.write("/data/../../../other", b"x", 0o644).unwrap();
         assert!(temp_dir.path().join("own/other").exists());

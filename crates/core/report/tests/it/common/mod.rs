@@ -1,8 +1,8 @@
 //! A report in which every field of the format is set.
 
 use report::{
-    Chapter, Chart, ChartKind, CheckResult, Draft, Evidence, Figure, Finding, Goal, ResourceCount, NotGiven,
-    ObjectRef, Outcome, Problem, ProblemKind, Report, Source, Standing, Table, Unread,
+    Chapter, Chart, ChartKind, CheckResult, Draft, Evidence, Figure, Finding, Goal, NotGiven, ObjectRef,
+    Outcome, Problem, ProblemKind, Report, ResourceCount, Source, Standing, Table, Unread,
 };
 
 fn pod(name: &str) -> ObjectRef {
@@ -11,7 +11,7 @@ fn pod(name: &str) -> ObjectRef {
 
 fn crash_loop() -> Finding {
     Finding::new(
-        "POD_CRASH_LOOP",
+        report::Code::POD_CRASH_LOOP,
         Outcome::Fail,
         pod("search-6f-a"),
         "container app ends again and again, exit code 1",
@@ -35,7 +35,7 @@ fn crash_loop() -> Finding {
 
 fn planted() -> Finding {
     let mut finding = Finding::new(
-        "CLAIM_UNUSED",
+        report::Code::CLAIM_UNUSED,
         Outcome::Warn,
         ObjectRef::new("v1", "PersistentVolumeClaim", "data", "old"),
         "no pod uses it",
@@ -50,7 +50,10 @@ pub fn whole() -> Report {
     crashing.stages = vec!["provisioning".to_owned()];
     let compute = CheckResult::new("pod-health", "compute", "every pod runs and is ready")
         .with_stages(["provisioning", "drift"])
-        .with_looked_at([ResourceCount::new("pods", 45).judged(), ResourceCount::new("replicasets.apps", 1600)])
+        .with_looked_at([
+            ResourceCount::new("pods", 45).judged(),
+            ResourceCount::new("replicasets.apps", 1600),
+        ])
         .with_findings([planted(), crashing])
         .with_notes(["Pod shop/mailer-1: 14 restarts, the last 25 days ago".to_owned()]);
     let network = CheckResult::new("route-health", "networking", "every route answers")
@@ -91,7 +94,7 @@ fn withstand() -> Chapter {
         .mark(12.0, "watch resumes");
     chapter.charts.push(chart);
     chapter.findings.push(Finding::new(
-        "PROPERTY_VIOLATED",
+        report::Code::PROPERTY_VIOLATED,
         Outcome::Fail,
         ObjectRef::new("apps/v1", "ReplicaSet", "shop", "web-5d"),
         "live pods exceed replicas",

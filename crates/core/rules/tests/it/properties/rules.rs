@@ -2,7 +2,7 @@
 
 use crate::properties::run::{Run, owner, pod, workload};
 use object::{Value, value};
-use rules::property::{Kind, EvaluationError, Outcome, Property, Verdict, judge_once};
+use rules::property::{EvaluationError, Kind, Outcome, Property, Verdict, judge_once};
 use std::time::Duration;
 use view::{Unread, View};
 

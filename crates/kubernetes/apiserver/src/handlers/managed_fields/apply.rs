@@ -10,7 +10,7 @@ use crate::handlers::update::UpdateScope;
 use crate::response::Response;
 use crate::status::StatusError;
 use object::{ObjectExt, Value, value};
-use patch::apply::{ApplyError, Conflict, Writer};
+use patch::apply::{ApplyError, Conflict, FieldManager};
 
 /// The prefix of the YAML library's error messages.
 const CONVERTING: &str = "error converting YAML to JSON: ";
@@ -86,7 +86,7 @@ impl<D: Driver> Call<'_, D> {
         self.with_writer(|writer| self.applied_to(writer, live))
     }
 
-    pub(super) fn applied_to(&self, writer: &Writer<'_>, live: &Value) -> Result<Value, StatusError> {
+    pub(super) fn applied_to(&self, writer: &FieldManager<'_>, live: &Value) -> Result<Value, StatusError> {
         let source = &self.request.source;
         if let Some(why) = &source.parse_error {
             return Err(StatusError::bad_request(format!("error decoding YAML: {CONVERTING}{why}")));

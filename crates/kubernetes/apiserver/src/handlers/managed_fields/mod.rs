@@ -13,7 +13,7 @@ use crate::kinds::to_stored;
 use crate::options::MANAGER_BYTES_MAX;
 use crate::watch::in_version;
 use object::Value;
-use patch::apply::{Type, Writer};
+use patch::apply::{FieldManager, Type};
 use reset::reset_fields;
 
 /// The annotation that holds a field removed from the DaemonSet spec.
@@ -61,7 +61,7 @@ impl<D: Driver> Call<'_, D> {
     }
 
     /// Runs `work` with the field manager for the main resource or a subresource of the same kind.
-    fn with_writer<T>(&self, work: impl FnOnce(&Writer<'_>) -> T) -> T {
+    fn with_writer<T>(&self, work: impl FnOnce(&FieldManager<'_>) -> T) -> T {
         let is_custom = self.custom.is_some();
         let ty = self.object_type.map_or(Type::UNKNOWN, Type::from);
         let mut empty = match self.object_type {
@@ -86,7 +86,7 @@ impl<D: Driver> Call<'_, D> {
             };
             Some((converted, ty))
         };
-        work(&Writer {
+        work(&FieldManager {
             manager: &self.manager(),
             api_version: &self.api_version,
             subresource: &self.request.subresource,

@@ -2,7 +2,7 @@
 //!
 //! Upstream: `GetResetFields` of the strategies in `pkg/registry/*/*/strategy.go`.
 
-use patch::apply::{FieldSet, Reset};
+use patch::apply::{FieldSet, ResetFields};
 use schema::Resource;
 
 /// Resources whose `status` subresource does not reset metadata. For all others, including custom resources, a
@@ -30,7 +30,7 @@ const STATUS_WITH_METADATA: &[(&str, &[&str])] = &[
 ];
 
 /// Returns the fields that are reset by writes through a resource or one of its subresources.
-pub(super) fn reset_fields(resource: &Resource, subresource: &str) -> Reset {
+pub(super) fn reset_fields(resource: &Resource, subresource: &str) -> ResetFields {
     let (group, plural) = (&*resource.group, &*resource.plural);
     let has_status = resource.subresource("status").is_some();
     let paths: &[&[&str]] = match (subresource, plural) {
@@ -52,5 +52,5 @@ pub(super) fn reset_fields(resource: &Resource, subresource: &str) -> Reset {
         ("finalize", "namespaces") => &[&["status"]],
         _ => &[],
     };
-    if paths.is_empty() { Reset::Nothing } else { Reset::Fields(FieldSet::of(paths)) }
+    if paths.is_empty() { ResetFields::Nothing } else { ResetFields::Fields(FieldSet::of(paths)) }
 }

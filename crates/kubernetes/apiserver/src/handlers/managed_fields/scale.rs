@@ -7,7 +7,7 @@ use crate::driver::Driver;
 use crate::status::StatusError;
 use api::PatchType;
 use object::Value;
-use patch::apply::{Reset, Type, Writer, from_scale, to_scale};
+use patch::apply::{FieldManager, ResetFields, Type, from_scale, to_scale};
 use schema::TypeRef;
 
 const SCALE: &str = "autoscaling/v1";
@@ -35,20 +35,20 @@ impl<D: Driver> Call<'_, D> {
         Ok((new, from_scale(parent, &entries, &self.api_version, &path)))
     }
 
-    fn with_scale_writer<T>(&self, work: impl FnOnce(&Writer<'_>) -> T) -> T {
+    fn with_scale_writer<T>(&self, work: impl FnOnce(&FieldManager<'_>) -> T) -> T {
         let schema = self.server.schema();
         let ty = schema.type_for_kind("autoscaling", "v1", "Scale");
         let mut empty = ty.map_or_else(Value::map, TypeRef::zero);
         empty.set(&["apiVersion"], SCALE);
         empty.set(&["kind"], "Scale");
-        work(&Writer {
+        work(&FieldManager {
             manager: &self.manager(),
             api_version: SCALE,
             subresource: "scale",
             ty: ty.map_or(Type::UNKNOWN, Type::from),
             empty: &empty,
             is_custom: false,
-            reset: &Reset::Nothing,
+            reset: &ResetFields::Nothing,
             convert: &|_, _| None,
             now: self.driver.now(),
         })
