@@ -8,9 +8,9 @@ use view::View;
 
 use crate::check::{Check, Layer, Stage};
 use crate::context::CheckContext;
-use crate::settings::BINDINGS;
 use crate::format::listed;
-use crate::workload::{self, Template, DesiredState, with_templates};
+use crate::settings::BINDINGS;
+use crate::workload::{self, DesiredState, Template, with_templates};
 
 pub(crate) const CHECK: Check = Check {
     name: "advice",
@@ -212,7 +212,8 @@ fn pods(context: &mut CheckContext<'_>, template: &Template<'_>) {
     if is_default && spec["automountServiceAccountToken"].as_bool() != Some(false) {
         let evidence = Evidence::new(format!("{}/spec/serviceAccountName", template.pointer()), "default");
         let title = "its pods carry the token of the account default";
-        context.report(context.finding(Code::POD_DEFAULT_ACCOUNT, template.workload, title).evidence(evidence));
+        context
+            .report(context.finding(Code::POD_DEFAULT_ACCOUNT, template.workload, title).evidence(evidence));
     }
 }
 

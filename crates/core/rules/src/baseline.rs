@@ -167,7 +167,8 @@ mod tests {
         };
         let check = || CheckResult::new("pod-health", "compute", "");
         let pod = ObjectRef::new("v1", "Pod", "shop", "web");
-        let crashes = Finding::new(report::Code::POD_CRASH_LOOP, Outcome::Fail, pod, "it ends again and again");
+        let crashes =
+            Finding::new(report::Code::POD_CRASH_LOOP, Outcome::Fail, pod, "it ends again and again");
         let sick = || check().with_findings([crashes.clone()]);
         let nothing = Baseline { findings: BTreeMap::new(), source: String::new() };
         let (first, _) = context(&nothing, sick());

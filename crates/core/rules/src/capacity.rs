@@ -11,10 +11,10 @@ use view::placement::{Resources, matches_node, requests, tolerated};
 
 use crate::Parameter;
 use crate::check::{Check, Layer, Stage};
-use crate::indexes::ViewIndexes;
 use crate::context::CheckContext;
-use crate::property::is_live;
 use crate::format::{listed, plural};
+use crate::indexes::ViewIndexes;
+use crate::property::is_live;
 
 pub(crate) const CHECK: Check = Check {
     name: "capacity-health",
@@ -101,8 +101,11 @@ fn evaluate(context: &mut CheckContext<'_>) {
         && context.knows("pods", "", || "how much room the nodes have left is unknown".to_owned());
     if is_known {
         let facts = context.indexes();
-        let rooms: Vec<NodeCapacity<'_>> =
-            nodes.iter().filter(|node| is_ordinary(node)).map(|node| NodeCapacity::of(&facts, node)).collect();
+        let rooms: Vec<NodeCapacity<'_>> = nodes
+            .iter()
+            .filter(|node| is_ordinary(node))
+            .map(|node| NodeCapacity::of(&facts, node))
+            .collect();
         if let Some(who) = grows(context.view(), &nodes) {
             context.note(format!("{who} adds nodes when they are needed: room was not judged"));
         } else {

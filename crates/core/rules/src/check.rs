@@ -6,8 +6,8 @@ use std::rc::Rc;
 use report::{CheckResult, Code, Finding, ObjectRef, Rule};
 use view::View;
 
-use crate::indexes::ViewIndexes;
 use crate::context::CheckContext;
+use crate::indexes::ViewIndexes;
 use crate::{
     Parameter, Parameters, advice, api, capacity, devices, gateways, manifests, nodes, operators, pods,
     routes, services, settings, upgrade, volumes, workloads,

@@ -5,14 +5,14 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use object::{Time, Value};
-use report::{CheckResult, Code, Finding, ResourceCount, NotGiven, ObjectRef};
+use report::{CheckResult, Code, Finding, NotGiven, ObjectRef, ResourceCount};
 use view::{Unread, View};
 
 use crate::age::Age;
 use crate::check::Stage;
+use crate::format::listed;
 use crate::indexes::ViewIndexes;
 use crate::parameters::Arguments;
-use crate::format::listed;
 use crate::{Check, Parameter, Rule};
 
 /// More notes per check would bury the rest of the report.
@@ -325,7 +325,10 @@ impl<'a> CheckContext<'a> {
 }
 
 /// Returns the gap for an unread resource, creating it if necessary.
-fn miss<'g>(gaps: &'g mut BTreeMap<(String, String), UnreadResource>, unread: &Unread) -> &'g mut UnreadResource {
+fn miss<'g>(
+    gaps: &'g mut BTreeMap<(String, String), UnreadResource>,
+    unread: &Unread,
+) -> &'g mut UnreadResource {
     let key = (unread.resource.to_string(), unread.reason.to_string());
     let is_new = !gaps.contains_key(&key);
     let gap = gaps.entry(key).or_default();

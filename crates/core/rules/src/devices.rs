@@ -111,7 +111,8 @@ fn evaluate(context: &mut CheckContext<'_>) {
         if state == "notReady" && !context.age(policy).is_within(context.duration(&GRACE)) {
             let evidence = Evidence::new("/status/state", state).expected("ready");
             context.report(
-                context.finding(Code::DEVICE_OPERATOR_NOT_READY, policy, "its state is notReady")
+                context
+                    .finding(Code::DEVICE_OPERATOR_NOT_READY, policy, "its state is notReady")
                     .evidence(evidence),
             );
         }
@@ -302,7 +303,8 @@ fn pools(context: &mut CheckContext<'_>) {
         }
         let title = format!("{driver} has told {there} of {wanted} slices of pool {pool}");
         let evidence = Evidence::new("/spec/pool/resourceSliceCount", wanted.to_string());
-        let finding = context.finding(Code::DEVICE_POOL_INCOMPLETE, newest, title).about(["pool", driver, pool]);
+        let finding =
+            context.finding(Code::DEVICE_POOL_INCOMPLETE, newest, title).about(["pool", driver, pool]);
         context.report(finding.evidence(evidence));
     }
 }

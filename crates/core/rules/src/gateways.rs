@@ -140,9 +140,12 @@ fn gateway(context: &mut CheckContext<'_>, gateway: &Value) {
     if context.view().get(CLASSES, "", class).is_none() && knows_all(context, CLASSES) {
         let evidence = Evidence::new("/spec/gatewayClassName", class).expected("a class that exists");
         let title = format!("its class {class} does not exist");
-        return context.report(context.finding(Code::GATEWAY_CLASS_MISSING, gateway, title).evidence(evidence));
+        return context
+            .report(context.finding(Code::GATEWAY_CLASS_MISSING, gateway, title).evidence(evidence));
     }
-    if let Some((what, evidence)) = troubled(context, gateway, gateway, &["Accepted", "Programmed"], "/status") {
+    if let Some((what, evidence)) =
+        troubled(context, gateway, gateway, &["Accepted", "Programmed"], "/status")
+    {
         let class = ObjectRef::new("gateway.networking.k8s.io/v1", "GatewayClass", "", class);
         let finding = context.finding(Code::GATEWAY_NOT_PROGRAMMED, gateway, what).affecting([class]);
         return context.report(finding.evidence(evidence));

@@ -191,7 +191,8 @@ fn pools(context: &mut CheckContext<'_>, nodes: &[&Value]) {
     }
     for ((label, pool), nodes) in pools {
         let is_moving = |node: &&Value| {
-            node["spec"]["unschedulable"].bool() || context.age(node).is_within(context.duration(&CORDON_WARN))
+            node["spec"]["unschedulable"].bool()
+                || context.age(node).is_within(context.duration(&CORDON_WARN))
         };
         if nodes.iter().any(is_moving) {
             continue;

@@ -119,22 +119,11 @@ fn duration(text: &str) -> Option<Duration> {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ParameterError {
     #[error("{rule} has no parameter {name:?}; it has {}", if known.is_empty() { "none".to_owned() } else { known.join(", ") })]
-    Unknown {
-        rule: String,
-        name: String,
-        known: Vec<&'static str>,
-    },
+    Unknown { rule: String, name: String, known: Vec<&'static str> },
     #[error("{rule} needs the parameter {name}")]
-    Missing {
-        rule: String,
-        name: String,
-    },
+    Missing { rule: String, name: String },
     #[error("parameter {name} of {rule}: {why}")]
-    Expression {
-        rule: String,
-        name: String,
-        why: FormulaError,
-    },
+    Expression { rule: String, name: String, why: FormulaError },
     #[error("{0:?} names no parameter of a check, as pod-health.not-ready-grace does")]
     NoCheck(String),
     #[error("parameter {name} of {rule} is {}, not {value}", expected)]
@@ -146,9 +135,7 @@ pub enum ParameterError {
         value: String,
     },
     #[error("parameters of {rule} are a map of names to values")]
-    NotAMap {
-        rule: String,
-    },
+    NotAMap { rule: String },
 }
 
 impl ParameterError {
@@ -185,7 +172,8 @@ impl Arguments {
         }
         let mut arguments = Self::defaults(declared);
         for (key, value) in given.entries() {
-            arguments.set(rule, declared, key.as_str(), &object::json::to_string(value), |of| of.read(value))?;
+            arguments
+                .set(rule, declared, key.as_str(), &object::json::to_string(value), |of| of.read(value))?;
         }
         for parameter in declared {
             let is_required = matches!(parameter.of, ParameterType::Required | ParameterType::Expression);

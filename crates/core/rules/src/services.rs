@@ -9,10 +9,10 @@ use crate::Parameter;
 use crate::check::{Check, Layer, Stage};
 use crate::condition;
 use crate::context::CheckContext;
+use crate::format::{listed, plural};
 use crate::property::is_live;
 use crate::routes::endpoints::{self, EndpointState};
-use crate::format::{listed, plural};
-use crate::workload::{WITH_TEMPLATES, DesiredState, with_templates};
+use crate::workload::{DesiredState, WITH_TEMPLATES, with_templates};
 
 pub(crate) const CHECK: Check = Check {
     name: "service-health",
@@ -181,7 +181,8 @@ fn nobody(context: &mut CheckContext<'_>, service: &Value) {
     if ready > 0 {
         let title = format!("has no endpoint, although it selects {}", plural(ready, "ready pod"));
         let evidence = Evidence::new("/spec/selector", selected);
-        return context.report(context.finding(Code::SERVICE_NO_ENDPOINTS, service, title).evidence(evidence));
+        return context
+            .report(context.finding(Code::SERVICE_NO_ENDPOINTS, service, title).evidence(evidence));
     }
     let name = service.full_name();
     if !pods.is_empty() {

@@ -121,7 +121,8 @@ fn evaluate(context: &mut CheckContext<'_>) {
     for config in &configs {
         edited(context, config);
     }
-    let bindings: Vec<&Value> = BINDINGS.into_iter().flat_map(|resource| context.subjects(resource)).collect();
+    let bindings: Vec<&Value> =
+        BINDINGS.into_iter().flat_map(|resource| context.subjects(resource)).collect();
     for binding in &bindings {
         role(context, binding);
     }

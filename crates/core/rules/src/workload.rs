@@ -129,7 +129,8 @@ fn template<'a>(resource: &str, workload: &'a Value) -> Template<'a> {
     let spec = &workload["spec"];
     let (template, wants) = match resource {
         "cronjobs.batch" => {
-            let wants = if spec["suspend"].bool() { DesiredState::Suspended } else { DesiredState::Sometimes };
+            let wants =
+                if spec["suspend"].bool() { DesiredState::Suspended } else { DesiredState::Sometimes };
             (&spec["jobTemplate"]["spec"]["template"], wants)
         }
         "jobs.batch" => (&spec["template"], job_wants(workload)),

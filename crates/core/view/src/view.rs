@@ -50,7 +50,12 @@ impl View {
     /// Like [`View::from_objects`], with known plurals.
     pub fn from_objects_with(objects: impl IntoIterator<Item = Value>, now: Time, plurals: Plurals) -> Self {
         let (snapshot, problems) = collect(objects, plurals, &Indexes::kubernetes());
-        Self { snapshot, now, latest: now, about: Arc::new(ViewMetadata { problems, ..About::default() }) }
+        Self {
+            snapshot,
+            now,
+            latest: now,
+            about: Arc::new(ViewMetadata { problems, ..ViewMetadata::default() }),
+        }
     }
 
     #[must_use]

@@ -401,7 +401,7 @@ fn moment(at: Option<Time>, kept: &mut [ParsedObject]) -> (Time, Time, NowFrom) 
 /// Converts a problem that the view reports.
 fn refused(problem: &Problem, places: &[Location], files: &[batch::FileName]) -> LoadProblem {
     match problem {
-        Problem::NotAnObject { position, reason } => places[*position].trouble(files, reason.clone()),
+        Problem::NotAnObject { position, reason } => places[*position].trouble(files, reason.to_string()),
         other => LoadProblem { message: other.to_string(), ..LoadProblem::default() },
     }
 }

@@ -9,7 +9,12 @@ use crate::context::CheckContext;
 use crate::routes::certificate;
 
 /// Checks a `caBundle` with one certificate. In a larger bundle another certificate may be valid.
-pub(super) fn judge(context: &mut CheckContext<'_>, object: &Value, what: &str, (bundle, pointer): (&Value, &str)) {
+pub(super) fn judge(
+    context: &mut CheckContext<'_>,
+    object: &Value,
+    what: &str,
+    (bundle, pointer): (&Value, &str),
+) {
     let pem = Base64::decode_vec(bundle.str()).ok().and_then(|bytes| String::from_utf8(bytes).ok());
     let Some(pem) = pem.filter(|pem| pem.matches("-----BEGIN CERTIFICATE-----").count() == 1) else { return };
     let Ok(read) = certificate::read(&pem) else { return };

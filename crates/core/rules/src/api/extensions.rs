@@ -11,7 +11,12 @@ use crate::context::CheckContext;
 pub(super) fn judge(context: &mut CheckContext<'_>) {
     let view = context.view();
     for service in view.list("apiservices.apiregistration.k8s.io") {
-        certificate::judge(context, service, "its extension", (&service["spec"]["caBundle"], "/spec/caBundle"));
+        certificate::judge(
+            context,
+            service,
+            "its extension",
+            (&service["spec"]["caBundle"], "/spec/caBundle"),
+        );
         aggregated(context, service);
     }
     for definition in view.list("customresourcedefinitions.apiextensions.k8s.io") {
@@ -58,7 +63,8 @@ fn definition(context: &mut CheckContext<'_>, definition: &Value) {
         if condition["status"] == "False" && !lasted.is_within(context.duration(&GRACE)) {
             let title = format!("not served {}: {}", lasted.lasted(), condition::said(condition));
             let evidence = condition::evidence(definition, kind, "status", "True");
-            return context.report(context.finding(Code::DEFINITION_REFUSED, definition, title).evidence(evidence));
+            return context
+                .report(context.finding(Code::DEFINITION_REFUSED, definition, title).evidence(evidence));
         }
     }
     let versions = definition["spec"]["versions"].items();

@@ -6,7 +6,7 @@ use report::{Code, Evidence, ObjectRef};
 use super::{GRACE, certificate};
 use crate::context::{CheckContext, Lookup};
 use crate::routes::endpoints::{self, EndpointState};
-use crate::workloads::refused;
+use crate::workloads::rejected;
 
 const CONFIGURATIONS: [&str; 2] = [
     "validatingwebhookconfigurations.admissionregistration.k8s.io",

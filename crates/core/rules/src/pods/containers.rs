@@ -7,8 +7,8 @@ use super::container::{Container, ContainerRef, ContainerRole, containers, unrea
 use super::restarts;
 use super::symptom::Symptom;
 use super::{CREATING_GRACE, NOT_READY_GRACE, START_GRACE, WAITING_GRACE, condition_evidence, is_of_job};
-use crate::events;
 use crate::context::CheckContext;
+use crate::events;
 use crate::format::{cause, listed};
 
 pub(crate) const STUCK_CREATING: Code = Code::POD_STUCK_CREATING;
@@ -35,15 +35,20 @@ const START_REASONS: [&str; 8] = [
     "CreatePodSandboxError",
 ];
 /// Checks each container of a scheduled pod, and the pod as a whole only if no container has a problem.
-pub(super) fn judge<'a>(context: &mut CheckContext<'a>, pod: &'a Value, owner: &ObjectRef) -> Vec<Symptom<'a>> {
+pub(super) fn judge<'a>(
+    context: &mut CheckContext<'a>,
+    pod: &'a Value,
+    owner: &ObjectRef,
+) -> Vec<Symptom<'a>> {
     let all = containers(pod);
     if let Some(blocking) = blocking_init(pod, &all) {
         let place = ContainerRef { pod, owner, container: &blocking };
         return of_container(context, place).or_else(|| stuck_init(context, place)).into_iter().collect();
     }
     let running = all.iter().filter(|container| container.role != ContainerRole::Init);
-    let symptoms: Vec<Symptom<'a>> =
-        running.filter_map(|container| of_container(context, ContainerRef { pod, owner, container })).collect();
+    let symptoms: Vec<Symptom<'a>> = running
+        .filter_map(|container| of_container(context, ContainerRef { pod, owner, container }))
+        .collect();
     if symptoms.is_empty() { of_pod(context, pod, owner, &all).into_iter().collect() } else { symptoms }
 }
 
@@ -128,7 +133,11 @@ fn waiting<'a>(context: &mut CheckContext<'a>, place: ContainerRef<'_, 'a>) -> O
 
 fn not_ready<'a>(context: &mut CheckContext<'a>, place: ContainerRef<'_, 'a>) -> Option<Symptom<'a>> {
     let ContainerRef { pod, container, .. } = place;
-    if container.role == ContainerRole::Init || container.is_ready() || !container.is_running() || is_of_job(pod) {
+    if container.role == ContainerRole::Init
+        || container.is_ready()
+        || !container.is_running()
+        || is_of_job(pod)
+    {
         return None;
     }
     unready(context, pod)?;
@@ -244,7 +253,11 @@ fn of_pod<'a>(
     gates(context, pod, owner, all)
 }
 
-fn stuck_creating<'a>(context: &mut CheckContext<'a>, pod: &'a Value, owner: &ObjectRef) -> Option<Symptom<'a>> {
+fn stuck_creating<'a>(
+    context: &mut CheckContext<'a>,
+    pod: &'a Value,
+    owner: &ObjectRef,
+) -> Option<Symptom<'a>> {
     let waited = unready(context, pod)?;
     if waited.is_within(context.duration(&CREATING_GRACE)) {
         return None;

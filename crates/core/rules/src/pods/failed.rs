@@ -67,7 +67,12 @@ impl<'a> FailedPods<'a> {
 }
 
 /// Checks the failed pods of a Job. They do not matter if the Job succeeded.
-fn of_job<'a>(context: &mut CheckContext<'a>, namespace: &str, name: &str, pods: &[&'a Value]) -> Vec<Symptom<'a>> {
+fn of_job<'a>(
+    context: &mut CheckContext<'a>,
+    namespace: &str,
+    name: &str,
+    pods: &[&'a Value],
+) -> Vec<Symptom<'a>> {
     let count = plural(pods.len() as u64, "failed pod");
     let so = || format!("whether the failed pods of Job {namespace}/{name} matter is unknown");
     let job = match context.get("jobs.batch", namespace, name, so) {
@@ -120,7 +125,8 @@ fn of_job<'a>(context: &mut CheckContext<'a>, namespace: &str, name: &str, pods:
 /// Returns whether a Job's CronJob is suspended.
 fn is_of_suspended(context: &CheckContext<'_>, job: &Value) -> bool {
     let cron_job = job.controller_of().filter(|owner| owner.kind == "CronJob");
-    let cron_job = cron_job.and_then(|owner| context.view().get("cronjobs.batch", job.namespace(), owner.name));
+    let cron_job =
+        cron_job.and_then(|owner| context.view().get("cronjobs.batch", job.namespace(), owner.name));
     cron_job.is_some_and(|cron_job| cron_job["spec"]["suspend"].bool())
 }
 
@@ -168,7 +174,11 @@ fn is_replaced(context: &CheckContext<'_>, owner: &ObjectRef) -> bool {
 
 /// Checks rejected pods. A stale scheduler can cause one; repeated rejections with no running pod mean a
 /// missing resource.
-fn rejected<'a>(context: &mut CheckContext<'a>, controller: &ObjectRef, pods: &[&'a Value]) -> Vec<Symptom<'a>> {
+fn rejected<'a>(
+    context: &mut CheckContext<'a>,
+    controller: &ObjectRef,
+    pods: &[&'a Value],
+) -> Vec<Symptom<'a>> {
     let view = context.view();
     let last = pods.iter().filter_map(|pod| container::created(pod)).max();
     let is_newer = |pod: &&Value| pod.phase() != "Failed" && container::created(pod) >= last;
@@ -237,7 +247,11 @@ fn alone<'a>(context: &mut CheckContext<'a>, pod: &'a Value) -> Symptom<'a> {
 }
 
 fn severity(context: &CheckContext<'_>, since: Option<Time>) -> Outcome {
-    if context.since(since).has_reached(context.duration(&ENDED_WINDOW)) { Outcome::Warn } else { Outcome::Fail }
+    if context.since(since).has_reached(context.duration(&ENDED_WINDOW)) {
+        Outcome::Warn
+    } else {
+        Outcome::Fail
+    }
 }
 
 fn ended_at(pod: &Value) -> Option<Time> {

@@ -3,8 +3,8 @@
 use object::Value;
 
 use super::container::ContainerRef;
-use crate::events;
 use crate::context::CheckContext;
+use crate::events;
 
 /// Event messages of a probe that causes a restart (`kubelet/prober/prober.go`, `kuberuntime_manager.go`).
 const KILLING: [&str; 2] = ["Liveness probe", "Startup probe"];

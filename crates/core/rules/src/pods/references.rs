@@ -29,7 +29,11 @@ impl Reference<'_> {
 }
 
 /// Checks a pod's references. A new pod gets a grace period, because the object may be applied just after it.
-pub(super) fn judge<'a>(context: &mut CheckContext<'a>, pod: &'a Value, owner: &ObjectRef) -> Vec<Symptom<'a>> {
+pub(super) fn judge<'a>(
+    context: &mut CheckContext<'a>,
+    pod: &'a Value,
+    owner: &ObjectRef,
+) -> Vec<Symptom<'a>> {
     if context.age(pod).is_within(context.duration(&START_GRACE)) {
         return Vec::new();
     }

@@ -14,8 +14,8 @@ use super::symptom::Symptom;
 use super::{
     OOM_FAIL, OOM_WINDOW, RESTARTS_FAIL, RESTARTS_WARN, RESTARTS_WINDOW, START_GRACE, WAITING_GRACE,
 };
-use crate::events;
 use crate::context::CheckContext;
+use crate::events;
 use crate::format::{cause, plural, span};
 
 /// The kubelet resets the back-off after a container has run this long (`kubelet.go`: twice
@@ -85,7 +85,12 @@ impl<'a> RestartHistory<'a> {
 
 /// Counts restarts since the previous view, scaled to the window if that view is older. The flag says whether
 /// the view covers the window.
-fn counted(context: &CheckContext<'_>, pod: &Value, container: &Container<'_>, window: Duration) -> Option<(u64, bool)> {
+fn counted(
+    context: &CheckContext<'_>,
+    pod: &Value,
+    container: &Container<'_>,
+    window: Duration,
+) -> Option<(u64, bool)> {
     let previous = context.previous()?;
     let earlier =
         previous.get("pods", pod.namespace(), pod.name()).filter(|earlier| earlier.uid() == pod.uid())?;
@@ -155,7 +160,11 @@ fn out_of_memory<'a>(
     )
 }
 
-fn crash_loop<'a>(context: &mut CheckContext<'a>, place: ContainerRef<'_, 'a>, history: &RestartHistory<'a>) -> Option<Symptom<'a>> {
+fn crash_loop<'a>(
+    context: &mut CheckContext<'a>,
+    place: ContainerRef<'_, 'a>,
+    history: &RestartHistory<'a>,
+) -> Option<Symptom<'a>> {
     let ContainerRef { pod, container, .. } = place;
     let is_backing_off = container.waiting_reason() == "CrashLoopBackOff";
     let is_loop = if is_backing_off {
@@ -192,7 +201,11 @@ fn crash_loop<'a>(context: &mut CheckContext<'a>, place: ContainerRef<'_, 'a>, h
 
 /// Returns whether the current run has lasted so much longer than the previous one that the crash loop is
 /// over.
-fn has_recovered(context: &CheckContext<'_>, container: &Container<'_>, history: &RestartHistory<'_>) -> bool {
+fn has_recovered(
+    context: &CheckContext<'_>,
+    container: &Container<'_>,
+    history: &RestartHistory<'_>,
+) -> bool {
     let enough = FORGIVEN_AFTER.max(history.ran().unwrap_or_default() * 2);
     container.is_ready() && context.since(container.running_since()).has_reached(enough)
 }
@@ -220,7 +233,8 @@ fn is_established(context: &CheckContext<'_>, pod: &Value, history: &RestartHist
     if context.age(pod).is_within(context.duration(&START_GRACE)) {
         return false;
     }
-    let waited = unready(context, pod).is_some_and(|waited| !waited.is_within(context.duration(&WAITING_GRACE)));
+    let waited =
+        unready(context, pod).is_some_and(|waited| !waited.is_within(context.duration(&WAITING_GRACE)));
     let short_lived = history.ran().is_none_or(|ran| ran < FORGIVEN_AFTER);
     waited || history.total >= 3 && short_lived
 }
@@ -229,7 +243,8 @@ fn is_established(context: &CheckContext<'_>, pod: &Value, history: &RestartHist
 fn unrecorded<'a>(context: &mut CheckContext<'a>, place: ContainerRef<'_, 'a>) -> Option<Symptom<'a>> {
     let ContainerRef { pod, container, .. } = place;
     let waited = unready(context, pod)?;
-    if container.waiting_reason() != "CrashLoopBackOff" || waited.is_within(context.duration(&WAITING_GRACE)) {
+    if container.waiting_reason() != "CrashLoopBackOff" || waited.is_within(context.duration(&WAITING_GRACE))
+    {
         return None;
     }
     let title = format!(
@@ -241,7 +256,10 @@ fn unrecorded<'a>(context: &mut CheckContext<'a>, place: ContainerRef<'_, 'a>) -
 }
 
 /// Checks restarts that are frequent, but not a crash loop.
-pub(super) fn judge_rate<'a>(context: &mut CheckContext<'a>, place: ContainerRef<'_, 'a>) -> Option<Symptom<'a>> {
+pub(super) fn judge_rate<'a>(
+    context: &mut CheckContext<'a>,
+    place: ContainerRef<'_, 'a>,
+) -> Option<Symptom<'a>> {
     let ContainerRef { pod, container, .. } = place;
     let history = RestartHistory::of(context, pod, container)?;
     let warn = context.count(&RESTARTS_WARN);

@@ -5,13 +5,17 @@ use report::{Code, Evidence, ObjectRef, Outcome};
 
 use super::symptom::Symptom;
 use super::{NOT_READY_GRACE, SCHEDULING_GRACE, condition_evidence, container};
-use crate::events;
 use crate::context::CheckContext;
+use crate::events;
 
 pub(crate) const UNSCHEDULABLE: Code = Code::POD_UNSCHEDULABLE;
 pub(crate) const NOT_SCHEDULED: Code = Code::POD_NOT_SCHEDULED;
 
-pub(super) fn judge<'a>(context: &mut CheckContext<'a>, pod: &'a Value, owner: &ObjectRef) -> Option<Symptom<'a>> {
+pub(super) fn judge<'a>(
+    context: &mut CheckContext<'a>,
+    pod: &'a Value,
+    owner: &ObjectRef,
+) -> Option<Symptom<'a>> {
     let condition = pod.condition("PodScheduled");
     let reason = condition["reason"].str();
     if reason == "SchedulingGated" || !pod["spec"]["schedulingGates"].is_empty() {
@@ -24,7 +28,8 @@ pub(super) fn judge<'a>(context: &mut CheckContext<'a>, pod: &'a Value, owner: &
         return None;
     }
     if pod["spec"]["priority"].int() < 0 {
-        context.note(format!("Pod {}: a placeholder of negative priority that waits for room", pod.full_name()));
+        context
+            .note(format!("Pod {}: a placeholder of negative priority that waits for room", pod.full_name()));
         return None;
     }
     let scaling = events::telling(context, pod, |event| event["reason"] == "TriggeredScaleUp");

@@ -28,7 +28,9 @@ impl Formula {
     /// Compiles an expression whose result can be a boolean.
     pub fn boolean(text: &str) -> Result<Self, FormulaError> {
         let formula = Self::new(text)?;
-        matches!(formula.0.output(), Type::Bool | Type::Dyn).then_some(formula).ok_or(FormulaError::NotBoolean)
+        matches!(formula.0.output(), Type::Bool | Type::Dyn)
+            .then_some(formula)
+            .ok_or(FormulaError::NotBoolean)
     }
 
     /// Evaluates it as a boolean. A missing field is an error.

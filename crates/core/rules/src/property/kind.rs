@@ -10,9 +10,7 @@ pub enum Kind {
     /// After every commit.
     Always,
     /// Within a time after the faults have stopped.
-    Eventually {
-        within: Duration,
-    },
+    Eventually { within: Duration },
     /// At least once.
     Sometimes,
     /// After no commit.
@@ -31,9 +29,7 @@ pub enum KindName {
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0:?} is no kind of property: always, eventually, sometimes or never")]
-pub struct UnknownKind(
-    pub String,
-);
+pub struct UnknownKind(pub String);
 
 impl KindName {
     pub fn parse(text: &str) -> Result<Self, UnknownKind> {

@@ -249,7 +249,7 @@ static CODES: LazyLock<Vec<Definition>> = LazyLock::new(|| {
             summary: rule.code.meaning(),
             kind: KindName::Never,
             parameters,
-            make: |definition, arguments| Box::new(rules::Found::new(definition.name, arguments)),
+            make: |definition, arguments| Box::new(rules::CheckFinding::new(definition.name, arguments)),
         })
     };
     crate::ALL.iter().flat_map(of_check).collect()
@@ -263,10 +263,7 @@ pub fn definition(name: &str) -> Option<&'static Definition> {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PropertyError {
     #[error("there is no rule {name:?}; there are {}", known.join(", "))]
-    UnknownRule {
-        name: String,
-        known: Vec<&'static str>,
-    },
+    UnknownRule { name: String, known: Vec<&'static str> },
     #[error(transparent)]
     Parameter(#[from] ParameterError),
 }

@@ -30,12 +30,12 @@
 //! assert_eq!(verdicts[0].outcome, Outcome::Violated);
 //! ```
 
-mod pod_counts;
 mod formula;
 mod kind;
 mod library;
 mod monitor;
 mod once;
+mod pod_counts;
 mod pods;
 mod rule;
 mod rules;
@@ -47,8 +47,8 @@ pub use kind::{Kind, KindName, UnknownKind};
 pub use library::{Definition, LIBRARY, Property, PropertyError, definition};
 pub use monitor::{Commit, Monitor};
 pub(crate) use once::judge_all;
-pub use once::{EvaluationError, Evaluation, judge_once};
+pub use once::{Evaluation, EvaluationError, judge_once};
 pub use pods::{is_live, is_ready};
-pub use rule::{Change, Explanation, Fact, Judge, Judgement, EvaluationPoint, AffectedSubjects};
+pub use rule::{AffectedSubjects, Change, EvaluationPoint, Explanation, Fact, Judge, Judgement};
 pub use subject::Subject;
 pub use verdict::{Outcome, Verdict, Violation};

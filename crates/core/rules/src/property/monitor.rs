@@ -3,7 +3,7 @@
 use crate::property::kind::Kind;
 use crate::property::library::Property;
 use crate::property::once::take_in;
-use crate::property::rule::{Change, Fact, Judgement, EvaluationPoint, AffectedSubjects};
+use crate::property::rule::{AffectedSubjects, Change, EvaluationPoint, Fact, Judgement};
 use crate::property::subject::Subject;
 use crate::property::verdict::{Outcome, Verdict, Violation};
 use object::Time;

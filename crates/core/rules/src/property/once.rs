@@ -1,6 +1,6 @@
 //! Evaluates a rule once, on one view.
 
-use crate::property::rule::{Change, Explanation, Judge, Judgement, EvaluationPoint, AffectedSubjects};
+use crate::property::rule::{AffectedSubjects, Change, EvaluationPoint, Explanation, Judge, Judgement};
 use crate::property::subject::Subject;
 use std::time::Duration;
 use store::EventKind;

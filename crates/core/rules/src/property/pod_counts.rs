@@ -1,7 +1,7 @@
 //! Incremental counts of pods by controller.
 
 use crate::property::pods::{is_live, is_ready};
-use crate::property::rule::{Change, AffectedSubjects};
+use crate::property::rule::{AffectedSubjects, Change};
 use crate::property::subject::Subject;
 use object::{Text, Value};
 use std::collections::BTreeMap;

@@ -93,7 +93,11 @@ fn service_of(backend: &Value) -> (&str, Value, &'static str) {
 }
 
 /// Checks that a resource backend, such as a bucket, exists.
-fn resource_backend(context: &mut CheckContext<'_>, namespace: &str, backend: &Value) -> Option<RouteProblem> {
+fn resource_backend(
+    context: &mut CheckContext<'_>,
+    namespace: &str,
+    backend: &Value,
+) -> Option<RouteProblem> {
     let (group, kind, name) = (backend["apiGroup"].str(), backend["kind"].str(), backend["name"].str());
     let resource = resource_of(context, group, kind);
     let so = || format!("whether backend {kind} {namespace}/{name} exists is unknown");

@@ -25,8 +25,8 @@ pub(crate) enum CertificateError {
 /// Parses the first certificate of a PEM text, which is the leaf.
 pub(crate) fn read(pem: &str) -> Result<Certificate, CertificateError> {
     let der = block(pem, |label| label == "CERTIFICATE").ok_or(CertificateError::NoBlock)?;
-    let parsed =
-        CertificateInner::<Raw>::from_der(&der).map_err(|error| CertificateError::NotX509(error.to_string()))?;
+    let parsed = CertificateInner::<Raw>::from_der(&der)
+        .map_err(|error| CertificateError::NotX509(error.to_string()))?;
     let body = parsed.tbs_certificate();
     let time = |time: x509_cert::time::Time| {
         Time::from_unix_seconds(i64::try_from(time.to_unix_duration().as_secs()).unwrap_or(i64::MAX))

@@ -10,11 +10,16 @@ const DEFAULT: &str = "ingressclass.kubernetes.io/is-default-class";
 /// The predecessor of IngressClass. Controllers that support it need no object.
 const ANNOTATION: &str = "kubernetes.io/ingress.class";
 
-pub(super) fn judge<'a>(context: &mut CheckContext<'a>, ingress: &'a Value, problems: &mut RouteProblems<'a>) {
+pub(super) fn judge<'a>(
+    context: &mut CheckContext<'a>,
+    ingress: &'a Value,
+    problems: &mut RouteProblems<'a>,
+) {
     let so = || format!("whether a controller serves Ingress {} is unknown", ingress.full_name());
     let route = "every route".to_owned();
     let Some(name) = ingress["spec"]["ingressClassName"].as_str() else {
-        if ingress.annotation(ANNOTATION).is_none() && context.knows("ingressclasses.networking.k8s.io", "", so)
+        if ingress.annotation(ANNOTATION).is_none()
+            && context.knows("ingressclasses.networking.k8s.io", "", so)
         {
             let has_default = context
                 .view()

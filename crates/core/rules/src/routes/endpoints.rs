@@ -54,7 +54,9 @@ pub(crate) fn behind(context: &mut CheckContext<'_>, service: &Value, port: &str
         return Some(of_endpoints(endpoints, port));
     }
     let so = || format!("whether Service {namespace}/{name} has endpoints is unknown");
-    context.knows("endpointslices.discovery.k8s.io", namespace, so).then_some(EndpointState::Nothing { changed: None })
+    context
+        .knows("endpointslices.discovery.k8s.io", namespace, so)
+        .then_some(EndpointState::Nothing { changed: None })
 }
 
 #[derive(Default)]

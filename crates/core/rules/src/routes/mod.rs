@@ -18,9 +18,9 @@ use report::{Code, Evidence, Finding, ObjectRef, Outcome, Rule};
 
 use crate::Parameter;
 use crate::check::{Check, Layer, Stage};
-use crate::gateways::GATEWAYS;
 use crate::context::CheckContext;
 use crate::format::listed;
+use crate::gateways::GATEWAYS;
 use crate::workload::with_templates;
 
 pub(crate) const CHECK: Check = Check {

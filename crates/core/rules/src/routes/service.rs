@@ -9,7 +9,7 @@ use super::endpoints::{self, EndpointState};
 use super::{ENDPOINT_GRACE, RouteProblem};
 use crate::context::{CheckContext, Lookup};
 use crate::format::{listed, plural};
-use crate::workload::{WITH_TEMPLATES, DesiredState};
+use crate::workload::{DesiredState, WITH_TEMPLATES};
 
 /// A cache of results, because many routes share a Service.
 #[derive(Default)]
@@ -36,7 +36,12 @@ impl Services {
     }
 }
 
-fn judge(context: &mut CheckContext<'_>, namespace: &str, name: &str, wanted: &Value) -> Option<RouteProblem> {
+fn judge(
+    context: &mut CheckContext<'_>,
+    namespace: &str,
+    name: &str,
+    wanted: &Value,
+) -> Option<RouteProblem> {
     let so = || format!("whether Service {namespace}/{name} exists is unknown");
     let service = match context.get("services", namespace, name, so) {
         Lookup::Unknown => return None,
@@ -90,7 +95,8 @@ fn external(context: &mut CheckContext<'_>, service: &Value, wanted: &Value) -> 
     let target = service["spec"]["externalName"].str();
     if let Some((name, namespace)) = inside(target) {
         if context.view().namespace().is_some_and(|only| only != namespace) {
-            context.note(format!("Service {}: leads to {target}, which was not looked at", service.full_name()));
+            context
+                .note(format!("Service {}: leads to {target}, which was not looked at", service.full_name()));
             return None;
         }
         let so =
@@ -317,7 +323,8 @@ fn without_pods(
     let evidence = Evidence::new("/spec/selector", object::json::to_string(&service["spec"]["selector"]))
         .expected("pods")
         .on(ObjectRef::of(service));
-    if let Some(first) = templates.first().filter(|_| templates.iter().all(|t| t.wants != DesiredState::Pods)) {
+    if let Some(first) = templates.first().filter(|_| templates.iter().all(|t| t.wants != DesiredState::Pods))
+    {
         let workload = ObjectRef::of(first.workload);
         let title = format!("nobody answers, for {workload} {}", first.wants.words());
         let service = ObjectRef::of(service);

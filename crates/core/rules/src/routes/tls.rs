@@ -8,10 +8,10 @@ use object::{ObjectExt, Value};
 use report::{Code, Evidence, ObjectRef, Outcome};
 
 use super::certificate::{self, Certificate, CertificateError};
-use super::{EXPIRY_WARN, ISSUE_GRACE, AffectedRoute, RouteProblem, RouteProblems};
-use crate::gateways::GATEWAYS;
+use super::{AffectedRoute, EXPIRY_WARN, ISSUE_GRACE, RouteProblem, RouteProblems};
 use crate::context::{CheckContext, Lookup};
 use crate::format::{listed, span};
+use crate::gateways::GATEWAYS;
 
 const CERTIFICATE: &str = "tls.crt";
 const KEY: &str = "tls.key";
@@ -23,7 +23,11 @@ struct SecretUse<'a> {
     pointer: String,
 }
 
-pub(super) fn judge<'a>(context: &mut CheckContext<'a>, ingresses: &[&'a Value], problems: &mut RouteProblems<'a>) {
+pub(super) fn judge<'a>(
+    context: &mut CheckContext<'a>,
+    ingresses: &[&'a Value],
+    problems: &mut RouteProblems<'a>,
+) {
     let mut uses: BTreeMap<(&str, &str), Vec<SecretUse<'a>>> = BTreeMap::new();
     for ingress in ingresses {
         for (index, tls) in ingress["spec"]["tls"].items().iter().enumerate() {
@@ -66,7 +70,12 @@ pub(super) fn judge<'a>(context: &mut CheckContext<'a>, ingresses: &[&'a Value],
     }
 }
 
-fn of_secret(context: &mut CheckContext<'_>, namespace: &str, name: &str, uses: &[SecretUse<'_>]) -> Option<RouteProblem> {
+fn of_secret(
+    context: &mut CheckContext<'_>,
+    namespace: &str,
+    name: &str,
+    uses: &[SecretUse<'_>],
+) -> Option<RouteProblem> {
     let so = || format!("whether the certificate in Secret {namespace}/{name} holds is unknown");
     let secret = match context.get("secrets", namespace, name, so) {
         Lookup::Unknown => return None,
@@ -97,7 +106,8 @@ fn of_secret(context: &mut CheckContext<'_>, namespace: &str, name: &str, uses: 
     if crt.is_masked()
         || matches!((&crt, &key), (SecretValue::Text(a), SecretValue::Text(b)) if a == b && !a.is_empty())
     {
-        context.error(format!("Secret {namespace}/{name} was masked where these objects were taken; {}", so()));
+        context
+            .error(format!("Secret {namespace}/{name} was masked where these objects were taken; {}", so()));
         return None;
     }
     let text = match &crt {
@@ -123,7 +133,8 @@ fn of_secret(context: &mut CheckContext<'_>, namespace: &str, name: &str, uses: 
         let evidence = Evidence::new(format!("/data/{KEY}"), "no PEM block PRIVATE KEY").expected("PEM");
         return Some(invalid(format!("Secret {name} holds no private key"), evidence));
     }
-    of_certificate(context, &certificate, uses, &object, problem).or_else(|| of_type(&object, secret, problem))
+    of_certificate(context, &certificate, uses, &object, problem)
+        .or_else(|| of_type(&object, secret, problem))
 }
 
 fn of_certificate(
@@ -203,7 +214,8 @@ fn missing(context: &CheckContext<'_>, namespace: &str, name: &str, uses: &[Secr
         let annotations = of_route.at["metadata"]["annotations"].entries();
         annotations.map(|(key, _)| key.as_str()).any(|key| key.starts_with("cert-manager.io/"))
     };
-    let is_young = |of_route: &SecretUse<'_>| context.age(of_route.at).is_within(context.duration(&ISSUE_GRACE));
+    let is_young =
+        |of_route: &SecretUse<'_>| context.age(of_route.at).is_within(context.duration(&ISSUE_GRACE));
     let is_being_issued = uses.iter().all(|of_route| has_issuer(of_route) && is_young(of_route));
     let outcome = if is_being_issued { Outcome::Warn } else { Outcome::Fail };
     let title = format!("Secret {name} does not exist");

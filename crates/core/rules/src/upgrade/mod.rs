@@ -174,11 +174,14 @@ pub fn needs_releases(name: &str) -> bool {
 
 fn evaluate(context: &mut CheckContext<'_>) {
     let Some(from) = cluster_version(context.view()) else {
-        return context.skip("the cluster's version is not known: neither the API server nor a Node reports it");
+        return context
+            .skip("the cluster's version is not known: neither the API server nor a Node reports it");
     };
     let latest = ClusterVersion::from(KubernetesVersion::LATEST);
     let to = match context.text(&TARGET).as_str() {
-        "" if from.minor == latest.minor => return context.skip(&format!("no release after {from} is known")),
+        "" if from.minor == latest.minor => {
+            return context.skip(&format!("no release after {from} is known"));
+        }
         "" if from.minor > latest.minor => {
             return context.skip(&format!("the cluster runs {from}, and no release after {latest} is known"));
         }

@@ -8,8 +8,8 @@ use schema::metrics_gone;
 
 use super::{Upgrade, is_static};
 use crate::context::CheckContext;
-use crate::property::is_ready;
 use crate::format::listed;
+use crate::property::is_ready;
 
 const CLUSTER_ROLES: &str = "clusterroles.rbac.authorization.k8s.io";
 const ROLES: &str = "roles.rbac.authorization.k8s.io";
@@ -164,7 +164,8 @@ fn webhooks(context: &mut CheckContext<'_>) {
             let title =
                 format!("{} must answer before a pod is made, and runs on node {node} only", listed(&names));
             let evidence = Evidence::new(format!("/webhooks/{first}/failurePolicy"), "Fail");
-            let finding = context.finding(Code::UPGRADE_WEBHOOK_ALONE, configuration, title).evidence(evidence);
+            let finding =
+                context.finding(Code::UPGRADE_WEBHOOK_ALONE, configuration, title).evidence(evidence);
             context.report(finding.affecting([ObjectRef::new("v1", "Node", "", node)]));
         }
     }

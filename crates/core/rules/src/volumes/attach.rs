@@ -37,7 +37,11 @@ pub(super) fn judge<'a>(
     explained
 }
 
-fn served<'u, 'a>(context: &CheckContext<'a>, attachment: &Value, users: &'u ClaimUsers<'a>) -> AttachedClaim<'u, 'a> {
+fn served<'u, 'a>(
+    context: &CheckContext<'a>,
+    attachment: &Value,
+    users: &'u ClaimUsers<'a>,
+) -> AttachedClaim<'u, 'a> {
     let volume = attachment["spec"]["source"]["persistentVolumeName"].str();
     let volume = context.view().get("persistentvolumes", "", volume);
     let Some(claim) = volume.map(|volume| &volume["spec"]["claimRef"]).filter(|claim| !claim.is_null())
@@ -51,7 +55,11 @@ fn served<'u, 'a>(context: &CheckContext<'a>, attachment: &Value, users: &'u Cla
     }
 }
 
-fn attach_failed(context: &mut CheckContext<'_>, attachment: &Value, served: &AttachedClaim<'_, '_>) -> Vec<ObjectRef> {
+fn attach_failed(
+    context: &mut CheckContext<'_>,
+    attachment: &Value,
+    served: &AttachedClaim<'_, '_>,
+) -> Vec<ObjectRef> {
     if context.age(attachment).is_within(context.duration(&ATTACH_GRACE)) {
         return Vec::new();
     }

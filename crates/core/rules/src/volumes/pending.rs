@@ -8,8 +8,8 @@ use report::{Code, Evidence, Finding, ObjectRef, Outcome};
 use super::PENDING_GRACE;
 use super::class::{self, Driver, Drivers};
 use super::users::ClaimUsers;
-use crate::events;
 use crate::context::{CheckContext, Lookup};
+use crate::events;
 use crate::format::cause;
 
 /// Why a PVC is not bound. PVCs with the same class and reason share one finding.
@@ -44,7 +44,8 @@ pub(super) fn judge<'a>(context: &mut CheckContext<'a>, claims: &[&'a Value], us
         .map(|((_, class), _)| class.as_str())
         .collect();
     let asked: BTreeSet<&str> = claims.iter().filter_map(|claim| class::of_claim(claim)).collect();
-    let classes = context.list_cluster_scoped("storageclasses.storage.k8s.io", |_, class| asked.contains(class.name()));
+    let classes =
+        context.list_cluster_scoped("storageclasses.storage.k8s.io", |_, class| asked.contains(class.name()));
     // A driver may run in any namespace, so a view of one namespace cannot show that it is missing.
     if context.view().namespace().is_none() {
         for class in classes.into_iter().filter(|class| !told.contains(class.name())) {
@@ -59,13 +60,20 @@ pub(super) fn judge<'a>(context: &mut CheckContext<'a>, claims: &[&'a Value], us
 /// Returns the grouping key: the class, or the PVC itself if the reason is specific to it.
 fn shared(claim: &Value, reason: &PendingReason) -> String {
     match reason {
-        PendingReason::DriverMissing | PendingReason::ClassMissing => class::of_claim(claim).unwrap_or_default().to_owned(),
+        PendingReason::DriverMissing | PendingReason::ClassMissing => {
+            class::of_claim(claim).unwrap_or_default().to_owned()
+        }
         PendingReason::NoClass => String::new(),
         _ => claim.full_name(),
     }
 }
 
-fn reason(context: &mut CheckContext<'_>, claim: &Value, users: &ClaimUsers<'_>, drivers: &mut Drivers) -> Option<PendingReason> {
+fn reason(
+    context: &mut CheckContext<'_>,
+    claim: &Value,
+    users: &ClaimUsers<'_>,
+    drivers: &mut Drivers,
+) -> Option<PendingReason> {
     if context.age(claim).is_within(context.duration(&PENDING_GRACE)) {
         return None;
     }
@@ -124,7 +132,8 @@ fn of_class(
 ) -> Option<PendingReason> {
     let consumers = users.of_claim(claim);
     if class::waits_for_consumer(class) && consumers.is_empty() {
-        context.note(format!("Claim {}: pending until a pod uses it (WaitForFirstConsumer)", claim.full_name()));
+        context
+            .note(format!("Claim {}: pending until a pod uses it (WaitForFirstConsumer)", claim.full_name()));
         return None;
     }
     match drivers.of(context.view(), class) {
@@ -267,7 +276,11 @@ fn report(context: &mut CheckContext<'_>, reason: &PendingReason, claims: &[&Val
     context.report(finding);
 }
 
-fn volume_taken(context: &CheckContext<'_>, claim: &Value, finding: impl FnOnce(Code, String) -> Finding) -> Finding {
+fn volume_taken(
+    context: &CheckContext<'_>,
+    claim: &Value,
+    finding: impl FnOnce(Code, String) -> Finding,
+) -> Finding {
     let name = claim["spec"]["volumeName"].str();
     let volume = context.view().get("persistentvolumes", "", name);
     let kept_for = volume.map(|volume| &volume["spec"]["claimRef"]);

@@ -33,7 +33,8 @@ pub(super) fn judge(context: &mut CheckContext<'_>, claim: &Value, users: &Claim
         {
             let title = format!("has been about to grow {}", lasted.lasted());
             let evidence = condition::evidence(claim, kind, "status", "absent");
-            return context.report(context.finding(Code::CLAIM_RESIZE_STUCK, claim, title).evidence(evidence));
+            return context
+                .report(context.finding(Code::CLAIM_RESIZE_STUCK, claim, title).evidence(evidence));
         }
     }
 }

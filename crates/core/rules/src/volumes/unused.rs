@@ -7,7 +7,7 @@ use super::ordinal::{self, StatefulSetSlot};
 use super::users::ClaimUsers;
 use super::{UNUSED_FAIL, UNUSED_WARN};
 use crate::context::CheckContext;
-use crate::workload::{WITH_TEMPLATES, DesiredState};
+use crate::workload::{DesiredState, WITH_TEMPLATES};
 
 pub(super) fn judge<'a>(context: &mut CheckContext<'a>, claim: &'a Value, users: &ClaimUsers<'a>) {
     let namespace = claim.namespace();
@@ -127,7 +127,12 @@ fn without_pod(context: &mut CheckContext<'_>, claim: &Value, workload: &ObjectR
     context.report(finding);
 }
 
-fn of_set(context: &mut CheckContext<'_>, claim: &Value, place: &StatefulSetSlot<'_>, users: &ClaimUsers<'_>) {
+fn of_set(
+    context: &mut CheckContext<'_>,
+    claim: &Value,
+    place: &StatefulSetSlot<'_>,
+    users: &ClaimUsers<'_>,
+) {
     let set = ObjectRef::of(place.set);
     if place.replicas() == 0 {
         return context.note(format!("Claim {}: {set}, which uses it, is scaled to zero", claim.full_name()));
@@ -176,7 +181,12 @@ fn lost_replica(context: &mut CheckContext<'_>, claim: &Value, place: &StatefulS
 }
 
 /// The StatefulSet was scaled down and retained the PVC.
-fn beyond(context: &mut CheckContext<'_>, claim: &Value, place: &StatefulSetSlot<'_>, users: &ClaimUsers<'_>) {
+fn beyond(
+    context: &mut CheckContext<'_>,
+    claim: &Value,
+    place: &StatefulSetSlot<'_>,
+    users: &ClaimUsers<'_>,
+) {
     let set = ObjectRef::of(place.set);
     let since = idle_since(context, claim, users).max(place.scaled_at());
     let Some(mut outcome) = severity(context, since) else { return };

@@ -7,8 +7,8 @@ use report::{Code, Evidence, ObjectRef};
 
 use super::PROGRESS_GRACE;
 use crate::context::CheckContext;
-use crate::property::{Property, judge_all};
 use crate::format::listed;
+use crate::property::{Property, judge_all};
 use crate::workload;
 
 /// The kinds whose pods are counted. Deployments act through ReplicaSets, Jobs pause between retries, and a
@@ -41,8 +41,10 @@ fn miscounted(context: &mut CheckContext<'_>) {
         // A manifest has no status, and the status of an older generation describes another spec.
         let Some(workload) = found.filter(|found| !found["status"].is_empty()) else { continue };
         let owned = view.owned_by(workload.uid()).map(|(_, object)| object);
-        let written =
-            workload["metadata"]["managedFields"].items().iter().map(|of| context.since(of["time"].as_time()));
+        let written = workload["metadata"]["managedFields"]
+            .items()
+            .iter()
+            .map(|of| context.since(of["time"].as_time()));
         let mut changed = owned.chain([workload]).map(|object| context.age(object)).chain(written);
         if changed.any(|age| age.is_within(context.duration(&PROGRESS_GRACE))) {
             continue;

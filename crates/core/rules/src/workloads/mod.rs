@@ -4,10 +4,10 @@
 
 mod autoscalers;
 mod budgets;
+mod invariants;
 mod jobs;
 mod probes;
-mod invariants;
-pub(crate) mod refused;
+pub(crate) mod rejected;
 mod rollout;
 
 use crate::Parameter;

@@ -4,7 +4,7 @@ use object::{ObjectExt, Selector, Value};
 use report::{Code, Evidence, ObjectRef};
 
 use crate::context::CheckContext;
-use crate::workload::{Template, DesiredState};
+use crate::workload::{DesiredState, Template};
 
 const PROBES: [&str; 3] = ["livenessProbe", "readinessProbe", "startupProbe"];
 

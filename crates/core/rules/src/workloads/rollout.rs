@@ -58,12 +58,9 @@ fn deployment(context: &mut CheckContext<'_>, deployment: &Value) {
     }
     let available = status["availableReplicas"].int();
     let title = format!("{available} of {wanted} replicas available, {}", lasted.lasted());
-    let finding = context.finding(Code::WORKLOAD_UNAVAILABLE, deployment, title).evidence(condition::evidence(
-        deployment,
-        "Available",
-        "status",
-        "True",
-    ));
+    let finding = context
+        .finding(Code::WORKLOAD_UNAVAILABLE, deployment, title)
+        .evidence(condition::evidence(deployment, "Available", "status", "True"));
     context.report(finding);
 }
 
@@ -121,8 +118,9 @@ fn daemon_set(context: &mut CheckContext<'_>, set: &Value) {
     if there >= wanted || lasted.is_within(context.duration(&PROGRESS_GRACE)) {
         return;
     }
-    let finding =
-        context.finding(Code::DAEMON_PODS_MISSING, set, format!("runs on {there} of {wanted} nodes")).evidence(
+    let finding = context
+        .finding(Code::DAEMON_PODS_MISSING, set, format!("runs on {there} of {wanted} nodes"))
+        .evidence(
             Evidence::new("/status/currentNumberScheduled", there.to_string()).expected(wanted.to_string()),
         );
     context.report(finding);

@@ -96,7 +96,7 @@ fn read_figure(fields: &mut Fields<'_>, properties: &[PropertySpec]) -> Read<Fig
         let mut fields = node.fields()?;
         let expression = fields.require("expression")?;
         let text = expression.text()?.to_owned();
-        rules::property::Formula::new(&text).map_err(|why| expression.error(why))?;
+        rules::property::Formula::new(&text).map_err(|why| expression.error(why.to_string()))?;
         let kind = fields.require("kind")?.text()?.to_owned();
         let owner = ObjectSelector { kind, namespace: fields.text("namespace")?, name: fields.text("name")? };
         fields.finish()?;

@@ -110,7 +110,7 @@ pub struct ProgramConfig {
 #[derive(Clone, Debug, PartialEq)]
 pub struct BehaviourRule {
     pub at: Duration,
-    pub target: controlplane::behaviour::Target,
+    pub target: controlplane::behaviour::ContainerSelector,
     pub behaviour: controlplane::behaviour::Behaviour,
 }
 

@@ -3,7 +3,7 @@
 use super::Scope;
 use crate::parameters::Arguments;
 use crate::property::pod_counts::PodCounts;
-use crate::property::rule::{Change, Explanation, Judge, Judgement, EvaluationPoint, AffectedSubjects};
+use crate::property::rule::{AffectedSubjects, Change, EvaluationPoint, Explanation, Judge, Judgement};
 use crate::property::subject::Subject;
 use object::{ObjectExt, Value};
 use view::View;
@@ -67,8 +67,11 @@ impl ReplicasConverge {
                 CountMismatch { what: "ready pods", is: count.ready, wanted },
             ]
         };
-        let field =
-            |what: &'static str, name: &str, wanted: i64| CountMismatch { what, is: status[name].int(), wanted };
+        let field = |what: &'static str, name: &str, wanted: i64| CountMismatch {
+            what,
+            is: status[name].int(),
+            wanted,
+        };
         let mut gaps = match workload.kind() {
             "ReplicaSet" | "StatefulSet" => {
                 let [live, ready] = pods(desired);

@@ -3,7 +3,9 @@
 use super::{Scope, counted};
 use crate::parameters::Arguments;
 use crate::property::pods::{is_live, target_node};
-use crate::property::rule::{Change, EVIDENCE_MAX, Explanation, Judge, Judgement, EvaluationPoint, AffectedSubjects};
+use crate::property::rule::{
+    AffectedSubjects, Change, EVIDENCE_MAX, EvaluationPoint, Explanation, Judge, Judgement,
+};
 use crate::property::subject::Subject;
 use object::{ObjectExt, Text, Value};
 use std::collections::{BTreeMap, BTreeSet};

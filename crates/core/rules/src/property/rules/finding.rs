@@ -2,7 +2,7 @@
 
 use super::Scope;
 use crate::parameters::{Arguments, Parameters};
-use crate::property::rule::{Change, Explanation, Judge, Judgement, EvaluationPoint, AffectedSubjects};
+use crate::property::rule::{AffectedSubjects, Change, EvaluationPoint, Explanation, Judge, Judgement};
 use crate::property::subject::Subject;
 use crate::{Check, find_rule};
 use report::{Code, Outcome};

@@ -3,7 +3,7 @@
 use super::Scope;
 use crate::parameters::Arguments;
 use crate::property::formula::Formula;
-use crate::property::rule::{Change, Explanation, Judge, Judgement, EvaluationPoint, AffectedSubjects};
+use crate::property::rule::{AffectedSubjects, Change, EvaluationPoint, Explanation, Judge, Judgement};
 use crate::property::subject::Subject;
 use object::{GroupResource, ObjectExt, Text, Value};
 use std::collections::BTreeMap;

@@ -2,7 +2,7 @@
 
 use super::Scope;
 use crate::parameters::Arguments;
-use crate::property::rule::{Change, Explanation, Judge, Judgement, EvaluationPoint, AffectedSubjects};
+use crate::property::rule::{AffectedSubjects, Change, EvaluationPoint, Explanation, Judge, Judgement};
 use crate::property::subject::Subject;
 use object::{ObjectExt, Text};
 use std::collections::{BTreeMap, BTreeSet};

@@ -3,7 +3,7 @@
 use super::{Scope, counted};
 use crate::parameters::Arguments;
 use crate::property::pod_counts::PodCounts;
-use crate::property::rule::{Change, Explanation, Fact, Judge, Judgement, EvaluationPoint, AffectedSubjects};
+use crate::property::rule::{AffectedSubjects, Change, EvaluationPoint, Explanation, Fact, Judge, Judgement};
 use crate::property::subject::Subject;
 use object::{ObjectExt, Text, Value};
 use std::collections::BTreeMap;

@@ -1,7 +1,9 @@
 //! Eventually only heartbeats are written.
 
 use crate::parameters::Arguments;
-use crate::property::rule::{Change, EVIDENCE_MAX, Explanation, Judge, Judgement, EvaluationPoint, AffectedSubjects};
+use crate::property::rule::{
+    AffectedSubjects, Change, EVIDENCE_MAX, EvaluationPoint, Explanation, Judge, Judgement,
+};
 use crate::property::subject::Subject;
 use object::{ObjectExt, Value};
 use std::collections::VecDeque;

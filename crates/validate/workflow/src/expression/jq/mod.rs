@@ -192,6 +192,7 @@ mod tests {
             (".env[0].value | @uri, @base64, (@base64 | @base64d)", r#"["x%20y","eCB5","x y"]"#),
             (r#"[1, null, "a"] | join("-"), @csv"#, r#"["1--a","1,,\"a\""]"#),
             (r#""2026-01-01T00:00:00Z" | fromdate + 60 | todate"#, r#"["2026-01-01T00:01:00Z"]"#),
+            (r#"0 | strftime("%Y-%m"), ("<" | @html)"#, r#"["1970-01","&lt;"]"#),
             ("1, halt, 2", "[1]"),
         ];
         for (filter, expected) in cases {
