@@ -11,7 +11,7 @@ pub fn wait_for(port: u16, mut check: impl FnMut()) {
         check();
         (port, TcpStream::connect(("127.0.0.1", port)).map(drop))
     };
-    testkit::poll(connect, |(_, result)| result.is_ok());
+    drop(testkit::poll(connect, |(_, result)| result.is_ok()));
 }
 
 /// A server that runs until this is dropped.
