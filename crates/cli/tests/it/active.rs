@@ -39,6 +39,10 @@ fn a_simulated_cluster_does_what_it_must_and_keeps_nothing_of_it() {
         ran.stderr
     );
     is_gone(&cluster, &ran.stderr, "in namespace ");
+    let policies = ["check", "--active=policies", "--kubeconfig", "ship.yaml"];
+    let severe = [&policies[..], &["--severity", "ACTIVE_POLICY_UNKNOWN_HERE=fail"]].concat();
+    cluster.run(&severe).exits(1);
+    cluster.run([&severe[..], &["--waive", "ACTIVE_POLICY_UNKNOWN_HERE=no CNI here"]].concat()).exits(0);
     running.terminate().exits(0);
 }
 

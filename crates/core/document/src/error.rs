@@ -49,10 +49,15 @@ pub fn nearest<'a>(name: &str, known: &[&'a str]) -> Option<&'a str> {
 
 /// Formats an "unknown name" message with a suggestion, or with all known names.
 pub fn unknown(what: &str, name: &str, known: &[&str]) -> String {
+    format!("unknown {what} {name:?}; {}", suggestion(name, known))
+}
+
+/// Suggests the closest known name, or lists all of them.
+pub fn suggestion(name: &str, known: &[&str]) -> String {
     match nearest(name, known) {
-        Some(meant) => format!("unknown {what} {name:?}; did you mean {meant:?}?"),
-        None if known.is_empty() => format!("unknown {what} {name:?}; there is none"),
-        None => format!("unknown {what} {name:?}; known are {}", known.join(", ")),
+        Some(meant) => format!("did you mean {meant:?}?"),
+        None if known.is_empty() => "there is none".to_owned(),
+        None => format!("known are {}", known.join(", ")),
     }
 }
 

@@ -19,5 +19,5 @@ mod node;
 /// The `apiVersion` of Seaworthy's own file formats.
 pub const API_VERSION: &str = "seaworthy.dev/v1alpha1";
 
-pub use error::{DocumentError, nearest, unknown};
+pub use error::{DocumentError, nearest, suggestion, unknown};
 pub use node::{Document, Fields, Node, Read};

@@ -251,9 +251,9 @@ impl<'a> Fields<'a> {
         self.known.dedup();
         let Some(name) = self.others().next() else { return Ok(()) };
         let step = name.replace('~', "~0").replace('/', "~1");
-        let message = unknown("field", name, &self.known);
-        let (head, tail) = message.split_once(';').unwrap_or((&message, ""));
+        let message =
+            format!("unknown field {name:?}{}; {}", self.place(), crate::suggestion(name, &self.known));
         let pointer = format!("{}/{step}", self.node.pointer);
-        Err(self.node.document.key_error(&pointer, format!("{head}{};{tail}", self.place())))
+        Err(self.node.document.key_error(&pointer, message))
     }
 }

@@ -213,14 +213,23 @@ impl Installation {
 
     /// Returns whether a finding is about a reference to a rejected object, or about the pods of one.
     fn follows_from_rejection(&self, finding: &Finding) -> bool {
+        // Evidence points to the missing object, or quotes a reference or an Event that names it.
         let is_separator = |c: char| !c.is_alphanumeric() && !"-.".contains(c);
-        let is_named = |name: &str| finding.title.split(is_separator).any(|word| word == name);
+        let is_named = |rejected: &ObjectRef| {
+            finding.evidence.iter().any(|evidence| {
+                evidence
+                    .object
+                    .as_ref()
+                    .is_some_and(|it| it.kind == rejected.kind && it.name == rejected.name)
+                    || evidence.observed.split(is_separator).any(|word| word == rejected.name)
+            })
+        };
         let lacks_pods = limitations::PODS_MISSING.iter().any(|code| finding.code == *code)
             || finding.code == Code::WEBHOOK_DOWN;
         self.rejected.values().flatten().any(|rejected| {
             let places = [rejected.namespace.as_str(), finding.object.namespace.as_str()];
             (places[0] == places[1] || places.contains(&""))
-                && (is_named(&rejected.name) || lacks_pods && WITH_PODS.contains(&rejected.kind.as_str()))
+                && (is_named(rejected) || lacks_pods && WITH_PODS.contains(&rejected.kind.as_str()))
         })
     }
 

@@ -99,11 +99,11 @@ impl Validator<'_> {
                 Some(_) => {}
                 None => {
                     let known: Vec<&str> = object_type.fields().map(|(name, _): &Field| *name).collect();
-                    let message = unknown("field", name, &known);
-                    let (head, tail) = message.split_once(';').unwrap_or((&message, ""));
-                    self.errors.push(
-                        self.document.key_error(&below, format!("{head} in {};{tail}", object_type.name)),
-                    );
+                    let suggestion = document::suggestion(name, &known);
+                    self.errors.push(self.document.key_error(
+                        &below,
+                        format!("unknown field {name:?} in {}; {suggestion}", object_type.name),
+                    ));
                 }
             }
         }

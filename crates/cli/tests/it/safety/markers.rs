@@ -15,7 +15,7 @@ use testkit::{Cli, HttpReply, HttpServer, free_port};
 const STORED: &str = "Stored1";
 const SHOWN: &str = "Shown1";
 /// These commands read no input.
-const WITHOUT_SECRETS: [&str; 3] = ["completions", "corpus", "help"];
+const WITHOUT_SECRETS: [&str; 4] = ["codes", "completions", "corpus", "help"];
 /// Each runs once in every format.
 const REPORTING: [&str; 16] = [
     "check -v",
@@ -120,6 +120,7 @@ fn no_command_repeats_a_secret() {
         HttpReply::json(500, format!("{} {:?}", request.target, request.header("authorization")))
     });
     let cli = cli()
+        .with_env("SEAWORTHY_LOG", "debug")
         .with_env(
             "WITH_PASSWORD",
             &format!("postgres://app:Stored1Before#Stored1After@127.0.0.1:{}/shop", free_port()),

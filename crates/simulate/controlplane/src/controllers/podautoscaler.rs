@@ -258,7 +258,7 @@ impl Autoscaler {
                 Err(RecommendError::InvalidMetrics {
                     invalid: failures,
                     total: metrics.len(),
-                    first: failure,
+                    first: Box::new(failure),
                 })
             }
             (None, None) => Ok(source.replicas),

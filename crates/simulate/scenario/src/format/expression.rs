@@ -25,7 +25,7 @@ pub(crate) enum ExpressionError {
     UnexpectedEnd,
     #[error("{text:?} is no number and no duration")]
     InvalidLiteral { text: String },
-    #[error("{}", document::unknown("parameter", name, &Vec::from_iter(known.iter().map(String::as_str))))]
+    #[error("{}", document::unknown("parameter", name, &known.iter().map(String::as_str).collect::<Vec<_>>()))]
     UnknownParameter { name: String, known: Vec<String> },
     #[error("{}", document::unknown("function", name, &FUNCTIONS))]
     UnknownFunction { name: String },

@@ -104,7 +104,8 @@ impl Expression {
             Self::Name(name) => found.push((name.clone(), false)),
             Self::Member(operand, _) | Self::Not(operand) => operand.collect_references(found),
             Self::Binary(_, left, right) => {
-                [left, right].into_iter().for_each(|side| side.collect_references(found))
+                left.collect_references(found);
+                right.collect_references(found);
             }
             Self::Conditional(condition, yes, no) => {
                 for operand in [condition, yes, no] {

@@ -32,7 +32,7 @@ pub fn default(volume: &mut Value) -> Result<(), QuantityError> {
             image.set(&["pullPolicy"], policy);
         }
     });
-    let mut outcome = canonical_quantity(volume, &["emptyDir", "sizeLimit"]).map_err(QuantityError::from);
+    let mut outcome = canonical_quantity(volume, &["emptyDir", "sizeLimit"]);
     inside(volume, &["ephemeral", "volumeClaimTemplate"], |claim| {
         outcome = std::mem::replace(&mut outcome, Ok(())).and_then(|()| storage::default_claim_spec(claim));
         default_to(claim, &["metadata"], value!({}));

@@ -13,7 +13,7 @@ pub(super) enum RecommendError {
     #[error("couldn't convert selector into a corresponding internal selector object: {0}")]
     InvalidSelector(#[from] SelectorError),
     #[error("invalid metrics ({invalid} invalid out of {total}), first error is: {}", first.error)]
-    InvalidMetrics { invalid: usize, total: usize, first: MetricFailure },
+    InvalidMetrics { invalid: usize, total: usize, first: Box<MetricFailure> },
 }
 
 /// Why one metric yields no proposal, with the reason for the condition and the Event.
