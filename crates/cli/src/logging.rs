@@ -1,4 +1,4 @@
-//! Writes `tracing` events to stderr, redacted. `SEAWORTHY_LOG` sets the level and `SEAWORTHY_LOG_FORMAT` the format.
+//! Writes `tracing` events, redacted. `SEAWORTHY_LOG` sets the level and `SEAWORTHY_LOG_FORMAT` the format.
 
 use crate::failure::Failure;
 use std::io::Write;
@@ -29,7 +29,8 @@ const CRATES: [&str; 12] = [
     "workflow",
 ];
 
-/// Installs the subscriber. Only a server logs by default, at level info.
+/// Installs the subscriber. Only `serve` logs by default, at level info. Its log is its output, so it goes to
+/// stdout; all other commands log to stderr.
 pub(crate) fn install(is_server: bool) -> Result<(), Failure> {
     let variable = |name| std::env::var(name).ok().filter(|value| !value.is_empty());
     let invalid = |name: &str, value: &str, allowed: &str| {
@@ -43,8 +44,12 @@ pub(crate) fn install(is_server: bool) -> Result<(), Failure> {
         None => LevelFilter::OFF,
     };
     let layer = match variable("SEAWORTHY_LOG_FORMAT").as_deref() {
-        None | Some("text") => layer().event_format(Text).with_writer(|| Stderr { is_json: false }).boxed(),
-        Some("json") => layer().json().flatten_event(true).with_writer(|| Stderr { is_json: true }).boxed(),
+        None | Some("text") => {
+            layer().event_format(Text).with_writer(move || Sink { is_server, is_json: false }).boxed()
+        }
+        Some("json") => {
+            layer().json().flatten_event(true).with_writer(move || Sink { is_server, is_json: true }).boxed()
+        }
         Some(format) => return Err(invalid("SEAWORTHY_LOG_FORMAT", format, "text or json")),
     };
     let filter = filter_fn(move |event| {
@@ -84,15 +89,20 @@ impl<S: Subscriber + for<'a> LookupSpan<'a>, N: for<'a> FormatFields<'a> + 'stat
 }
 
 /// The subscriber writes each event with one call, so a secret is never split between two.
-struct Stderr {
+struct Sink {
+    is_server: bool,
     is_json: bool,
 }
 
-impl Write for Stderr {
+impl Write for Sink {
     fn write(&mut self, event: &[u8]) -> std::io::Result<usize> {
         let text = String::from_utf8_lossy(event);
         let redacted = if self.is_json { redact::json(&text).into_owned() } else { redact::text(&text) };
-        std::io::stderr().write_all(redacted.as_bytes()).map(|()| event.len())
+        let sink: &mut dyn Write =
+            if self.is_server { &mut std::io::stdout() } else { &mut std::io::stderr() };
+        // A closed log must not stop the command.
+        drop(sink.write_all(redacted.as_bytes()));
+        Ok(event.len())
     }
 
     fn flush(&mut self) -> std::io::Result<()> {

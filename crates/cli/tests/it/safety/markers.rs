@@ -241,7 +241,7 @@ fn serve(cli: &Cli, receiver: &HttpServer) {
     let address = format!("127.0.0.1:{}", free_port());
     let mut server =
         cli.spawn(["serve", "tasks.yaml", "--listen", &address, "--token=env:READER", "--state=out/state"]);
-    server.wait_for_stderr("notifications wait");
+    server.wait_for_stdout("notifications wait");
     let notification =
         receiver.requests().into_iter().find(|request| request.target == "/Stored1Slack").unwrap();
     assert!(notification.body.contains("*****"), "{}", notification.body);
