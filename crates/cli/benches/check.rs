@@ -1,7 +1,7 @@
-//! `seaworthy check` on generated clusters, and kube-score on the same file where it is installed.
+//! Times `seaworthy check` on generated clusters, beside kube-score if that is installed.
 //!
-//! `go install github.com/zegl/kube-score/cmd/kube-score@v1.20.0` installs it into Go's folder for programs; `KUBE_SCORE` names
-//! it elsewhere. An argument names another seaworthy than the one that is built.
+//! Install it with `go install github.com/zegl/kube-score/cmd/kube-score@v1.20.0`, or set `KUBE_SCORE` to its
+//! path. An argument selects another seaworthy binary.
 
 #![expect(clippy::print_stdout, reason = "a bench prints what it measured")]
 
@@ -12,7 +12,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Instant;
 
-/// The sizes: pods and nodes. kube-score gets the first.
+/// Pods and nodes. kube-score runs only on the first size.
 const SIZES: [(usize, usize); 2] = [(5_000, 500), (150_000, 5_000)];
 
 fn main() {
@@ -34,7 +34,7 @@ fn main() {
     let _ = std::fs::remove_file(file);
 }
 
-/// Prints how long all rules together take on one core once the file is read: the best of three.
+/// Prints the time of all rules on one core, without parsing. Takes the best of three runs.
 fn rules_alone(file: &Path) {
     let loaded = source::read_path(file, &source::Options::default()).expect("the file was just written");
     let run = || {
@@ -46,7 +46,7 @@ fn rules_alone(file: &Path) {
     println!("  {:<12} {:>7.2} s", "its rules", (0..3).map(|_| run()).fold(f64::INFINITY, f64::min));
 }
 
-/// Runs a program on a file and prints how long it took; both end with 1 where something is wrong.
+/// Prints the run time of a program on a file. Both programs exit 1 if they have findings.
 fn time(program: &str, arguments: &[&str], file: &Path) {
     let mut command = Command::new(program);
     command.args(arguments).arg(file).stdout(Stdio::null()).stderr(Stdio::null());
@@ -59,7 +59,7 @@ fn time(program: &str, arguments: &[&str], file: &Path) {
     }
 }
 
-/// Writes a cluster in which all is well as one List.
+/// Returns a healthy cluster as one List.
 fn list(pods: usize, nodes: usize) -> String {
     let objects: Vec<String> = cluster::cluster(pods, nodes).map(|object| json::to_string(&object)).collect();
     format!("{{\"apiVersion\": \"v1\", \"kind\": \"List\", \"items\": [\n{}\n]}}\n", objects.join(",\n"))

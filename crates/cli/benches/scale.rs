@@ -1,7 +1,7 @@
-//! What a simulated cluster costs, by its size: `cargo xtask bench-scale`.
+//! The cost of a simulated cluster by size: `cargo xtask bench-scale`.
 //!
-//! Each case runs in a process of its own, for memory that one has given back would be taken for the next's, and is given up
-//! after a while. Controllers, informers, the scheduler and a kubelet for each node are on.
+//! Each case runs in its own process with a timeout, so that its peak memory is its own. Controllers,
+//! informers, the scheduler and one kubelet per node are enabled.
 
 #![expect(clippy::print_stdout, reason = "a bench prints what it measured")]
 
@@ -15,11 +15,10 @@ use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 use view::View;
 
-/// The sizes: pods and nodes.
+/// Pods and nodes.
 const SIZES: [(usize, usize); 3] = [(1_000, 100), (15_000, 1_000), (150_000, 5_000)];
-/// What happens.
 const CASES: [&str; 4] = ["create", "start", "rollout", "at rest"];
-/// When a case is given up; another number of seconds may stand in `SCALE_SECONDS`.
+/// The timeout of a case. `SCALE_SECONDS` overrides it.
 const SECONDS: u64 = 120;
 
 fn main() {
@@ -49,7 +48,7 @@ fn main() {
     runs_a_second();
 }
 
-/// Measures a case in a process of its own.
+/// Measures a case in a child process.
 fn apart(case: &str, pods: usize, nodes: usize) {
     let limit =
         std::env::var("SCALE_SECONDS").ok().and_then(|seconds| seconds.parse().ok()).unwrap_or(SECONDS);
@@ -75,7 +74,7 @@ fn measure(case: &str, pods: usize, nodes: usize) {
     let now = Time::parse("2026-03-02T12:00:00Z").expect("a time");
     let objects: Vec<Value> = match case {
         "create" => {
-            // The Deployments as they are when nobody has made their pods yet.
+            // The Deployments before their pods exist.
             let wanted = |object: &Value| matches!(object.kind(), "Node" | "Deployment");
             let objects = cluster::cluster(pods, nodes).filter(wanted).map(|mut object| {
                 if object.kind() == "Deployment" {
@@ -127,7 +126,7 @@ fn measure(case: &str, pods: usize, nodes: usize) {
     }
 }
 
-/// Says who wrote most, if `SCALE_WRITERS` is set.
+/// Prints the clients with the most writes, if `SCALE_WRITERS` is set.
 fn writers(writes: &[scenario::Writes]) {
     let mut writes: Vec<_> = writes.iter().collect();
     writes.sort_by_key(|of| std::cmp::Reverse(of.count));
@@ -136,7 +135,7 @@ fn writers(writes: &[scenario::Writes]) {
     }
 }
 
-/// Another image for the 20 pods of a Deployment.
+/// Changes the image of one Deployment.
 fn rollout() -> Value {
     let image = value!({"containers": [{"name": "app", "image": "registry.example/app-0:2.0.0"}]});
     value!({
@@ -145,14 +144,14 @@ fn rollout() -> Value {
     })
 }
 
-/// Gives the most memory that this process has held, where the system says it.
+/// Returns the peak resident memory of this process, if the system reports it.
 fn peak_kib() -> usize {
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
     let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:"));
     line.and_then(|line| line.trim().trim_end_matches(" kB").parse().ok()).unwrap_or_default()
 }
 
-/// Counts runs of kubernetes#129795 a second on one core.
+/// Prints the runs per second of kubernetes#129795 on one core.
 fn runs_a_second() {
     let text = include_str!("../../../scenarios/k8s-129795.yaml");
     let file = ScenarioFile::parse("k8s-129795.yaml", text, &scenario::no_files).expect("a scenario");

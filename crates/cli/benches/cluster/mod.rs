@@ -1,13 +1,12 @@
-//! Clusters in which all is well, of any size.
+//! Generates healthy clusters of any size.
 
 use object::{Value, value};
 
-/// How many pods a Deployment has.
 const REPLICAS: usize = 20;
 const NAMESPACE: &str = "shop";
 const TIME: &str = "2026-03-02T12:00:00Z";
 
-/// Gives the objects of a cluster: nodes, and Deployments of 20 pods each, from `app-0` on.
+/// Returns nodes, and Deployments named from `app-0` with their pods.
 pub(crate) fn cluster(pods: usize, nodes: usize) -> impl Iterator<Item = Value> {
     let apps = (0..pods / REPLICAS).flat_map(move |number| {
         let app = format!("app-{number}");
@@ -30,7 +29,6 @@ fn node(number: usize) -> Value {
     })
 }
 
-/// Gives the metadata of an object that may belong to another.
 fn metadata(name: &str, app: &str, owner: Option<(&str, &str)>) -> Value {
     let metadata = value!({
         "name": name, "namespace": NAMESPACE, "uid": name, "labels": {"app": app}, "creationTimestamp": TIME, "generation": 1,

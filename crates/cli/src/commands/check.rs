@@ -135,7 +135,7 @@ pub(crate) struct CheckArgs {
 }
 
 impl CheckArgs {
-    /// Says whether checks, codes and parameters of these names exist.
+    /// Validates the names of checks, codes and parameters.
     pub(super) fn check(&self) -> Result<(), Failure> {
         wanted(&self.only, &self.layer, |_| true)?;
         parameters(&self.param)?;
@@ -145,7 +145,7 @@ impl CheckArgs {
     }
 }
 
-/// Takes the names of these, and no others.
+/// Returns a parser that accepts only the names of these values.
 fn one_of<T: Copy + Send + Sync + 'static>(
     all: &'static [T],
     name: fn(T) -> &'static str,
@@ -154,7 +154,7 @@ fn one_of<T: Copy + Send + Sync + 'static>(
     names.map(move |text| *all.iter().find(|of| name(**of) == text).expect("only these are taken"))
 }
 
-/// Takes any text, and lets shells complete the names of checks and their codes.
+/// Accepts any text, and offers check names and codes for shell completion.
 #[derive(Clone)]
 struct Named;
 
@@ -177,7 +177,6 @@ impl TypedValueParser for Named {
     }
 }
 
-/// Runs the command.
 pub(super) fn run(args: &CheckArgs, console: &Console) -> Result<CommandOutput, Failure> {
     let is_due = |check: &Check| {
         let has_files = args.only.is_empty() && args.source.live().is_none();
@@ -211,7 +210,7 @@ pub(super) fn run(args: &CheckArgs, console: &Console) -> Result<CommandOutput, 
     if let Some(every) = args.watch {
         return watch::run(args, &plan, baseline, every, console);
     }
-    let (report, _) = look(args, &plan, baseline.as_ref(), console)?;
+    let (report, _) = run_once(args, &plan, baseline.as_ref(), console)?;
     if let Some(path) = &args.save_baseline {
         baseline::save(&report, path)?;
     }
@@ -228,7 +227,7 @@ impl CheckArgs {
     }
 }
 
-/// What is looked for, and how it counts.
+/// The selected checks and their settings.
 struct Plan {
     active: Vec<&'static active_checks::Check>,
     names: Vec<&'static str>,
@@ -238,8 +237,8 @@ struct Plan {
     waivers: Accepted,
 }
 
-/// Looks once.
-fn look(
+/// Reads the source and runs the checks once.
+fn run_once(
     args: &CheckArgs,
     plan: &Plan,
     baseline: Option<&Baseline>,
@@ -262,7 +261,7 @@ fn look(
         compare(&mut draft, previous);
     }
     if loaded.objects == 0 && !loaded.troubles.is_empty() {
-        // Nothing of what was given could be used: that is all there is to say.
+        // None of the input was usable, so the errors are the whole report.
         draft.unread.clear();
         return Ok((args.publish.conclude(draft, &args.source, began.elapsed()), Vec::new()));
     }
@@ -287,13 +286,13 @@ fn look(
         draft.chapters.push(chapter);
     }
     if args.watch.is_none() {
-        // The process ends: taking a large cluster apart, object by object, would only keep people waiting.
+        // The process is about to exit, and freeing a large cluster takes noticeable time.
         std::mem::forget((loaded, previous));
     }
     Ok((args.publish.conclude(draft, &args.source, began.elapsed()), changes.unwrap_or_default()))
 }
 
-/// Gives the names of the checks that are run whole, and the codes that are looked for of others.
+/// Returns the names of the checks that run completely, and the selected codes of the others.
 fn names(args: &CheckArgs, wanted: &[&'static Check]) -> Vec<&'static str> {
     let is_named = |name: &str| args.only.iter().any(|only| only == name);
     let is_whole =
@@ -330,7 +329,7 @@ fn set_severities<'a>(findings: impl Iterator<Item = &'a mut Finding>, severitie
     }
 }
 
-/// Says what the report compares with, and what of it could not be read.
+/// Adds a note about the `--previous` input, and its read errors.
 fn compare(draft: &mut Draft, previous: &Loaded) {
     let (objects, then) = (previous.objects, previous.view.now().rfc3339());
     draft.notes.push(format!("compared with {objects} objects as of {then}"));
@@ -340,8 +339,8 @@ fn compare(draft: &mut Draft, previous: &Loaded) {
     draft.problems.extend(problems);
 }
 
-/// Chooses the checks; a name that does not exist must not be a check that finds nothing.
-/// `is_due` tells of one that waits to be named whether it was called for otherwise.
+/// Selects the checks. An unknown name is an error. `is_due` says whether another option enables an opt-in
+/// check.
 fn wanted(
     only: &[String],
     layers: &[Layer],

@@ -1,4 +1,4 @@
-//! `seaworthy completions` and `seaworthy man`: what shells and `man` are told of the command line, by its one definition.
+//! `seaworthy completions` and `seaworthy man`, both generated from the clap definition.
 
 use super::CommandOutput;
 use crate::failure::Failure;
@@ -25,7 +25,6 @@ pub(crate) struct ManArgs {
     folder: PathBuf,
 }
 
-/// Gives the script for a shell.
 pub(super) fn completions(args: &CompletionsArgs) -> Result<CommandOutput, Failure> {
     let mut script = Vec::new();
     clap_complete::generate(args.shell, &mut crate::args::command(), "seaworthy", &mut script);
@@ -33,7 +32,6 @@ pub(super) fn completions(args: &CompletionsArgs) -> Result<CommandOutput, Failu
     Ok(CommandOutput::Text(script))
 }
 
-/// Writes the pages.
 pub(super) fn man(args: &ManArgs) -> Result<CommandOutput, Failure> {
     let folder = &args.folder;
     std::fs::create_dir_all(folder)

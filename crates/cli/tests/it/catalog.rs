@@ -46,7 +46,7 @@ fn the_index_and_the_page_name_every_entry() {
     );
     let mut page = String::from(
         "# Workflows that come with Seaworthy\n\nThose that `seaworthy catalog run NAME` runs, and Testkube as well. Written by the tests of \
-         `crates/cli`;\n`UPDATE_EXPECT=1 cargo test -p seaworthy --test it catalog::` writes it anew.\n\n\
+         `crates/cli`;\n`UPDATE_EXPECT=1 cargo test -p seaworthy --test it catalog::` regenerates it.\n\n\
          | entry | layer | stage | proves that |\n|---|---|---|---|\n",
     );
     let mut index = Vec::new();

@@ -1,4 +1,4 @@
-//! `seaworthy check --list`: what there is to run, and what can be set.
+//! `seaworthy check --list` and the role of `--rbac`.
 
 use crate::failure::Failure;
 use crate::output::Format;

@@ -1,6 +1,6 @@
-//! `check --watch`: the whole report once, then what changed since the look before.
+//! `check --watch`: prints one full report, and then only changes.
 
-use super::{CheckArgs, Plan, look};
+use super::{CheckArgs, Plan, run_once};
 use crate::commands::CommandOutput;
 use crate::console::Console;
 use crate::failure::Failure;
@@ -8,10 +8,10 @@ use crate::output::{print, print_stderr};
 use rules::baseline::{Baseline, ChangeKind};
 use std::time::Duration;
 
-/// A live cluster is not looked at more often than this.
+/// The minimum interval for a live cluster, which limits the load on its API server.
 const LIVE_MIN: Duration = Duration::from_secs(1);
 
-/// Looks until somebody ends the process. A look that fails is told and not the last one.
+/// Repeats the checks until the process is killed. A failed run is reported and does not stop the loop.
 pub(super) fn run(
     args: &CheckArgs,
     plan: &Plan,
@@ -26,14 +26,13 @@ pub(super) fn run(
             Failure::usage(message).hint("a job that runs check --baseline tells programs what changed")
         );
     }
-    let (first, _) = look(args, plan, baseline.as_ref(), console)?;
+    let (first, _) = run_once(args, plan, baseline.as_ref(), console)?;
     output.write(&first, console)?;
     let mut before = Baseline::of(&first, "the look before".to_owned());
-    // An API server has others to serve.
     let every = if args.source.live().is_some() { every.max(LIVE_MIN) } else { every };
     loop {
         std::thread::sleep(every);
-        match look(args, plan, Some(&before), console) {
+        match run_once(args, plan, Some(&before), console) {
             Ok((report, changes)) => {
                 let now = report.now.as_deref().unwrap_or_default();
                 for change in changes.iter().filter(|change| change.kind != ChangeKind::Unknown) {

@@ -34,7 +34,7 @@ fn matrix() -> String {
 fn document() -> String {
     let mut page = String::from(
         "# Checks\n\nWhat `seaworthy check` looks at, what its findings are called, and what can be set. Written by \
-         the tests of\n`crates/core/rules`; `UPDATE_EXPECT=1 cargo test -p seaworthy-rules codes` writes it anew.\n\nOf resources, `*.*` is a glance at custom resources that may be listed and are few. A code\nleads to the documentation that says what holds.\n",
+         the tests of\n`crates/core/rules`; `UPDATE_EXPECT=1 cargo test -p seaworthy-rules codes` regenerates it.\n\nOf resources, `*.*` is a glance at custom resources that may be listed and are few. A code\nleads to the documentation that says what holds.\n",
     );
     page.push_str(&matrix());
     for check in ALL {

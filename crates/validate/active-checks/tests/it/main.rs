@@ -7,7 +7,7 @@ use std::fmt::Write as _;
 fn the_list_of_active_checks_is_up_to_date() {
     let mut page = String::from(
         "# Active checks\n\nWhat `seaworthy check --active` does in a cluster, and what its findings are called. Written by the tests of\n\
-         `crates/validate/active-checks`; `UPDATE_EXPECT=1 cargo test -p seaworthy-active-checks` writes it anew.\n\n\
+         `crates/validate/active-checks`; `UPDATE_EXPECT=1 cargo test -p seaworthy-active-checks` regenerates it.\n\n\
          | check | proves that | makes, and takes away |\n|---|---|---|\n",
     );
     for check in CHECKS {

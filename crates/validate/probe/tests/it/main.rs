@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 fn the_list_of_probes_is_up_to_date() {
     let mut page = String::from(
         "# Probes\n\nWhat `seaworthy probe` speaks, what it proves, and what its findings are called. Written by the tests of\n\
-         `crates/validate/probe`; `UPDATE_EXPECT=1 cargo test -p seaworthy-probe` writes it anew.\n\n\
+         `crates/validate/probe`; `UPDATE_EXPECT=1 cargo test -p seaworthy-probe` regenerates it.\n\n\
          | address | proves that | `--query` | options |\n|---|---|---|---|\n",
     );
     for protocol in PROTOCOLS {
@@ -31,7 +31,7 @@ fn the_list_of_probes_is_up_to_date() {
         );
     }
     page.push_str(
-        "\n## What real servers say\n\nEach was made sick on purpose, and asked by the built program: `cargo test -p seaworthy --test probe`. `N` \
+        "\n## What real servers say\n\nEach was made sick on purpose, and asked by the built program: `cargo test -p seaworthy --test external probe::`. `N` \
          stands for what\ndiffers from run to run.\n\n| server | state | answer |\n|---|---|---|\n",
     );
     for (name, text) in answers() {
