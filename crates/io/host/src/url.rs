@@ -26,15 +26,19 @@ impl Url {
     /// Parses an absolute URL with a host. There is no error value, because the text may contain a password.
     pub fn parse(text: &str) -> Option<Self> {
         let (scheme, rest) = text.trim().split_once("://")?;
+        // The WHATWG parser rejects the zone of a link-local IPv6 address, as in `[fe80::1%eth0]`.
+        let authority = &rest[..rest.find(['/', '?', '#']).unwrap_or(rest.len())];
+        let zone = authority.strip_prefix('[').and_then(|host| host.get(host.find('%')?..host.find(']')?));
+        let (zone, rest) = zone.map_or(("", rest.to_owned()), |zone| (zone, rest.replacen(zone, "", 1)));
         // For `http` and `https` the WHATWG parser drops default ports and rewrites hosts (`0x7f.1`), which Go does not.
         // It does neither for a scheme that it does not know.
         let url = url::Url::parse(&format!("generic://{rest}")).ok()?;
         let host = match url.host()? {
             Host::Domain(name) => unescape(name),
             Host::Ipv4(address) => address.to_string(),
-            Host::Ipv6(address) => address.to_string(),
+            Host::Ipv6(address) => format!("{address}{zone}"),
         };
-        let is_host = |character: char| character.is_alphanumeric() || "-._:".contains(character);
+        let is_host = |character: char| character.is_alphanumeric() || "-._:%".contains(character);
         let is_valid = !scheme.is_empty() && !host.is_empty() && host.chars().all(is_host);
         let has_login = !url.username().is_empty() || url.password().is_some();
         is_valid.then(|| Self {
@@ -120,6 +124,7 @@ mod tests {
         check("https://a.io/k8s/clusters/c-1/?x=y", "https://a.io/k8s/clusters/c-1", "a.io:443");
         check("https://[::1]:6443/a", "https://[::1]:6443/a", "[::1]:6443");
         check("http://[fd00::1]", "http://[fd00::1]", "[fd00::1]:80");
+        check("tcp://[fe80::1%eth0]:80", "tcp://[fe80::1%eth0]:80", "[fe80::1%eth0]:80");
         check("https://A.io:443", "https://A.io:443", "A.io:443");
         check("socks5://127.0.0.1", "socks5://127.0.0.1", "127.0.0.1:1080");
     }

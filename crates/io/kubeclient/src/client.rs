@@ -180,8 +180,8 @@ impl Client {
                 Ok(response) => return Ok(response),
                 Err(error) => error,
             };
-            let delay = error.retry_after().unwrap_or(RETRY_DELAY);
-            if retries_left == 0 || !(retry.condition)(&error) || delay >= time_left() {
+            let delay = error.retry_after().filter(|_| retry.is_throttled).unwrap_or(RETRY_DELAY);
+            if retries_left == 0 || !(retry.condition)(&error) || retry.is_throttled && delay >= time_left() {
                 return Err(error);
             }
             retries_left -= 1;
@@ -276,7 +276,9 @@ impl Client {
         let mut message = message.map_err(|_| HttpError::InvalidPath)?;
         *message.headers_mut() = headers;
         let began = Instant::now();
-        let result = self.transport.send(url, identity.tls.as_ref(), message, request.is_idempotent).await;
+        // A write gets a new connection, so that only its retry policy can send it again.
+        let may_resend = request.method == http::Method::GET;
+        let result = self.transport.send(url, identity.tls.as_ref(), message, may_resend).await;
         let result = result.map_err(RequestError::from);
         log(&request.method, path, began, result.as_ref().map(|response| response.status));
         let response = result?;

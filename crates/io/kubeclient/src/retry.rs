@@ -8,7 +8,8 @@ use tokio::time::{Instant, sleep};
 /// The delay before a retry if the server suggests none (`rest.retryAfterResponse` in client-go).
 pub(crate) const RETRY_DELAY: Duration = Duration::from_secs(1);
 
-/// Which failures of an idempotent request are retried, and how often. The delay is the server's `Retry-After`, or 1 s.
+/// Which failures of an idempotent request are retried, and how often. The delay is 1 s; only
+/// [`Retry::CLIENT_GO`] follows `Retry-After`.
 #[derive(Clone, Copy, Debug)]
 pub struct Retry {
     pub(crate) retries: u32,
