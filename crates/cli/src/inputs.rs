@@ -14,8 +14,10 @@ const PATHS_OR_NAMES: [&str; 3] = ["scenario", "target", "file"];
 
 /// Refuses a command line whose output would replace one of its inputs.
 pub(crate) fn protect(matches: &ArgMatches) -> Result<(), Failure> {
-    if let Some((_, inner)) = matches.subcommand() {
-        return protect(inner);
+    let is_copy = matches.subcommand_name() == Some("copy");
+    let (mut command, mut matches) = ("", matches);
+    while let Some(inner) = matches.subcommand() {
+        (command, matches) = inner;
     }
     let paths = |id: &str| -> Vec<PathBuf> {
         let is_path = matches.try_get_many::<PathBuf>(id).is_ok() || PATHS_OR_NAMES.contains(&id);
@@ -26,9 +28,9 @@ pub(crate) fn protect(matches: &ArgMatches) -> Result<(), Failure> {
     let inputs = matches.ids().map(clap::Id::as_str).filter(|id| !OUTPUTS.contains(id) && *id != "baseline");
     let inputs: Vec<PathBuf> = inputs.flat_map(paths).collect();
     let files = |output: PathBuf| FILES.map(|(name, _)| output.join(name)).into_iter().chain([output]);
-    // `copy rename` and `copy anonymise` may replace the archive that they read.
+    // A command that writes a copy may replace the archive that it reads.
     let replaces_archive =
-        |output: &Path| matches.try_contains_id("Target").unwrap_or(false) && is_gzip(output);
+        |output: &Path| is_copy && matches!(command, "take" | "rename" | "anonymise") && is_gzip(output);
     let mut outputs = OUTPUTS.into_iter().flat_map(paths).flat_map(files).filter(|output| output.is_file());
     match outputs
         .find(|output| inputs.iter().any(|input| is_read_from(output, input)) && !replaces_archive(output))

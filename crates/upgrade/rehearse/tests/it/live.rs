@@ -213,7 +213,7 @@ fn add_ons_are_upgraded_by_steps_and_by_commands() {
   steps:
   - {scale: {kind: Deployment, name: shop, replicas: 3}}
   - {check: {rules: [POD_NOT_READY, pod-health], timeout: 1m}}
-  - {run: report_results}
+  - {run: tell}
   back: [{scale: {kind: Deployment, name: shop, replicas: 2}}]
 - {upgrade: addOns, to: 1.35, run: helm}
 ";
