@@ -39,7 +39,7 @@ mod tests {
         runtime.block_on(async {
             let requested = super::requested();
             kill_process(getpid(), Signal::TERM).unwrap();
-            tokio::time::timeout(Duration::from_secs(30), requested).await.unwrap();
+            assert!(tokio::time::timeout(Duration::from_secs(30), requested).await.is_ok());
         });
     }
 }

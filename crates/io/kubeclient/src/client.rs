@@ -389,14 +389,9 @@ pub(crate) fn status_error(
     RequestError::Status { code: code.as_u16(), message, status, credential_problem, retry_after }
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_client_can_be_shared_between_threads() {
-        fn is_shareable<T: Send + Sync>() {}
-        is_shareable::<Client>();
-        is_shareable::<RequestError>();
-    }
-}
+/// The client and its errors are shared between threads.
+const _: () = {
+    const fn is_shareable<T: Send + Sync>() {}
+    is_shareable::<Client>();
+    is_shareable::<RequestError>();
+};
