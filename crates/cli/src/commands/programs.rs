@@ -8,7 +8,7 @@ use scenario::simulation::{RealControllerManager, Release};
 use scenario::{GuestCommand, MODEL, ProgramConfig, ScenarioFile, Settings, Topology};
 use schema::KubernetesVersion;
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 /// The oldest version whose controllers are built on demand; the Go programs in `guests/go` are not tested with older ones.
 #[cfg(feature = "guest")]
@@ -171,9 +171,10 @@ pub(crate) fn manager(_: Release, _: &Console, _: &mut Vec<String>) -> Option<Re
 }
 
 /// Returns the cache directory for programs.
-pub(crate) fn cache_directory() -> Result<PathBuf, Failure> {
+#[cfg(feature = "guest")]
+pub(crate) fn cache_directory() -> Result<std::path::PathBuf, Failure> {
     let of_variable =
-        |name: &str| std::env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
+        |name: &str| std::env::var_os(name).filter(|value| !value.is_empty()).map(std::path::PathBuf::from);
     let cache = of_variable("XDG_CACHE_HOME").or_else(|| Some(of_variable("HOME")?.join(".cache")));
     cache.map(|cache| cache.join("seaworthy").join("guests")).ok_or_else(|| {
         Failure::usage("neither XDG_CACHE_HOME nor HOME is set, so there is no place for programs")
@@ -230,7 +231,7 @@ impl Programs {
 
 #[cfg(not(feature = "guest"))]
 #[derive(Default)]
-struct Programs;
+struct Programs {}
 
 #[cfg(not(feature = "guest"))]
 impl Programs {

@@ -17,7 +17,7 @@ pub const EXPORT_FILE: &str = "probes.yaml";
 /// Returns the content that a [`SecretRef`] refers to.
 pub type SecretResolver<'a> = &'a dyn Fn(&SecretRef) -> Result<Vec<u8>, ResolveError>;
 
-/// The error of a [`SecretResolver`], which the caller supplies.
+/// The error of a `SecretResolver`, which the caller supplies.
 pub type ResolveError = Box<dyn std::error::Error + Send + Sync>;
 
 const ANNOTATION_KEYS: [&str; 5] = ["url", "password", "ca", "query", "expect"];
