@@ -3,7 +3,7 @@
 //! Upstream: `k8s.io/apiserver/pkg/cel/common/valuesunstructured.go` and `common/types` of `cel-go`.
 
 use crate::authorizer::{Check, Decision};
-use crate::library::{base64, cidr::Cidr, format::NamedFormat, semver::Semver, url::Url};
+use crate::library::{cidr::Cidr, format::NamedFormat, semver::Semver, url::Url};
 use crate::shape::{ANY, ListIdentity, Shape, ShapeKind};
 use object::{GoDuration, Map, Quantity, Text, Time, Value};
 use std::borrow::Cow;
@@ -137,7 +137,7 @@ impl<'a> Val<'a> {
                 Self::Double(value.as_f64().unwrap_or_default())
             }
             (ShapeKind::String, Value::Str(text)) => Self::Str(Str::Borrowed(text)),
-            (ShapeKind::Bytes, Value::Str(text)) => match base64::decode(text) {
+            (ShapeKind::Bytes, Value::Str(text)) => match object::base64::decode(text) {
                 Some(bytes) => Self::Bytes(bytes.into()),
                 None => return Err(EvalError::new(format!("Invalid byte formatted string {text}"))),
             },

@@ -26,6 +26,7 @@
 //! - An edit never changes a tree that is referenced elsewhere.
 //! - The crate has no schemas of individual kinds, does no I/O and never reads a clock.
 
+pub mod base64;
 mod convert;
 pub mod diff;
 mod duration;

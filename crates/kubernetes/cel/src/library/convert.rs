@@ -2,7 +2,7 @@
 //!
 //! Upstream: `ConvertToType` of `common/types` of `cel-go`.
 
-use super::{NativeFunction, base64};
+use super::NativeFunction;
 use crate::value::{EvalError, EvalResult, Str, Val};
 use object::{GoDuration, Time};
 use std::rc::Rc;
@@ -148,5 +148,5 @@ pub(super) fn texts<'a>(texts: impl IntoIterator<Item = String>) -> Val<'a> {
 
 /// Returns whether a string is valid base64.
 pub(super) fn is_base64(text: &str) -> bool {
-    base64::decode(text).is_some()
+    object::base64::decode(text).is_some()
 }

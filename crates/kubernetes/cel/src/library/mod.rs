@@ -1,6 +1,5 @@
 //! The implementations of the declared functions.
 
-pub(crate) mod base64;
 pub(crate) mod cidr;
 pub(crate) mod convert;
 pub(crate) mod cost;

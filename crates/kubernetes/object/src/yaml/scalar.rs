@@ -175,28 +175,7 @@ fn float_key(number: f32) -> String {
 }
 
 /// Decodes base64. Invalid UTF-8 is replaced, as in Go's JSON encoder.
-///
-/// Like Go's decoder, and unlike `base64ct`, this accepts non-zero trailing bits.
 fn binary(text: &str) -> Result<String, ScalarError> {
-    const ALPHABET: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    let characters: Vec<u8> = text.bytes().filter(|byte| !matches!(byte, b'\n' | b'\r')).collect();
-    let (groups, rest) = characters.as_chunks::<4>();
-    let mut bytes = Vec::with_capacity(groups.len() * 3);
-    for (at, group) in groups.iter().enumerate() {
-        let padding = group.iter().rev().take_while(|character| **character == b'=').count();
-        if padding > 2 || (padding > 0 && at + 1 < groups.len()) {
-            return Err(ScalarError::InvalidBase64);
-        }
-        let value = group[..4 - padding].iter().try_fold(0_u32, |value, character| {
-            let digit = ALPHABET.iter().position(|known| known == character)?;
-            Some(value << 6 | digit as u32)
-        });
-        let value = value.ok_or(ScalarError::InvalidBase64)? << (6 * padding);
-        bytes.extend_from_slice(&value.to_be_bytes()[1..4 - padding]);
-    }
-    if rest.is_empty() {
-        Ok(String::from_utf8_lossy(&bytes).into_owned())
-    } else {
-        Err(ScalarError::InvalidBase64)
-    }
+    let bytes = crate::base64::decode(text).ok_or(ScalarError::InvalidBase64)?;
+    Ok(String::from_utf8_lossy(&bytes).into_owned())
 }
