@@ -10,7 +10,10 @@ use std::path::PathBuf;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 const BYTES_MAX: u64 = 16 << 20;
-const CODES_HINT: &str = "seaworthy codes lists the codes";
+const FORMAT_HINT: &str = "expected format: waivers: [{code: POD_CRASH_LOOP, object: \"Deployment shop/cart\", reason: TEXT, \
+                           owner: TEAM, until: 2026-12-31}]";
+/// More suggestions for a misspelled code would not help to choose.
+const SUGGESTIONS_MAX: usize = 3;
 
 /// The commands whose finished report is waived. `check` declares the options itself, because it applies waivers
 /// before it compares with a baseline and publishes.
@@ -30,11 +33,11 @@ const COMMANDS: [&[&str]; 11] = [
 
 #[derive(Args, Debug)]
 pub(crate) struct WaiverArgs {
-    /// Show findings of a code without counting them, as in NODE_CORDONED="until the move"; may be given several times
+    /// Report findings with this code, but exclude them from the exit code, as in NODE_CORDONED="planned maintenance" (repeatable)
     #[arg(long, value_name = "CODE=REASON", help_heading = "Checks")]
     waive: Vec<String>,
 
-    /// A file of what is accepted: code, object, reason, owner, and until when
+    /// Read waivers from a YAML file; each has a code, an object pattern, a reason, an owner and an expiry date
     #[arg(long, value_name = "FILE", help_heading = "Checks")]
     waivers: Option<PathBuf>,
 }
@@ -64,11 +67,22 @@ pub(crate) fn for_report(matches: &ArgMatches) -> Result<Option<Accepted>, Failu
     (!args.waive.is_empty() || args.waivers.is_some()).then(|| args.read()).transpose()
 }
 
+/// Returns the hint for an unknown finding code.
+pub(crate) fn code_hint(text: &str) -> String {
+    let similar: Vec<&str> =
+        Code::similar(text).into_iter().take(SUGGESTIONS_MAX).map(Code::as_str).collect();
+    if similar.is_empty() {
+        "run `seaworthy codes` to list all finding codes".to_owned()
+    } else {
+        format!("did you mean {}?", similar.join(" or "))
+    }
+}
+
 /// Splits `CODE=VALUE`.
 pub(crate) fn code_and_value<'a>(option: &str, setting: &'a str) -> Result<(Code, &'a str), Failure> {
     let (code, value) = setting.split_once('=').unwrap_or((setting, ""));
     let unknown =
-        || Failure::usage(format!("{option} {setting}: no finding has the code {code:?}")).hint(CODES_HINT);
+        || Failure::usage(format!("{option} {setting}: unknown finding code {code:?}")).hint(code_hint(code));
     Ok((Code::parse(code).ok_or_else(unknown)?, value))
 }
 
@@ -76,8 +90,8 @@ impl WaiverArgs {
     /// Parses `--waive`.
     pub(crate) fn codes(&self) -> Result<Vec<(Code, String)>, Failure> {
         let parse = |setting: &String| match code_and_value("--waive", setting)? {
-            (code, "") => Err(Failure::usage(format!("--waive {setting}: no reason"))
-                .hint(format!("write why they do not count: --waive {code}=REASON"))),
+            (code, "") => Err(Failure::usage(format!("--waive {setting}: the reason is missing"))
+                .hint(format!("add why the findings are accepted: --waive {code}=REASON"))),
             (code, reason) => Ok((code, reason.to_owned())),
         };
         self.waive.iter().map(parse).collect()
@@ -89,8 +103,8 @@ impl WaiverArgs {
         let file = Waivers::parse(&path.display().to_string(), &files::read(path, BYTES_MAX)?);
         let file = file.map_err(|error| {
             Failure::usage(error.to_string()).hint(match error {
-                WaiverError::UnknownCode { .. } => CODES_HINT,
-                _ => "write waivers: with a list of code, object, reason, owner and until: 2026-12-31",
+                WaiverError::UnknownCode { code, .. } => code_hint(&code),
+                WaiverError::Invalid(_) => FORMAT_HINT.to_owned(),
             })
         })?;
         Ok(Accepted { codes, file })
@@ -104,7 +118,14 @@ pub(crate) struct Accepted {
 }
 
 impl Accepted {
+    /// Applies the waivers to a chapter of `check`, and mentions those that match nothing.
     pub(crate) fn apply(&self, chapter: &mut Chapter, now: Time) {
+        self.mark(chapter, now);
+        let unmatched = self.file.unmatched(std::slice::from_ref(chapter));
+        chapter.prose.extend(unmatched);
+    }
+
+    fn mark(&self, chapter: &mut Chapter, now: Time) {
         for (code, reason) in &self.codes {
             for finding in chapter.all_findings_mut().filter(|finding| finding.code == *code) {
                 finding.set_standing(Standing::Waived, reason);
@@ -118,8 +139,9 @@ impl Accepted {
         let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
         let mut draft = report.into_draft();
         for chapter in &mut draft.chapters {
-            self.apply(chapter, Time::from_unix_seconds(now.as_secs() as i64));
+            self.mark(chapter, Time::from_unix_seconds(now.as_secs() as i64));
         }
+        draft.notes.extend(self.file.unmatched(&draft.chapters));
         draft.conclude()
     }
 }

@@ -24,7 +24,7 @@ impl DocumentError {
         let place = text.lines().nth(line.saturating_sub(1)).unwrap_or_default();
         // Cron schedules and glob patterns start with these characters.
         if let Some(first @ ('*' | '@')) = place.chars().nth(column.saturating_sub(1)) {
-            message += &format!("; put a text that begins with {first} in quotes");
+            message += &format!("; a string that starts with {first} must be quoted");
         }
         Self { position: Some(Position { line, column }), ..Self::of_file(file, message) }
     }
@@ -56,8 +56,8 @@ pub fn unknown(what: &str, name: &str, known: &[&str]) -> String {
 pub fn suggestion(name: &str, known: &[&str]) -> String {
     match nearest(name, known) {
         Some(meant) => format!("did you mean {meant:?}?"),
-        None if known.is_empty() => "there is none".to_owned(),
-        None => format!("known are {}", known.join(", ")),
+        None if known.is_empty() => "none are available".to_owned(),
+        None => format!("expected one of: {}", known.join(", ")),
     }
 }
 
@@ -71,6 +71,6 @@ mod tests {
         assert_eq!(nearest("replica", &known), Some("replicas"));
         assert_eq!(nearest("Relist", &known), Some("relist"));
         assert_eq!(nearest("bananas", &known), None);
-        assert_eq!(unknown("field", "x", &[]), "unknown field \"x\"; there is none");
+        assert_eq!(unknown("field", "x", &[]), "unknown field \"x\"; none are available");
     }
 }

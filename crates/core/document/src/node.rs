@@ -46,7 +46,7 @@ impl Document {
     pub fn repeated(&self) -> impl Iterator<Item = DocumentError> {
         self.positions.duplicates().iter().map(|(pointer, position)| {
             let name = pointer.rsplit('/').next().unwrap_or_default();
-            let message = format!("field {name:?} comes twice");
+            let message = format!("duplicate field {name:?}");
             DocumentError { position: Some(*position), ..DocumentError::of_file(&self.file, message) }
         })
     }
@@ -127,7 +127,7 @@ impl<'a> Node<'a> {
     }
 
     pub fn text(&self) -> Read<&'a str> {
-        self.value.as_str().ok_or_else(|| self.expected("a text"))
+        self.value.as_str().ok_or_else(|| self.expected("a string"))
     }
 
     pub fn bool(&self) -> Read<bool> {
@@ -142,7 +142,7 @@ impl<'a> Node<'a> {
     /// Reads an integer in `min..=max`.
     pub fn int(&self, min: i64, max: i64) -> Read<i64> {
         let number = self.value.as_i64().filter(|n| (min..=max).contains(n));
-        number.ok_or_else(|| self.expected(&format!("a whole number from {min} to {max}")))
+        number.ok_or_else(|| self.expected(&format!("an integer from {min} to {max}")))
     }
 
     /// Reads an integer in `0..=max`.
@@ -153,9 +153,7 @@ impl<'a> Node<'a> {
     /// Reads a non-negative Go duration.
     pub fn duration(&self) -> Read<Duration> {
         let nanos = self.signed_duration()?;
-        u64::try_from(nanos)
-            .map(Duration::from_nanos)
-            .map_err(|_| self.expected("a duration that is not negative"))
+        u64::try_from(nanos).map(Duration::from_nanos).map_err(|_| self.expected("a non-negative duration"))
     }
 
     /// Reads a Go duration, which may be negative, as nanoseconds.
@@ -196,7 +194,7 @@ impl<'a> Fields<'a> {
     /// Returns a required field.
     pub fn require(&mut self, name: &'static str) -> Read<Node<'a>> {
         let found = self.get(name);
-        found.ok_or_else(|| self.node.error(format!("{name} is missing{}", self.place())))
+        found.ok_or_else(|| self.node.error(format!("missing field {name:?}{}", self.place())))
     }
 
     /// Checks `apiVersion` and `kind`.

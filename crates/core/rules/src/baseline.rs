@@ -40,6 +40,8 @@ pub struct Baseline {
     findings: BTreeMap<String, Finding>,
     /// The report's path and time, for messages.
     source: String,
+    /// Whether there is no earlier report yet.
+    is_missing: bool,
 }
 
 impl Baseline {
@@ -47,7 +49,20 @@ impl Baseline {
         // A waived finding counts again when its waiver expires, so it is not part of the baseline.
         let kept = report.findings().filter(|finding| finding.standing != Standing::Waived);
         let findings = kept.map(|finding| (finding.identity.clone(), finding.clone())).collect();
-        Self { findings, source }
+        Self { findings, source, is_missing: false }
+    }
+
+    /// Creates the baseline of a first run, when the file at `path` does not exist yet. Every finding is new.
+    pub fn missing(path: String) -> Self {
+        Self { findings: BTreeMap::new(), source: path, is_missing: true }
+    }
+
+    /// Returns a copy with only some of the findings.
+    #[must_use]
+    pub fn filtered(&self, keep: impl Fn(&Finding) -> bool) -> Self {
+        let mut findings = self.findings.clone();
+        findings.retain(|_, finding| keep(finding));
+        Self { findings, source: self.source.clone(), is_missing: self.is_missing }
     }
 
     /// Advances to a later report that was compared with this baseline. Findings that could not be checked again are kept.
@@ -72,7 +87,7 @@ impl Baseline {
                 None => row(ChangeKind::New, finding),
                 Some(before) if before.outcome < finding.outcome => row(ChangeKind::Worse, finding),
                 Some(_) => {
-                    finding.set_standing(Standing::Baseline, format!("it is in {}", self.source));
+                    finding.set_standing(Standing::Baseline, format!("already in {}", self.source));
                     known += 1;
                 }
             }
@@ -92,17 +107,23 @@ impl Baseline {
         }
         let count = |kind| changes.iter().filter(|change| change.kind == kind).count();
         chapter.headline = format!(
-            "{} new, {} worse, {} gone; {known} as before{}",
+            "{} new, {} worse, {} gone, {known} unchanged{}",
             count(ChangeKind::New),
             count(ChangeKind::Worse),
             count(ChangeKind::Gone),
             match count(ChangeKind::Unknown) {
                 0 => String::new(),
-                unknown => format!("; of {unknown} it could not be told whether they are gone"),
+                unknown => format!(", {unknown} could not be checked again"),
             }
         );
-        if !changes.is_empty() {
-            let mut table = Table::new(format!("Since {}", self.source), ["change", "finding", "on", "what"]);
+        if self.is_missing {
+            chapter.prose.push(format!(
+                "The baseline {} does not exist yet, so every finding counts as new.",
+                self.source
+            ));
+        } else if !changes.is_empty() {
+            let mut table =
+                Table::new(format!("Changes since {}", self.source), ["change", "code", "object", "message"]);
             for change in &changes {
                 table.row(change.columns());
             }
@@ -130,23 +151,35 @@ fn has_looked(check: &CheckResult, before: &Finding, view: &View) -> bool {
 }
 
 /// Returns whether a report may replace a baseline file. A run that could not read its input may do so only if the old
-/// baseline has the same errors, as it does when RBAC always denies the same resource.
+/// baseline has the same gaps, as it does when RBAC always denies the same resource.
 pub fn may_replace(report: &Report, old_file: Option<&str>) -> bool {
-    let old = old_file.map(|text| report::write::from_json(text).map(|old| errors(&old)).unwrap_or_default());
-    !report.chapters.is_empty() && old.is_none_or(|old| errors(report).is_subset(&old))
+    let old = old_file.map(|text| report::write::from_json(text).map(|old| gaps(&old)).unwrap_or_default());
+    !report.chapters.is_empty() && old.is_none_or(|old| gaps(report).is_subset(&old))
 }
 
-fn errors(report: &Report) -> BTreeSet<String> {
-    let of_chapters = report.chapters.iter().flat_map(|chapter| &chapter.errors);
-    let of_checks = report.checks().flat_map(|check| &check.errors);
-    report
-        .problems
-        .iter()
-        .map(|problem| &problem.message)
-        .chain(of_chapters)
-        .chain(of_checks)
-        .cloned()
-        .collect()
+/// Something that a run could not check. It has no message, because messages differ between versions of Seaworthy.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Gap {
+    /// The nth problem of the command.
+    Problem(usize),
+    /// The nth error of the chapter or check with this name.
+    Error(String, usize),
+    /// A resource that could not be listed, and its namespace.
+    Unread(String, Option<String>),
+}
+
+fn gaps(report: &Report) -> BTreeSet<Gap> {
+    let mut gaps: BTreeSet<Gap> = (0..report.problems.len()).map(Gap::Problem).collect();
+    let of_chapters = report.chapters.iter().map(|chapter| (&chapter.id, &chapter.errors));
+    for (name, errors) in of_chapters.chain(report.checks().map(|check| (&check.name, &check.errors))) {
+        gaps.extend((0..errors.len()).map(|at| Gap::Error(name.clone(), at)));
+    }
+    // Without any error, no check needed the unread resources.
+    if !gaps.is_empty() {
+        let denied = report.unread.iter().filter(|unread| !unread.not_given);
+        gaps.extend(denied.map(|unread| Gap::Unread(unread.resource.clone(), unread.namespace.clone())));
+    }
+    gaps
 }
 
 #[cfg(test)]
@@ -154,6 +187,23 @@ mod tests {
     use super::*;
     use object::Time;
     use report::{Draft, ObjectRef, Outcome, Source};
+
+    #[test]
+    fn a_baseline_with_the_same_gaps_in_other_words_is_replaced() {
+        let report = |resource: &str, errors: &[&str]| {
+            let check = CheckResult::new("route-health", "networking", "")
+                .with_errors(errors.iter().map(|error| (*error).to_owned()));
+            let mut draft = Draft::new("check", Source::default());
+            draft.chapters.push(Chapter::of_checks("check", "Checks", [check]));
+            draft.unread.push(report::Unread::new(resource, "forbidden"));
+            draft.conclude()
+        };
+        let old = report::write::json(&report("secrets", &["old wording"])).unwrap();
+        assert!(may_replace(&report("secrets", &["new wording"]), Some(&old)));
+        assert!(may_replace(&report("pods", &[]), Some(&old)));
+        assert!(!may_replace(&report("pods", &["new wording"]), Some(&old)));
+        assert!(!may_replace(&report("secrets", &["new wording", "another error"]), Some(&old)));
+    }
 
     #[test]
     fn what_could_not_be_looked_at_for_a_while_is_not_new_afterwards() {
@@ -167,17 +217,21 @@ mod tests {
         };
         let check = || CheckResult::new("pod-health", "compute", "");
         let pod = ObjectRef::new("v1", "Pod", "shop", "web");
-        let crashes =
-            Finding::new(report::Code::POD_CRASH_LOOP, Outcome::Fail, pod, "it ends again and again");
+        let crashes = Finding::new(
+            report::Code::POD_CRASH_LOOP,
+            Outcome::Fail,
+            pod,
+            "container is in CrashLoopBackOff",
+        );
         let sick = || check().with_findings([crashes.clone()]);
-        let nothing = Baseline { findings: BTreeMap::new(), source: String::new() };
+        let nothing = Baseline::missing(String::new());
         let (first, _) = context(&nothing, sick());
         for (between, expected) in [
             (
                 check().with_errors(["pods could not be read".to_owned()]),
-                "0 new, 0 worse, 0 gone; 1 as before",
+                "0 new, 0 worse, 0 gone, 1 unchanged",
             ),
-            (check(), "1 new, 0 worse, 0 gone; 0 as before"),
+            (check(), "1 new, 0 worse, 0 gone, 0 unchanged"),
         ] {
             let before = Baseline::of(&first, String::new());
             let (report, changes) = context(&before, between);

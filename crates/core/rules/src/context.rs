@@ -54,7 +54,7 @@ impl UnreadResource {
         let unknown = match self.questions.first() {
             None => String::new(),
             Some(first) if self.questions.len() == 1 => format!("; {first}"),
-            Some(first) => format!("; {first}, and {} more like it", self.questions.len() - 1),
+            Some(first) => format!("; {first} (and {} more)", self.questions.len() - 1),
         };
         format!("{resource}{place} could not be read: {reason}{unknown}")
     }
@@ -284,9 +284,9 @@ impl<'a> CheckContext<'a> {
     pub(crate) fn skip_without(&mut self, resource: &str, plural: &str) {
         let was_given = !self.view.readable(resource).is_err_and(|unread| unread.is_not_given);
         self.skip(&if was_given {
-            format!("there are no {plural}")
+            format!("no {plural} found")
         } else {
-            format!("no {plural} were given")
+            format!("no {plural} in the input")
         });
     }
 

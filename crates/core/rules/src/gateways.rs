@@ -5,6 +5,7 @@ use report::{Code, Evidence, ObjectRef, Rule};
 
 use crate::check::{Check, Layer, Stage};
 use crate::context::{CheckContext, Lookup};
+use crate::format::{kubectl, listed};
 use crate::{Parameter, condition};
 
 pub(crate) const CHECK: Check = Check {
@@ -12,7 +13,7 @@ pub(crate) const CHECK: Check = Check {
     source: "concepts/services-networking/gateway",
     layer: Layer::Networking,
     stages: &[Stage::Provisioning, Stage::Dependency, Stage::PostUpgrade],
-    description: "every Gateway is set up, and every route of one ends at a Service that has the port",
+    description: "every Gateway is programmed, and every route points to an existing Service and port",
     parameters: &[GRACE],
     reads: &[
         "gateways.gateway.networking.k8s.io",
@@ -29,42 +30,45 @@ pub(crate) const CHECK: Check = Check {
     explains: &[],
     rules: &[
         Rule::new(Code::GATEWAY_CLASS_MISSING).matters(
-            "no controller sets the Gateway up",
+            "no controller manages this Gateway, so it serves no traffic",
             &["kubectl get gatewayclasses", "correct spec.gatewayClassName"],
         ),
         Rule::new(Code::GATEWAY_CLASS_REFUSED)
-            .matters("no Gateway of this class works", &["kubectl describe gatewayclass {name}"])
+            .matters("Gateways that use this GatewayClass are not programmed", &["kubectl describe gatewayclass {name}"])
             .explains(&[Code::GATEWAY_NOT_PROGRAMMED]),
         Rule::new(Code::GATEWAY_GRANT_MISSING).matters(
-            "the route answers with an error",
-            &["create a ReferenceGrant in the namespace of the Service"],
+            "requests to this backend fail",
+            &["create a ReferenceGrant in the Service's namespace that allows routes from namespace {namespace}"],
         ),
         Rule::new(Code::GATEWAY_LISTENER_BROKEN)
-            .matters("nobody is served on its port", &["kubectl -n {namespace} describe gateway {name}"]),
+            .matters("the listener may not serve traffic on its port", &["kubectl -n {namespace} describe gateway {name}"]),
         Rule::new(Code::GATEWAY_NOT_PROGRAMMED)
-            .matters("nobody is served by it", &["kubectl -n {namespace} describe gateway {name}"]),
+            .matters("the Gateway serves no traffic", &["kubectl -n {namespace} describe gateway {name}"]),
         Rule::new(Code::GATEWAY_PARENT_MISSING).matters(
-            "the route is served by nobody",
+            "the route receives no traffic from a Gateway that does not exist",
             &["kubectl get gateways -A", "correct spec.parentRefs"],
         ),
         Rule::new(Code::GATEWAY_PORT_MISSING).matters(
-            "the route answers with an error",
-            &["correct the port in the route, or add it to the Service"],
+            "requests to this backend fail",
+            &["correct the port in backendRefs, or add the port to spec.ports of the Service"],
         ),
         Rule::new(Code::GATEWAY_ROUTE_REFUSED).matters(
-            "the route is served by nobody, or with an error",
-            &["kubectl describe the route: its status says more"],
+            "the Gateway does not serve this route, or returns errors for it",
+            &["fix the problem that status.parents of the route describes"],
         ),
         Rule::new(Code::GATEWAY_SERVICE_MISSING).matters(
-            "the route answers with an error, always",
-            &["correct the backend's name, bring the Service back, or take the rule away"],
+            "every request to this backend fails",
+            &["correct the name in backendRefs, recreate the Service, or remove the rule"],
         ),
     ],
     evaluate,
 };
 
-const GRACE: Parameter =
-    Parameter::duration("grace", "5m", "how long a Gateway or a route may take to be set up");
+const GRACE: Parameter = Parameter::duration(
+    "grace",
+    "5m",
+    "how long a GatewayClass, Gateway or route may have a failing condition before it is reported",
+);
 
 const CLASSES: &str = "gatewayclasses.gateway.networking.k8s.io";
 const GRANTS: &str = "referencegrants.gateway.networking.k8s.io";
@@ -82,7 +86,7 @@ fn evaluate(context: &mut CheckContext<'_>) {
     let gateways = context.subjects(GATEWAYS);
     let routes: Vec<&Value> = ROUTES.iter().flat_map(|resource| context.subjects(resource)).collect();
     if gateways.is_empty() && routes.is_empty() {
-        return context.skip("there are no Gateways");
+        return context.skip("no Gateways found");
     }
     for class in classes {
         if let Some((what, evidence)) = troubled(context, class, class, &["Accepted"], "/status") {
@@ -123,7 +127,7 @@ fn troubled(
         if !lasted.is_within(context.duration(&GRACE)) {
             let (kind, reason) = (condition["type"].str(), condition["reason"].str());
             let title = format!(
-                "{kind} is {}, {reason}, {}: {}",
+                "condition {kind} has been {} {} ({reason}): {}",
                 condition["status"].str(),
                 lasted.lasted(),
                 condition::said(condition)
@@ -138,8 +142,8 @@ fn troubled(
 fn gateway(context: &mut CheckContext<'_>, gateway: &Value) {
     let class = gateway["spec"]["gatewayClassName"].str();
     if context.view().get(CLASSES, "", class).is_none() && knows_all(context, CLASSES) {
-        let evidence = Evidence::new("/spec/gatewayClassName", class).expected("a class that exists");
-        let title = format!("its class {class} does not exist");
+        let evidence = Evidence::new("/spec/gatewayClassName", class).expected("an existing GatewayClass");
+        let title = format!("GatewayClass {class:?} not found");
         return context
             .report(context.finding(Code::GATEWAY_CLASS_MISSING, gateway, title).evidence(evidence));
     }
@@ -157,7 +161,7 @@ fn gateway(context: &mut CheckContext<'_>, gateway: &Value) {
         {
             let name = listener["name"].str();
             let finding = context
-                .finding(Code::GATEWAY_LISTENER_BROKEN, gateway, format!("listener {name}: {what}"))
+                .finding(Code::GATEWAY_LISTENER_BROKEN, gateway, format!("listener {name:?}: {what}"))
                 .about(["Gateway", gateway.namespace(), gateway.name(), name])
                 .evidence(evidence);
             context.report(finding);
@@ -183,10 +187,15 @@ fn route(context: &mut CheckContext<'_>, route: &Value) {
         let told = troubled(context, route, parent, &["Accepted", "ResolvedRefs"], &pointer);
         if let Some((what, evidence)) = told.filter(|_| !is_explained) {
             let gateway = parent["parentRef"]["name"].str();
-            let finding = context
-                .finding(Code::GATEWAY_ROUTE_REFUSED, route, format!("at Gateway {gateway}: {what}"))
+            let mut finding = context
+                .finding(
+                    Code::GATEWAY_ROUTE_REFUSED,
+                    route,
+                    format!("Gateway {gateway:?} reports a problem with this route: {what}"),
+                )
                 .about([route.kind(), route.namespace(), route.name(), gateway])
                 .evidence(evidence);
+            finding.remedy.insert(0, kubectl("describe", &ObjectRef::of(route)));
             context.report(finding);
         }
     }
@@ -199,8 +208,8 @@ fn parent_exists(context: &mut CheckContext<'_>, route: &Value, parent: &Value) 
     if !is_gateway || context.view().get(GATEWAYS, namespace, name).is_some() {
         return;
     }
-    let title = format!("its Gateway {namespace}/{name} does not exist");
-    let evidence = Evidence::new("/spec/parentRefs", name).expected("a Gateway that exists");
+    let title = format!("parent Gateway {namespace}/{name} not found");
+    let evidence = Evidence::new("/spec/parentRefs", name).expected("an existing Gateway");
     context.report(context.finding(Code::GATEWAY_PARENT_MISSING, route, title).evidence(evidence));
 }
 
@@ -213,27 +222,30 @@ fn backend_answers(context: &mut CheckContext<'_>, route: &Value, backend: &Valu
     let namespace = backend["namespace"].as_str().unwrap_or(route.namespace());
     let (name, port) = (backend["name"].str(), backend["port"].int());
     let service = ObjectRef::new("v1", "Service", namespace, name);
-    let so = || format!("whether {service}, to which {} leads, exists is unknown", route.full_name());
+    let so = || format!("cannot check that {service}, a backend of route {}, exists", route.full_name());
     let (code, title, expected) = match context.get("services", namespace, name, so) {
         Lookup::Unknown => return true,
         Lookup::Absent => (
             Code::GATEWAY_SERVICE_MISSING,
-            format!("Service {name} does not exist"),
-            "a Service that exists".to_owned(),
+            format!("backend Service {name:?} not found"),
+            "an existing Service".to_owned(),
         ),
         Lookup::Found(found) => {
             let ports = found["spec"]["ports"].items();
             if port != 0 && !ports.iter().any(|has| has["port"].int() == port) {
                 let has: Vec<String> = ports.iter().map(|port| port["port"].int().to_string()).collect();
-                let title =
-                    format!("Service {name} has no port {port}; it has {}", crate::format::listed(&has));
+                let title = format!(
+                    "backend Service {name:?} has no port {port} (available ports: {})",
+                    if has.is_empty() { "none".to_owned() } else { listed(&has) }
+                );
                 (Code::GATEWAY_PORT_MISSING, title, format!("one of {}", has.join(", ")))
             } else if namespace != route.namespace()
                 && knows_all(context, GRANTS)
                 && !is_granted(context, route, &service)
             {
-                let title =
-                    format!("no ReferenceGrant of namespace {namespace} lets it lead to Service {name}");
+                let title = format!(
+                    "no ReferenceGrant in namespace {namespace} allows this route to use Service {name:?}"
+                );
                 (Code::GATEWAY_GRANT_MISSING, title, "a ReferenceGrant".to_owned())
             } else {
                 return true;
@@ -242,7 +254,7 @@ fn backend_answers(context: &mut CheckContext<'_>, route: &Value, backend: &Valu
     };
     let observed = if port == 0 { name.to_owned() } else { format!("{name}:{port}") };
     let finding = context
-        .finding(code, route, format!("{} {}: {title}", route.kind(), route.name()))
+        .finding(code, route, title)
         .about([route.kind(), route.namespace(), route.name(), &service.to_string()])
         .affecting([ObjectRef::of(route), service])
         .evidence(Evidence::new(pointer, observed).expected(expected));

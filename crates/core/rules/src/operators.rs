@@ -1,11 +1,12 @@
 //! Operator health: the status that operators and cloud providers report on their custom resources.
 
 use object::{ObjectExt, Value};
-use report::{Code, Evidence, Rule};
+use report::{Code, Evidence, Finding, ObjectRef, Rule};
 use view::View;
 
 use crate::check::{Check, Layer, Stage};
 use crate::context::CheckContext;
+use crate::format::{cause, kubectl};
 use crate::{Parameter, condition};
 
 pub(crate) const CHECK: Check = Check {
@@ -13,53 +14,76 @@ pub(crate) const CHECK: Check = Check {
     source: "concepts/extend-kubernetes/operator",
     layer: Layer::Dependencies,
     stages: &[Stage::Provisioning, Stage::Dependency, Stage::PostUpgrade],
-    description: "every object that an operator looks after is in the state that was asked for",
+    description: "the custom resources of well-known operators (cert-manager, Flux, Argo CD, Velero and others) are healthy",
     parameters: &[GRACE],
     reads: RESOURCES,
     explains: &[],
     rules: &[
-        Rule::new(Code::ALERTING_NOT_READY).matters("whatever breaks now, nobody is told", DESCRIBE),
+        Rule::new(Code::ALERTING_NOT_READY).matters(
+            "alerts are not evaluated or not delivered",
+            &["check the pods of this instance and the log of the Prometheus Operator"],
+        ),
         Rule::new(Code::APPLICATION_DEGRADED).matters(
-            "a part of what was deployed does not work",
-            &["kubectl -n {namespace} describe application {name}"],
+            "at least one resource of this Argo CD Application is unhealthy",
+            &["find the Degraded resource in the Application's status or in the Argo CD UI, and fix it"],
         ),
         Rule::new(Code::BACKUP_FAILED).matters(
-            "what is lost now cannot be brought back as it was",
-            &["velero -n {namespace} backup describe {name}"],
+            "data cannot be fully restored from this backup",
+            &["velero -n {namespace} backup logs {name}"],
         ),
         Rule::new(Code::BACKUP_LOCATION_UNAVAILABLE).matters(
-            "no backup is made, and none can be restored",
-            &["velero -n {namespace} backup-location get {name}"],
+            "Velero cannot create or restore backups in this location",
+            &["check the bucket, the credentials and the log of the Velero server"],
         ),
         Rule::new(Code::CERTIFICATE_NOT_READY).matters(
-            "whoever uses it has none, or one that expires",
-            &["kubectl -n {namespace} describe certificate {name}"],
+            "the TLS Secret is missing or is not being renewed",
+            &["kubectl -n {namespace} get certificaterequests,orders,challenges"],
         ),
-        Rule::new(Code::DATABASE_NOT_READY).matters("what stores its data there fails", DESCRIBE),
-        Rule::new(Code::INFERENCE_NOT_READY)
-            .matters("requests to it fail", &["kubectl -n {namespace} describe inferenceservice {name}"]),
+        Rule::new(Code::DATABASE_NOT_READY)
+            .matters("applications that use this database or message broker may fail", READ_LOG),
+        Rule::new(Code::INFERENCE_NOT_READY).matters(
+            "requests to the model fail",
+            &["kubectl -n {namespace} get pods -l serving.kserve.io/inferenceservice={name}"],
+        ),
         Rule::new(Code::ISSUER_NOT_READY).matters(
-            "no certificate of it is issued or renewed",
-            &["kubectl -n {namespace} describe issuer {name}"],
+            "certificates that use this issuer are not issued or renewed",
+            &["check the issuer's credentials and the log of cert-manager"],
         ),
-        Rule::new(Code::MACHINE_NOT_READY).matters("pods wait for its room", DESCRIBE),
-        Rule::new(Code::OPERATOR_DEGRADED)
-            .matters("what depends on it may fail, and the platform cannot be upgraded", DESCRIBE),
-        Rule::new(Code::RELEASE_NOT_READY)
-            .matters("the cluster runs something else than what its repository says", DESCRIBE),
-        Rule::new(Code::SCALER_NOT_READY)
-            .matters("the number of replicas stays as it is, whatever the load", DESCRIBE),
-        Rule::new(Code::SECRET_NOT_SYNCED).matters("whoever uses it has none, or an old one", DESCRIBE),
-        Rule::new(Code::SNAPSHOT_FAILED)
-            .matters("it cannot be restored", &["kubectl -n {namespace} describe volumesnapshot {name}"]),
+        Rule::new(Code::MACHINE_NOT_READY).matters(
+            "the machine adds no capacity to the cluster, so pods may stay Pending",
+            &["check the machine's boot log and the log of Karpenter or Cluster API"],
+        ),
+        Rule::new(Code::OPERATOR_DEGRADED).matters(
+            "features that depend on this component may fail, and OpenShift upgrades may be blocked",
+            READ_LOG,
+        ),
+        Rule::new(Code::RELEASE_NOT_READY).matters(
+            "the cluster may not match the configuration in its source repository",
+            &["fix the error in the Ready condition; the logs of the Flux controllers have details"],
+        ),
+        Rule::new(Code::SCALER_NOT_READY).matters(
+            "KEDA does not scale the workload when the load changes",
+            &["check spec.scaleTargetRef, spec.triggers and the log of the KEDA operator"],
+        ),
+        Rule::new(Code::SECRET_NOT_SYNCED).matters(
+            "Secrets from the external store are missing or out of date",
+            &["check the store's credentials and the log of the External Secrets Operator"],
+        ),
+        Rule::new(Code::SNAPSHOT_FAILED).see("concepts/storage/volume-snapshots").matters(
+            "the volume cannot be restored from this snapshot",
+            &["check the VolumeSnapshotClass and the log of the CSI driver's csi-snapshotter"],
+        ),
     ],
     evaluate,
 };
 
-const DESCRIBE: &[&str] = &["kubectl describe it, and read the log of its operator"];
+const READ_LOG: &[&str] = &["check the log of the operator that manages this resource"];
 
-const GRACE: Parameter =
-    Parameter::duration("grace", "10m", "how long an object may be in another state than asked for");
+const GRACE: Parameter = Parameter::duration(
+    "grace",
+    "10m",
+    "how long a custom resource may have a failing condition before it is reported",
+);
 
 /// An unhealthy condition: resource, condition type, status and code.
 type Row = (&'static str, &'static str, &'static str, Code);
@@ -137,11 +161,11 @@ const RESOURCES: &[&str] = &[
 fn evaluate(context: &mut CheckContext<'_>) {
     let count: usize = RESOURCES.iter().map(|resource| context.subjects(resource).len()).sum();
     if count == 0 {
-        return context.skip("there are no objects of operators that it knows");
+        return context.skip("no custom resources of supported operators found");
     }
-    for (resource, kind, wrong, code) in ROWS {
-        for object in context.view().list(*resource).filter(|object| !object.is_deleting()) {
-            judge(context, object, kind, wrong, *code);
+    for row in ROWS {
+        for object in context.view().list(row.0).filter(|object| !object.is_deleting()) {
+            judge(context, object, row);
         }
     }
     for (resource, path, wrong, code) in FIELDS {
@@ -151,23 +175,33 @@ fn evaluate(context: &mut CheckContext<'_>) {
             if wrong.contains(&value.str()) {
                 let message = object["status"]["message"].str();
                 let said = if message.is_empty() { object["status"]["failureReason"].str() } else { message };
-                let title = format!("{}{}{said}", value.str(), if said.is_empty() { "" } else { ": " });
+                let title = format!(
+                    "{} is {}{}{said}",
+                    path.join("."),
+                    value.str(),
+                    if said.is_empty() { "" } else { ": " }
+                );
                 let evidence = Evidence::new(format!("/{}", path.join("/")), value.str());
-                context.report(context.finding(*code, object, title).evidence(evidence));
+                report(context, resource, object, context.finding(*code, object, title).evidence(evidence));
             }
         }
     }
     for snapshot in context.view().list(SNAPSHOTS) {
         let error = &snapshot["status"]["error"];
         if !error.is_empty() && !snapshot["status"]["readyToUse"].bool() {
-            let said = error["message"].as_str().unwrap_or("no reason is given");
+            let said = error["message"].as_str().unwrap_or("no error message");
             let evidence = Evidence::new("/status/error/message", said).expected("absent");
-            context.report(context.finding(Code::SNAPSHOT_FAILED, snapshot, said).evidence(evidence));
+            let finding = context.finding(
+                Code::SNAPSHOT_FAILED,
+                snapshot,
+                format!("the snapshot failed: {}", cause(said)),
+            );
+            report(context, SNAPSHOTS, snapshot, finding.evidence(evidence));
         }
     }
 }
 
-fn judge(context: &mut CheckContext<'_>, object: &Value, kind: &str, wrong: &str, code: Code) {
+fn judge(context: &mut CheckContext<'_>, object: &Value, &(resource, kind, wrong, code): &Row) {
     let condition = object.condition(kind);
     let is_old = condition["observedGeneration"].as_i64().is_some_and(|seen| seen < object.generation());
     if condition["status"] != wrong || is_old || object["spec"]["suspend"].bool() {
@@ -177,12 +211,23 @@ fn judge(context: &mut CheckContext<'_>, object: &Value, kind: &str, wrong: &str
     if lasted.is_within(context.duration(&GRACE)) {
         return;
     }
-    let state = if wrong == "True" { kind.to_lowercase() } else { format!("not {}", kind.to_lowercase()) };
     let said = condition::said(condition);
-    let title = format!("{state} {}{}{said}", lasted.lasted(), if said.is_empty() { "" } else { ": " });
+    let title = format!(
+        "condition {kind} has been {wrong} {}{}{said}",
+        lasted.lasted(),
+        if said.is_empty() { "" } else { ": " }
+    );
     let expected = if wrong == "True" { "False" } else { "True" };
     let finding =
         context.finding(code, object, title).evidence(condition::evidence(object, kind, "status", expected));
+    report(context, resource, object, finding);
+}
+
+/// Reports a finding whose remedy starts with `kubectl describe`. Short names are ambiguous between operators, so the command
+/// uses the resource with its group.
+fn report(context: &mut CheckContext<'_>, resource: &str, object: &Value, mut finding: Finding) {
+    let target = ObjectRef::new("", resource, object.namespace(), object.name());
+    finding.remedy.insert(0, kubectl("describe", &target));
     context.report(finding);
 }
 

@@ -61,14 +61,14 @@ enum Setting {
 impl ParameterType {
     fn describe(self) -> String {
         match self {
-            Self::Int { min, max: i64::MAX } => format!("a whole number from {min}"),
-            Self::Int { min, max } => format!("a whole number from {min} to {max}"),
-            Self::Number => "a number that is not negative".to_owned(),
+            Self::Int { min, max: i64::MAX } => format!("an integer of at least {min}"),
+            Self::Int { min, max } => format!("an integer from {min} to {max}"),
+            Self::Number => "a non-negative number".to_owned(),
             Self::Bool => "true or false".to_owned(),
             Self::Duration => "a duration such as 90s or 5m".to_owned(),
-            Self::Text | Self::Required => "a text".to_owned(),
-            Self::Expression => "an expression in CEL that is true or false".to_owned(),
-            Self::Texts => "a list of texts".to_owned(),
+            Self::Text | Self::Required => "a string".to_owned(),
+            Self::Expression => "a boolean CEL expression".to_owned(),
+            Self::Texts => "a list of strings".to_owned(),
         }
     }
 
@@ -118,15 +118,15 @@ fn duration(text: &str) -> Option<Duration> {
 /// An invalid parameter. `rule` is the name of the rule or check.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ParameterError {
-    #[error("{rule} has no parameter {name:?}; it has {}", if known.is_empty() { "none".to_owned() } else { known.join(", ") })]
+    #[error("unknown parameter {name:?} for {rule}; {}", document::suggestion(name, known))]
     Unknown { rule: String, name: String, known: Vec<&'static str> },
-    #[error("{rule} needs the parameter {name}")]
+    #[error("{rule} requires the parameter {name:?}")]
     Missing { rule: String, name: String },
-    #[error("parameter {name} of {rule}: {why}")]
+    #[error("invalid parameter {name:?} of {rule}: {why}")]
     Expression { rule: String, name: String, why: FormulaError },
-    #[error("{0:?} names no parameter of a check, as pod-health.not-ready-grace does")]
+    #[error("unknown parameter {0:?}; expected CHECK.KEY, such as pod-health.not-ready-grace")]
     NoCheck(String),
-    #[error("parameter {name} of {rule} is {}, not {value}", expected)]
+    #[error("parameter {name:?} of {rule} must be {}, not {value}", expected)]
     Type {
         rule: String,
         name: String,
@@ -134,7 +134,7 @@ pub enum ParameterError {
         /// The given value as JSON.
         value: String,
     },
-    #[error("parameters of {rule} are a map of names to values")]
+    #[error("the parameters of {rule} must be a map of names to values")]
     NotAMap { rule: String },
 }
 

@@ -19,7 +19,7 @@ pub(crate) const CHECK: Check = Check {
     source: "tasks/debug/debug-application/debug-service",
     layer: Layer::Networking,
     stages: &[Stage::Provisioning, Stage::Dependency, Stage::PostUpgrade],
-    description: "every Service leads to somebody, and no policy cuts pods off from names",
+    description: "every Service has endpoints, and no NetworkPolicy blocks DNS",
     parameters: &[GRACE, ADDRESS_GRACE],
     reads: &with_templates![
         "services",
@@ -33,57 +33,62 @@ pub(crate) const CHECK: Check = Check {
         Rule::new(Code::POLICY_BLOCKS_NAMES)
         .see("concepts/services-networking/network-policies")
         .matters(
-            "nothing that they call by name can be reached",
-            &["allow egress to port 53, UDP and TCP, of the cluster's DNS"],
+            "DNS lookups fail in the selected pods, so they cannot reach any Service or host by name",
+            &["add a rule to spec.egress that allows UDP and TCP port 53 to the cluster DNS (CoreDNS)"],
         ),
         Rule::new(Code::POLICY_SELECTS_NOTHING)
         .see("concepts/services-networking/network-policies")
         .drift()
         .matters(
-            "whom it should protect is open to all",
-            &["compare its podSelector with the labels of the pods it is for", "or delete it"],
+            "the NetworkPolicy has no effect, so the pods that it was written for may be unprotected",
+            &["kubectl -n {namespace} get pods --show-labels", "correct spec.podSelector, or delete the NetworkPolicy if it is no longer needed"],
         ),
         Rule::new(Code::SERVICE_ENDPOINTS_STALE)
         .matters(
-            "whoever calls it gets fewer pods than there are, or pods that are gone",
+            "traffic does not reach all Ready pods, and may go to pods that no longer exist",
             &[
-                "restart the controller manager: its endpointslice controller stands still, as after a restore of etcd",
                 "kubectl -n {namespace} get endpointslices -l kubernetes.io/service-name={name}",
+                "restart kube-controller-manager; its EndpointSlice controller can stall, for example after an etcd restore",
             ],
         ),
         Rule::new(Code::SERVICE_NO_ADDRESS)
         .see("concepts/services-networking/service")
         .matters(
-            "nobody outside the cluster reaches the Service",
+            "clients outside the cluster cannot reach the Service through a load balancer",
             &[
                 "kubectl -n {namespace} describe service {name}",
-                "see that a controller for load balancers runs: a cluster without a cloud needs one of its \
-                 own",
+                "check that a load balancer controller is running; a cluster without a cloud provider needs one such as MetalLB",
             ],
         ),
         Rule::new(Code::SERVICE_NO_ENDPOINTS).matters(
-        "whoever calls it is refused",
-        &["see that the endpointslice controller of the controller manager runs and keeps up"],
+        "connections to this Service are refused",
+        &["check the log of kube-controller-manager for errors of the EndpointSlice controller"],
     ),
         Rule::new(Code::SERVICE_PORT_UNSERVED)
     .matters(
-        "whoever calls this port is refused",
-        &["name the port in the containers of the pods, or correct targetPort in the Service"],
+        "connections to this port of the Service are refused",
+        &["correct targetPort in the Service, or add a port with that name to the containers"],
     ),
         Rule::new(Code::SERVICE_SELECTS_NOTHING)
         .drift()
         .matters(
-            "whoever calls it is refused",
-            &["compare its selector with the labels of the pods it is for", "or delete it"],
+            "connections to this Service are refused",
+            &["kubectl -n {namespace} get pods --show-labels", "correct spec.selector, or delete the Service if it is no longer needed"],
         ),
     ],
     evaluate,
 };
 
-const GRACE: Parameter =
-    Parameter::duration("grace", "5m", "how long a Service may lead to nobody before it is told of");
-const ADDRESS_GRACE: Parameter =
-    Parameter::duration("address-grace", "10m", "how long a load balancer may have no address");
+const GRACE: Parameter = Parameter::duration(
+    "grace",
+    "5m",
+    "how old a Service, NetworkPolicy or Ready pod must be before it is checked",
+);
+const ADDRESS_GRACE: Parameter = Parameter::duration(
+    "address-grace",
+    "10m",
+    "how long a LoadBalancer Service may wait for an external IP",
+);
 
 fn evaluate(context: &mut CheckContext<'_>) {
     let services = context.subjects("services");
@@ -98,7 +103,7 @@ fn evaluate(context: &mut CheckContext<'_>) {
         }
     }
     for policy in policies.iter().filter(|policy| !policy.is_deleting()) {
-        selects_somebody(context, policy);
+        selects_pods(context, policy);
     }
     let namespaces: BTreeSet<&str> = policies.iter().map(|policy| policy.namespace()).collect();
     for namespace in namespaces {
@@ -115,8 +120,12 @@ fn address(context: &mut CheckContext<'_>, service: &Value) {
         return;
     }
     let finding = context
-        .finding(Code::SERVICE_NO_ADDRESS, service, format!("has waited for an address {}", waited.lasted()))
-        .evidence(Evidence::new("/status/loadBalancer", "empty").expected("an address"));
+        .finding(
+            Code::SERVICE_NO_ADDRESS,
+            service,
+            format!("the external IP of the LoadBalancer has been <pending> {}", waited.lasted()),
+        )
+        .evidence(Evidence::new("/status/loadBalancer", "empty").expected("an IP address or hostname"));
     context.report(finding);
 }
 
@@ -127,11 +136,13 @@ fn leads_somewhere(context: &mut CheckContext<'_>, service: &Value) {
     left_out(context, service);
     for port in service["spec"]["ports"].items() {
         match endpoints::behind(context, service, port["name"].str()) {
-            Some(EndpointState::Nothing { .. }) => return nobody(context, service),
+            Some(EndpointState::Nothing { .. }) => return without_endpoints(context, service),
             Some(EndpointState::OtherPortsOnly) => {
                 let target = object::json::to_string(&port["targetPort"]);
                 let number = port["port"].int();
-                let title = format!("port {number} leads to port {target} of its pods, which none has");
+                let title = format!(
+                    "port {number} has targetPort {target}, but no selected pod has that container port"
+                );
                 let finding = context
                     .finding(Code::SERVICE_PORT_UNSERVED, service, title)
                     .evidence(Evidence::new("/spec/ports", format!("{number} → {target}")));
@@ -161,7 +172,7 @@ fn left_out(context: &mut CheckContext<'_>, service: &Value) {
     if missing.is_empty() {
         return;
     }
-    let title = format!("leaves out {}", plural(missing.len() as u64, "ready pod"));
+    let title = format!("the EndpointSlices are missing {}", plural(missing.len() as u64, "ready pod"));
     let known: Vec<&str> = endpoints.into_iter().collect();
     let finding = context
         .finding(Code::SERVICE_ENDPOINTS_STALE, service, title)
@@ -170,7 +181,7 @@ fn left_out(context: &mut CheckContext<'_>, service: &Value) {
     context.report(finding);
 }
 
-fn nobody(context: &mut CheckContext<'_>, service: &Value) {
+fn without_endpoints(context: &mut CheckContext<'_>, service: &Value) {
     let namespace = service.namespace();
     let selector = Selector::from_map(&service["spec"]["selector"]);
     let mut pods = context.indexes().pods(namespace, &selector);
@@ -179,33 +190,38 @@ fn nobody(context: &mut CheckContext<'_>, service: &Value) {
     let ready = pods.iter().filter(is_ready).count() as u64;
     let selected = object::json::to_string(&service["spec"]["selector"]);
     if ready > 0 {
-        let title = format!("has no endpoint, although it selects {}", plural(ready, "ready pod"));
+        let title = format!("has no endpoints, although it selects {}", plural(ready, "ready pod"));
         let evidence = Evidence::new("/spec/selector", selected);
         return context
             .report(context.finding(Code::SERVICE_NO_ENDPOINTS, service, title).evidence(evidence));
     }
     let name = service.full_name();
     if !pods.is_empty() {
-        return context
-            .note(format!("Service {name}: none of its {} is ready", plural(pods.len() as u64, "pod")));
+        return context.note(format!(
+            "Service {name} has no ready endpoints: {} not Ready",
+            plural(pods.len() as u64, "pod")
+        ));
     }
     if let Some(template) = context.indexes().templates(namespace, &selector).first() {
-        let wants = if template.wants == DesiredState::Pods { "has no pod" } else { template.wants.words() };
-        return context.note(format!("Service {name}: {} {wants}", ObjectRef::of(template.workload)));
+        let wants = if template.wants == DesiredState::Pods { "has no pods" } else { template.wants.words() };
+        return context.note(format!(
+            "Service {name} has no endpoints because {} {wants}",
+            ObjectRef::of(template.workload)
+        ));
     }
-    let so = || format!("whom Service {name} selects is unknown");
+    let so = || format!("cannot check which pods Service {name} selects");
     if !context.knows("pods", namespace, so)
         || WITH_TEMPLATES.iter().any(|resource| !context.has_all_in(resource, namespace))
     {
         return;
     }
     let finding = context
-        .finding(Code::SERVICE_SELECTS_NOTHING, service, "its selector matches no pod and no workload")
-        .evidence(Evidence::new("/spec/selector", selected).expected("labels of pods"));
+        .finding(Code::SERVICE_SELECTS_NOTHING, service, "spec.selector matches no pods or workloads")
+        .evidence(Evidence::new("/spec/selector", selected).expected("matching pods"));
     context.report(finding);
 }
 
-fn selects_somebody(context: &mut CheckContext<'_>, policy: &Value) {
+fn selects_pods(context: &mut CheckContext<'_>, policy: &Value) {
     let namespace = policy.namespace();
     let selector = &policy["spec"]["podSelector"];
     let Ok(selects) = Selector::from_label_selector(selector) else { return };
@@ -219,7 +235,7 @@ fn selects_somebody(context: &mut CheckContext<'_>, policy: &Value) {
         return;
     }
     let finding = context
-        .finding(Code::POLICY_SELECTS_NOTHING, policy, "its podSelector matches no pod and no workload")
+        .finding(Code::POLICY_SELECTS_NOTHING, policy, "spec.podSelector matches no pods or workloads")
         .evidence(Evidence::new("/spec/podSelector", object::json::to_string(selector)));
     context.report(finding);
 }
@@ -234,8 +250,7 @@ fn names(context: &mut CheckContext<'_>, namespace: &str) {
             Some((policy, Selector::from_label_selector(&policy["spec"]["podSelector"]).ok()?))
         })
         .collect();
-    let so =
-        || format!("whether policies of namespace {namespace} keep pods from asking for names is unknown");
+    let so = || format!("cannot check whether NetworkPolicies in namespace {namespace} block DNS");
     if policies.is_empty()
         || !context.knows("pods", namespace, so) && view.list_in("pods", namespace).next().is_none()
     {
@@ -244,7 +259,7 @@ fn names(context: &mut CheckContext<'_>, namespace: &str) {
     // For each pod: the first policy that selects it, and whether any policy allows DNS.
     let mut limited: BTreeMap<&str, (&Value, bool)> = BTreeMap::new();
     for (policy, selector) in &policies {
-        let is_open = lets_ask(policy);
+        let is_open = allows_dns(policy);
         let pods = context.indexes().pods(namespace, selector);
         for pod in pods.into_iter().filter(|pod| !pod["spec"]["hostNetwork"].bool()) {
             limited.entry(pod.name()).or_insert((policy, false)).1 |= is_open;
@@ -255,16 +270,16 @@ fn names(context: &mut CheckContext<'_>, namespace: &str) {
         if !told.insert(first.name()) {
             continue;
         }
-        let title = format!("keeps Pod {pod} from asking for names: no rule lets it reach port 53");
+        let title = format!("blocks DNS for pod {namespace}/{pod}: no egress rule allows port 53");
         let finding = context
             .finding(Code::POLICY_BLOCKS_NAMES, first, title)
-            .evidence(Evidence::new("/spec/policyTypes", "Egress").expected("a rule for port 53"));
+            .evidence(Evidence::new("/spec/policyTypes", "Egress").expected("an egress rule for port 53"));
         context.report(finding);
     }
 }
 
 /// Returns whether a policy allows egress to the DNS port. The destination is not checked.
-fn lets_ask(policy: &Value) -> bool {
+fn allows_dns(policy: &Value) -> bool {
     policy["spec"]["egress"].items().iter().any(|rule| {
         let ports = rule["ports"].items();
         ports.is_empty()

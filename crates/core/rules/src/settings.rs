@@ -15,7 +15,7 @@ pub(crate) const CHECK: Check = Check {
     source: "concepts/configuration/configmap",
     layer: Layer::Dependencies,
     stages: &[Stage::Dependency],
-    description: "what workloads and roles name exists, and settings are those that were last applied",
+    description: "the objects that workloads and RoleBindings refer to exist, and ConfigMaps match their last applied configuration",
     parameters: &[],
     reads: &with_templates![
         "configmaps",
@@ -36,44 +36,46 @@ pub(crate) const CHECK: Check = Check {
     rules: &[
         Rule::new(Code::ACCOUNT_MISSING)
             .see("concepts/security/service-accounts")
-            .matters("no new pod of it is made", &["create the account, or correct serviceAccountName"]),
+            .matters(NO_NEW_PODS, &["create the ServiceAccount, or correct serviceAccountName in the pod template"]),
         Rule::new(Code::BINDING_ROLE_MISSING).see("reference/access-authn-authz/rbac").drift().matters(
-            "whoever is bound has fewer rights than meant, and whoever creates the role gives them more",
-            &["create the role, or delete the binding"],
+            "the subjects of the binding lack the intended RBAC permissions, and will get those of any role that is later created with this name",
+            &["create the Role or ClusterRole in roleRef, or delete the binding"],
         ),
-        Rule::new(Code::CONFIG_EDITED).drift().matters(
-            "the next kubectl apply or release undoes it without a word",
-            &["kubectl -n {namespace} get configmap {name} -o yaml", "put the change where the rest is kept"],
+        Rule::new(Code::CONFIG_EDITED).see("tasks/manage-kubernetes-objects/declarative-config").drift().matters(
+            "the change is not in the applied manifest, so the next kubectl apply or deployment may silently revert it",
+            &["kubectl -n {namespace} get configmap {name} -o yaml", "add the change to the source manifest, or apply the manifest again to revert it"],
         ),
         Rule::new(Code::CONFIG_MAP_MISSING)
-            .matters(NEXT, &["create it, or correct the name in the template"]),
+            .matters(NEXT, &["kubectl -n {namespace} get configmaps", "create the ConfigMap, or correct its name in the pod template"]),
         Rule::new(Code::LABEL_GONE)
             .see("reference/labels-annotations-taints")
             .drift()
-            .matters("it selects no node, so whatever it is for does nothing", &["use the label of today"]),
+            .matters("no node has this label, so the selector matches no nodes", &["replace the deprecated label with its successor"]),
         Rule::new(Code::PRIORITY_CLASS_MISSING)
             .see("concepts/scheduling-eviction/pod-priority-preemption")
-            .matters("no new pod of it is made", &["create the class, or correct priorityClassName"]),
+            .matters(NO_NEW_PODS, &["create the PriorityClass, or correct priorityClassName in the pod template"]),
         Rule::new(Code::PULL_SECRET_MISSING).see("concepts/containers/images").matters(
-            "images that need it cannot be pulled on another node",
-            &["create it, or take it out of the template"],
+            "private images that need this Secret cannot be pulled, so new pods may end up in ImagePullBackOff",
+            &["create the Secret, or remove it from imagePullSecrets in the pod template"],
         ),
         Rule::new(Code::RUNTIME_CLASS_MISSING)
-            .matters("no new pod of it is made", &["create the class, or correct runtimeClassName"]),
+            .see("concepts/containers/runtime-class")
+            .matters(NO_NEW_PODS, &["create the RuntimeClass, or correct runtimeClassName in the pod template"]),
         Rule::new(Code::SECRET_MISSING)
             .see("concepts/configuration/secret")
-            .matters(NEXT, &["create it, or correct the name in the template"]),
+            .matters(NEXT, &["kubectl -n {namespace} get secrets", "create the Secret, or correct its name in the pod template"]),
         Rule::new(Code::STATEFULSET_SERVICE_MISSING)
             .see("concepts/workloads/controllers/statefulset")
             .matters(
-                "its pods have no names by which they find each other",
-                &["create the headless Service"],
+                "the pods of the StatefulSet have no stable DNS names, so they cannot find each other",
+                &["create a headless Service (clusterIP: None) with the name in spec.serviceName"],
             ),
     ],
     evaluate,
 };
 
-const NEXT: &str = "pods that run go on; the next one does not start";
+const NEXT: &str = "running pods are not affected, but new or restarted pods will fail to start";
+const NO_NEW_PODS: &str = "the API server rejects new pods of this workload";
 
 /// References in a pod spec: the path, the resource, whether it is namespaced, and the code.
 ///
@@ -173,7 +175,11 @@ fn references(context: &mut CheckContext<'_>, template: &Template<'_>) {
             let is_fine =
                 name.is_empty() || beside["optional"].bool() || missing.contains_key(&(*code, name));
             let so = || {
-                format!("whether what {} {} names exists is unknown", workload.kind(), workload.full_name())
+                format!(
+                    "cannot check the objects that {} {} refers to",
+                    workload.kind(),
+                    workload.full_name()
+                )
             };
             if !is_fine && matches!(context.get(resource, namespace, name, so), Lookup::Absent) {
                 missing.insert((*code, name), pointer);
@@ -182,17 +188,30 @@ fn references(context: &mut CheckContext<'_>, template: &Template<'_>) {
     }
     let of_set = workload["spec"]["serviceName"].as_str().filter(|name| !name.is_empty());
     if let Some(service) = of_set.filter(|_| workload.kind() == "StatefulSet") {
-        let so = || format!("whether the Service of StatefulSet {} exists is unknown", workload.full_name());
+        let so = || format!("cannot check that the Service of StatefulSet {} exists", workload.full_name());
         if matches!(context.get("services", workload.namespace(), service, so), Lookup::Absent) {
             missing.insert((Code::STATEFULSET_SERVICE_MISSING, service), "/spec/serviceName".to_owned());
         }
     }
     for ((code, name), path) in missing {
         let finding = context
-            .finding(code, workload, format!("names {name}, which does not exist"))
+            .finding(code, workload, format!("{} {name:?} not found", referenced_kind(code)))
             .about([workload.kind(), workload.namespace(), workload.name(), name])
-            .evidence(Evidence::new(path, name).expected("one that exists"));
+            .evidence(Evidence::new(path, name).expected(format!("an existing {}", referenced_kind(code))));
         context.report(finding);
+    }
+}
+
+/// Returns how titles name the missing object of a code.
+fn referenced_kind(code: Code) -> &'static str {
+    match code {
+        Code::ACCOUNT_MISSING => "ServiceAccount",
+        Code::PRIORITY_CLASS_MISSING => "PriorityClass",
+        Code::RUNTIME_CLASS_MISSING => "RuntimeClass",
+        Code::PULL_SECRET_MISSING => "image pull Secret",
+        Code::CONFIG_MAP_MISSING => "ConfigMap",
+        Code::STATEFULSET_SERVICE_MISSING => "headless Service",
+        _ => "Secret",
     }
 }
 
@@ -207,15 +226,17 @@ fn edited(context: &mut CheckContext<'_>, config: &Value) {
     if changed.is_empty() {
         return;
     }
+    let fields: Vec<String> = changed.iter().map(|key| format!("data.{key}")).collect();
+    let differ = if fields.len() == 1 { "differs" } else { "differ" };
     let finding = context
         .finding(
             Code::CONFIG_EDITED,
             config,
-            format!("differs from what was last applied in {}", listed(&changed)),
+            format!("{} {differ} from the last applied configuration", listed(&fields)),
         )
         .evidence(
             Evidence::new("/data", listed(&changed))
-                .expected("as in the annotation last-applied-configuration"),
+                .expected("the values in the last-applied-configuration annotation"),
         );
     context.report(finding);
 }
@@ -228,15 +249,11 @@ fn role(context: &mut CheckContext<'_>, binding: &Value) {
         "ClusterRole" => ("clusterroles.rbac.authorization.k8s.io", ""),
         _ => return,
     };
-    let so = || format!("whether {kind} {name}, which a binding gives, exists is unknown");
+    let so = || format!("cannot check that {kind} {name} (used by a binding) exists");
     if matches!(context.get(resource, namespace, name, so), Lookup::Absent) {
         let finding = context
-            .finding(
-                Code::BINDING_ROLE_MISSING,
-                binding,
-                format!("gives {kind} {name}, which does not exist"),
-            )
-            .evidence(Evidence::new("/roleRef/name", name).expected("a role that exists"));
+            .finding(Code::BINDING_ROLE_MISSING, binding, format!("{kind} {name:?} in roleRef not found"))
+            .evidence(Evidence::new("/roleRef/name", name).expected(format!("an existing {kind}")));
         context.report(finding);
     }
 }
@@ -264,7 +281,7 @@ fn labels(context: &mut CheckContext<'_>) {
                 .finding(
                     Code::LABEL_GONE,
                     object,
-                    format!("selects nodes by {label}, which none carries; it is {today} today"),
+                    format!("selects nodes by the deprecated label {label}, which no node has; use {today}"),
                 )
                 .about([object.kind(), object.namespace(), object.name(), label])
                 .evidence(Evidence::new(format!("/spec{path}"), *label).expected(*today));

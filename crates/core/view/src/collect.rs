@@ -9,7 +9,9 @@ use store::{Indexes, Snapshot};
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Problem {
     /// An object appeared more than once. The highest resourceVersion wins, then the first.
-    #[error("{resource} {object} came more than once: revision {kept} is kept, {dropped} dropped")]
+    #[error(
+        "{resource} {object} appears more than once; using resourceVersion {kept} and ignoring {dropped}"
+    )]
     Duplicate {
         resource: GroupResource,
         /// `namespace/name`.
@@ -22,7 +24,7 @@ pub enum Problem {
         identical: bool,
     },
     /// A value lacks a valid `kind`, `apiVersion` or name, and was skipped.
-    #[error("value {position} is no object of a cluster: {reason}")]
+    #[error("value {position} is not a Kubernetes object: {reason}")]
     NotAnObject {
         /// The zero-based index of the value, after Lists are flattened.
         position: usize,
@@ -33,9 +35,9 @@ pub enum Problem {
 /// Why a value cannot be part of a view.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidObject {
-    #[error("it has no kind")]
+    #[error("kind is not set")]
     NoKind,
-    #[error("it has no apiVersion")]
+    #[error("apiVersion is not set")]
     NoApiVersion,
     #[error(transparent)]
     ApiVersion(#[from] object::GroupVersionError),

@@ -10,19 +10,24 @@ use std::path::Path;
 /// Four times the size of the report of a very unhealthy cluster with 150,000 pods.
 const BYTES_MAX: u64 = 512 << 20;
 
-/// Reads a report that `--save-baseline` or `--format json` wrote.
+/// Reads a report that `--save-baseline` or `--format json` wrote. A file that does not exist yet is an empty baseline.
 pub(super) fn read(path: &Path) -> Result<Baseline, Failure> {
     let shown = path.display();
-    let made_by = format!("seaworthy check --save-baseline {} makes one", files::quoted(path));
+    if matches!(path.try_exists(), Ok(false)) {
+        return Ok(Baseline::missing(shown.to_string()));
+    }
+    let made_by = format!("create a baseline with `seaworthy check --save-baseline {}`", files::quoted(path));
     let text = files::read(path, BYTES_MAX).map_err(|failure| failure.hint(made_by.clone()))?;
     let report = report::write::from_json(&text)
-        .map_err(|error| Failure::usage(format!("{shown} is no report to compare with: {error}")))
+        .map_err(|error| {
+            Failure::usage(format!("the baseline {shown} is not a Seaworthy JSON report: {error}"))
+        })
         .map_err(|failure| failure.hint(made_by.clone()))?;
     if report.chapters.is_empty() {
-        let message = format!("{shown} is the report of a run that looked at nothing");
+        let message = format!("the baseline {shown} is the report of a failed run and has no results");
         return Err(Failure::usage(message).hint(made_by));
     }
-    let source = report.now.as_ref().map_or_else(|| shown.to_string(), |now| format!("{shown}, as of {now}"));
+    let source = report.now.as_ref().map_or_else(|| shown.to_string(), |now| format!("{shown} ({now})"));
     Ok(Baseline::of(&report, source))
 }
 

@@ -20,13 +20,16 @@ pub(super) fn judge(
     let Ok(read) = certificate::read(&pem) else { return };
     let until = read.not_after;
     let (code, title) = if until < context.latest() {
-        (Code::API_CERTIFICATE_EXPIRED, format!("{what}: its caBundle expired at {until}"))
+        (Code::API_CERTIFICATE_EXPIRED, format!("the CA certificate (caBundle) of {what} expired at {until}"))
     } else if until < context.now() + context.duration(&EXPIRY_WARN) {
-        (Code::API_CERTIFICATE_EXPIRES_SOON, format!("{what}: its caBundle expires at {until}"))
+        (
+            Code::API_CERTIFICATE_EXPIRES_SOON,
+            format!("the CA certificate (caBundle) of {what} expires at {until}"),
+        )
     } else {
         return;
     };
     let object = ObjectRef::of(object);
-    let evidence = Evidence::new(pointer, until.rfc3339()).expected("later");
+    let evidence = Evidence::new(pointer, until.rfc3339()).expected("a later expiry date");
     context.report(context.finding_on(code, object, title).evidence(evidence));
 }

@@ -14,7 +14,7 @@ pub(super) fn judge(context: &mut CheckContext<'_>) {
         certificate::judge(
             context,
             service,
-            "its extension",
+            "the APIService",
             (&service["spec"]["caBundle"], "/spec/caBundle"),
         );
         aggregated(context, service);
@@ -22,10 +22,10 @@ pub(super) fn judge(context: &mut CheckContext<'_>) {
     for definition in view.list("customresourcedefinitions.apiextensions.k8s.io") {
         let webhook = &definition["spec"]["conversion"]["webhook"]["clientConfig"];
         let pointer = "/spec/conversion/webhook/clientConfig/caBundle";
-        certificate::judge(context, definition, "its conversion", (&webhook["caBundle"], pointer));
+        certificate::judge(context, definition, "the conversion webhook", (&webhook["caBundle"], pointer));
         self::definition(context, definition);
         if let Some(why) = unanswered(context, definition, &webhook["service"]) {
-            let title = format!("objects in another version cannot be converted: {why}");
+            let title = format!("the conversion webhook is unreachable: {why}");
             let evidence = Evidence::new("/spec/conversion/webhook/clientConfig/service", why);
             context.report(context.finding(Code::DEFINITION_REFUSED, definition, title).evidence(evidence));
         }
@@ -48,7 +48,11 @@ fn aggregated(context: &mut CheckContext<'_>, service: &Value) {
         let message = autoscaler.condition("ScalingActive")["message"].str();
         group.ends_with("metrics.k8s.io") && message.contains(group)
     });
-    let title = format!("does not answer {}: {}", lasted.lasted(), condition::said(condition));
+    let title = format!(
+        "the aggregated API has been unavailable {}: {}",
+        lasted.lasted(),
+        condition::said(condition)
+    );
     let finding = context
         .finding(Code::API_UNAVAILABLE, service, title)
         .affecting(namespaces.chain(autoscalers).map(ObjectRef::of))
@@ -61,7 +65,11 @@ fn definition(context: &mut CheckContext<'_>, definition: &Value) {
         let condition = definition.condition(kind);
         let lasted = context.since(condition::since(definition, kind));
         if condition["status"] == "False" && !lasted.is_within(context.duration(&GRACE)) {
-            let title = format!("not served {}: {}", lasted.lasted(), condition::said(condition));
+            let title = format!(
+                "condition {kind} has been False {}: {}",
+                lasted.lasted(),
+                condition::said(condition)
+            );
             let evidence = condition::evidence(definition, kind, "status", "True");
             return context
                 .report(context.finding(Code::DEFINITION_REFUSED, definition, title).evidence(evidence));
@@ -72,7 +80,8 @@ fn definition(context: &mut CheckContext<'_>, definition: &Value) {
         |name: &&Value| versions.iter().any(|version| version["name"] == **name && version["served"].bool());
     let stored = definition["status"]["storedVersions"].items();
     if let Some(lost) = stored.iter().find(|name| !is_served(name)) {
-        let title = format!("objects may be stored as {}, which is not served", lost.str());
+        let title =
+            format!("status.storedVersions lists {}, but the CRD does not serve that version", lost.str());
         let evidence = Evidence::new(
             "/status/storedVersions",
             object::json::to_string(&definition["status"]["storedVersions"]),

@@ -39,10 +39,14 @@ fn namespace(context: &mut CheckContext<'_>, namespace: &Value) {
     });
     let told = told.next_back().unwrap_or(namespace.condition("NamespaceContentRemaining"));
     let said = condition::said(told);
-    let title = format!("was deleted {}{}{said}", waited.ago(), if said.is_empty() { "" } else { ": " });
+    let title = format!(
+        "has been stuck in Terminating {}{}{said}",
+        waited.lasted(),
+        if said.is_empty() { "" } else { ": " }
+    );
     let mut finding = context
         .finding(Code::NAMESPACE_STUCK, namespace, title)
-        .evidence(Evidence::new("/status/phase", namespace.phase()).expected("gone"));
+        .evidence(Evidence::new("/status/phase", namespace.phase()).expected("deleted"));
     if !waited.has_reached(context.duration(&DELETION_FAIL)) {
         finding.outcome = Outcome::Warn;
     }
@@ -57,7 +61,8 @@ fn request(context: &mut CheckContext<'_>, request: &Value) {
     if is_answered || !AUTOMATIC.contains(&signer) || waited.is_within(context.duration(&DELETION_WARN)) {
         return;
     }
-    let title = format!("{} has waited {} for an answer", request["spec"]["username"].str(), waited.lasted());
+    let title =
+        format!("the CSR from {} has been Pending {}", request["spec"]["username"].str(), waited.lasted());
     let finding = context
         .finding(Code::SIGNING_REQUEST_PENDING, request, title)
         .evidence(Evidence::new("/spec/signerName", signer).expected("Approved or Denied"));
@@ -72,7 +77,8 @@ fn leader(context: &mut CheckContext<'_>, lease: &Value) {
     if renewed + context.duration(&DELETION_WARN) > last {
         return;
     }
-    let title = format!("its lease was renewed {} for the last time", context.since(renewed).ago());
+    let title =
+        format!("{} last renewed its leader election Lease {}", lease.name(), context.since(renewed).ago());
     let finding = context
         .finding(Code::CONTROLLER_SILENT, lease, title)
         .evidence(Evidence::new("/spec/renewTime", renewed.rfc3339()).expected(format!("about {last}")));

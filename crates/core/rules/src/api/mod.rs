@@ -17,7 +17,7 @@ pub(crate) const CHECK: Check = Check {
     source: "reference/access-authn-authz/extensible-admission-controllers",
     layer: Layer::Dependencies,
     stages: &[Stage::Dependency, Stage::PostUpgrade],
-    description: "every API, webhook and controller that the API server leans on is there, and nothing hangs in deletion",
+    description: "aggregated APIs, webhooks, CRDs and controllers are available, and no namespace is stuck in Terminating",
     parameters: &[GRACE, DELETION_WARN, DELETION_FAIL, EXPIRY_WARN],
     reads: &[
         "apiservices.apiregistration.k8s.io",
@@ -41,66 +41,77 @@ pub(crate) const CHECK: Check = Check {
         Rule::new(Code::API_UNAVAILABLE)
             .see("concepts/extend-kubernetes/api-extension/apiserver-aggregation")
             .matters(
-                "what it serves is missing, and no namespace can be deleted while it is",
-                &["kubectl describe apiservice {name}", "bring its Service back, or delete the APIService"],
+                "requests to this API fail, and no namespace can be deleted until the API is available again",
+                &["kubectl describe apiservice {name}", "fix the pods behind the Service in spec.service, or delete the APIService if it is no longer used"],
             )
             .explains(&[Code::AUTOSCALER_NO_METRICS, Code::NAMESPACE_STUCK]),
         Rule::new(Code::CONTROLLER_SILENT)
             .see("concepts/architecture/leases")
             .matters(
-                "nothing is created, scheduled or repaired any more",
-                &["see that the component runs, and read its log"],
+                "without an active controller manager and scheduler, pods are not created or scheduled",
+                &["kubectl -n kube-system logs -l component={name}", "check that the component is running on the control plane nodes"],
             ),
         Rule::new(Code::DEFINITION_REFUSED)
             .see("concepts/extend-kubernetes/api-extension/custom-resources")
-            .matters("its objects can be neither read nor written", &["kubectl describe crd {name}"]),
+            .matters("requests to read or write the custom resources of this CRD fail", &["kubectl describe crd {name}"]),
         Rule::new(Code::DEFINITION_VERSION_LOST)
         .see("tasks/extend-kubernetes/custom-resources/custom-resource-definition-versioning")
         .matters(
-            "they cannot be read, and the definition cannot be upgraded",
-            &["serve the version again, write every object anew, then take it out of status.storedVersions"],
+            "objects may still be stored in that version, so removing it from the CRD is rejected or makes them unreadable",
+            &["set served: true for the version, migrate all objects to the storage version, then remove the old version from status.storedVersions"],
         ),
         Rule::new(Code::NAMESPACE_STUCK)
             .see("concepts/overview/working-with-objects/finalizers")
             .matters(
-                "nothing can be created in it, and its name is taken",
+                "no objects can be created in the namespace, and its name cannot be reused",
                 &[
                     "kubectl describe namespace {name}",
-                    "see that the controllers of the finalizers named there run",
+                    "check that the controllers that own the remaining finalizers are running",
                 ],
             ),
         Rule::new(Code::SIGNING_REQUEST_PENDING)
             .see("reference/access-authn-authz/certificate-signing-requests")
             .matters(
-                "a node may not join, or its logs cannot be read",
+                "without the certificate, the node cannot join the cluster, or kubectl logs and kubectl exec fail for its pods",
                 &["kubectl describe csr {name}", "kubectl certificate approve {name}"],
             ),
         Rule::new(Code::WEBHOOK_DOWN)
             .matters(
-                "the API server refuses every request that it is to be asked about",
-                &["bring its Service back, or delete the configuration until it runs"],
+                "failurePolicy is Fail, so the API server rejects every request that matches this webhook",
+                &["restore the webhook's Service and pods, or delete the webhook configuration until they are running"],
             )
             .explains(&[Code::WORKLOAD_WEBHOOK_DOWN]),
         Rule::new(Code::WEBHOOK_IDLE).drift().matters(
-            "what it should check or change goes through as it is, after a timeout",
-            &["bring its Service back, or delete the configuration"],
+            "failurePolicy is Ignore, so matching requests are admitted without this webhook, possibly after a timeout",
+            &["restore the webhook's Service and pods, or delete the webhook configuration"],
         ),
     ],
     evaluate,
 };
 
-const CERTIFICATE: &str = "the API server does not trust the extension without it, and every call fails";
-const RENEW: &[&str] =
-    &["renew the certificate and the caBundle; see that whoever writes it (cainjector, an operator) runs"];
+const CERTIFICATE: &str = "after the CA certificate expires, every call from the API server to this webhook or API fails TLS verification";
+const RENEW: &[&str] = &[
+    "renew the certificate and update caBundle",
+    "if cert-manager's cainjector or an operator manages caBundle, check that it is running",
+];
 
-const GRACE: Parameter =
-    Parameter::duration("grace", "5m", "how long an extension may be down before it is told of");
-const DELETION_WARN: Parameter =
-    Parameter::duration("deletion-warn", "10m", "how long a namespace may take to go before it warns");
-const DELETION_FAIL: Parameter =
-    Parameter::duration("deletion-fail", "1h", "how long a namespace may take to go before it fails");
+const GRACE: Parameter = Parameter::duration(
+    "grace",
+    "5m",
+    "how long an APIService or CRD may be unavailable, or a new webhook unreachable, before it is reported",
+);
+const DELETION_WARN: Parameter = Parameter::duration(
+    "deletion-warn",
+    "10m",
+    "how long a namespace may be Terminating, a CSR Pending or a leader Lease stale before it is reported",
+);
+const DELETION_FAIL: Parameter = Parameter::duration(
+    "deletion-fail",
+    "1h",
+    "how long a namespace may be Terminating before the warning becomes a failure",
+);
 const EXPIRY_WARN: Parameter =
-    Parameter::duration("expiry-warn", "14d", "how long before its expiry a certificate warns");
+    Parameter::duration("expiry-warn", "14d", "warn when a caBundle certificate expires within this time");
 
 fn evaluate(context: &mut CheckContext<'_>) {
     let kinds = [

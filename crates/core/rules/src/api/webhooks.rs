@@ -19,7 +19,12 @@ pub(super) fn judge(context: &mut CheckContext<'_>) {
         for (at, webhook) in configuration["webhooks"].items().iter().enumerate() {
             let pointer = format!("/webhooks/{at}/clientConfig/caBundle");
             let bundle = (&webhook["clientConfig"]["caBundle"], pointer.as_str());
-            certificate::judge(context, configuration, webhook["name"].str(), bundle);
+            certificate::judge(
+                context,
+                configuration,
+                &format!("webhook {:?}", webhook["name"].str()),
+                bundle,
+            );
             if let Some(why) = unanswered(context, configuration, &webhook["clientConfig"]["service"]) {
                 down(context, configuration, at, webhook, &why);
             }
@@ -34,11 +39,10 @@ pub(super) fn unanswered(context: &mut CheckContext<'_>, object: &Value, service
     if name.is_empty() || context.age(object).is_within(context.duration(&GRACE)) {
         return None;
     }
-    let so =
-        || format!("whether Service {namespace}/{name}, which {} names, exists is unknown", object.name());
+    let so = || format!("cannot check that Service {namespace}/{name} (used by {}) exists", object.name());
     let found = match context.get("services", namespace, name, so) {
         Lookup::Unknown => return None,
-        Lookup::Absent => return Some(format!("Service {namespace}/{name} does not exist")),
+        Lookup::Absent => return Some(format!("Service {namespace}/{name} not found")),
         Lookup::Found(found) => found,
     };
     if found["spec"]["type"] == "ExternalName" {
@@ -51,7 +55,7 @@ pub(super) fn unanswered(context: &mut CheckContext<'_>, object: &Value, service
     };
     let behind = endpoints::behind(context, found, port["name"].str())?;
     matches!(behind, EndpointState::Nothing { .. } | EndpointState::OtherPortsOnly)
-        .then(|| format!("Service {namespace}/{name} has no ready endpoint"))
+        .then(|| format!("Service {namespace}/{name} has no ready endpoints"))
 }
 
 fn down(context: &mut CheckContext<'_>, configuration: &Value, at: usize, webhook: &Value, why: &str) {
@@ -64,11 +68,11 @@ fn down(context: &mut CheckContext<'_>, configuration: &Value, at: usize, webhoo
     let refused: Vec<ObjectRef> = refused.map(|refused| refused.workload).collect();
     let stopped = match refused.len() {
         0 => String::new(),
-        1 => format!("; it stops {}", refused[0]),
-        count => format!("; it stops {count} workloads, {} among them", refused[0]),
+        1 => format!("; this blocks new pods of {}", refused[0]),
+        count => format!("; this blocks new pods of {count} workloads, including {}", refused[0]),
     };
     let finding = context
-        .finding(code, configuration, format!("webhook {name}: {why}{stopped}"))
+        .finding(code, configuration, format!("webhook {name:?} is unreachable: {why}{stopped}"))
         .about([configuration.kind(), configuration.name(), name])
         .affecting(refused)
         .evidence(Evidence::new(format!("/webhooks/{at}/clientConfig/service"), service.full_name()))

@@ -8,11 +8,11 @@ use view::View;
 pub enum FormulaError {
     #[error("{0}")]
     Compile(Issues),
-    #[error("it is neither true nor false")]
+    #[error("the expression must return true or false")]
     NotBoolean,
     #[error("{0}")]
     Evaluate(EvalError),
-    #[error("its value is of another type")]
+    #[error("the expression returned a value of the wrong type")]
     WrongType,
 }
 

@@ -28,7 +28,7 @@ pub enum KindName {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{0:?} is no kind of property: always, eventually, sometimes or never")]
+#[error("unknown property kind {0:?}; expected always, eventually, sometimes or never")]
 pub struct UnknownKind(pub String);
 
 impl KindName {

@@ -35,28 +35,28 @@ const NAMESPACE: Parameter = Parameter {
     name: "namespace",
     of: ParameterType::Text,
     default: "",
-    meaning: "Only what is in this namespace is judged.",
+    meaning: "Evaluate only objects in this namespace.",
 };
 const NAME: Parameter = Parameter {
     name: "name",
     of: ParameterType::Text,
     default: "",
-    meaning: "Only what has this name is judged.",
+    meaning: "Evaluate only objects with this name.",
 };
 const COUNT_DELETING: Parameter = Parameter {
     name: "countDeleting",
     of: ParameterType::Bool,
     default: "false",
-    meaning: "Pods that are being deleted count as live until they are gone.",
+    meaning: "Count Terminating pods as live pods.",
 };
-const EVERY: Parameter = Parameter::duration("every", "10s", "How often the check looks.");
+const EVERY: Parameter = Parameter::duration("every", "10s", "How often the check runs.");
 const COUNT: ParameterType = ParameterType::Int { min: 0, max: COUNT_MAX };
 
 /// All rules. A static, so that other crates do not compile them again.
 pub static LIBRARY: &[Definition] = &[
     Definition {
         name: "holds",
-        summary: "an expression is true of every object of a kind",
+        summary: "a CEL expression is true for every object of a kind",
         kind: KindName::Always,
         parameters: &[
             Parameter {
@@ -69,7 +69,7 @@ pub static LIBRARY: &[Definition] = &[
                 name: "expression",
                 of: ParameterType::Expression,
                 default: "",
-                meaning: "What must be true, in CEL: of `object`, and of `owned`, the list of what names it as owner.",
+                meaning: "The CEL expression that must be true. It can use `object`, and `owned`, the list of objects that `object` owns.",
             },
             NAMESPACE,
             NAME,
@@ -78,21 +78,21 @@ pub static LIBRARY: &[Definition] = &[
     },
     Definition {
         name: "no-orphans",
-        summary: "every owner that an object names exists",
+        summary: "every ownerReference points to an existing object",
         kind: KindName::Eventually,
         parameters: &[NAMESPACE],
         make: |_, arguments| Box::new(rules::NoOrphans::new(arguments)),
     },
     Definition {
         name: "one-daemon-pod-per-node",
-        summary: "a DaemonSet has no more than one live pod on a node, two while it surges",
+        summary: "a DaemonSet has at most one live pod per node, or two if it sets maxSurge",
         kind: KindName::Always,
         parameters: &[NAMESPACE, NAME, COUNT_DELETING],
         make: |_, arguments| Box::new(rules::OneDaemonPodPerNode::new(arguments)),
     },
     Definition {
         name: "one-node-per-volume",
-        summary: "a ReadWriteOnce volume is not given to a node while another may still write to it",
+        summary: "a ReadWriteOnce volume is not attached to a node while another node may still write to it",
         kind: KindName::Always,
         parameters: &[NAME],
         make: |_, arguments| Box::new(rules::OneNodePerVolume::new(arguments)),
@@ -106,7 +106,7 @@ pub static LIBRARY: &[Definition] = &[
     },
     Definition {
         name: "pod-count",
-        summary: "the number of live pods lies within bounds",
+        summary: "the number of live pods stays between a minimum and a maximum",
         kind: KindName::Always,
         parameters: &[
             NAMESPACE,
@@ -114,50 +114,55 @@ pub static LIBRARY: &[Definition] = &[
                 name: "ownerKind",
                 of: ParameterType::Text,
                 default: "",
-                meaning: "Only pods managed by an object of this kind count.",
+                meaning: "Count only pods whose controller has this kind.",
             },
             Parameter {
                 name: "ownerName",
                 of: ParameterType::Text,
                 default: "",
-                meaning: "Only pods managed by an object of this name count.",
+                meaning: "Count only pods whose controller has this name.",
             },
-            Parameter { name: "atLeast", of: COUNT, default: "0", meaning: "The least." },
-            Parameter { name: "atMost", of: COUNT, default: "1000000", meaning: "The most." },
+            Parameter { name: "atLeast", of: COUNT, default: "0", meaning: "The minimum number of pods." },
+            Parameter {
+                name: "atMost",
+                of: COUNT,
+                default: "1000000",
+                meaning: "The maximum number of pods.",
+            },
             COUNT_DELETING,
         ],
         make: |_, arguments| Box::new(rules::PodCount::new(arguments)),
     },
     Definition {
         name: "pods-undisturbed",
-        summary: "nobody takes pods away from a workload that nobody has changed",
+        summary: "no pod of a workload is deleted unless the workload's spec has changed",
         kind: KindName::Always,
         parameters: &[NAMESPACE, NAME],
         make: |_, arguments| Box::new(rules::PodsUndisturbed::new(arguments)),
     },
     Definition {
         name: "quiescent",
-        summary: "nothing is written any more but heartbeats",
+        summary: "the cluster becomes idle: only heartbeats and Events are written",
         kind: KindName::Eventually,
         parameters: &[
             Parameter {
                 name: "for",
                 of: ParameterType::Duration,
                 default: "60s",
-                meaning: "How long nothing must have been written.",
+                meaning: "How long there must be no writes.",
             },
             Parameter {
                 name: "ignore",
                 of: ParameterType::Texts,
                 default: "",
-                meaning: "Resources that do not count, beside leases and events.",
+                meaning: "Resources whose writes are ignored, in addition to Leases and Events.",
             },
         ],
         make: |_, arguments| Box::new(rules::Quiescent::new(arguments)),
     },
     Definition {
         name: "replicas-converge",
-        summary: "every workload has the pods it was asked to have, and its status says so",
+        summary: "every workload has its desired number of pods, and its status agrees",
         kind: KindName::Eventually,
         parameters: &[
             NAMESPACE,
@@ -166,20 +171,20 @@ pub static LIBRARY: &[Definition] = &[
                 name: "kinds",
                 of: ParameterType::Texts,
                 default: "DaemonSet, Deployment, Job, ReplicaSet, StatefulSet",
-                meaning: "The kinds that are judged.",
+                meaning: "The workload kinds to evaluate.",
             },
             Parameter {
                 name: "ready",
                 of: ParameterType::Bool,
                 default: "false",
-                meaning: "The pods must be ready, too.",
+                meaning: "Also require the pods to be Ready.",
             },
         ],
         make: |_, arguments| Box::new(rules::ReplicasConverge::new(arguments)),
     },
     Definition {
         name: "replicaset-pods-bounded",
-        summary: "a ReplicaSet has no more live pods than replicas, and than creates of which nobody knows the outcome",
+        summary: "a ReplicaSet has at most spec.replicas live pods, plus one for each create request with an unknown result",
         kind: KindName::Always,
         parameters: &[
             NAMESPACE,
@@ -188,7 +193,7 @@ pub static LIBRARY: &[Definition] = &[
                 name: "slack",
                 of: COUNT,
                 default: "0",
-                meaning: "How many more pods are tolerated.",
+                meaning: "The number of extra pods to allow.",
             },
             COUNT_DELETING,
         ],
@@ -196,7 +201,7 @@ pub static LIBRARY: &[Definition] = &[
     },
     Definition {
         name: "silent-nodes-have-old-leases",
-        summary: "a node is called silent only when its lease has not been renewed for a while",
+        summary: "a node is marked NotReady (Ready=Unknown) only if its Lease has not been renewed for the grace period",
         kind: KindName::Always,
         parameters: &[
             NAME,
@@ -204,14 +209,14 @@ pub static LIBRARY: &[Definition] = &[
                 name: "grace",
                 of: ParameterType::Duration,
                 default: "40s",
-                meaning: "How old the lease must be.",
+                meaning: "The minimum time since the Lease was last renewed.",
             },
         ],
         make: |_, arguments| Box::new(rules::SilentNodes::new(arguments)),
     },
     Definition {
         name: "writes-per-change-bounded",
-        summary: "controllers write no more than a multiple of its size for each change of a workload",
+        summary: "for each change of a workload, controllers make at most factor × replicas + base writes",
         kind: KindName::Always,
         parameters: &[
             NAMESPACE,
@@ -220,19 +225,19 @@ pub static LIBRARY: &[Definition] = &[
                 name: "factor",
                 of: ParameterType::Number,
                 default: "3",
-                meaning: "Writes per replica and change.",
+                meaning: "The writes allowed per replica for each change.",
             },
             Parameter {
                 name: "base",
                 of: COUNT,
                 default: "10",
-                meaning: "Writes per change, whatever the size.",
+                meaning: "The additional writes allowed for each change.",
             },
             Parameter {
                 name: "writer",
                 of: ParameterType::Text,
                 default: "kube-controller-manager",
-                meaning: "Only writers whose user agent begins like this count.",
+                meaning: "Count only writes from clients whose user agent starts with this text.",
             },
         ],
         make: |_, arguments| Box::new(rules::WritesBounded::new(arguments)),
@@ -262,7 +267,7 @@ pub fn definition(name: &str) -> Option<&'static Definition> {
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PropertyError {
-    #[error("there is no rule {name:?}; there are {}", known.join(", "))]
+    #[error("unknown rule {name:?}; available rules: {}", known.join(", "))]
     UnknownRule { name: String, known: Vec<&'static str> },
     #[error(transparent)]
     Parameter(#[from] ParameterError),

@@ -223,7 +223,11 @@ impl Tracked {
         let more = self.broken.len().saturating_sub(1);
         let mut evidence = explanation.evidence;
         if more > 0 {
-            evidence.push(format!("{more} more break the rule at this moment"));
+            let verb = if more == 1 { "violates" } else { "violate" };
+            evidence.push(format!(
+                "{} {verb} the rule at this time",
+                crate::format::plural(more as u64, "other object")
+            ));
         }
         self.violations.push(Violation {
             at: moment.at,

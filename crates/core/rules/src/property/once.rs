@@ -25,7 +25,7 @@ pub struct BrokenSubject {
 /// Why a rule could not be evaluated. This is never a pass.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum EvaluationError {
-    #[error("the rule needs the course of events, not one look")]
+    #[error("this rule needs the history of a simulated run and cannot be evaluated on a snapshot")]
     NeedsHistory,
     #[error(transparent)]
     Unread(Unread),

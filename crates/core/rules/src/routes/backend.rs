@@ -60,7 +60,7 @@ pub(super) fn judge<'a>(
         if port["name"] == ANNOTATED {
             let ingress = route.ingress.full_name();
             context.note(format!(
-                "Ingress {ingress}: {name} is an action of the load balancer, told by an annotation"
+                "Ingress {ingress}: backend {name:?} is a load balancer action defined in an annotation, so it needs no Service"
             ));
             return;
         }
@@ -100,7 +100,7 @@ fn resource_backend(
 ) -> Option<RouteProblem> {
     let (group, kind, name) = (backend["apiGroup"].str(), backend["kind"].str(), backend["name"].str());
     let resource = resource_of(context, group, kind);
-    let so = || format!("whether backend {kind} {namespace}/{name} exists is unknown");
+    let so = || format!("cannot check that backend {kind} {namespace}/{name} exists");
     let text = resource.to_string();
     if !matches!(context.get(&text, namespace, name, so), Lookup::Absent) {
         return None;
@@ -110,17 +110,18 @@ fn resource_backend(
         return None;
     }
     let object = ObjectRef::new("", kind, namespace, name);
-    let title = format!("{kind} {name} does not exist");
+    let title = format!("backend {kind} {name:?} not found");
     Some(
         RouteProblem::new(Code::ROUTE_RESOURCE_MISSING, Outcome::Fail, object.to_string(), title)
             .evidence(Evidence::new("", "absent").expected("present").on(object.clone()))
-            .because("the route has nothing to answer from")
+            .because("the route has no backend, so requests to it fail")
             .remedy(format!(
                 "kubectl -n {} get {} {}",
                 redact::shell_word(namespace),
                 redact::shell_word(&text),
                 redact::name_argument(name)
             ))
+            .remedy(format!("create the {kind}, or correct backend.resource in the Ingress"))
             .behind(object),
     )
 }

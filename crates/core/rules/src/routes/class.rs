@@ -15,8 +15,8 @@ pub(super) fn judge<'a>(
     ingress: &'a Value,
     problems: &mut RouteProblems<'a>,
 ) {
-    let so = || format!("whether a controller serves Ingress {} is unknown", ingress.full_name());
-    let route = "every route".to_owned();
+    let so = || format!("cannot check the IngressClass of Ingress {}", ingress.full_name());
+    let route = "all routes".to_owned();
     let Some(name) = ingress["spec"]["ingressClassName"].as_str() else {
         if ingress.annotation(ANNOTATION).is_none()
             && context.knows("ingressclasses.networking.k8s.io", "", so)
@@ -26,7 +26,8 @@ pub(super) fn judge<'a>(
                 .list("ingressclasses.networking.k8s.io")
                 .any(|class| class.annotation(DEFAULT) == Some("true"));
             if !has_default {
-                let evidence = Evidence::new("/spec/ingressClassName", "absent").expected("a class");
+                let evidence =
+                    Evidence::new("/spec/ingressClassName", "absent").expected("the name of an IngressClass");
                 problems.add(no_class(first(context, ingress)), AffectedRoute { ingress, route, evidence });
             }
         }
@@ -34,12 +35,12 @@ pub(super) fn judge<'a>(
     };
     if matches!(context.get("ingressclasses.networking.k8s.io", "", name, so), Lookup::Absent) {
         let class = ObjectRef::new("networking.k8s.io/v1", "IngressClass", "", name);
-        let title = format!("IngressClass {name} does not exist");
+        let title = format!("IngressClass {name:?} not found");
         let problem = RouteProblem::new(Code::ROUTE_CLASS_MISSING, Outcome::Fail, class.to_string(), title)
             .evidence(Evidence::new("", "absent").expected("present").on(class.clone()))
-            .because("no controller takes the Ingress for its own, so no route of it is served")
+            .because("no ingress controller handles this Ingress, so none of its routes is served")
             .remedy("kubectl get ingressclasses")
-            .remedy("install the controller with its class, or name one that exists")
+            .remedy("set spec.ingressClassName to an existing IngressClass, or install the ingress controller for this one")
             .behind(class);
         let evidence = Evidence::new("/spec/ingressClassName", name);
         problems.add(problem, AffectedRoute { ingress, route, evidence });
@@ -61,8 +62,8 @@ fn no_class(ingress: &Value) -> RouteProblem {
         Code::ROUTE_NO_CLASS,
         Outcome::Warn,
         ObjectRef::of(ingress).to_string(),
-        "it names no class, and no IngressClass is the default".to_owned(),
+        "spec.ingressClassName is not set, and the cluster has no default IngressClass".to_owned(),
     )
-    .because("whether a controller serves it depends on the controller's own settings")
+    .because("an ingress controller may ignore an Ingress without a class, depending on its configuration")
     .remedy("set spec.ingressClassName")
 }

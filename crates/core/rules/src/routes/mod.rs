@@ -28,7 +28,7 @@ pub(crate) const CHECK: Check = Check {
     source: "concepts/services-networking/ingress",
     layer: Layer::Networking,
     stages: &[Stage::Dependency, Stage::PostUpgrade],
-    description: "every Ingress path ends at a backend that answers, under a certificate that holds",
+    description: "every Ingress path has a ready backend, and the TLS certificates of Ingresses and Gateways are valid",
     parameters: &[ENDPOINT_GRACE, ISSUE_GRACE, EXPIRY_WARN],
     reads: &with_templates![
         "ingresses.networking.k8s.io",
@@ -70,15 +70,18 @@ pub(crate) const CHECK: Check = Check {
 const ENDPOINT_GRACE: Parameter = Parameter::duration(
     "endpoint-grace",
     "5m",
-    "how long a backend may have no ready endpoint before it fails",
+    "how long a backend may have no ready endpoints before the warning becomes a failure",
 );
 const ISSUE_GRACE: Parameter = Parameter::duration(
     "issue-grace",
     "10m",
-    "how long a young Ingress may wait for its certificate to be issued",
+    "how long a new Ingress may wait for cert-manager to create its Secret before the warning becomes a failure",
 );
-const EXPIRY_WARN: Parameter =
-    Parameter::duration("expiry-warn", "21d", "how long before its expiry a certificate warns");
+const EXPIRY_WARN: Parameter = Parameter::duration(
+    "expiry-warn",
+    "21d",
+    "warn when a certificate expires within this time (at most a third of its lifetime)",
+);
 
 /// A problem behind a route. Routes with the same problem share one finding.
 #[derive(Clone)]

@@ -42,7 +42,7 @@ fn judge(
     name: &str,
     wanted: &Value,
 ) -> Option<RouteProblem> {
-    let so = || format!("whether Service {namespace}/{name} exists is unknown");
+    let so = || format!("cannot check that Service {namespace}/{name} exists");
     let service = match context.get("services", namespace, name, so) {
         Lookup::Unknown => return None,
         Lookup::Absent => return Some(missing(namespace, name)),
@@ -76,12 +76,12 @@ fn missing(namespace: &str, name: &str) -> RouteProblem {
         Code::ROUTE_SERVICE_MISSING,
         Outcome::Fail,
         service.to_string(),
-        format!("Service {name} does not exist"),
+        format!("Service {name:?} not found"),
     )
     .evidence(Evidence::new("", "absent").expected("present").on(service.clone()))
-    .because("the route answers with an error, always")
+    .because("every request to this route fails")
     .remedy(format!("kubectl -n {} get services", redact::shell_word(namespace)))
-    .remedy("correct the backend's name, bring the Service back, or take the route away")
+    .remedy("correct backend.service.name in the Ingress, recreate the Service, or remove the route")
     .behind(service)
 }
 
@@ -95,19 +95,22 @@ fn external(context: &mut CheckContext<'_>, service: &Value, wanted: &Value) -> 
     let target = service["spec"]["externalName"].str();
     if let Some((name, namespace)) = inside(target) {
         if context.view().namespace().is_some_and(|only| only != namespace) {
-            context
-                .note(format!("Service {}: leads to {target}, which was not looked at", service.full_name()));
+            context.note(format!(
+                "Service {}: its externalName {target} is in another namespace and was not checked",
+                service.full_name()
+            ));
             return None;
         }
-        let so =
-            || format!("whether {target}, where Service {} leads, exists is unknown", service.full_name());
+        let so = || {
+            format!("cannot check that {target}, the externalName of Service {}, exists", service.full_name())
+        };
         return match context.get("services", namespace, name, so) {
             Lookup::Absent => Some(leads_nowhere(service, target, name, namespace)),
             _ => None,
         };
     }
     context.note(format!(
-        "Service {}: leads out of the cluster to {target}, without endpoints by design",
+        "Service {}: points to {target} outside the cluster (ExternalName), so it needs no endpoints",
         service.full_name()
     ));
     None
@@ -122,13 +125,14 @@ fn inside(target: &str) -> Option<(&str, &str)> {
 
 fn leads_nowhere(service: &Value, target: &str, name: &str, namespace: &str) -> RouteProblem {
     let (object, missing) = (ObjectRef::of(service), ObjectRef::new("v1", "Service", namespace, name));
-    let title = format!("Service {} leads to {target}, and there is no {missing}", object.name);
+    let title =
+        format!("ExternalName Service {:?} points to {target}, but {missing} does not exist", object.name);
     RouteProblem::new(Code::ROUTE_SERVICE_MISSING, Outcome::Fail, object.to_string(), title)
         .evidence(Evidence::new("/spec/externalName", target).on(object.clone()))
         .evidence(Evidence::new("", "absent").expected("present").on(missing))
-        .because("the name cannot be resolved, so the route answers with an error")
+        .because("the DNS name does not resolve, so requests to this route fail")
         .remedy(format!("kubectl -n {} get services", redact::shell_word(namespace)))
-        .remedy("correct the external name, or bring the Service back")
+        .remedy("correct spec.externalName, or recreate the Service that it points to")
         .behind(object)
 }
 
@@ -145,12 +149,12 @@ fn port_missing(service: &Value, wanted: &Value, ports: &[Value]) -> RouteProble
         })
         .collect();
     let has = if has.is_empty() { "none".to_owned() } else { listed(&has) };
-    let title = format!("Service {} has no port {asked}; it has {has}", object.name);
+    let title = format!("Service {:?} has no port {asked} (available ports: {has})", object.name);
     RouteProblem::new(Code::ROUTE_PORT_MISSING, Outcome::Fail, format!("{object} port {asked}"), title)
         .evidence(Evidence::new("/spec/ports", has).expected(format!("port {asked}")).on(object.clone()))
-        .because("the Ingress controller cannot build the route and answers with an error")
+        .because("the ingress controller cannot configure this route, so requests to it fail")
         .remedy(command(&object, "describe"))
-        .remedy("correct the port in the Ingress, or add it to the Service")
+        .remedy("correct backend.service.port in the Ingress, or add the port to spec.ports of the Service")
         .behind(object)
 }
 
@@ -166,32 +170,32 @@ fn behind_port(context: &mut CheckContext<'_>, service: &Value, port: &Value) ->
                 Outcome::Warn,
                 object.to_string(),
                 format!(
-                    "only {} of Service {} that are about to end",
-                    plural(count, "endpoint"),
-                    object.name
+                    "Service {:?} has no ready endpoints, only {}",
+                    object.name,
+                    plural(count, "terminating endpoint")
                 ),
             )
-            .because("when they are gone the route answers with an error")
+            .because("requests to this route will fail when the terminating pods exit")
             .remedy(command(&object, "describe"))
             .behind(object),
         ),
-        EndpointState::Nothing { changed } => nobody(context, service, changed),
+        EndpointState::Nothing { changed } => without_endpoints(context, service, changed),
     }
 }
 
 fn not_serving(object: &ObjectRef, count: u64) -> RouteProblem {
     let title = format!(
-        "{} of Service {} published although not ready (publishNotReadyAddresses), and nobody else answers",
-        if count == 1 { "the one endpoint".to_owned() } else { format!("all {count} endpoints") },
-        if count == 1 { format!("{} is", object.name) } else { format!("{} are", object.name) },
+        "Service {:?} has no ready endpoints; publishNotReadyAddresses sends traffic to {}",
+        object.name,
+        plural(count, "unready endpoint"),
     );
     RouteProblem::new(Code::ROUTE_NO_ENDPOINTS, Outcome::Warn, object.to_string(), title)
         .evidence(
             Evidence::new("/spec/publishNotReadyAddresses", "true")
-                .expected("endpoints that serve")
+                .expected("ready endpoints")
                 .on(object.clone()),
         )
-        .because("requests are sent to pods that do not call themselves ready; likely they fail")
+        .because("requests go to pods that are not Ready, so they are likely to fail")
         .remedy(command(object, "describe"))
         .behind(object.clone())
 }
@@ -206,11 +210,14 @@ fn unserved(service: &Value, port: &Value) -> RouteProblem {
         other => other.int().to_string(),
     };
     let number = port["port"].int();
-    let title = format!("pods behind Service {} are ready, but none has port {target}", object.name);
+    let title = format!(
+        "the pods of Service {:?} are Ready, but none has a container port {target} (targetPort)",
+        object.name
+    );
     RouteProblem::new(Code::ROUTE_PORT_UNSERVED, Outcome::Fail, format!("{object} port {number}"), title)
         .evidence(Evidence::new("/spec/ports", format!("{number} → {target}")).on(object.clone()))
-        .because("the Service has endpoints, but not for this port")
-        .remedy("name the port in the containers of the pods, or correct targetPort in the Service")
+        .because("the Service has no endpoints for this port, so requests to this route fail")
+        .remedy("correct targetPort in the Service, or add a port with that name to the containers")
         .behind(object.clone())
 }
 
@@ -218,31 +225,38 @@ fn unserved(service: &Value, port: &Value) -> RouteProblem {
 fn unserved_by_hand(object: &ObjectRef, port: &Value) -> RouteProblem {
     let (number, name) = (port["port"].int(), port["name"].str());
     let wanted = if name.is_empty() { "without a name".to_owned() } else { format!("named {name}") };
-    let title = format!("the endpoints given to Service {} have no port {wanted}", object.name);
+    let title = format!("the manually managed endpoints of Service {:?} have no port {wanted}", object.name);
     RouteProblem::new(Code::ROUTE_PORT_UNSERVED, Outcome::Fail, format!("{object} port {number}"), title)
         .evidence(Evidence::new("/spec/ports", format!("{number}, {wanted}")).on(object.clone()))
-        .because("endpoints and Service are joined by the name of the port, and these are not")
-        .remedy("name the port in the EndpointSlice or Endpoints as the Service does")
+        .because("Service ports and endpoint ports are matched by name, so this port has no endpoints")
+        .remedy("use the same port name in the EndpointSlice (or Endpoints) as in the Service")
         .behind(object.clone())
 }
 
 /// Finds out why a Service has no ready endpoint.
-fn nobody(context: &mut CheckContext<'_>, service: &Value, changed: Option<Time>) -> Option<RouteProblem> {
+fn without_endpoints(
+    context: &mut CheckContext<'_>,
+    service: &Value,
+    changed: Option<Time>,
+) -> Option<RouteProblem> {
     let object = ObjectRef::of(service);
     let namespace = service.namespace();
     let selector = &service["spec"]["selector"];
     let no_endpoints = |outcome, title: String| {
         RouteProblem::new(Code::ROUTE_NO_ENDPOINTS, outcome, object.to_string(), title)
-            .because("there is nobody to answer; the Ingress controller answers with 503")
+            .because("the route has no ready backend, so the ingress controller returns 503")
             .remedy(command(&object, "describe"))
             .behind(object.clone())
     };
     if selector.is_empty() {
-        let title = format!("Service {} has no selector, and nobody gave it endpoints", object.name);
-        return Some(no_endpoints(Outcome::Fail, title).remedy("give it an EndpointSlice, or a selector"));
+        let title = format!("Service {:?} has no selector and no endpoints", object.name);
+        return Some(
+            no_endpoints(Outcome::Fail, title)
+                .remedy("set spec.selector in the Service, or create an EndpointSlice for it"),
+        );
     }
     let selector = Selector::from_map(selector);
-    let so = || format!("why {object} has no ready endpoints is unknown");
+    let so = || format!("cannot determine why {object} has no ready endpoints");
     if !context.knows("pods", namespace, so) {
         return None;
     }
@@ -259,21 +273,21 @@ fn nobody(context: &mut CheckContext<'_>, service: &Value, changed: Option<Time>
         let since =
             ready.iter().filter_map(|pod| pod.condition("Ready")["lastTransitionTime"].as_time()).min();
         let count = plural(ready.len() as u64, "ready pod");
-        let title = format!("Service {name} has no ready endpoint, although it has {count}");
+        let title = format!("Service {name:?} has no ready endpoints, although it has had {count}");
         (since, ready, title)
     } else if !unready.is_empty() {
         let since = unready.iter().filter_map(|pod| unready_since(pod)).max();
         let count = plural(unready.len() as u64, "pod");
-        (since, unready, format!("Service {name} has no ready endpoint: {count} not ready"))
+        (since, unready, format!("Service {name:?} has no ready endpoints: {count} not Ready"))
     } else {
         let since = going.iter().filter_map(|pod| pod["metadata"]["deletionTimestamp"].as_time()).max();
         let count = plural(going.len() as u64, "pod");
-        (since, going, format!("Service {name} has no ready endpoint: {count} about to end"))
+        (since, going, format!("Service {name:?} has no ready endpoints: {count} Terminating"))
     };
     let since = since.max(changed);
     let unanswered = context.since(since);
     let is_settling = unanswered.is_within(context.duration(&ENDPOINT_GRACE));
-    let for_long = since.map_or(String::new(), |_| format!(", {}", unanswered.lasted()));
+    let for_long = since.map_or(String::new(), |_| format!(" {}", unanswered.lasted()));
     let outcome = if is_settling { Outcome::Warn } else { Outcome::Fail };
     let mut problem = no_endpoints(outcome, format!("{title}{for_long}"));
     for pod in pods.iter().take(3) {
@@ -281,7 +295,7 @@ fn nobody(context: &mut CheckContext<'_>, service: &Value, changed: Option<Time>
     }
     if pods.iter().any(|pod| !pod.is_deleting() && pod.condition("Ready")["status"] == "True") {
         problem = problem.remedy(
-            "the pods are well: see that the endpointslice controller of the controller manager runs and keeps up",
+            "the pods are Ready, so check the log of kube-controller-manager for errors of the EndpointSlice controller",
         );
     }
     Some(problem)
@@ -316,23 +330,23 @@ fn without_pods(
 ) -> Option<RouteProblem> {
     let (namespace, name) = (service.namespace(), service.name());
     let templates = context.indexes().templates(namespace, selector);
-    let so = || format!("whether the workload of Service {namespace}/{name} is scaled to zero is unknown");
+    let so = || format!("cannot check whether the workload of Service {namespace}/{name} is scaled to zero");
     if templates.is_empty() && WITH_TEMPLATES.iter().any(|resource| !context.knows(resource, namespace, so)) {
         return None;
     }
     let evidence = Evidence::new("/spec/selector", object::json::to_string(&service["spec"]["selector"]))
-        .expected("pods")
+        .expected("matching pods")
         .on(ObjectRef::of(service));
     if let Some(first) = templates.first().filter(|_| templates.iter().all(|t| t.wants != DesiredState::Pods))
     {
         let workload = ObjectRef::of(first.workload);
-        let title = format!("nobody answers, for {workload} {}", first.wants.words());
+        let title = format!("Service {name:?} has no endpoints because {workload} {}", first.wants.words());
         let service = ObjectRef::of(service);
         return Some(
             RouteProblem::new(Code::ROUTE_SCALED_TO_ZERO, Outcome::Warn, service.to_string(), title)
                 .evidence(evidence)
                 .evidence(wants_nothing(first.workload, first.wants).on(workload.clone()))
-                .because("it looks intended, but whoever follows the route gets an error")
+                .because("this may be intentional, but requests to this route fail")
                 .remedy(match first.wants {
                     DesiredState::Nothing => format!(
                         "kubectl -n {} scale {}/{} --replicas=1",
@@ -347,7 +361,7 @@ fn without_pods(
                         redact::name_argument(&workload.name)
                     ),
                 })
-                .remedy("or take the route away while the workload is down")
+                .remedy("or remove the route from the Ingress while the workload has no pods")
                 .behind(service)
                 .behind(workload),
         );
@@ -355,10 +369,10 @@ fn without_pods(
     let since = changed.max(service["metadata"]["creationTimestamp"].as_time());
     let is_settling = context.since(since).is_within(context.duration(&ENDPOINT_GRACE));
     let why = match templates.iter().find(|template| template.wants == DesiredState::Pods) {
-        Some(template) => format!("{} has no pod", ObjectRef::of(template.workload)),
-        None => "its selector matches no pod and no workload".to_owned(),
+        Some(template) => format!("{} has no pods", ObjectRef::of(template.workload)),
+        None => "its selector matches no pods or workloads".to_owned(),
     };
-    let title = format!("Service {name} has no ready endpoint: {why}");
+    let title = format!("Service {name:?} has no ready endpoints: {why}");
     Some(no_endpoints(if is_settling { Outcome::Warn } else { Outcome::Fail }, title).evidence(evidence))
 }
 
@@ -368,7 +382,7 @@ fn wants_nothing(workload: &Value, wants: DesiredState) -> Evidence {
         DesiredState::NoNode => Evidence::new("/status/desiredNumberScheduled", "0"),
         DesiredState::Suspended => Evidence::new("/spec/suspend", "true"),
         DesiredState::Sometimes => Evidence::new("/spec/schedule", workload["spec"]["schedule"].str()),
-        DesiredState::Ended => Evidence::new("/status/conditions", "ended"),
+        DesiredState::Ended => Evidence::new("/status/conditions", "Complete or Failed"),
         DesiredState::Nothing | DesiredState::Pods => Evidence::new("/spec/replicas", "0"),
     }
 }

@@ -15,6 +15,8 @@ use crate::gateways::GATEWAYS;
 
 const CERTIFICATE: &str = "tls.crt";
 const KEY: &str = "tls.key";
+const NO_VALID_CERTIFICATE: &str =
+    "without a valid certificate, clients get a TLS error or the controller's default certificate";
 
 /// A reference to a Secret from an Ingress or a Gateway listener.
 struct SecretUse<'a> {
@@ -62,9 +64,9 @@ pub(super) fn judge<'a>(
         let Some(problem) = of_secret(context, namespace, secret, &uses) else { continue };
         for of_route in uses {
             let hosts =
-                if of_route.hosts.is_empty() { "every host".to_owned() } else { listed(&of_route.hosts) };
+                if of_route.hosts.is_empty() { "all hosts".to_owned() } else { listed(&of_route.hosts) };
             let evidence = Evidence::new(of_route.pointer, secret);
-            let place = AffectedRoute { ingress: of_route.at, route: format!("TLS of {hosts}"), evidence };
+            let place = AffectedRoute { ingress: of_route.at, route: format!("TLS for {hosts}"), evidence };
             problems.add(problem.clone(), place);
         }
     }
@@ -76,7 +78,7 @@ fn of_secret(
     name: &str,
     uses: &[SecretUse<'_>],
 ) -> Option<RouteProblem> {
-    let so = || format!("whether the certificate in Secret {namespace}/{name} holds is unknown");
+    let so = || format!("cannot check the certificate in Secret {namespace}/{name}");
     let secret = match context.get("secrets", namespace, name, so) {
         Lookup::Unknown => return None,
         Lookup::Absent => return Some(missing(context, namespace, name, uses)),
@@ -85,53 +87,55 @@ fn of_secret(
     let object = ObjectRef::of(secret);
     let problem = |code, outcome, title: String| {
         RouteProblem::new(code, outcome, object.to_string(), title)
-            .because("browsers are shown the controller's own certificate, or the connection fails")
+            .because(NO_VALID_CERTIFICATE)
             .behind(object.clone())
     };
     let invalid = |title: String, evidence: Evidence| {
         problem(Code::ROUTE_TLS_INVALID, Outcome::Fail, title)
             .evidence(evidence.on(object.clone()))
             .remedy(format!("kubectl -n {} get secret {} -o jsonpath='{{.data.tls\\.crt}}' | base64 -d | openssl x509 -noout -text", redact::shell_word(namespace), redact::name_argument(name)))
-            .remedy("put a certificate and its key into the Secret, or have an issuer do it")
+            .remedy("store a PEM certificate in tls.crt and its private key in tls.key, or let an issuer such as cert-manager create the Secret")
     };
     for key in [CERTIFICATE, KEY] {
         if content(secret, key) == SecretValue::Absent {
             let evidence = Evidence::new(format!("/data/{key}"), "absent").expected("PEM");
             let kind = secret["type"].as_str().filter(|kind| *kind != "kubernetes.io/tls");
-            let kind = kind.map_or(String::new(), |kind| format!("; it is of type {kind}"));
-            return Some(invalid(format!("Secret {name} has no {key}{kind}"), evidence));
+            let kind = kind.map_or(String::new(), |kind| format!(" (its type is {kind})"));
+            return Some(invalid(format!("Secret {name:?} has no {key}{kind}"), evidence));
         }
     }
     let (crt, key) = (content(secret, CERTIFICATE), content(secret, KEY));
     if crt.is_masked()
         || matches!((&crt, &key), (SecretValue::Text(a), SecretValue::Text(b)) if a == b && !a.is_empty())
     {
-        context
-            .error(format!("Secret {namespace}/{name} was masked where these objects were taken; {}", so()));
+        context.error(format!("the data of Secret {namespace}/{name} is redacted in the input; {}", so()));
         return None;
     }
     let text = match &crt {
         SecretValue::Text(text) => text.as_str(),
         _ => {
             let evidence = Evidence::new(format!("/data/{CERTIFICATE}"), "not base64").expected("PEM");
-            return Some(invalid(format!("Secret {name} holds no certificate"), evidence));
+            return Some(invalid(format!("tls.crt in Secret {name:?} is not a PEM certificate"), evidence));
         }
     };
     let certificate = match certificate::read(text) {
         Ok(certificate) => certificate,
         Err(CertificateError::NoBlock) => {
-            let evidence = Evidence::new(format!("/data/{CERTIFICATE}"), "no PEM block CERTIFICATE");
-            return Some(invalid(format!("Secret {name} holds no certificate"), evidence.expected("PEM")));
+            let evidence = Evidence::new(format!("/data/{CERTIFICATE}"), "no CERTIFICATE block");
+            return Some(invalid(
+                format!("tls.crt in Secret {name:?} is not a PEM certificate"),
+                evidence.expected("PEM"),
+            ));
         }
         Err(CertificateError::NotX509(error)) => {
             let evidence =
                 Evidence::new(format!("/data/{CERTIFICATE}"), error).expected("an X.509 certificate");
-            return Some(invalid(format!("the certificate in Secret {name} cannot be read"), evidence));
+            return Some(invalid(format!("the certificate in Secret {name:?} cannot be parsed"), evidence));
         }
     };
     if !key.is_masked() && !key.is_private_key() {
-        let evidence = Evidence::new(format!("/data/{KEY}"), "no PEM block PRIVATE KEY").expected("PEM");
-        return Some(invalid(format!("Secret {name} holds no private key"), evidence));
+        let evidence = Evidence::new(format!("/data/{KEY}"), "no PRIVATE KEY block").expected("PEM");
+        return Some(invalid(format!("tls.key in Secret {name:?} is not a PEM private key"), evidence));
     }
     of_certificate(context, &certificate, uses, &object, problem)
         .or_else(|| of_type(&object, secret, problem))
@@ -148,9 +152,9 @@ fn of_certificate(
     let (latest, name) = (context.latest(), &secret.name);
     let (from, until) = (certificate.not_before, certificate.not_after);
     let validity = Evidence::new("/data/tls.crt", format!("valid {from} to {until}")).on(secret.clone());
-    let renew = "renew it; if an issuer should have done so, look at its Certificate and orders";
+    let renew = "renew the certificate; if cert-manager manages it, check the status of its Certificate and Order objects";
     if latest >= until {
-        let title = format!("the certificate in Secret {name} expired {}", context.since(until).ago());
+        let title = format!("the certificate in Secret {name:?} expired {}", context.since(until).ago());
         return Some(
             problem(Code::ROUTE_TLS_EXPIRED, Outcome::Fail, title)
                 .evidence(validity.expected("valid now"))
@@ -160,11 +164,11 @@ fn of_certificate(
     // A certificate that starts after the dump's newest timestamp was renewed in place, which leaves no other
     // trace.
     if latest < from {
-        let title = format!("the certificate in Secret {name} is not valid before {from}");
+        let title = format!("the certificate in Secret {name:?} is not valid before {from}");
         return Some(
             problem(Code::ROUTE_TLS_NOT_YET_VALID, Outcome::Fail, title)
                 .evidence(validity)
-                .remedy("compare the clocks of the issuer and the cluster"),
+                .remedy("check that the clocks of the issuer and the cluster are correct"),
         );
     }
     if let Some(names) = &certificate.names {
@@ -172,14 +176,14 @@ fn of_certificate(
         let uncovered: Vec<&str> = hosts.copied().filter(|host| !certificate::covers(names, host)).collect();
         if !uncovered.is_empty() {
             let held = if names.is_empty() { "no DNS name".to_owned() } else { listed(names) };
-            let title = format!("the certificate in Secret {name} does not hold for {}", listed(&uncovered));
-            let evidence = Evidence::new("/data/tls.crt", format!("holds for {held}"))
+            let title = format!("the certificate in Secret {name:?} is not valid for {}", listed(&uncovered));
+            let evidence = Evidence::new("/data/tls.crt", format!("valid for {held}"))
                 .expected(listed(&uncovered))
                 .on(secret.clone());
             return Some(
                 problem(Code::ROUTE_TLS_HOST_MISMATCH, Outcome::Fail, title)
                     .evidence(evidence)
-                    .remedy("have it issued for these hosts too"),
+                    .remedy("reissue the certificate with these hosts in its subject alternative names"),
             );
         }
     }
@@ -188,7 +192,7 @@ fn of_certificate(
     let third = until.since(from) / 3;
     let warn: Duration = context.duration(&EXPIRY_WARN).min(third);
     (left < warn).then(|| {
-        let title = format!("the certificate in Secret {name} expires in {}", span(left));
+        let title = format!("the certificate in Secret {name:?} expires in {}", span(left));
         problem(Code::ROUTE_TLS_EXPIRES_SOON, Outcome::Warn, title).evidence(validity).remedy(renew)
     })
 }
@@ -200,11 +204,11 @@ fn of_type(
 ) -> Option<RouteProblem> {
     let kind = secret["type"].as_str().unwrap_or("Opaque");
     (kind != "kubernetes.io/tls").then(|| {
-        let title = format!("Secret {} is of type {kind}, not kubernetes.io/tls", secret.name());
+        let title = format!("Secret {:?} has type {kind}, not kubernetes.io/tls", secret.name());
         problem(Code::ROUTE_TLS_TYPE, Outcome::Warn, title)
             .evidence(Evidence::new("/type", kind).expected("kubernetes.io/tls").on(object.clone()))
-            .because("some Ingress controllers refuse it, and nothing makes sure that both keys stay")
-            .remedy("make the Secret anew with type kubernetes.io/tls; a Secret's type cannot be changed")
+            .because("some ingress controllers reject other types, and the API server does not check that tls.crt and tls.key are present")
+            .remedy("recreate the Secret with type kubernetes.io/tls (the type field is immutable)")
     })
 }
 
@@ -218,15 +222,17 @@ fn missing(context: &CheckContext<'_>, namespace: &str, name: &str, uses: &[Secr
         |of_route: &SecretUse<'_>| context.age(of_route.at).is_within(context.duration(&ISSUE_GRACE));
     let is_being_issued = uses.iter().all(|of_route| has_issuer(of_route) && is_young(of_route));
     let outcome = if is_being_issued { Outcome::Warn } else { Outcome::Fail };
-    let title = format!("Secret {name} does not exist");
+    let title = format!("Secret {name:?} not found");
     RouteProblem::new(Code::ROUTE_TLS_SECRET_MISSING, outcome, object.to_string(), title)
         .evidence(Evidence::new("", "absent").expected("present").on(object.clone()))
-        .because("browsers are shown the controller's own certificate, or the connection fails")
+        .because(NO_VALID_CERTIFICATE)
         .remedy(format!(
             "kubectl -n {} get secrets --field-selector type=kubernetes.io/tls",
             redact::shell_word(namespace)
         ))
-        .remedy("make the Secret in the namespace where it is looked for")
+        .remedy(format!(
+            "create the Secret in namespace {namespace}, or correct the name in the TLS configuration"
+        ))
         .behind(object)
 }
 

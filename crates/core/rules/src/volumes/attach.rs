@@ -17,6 +17,14 @@ struct AttachedClaim<'u, 'a> {
     pods: &'u [&'a Value],
 }
 
+impl AttachedClaim<'_, '_> {
+    /// Describes the volume for a title.
+    fn volume(&self) -> String {
+        let of_claim = |claim: &ObjectRef| format!("the volume of PVC {}", claim.full_name());
+        self.claim.as_ref().map_or_else(|| "a volume without a PVC".to_owned(), of_claim)
+    }
+}
+
 /// Checks every VolumeAttachment, and returns the pods whose wait it explains.
 pub(super) fn judge<'a>(
     context: &mut CheckContext<'a>,
@@ -84,15 +92,15 @@ fn attach_failed(
         None => ("PersistentVolume", volume.to_owned()),
     };
     let what = match kind {
-        "PersistentVolumeClaim" => format!("claim {name}"),
-        "PersistentVolume" => format!("volume {name}"),
+        "PersistentVolumeClaim" => format!("PVC {name}"),
+        "PersistentVolume" => format!("PV {name}"),
         _ => "an inline volume".to_owned(),
     };
     let message = error["message"].str();
     let title = if pods.is_empty() {
         format!("{what} cannot be attached to node {node}: {}", cause(message))
     } else {
-        format!("waits for {what}, which cannot be attached to node {node}: {}", cause(message))
+        format!("is waiting for {what}, which cannot be attached to node {node}: {}", cause(message))
     };
     let mut finding = Finding::new(Code::VOLUME_ATTACH_FAILED, outcome, object, title)
         .about([kind, &name])
@@ -102,11 +110,11 @@ fn attach_failed(
         .since(attachment["metadata"]["creationTimestamp"].str())
         .evidence(Evidence::new("/status/attachError/message", message).on(ObjectRef::of(attachment)))
         .evidence(Evidence::new("/status/attached", "false").expected("true").on(ObjectRef::of(attachment)))
-        .because("the pod's containers are not made before its volume is on its node")
+        .because("a pod stays in ContainerCreating until its volumes are attached to its node")
         .remedy(format!("kubectl describe volumeattachment {}", redact::name_argument(attachment.name())))
         .remedy(
-            "find the node that still holds the volume; end the pod there, or if that machine is surely off, taint it \
-             node.kubernetes.io/out-of-service",
+            "if the volume is still attached to another node, delete the pod there; if that node is powered off, add the \
+             taint node.kubernetes.io/out-of-service to it",
         );
     if let Some(pod) = waiting.first() {
         finding = finding.owned_by(workload::of_pod(context.view(), pod));
@@ -126,14 +134,14 @@ fn lost_node(context: &mut CheckContext<'_>, attachment: &Value, served: &Attach
         served.pods.iter().filter(|pod| is_waiting(pod)).map(|pod| ObjectRef::of(pod)).collect();
     let outcome = if waiting.is_empty() { Outcome::Warn } else { Outcome::Fail };
     let claim = served.claim.as_ref().map_or("no claim".to_owned(), ToString::to_string);
-    let title = format!("keeps the volume of {claim} on node {node}, which does not exist");
+    let title = format!("{} is still attached to node {node}, which no longer exists", served.volume());
     let finding = Finding::new(Code::VOLUME_ON_LOST_NODE, outcome, ObjectRef::of(attachment), title)
         .about(["VolumeAttachment", &claim, node])
         .affecting([ObjectRef::of(attachment)])
         .affecting(waiting)
-        .evidence(Evidence::new("/spec/nodeName", node).expected("a node that exists"))
-        .because("the volume can be attached nowhere else before it is detached here")
-        .remedy("see that the attach-detach controller and the driver's attacher run; they should detach it")
+        .evidence(Evidence::new("/spec/nodeName", node).expected("an existing node"))
+        .because("the volume cannot be attached to another node until it is detached from this one")
+        .remedy("check that kube-controller-manager and the CSI driver's external-attacher are running")
         .remedy(format!("kubectl describe volumeattachment {}", redact::name_argument(attachment.name())));
     context.report(finding);
 }
@@ -149,13 +157,13 @@ fn detach_failed(context: &mut CheckContext<'_>, attachment: &Value, served: &At
     }
     let claim = served.claim.as_ref().map_or("no claim".to_owned(), ToString::to_string);
     let node = attachment.node_name();
-    let title = format!("the volume of {claim} has not been detached from node {node} {}", waited.lasted());
+    let title = format!("{} has been stuck detaching from node {node} {}", served.volume(), waited.lasted());
     let mut finding =
         Finding::new(Code::VOLUME_DETACH_FAILED, Outcome::Warn, ObjectRef::of(attachment), title)
             .about(["VolumeAttachment", &claim, node])
             .since(asked.rfc3339())
-            .evidence(Evidence::new("/metadata/deletionTimestamp", asked.rfc3339()).expected("gone"))
-            .because("a pod on another node will wait for it")
+            .evidence(Evidence::new("/metadata/deletionTimestamp", asked.rfc3339()).expected("deleted"))
+            .because("a pod that needs this volume on another node cannot start until the volume is detached")
             .remedy(format!(
                 "kubectl describe volumeattachment {}",
                 redact::name_argument(attachment.name())
@@ -209,7 +217,10 @@ pub(super) fn on_two_nodes<'a>(
         if !pods.iter().any(|pod| is_waiting(pod)) {
             let nodes: Vec<&str> = nodes.into_iter().collect();
             let name = claim.full_name();
-            context.note(format!("Claim {name}: ReadWriteOnce, yet pods run with it on {}", listed(&nodes)));
+            context.note(format!(
+                "PVC {name} is ReadWriteOnce, but running pods use it on nodes {}",
+                listed(&nodes)
+            ));
         }
         return;
     };
@@ -221,7 +232,7 @@ pub(super) fn on_two_nodes<'a>(
     let holders: Vec<String> =
         pods.iter().filter(is_holder).map(|pod| ObjectRef::of(pod).to_string()).collect();
     let title = format!(
-        "has waited {} for claim {}, which {} holds on another node",
+        "Multi-Attach error {}: PVC {:?} is in use on another node by {}",
         context.age(first).lasted(),
         claim.name(),
         if holders.is_empty() { "another pod".to_owned() } else { listed(&holders) }
@@ -234,7 +245,7 @@ pub(super) fn on_two_nodes<'a>(
         .affecting([ObjectRef::of(claim)])
         .evidence(Evidence::new("/spec/nodeName", first.node_name()))
         .evidence(Evidence::new("/spec/accessModes", modes.join(", ")).on(ObjectRef::of(holder)))
-        .because("a volume of one node cannot follow while the old pod lives; a rolling update so waits for ever")
-        .remedy("use strategy Recreate for a Deployment with such a claim, or a StatefulSet, or a ReadWriteMany volume");
+        .because("a ReadWriteOnce volume cannot move to another node while the old pod runs, so a rolling update never finishes")
+        .remedy("set spec.strategy.type: Recreate in the Deployment, or use a StatefulSet or a ReadWriteMany volume");
     context.report(finding);
 }

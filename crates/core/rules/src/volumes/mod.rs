@@ -29,7 +29,7 @@ pub(crate) const CHECK: Check = Check {
     source: "concepts/storage/persistent-volumes",
     layer: Layer::Storage,
     stages: &[Stage::Provisioning, Stage::Dependency, Stage::PostUpgrade],
-    description: "every claim is bound and used by whom it is for, and every volume reaches its pods",
+    description: "every PVC is bound and in use, and every volume is attached to the node of its pods",
     parameters: &[
         PENDING_GRACE,
         ATTACH_GRACE,
@@ -68,17 +68,17 @@ pub(crate) const CHECK: Check = Check {
         Rule::new(Code::CLAIM_PENDING),
         Rule::new(Code::CLAIM_REPLICA_MISSING).see("concepts/workloads/controllers/statefulset"),
         Rule::new(Code::CLAIM_RESIZE_FAILED).matters(
-            "the pod runs out of disk, and every later change of the size waits behind this one",
+            "the volume keeps its old size, so the pod may run out of disk space",
             &[
                 "kubectl -n {namespace} describe persistentvolumeclaim {name}",
-                "ask for a size that the storage has",
+                "set spec.resources.requests.storage to a size that the storage backend can provide",
             ],
         ),
         Rule::new(Code::CLAIM_RESIZE_STUCK).matters(
-            "the pod runs out of disk",
+            "the volume keeps its old size, so the pod may run out of disk space",
             &[
                 "kubectl -n {namespace} describe persistentvolumeclaim {name}",
-                "restart its pod if the driver needs that",
+                "restart the pod if the CSI driver does not support online expansion",
             ],
         ),
         Rule::new(Code::CLAIM_UNUSED).drift(),
@@ -87,8 +87,8 @@ pub(crate) const CHECK: Check = Check {
         Rule::new(Code::CLAIM_WITHOUT_POD).drift(),
         Rule::new(Code::CLASS_DRIVER_MISSING).see("concepts/storage/storage-classes"),
         Rule::new(Code::CLASS_MANY_DEFAULTS).see("concepts/storage/storage-classes").drift().matters(
-            "claims without a class get the newest of them, which may not be the one that is meant",
-            &["kubectl get storageclasses", "take the annotation is-default-class from all but one"],
+            "a PVC without storageClassName gets the newest default StorageClass, which may not be the intended one",
+            &["kubectl get storageclasses", "remove the annotation storageclass.kubernetes.io/is-default-class from all but one StorageClass"],
         ),
         Rule::new(Code::VOLUME_ATTACH_FAILED),
         Rule::new(Code::VOLUME_DETACH_FAILED),
@@ -98,7 +98,7 @@ pub(crate) const CHECK: Check = Check {
         Rule::new(Code::VOLUME_NOT_DELETED).drift(),
         Rule::new(Code::VOLUME_ON_LOST_NODE),
         Rule::new(Code::VOLUME_POLICY_DRIFTED).drift().matters(
-            "whoever deletes the claim deletes the data",
+            "deleting the PVC also deletes the volume and its data",
             &["kubectl patch pv {name} -p '{\"spec\":{\"persistentVolumeReclaimPolicy\":\"Retain\"}}'"],
         ),
         Rule::new(Code::VOLUME_RELEASED).drift(),
@@ -106,22 +106,37 @@ pub(crate) const CHECK: Check = Check {
     evaluate,
 };
 
-const PENDING_GRACE: Parameter =
-    Parameter::duration("pending-grace", "5m", "how long a claim that should be bound may be pending");
-const ATTACH_GRACE: Parameter =
-    Parameter::duration("attach-grace", "2m", "how long an attachment may fail before it counts");
+const PENDING_GRACE: Parameter = Parameter::duration(
+    "pending-grace",
+    "5m",
+    "how long a PVC may be Pending or Terminating, or a PV may wait for deletion, before it is reported",
+);
+const ATTACH_GRACE: Parameter = Parameter::duration(
+    "attach-grace",
+    "2m",
+    "how long a pod may wait for a volume to attach, or for a missing PVC, before it is reported",
+);
 const DETACH_GRACE: Parameter =
-    Parameter::duration("detach-grace", "10m", "how long a detachment may take before it warns");
-const LOST_NODE_GRACE: Parameter =
-    Parameter::duration("lost-node-grace", "6m", "how old an attachment to a node that is gone must be");
+    Parameter::duration("detach-grace", "10m", "how long a volume may take to detach before it is reported");
+const LOST_NODE_GRACE: Parameter = Parameter::duration(
+    "lost-node-grace",
+    "6m",
+    "how old a VolumeAttachment on a deleted node must be before it is reported",
+);
 const UNUSED_WARN: Parameter =
-    Parameter::duration("unused-warn", "1h", "how long a bound claim may be unused before it warns");
-const UNUSED_FAIL: Parameter =
-    Parameter::duration("unused-fail", "7d", "how long a bound claim may be unused before it fails");
+    Parameter::duration("unused-warn", "1h", "how long a Bound PVC may be unused before a warning");
+const UNUSED_FAIL: Parameter = Parameter::duration(
+    "unused-fail",
+    "7d",
+    "how long a Bound PVC may be unused before the warning becomes a failure",
+);
 const RESIZE_GRACE: Parameter =
-    Parameter::duration("resize-grace", "10m", "how long a claim may be about to grow before it warns");
-const RELEASED_WARN: Parameter =
-    Parameter::duration("released-warn", "7d", "how long a retained volume may lie about");
+    Parameter::duration("resize-grace", "10m", "how long a volume expansion may take before it is reported");
+const RELEASED_WARN: Parameter = Parameter::duration(
+    "released-warn",
+    "7d",
+    "how long a PV with reclaim policy Retain may be Released before it is reported",
+);
 
 fn evaluate(context: &mut CheckContext<'_>) {
     let claims = context.subjects("persistentvolumeclaims");
@@ -137,22 +152,21 @@ fn evaluate(context: &mut CheckContext<'_>) {
     let users = ClaimUsers::of(context, &pods);
     let has_run = pods.iter().any(|pod| !pod["status"]["phase"].is_null());
     if claims.is_empty() && volumes.is_empty() && attachments.is_empty() && (users.is_empty() || !has_run) {
-        return context.skip_without("persistentvolumeclaims", "claims or volumes");
+        return context.skip_without("persistentvolumeclaims", "PVCs or PVs");
     }
     let bound = claims.iter().filter(|claim| claim.phase() == "Bound");
     if let Some(first) = bound.clone().next() {
-        let so = || format!("the volumes of bound claims, as {}, were not judged", first.full_name());
+        let so = || format!("cannot check the PVs of Bound PVCs, such as {}", first.full_name());
         context.knows("persistentvolumes", "", so);
     }
     let without_status = claims.iter().filter(|claim| claim["status"]["phase"].is_null()).count();
     if without_status > 0 {
-        let count = plural(without_status as u64, "claim");
-        context.note(format!(
-            "{count} without a status, as manifests are: whether they are bound was not judged"
-        ));
+        let count = plural(without_status as u64, "PVC");
+        context
+            .note(format!("binding was not checked for {count} without a status (manifests have no status)"));
     }
     if without_status == claims.len() && volumes.is_empty() && without_status > 0 {
-        return context.skip("no claim has a status: these are manifests, not a cluster");
+        return context.skip("no PVC has a status; the input contains manifests, not a cluster dump");
     }
     missing(context, &users);
     pending::judge(context, &claims, &users);
@@ -184,22 +198,21 @@ fn lost(context: &mut CheckContext<'_>, claim: &Value, users: &ClaimUsers<'_>) {
         Some(other) => {
             let other = &other["spec"]["claimRef"];
             format!(
-                "its volume {volume} belongs to claim {}/{}",
+                "is Lost: its PV {volume:?} is bound to PVC {}/{}",
                 other["namespace"].str(),
                 other["name"].str()
             )
         }
-        None => format!("its volume {volume} is gone"),
+        None => format!("is Lost: its PV {volume:?} no longer exists"),
     };
     let finding = Finding::new(Code::CLAIM_LOST, Outcome::Fail, ObjectRef::of(claim), title)
         .affecting(users.affected(claim))
         .evidence(Evidence::new("/status/phase", "Lost").expected("Bound"))
         .evidence(
-            Evidence::new("/spec/volumeName", volume)
-                .expected("a volume that exists and is bound to this claim"),
+            Evidence::new("/spec/volumeName", volume).expected("an existing PV that is bound to this PVC"),
         )
-        .because("pods that use the claim cannot start again; a new volume would be empty")
-        .remedy("restore the volume from a backup or a snapshot under the same name, or make the claim anew");
+        .because("pods that use this PVC cannot restart, and a new volume would be empty")
+        .remedy("restore the PV under the same name from a backup or snapshot, or recreate the PVC");
     context.report(finding);
 }
 
@@ -214,33 +227,36 @@ fn deleting(context: &mut CheckContext<'_>, claim: &Value, users: &ClaimUsers<'_
     if using.is_empty() {
         return held(context, claim, asked);
     }
-    let title = format!("was deleted {} and is only kept while pods use it", waited.ago());
+    let title = format!("was deleted {} and is Terminating, but pods still use it", waited.ago());
     let finding = Finding::new(Code::CLAIM_DELETED_IN_USE, Outcome::Warn, ObjectRef::of(claim), title)
         .affecting(users.affected(claim))
         .since(asked.rfc3339())
         .evidence(Evidence::new("/metadata/deletionTimestamp", asked.rfc3339()).expected("absent"))
         .because(
-            "the next restart of its last pod deletes the claim; with reclaim policy Delete the data too",
+            "the PVC is removed when its last pod is deleted; with reclaim policy Delete, the data is deleted too",
         )
-        .remedy("copy the data, or set the volume's reclaim policy to Retain, before the pod ends");
+        .remedy("before the pod is deleted, back up the data or set persistentVolumeReclaimPolicy: Retain on the PV");
     context.report(finding);
 }
 
 /// Reports an unused PVC that is stuck in Terminating.
 fn held(context: &mut CheckContext<'_>, claim: &Value, asked: object::Time) {
-    let so = || format!("what holds claim {}, which was deleted, is unknown", claim.full_name());
+    let so = || format!("cannot determine why PVC {} is still Terminating", claim.full_name());
     if !context.knows("pods", claim.namespace(), so) {
         return;
     }
     let finalizers: Vec<&str> = claim["metadata"]["finalizers"].items().iter().map(Value::str).collect();
-    let ago = context.since(asked).ago();
-    let title = format!("was deleted {ago} and no pod uses it, yet it is held by {}", listed(&finalizers));
+    let lasted = context.since(asked).lasted();
+    let title = format!(
+        "has been stuck in Terminating {lasted}, although no pod uses it (finalizers: {})",
+        listed(&finalizers)
+    );
     let finding = Finding::new(Code::CLAIM_DELETION_STUCK, Outcome::Warn, ObjectRef::of(claim), title)
         .since(asked.rfc3339())
-        .evidence(Evidence::new("/metadata/deletionTimestamp", asked.rfc3339()).expected("gone"))
+        .evidence(Evidence::new("/metadata/deletionTimestamp", asked.rfc3339()).expected("deleted"))
         .evidence(Evidence::new("/metadata/finalizers", finalizers.join(", ")).expected("none"))
-        .because("its volume is kept and paid for, its name is taken, and its namespace cannot be deleted")
-        .remedy("see that the controllers that own these finalizers run");
+        .because("the volume still costs money, the name of the PVC cannot be reused, and the namespace cannot be deleted")
+        .remedy("check that the controllers that own these finalizers are running");
     context.report(finding);
 }
 
@@ -253,7 +269,7 @@ fn missing(context: &mut CheckContext<'_>, users: &ClaimUsers<'_>) {
         if pods.is_empty() {
             continue;
         }
-        let so = || format!("whether claim {namespace}/{name} that pods use exists is unknown");
+        let so = || format!("cannot check that PVC {namespace}/{name} (used by pods) exists");
         let found = context.get("persistentvolumeclaims", namespace, name, so);
         let waited = pods.iter().filter_map(|pod| pod["metadata"]["creationTimestamp"].as_time()).min();
         let is_young = context.since(waited).is_within(context.duration(&ATTACH_GRACE));
@@ -264,26 +280,24 @@ fn missing(context: &mut CheckContext<'_>, users: &ClaimUsers<'_>) {
         let Some(first) = pods.iter().find(|pod| users::is_waiting(pod)).or(pods.first()) else { continue };
         let (title, why) = if users::is_waiting(first) {
             (
-                format!("waits for claim {name}, which does not exist"),
-                "a pod is neither scheduled nor started before its claims exist",
+                format!("PVC {name:?} not found, so the pod is Pending"),
+                "a pod cannot be scheduled or started until all of its PVCs exist",
             )
         } else {
             (
-                format!(
-                    "uses claim {name}, which does not exist any more; it runs only until it must start again"
-                ),
-                "the volume stays only as long as the pod; its replacement will not start",
+                format!("PVC {name:?} not found; the pod is running now, but its replacement will not start"),
+                "the volume stays mounted only while this pod exists",
             )
         };
         let mut finding = Finding::new(Code::CLAIM_MISSING, Outcome::Fail, ObjectRef::of(first), title)
             .about(["PersistentVolumeClaim", namespace, name])
             .owned_by(crate::workload::of_pod(context.view(), first))
             .affecting(pods.iter().map(|pod| ObjectRef::of(pod)))
-            .evidence(Evidence::new("/spec/volumes", format!("claim {name}")))
+            .evidence(Evidence::new("/spec/volumes", format!("PVC {name}")))
             .evidence(Evidence::new("", "absent").expected("present").on(claim))
             .because(why)
             .remedy(format!("kubectl -n {} get persistentvolumeclaims", redact::shell_word(namespace)))
-            .remedy("create the claim, or correct the name in the pod's template");
+            .remedy("create the PVC, or correct claimName in the pod template");
         if let Some(since) = waited {
             finding = finding.since(since.rfc3339());
         }

@@ -23,10 +23,10 @@ impl StatefulSetSlot<'_> {
         (self.start()..self.start().saturating_add(self.replicas())).contains(&self.ordinal)
     }
 
-    /// Describes the desired replicas: `3 replicas`, `2 replicas from ordinal 5 on`.
+    /// Describes the desired replicas: `3 replicas`, `2 replicas starting at ordinal 5`.
     pub(super) fn wanted(&self) -> String {
         let count = crate::format::plural(self.replicas().unsigned_abs(), "replica");
-        if self.start() == 0 { count } else { format!("{count} from ordinal {} on", self.start()) }
+        if self.start() == 0 { count } else { format!("{count} starting at ordinal {}", self.start()) }
     }
 
     pub(super) fn pod_name(&self) -> String {

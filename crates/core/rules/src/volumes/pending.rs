@@ -79,14 +79,14 @@ fn reason(
     }
     let volume = claim["spec"]["volumeName"].str();
     if !volume.is_empty() {
-        let so = || format!("why claim {} is not bound is unknown", claim.full_name());
+        let so = || format!("cannot determine why PVC {} is not Bound", claim.full_name());
         return match context.get("persistentvolumes", "", volume, so) {
             Lookup::Absent => Some(PendingReason::VolumeMissing),
             Lookup::Found(volume) if is_taken(volume, claim) => Some(PendingReason::VolumeTaken),
             _ => Some(PendingReason::NotProvisioned),
         };
     }
-    let so = || format!("why claim {} is pending is unknown", claim.full_name());
+    let so = || format!("cannot determine why PVC {} is Pending", claim.full_name());
     let name = match class::of_claim(claim) {
         Some("") => return Some(PendingReason::NoVolume),
         None if !context.knows(CLASSES, "", so) => return without_class(context, claim),
@@ -133,7 +133,7 @@ fn of_class(
     let consumers = users.of_claim(claim);
     if class::waits_for_consumer(class) && consumers.is_empty() {
         context
-            .note(format!("Claim {}: pending until a pod uses it (WaitForFirstConsumer)", claim.full_name()));
+            .note(format!("PVC {} is Pending until a pod uses it (WaitForFirstConsumer)", claim.full_name()));
         return None;
     }
     match drivers.of(context.view(), class) {
@@ -146,7 +146,10 @@ fn of_class(
         let is_bound = consumers.iter().any(|pod| !pod.node_name().is_empty());
         let since = consumers.iter().filter_map(|pod| pod["metadata"]["creationTimestamp"].as_time()).min();
         if !is_chosen && !is_bound || context.since(since).is_within(context.duration(&PENDING_GRACE)) {
-            context.note(format!("Claim {}: pending until its pod has a node", claim.full_name()));
+            context.note(format!(
+                "PVC {} is Pending until its pod is scheduled (WaitForFirstConsumer)",
+                claim.full_name()
+            ));
             return None;
         }
         // The scheduler binds a pod only after its PVCs (`volumebinding` plugin), so it has not seen this
@@ -169,7 +172,7 @@ fn report(context: &mut CheckContext<'_>, reason: &PendingReason, claims: &[&Val
             .affecting(affected)
             .since(first["metadata"]["creationTimestamp"].str())
             .evidence(Evidence::new("/status/phase", "Pending").expected("Bound"))
-            .because("pods that use the claim are not scheduled or started before it is bound")
+            .because("pods that use this PVC cannot start until it is Bound")
     };
     let class_evidence =
         Evidence::new("/spec/storageClassName", if class_name.is_empty() { "absent" } else { class_name });
@@ -179,9 +182,9 @@ fn report(context: &mut CheckContext<'_>, reason: &PendingReason, claims: &[&Val
             let provisioner = class.map_or("", |class| class["provisioner"].str());
             let missing = match context.view().namespace() {
                 None => "which is not installed",
-                Some(_) => "of which nothing is to be seen; other namespaces were not looked at",
+                Some(_) => "which was not found (other namespaces were not checked)",
             };
-            let title = format!("pending {lasted}: class {class_name} names driver {provisioner}, {missing}");
+            let title = format!("Pending {lasted}: StorageClass {class_name:?} uses provisioner {provisioner}, {missing}");
             finding(Code::CLAIM_DRIVER_MISSING, title)
                 .about(["StorageClass", class_name])
                 .owned_by(class_ref.clone())
@@ -189,49 +192,49 @@ fn report(context: &mut CheckContext<'_>, reason: &PendingReason, claims: &[&Val
                 .evidence(class_evidence)
                 .evidence(
                     Evidence::new("/provisioner", provisioner)
-                        .expected("a driver that is installed")
+                        .expected("an installed provisioner")
                         .on(class_ref),
                 )
                 .remedy("kubectl get csidrivers,csinodes")
                 .remedy(format!(
-                    "install {provisioner}, or make the claim anew with a class that has a driver"
+                    "install {provisioner}, or recreate the PVC with a StorageClass whose provisioner is installed"
                 ))
         }
         PendingReason::ClassMissing => {
-            finding(Code::CLAIM_CLASS_MISSING, format!("pending {lasted}: class {class_name} does not exist"))
+            finding(Code::CLAIM_CLASS_MISSING, format!("Pending {lasted}: StorageClass {class_name:?} not found"))
                 .about(["StorageClass", class_name])
                 .evidence(class_evidence)
                 .evidence(Evidence::new("", "absent").expected("present").on(class_ref))
                 .remedy("kubectl get storageclasses")
-                .remedy("create the class, or make the claim anew with one that exists")
+                .remedy("create the StorageClass, or recreate the PVC with an existing one in spec.storageClassName")
         }
         PendingReason::NoClass => finding(
             Code::CLAIM_NO_CLASS,
-            format!("pending {lasted}: it names no class and the cluster has no default one"),
+            format!("Pending {lasted}: spec.storageClassName is not set, and the cluster has no default StorageClass"),
         )
         .about(["default StorageClass"])
-        .evidence(class_evidence.expected("a class, or a default class"))
-        .remedy("name a class in the claim, or mark one with storageclass.kubernetes.io/is-default-class"),
+        .evidence(class_evidence.expected("the name of a StorageClass, or a default StorageClass"))
+        .remedy("set spec.storageClassName, or annotate a StorageClass with storageclass.kubernetes.io/is-default-class=true"),
         PendingReason::NoVolume => finding(
             Code::CLAIM_NO_VOLUME,
-            format!("pending {lasted}: nobody provisions for it and no volume made by hand fits"),
+            format!("Pending {lasted}: no existing PV matches, and the PVC does not use dynamic provisioning"),
         )
         .evidence(class_evidence)
         .remedy("kubectl get persistentvolumes")
-        .remedy("make a volume of its class, size and access modes"),
+        .remedy("create a PV with the storageClassName, capacity and accessModes that the PVC requests"),
         PendingReason::VolumeMissing => {
             let volume = first["spec"]["volumeName"].str();
             finding(
                 Code::CLAIM_VOLUME_MISSING,
-                format!("pending {lasted}: it asks for volume {volume}, which does not exist"),
+                format!("Pending {lasted}: PV {volume:?} in spec.volumeName not found"),
             )
-            .evidence(Evidence::new("/spec/volumeName", volume).expected("a volume that exists"))
-            .remedy("restore the volume, or make the claim anew without spec.volumeName")
+            .evidence(Evidence::new("/spec/volumeName", volume).expected("an existing PV"))
+            .remedy("restore the PV, or recreate the PVC without spec.volumeName")
         }
         PendingReason::VolumeTaken => volume_taken(context, first, finding),
         PendingReason::ClassNotGiven => {
             let title =
-                format!("pending {lasted}; whether it waits by design, its class {class_name} would tell");
+                format!("Pending {lasted}; this may be normal (WaitForFirstConsumer), but its StorageClass is not in the input");
             let mut finding = finding(Code::CLAIM_PENDING, title).evidence(class_evidence).remedy(format!(
                 "kubectl -n {} describe persistentvolumeclaim {}",
                 redact::shell_word(first.namespace()),
@@ -245,7 +248,7 @@ fn report(context: &mut CheckContext<'_>, reason: &PendingReason, claims: &[&Val
             let pod = bound.map_or("its pod".to_owned(), |pod| ObjectRef::of(pod).to_string());
             finding(
                 Code::CLAIM_PENDING,
-                format!("pending {lasted}: {pod} names its node by spec.nodeName, so no scheduler chose one for the volume"),
+                format!("Pending {lasted}: {pod} sets spec.nodeName, so the scheduler never selected a node for the volume"),
             )
             .evidence(class_evidence)
             .evidence(
@@ -253,7 +256,7 @@ fn report(context: &mut CheckContext<'_>, reason: &PendingReason, claims: &[&Val
                     .expected("the node of its pod"),
             )
             .remedy(
-                "take spec.nodeName out of the pod and choose the node by a nodeSelector or affinity for \
+                "remove spec.nodeName from the pod, and select the node with a nodeSelector or node affinity on \
                  kubernetes.io/hostname",
             )
         }
@@ -261,14 +264,14 @@ fn report(context: &mut CheckContext<'_>, reason: &PendingReason, claims: &[&Val
             let event = events::telling(context, first, events::is_warning);
             let why = event.map_or(String::new(), |event| format!(": {}", cause(events::said(event))));
             let mut finding =
-                finding(Code::CLAIM_PENDING, format!("pending {lasted} although it should be bound{why}"))
+                finding(Code::CLAIM_PENDING, format!("has been Pending {lasted}{why}"))
                     .evidence(class_evidence)
                     .remedy(format!(
                         "kubectl -n {} describe persistentvolumeclaim {}",
                         redact::shell_word(first.namespace()),
                         redact::name_argument(first.name())
                     ))
-                    .remedy("look into the provisioner's log; a quota or a topology without room is common");
+                    .remedy("check the log of the provisioner; common causes are an exceeded quota and a zone without free capacity");
             finding.evidence.extend(event.map(events::evidence));
             finding
         }
@@ -287,9 +290,10 @@ fn volume_taken(
     let text = |field: &str| kept_for.map_or("", |claim| claim[field].str());
     let (other, uid) = (format!("{}/{}", text("namespace"), text("name")), text("uid"));
     let is_former = other == claim.full_name();
-    let whom = if is_former { "an earlier claim of this name".to_owned() } else { format!("claim {other}") };
+    let whom =
+        if is_former { "an earlier PVC with the same name".to_owned() } else { format!("PVC {other}") };
     let lasted = context.age(claim).lasted();
-    let title = format!("pending {lasted}: it asks for volume {name}, which is kept for {whom}");
+    let title = format!("Pending {lasted}: PV {name:?} in spec.volumeName is reserved for {whom}");
     let volume = ObjectRef::new("v1", "PersistentVolume", "", name);
     let read = if is_former { ("/spec/claimRef/uid", uid) } else { ("/spec/claimRef/name", other.as_str()) };
     let wanted = if is_former { claim.uid().to_owned() } else { claim.full_name() };
@@ -298,9 +302,9 @@ fn volume_taken(
         .evidence(Evidence::new(read.0, read.1).expected(wanted).on(volume))
         .remedy(format!("kubectl get persistentvolume {} -o yaml", redact::name_argument(name)))
         .remedy(if is_former {
-            "if the data is to be used again, remove spec.claimRef.uid from the volume; then it is bound to this claim"
+            "to reuse the data, remove spec.claimRef.uid from the PV; the PV then binds to this PVC"
         } else {
-            "name another volume, or leave the choice to the class: make the claim anew without spec.volumeName"
+            "recreate the PVC with another spec.volumeName, or without one to provision a new volume"
         })
 }
 
@@ -310,11 +314,11 @@ fn idle_class(context: &mut CheckContext<'_>, class: &Value, drivers: &mut Drive
         return;
     }
     let provisioner = class["provisioner"].str();
-    let title = format!("names driver {provisioner}, which is not installed");
+    let title = format!("provisioner {provisioner} is not installed");
     let finding = Finding::new(Code::CLASS_DRIVER_MISSING, Outcome::Warn, ObjectRef::of(class), title)
-        .evidence(Evidence::new("/provisioner", provisioner).expected("a driver that is installed"))
-        .because("the next claim of this class stays pending, and its pod with it")
+        .evidence(Evidence::new("/provisioner", provisioner).expected("an installed provisioner"))
+        .because("new PVCs of this StorageClass, and their pods, will stay Pending")
         .remedy("kubectl get csidrivers,csinodes")
-        .remedy("install the driver, or delete the class");
+        .remedy("install the CSI driver or provisioner, or delete the StorageClass");
     context.report(finding);
 }

@@ -32,7 +32,7 @@ pub(super) fn judge<'a>(context: &mut CheckContext<'a>, volumes: &[&'a Value], u
         }
     }
     for ((policy, class), volumes) in released {
-        lie_about(context, policy, class, &volumes);
+        report_released(context, policy, class, &volumes);
     }
 }
 
@@ -52,13 +52,13 @@ fn failed(context: &mut CheckContext<'_>, volume: &Value) {
         Code::VOLUME_FAILED,
         Outcome::Fail,
         ObjectRef::of(volume),
-        format!("could not be reclaimed: {message}"),
+        format!("is Failed because it could not be reclaimed: {message}"),
     )
-    .evidence(Evidence::new("/status/phase", "Failed").expected("Bound, Available or gone"))
+    .evidence(Evidence::new("/status/phase", "Failed").expected("Bound, Available or deleted"))
     .evidence(Evidence::new("/status/message", message))
-    .because("the storage behind it is still there and paid for, and nobody will try again")
+    .because("the underlying storage still exists and costs money until it is deleted")
     .remedy(format!("kubectl describe persistentvolume {}", redact::name_argument(volume.name())))
-    .remedy("delete what lies behind it by hand, then the volume");
+    .remedy("delete the underlying disk or share manually, then delete the PV");
     context.report(finding);
 }
 
@@ -69,27 +69,27 @@ fn is_overdue(context: &CheckContext<'_>, policy: &str, since: Time) -> bool {
     !context.since(since).is_within(grace)
 }
 
-fn lie_about(context: &mut CheckContext<'_>, policy: &str, class: &str, volumes: &[(&Value, Time)]) {
+fn report_released(context: &mut CheckContext<'_>, policy: &str, class: &str, volumes: &[(&Value, Time)]) {
     let Some((first, since)) = volumes.iter().min_by_key(|(_, since)| *since) else { return };
     let claim = &first["spec"]["claimRef"];
-    let count = plural(volumes.len() as u64, "volume");
-    let claims = if volumes.len() == 1 { "its claim" } else { "their claims" };
-    let was = if volumes.len() == 1 { "its claim was" } else { "their claims were" };
+    let count = plural(volumes.len() as u64, "PV");
+    let count = if class.is_empty() { count } else { format!("{count} of StorageClass {class:?}") };
+    let has = if volumes.len() == 1 { "has" } else { "have" };
     let longest = context.since(*since).lasted();
-    let longest = if volumes.len() == 1 { longest } else { format!("the oldest {longest}") };
+    let longest = if volumes.len() == 1 { longest } else { format!("(the oldest {longest})") };
     let (code, title, why, remedy) = if policy == "Delete" {
         (
             Code::VOLUME_NOT_DELETED,
-            format!("{count} of class {class} should have been deleted with {claims}, {longest}"),
-            "the driver does not delete them: storage is paid for, and quota fills",
-            "look into the driver's provisioner; it deletes volumes",
+            format!("{count} {has} been Released {longest} and should have been deleted"),
+            "volumes that the provisioner does not delete still cost money and use storage quota",
+            "check the log of the CSI driver's external-provisioner for failed deletions",
         )
     } else {
         (
             Code::VOLUME_RELEASED,
-            format!("{count} of class {class} kept after {was} deleted, {longest}"),
-            "nobody uses them, they are paid for, and they do not bind again by themselves",
-            "copy what is still wanted, then delete them; or clear spec.claimRef to let one be bound again",
+            format!("{count} {has} been Released and unused {longest}"),
+            "a Released PV still costs money, and does not bind to a new PVC automatically",
+            "back up any data that you need and delete the PV, or remove spec.claimRef to make the PV Available again",
         )
     };
     let finding = Finding::new(code, Outcome::Warn, ObjectRef::of(first), title)
@@ -117,7 +117,7 @@ fn policy(context: &mut CheckContext<'_>, volume: &Value) {
         return;
     }
     let title = format!(
-        "will be deleted with its claim; its class {} says to keep it",
+        "has reclaim policy Delete, but its StorageClass {:?} has Retain",
         spec["storageClassName"].str()
     );
     let evidence = Evidence::new("/spec/persistentVolumeReclaimPolicy", "Delete").expected("Retain");
@@ -135,7 +135,7 @@ fn unreachable_by_node<'a>(context: &mut CheckContext<'a>, volume: &'a Value, us
     if terms.is_null() || context.age(first).is_within(context.duration(&PENDING_GRACE)) {
         return;
     }
-    let so = || format!("whether a node can reach the volume of claim {namespace}/{name} is unknown");
+    let so = || format!("cannot check the node affinity of the PV of PVC {namespace}/{name}");
     if !context.knows("nodes", "", so)
         || context.view().count("nodes") == 0
         || context.view().list("nodes").any(|node| view::placement::matches_selector(terms, node))
@@ -143,7 +143,7 @@ fn unreachable_by_node<'a>(context: &mut CheckContext<'a>, volume: &'a Value, us
         return;
     }
     let title =
-        format!("waits for claim {name}: its volume {} is tied to nodes of which none exists", volume.name());
+        format!("is waiting for PVC {name:?}: the node affinity of PV {:?} matches no node", volume.name());
     let finding = Finding::new(Code::VOLUME_NODE_GONE, Outcome::Fail, ObjectRef::of(first), title)
         .about(["PersistentVolumeClaim", namespace, name])
         .owned_by(crate::workload::of_pod(context.view(), first))
@@ -151,13 +151,13 @@ fn unreachable_by_node<'a>(context: &mut CheckContext<'a>, volume: &'a Value, us
         .affecting([ObjectRef::new("v1", "PersistentVolumeClaim", namespace, name), ObjectRef::of(volume)])
         .evidence(
             Evidence::new("/spec/nodeAffinity/required", object::json::to_string(terms))
-                .expected("a node that matches")
+                .expected("a matching node")
                 .on(ObjectRef::of(volume)),
         )
-        .because("the pod can be placed nowhere else; if the disk went with its node, so did the data")
-        .remedy("bring back a node with these labels")
+        .because("the pod cannot be scheduled; if the volume was a local disk of a deleted node, its data is lost")
+        .remedy("add a node whose labels match spec.nodeAffinity of the PV")
         .remedy(
-            "or, if the data is replicated or backed up, delete claim and pod so that both are made anew",
+            "or, if the data is replicated or backed up, delete the PVC and the pod so that both are recreated",
         );
     context.report(finding);
 }

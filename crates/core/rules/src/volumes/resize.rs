@@ -20,7 +20,7 @@ pub(super) fn judge(context: &mut CheckContext<'_>, claim: &Value, users: &Claim
             error.map_or(String::new(), |kind| format!(": {}", condition::said(claim.condition(kind))));
         let asked = claim["spec"]["resources"]["requests"]["storage"].str();
         let evidence = Evidence::new("/spec/resources/requests/storage", asked);
-        let title = format!("cannot grow to {asked}{said}");
+        let title = format!("volume expansion to {asked} failed{said}");
         return context.report(context.finding(Code::CLAIM_RESIZE_FAILED, claim, title).evidence(evidence));
     }
     for kind in ["Resizing", "FileSystemResizePending"] {
@@ -31,7 +31,7 @@ pub(super) fn judge(context: &mut CheckContext<'_>, claim: &Value, users: &Claim
             && !waits_for_pod
             && lasted.has_reached(context.duration(&RESIZE_GRACE))
         {
-            let title = format!("has been about to grow {}", lasted.lasted());
+            let title = format!("volume expansion has been stuck in {kind} {}", lasted.lasted());
             let evidence = condition::evidence(claim, kind, "status", "absent");
             return context
                 .report(context.finding(Code::CLAIM_RESIZE_STUCK, claim, title).evidence(evidence));
@@ -49,7 +49,11 @@ pub(super) fn defaults(context: &mut CheckContext<'_>) {
     let names: Vec<&str> = defaults.iter().map(|class| class.name()).collect();
     let pointer = format!("/metadata/annotations/{}", DEFAULT.replace('/', "~1"));
     let finding = context
-        .finding(Code::CLASS_MANY_DEFAULTS, defaults[0], format!("{} are all the default", listed(&names)))
+        .finding(
+            Code::CLASS_MANY_DEFAULTS,
+            defaults[0],
+            format!("more than one StorageClass is marked as the default: {}", listed(&names)),
+        )
         .about(["default StorageClass"])
         .affecting(defaults.iter().map(|class| ObjectRef::of(class)))
         .evidence(Evidence::new(pointer, "true"));

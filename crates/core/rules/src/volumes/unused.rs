@@ -11,7 +11,7 @@ use crate::workload::{DesiredState, WITH_TEMPLATES};
 
 pub(super) fn judge<'a>(context: &mut CheckContext<'a>, claim: &'a Value, users: &ClaimUsers<'a>) {
     let namespace = claim.namespace();
-    let so = || format!("whether claim {} is used is unknown", claim.full_name());
+    let so = || format!("cannot check whether PVC {} is in use", claim.full_name());
     if !context.knows("pods", namespace, so) || !context.knows("statefulsets.apps", namespace, so) {
         return;
     }
@@ -27,22 +27,23 @@ pub(super) fn judge<'a>(context: &mut CheckContext<'a>, claim: &'a Value, users:
     }
     let since = idle_since(context, claim, users);
     let Some(mut outcome) = severity(context, since) else { return };
-    let mut finding_title = format!("bound, and used by nobody {}", context.since(since).lasted());
+    let mut finding_title = format!("is Bound, but no pod has used it {}", context.since(since).lasted());
     if let Some(owner) = claim.controller_of() {
         finding_title = format!("{finding_title}; {} {} owns it and may need it", owner.kind, owner.name);
         outcome = Outcome::Warn;
     } else if claim.annotation("helm.sh/resource-policy") == Some("keep") {
-        finding_title = format!("{finding_title}; it was kept when its Helm release went");
+        finding_title =
+            format!("{finding_title}; Helm keeps it after an uninstall (helm.sh/resource-policy: keep)");
         outcome = Outcome::Warn;
     }
     let finding = unused(claim, Code::CLAIM_UNUSED, outcome, finding_title, since)
-        .because("it costs money and quota, and nobody knows whether its data is still wanted")
+        .because("an unused volume costs money and uses storage quota")
         .remedy(format!(
             "kubectl -n {} describe persistentvolumeclaim {}",
             redact::shell_word(namespace),
             redact::name_argument(claim.name())
         ))
-        .remedy("find out whose data it is; then use it, archive it, or delete the claim");
+        .remedy("find the owner of the data; if it is no longer needed, back it up and delete the PVC");
     context.report(finding);
 }
 
@@ -51,7 +52,9 @@ fn unused(claim: &Value, code: Code, outcome: Outcome, title: String, since: Opt
     let finding = Finding::new(code, outcome, ObjectRef::of(claim), title)
         .evidence(Evidence::new("/status/phase", "Bound"))
         .evidence(Evidence::new("/spec/volumeName", volume))
-        .evidence(Evidence::new("", "no pod that has not ended names it").expected("a pod that uses it"));
+        .evidence(
+            Evidence::new("", "no running or pending pod uses the PVC").expected("a pod that uses the PVC"),
+        );
     match since {
         Some(since) => finding.since(since.rfc3339()),
         None => finding,
@@ -85,7 +88,7 @@ fn is_excused<'a>(context: &mut CheckContext<'a>, claim: &'a Value, users: &Clai
             without_pod(context, claim, &workload, users);
         } else {
             context.note(format!(
-                "Claim {}: {workload}, which uses it, {}",
+                "PVC {} is unused because {workload} {}",
                 claim.full_name(),
                 template.wants.words()
             ));
@@ -96,7 +99,11 @@ fn is_excused<'a>(context: &mut CheckContext<'a>, claim: &'a Value, users: &Clai
     let last = ended.iter().filter_map(|pod| ended_at(pod)).max();
     let is_recent = context.since(last).may_be_within(context.duration(&UNUSED_FAIL));
     if let Some(pod) = ended.first().filter(|_| is_recent) {
-        context.note(format!("Claim {}: Pod {}, which used it, has ended", claim.full_name(), pod.name()));
+        context.note(format!(
+            "PVC {} is unused because pod {} has terminated",
+            claim.full_name(),
+            pod.name()
+        ));
         return true;
     }
     false
@@ -114,10 +121,10 @@ fn without_pod(context: &mut CheckContext<'_>, claim: &Value, workload: &ObjectR
     if severity(context, since).is_none() {
         return;
     }
-    let title = format!("bound, and {workload}, which is to use it, has no pod");
+    let title = format!("is Bound but unused because {workload} has no pods");
     let finding = unused(claim, Code::CLAIM_WITHOUT_POD, Outcome::Warn, title, since)
         .owned_by(workload.clone())
-        .because("the workload does not run; its data waits")
+        .because("the workload that should use this PVC is not running")
         .remedy(format!(
             "kubectl -n {} describe {} {}",
             redact::shell_word(&workload.namespace),
@@ -135,7 +142,7 @@ fn of_set(
 ) {
     let set = ObjectRef::of(place.set);
     if place.replicas() == 0 {
-        return context.note(format!("Claim {}: {set}, which uses it, is scaled to zero", claim.full_name()));
+        return context.note(format!("PVC {} is unused because {set} is scaled to zero", claim.full_name()));
     }
     if place.is_wanted() { lost_replica(context, claim, place) } else { beyond(context, claim, place, users) }
 }
@@ -148,12 +155,13 @@ fn lost_replica(context: &mut CheckContext<'_>, claim: &Value, place: &StatefulS
     let status = &place.set["status"];
     let is_settling = status["observedGeneration"].int() < place.set.generation();
     if place.set.is_deleting() || is_settling {
-        return context.note(format!("Claim {}: {set} is about to change its pods", claim.full_name()));
+        return context
+            .note(format!("PVC {} is unused while {set} is being updated or deleted", claim.full_name()));
     }
     let (what, mut outcome) = match pod {
-        Some(pod) if pod.is_finished() => (format!("its pod {pod_name} has ended"), Outcome::Fail),
-        Some(_) => (format!("its pod {pod_name} does not use it"), Outcome::Fail),
-        None => (format!("its pod {pod_name} does not exist"), Outcome::Fail),
+        Some(pod) if pod.is_finished() => (format!("pod {pod_name} has terminated"), Outcome::Fail),
+        Some(_) => (format!("pod {pod_name} does not mount it"), Outcome::Fail),
+        None => (format!("pod {pod_name} does not exist"), Outcome::Fail),
     };
     let is_rolling = status["currentRevision"] != status["updateRevision"];
     if pod.is_none() && (is_rolling || place.is_held_back(context.view())) {
@@ -162,11 +170,11 @@ fn lost_replica(context: &mut CheckContext<'_>, claim: &Value, place: &StatefulS
     let mut evidence = Evidence::new("/spec/replicas", place.replicas().to_string());
     evidence.object = Some(set.clone());
     let ordinal = place.ordinal.to_string();
-    let title = format!("bound for replica {ordinal} of {set}, but mounted by nobody: {what}");
+    let title = format!("belongs to replica {ordinal} of {set}, but {what}");
     let finding = unused(claim, Code::CLAIM_REPLICA_MISSING, outcome, title, None)
         .owned_by(set)
         .evidence(evidence)
-        .because("the set runs one replica short; its share of the data is served by nobody")
+        .because("no replica of the StatefulSet serves the data on this volume")
         .remedy(format!(
             "kubectl -n {} describe statefulset {}",
             redact::shell_word(claim.namespace()),
@@ -190,14 +198,17 @@ fn beyond(
     let set = ObjectRef::of(place.set);
     let since = idle_since(context, claim, users).max(place.scaled_at());
     let Some(mut outcome) = severity(context, since) else { return };
-    let mut title =
-        format!("bound, but belongs to ordinal {} of {set}, which wants {}", place.ordinal, place.wanted());
-    let so = || format!("whether an autoscaler wants claim {} again is unknown", claim.full_name());
+    let mut title = format!(
+        "is unused: it belongs to ordinal {} of {set}, which is scaled to {}",
+        place.ordinal,
+        place.wanted()
+    );
+    let so = || format!("cannot check whether an HPA may need PVC {} again", claim.full_name());
     if let Some(scaler) = scaler(context, place.set) {
-        title = format!("{title}; {scaler} may scale it up again");
+        title = format!("{title}; {scaler} may scale up again");
         outcome = Outcome::Warn;
     } else if !context.knows(SCALERS[0], claim.namespace(), so) {
-        title = format!("{title}; an autoscaler may scale it up again");
+        title = format!("{title}; an HPA may scale up again");
         outcome = Outcome::Warn;
     }
     let policy =
@@ -207,8 +218,8 @@ fn beyond(
         .owned_by(set.clone())
         .evidence(Evidence::new("/spec/replicas", place.replicas().to_string()).on(set.clone()))
         .evidence(Evidence::new(pointer, policy).on(set))
-        .because("it costs money, and when the set grows again the new replica starts from this old data")
-        .remedy("see that the replica's data was moved before it was scaled away; then archive or delete the claim");
+        .because("the volume costs money, and if the StatefulSet scales up again, the new replica starts with this old data")
+        .remedy("check that the data was moved to other replicas before the scale-down, then back up and delete the PVC");
     context.report(finding);
 }
 

@@ -117,7 +117,7 @@ fn of_duplicates_the_newer_is_kept_and_the_loss_is_told() {
     assert_eq!(told, [(10, 9, false), (10, 9, false), (10, 10, true)]);
     assert_eq!(
         view.problems()[0].to_string(),
-        "pods a/x came more than once: revision 10 is kept, 9 dropped"
+        "pods a/x appears more than once; using resourceVersion 10 and ignoring 9"
     );
 }
 

@@ -186,8 +186,8 @@ impl Judge for ReplicasConverge {
         let gaps = self.gaps(workload, moment.view);
         let Some(first) = gaps.first() else {
             return Explanation {
-                observed: "as many as were asked for".to_owned(),
-                allowed: "anything else".to_owned(),
+                observed: "the desired number of pods".to_owned(),
+                allowed: "any other number".to_owned(),
                 evidence: Vec::new(),
             };
         };
@@ -196,7 +196,7 @@ impl Judge for ReplicasConverge {
             allowed: format!("exactly {}", first.wanted),
             evidence: gaps[1..]
                 .iter()
-                .map(|gap| format!("{}: {}, not {}", gap.what, gap.is, gap.wanted))
+                .map(|gap| format!("{}: {}, expected {}", gap.what, gap.is, gap.wanted))
                 .collect(),
         }
     }

@@ -82,7 +82,7 @@ impl Judge for CheckFinding {
 
     fn explain(&self, subject: &Subject, _moment: &EvaluationPoint<'_>) -> Explanation {
         Explanation {
-            observed: self.found.get(subject).cloned().unwrap_or_else(|| "nothing".to_owned()),
+            observed: self.found.get(subject).cloned().unwrap_or_else(|| "no finding".to_owned()),
             allowed: format!("no {}", self.code),
             evidence: Vec::new(),
         }

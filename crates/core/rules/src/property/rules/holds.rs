@@ -68,7 +68,7 @@ impl Judge for Holds {
     fn explain(&self, subject: &Subject, moment: &EvaluationPoint<'_>) -> Explanation {
         let found = self.find(subject, moment).map(|object| self.formula.holds(object, moment.view));
         let observed = match found {
-            None => "it is gone".to_owned(),
+            None => "the object was deleted".to_owned(),
             Some(Ok(holds)) => holds.to_string(),
             Some(Err(error)) => error.to_string(),
         };

@@ -109,10 +109,12 @@ impl Judge for OnePodPerIdentity {
     fn explain(&self, subject: &Subject, _moment: &EvaluationPoint<'_>) -> Explanation {
         let Some(identity) = self.identities.get(subject) else { return Explanation::default() };
         let describe = |(uid, node): (&Text, &Text)| {
-            format!("pod {uid} was removed while its containers ran on node {node}, which still exists")
+            format!(
+                "the pod with UID {uid} was deleted while its containers were running on node {node}, which still exists"
+            )
         };
         Explanation {
-            observed: format!("{} pods may run under one identity", identity.forgotten.len() + 1),
+            observed: format!("{} pods with the same name may be running", identity.forgotten.len() + 1),
             allowed: "at most 1".to_owned(),
             evidence: identity.forgotten.iter().map(describe).collect(),
         }

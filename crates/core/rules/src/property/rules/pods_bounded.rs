@@ -130,15 +130,19 @@ impl Judge for PodsBounded {
         let live = self.census.of(&subject.uid).live;
         let mut allowed = format!("at most {}", bound.ceiling + bound.unknown + self.slack);
         if bound.unknown > 0 {
-            allowed += &format!(", {} of them for creates of unknown outcome", bound.unknown);
+            allowed +=
+                &format!(", including {} with an unknown result", counted(bound.unknown, "create request"));
         }
         let mut evidence =
-            vec![format!("spec.replicas is {}, status.replicas {}", bound.replicas, bound.reported)];
+            vec![format!("spec.replicas is {}, status.replicas is {}", bound.replicas, bound.reported)];
         if bound.ceiling > bound.replicas {
-            evidence.push(format!("the controller may still be working towards {} replicas", bound.ceiling));
+            evidence.push(format!(
+                "the controller may still be acting on an earlier spec.replicas of {}",
+                bound.ceiling
+            ));
         }
         if self.count_deleting {
-            evidence.push("pods that are being deleted count".to_owned());
+            evidence.push("Terminating pods are included in the count".to_owned());
         }
         Explanation { observed: counted(live, "live pod"), allowed, evidence }
     }

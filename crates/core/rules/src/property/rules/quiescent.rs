@@ -86,7 +86,7 @@ impl Judge for Quiescent {
         }
         let seconds = change.at.as_secs_f64();
         self.latest.push_back(format!(
-            "{seconds:.1} s: {:?} {} {} by {}",
+            "{seconds:.1}s: {:?} {} {} by {}",
             change.kind,
             change.resource,
             change.object.full_name(),
@@ -109,8 +109,8 @@ impl Judge for Quiescent {
     fn explain(&self, _subject: &Subject, moment: &EvaluationPoint<'_>) -> Explanation {
         let ago = moment.at.saturating_sub(self.last.unwrap_or_default());
         Explanation {
-            observed: format!("the last of {} writes {:.1} s ago", self.writes, ago.as_secs_f64()),
-            allowed: format!("no write for {} s", self.quiet.as_secs_f64()),
+            observed: format!("the last write was {:.1}s ago ({} in total)", ago.as_secs_f64(), self.writes),
+            allowed: format!("no writes for {}s", self.quiet.as_secs_f64()),
             evidence: self.latest.iter().cloned().collect(),
         }
     }

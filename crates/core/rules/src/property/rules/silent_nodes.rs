@@ -81,8 +81,8 @@ impl Judge for SilentNodes {
     fn explain(&self, subject: &Subject, _moment: &EvaluationPoint<'_>) -> Explanation {
         let age = self.lease_ages.get(subject).copied().unwrap_or_default();
         Explanation {
-            observed: format!("called silent {} s after it renewed its lease", age.as_secs()),
-            allowed: format!("after {} s at the earliest", self.grace.as_secs()),
+            observed: format!("marked NotReady {}s after the node renewed its Lease", age.as_secs()),
+            allowed: format!("at least {}s after the renewal", self.grace.as_secs()),
             evidence: Vec::new(),
         }
     }

@@ -75,8 +75,8 @@ impl Judge for PodsUndisturbed {
         let goes = object.is_deleting() || change.kind == EventKind::Deleted;
         if goes && self.deleting.insert(object.uid().into()) {
             let at = change.at.as_secs_f64();
-            let who = if change.writer.is_empty() { "somebody" } else { change.writer };
-            let taken = format!("{at:.1} s: pod {} deleted by {who}", object.name());
+            let who = if change.writer.is_empty() { "an unknown client" } else { change.writer };
+            let taken = format!("{at:.1}s: pod {} deleted by {who}", object.name());
             self.lost.entry(subject.clone()).or_default().push(taken);
             touched.add(subject);
         }
@@ -93,7 +93,10 @@ impl Judge for PodsUndisturbed {
         let lost = self.lost.get(subject).map_or(&[][..], Vec::as_slice);
         let count = i64::try_from(lost.len()).unwrap_or(i64::MAX);
         Explanation {
-            observed: format!("{} deleted, and nobody had changed it", counted(count, "pod")),
+            observed: format!(
+                "{} deleted, although the workload's spec did not change",
+                counted(count, "pod")
+            ),
             allowed: "none".to_owned(),
             evidence: lost.iter().take(EVIDENCE_MAX).cloned().collect(),
         }

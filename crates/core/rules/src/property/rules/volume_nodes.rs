@@ -108,11 +108,11 @@ impl Judge for OneNodePerVolume {
         let describe = |node: &Text| {
             let machine = moment.view.get("nodes", "", node);
             let ready = machine.map_or("", |machine| machine.condition("Ready")["status"].str());
-            format!("node {node} may write to it; its condition Ready is {ready:?}")
+            format!("node {node} may write to the volume (the node's Ready condition is {ready:?})")
         };
         let evidence: Vec<String> = nodes.map(describe).collect();
         Explanation {
-            observed: format!("{} nodes may write", evidence.len()),
+            observed: format!("{} nodes may write to the volume", evidence.len()),
             allowed: "at most 1".to_owned(),
             evidence,
         }

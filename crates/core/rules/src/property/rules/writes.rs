@@ -119,7 +119,7 @@ impl Judge for WritesBounded {
             observed: format!("{} by {}*", counted(account.writes, "write"), self.writer),
             allowed: format!("at most {}", self.allowed(account)),
             evidence: vec![format!(
-                "{} of a workload with {} in all",
+                "{} to the workload, affecting {} in total",
                 counted(account.changes, "change"),
                 counted(account.size, "replica")
             )],

@@ -54,7 +54,7 @@ fn a_replicaset_converges_when_pods_and_status_are_there() {
     let mut run = start();
     run.put("replicasets.apps", full.with(&["metadata", "generation"], 2));
     let verdict = check(after_a_minute(run), Outcome::Violated, "status.observedGeneration: 1");
-    assert_eq!(verdict.violation.unwrap().evidence, ["live pods: 0, not 2"]);
+    assert_eq!(verdict.violation.unwrap().evidence, ["live pods: 0, expected 2"]);
 }
 
 #[test]
@@ -151,9 +151,9 @@ fn quiet_means_nothing_but_heartbeats() {
     let mut run = start();
     run.put("nodes", node("2026-01-01T00:00:40Z", "False"));
     run.wait(20);
-    let verdict = check(run, Outcome::Violated, "the last of 2 writes 20.0 s ago");
+    let verdict = check(run, Outcome::Violated, "the last write was 20.0s ago (2 in total)");
     let evidence = verdict.violation.unwrap().evidence;
-    assert_eq!(evidence[1], "40.0 s: Updated nodes n1 by kube-controller-manager-0/replicaset-controller");
+    assert_eq!(evidence[1], "40.0s: Updated nodes n1 by kube-controller-manager-0/replicaset-controller");
 }
 
 // ----- no-orphans -----
@@ -268,7 +268,7 @@ fn a_volume_is_not_given_to_a_node_while_another_may_write() {
 
     let mut run = start("ReadWriteOnce");
     hand_over(&mut run);
-    let verdict = check(run, Outcome::Violated, "2 nodes may write");
+    let verdict = check(run, Outcome::Violated, "2 nodes may write to the volume");
     assert_eq!(verdict.violation.unwrap().object.to_string(), "PersistentVolume pv");
 
     let mut run = start("ReadWriteOnce");
@@ -310,7 +310,7 @@ fn a_node_that_renews_its_lease_is_not_called_silent() {
         run
     };
     check(after(60), Outcome::Held, "");
-    check(after(12), Outcome::Violated, "called silent 12 s after it renewed its lease");
+    check(after(12), Outcome::Violated, "marked NotReady 12s after the node renewed its Lease");
 }
 
 // ----- one-pod-per-statefulset-identity -----
@@ -335,7 +335,7 @@ fn an_identity_is_not_reused_while_the_old_pod_may_run() {
     let mut run = start();
     run.delete("pods", "shop", "db-0");
     run.put("pods", again());
-    let verdict = check(run, Outcome::Violated, "2 pods may run under one identity");
+    let verdict = check(run, Outcome::Violated, "2 pods with the same name may be running");
     assert_eq!(verdict.violation.unwrap().object.to_string(), "StatefulSet shop/db (pod db-0)");
 
     let mut run = start();
@@ -379,7 +379,7 @@ fn writes_are_counted_against_changes_and_size() {
     let violation = verdict.violation.unwrap();
     assert_eq!(
         (violation.allowed.as_str(), violation.evidence[0].as_str()),
-        ("at most 4", "1 change of a workload with 2 replicas in all")
+        ("at most 4", "1 change to the workload, affecting 2 replicas in total")
     );
 
     // A change of the workload allows for as much again.
@@ -425,20 +425,24 @@ fn parameters_are_typed() {
     refuse(
         "pods-bounded",
         Value::Null,
-        "there is no rule \"pods-bounded\"; there are holds, no-orphans, one-daemon-pod-per-node, \
+        "unknown rule \"pods-bounded\"; available rules: holds, no-orphans, one-daemon-pod-per-node, \
          one-node-per-volume, one-pod-per-statefulset-identity, pod-count, pods-undisturbed, quiescent, replicas-converge, replicaset-pods-bounded, \
          silent-nodes-have-old-leases, writes-per-change-bounded",
     );
     refuse(
         "quiescent",
         value!({"for": 60}),
-        "parameter for of quiescent is a duration such as 90s or 5m, not 60",
+        "parameter \"for\" of quiescent must be a duration such as 90s or 5m, not 60",
     );
-    refuse("quiescent", value!({"fro": "60s"}), "quiescent has no parameter \"fro\"; it has for, ignore");
+    refuse(
+        "quiescent",
+        value!({"fro": "60s"}),
+        "unknown parameter \"fro\" for quiescent; did you mean \"for\"?",
+    );
     refuse(
         "replicaset-pods-bounded",
         value!({"slack": -1}),
-        "parameter slack of replicaset-pods-bounded is a whole number from 0 to 1000000, not -1",
+        "parameter \"slack\" of replicaset-pods-bounded must be an integer from 0 to 1000000, not -1",
     );
     refuse("no-orphans", value!([]), "parameters of no-orphans are a map of names to values");
     let must_be_given = |parameter: &rules::Parameter| {
@@ -513,7 +517,7 @@ fn only_pods_of_a_workload_that_was_changed_may_be_taken_away() {
 
     let mut run = start();
     run.delete("pods", "shop", "db-1");
-    let verdict = check(run, Outcome::Violated, "1 pod deleted, and nobody had changed it");
+    let verdict = check(run, Outcome::Violated, "1 pod deleted, although the workload's spec did not change");
     let violation = verdict.violation.unwrap();
     assert_eq!(violation.object.to_string(), "StatefulSet shop/db");
     assert!(violation.evidence[0].contains("pod db-1 deleted by "), "{violation:?}");

@@ -1,0 +1,93 @@
+GATEWAY_CLASS_MISSING:
+  meaning: the GatewayClass of a Gateway does not exist
+  example: 'Gateway edge/public: GatewayClass "envoy" not found'
+  causes:
+    - The name in `spec.gatewayClassName` is misspelled, or the Gateway controller is not installed.
+  fix:
+    - List the classes with `kubectl get gatewayclasses`.
+    - Correct `spec.gatewayClassName`, or install the controller and create its GatewayClass.
+
+GATEWAY_CLASS_REFUSED:
+  meaning: the controller of a GatewayClass has not accepted it
+  reasons: [InvalidParameters, UnsupportedVersion]
+  example: 'GatewayClass envoy: condition Accepted has been False for 60m (InvalidParameters): parametersRef not found'
+  causes:
+    - The object in `spec.parametersRef` is missing or invalid.
+    - The controller does not support the installed version of the Gateway API CRDs.
+  fix:
+    - Read the Accepted condition with `kubectl describe gatewayclass NAME`.
+    - Correct `spec.parametersRef`, or install the CRD version that the controller supports.
+  parameters: [grace]
+
+GATEWAY_GRANT_MISSING:
+  meaning: a route uses a Service in another namespace, and no ReferenceGrant allows that
+  reasons: [RefNotPermitted]
+  example: 'HTTPRoute shop/front: no ReferenceGrant in namespace data allows this route to use Service "search"'
+  causes:
+    - The Service's namespace has no ReferenceGrant, or its grant lists another route kind, namespace or Service.
+  fix:
+    - Create a ReferenceGrant in the Service's namespace. List the route's kind and namespace in `spec.from`, and the Service in `spec.to`.
+
+GATEWAY_LISTENER_BROKEN:
+  meaning: a Gateway listener is not accepted or programmed, has a conflict, or has an invalid reference
+  reasons: [InvalidCertificateRef, HostnameConflict, ProtocolConflict, PortUnavailable]
+  example: 'Gateway edge/public: listener "https": condition ResolvedRefs has been False for 60m (InvalidCertificateRef): Secret edge/tls not found'
+  causes:
+    - A Secret in `tls.certificateRefs` is missing or invalid, or needs a ReferenceGrant.
+    - Two listeners use the same port with the same hostname or with incompatible protocols.
+  fix:
+    - Read `status.listeners` with `kubectl -n NAMESPACE describe gateway NAME`.
+    - Correct the listener in `spec.listeners`, or create the missing Secret.
+  parameters: [grace]
+
+GATEWAY_NOT_PROGRAMMED:
+  meaning: a Gateway is not Accepted or not Programmed
+  reasons: [AddressNotAssigned, AddressNotUsable, NoResources, ListenersNotValid]
+  example: 'Gateway edge/public: condition Programmed has been False for 60m (AddressNotAssigned): no address has been assigned'
+  causes:
+    - The Gateway's load balancer has no external IP.
+    - The controller cannot start the proxy pods, or rejects the Gateway's configuration.
+  fix:
+    - Read the conditions with `kubectl -n NAMESPACE describe gateway NAME`.
+    - Check the Gateway's LoadBalancer Service and the log of the Gateway controller.
+  parameters: [grace]
+
+GATEWAY_PARENT_MISSING:
+  meaning: the Gateway in a route's parentRefs does not exist
+  example: 'HTTPRoute shop/front: parent Gateway shop/public not found'
+  causes:
+    - The entry in `spec.parentRefs` has no `namespace`, so it refers to the route's own namespace.
+    - The Gateway was renamed or deleted.
+  fix:
+    - List the Gateways with `kubectl get gateways -A`.
+    - Correct `name` and `namespace` in `spec.parentRefs`.
+
+GATEWAY_PORT_MISSING:
+  meaning: a Gateway API route uses a port that its backend Service does not have
+  example: 'HTTPRoute shop/front: backend Service "cart" has no port 8080 (available ports: 80)'
+  causes:
+    - The route uses the container port (`targetPort`) instead of the Service's `port`.
+  fix:
+    - Correct `backendRefs[].port` in the route, or add the port to `spec.ports` of the Service.
+
+GATEWAY_ROUTE_REFUSED:
+  meaning: a Gateway has not accepted a route, or cannot resolve the route's references
+  reasons: [NotAllowedByListeners, NoMatchingListenerHostname, NoMatchingParent, InvalidKind]
+  example: 'HTTPRoute shop/front: Gateway "public" reports a problem with this route: condition Accepted has been False for 60m (NotAllowedByListeners): no listener allows this route'
+  causes:
+    - The listener's `allowedRoutes` does not include the route's namespace or kind.
+    - The route's hostnames or `sectionName` match no listener.
+  fix:
+    - Read `status.parents` with `kubectl -n NAMESPACE describe httproute NAME`.
+    - Correct `spec.hostnames` or `spec.parentRefs` in the route, or `allowedRoutes` in the Gateway's listener.
+  parameters: [grace]
+
+GATEWAY_SERVICE_MISSING:
+  meaning: the backend Service of a Gateway API route does not exist
+  reasons: [BackendNotFound]
+  example: 'HTTPRoute shop/front: backend Service "legacy" not found'
+  causes:
+    - The Service was renamed or deleted, or is in another namespace.
+  fix:
+    - List the Services with `kubectl -n NAMESPACE get services`.
+    - Correct `name` and `namespace` in `backendRefs`, recreate the Service, or remove the rule.

@@ -1,0 +1,73 @@
+POLICY_BLOCKS_NAMES:
+  meaning: a NetworkPolicy blocks DNS because no egress rule allows port 53
+  example: 'NetworkPolicy edge/deny-egress: blocks DNS for pod edge/proxy-8745d79bf-tctfq: no egress rule allows port 53'
+  causes:
+    - A default-deny egress policy was added without an exception for DNS.
+  fix:
+    - Add a rule to `spec.egress` that allows UDP and TCP port 53 to the cluster DNS (CoreDNS), usually in the namespace `kube-system`.
+    - If a policy of your CNI plugin allows DNS, or the pods do not need it, waive the finding.
+
+POLICY_SELECTS_NOTHING:
+  meaning: the podSelector of a NetworkPolicy matches no pods or workloads
+  example: 'NetworkPolicy shop/cart: spec.podSelector matches no pods or workloads'
+  causes:
+    - The labels of the pods changed, or the selector is misspelled.
+    - The workload was removed, and its NetworkPolicy was not.
+  fix:
+    - Compare the selector with `kubectl -n NAMESPACE get pods --show-labels`.
+    - Correct `spec.podSelector`, or delete the NetworkPolicy.
+  parameters: [grace]
+
+SERVICE_ENDPOINTS_STALE:
+  meaning: Ready pods are missing from the EndpointSlices of their Service
+  example: 'Service shop/cart: the EndpointSlices are missing 2 ready pods'
+  causes:
+    - The EndpointSlice controller has stalled, for example after an etcd restore.
+    - The controller's updates are rejected, for example by an admission webhook.
+  fix:
+    - Compare the pods with `kubectl -n NAMESPACE get endpointslices -l kubernetes.io/service-name=NAME`.
+    - Check the log of kube-controller-manager, and restart it if it has stalled.
+  parameters: [grace]
+
+SERVICE_NO_ADDRESS:
+  meaning: the external IP of a LoadBalancer Service is still pending
+  reasons: [SyncLoadBalancerFailed]
+  example: 'Service edge/proxy: the external IP of the LoadBalancer has been <pending> for 2d'
+  causes:
+    - The cluster has no load balancer controller, which is common on bare metal.
+    - The cloud provider rejects the request because of a quota, missing permissions or an invalid annotation.
+  fix:
+    - Read the events with `kubectl -n NAMESPACE describe service NAME`.
+    - Install or fix the load balancer controller, such as cloud-controller-manager or MetalLB.
+  parameters: [address-grace]
+
+SERVICE_NO_ENDPOINTS:
+  meaning: a Service has no endpoints, although it selects Ready pods
+  example: 'Service shop/cart: has no endpoints, although it selects 2 ready pods'
+  causes:
+    - The EndpointSlice controller is not running, or cannot write EndpointSlices.
+    - The pods have no address in the Service's IP family.
+  fix:
+    - Read the events with `kubectl -n NAMESPACE describe service NAME`.
+    - Check the log of kube-controller-manager for errors of the EndpointSlice controller.
+  parameters: [grace]
+
+SERVICE_PORT_UNSERVED:
+  meaning: the targetPort of a Service matches no container port of its pods
+  example: 'Service shop/cart: port 9090 has targetPort "metrics", but no selected pod has that container port'
+  causes:
+    - The `targetPort` is a name that no container declares in `ports`.
+  fix:
+    - Correct `spec.ports[].targetPort` in the Service, or add a port with that name to the container.
+  parameters: [grace]
+
+SERVICE_SELECTS_NOTHING:
+  meaning: the selector of a Service matches no pods or workloads
+  example: 'Service shop/legacy: spec.selector matches no pods or workloads'
+  causes:
+    - The labels of the pods changed, or the selector is misspelled.
+    - The workload was removed, and its Service was not.
+  fix:
+    - Compare the selector with `kubectl -n NAMESPACE get pods --show-labels`.
+    - Correct `spec.selector`, or delete the Service.
+  parameters: [grace]
