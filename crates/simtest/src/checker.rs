@@ -122,7 +122,7 @@ impl Checker {
 pub(crate) fn describe(verdict: &Verdict, epoch: Time) -> Option<String> {
     let violation = verdict.violation.as_ref().filter(|_| verdict.outcome == Outcome::Violated)?;
     let mut text = format!(
-        "property {} is violated since {:.3} s ({}) by {}: {}, and allowed is {}",
+        "property {} was violated at {:.3} s ({}) by {}: {} (allowed: {})",
         verdict.property,
         violation.at.as_secs_f64(),
         epoch + violation.at,

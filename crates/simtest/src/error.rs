@@ -6,19 +6,19 @@ use std::time::Duration;
 /// Why a run failed. Its text becomes [`Run::failure`].
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum RunError {
-    #[error("the cluster cannot be made: {0}")]
+    #[error("cannot create the simulated cluster: {0}")]
     Cluster(#[source] controlplane::ClusterError),
-    #[error("the API does not answer within {0:?}")]
+    #[error("the API server did not respond within {0:?}")]
     ApiNotReady(Duration),
-    #[error("the scenario has not ended after {0:?} of virtual time")]
+    #[error("the scenario did not finish within {0:?} of simulated time")]
     TimeLimit(Duration),
     /// Holds the error that the test's scenario returned.
-    #[error("the scenario ended with {0}")]
+    #[error("the scenario returned an error: {0}")]
     ScenarioFailed(String),
     /// Holds the description from the violated rule or property.
     #[error("{0}")]
     Violation(String),
-    #[error("the simulation broke off: {0}")]
+    #[error("the simulation was aborted: {0}")]
     SimulationAborted(sim::Outcome),
     /// A spawned task panicked with this message.
     #[error("a task panicked: {0}")]
@@ -27,7 +27,7 @@ pub(crate) enum RunError {
     #[error("{0}")]
     Panicked(String),
     /// The scenario panicked, but the panic hook recorded no message.
-    #[error("it panicked")]
+    #[error("the run panicked")]
     UnknownPanic,
 }
 
@@ -36,7 +36,7 @@ pub(crate) enum RunError {
 pub(crate) enum TestError<'a> {
     #[error("{passed} seeds passed, then {run}")]
     SeedFailed { passed: usize, run: &'a Run },
-    #[error("property {property} never applied in any of {runs} runs: it proves nothing")]
+    #[error("property {property} was not tested: nothing that it applies to occurred in any of {runs} runs")]
     NeverApplied { property: &'a str, runs: usize },
     #[error("{property} did not happen in any of {runs} runs")]
     NeverHappened { property: &'a str, runs: usize },

@@ -17,7 +17,7 @@ use libc::{SYS_clock_gettime, SYS_getrandom, c_int, c_uint, c_void, clockid_t, s
 /// # Safety
 /// `buffer` points to `length` bytes that may be written, as the C library demands it.
 #[cfg(all(target_os = "linux", target_pointer_width = "64"))]
-#[expect(unsafe_code, reason = "the program's entropy comes through this symbol, whoever asks")]
+#[expect(unsafe_code, reason = "the program's entropy comes through this symbol, whichever library calls it")]
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn getrandom(buffer: *mut c_void, length: size_t, flags: c_uint) -> ssize_t {
     if !ambient::is_inside() {
@@ -37,7 +37,10 @@ pub unsafe extern "C" fn getrandom(buffer: *mut c_void, length: size_t, flags: c
 /// # Safety
 /// `time` points to a `timespec` that may be written, as the C library demands it.
 #[cfg(all(target_os = "linux", target_pointer_width = "64"))]
-#[expect(unsafe_code, reason = "the program's clocks are read through this symbol, whoever asks")]
+#[expect(
+    unsafe_code,
+    reason = "the program's clocks are read through this symbol, whichever library calls it"
+)]
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn clock_gettime(clock: clockid_t, time: *mut timespec) -> c_int {
     let now = match clock {

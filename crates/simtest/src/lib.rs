@@ -2,7 +2,7 @@
 //!
 //! A [`Setup`] runs a scenario once per seed, on all cores. The scenario is an async function that receives a
 //! [`Sim`], which provides the cluster, virtual time and faults. The operator is the production code, and
-//! gets an ordinary [`kube::Client`]. `docs/OPERATORS-RUST.md` is the user guide.
+//! gets an ordinary [`kube::Client`]. `docs/simulation/rust-operators.md` is the user guide.
 //!
 //! ```
 //! use k8s_openapi::api::core::v1::ConfigMap;

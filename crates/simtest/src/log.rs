@@ -44,7 +44,7 @@ impl fmt::Display for Request {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(out, "{:>10.3} s  {:<6} {}  ", self.at.as_secs_f64(), self.method, self.target)?;
         match self.answer {
-            Answer::Awaited => write!(out, "(no answer yet)"),
+            Answer::Awaited => write!(out, "(no response yet)"),
             Answer::Status(code) => write!(out, "{code}"),
             Answer::Events(1) => write!(out, "1 event"),
             Answer::Events(events) => write!(out, "{events} events"),

@@ -41,7 +41,7 @@ fn keep(info: &PanicHookInfo<'_>) -> bool {
     let keep = |run: &RefCell<Option<PanicRecorder>>| {
         let mut run = run.try_borrow_mut().ok()?;
         let run = run.as_mut()?;
-        let said = info.payload_as_str().unwrap_or("a value that is not text");
+        let said = info.payload_as_str().unwrap_or("a panic value that is not a string");
         let location = info.location().map_or_else(String::new, |location| format!(" ({location})"));
         run.first.get_or_insert_with(|| format!("{said}{location}"));
         run.notify.notify_one();

@@ -67,13 +67,13 @@ impl fmt::Display for Run {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         let seconds = self.virtual_time.as_secs_f64();
         let Some(failure) = &self.failure else {
-            return write!(out, "seed {} passed in {seconds:.3} s of virtual time", self.seed);
+            return write!(out, "seed {} passed in {seconds:.3} s of simulated time", self.seed);
         };
-        writeln!(out, "seed {} failed after {seconds:.3} s of virtual time:\n\n  {failure}\n", self.seed)?;
+        writeln!(out, "seed {} failed after {seconds:.3} s of simulated time:\n\n  {failure}\n", self.seed)?;
         let mut notes: Vec<_> = self.log.notes().rev().take(NOTES_SHOWN_MAX).collect();
         notes.reverse();
         if !notes.is_empty() {
-            writeln!(out, "what happened to it:")?;
+            writeln!(out, "faults and restarts:")?;
         }
         for (at, note) in notes {
             writeln!(out, "{:>10.3} s  {note}", at.as_secs_f64())?;
@@ -95,6 +95,6 @@ impl fmt::Display for Run {
         if let Some(warning) = sources::reproducibility_warning() {
             writeln!(out, "\n{warning}")?;
         }
-        write!(out, "\nto run this seed alone: {again}")
+        write!(out, "\nto run only this seed: {again}")
     }
 }

@@ -32,7 +32,7 @@ pub(crate) fn run_seed(setup: &Setup, seed: u64, scenario: Scenario<'_>) -> Run 
     if has_fault_fired {
         let (control_run, faultless, _) = once(true);
         if let Some(why) = &control_run.failure {
-            return Run { failure: Some(format!("without faults: {why}")), ..control_run };
+            return Run { failure: Some(format!("the run fails even without faults: {why}")), ..control_run };
         }
         verdict = tally.verdict(RULE, &tally.differences(&faultless, masks));
         run.failure = describe(&verdict, Time::from_nanos(setup.config(seed).sim.epoch_unix_ns));

@@ -91,8 +91,8 @@ impl Sim {
             .body(object::json::to_vec(&definition))
             .expect("the path has only a name in it");
         let answer = self.client("simtest").request_text(request).await;
-        answer.unwrap_or_else(|error| panic!("the definition {name} is refused: {error}"));
-        self.eventually(&format!("the definition {name} is served"), CRD_TIMEOUT, |view| {
+        answer.unwrap_or_else(|error| panic!("the API server rejected CRD {name}: {error}"));
+        self.eventually(&format!("CRD {name} is established"), CRD_TIMEOUT, |view| {
             let definition = view.objects().get("customresourcedefinitions.apiextensions.k8s.io", "", &name);
             let conditions = definition.map(|definition| definition["status"]["conditions"].clone());
             let is_established = value!({"type": "Established", "status": "True"});
@@ -119,7 +119,7 @@ impl Sim {
             }
         };
         let held = tokio::time::timeout(within, wait).await;
-        assert!(held.is_ok(), "after {within:?} it does not hold that {what}");
+        assert!(held.is_ok(), "timed out after {within:?} waiting until {what}");
     }
 
     /// Injects an API fault until [`Sim::end_fault`] or the end of the scenario.

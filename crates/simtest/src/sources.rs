@@ -13,7 +13,7 @@ const SEED: u64 = 42;
 /// Whether the C library's functions are replaced on this platform.
 const IS_SUPPORTED: bool = cfg!(all(target_os = "linux", target_pointer_width = "64"));
 const SELECT: &str = "the first branch of tokio::select!";
-const AHASH: &str = "the order of ahash's maps, as of the stores of kube-rs";
+const AHASH: &str = "the iteration order of ahash maps, which kube-rs stores use";
 /// Few operators depend on these, and a program may have used ahash before its first run.
 const TOLERATED: [&str; 2] = [SELECT, AHASH];
 
@@ -28,7 +28,7 @@ pub(crate) fn check() {
     let is_as_it_should = !IS_SUPPORTED || leaks.iter().all(|leak| TOLERATED.contains(leak));
     assert!(
         is_as_it_should,
-        "runs cannot be repeated, since these do not follow from the seed: {}. The program must have getrandom and \
+        "runs are not reproducible, because the seed does not control: {}. The test binary must use getrandom and \
          clock_gettime from seaworthy-simtest",
         leaks.join(", ")
     );
@@ -37,7 +37,10 @@ pub(crate) fn check() {
 /// Returns a warning if a seed may not reproduce the same run.
 pub(crate) fn reproducibility_warning() -> Option<String> {
     let leaks = LEAKS.get().filter(|leaks| !leaks.is_empty())?;
-    Some(format!("this seed may not fail again, since these do not follow from it: {}", leaks.join(", ")))
+    Some(format!(
+        "this failure may not be reproducible, because the seed does not control: {}",
+        leaks.join(", ")
+    ))
 }
 
 /// Returns the names of the sources that differ between two threads with the same seed.
@@ -75,11 +78,11 @@ fn draw() -> Vec<(&'static str, u128)> {
     std::thread::yield_now();
     let wall = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
     vec![
-        ("the order of std's hash maps", digest),
+        ("the iteration order of std's hash maps", digest),
         ("fastrand", u128::from(fastrand::u64(..))),
         (AHASH, u128::from(ahash)),
         (SELECT, u128::from(branches)),
         ("the monotonic clock", begin.elapsed().as_nanos()),
-        ("the time of day", wall.as_nanos()),
+        ("the wall clock", wall.as_nanos()),
     ]
 }

@@ -62,7 +62,7 @@ fn lock<T>(mutex: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
 fn chosen(seeds: RangeInclusive<u64>) -> RangeInclusive<u64> {
     match std::env::var(SEED_VARIABLE) {
         Ok(text) => parse(&text).unwrap_or_else(|| {
-            panic!("{SEED_VARIABLE}={text:?}: give a seed such as 17, or some such as 1-10000")
+            panic!("invalid {SEED_VARIABLE}={text:?}: expected a seed such as 17, or a range such as 1-10000")
         }),
         Err(_) => seeds,
     }

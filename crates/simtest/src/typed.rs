@@ -80,6 +80,6 @@ fn typed<K: DeserializeOwned>(object: &Value) -> K {
     let text = object::json::to_string(object);
     let fitted = serde_json::from_str(&text);
     fitted.unwrap_or_else(|error| {
-        panic!("{} {} does not fit its type: {error}", object.kind(), object.full_name())
+        panic!("cannot deserialize {} {}: {error}", object.kind(), object.full_name())
     })
 }

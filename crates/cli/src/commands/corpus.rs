@@ -6,50 +6,64 @@ use crate::console::Console;
 use crate::failure::Failure;
 use crate::output::print;
 use clap::Args;
-use explore::campaign_report::describe_settings;
+use explore::campaign_report::describe_fix;
 use explore::search::{STRATEGIES, Search, SearchOptions, SearchState};
+use report::plural;
 use scenario::{FindingKind, RecordOptions, RunResult, ScenarioFile, Settings, for_each, library};
+use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::{Duration, Instant};
 
-/// List historical failures of Kubernetes, prove them, or search for them.
+const EXAMPLES: &str = "\
+Examples:
+  # List the known bugs that can be reproduced
+  seaworthy corpus
+  # Verify that one bug is reproduced and that its fix works
+  seaworthy corpus k8s-69376 --seeds 2
+  # Measure how quickly each search strategy finds that bug
+  seaworthy corpus k8s-69376 --search 200";
+
+/// List and verify reproductions of known Kubernetes bugs
 ///
-/// Each is a scenario: `seaworthy simulate NAME` fails, and holds with --fixed.
-/// The table is Markdown.
+/// Each bug is a built-in scenario: `seaworthy simulate NAME` fails, and passes with --fixed. The output is a Markdown table.
 #[derive(Args, Debug)]
-#[command(after_help = EXIT_CODES, verbatim_doc_comment)]
+#[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
 pub(crate) struct CorpusArgs {
-    /// Only these
+    /// Scenarios to include [default: all]
     #[arg(value_name = "NAME")]
     names: Vec<String>,
 
-    /// Only those that need no real controllers
+    /// Include only scenarios that use simulated controllers, which do not need Go
     #[arg(long)]
     models: bool,
 
-    /// Run these seeds of each: broken it must fail, fixed it must hold
+    /// Run each scenario with these seeds; it must fail without its fix and pass with it
     #[arg(long, value_name = "N|A..B", value_parser = super::simulate::seeds)]
     seeds: Option<Range<u64>>,
 
-    /// Drop its faults, and let each strategy search for so many runs; a find counts if the fix withstands it
+    /// Remove each scenario's faults, and let each strategy search for its bug in at most this many runs
     #[arg(long, value_name = "RUNS", value_parser = clap::value_parser!(u64).range(1..))]
     search: Option<u64>,
 
-    /// How long one strategy may search for one failure
+    /// Time limit for one strategy on one scenario
     #[arg(long, value_name = "DURATION", default_value = "15s", requires = "search", value_parser = crate::sources::parse_duration)]
     budget: Duration,
 }
 
 pub(super) fn run(args: &CorpusArgs, console: &Console) -> Result<CommandOutput, Failure> {
     if let Some(wrong) = args.names.iter().find(|name| library::corpus().all(|known| known != *name)) {
-        return Err(Failure::usage(format!("the corpus has no {wrong}")).hint("seaworthy corpus lists it"));
+        let mut failure = Failure::usage(format!("scenario {wrong:?} is not in the corpus"));
+        let similar =
+            library::similar(wrong).into_iter().filter(|name| library::corpus().any(|it| it == *name));
+        failure.hints.extend(super::scenario_input::did_you_mean(&similar.collect::<Vec<_>>()));
+        return Err(failure.hint("run seaworthy corpus to list the scenarios"));
     }
     sim::quiet_panics();
     let is_run = args.seeds.is_some() || args.search.is_some();
-    let mut head = if is_run { vec!["Scenario"] } else { vec!["Scenario", "Failure", "Runs", "Fixed by"] };
-    head.extend(args.seeds.iter().flat_map(|_| ["Broken fails", "Fixed holds"]));
+    let mut head = if is_run { vec!["Scenario"] } else { vec!["Scenario", "Bug", "Controllers", "Fix"] };
+    head.extend(args.seeds.iter().flat_map(|_| ["Fails without the fix", "Passes with the fix"]));
     head.extend(args.search.iter().flat_map(|_| STRATEGIES));
-    let mut code = 0;
+    let mut counts = BTreeMap::<u8, usize>::new();
     print(&format!("| {} |\n{}|\n", head.join(" | "), "|---".repeat(head.len())))?;
     let names =
         library::corpus().filter(|name| args.names.is_empty() || args.names.iter().any(|it| it == name));
@@ -61,25 +75,18 @@ pub(super) fn run(args: &CorpusArgs, console: &Console) -> Result<CommandOutput,
         }
         let mut both = [Settings::default(), library::fix(&file)];
         let mut row = vec![file.name().to_owned()];
+        let mut code = 0;
         if !is_run {
-            let fix = both[1]
-                .components
-                .values()
-                .next()
-                .cloned()
-                .unwrap_or_else(|| describe_settings(&both[1]).join(", "));
-            let fix = if both[1].fixed { "a switch" } else { &fix };
             row[0] = format!("[{}]({})", file.name(), scenario.issue);
-            row.extend([file.title(), program.map_or("models", String::as_str), fix].map(|it| {
-                it.strip_prefix("guest:kubernetes@")
-                    .and_then(|it| it.split(' ').next())
-                    .unwrap_or(it)
-                    .to_owned()
-            }));
+            let controllers =
+                program.and_then(|it| it.split(' ').next()).map_or("simulated".to_owned(), |it| {
+                    format!("real, {}", it.trim_start_matches("guest:kubernetes@"))
+                });
+            row.extend([file.title().to_owned(), controllers, describe_fix(&file).unwrap_or_default()]);
         } else if let Err(failure) =
             both.iter_mut().try_for_each(|settings| programs::load(&file, settings, console))
         {
-            row.push(format!("unknown: {}; {}", failure.message, failure.hints.join("; ")));
+            row.push(format!("not run: {}; {}", failure.message, failure.hints.join("; ")));
             code = super::worse(code, 3);
         } else {
             let bar = console.progress(file.name());
@@ -103,8 +110,21 @@ pub(super) fn run(args: &CorpusArgs, console: &Console) -> Result<CommandOutput,
             bar.finish_and_clear();
         }
         print(&format!("| {} |\n", row.join(" | ")))?;
+        *counts.entry(code).or_default() += 1;
     }
-    Ok(CommandOutput::Rendered { text: String::new(), code })
+    let text = if is_run { format!("\n{}\n", last_line(args, &counts)) } else { String::new() };
+    Ok(CommandOutput::Rendered { text, code: counts.into_keys().fold(0, super::worse) })
+}
+
+/// Sums up how many scenarios had each exit code.
+fn last_line(args: &CorpusArgs, counts: &BTreeMap<u8, usize>) -> String {
+    let count = |code: u8| counts.get(&code).copied().unwrap_or(0);
+    let verb = if args.seeds.is_some() { "Verified" } else { "Searched" };
+    let mut line = format!("{verb} {} of {}", count(0), plural(counts.values().sum(), "scenario"));
+    for (code, what) in [(1, "gave the wrong result"), (3, "could not be run")] {
+        line.extend((count(code) > 0).then(|| format!("; {} {what}", count(code))));
+    }
+    line
 }
 
 fn fails(run: &RunResult) -> bool {
@@ -136,13 +156,13 @@ fn search(
             if fixed.withstands(&hit)? {
                 let seconds = began.elapsed().as_secs_f64();
                 return Ok(if hit.attempt.faults.is_empty() {
-                    "no fault".to_owned()
+                    "found without faults".to_owned()
                 } else {
-                    format!("{}, {seconds:.1} s", hit.runs)
+                    format!("run {} ({seconds:.1}s)", hit.runs)
                 });
             }
         }
         most = runs - progress.runs();
     }
-    Ok(format!("not in {}", progress.runs()))
+    Ok(format!("not found in {}", plural(progress.runs() as usize, "run")))
 }

@@ -18,27 +18,33 @@ use explore::search::{STRATEGIES, Search, SearchOptions, SearchState, fault_name
 use indicatif::ProgressBar;
 use report::{Draft, Source};
 use std::num::NonZeroUsize;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
+/// The parent of the search directories if `--output` names none.
+const DIRECTORY: &str = "seaworthy-explore";
 /// The budget if neither `--budget` nor `--runs` is given.
 const BUDGET: Duration = Duration::from_secs(60);
 /// The maximum time for shrinking after the budget is used up.
 const GRACE: Duration = Duration::from_secs(120);
 
-/// Search for bugs, shrink them, and write a folder for each.
+const EXAMPLES: &str = "\
+Examples:
+  # Find a known ReplicaSet bug without the faults that its scenario lists
+  seaworthy explore k8s-10147 --blind --stop-at-violation
+  # Search your Go operator, whose manifests are in ./config
+  seaworthy explore guest:operator.wasm --config config --budget 10m
+  # Search a simulated copy of a cluster (needs only read access)
+  seaworthy explore --context staging";
+
+/// Search for controller bugs by injecting random faults
 ///
-/// Faults are invented at the events of a run without any, which then judges
-/// beside the scenario's properties. Called again with the same folder, it goes on.
-///
-/// Examples:
-///   seaworthy explore k8s-134937 --blind --budget 30s
-///   seaworthy explore guest:operator.wasm --config config --budget 10m
-///   seaworthy explore --context staging
+/// Checks each run against the scenario's properties and against the same run without faults. Shrinks each failure to a
+/// minimal scenario and writes a directory that explains it. Run the same command again to continue the search.
 #[derive(Args, Debug)]
-#[command(after_help = EXIT_CODES, verbatim_doc_comment)]
+#[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
 pub(crate) struct ExploreArgs {
-    /// A scenario's file or name, or guest:OPERATOR.wasm; for a cluster give a source instead
+    /// A scenario file, a built-in scenario, or guest:OPERATOR.wasm; omit it to search a cluster given by --context or -f
     #[arg(value_name = "TARGET")]
     pub target: Option<String>,
 
@@ -46,42 +52,42 @@ pub(crate) struct ExploreArgs {
     #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
     budget: Option<Duration>,
 
-    /// Make no more runs than this
+    /// Stop after this many runs
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     runs: Option<u64>,
 
-    /// The strategies that take turns [default: all]
+    /// Search strategies to use in turn [default: all]
     #[arg(long, value_name = "NAME", value_delimiter = ',', value_parser = STRATEGIES)]
     strategy: Vec<String>,
 
-    /// The kinds of faults to invent [default: all but changeField]
+    /// Kinds of faults to inject [default: all except changeField]
     #[arg(long, value_name = "KIND", value_delimiter = ',', value_parser = PossibleValuesParser::new(fault_names()))]
     faults: Vec<String>,
 
-    /// Who gets them [default: your programs, or controller managers and schedulers]
+    /// Processes to inject faults into [default: your operator, or else the controller managers and schedulers]
     #[arg(long, value_name = "NAME", value_delimiter = ',')]
     process: Vec<String>,
 
-    /// Leave out the scenario's own faults
+    /// Ignore the faults that the scenario lists
     #[arg(long)]
     blind: bool,
 
-    /// End with the first bug
+    /// Stop at the first bug
     #[arg(long)]
     stop_at_violation: bool,
 
-    /// How many runs at once [default: one on each core]
+    /// Number of parallel runs [default: the number of CPU cores]
     #[arg(long, value_name = "N")]
     jobs: Option<NonZeroUsize>,
 
     #[command(flatten)]
     limit: super::time_limit::TimeLimit,
 
-    /// The manifests that the operator is deployed by, as for guest new [default: config]
+    /// File or directory with the manifests that deploy the operator [default: config]
     #[arg(long, value_name = "PATH", help_heading = "Operator")]
     config: Option<PathBuf>,
 
-    /// What the operator works on, instead of one of config/samples
+    /// File with the custom resources to create [default: a file in config/samples]
     #[arg(long, value_name = "FILE", help_heading = "Operator")]
     sample: Option<PathBuf>,
 
@@ -98,18 +104,24 @@ pub(crate) struct ExploreArgs {
     #[command(flatten)]
     job: job::JobArgs,
 
-    /// The form of the summary that is printed
-    #[arg(long, value_name = "FORMAT", default_value = "text", help_heading = "Output")]
-    format: Format,
+    /// Format of the printed report [default: text]
+    #[arg(long, value_name = "FORMAT", help_heading = "Output")]
+    format: Option<Format>,
 
-    /// The folder of the search [default: seaworthy-explore/NAME]
-    #[arg(long, short, value_name = "DIR", help_heading = "Output")]
+    /// Directory for the results, or a format name such as json; write ./json for a directory of that name [default:
+    /// seaworthy-explore/NAME]
+    #[arg(long, short, value_name = "DIR|FORMAT", help_heading = "Output")]
     output: Option<PathBuf>,
 }
 
 impl ExploreArgs {
     pub(crate) fn output(&self) -> Output {
-        Output::terminal_as(self.format)
+        self.output_in(Path::new(DIRECTORY)).on_terminal()
+    }
+
+    /// Returns the format and the directory that `--format` and `--output` select.
+    fn output_in(&self, default: &Path) -> Output {
+        Output::to_folder_or_format(self.format, self.output.as_deref().unwrap_or(default), default)
     }
 
     fn budget(&self) -> Option<Duration> {
@@ -135,9 +147,11 @@ pub(super) fn run(args: &ExploreArgs, console: &Console) -> Result<CommandOutput
         jobs: args.jobs,
     };
     let bar = console.progress(file.name()).with_finish(indicatif::ProgressFinish::AndClear);
-    bar.set_message("running it without faults");
+    bar.set_message("running without faults");
     let search = Search::new(&file, &settings, options)?;
-    let path = args.output.clone().unwrap_or_else(|| ["seaworthy-explore", file.name()].iter().collect());
+    let default = Path::new(DIRECTORY).join(file.name());
+    let output = args.output_in(&default);
+    let path = output.folder().unwrap_or(&default).to_owned();
     let (directory, mut progress) = SearchDirectory::open(&path, &file, &settings, &search.written)?;
     if args.job.job {
         return job::write(args, &directory, &search.written).map(CommandOutput::Text);
@@ -154,7 +168,7 @@ pub(super) fn run(args: &ExploreArgs, console: &Console) -> Result<CommandOutput
     }
     draft.notes.extend(search.notes);
     let report = explore::search_report::report(&path, draft, &progress);
-    Output::to_folder(args.format, &path).keep(&report, console)?;
+    output.keep(&report, console)?;
     Ok(CommandOutput::Report(Box::new(report)))
 }
 
@@ -183,7 +197,7 @@ fn spend(
         let mut hits = search.batch(progress, end - progress.runs(), &is_over)?;
         hits.truncate(if args.stop_at_violation { 1 } else { hits.len() });
         if !hits.is_empty() {
-            bar.set_message(format!("{unit}, bugs: {}; shrinking what failed", progress.bugs.len()));
+            bar.set_message(format!("{unit}, bugs: {}; shrinking the failing run", progress.bugs.len()));
         }
         search.file_bugs(progress, hits, before + began.elapsed().as_secs_f64(), &is_overdue);
         progress.seconds = before + began.elapsed().as_secs_f64();

@@ -5,7 +5,6 @@ mod test;
 
 use super::CommandOutput;
 use super::programs::cache_directory;
-use crate::args::EXIT_CODES;
 use crate::console::Console;
 use crate::failure::Failure;
 use clap::{Args, Subcommand};
@@ -14,9 +13,35 @@ use guest::go::{BuildError, Program};
 use guest::{Library, kubernetes};
 use std::path::{Path, PathBuf};
 
-/// Build controllers into programs that run inside the simulation.
+const EXAMPLES: &str = "\
+Examples:
+  # Compile your Go operator for the simulation
+  seaworthy guest build ./cmd -o operator.wasm
+  # Generate a scenario from its manifests in ./config
+  seaworthy guest new
+  # Run its Go tests on a simulated cluster
+  seaworthy guest test ./internal/controller";
+
+const BUILD_EXAMPLES: &str = "\
+Examples:
+  # Compile your Go operator
+  seaworthy guest build ./cmd -o operator.wasm
+  # Compile kube-controller-manager and kube-scheduler (about 10 minutes)
+  seaworthy guest build kubernetes@1.36.3";
+
+const LIST_EXAMPLES: &str = "\
+Examples:
+  # List the Kubernetes versions in ~/.cache/seaworthy/guests
+  seaworthy guest list
+  # Check whether a 1.36 version is built
+  seaworthy guest list | grep @1.36";
+
+/// Build and test real Go controllers in the simulation
+///
+/// A guest is a real controller that is compiled to WebAssembly and runs inside the simulated cluster: your operator,
+/// kube-controller-manager or kube-scheduler. Building one requires Go.
 #[derive(Args, Debug)]
-#[command(after_help = EXIT_CODES)]
+#[command(after_help = EXAMPLES)]
 pub(crate) struct GuestArgs {
     #[command(subcommand)]
     what: GuestSubcommand,
@@ -27,20 +52,22 @@ enum GuestSubcommand {
     Build(BuildArgs),
     Test(test::TestArgs),
     New(new::NewArgs),
-    /// List the releases of Kubernetes that are built
+    /// List the Kubernetes versions that are already built
+    #[command(after_help = LIST_EXAMPLES)]
     List,
 }
 
-/// Build a Go program, or Kubernetes's own, for the simulation
+/// Compile a Go operator or Kubernetes for the simulation
 ///
-/// The source stays as it is. Needs Go; the first build of Kubernetes takes some ten minutes.
+/// Requires Go, and does not change your source files. Building Kubernetes takes about 10 minutes per version, once.
 #[derive(Args, Debug)]
+#[command(after_help = BUILD_EXAMPLES)]
 struct BuildArgs {
-    /// A package of the module in this folder, such as ./cmd/operator, or kubernetes@1.36.3
+    /// A main package of the Go module in the current directory, such as ./cmd, or kubernetes@VERSION
     #[arg(value_name = "PACKAGE", default_value = ".")]
     package: String,
 
-    /// Where the module is written; by default the package's name with .wasm
+    /// The WebAssembly file to write [default: the package name with .wasm]
     #[arg(long, short, value_name = "FILE")]
     out: Option<PathBuf>,
 }
@@ -52,7 +79,9 @@ pub(super) fn run(args: &GuestArgs, console: &Console) -> Result<CommandOutput, 
             let releases = library.releases();
             if releases.is_empty() {
                 let hint = "seaworthy guest build kubernetes@1.36.3";
-                return Ok(CommandOutput::Text(format!("no release of Kubernetes is built; try: {hint}\n")));
+                return Ok(CommandOutput::Text(format!(
+                    "No Kubernetes version is built. To build one (about 10 minutes), run:\n  {hint}\n"
+                )));
             }
             Ok(CommandOutput::Text(releases.iter().map(|it| format!("{KUBERNETES}{it}\n")).collect()))
         }
@@ -62,7 +91,7 @@ pub(super) fn run(args: &GuestArgs, console: &Console) -> Result<CommandOutput, 
             Some(release) => {
                 if args.out.is_some() {
                     return Err(Failure::usage(
-                        "Kubernetes's programs have a place of their own; leave out --out",
+                        "--out cannot be used with kubernetes@VERSION, which is always built into the cache directory",
                     ));
                 }
                 let bar = console.progress(&args.package);
@@ -70,7 +99,7 @@ pub(super) fn run(args: &GuestArgs, console: &Console) -> Result<CommandOutput, 
                 bar.finish_and_clear();
                 built.map_err(|error| Failure::usage(error.to_string()))?;
                 let text = format!(
-                    "{} is built: --component controller-manager=guest:{}\n",
+                    "Built {}. To use it, run:\n  seaworthy simulate SCENARIO --component controller-manager=guest:{}\n",
                     args.package, args.package
                 );
                 Ok(CommandOutput::Text(text))
@@ -81,7 +110,8 @@ pub(super) fn run(args: &GuestArgs, console: &Console) -> Result<CommandOutput, 
 }
 
 fn build(args: &BuildArgs, library: &Library, console: &Console) -> Result<CommandOutput, Failure> {
-    let here = std::env::current_dir().map_err(|error| Failure::usage(format!("this folder: {error}")))?;
+    let here = std::env::current_dir()
+        .map_err(|error| Failure::usage(format!("cannot read the current directory: {error}")))?;
     let out = match &args.out {
         Some(out) => here.join(out),
         None => {
@@ -106,7 +136,7 @@ fn build(args: &BuildArgs, library: &Library, console: &Console) -> Result<Comma
     built.map_err(|error| build_failure(&error))?;
     let shown = out.strip_prefix(&here).unwrap_or(&out).display();
     Ok(CommandOutput::Text(format!(
-        "{shown} is built: seaworthy simulate SCENARIO --component NAME=guest:{shown}\n"
+        "Wrote {shown}. To use it, run:\n  seaworthy simulate SCENARIO --component NAME=guest:{shown}\n"
     )))
 }
 
@@ -114,10 +144,10 @@ fn build_failure(error: &BuildError) -> Failure {
     let failure = Failure::usage(error.to_string());
     match error {
         BuildError::NoGo => {
-            failure.hint("install it from https://go.dev/dl, or your distribution's package golang")
+            failure.hint("install Go from https://go.dev/dl, or with your package manager")
         }
         BuildError::Go { output, .. } if output.contains("undefined: ") || output.contains("build constraints") => {
-            failure.hint("if go build works, a module does not compile for WASI: docs/GUESTS.md, \"Limits\", says what helps")
+            failure.hint("if go build succeeds, a dependency does not compile for WASI; see \"Limits\" in docs/simulation/go-operators.md")
         }
         _ => failure,
     }

@@ -28,8 +28,8 @@ pub(crate) fn load(file: &ScenarioFile, settings: &mut Settings, console: &Conso
         let missing =
             module.filter(|module| !module.starts_with(KUBERNETES) && !base_of(what).join(module).is_file());
         if let Some(module) = missing {
-            let message = format!("{process}: there is no file {}", base_of(what).join(module).display());
-            return Err(Failure::usage(message).hint("seaworthy guest build makes it of a Go package"));
+            let message = format!("{process}: file {} not found", base_of(what).join(module).display());
+            return Err(Failure::usage(message).hint("build it with seaworthy guest build PACKAGE -o FILE"));
         }
     }
     if !scenario.topology.components.is_empty() || !settings.programs.is_empty() {
@@ -70,13 +70,13 @@ fn check(topology: &Topology, gates: &BTreeMap<String, bool>) -> Result<(), Fail
         return Ok(());
     };
     if topology.stale_retry.is_some() {
-        let message = "staleRetry is for models, and every controller manager is a program";
+        let message = "topology.staleRetry applies only to simulated controllers, but every controller manager in this run is real";
         return Err(Failure::usage(message).hint(format!("add --component {manager}=model")));
     }
     let is_missing = |name: &String| !releases.iter().any(|release| is_known_gate(name, *release));
     match gates.iter().find(|(name, on)| **on && is_missing(name)) {
         Some((name, _)) => Err(Failure::usage(format!("Kubernetes {newest} has no feature gate {name}"))
-            .hint(format!("take a newer release, or --gate {name}=false"))),
+            .hint(format!("use a newer Kubernetes version, or add --gate {name}=false"))),
         None => Ok(()),
     }
 }
@@ -91,12 +91,12 @@ pub(crate) fn simulated_as(runs: schema::ClusterVersion) -> Option<String> {
     })
 }
 
-/// Whose controllers run in a rehearsal.
+/// Which controllers run in a rehearsal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Controllers {
-    /// Kubernetes's own, built first where Go is installed: ten minutes for each release, once
+    /// Real controllers, compiled first if necessary (requires Go; about 10 minutes per version, once)
     Real,
-    /// Models of them
+    /// Simulated controllers, which need no build
     Model,
 }
 
@@ -127,7 +127,7 @@ pub(crate) fn manager(
 ) -> Option<RealControllerManager> {
     let library = guest::Library::open(&cache_directory().ok()?);
     let bar = console.progress(&format!("Kubernetes {release}"));
-    bar.set_message("loading its controllers");
+    bar.set_message("loading the real controllers");
     if let Some(found) = built_manager(release) {
         bar.finish_and_clear();
         return Some(found);
@@ -141,15 +141,21 @@ pub(crate) fn manager(
     }
     let newest = schema::Schema::for_version(release.minor).patch_version().trim_start_matches('v');
     let wanted = if release.patch.is_some() { release.to_string() } else { newest.to_owned() };
-    let progress = |what: &str| bar.set_message(format!("building its controllers, once: {what}"));
-    progress("some ten minutes");
+    bar.suspend(|| {
+        crate::output::print_stderr(&format!(
+            "note: building the controllers of Kubernetes {wanted} with Go; this takes about 10 minutes per version, once\n\
+             help: to skip the build, press Ctrl-C and add --controllers model"
+        ));
+    });
+    let progress = |what: &str| bar.set_message(format!("building the real controllers: {what}"));
+    progress("starting");
     let built = guest::kubernetes::build(&library, &wanted, &progress);
-    progress("translating them");
+    progress("compiling to machine code");
     let found = match built {
         Ok(()) => built_manager(release),
         Err(error) => {
             notes.push(format!(
-                "the controllers of Kubernetes {wanted} are models, for they could not be built: {error}"
+                "simulated controllers were used for Kubernetes {wanted}, because the real ones could not be built: {error}"
             ));
             None
         }
@@ -177,7 +183,9 @@ pub(crate) fn cache_directory() -> Result<std::path::PathBuf, Failure> {
         |name: &str| std::env::var_os(name).filter(|value| !value.is_empty()).map(std::path::PathBuf::from);
     let cache = of_variable("XDG_CACHE_HOME").or_else(|| Some(of_variable("HOME")?.join(".cache")));
     cache.map(|cache| cache.join("seaworthy").join("guests")).ok_or_else(|| {
-        Failure::usage("neither XDG_CACHE_HOME nor HOME is set, so there is no place for programs")
+        Failure::usage(
+            "cannot find the cache directory for real controllers: neither XDG_CACHE_HOME nor HOME is set",
+        )
     })
 }
 
@@ -218,9 +226,8 @@ impl Programs {
         let loaded = library.program(container, what, base).map_err(|error| {
             let failure = Failure::usage(format!("{process}: {error}"));
             match error {
-                guest::LibraryError::NotBuilt { .. } => {
-                    failure.hint(format!("seaworthy guest build {what} (needs Go)"))
-                }
+                guest::LibraryError::NotBuilt { .. } => failure
+                    .hint(format!("run seaworthy guest build {what} (requires Go; about 10 minutes, once)")),
                 _ => failure,
             }
         });
@@ -244,8 +251,11 @@ impl Programs {
         _console: &Console,
     ) -> Result<std::sync::Arc<dyn controlplane::Program>, Failure> {
         let what = command.program;
-        let message = format!("{process} is to be guest:{what}, but this seaworthy was built without guests");
-        Err(Failure::usage(message).hint("build it with the feature guest, which is on by default"))
+        let message = format!(
+            "{process} requires guest:{what}, but this seaworthy binary was built without support for real controllers"
+        );
+        Err(Failure::usage(message)
+            .hint("rebuild seaworthy with the Cargo feature guest, which is on by default"))
     }
 }
 
@@ -257,6 +267,7 @@ pub(crate) fn stand_ins_note(stand_ins: &controlplane::StandIns) -> Option<Strin
         Some(format!("{} ({}{more})", stand_in.description(), subjects.first()?))
     };
     let used: Vec<String> = stand_ins.used().iter().filter_map(describe).collect();
-    (!used.is_empty())
-        .then(|| format!("stand-ins replace what does not run in the simulator: {}", used.join("; ")))
+    (!used.is_empty()).then(|| {
+        format!("stand-ins replace software that does not run in the simulator: {}", used.join("; "))
+    })
 }

@@ -3,26 +3,37 @@
 use super::CommandOutput;
 use super::programs;
 use super::scenario_input::find_run;
-
+use super::simulate::versioned_json;
 use crate::args::EXIT_CODES;
 use crate::console::Console;
 use crate::failure::Failure;
 use crate::output::{Format, OutputArgs};
 use clap::Args;
 use explore::campaign_report;
-use scenario::{CampaignResult, FindingKind, ReplayError, TraceFilter, replay};
+use scenario::{CampaignResult, FindingKind, ReplayError, TraceFilter, describe_outcome, replay};
 use sim::TraceLevel;
 use std::fmt::Write as _;
 
-/// Run one run again, prove that it is the same, and show what happened.
+const EXAMPLES: &str = "\
+Examples:
+  # Repeat seed 1 of a built-in scenario
+  seaworthy replay k8s-129795@1
+  # Show every write to the ReplicaSet and its pods
+  seaworthy replay k8s-129795@1 --trace --kind commit --object default/web
+  # Repeat a bug that seaworthy explore -o results found
+  seaworthy replay results/1-replicaset-pods-bounded-violated";
+
+/// Repeat one simulated run and show its trace
+///
+/// Also verifies that the run is identical to the original, by comparing trace hashes.
 #[derive(Args, Debug)]
-#[command(after_help = EXIT_CODES)]
+#[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
 pub(crate) struct ReplayArgs {
-    /// The run's key, as simulate prints it, or the folder of a bug
+    /// A replay key printed by simulate, SCENARIO@SEED, or a bug directory written by explore
     #[arg(value_name = "KEY")]
     key: String,
 
-    /// The scenario's file, if it is not one that comes with Seaworthy
+    /// The scenario file, if the key is not for a built-in scenario
     #[arg(long, value_name = "FILE")]
     file: Option<String>,
 
@@ -30,15 +41,15 @@ pub(crate) struct ReplayArgs {
     #[arg(long, help_heading = "Trace")]
     trace: bool,
 
-    /// Only of processes whose names begin like this
+    /// Show only entries of processes whose names start with this prefix
     #[arg(long, value_name = "PROCESS", requires = "trace", help_heading = "Trace")]
     process: Option<String>,
 
-    /// Only what names this object
+    /// Show only entries that mention this object, such as default/web
     #[arg(long, value_name = "OBJECT", requires = "trace", help_heading = "Trace")]
     object: Option<String>,
 
-    /// Only entries of this kind, such as commit or send
+    /// Show only entries of this kind, such as commit or send
     #[arg(long, value_name = "KIND", requires = "trace", help_heading = "Trace")]
     kind: Option<String>,
 
@@ -74,9 +85,7 @@ pub(super) fn run(args: &ReplayArgs, console: &Console) -> Result<CommandOutput,
         again.result.is_timed_out() || (is_bug && again.result.findings.iter().any(|it| fails(&it)));
     let code = u8::from(again.result.is_violated() || has_failed);
     if format == Format::Json {
-        let json =
-            serde_json::to_string_pretty(&again.result).map_err(|e| Failure::internal(e.to_string()))?;
-        return Ok(CommandOutput::Rendered { text: json + "\n", code });
+        return Ok(CommandOutput::Rendered { text: versioned_json(&again.result)?, code });
     }
     if format != Format::Text {
         let scenario = file.name().to_owned();
@@ -101,12 +110,13 @@ pub(super) fn run(args: &ReplayArgs, console: &Console) -> Result<CommandOutput,
         let _ = writeln!(text, "{}: {}\n", finding.subject, finding.message);
     }
     if again.result.is_timed_out() {
+        text.push_str("The run exceeded --time-limit\n");
         return Ok(CommandOutput::Rendered { text, code });
     }
-    let proof = if key.trace_hash.is_some() { "as the key says" } else { "twice" };
+    let proof = if key.trace_hash.is_some() { "matches the key" } else { "was the same in two runs" };
     let _ = writeln!(
         text,
-        "{}: the same run, trace hash {:016x} {proof}; {:.0} virtual seconds, {} events, {} commits",
+        "{}: trace hash {:016x} {proof}\n{:.0}s of simulated time, {} events, {} commits\n",
         key.scenario,
         again.result.trace_hash,
         again.result.virtual_time.as_secs_f64(),
@@ -114,17 +124,22 @@ pub(super) fn run(args: &ReplayArgs, console: &Console) -> Result<CommandOutput,
         again.result.commits
     );
     for verdict in &again.result.verdicts {
-        let _ = writeln!(text, "  {:<28} {:?}", verdict.property, verdict.outcome);
+        let _ = writeln!(text, "  {:<28} {}", verdict.property, describe_outcome(verdict.outcome));
         text.extend(
             verdict
                 .violation
                 .iter()
-                .map(|it| format!("    {}: {}, allowed {}\n", it.object, it.observed, it.allowed)),
+                .map(|it| format!("    {}: {} (allowed: {})\n", it.object, it.observed, it.allowed)),
         );
     }
+    let scenario = file.resolve(&key.settings).map_err(scenario::RunError::from)?;
     for figure in &again.result.figures {
-        let value = figure.value.map_or("nothing to measure".to_owned(), |value| value.to_string());
+        let value = figure.value.map_or("no value".to_owned(), |value| {
+            campaign_report::format_figure(&scenario, &figure.name, value)
+        });
         let _ = writeln!(text, "  {:<28} {value}", figure.name);
     }
+    let outcome = if code == 0 { "no property was violated" } else { "the failure was reproduced" };
+    let _ = writeln!(text, "\nReplayed seed {}: {outcome}", again.result.seed);
     Ok(CommandOutput::Rendered { text, code })
 }

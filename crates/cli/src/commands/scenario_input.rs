@@ -11,32 +11,35 @@ use std::path::Path;
 /// The maximum size of a scenario file.
 const BYTES_MAX: u64 = 16 << 20;
 
-/// What is changed about a scenario.
+/// The most scenarios that are suggested for an unknown name.
+const SUGGESTIONS_MAX: usize = 5;
+
+/// The flags that override a scenario.
 #[derive(Args, Debug)]
-#[command(next_help_heading = "Changes")]
+#[command(next_help_heading = "Scenario overrides")]
 pub(crate) struct Changes {
-    /// Set a feature gate; may be given several times
+    /// Set a Kubernetes feature gate; can be repeated
     #[arg(long, value_name = "NAME=BOOL")]
     gate: Vec<String>,
 
-    /// Set a parameter of the scenario; may be given several times
+    /// Set a parameter of the scenario; can be repeated
     #[arg(long, value_name = "NAME=VALUE")]
     param: Vec<String>,
 
-    /// Make a process or a component a program or a model: scheduler=guest:kubernetes@1.36.3,
-    /// my-operator=guest:operator.wasm; may be given several times
+    /// Run a component as a real controller (scheduler=guest:kubernetes@1.36.3, my-operator=guest:operator.wasm) or as a
+    /// simulated one (scheduler=model); can be repeated
     #[arg(long, value_name = "NAME=WHAT")]
     component: Vec<String>,
 
-    /// Leave out a fault, by its name; may be given several times
+    /// Skip the fault with this name; can be repeated
     #[arg(long, value_name = "FAULT")]
     without: Vec<String>,
 
-    /// Run a scenario of the corpus with its fix, and any other without its topology.bugs
+    /// Apply the known fix of a built-in scenario, such as a feature gate; for other scenarios, ignore topology.bugs
     #[arg(long)]
     fixed: bool,
 
-    /// Have the same seed without faults judge each run: the rule same-as-faultless
+    /// Also compare each run with the same seed without faults (adds the rule same-as-faultless)
     #[arg(long)]
     faultless: bool,
 }
@@ -48,9 +51,9 @@ impl Changes {
         settings.faultless = self.faultless;
         for gate in &self.gate {
             let (name, value) = pair("--gate", gate, "NAME=BOOL")?;
-            let on = value
-                .parse::<bool>()
-                .map_err(|_| Failure::usage(format!("--gate {gate}: {value:?} is neither true nor false")))?;
+            let on = value.parse::<bool>().map_err(|_| {
+                Failure::usage(format!("--gate {gate}: expected true or false, not {value:?}"))
+            })?;
             settings.gates.insert(name.to_owned(), on);
         }
         for param in &self.param {
@@ -67,23 +70,16 @@ impl Changes {
 }
 
 fn pair<'a>(option: &str, text: &'a str, form: &str) -> Result<(&'a str, &'a str), Failure> {
-    text.split_once('=')
-        .ok_or_else(|| Failure::usage(format!("{option} {text}: no value")).hint(format!("write {form}")))
+    text.split_once('=').ok_or_else(|| {
+        Failure::usage(format!("{option} {text}: the value is missing")).hint(format!("expected {form}"))
+    })
 }
 
 /// Reads a scenario from a file, or a built-in one by name.
 pub(crate) fn read(name: &str) -> Result<ScenarioFile, Failure> {
     let path = Path::new(name);
     if !path.exists() {
-        return library::scenario(name).ok_or_else(|| {
-            let known: Vec<&str> = library::names()
-                .filter(|name| library::corpus().all(|it| it != *name) || *name == "k8s-129795")
-                .collect();
-            Failure::usage(format!("there is no file and no scenario {name}")).hint(format!(
-                "the scenarios that come with Seaworthy are {}, and those that seaworthy corpus lists",
-                known.join(", ")
-            ))
-        });
+        return library::scenario(name).ok_or_else(|| not_found(name));
     }
     let text = files::read(path, BYTES_MAX)?;
     // The scenario of a search can contain a cluster's objects, including Secrets.
@@ -91,8 +87,29 @@ pub(crate) fn read(name: &str) -> Result<ScenarioFile, Failure> {
     let directory = path.parent().unwrap_or(Path::new(".")).to_owned();
     let load =
         |beside: &str| manifests(&directory.join(beside)).map_err(|error| LoadError::Read(error.into()));
-    ScenarioFile::parse(name, &text, &load)
-        .map_err(|error| Failure::usage(error.to_string()).hint("scenarios/README.md describes the format"))
+    ScenarioFile::parse(name, &text, &load).map_err(|error| {
+        Failure::usage(error.to_string()).hint("the file format is described in docs/simulation/scenarios.md")
+    })
+}
+
+fn not_found(name: &str) -> Failure {
+    let hint = did_you_mean(&library::similar(name)).unwrap_or_else(|| {
+        let others: Vec<&str> =
+            library::names().filter(|name| library::corpus().all(|it| it != *name)).collect();
+        format!(
+            "the built-in scenarios are {}, and the known bugs that seaworthy corpus lists",
+            others.join(", ")
+        )
+    });
+    Failure::usage(format!("{name:?} is not a file or a built-in scenario")).hint(hint)
+}
+
+/// Suggests the first few of some scenarios.
+pub(super) fn did_you_mean(names: &[&str]) -> Option<String> {
+    Some(match names[..names.len().min(SUGGESTIONS_MAX)].split_last()? {
+        (only, []) => format!("did you mean {only}?"),
+        (last, others) => format!("did you mean {} or {last}?", others.join(", ")),
+    })
 }
 
 /// Reads a manifest file, or all manifests in a directory in the order of their names.
@@ -115,8 +132,10 @@ pub(crate) fn find_run(key: &str, file: Option<&str>) -> Result<(Key, ScenarioFi
     let path = if Path::new(key).is_dir() { Path::new(key).join(KEY_FILE) } else { key.into() };
     let is_kept = path.ends_with(KEY_FILE);
     let text = if is_kept { files::read(&path, BYTES_MAX)? } else { key.to_owned() };
-    let key = Key::parse(text.trim())
-        .map_err(|error| Failure::usage(error.to_string()).hint("simulate prints the keys of its runs"))?;
+    let key = Key::parse(text.trim()).map_err(|error| {
+        Failure::usage(error.to_string())
+            .hint("copy the key from the output of seaworthy simulate, or use SCENARIO@SEED")
+    })?;
     let beside = path.with_file_name(SCENARIO_FILE).display().to_string();
     let file = read(file.unwrap_or(if is_kept { &beside } else { &key.scenario }))?;
     Ok((key, file))

@@ -1,6 +1,7 @@
 //! `seaworthy simulate`: a scenario over many seeds.
 
 mod curves;
+mod summary;
 mod twin;
 
 use super::CommandOutput;
@@ -13,55 +14,62 @@ use crate::output::{Format, OutputArgs};
 use crate::sources::parse_duration;
 
 use clap::Args;
-use explore::campaign_report::{self, first_failing_run, replay_command};
-
-use rules::property::Outcome;
-use scenario::{Campaign, CampaignResult, RunResult, SharedPrefix};
-use std::fmt::Write as _;
+use explore::campaign_report;
+use scenario::{Campaign, RunResult, SharedPrefix};
+use serde::Serialize;
 use std::num::NonZeroUsize;
 use std::ops::Range;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-/// Run a scenario over many seeds and say what held and what did not.
+const EXAMPLES: &str = "\
+Examples:
+  # Reproduce kubernetes#129795 (seaworthy corpus lists all known bugs)
+  seaworthy simulate k8s-129795 --seeds 3
+  # Run the same scenario with its fix
+  seaworthy simulate k8s-129795 --seeds 3 --fixed
+  # Run your own scenario with 200 seeds and write an HTML report
+  seaworthy simulate scenario.yaml --seeds 200 -o report.html";
+
+/// Run a fault scenario on a simulated cluster
 ///
-/// A run is a function of the scenario, the seed and what is changed here: the same
-/// three give the same run, and the same trace hash, on any machine.
+/// Runs the scenario once for each seed and reports which of its properties were violated. No real cluster is used. The
+/// same scenario, seed and options give the same run on any machine.
 #[derive(Args, Debug)]
-#[command(after_help = EXIT_CODES, verbatim_doc_comment)]
+#[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
 pub(crate) struct SimulateArgs {
-    /// The scenario: a file, or the name of one that comes with Seaworthy
-    #[arg(value_name = "FILE")]
+    /// A scenario file, or the name of a built-in scenario such as k8s-129795
+    #[arg(value_name = "SCENARIO")]
     file: String,
 
-    /// How many seeds, or which: 200 is 1..201, and A..B is from A up to but without B
+    /// Seeds to run: N means 1 to N, and A..B means A to B-1
     #[arg(long, value_name = "N|A..B", default_value = "20", value_parser = seeds)]
     seeds: Range<u64>,
 
     #[command(flatten)]
     changes: Changes,
 
-    /// How many runs at once; by default as many as there are cores
+    /// Number of parallel runs [default: the number of CPU cores]
     #[arg(long, value_name = "N")]
     jobs: Option<NonZeroUsize>,
 
-    /// Run each seed by models, too, and say how both differ: in what there is in the end, and in who wrote how often
+    /// Run each seed with both real and simulated controllers, and compare the final objects and the write counts
     #[arg(long, conflicts_with_all = ["stop_at_violation"])]
     twin: bool,
 
-    /// Share the past: up to this time, such as 10m, every run is that of the first seed, and real controllers run it once
+    /// Use the first seed for all runs until this simulated time, such as 10m; real controllers run that part only once
     #[arg(long, value_name = "TIME", value_parser = parse_duration, conflicts_with_all = ["twin"])]
     fork_at: Option<Duration>,
 
-    /// End at the first violation
+    /// Stop at the first seed that violates a property
     #[arg(long)]
     stop_at_violation: bool,
 
-    /// Have work take time, add so many updates of pods a second, and draw the figures over them
+    /// Repeat the runs under each of these loads, in pod updates per second, and plot the measurements
     #[arg(long, value_name = "N,N,…", value_delimiter = ',', conflicts_with_all = ["twin", "over"], value_parser = clap::value_parser!(u32).range(0..=20_000))]
     load: Vec<u32>,
 
-    /// Draw the figures over the values of a parameter
+    /// Repeat the runs for each value of a scenario parameter, and plot the measurements
     #[arg(long, value_name = "NAME=A,B,…", conflicts_with = "twin")]
     over: Option<String>,
 
@@ -74,12 +82,12 @@ pub(crate) struct SimulateArgs {
 
 /// Parses a number of seeds or a range.
 pub(super) fn seeds(text: &str) -> Result<Range<u64>, String> {
-    let number = |text: &str| text.trim().parse::<u64>().map_err(|_| format!("{text:?} is no number"));
+    let number = |text: &str| text.trim().parse::<u64>().map_err(|_| format!("{text:?} is not a number"));
     let range = match text.split_once("..") {
         Some((from, to)) => number(from)?..number(to)?,
         None => 1..number(text)?.saturating_add(1),
     };
-    if range.is_empty() { Err("there is no seed in it".to_owned()) } else { Ok(range) }
+    if range.is_empty() { Err("the range contains no seeds; A..B excludes B".to_owned()) } else { Ok(range) }
 }
 
 pub(super) fn run(args: &SimulateArgs, console: &Console) -> Result<CommandOutput, Failure> {
@@ -116,90 +124,34 @@ pub(super) fn run(args: &SimulateArgs, console: &Console) -> Result<CommandOutpu
     let started = Instant::now();
     let result = campaign
         .run(&|_: &RunResult| bar.inc(1))
-        .map_err(|error| Failure::usage(error.to_string()).hint("seaworthy simulate --help"))?;
+        .map_err(|error| Failure::usage(error.to_string()).hint("see seaworthy simulate --help"))?;
     bar.finish_and_clear();
     let code = u8::from(result.violated().next().is_some() || !result.findings.is_empty());
     match format {
-        Format::Json => {
-            let json = serde_json::to_string_pretty(&result)
-                .map_err(|error| Failure::internal(error.to_string()))?;
-            Ok(CommandOutput::Rendered { text: json + "\n", code })
-        }
+        Format::Json => Ok(CommandOutput::Rendered { text: versioned_json(&result)?, code }),
         Format::Text => {
-            let text = describe(file.title(), own, &result, started.elapsed().as_secs_f64());
+            let text = summary::describe(&campaign, own, &result, started.elapsed())?;
             Ok(CommandOutput::Rendered { text, code })
         }
         _ => {
             let report = campaign_report::report("simulate", &file, own, &campaign.settings, &result)?;
-            assert_eq!(report.verdict.exit_code, code, "text and report must judge alike");
+            assert_eq!(
+                report.verdict.exit_code, code,
+                "the text and the report must have the same exit code"
+            );
             Ok(CommandOutput::Report(Box::new(report)))
         }
     }
 }
 
-/// Formats the result of a campaign for the terminal.
-fn describe(title: &str, own: Option<&str>, result: &CampaignResult, wall_s: f64) -> String {
-    let mut out = String::new();
-    let runs = result.runs.len();
-    let violated = result.violated().count();
-    let hours = result.virtual_time().as_secs_f64() / 3600.0;
-    // Writing to a string cannot fail.
-    let _ = writeln!(out, "{}: {title}", result.scenario);
-    let _ = writeln!(
-        out,
-        "{runs} runs, {violated} with a violation; {hours:.1} virtual hours in {wall_s:.1} s, {:.1} runs/s\n",
-        runs as f64 / wall_s.max(0.001)
-    );
-    let Some(first) = result.runs.first() else { return out };
-    let _ = writeln!(out, "properties");
-    for verdict in &first.verdicts {
-        let all = || result.runs.iter().filter_map(|run| run.verdict(&verdict.property));
-        let count = |outcome: Outcome| all().filter(|v| v.outcome == outcome).count();
-        let evaluations: u64 = all().map(|v| v.evaluations).sum();
-        let _ = writeln!(
-            out,
-            "  {:<28} held {:>5}  violated {:>5}  never reached {:>5}  {evaluations} evaluations",
-            verdict.property,
-            count(Outcome::Held),
-            count(Outcome::Violated),
-            count(Outcome::NeverReached),
-        );
+/// Formats a result as JSON, with `schema_version` before its own fields.
+pub(super) fn versioned_json(result: &impl Serialize) -> Result<String, Failure> {
+    #[derive(Serialize)]
+    struct Versioned<'a, T> {
+        schema_version: &'static str,
+        #[serde(flatten)]
+        result: &'a T,
     }
-    if !first.figures.is_empty() {
-        let _ = writeln!(out, "\nfigures");
-    }
-    for figure in &first.figures {
-        if let Some((least, most)) = result.range(&figure.name) {
-            let range = if least == most { format!("{least}") } else { format!("{least} to {most}") };
-            let _ = writeln!(out, "  {:<28} {range}", figure.name);
-        }
-    }
-    if let Some(run) = result.violated().next() {
-        let _ = writeln!(out, "\nfirst violation: seed {}", run.seed);
-        for verdict in run.verdicts.iter().filter(|v| v.outcome == Outcome::Violated) {
-            if let Some(violation) = &verdict.violation {
-                let _ = writeln!(
-                    out,
-                    "  {} at {:.1} s, revision {}: {}: {}, allowed {}",
-                    verdict.property,
-                    violation.at.as_secs_f64(),
-                    violation.revision,
-                    violation.object,
-                    violation.observed,
-                    violation.allowed
-                );
-                out.extend(violation.evidence.iter().map(|line| format!("    {line}\n")));
-            }
-        }
-        let _ = writeln!(out, "  replay it: {}", replay_command(run, own));
-    }
-    for finding in &result.findings {
-        let _ = writeln!(out, "\n{}: {}", finding.subject, finding.message);
-    }
-    if result.violated().next().is_none()
-        && let Some(run) = first_failing_run(result).or(Some(first))
-    {
-        let _ = writeln!(out, "\nreplay seed {}: {}", run.seed, replay_command(run, own));
-    }
-    out
+    let json = serde_json::to_string_pretty(&Versioned { schema_version: report::SCHEMA_VERSION, result });
+    json.map(|json| json + "\n").map_err(|error| Failure::internal(error.to_string()))
 }

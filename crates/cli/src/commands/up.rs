@@ -19,81 +19,83 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-/// Simulate a cluster and serve its API to kubectl and every other client.
-///
-/// It runs until it is stopped by ctrl-c or SIGTERM. The API server, etcd, the
-/// controllers, the scheduler and the kubelets are simulated; what clients see of
-/// them is as a real cluster shows it. No container runs.
-#[derive(Args, Debug)]
-#[command(
-    verbatim_doc_comment,
-    after_help = "\
+const EXAMPLES: &str = "\
 Examples:
-  seaworthy up --kubeconfig ship.yaml
-  kubectl --kubeconfig ship.yaml get nodes     (in another terminal)"
-)]
+  # Start a cluster; then run kubectl --kubeconfig sim.yaml in another terminal
+  seaworthy up --kubeconfig sim.yaml
+  # Start from a dump of a real cluster
+  seaworthy up --manifests dump/ --kubeconfig sim.yaml
+  # Inspect a simulated run as it was after six minutes
+  seaworthy up --run k8s-129795@1 --at 6m --kubeconfig sim.yaml";
+
+/// Start a simulated cluster for kubectl and other clients
+///
+/// Serves the Kubernetes API until Ctrl-C or SIGTERM. The API server, etcd, the controllers, the scheduler and the kubelets
+/// are simulated, and no containers run. To test an upgrade, use seaworthy rehearse instead.
+#[derive(Args, Debug)]
+#[command(after_help = EXAMPLES)]
 pub(crate) struct UpArgs {
-    /// The Kubernetes release that is simulated, 1.29 to 1.37; by default that of the scenario or the dump, else 1.36
+    /// Kubernetes version to simulate, 1.29 to 1.37 [default: the version of the scenario or the dump, or else 1.36]
     #[arg(long, value_name = "VERSION", value_parser = KubernetesVersion::parse)]
     kubernetes_version: Option<KubernetesVersion>,
 
-    /// Where to listen; port 0 takes a free one
+    /// Address to listen on; port 0 picks a free port
     #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1:6443", value_parser = address)]
     listen: SocketAddr,
 
-    /// Write how to reach the cluster to this file, once it answers; what else the file holds stays
+    /// When the cluster is ready, add the context "seaworthy" to this kubeconfig file and make it the current context
     #[arg(long, value_name = "FILE")]
     kubeconfig: Option<PathBuf>,
 
-    /// Accept the tokens of this file: lines of token,user,uid,"group1,group2"; without it, one is made
+    /// Static token file with lines of token,user,uid,"group1,group2" [default: generate an admin token]
     #[arg(long, value_name = "FILE")]
     token_auth_file: Option<PathBuf>,
 
-    /// How many nodes are made; 3 unless there are some already, kubelets are left out or a scenario says otherwise
+    /// Number of nodes to create [default: 3, unless the manifests or the scenario define the nodes]
     #[arg(long, value_name = "N", help_heading = "Cluster")]
     nodes: Option<usize>,
 
-    /// Leave out components, separated by commas, for real ones or a test to play them
+    /// Do not simulate these components (comma-separated), so that real ones or a test can replace them
     #[arg(long, value_name = "COMPONENT", value_delimiter = ',', help_heading = "Cluster")]
     without: Vec<Component>,
 
-    /// Let pods have privileged containers; refused without it, as by kube-apiserver
+    /// Allow privileged containers, like the kube-apiserver flag of the same name
     #[arg(long, help_heading = "Cluster")]
     allow_privileged: bool,
 
-    /// Create the objects of a file or folder, or of several; those that were exported from a cluster are there as they were
+    /// Create the objects in this file or directory; objects from a cluster dump keep their status. Can be repeated
     #[arg(long, short = 'f', value_name = "PATH", help_heading = "Cluster")]
     manifests: Vec<PathBuf>,
 
-    /// Keep in this folder what the cluster holds, and begin with what it held
-    #[arg(long, value_name = "FOLDER", help_heading = "Cluster")]
+    /// Save the cluster's objects in this directory, and restore them at the next start
+    #[arg(long, value_name = "DIR", help_heading = "Cluster")]
     state: Option<PathBuf>,
 
-    /// When its clock begins: now, with the times of exported objects moved there, or when these were exported
+    /// Start time of the cluster's clock
     #[arg(long, value_name = "WHEN", default_value = "now", help_heading = "Cluster")]
     clock: Clock,
 
-    /// The most requests at once on one HTTP/2 connection, as kube-apiserver has it
+    /// Maximum number of concurrent requests on one HTTP/2 connection, as in kube-apiserver
     #[arg(long, value_name = "N", default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..), help_heading = "Server")]
     http2_max_streams_per_connection: u32,
 
-    /// A watch that names no timeout ends after this to twice this, as kube-apiserver has it
+    /// Close a watch that has no timeout after one to two times this many seconds, as in kube-apiserver
     #[arg(long, value_name = "SECONDS", default_value_t = 1800, value_parser = clap::value_parser!(u64).range(1..=86_400_000), help_heading = "Server")]
     min_request_timeout: u64,
 
-    /// What chance decides in the cluster, names and addresses among it
+    /// Seed for all random choices, such as generated names and IP addresses
     #[arg(long, value_name = "N", default_value_t = 1, help_heading = "Simulation")]
     seed: u64,
 
-    /// Let happen what a scenario says, faults among it: a file, or the name of one that comes with Seaworthy
+    /// Run the steps and faults of a scenario file or of a built-in scenario
     #[arg(long, alias = "file", value_name = "FILE", help_heading = "Simulation")]
     scenario: Option<String>,
 
-    /// Let so much of its time pass before anybody is let in
+    /// Advance simulated time by this much before accepting clients
     #[arg(long, value_name = "DURATION", value_parser = parse_duration, help_heading = "Simulation")]
     after: Option<Duration>,
 
-    /// How fast its time goes: 1x, 10x, as fast as it can (max), or only while a request waits (step)
+    /// Speed of simulated time: a factor such as 1x or 10x, max (as fast as possible), or step (only while a request waits)
     #[arg(long, value_name = "SPEED", default_value = "1x", help_heading = "Simulation")]
     speed: Speed,
 
@@ -104,24 +106,24 @@ pub(crate) struct UpArgs {
 /// A part of the cluster that can be left out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Component {
-    /// The kubelets, and with them the nodes
+    /// The kubelets and their nodes
     Kubelets,
-    /// What makes and attaches volumes
+    /// The CSI driver that provisions and attaches volumes
     Provisioner,
     /// The scheduler
     Scheduler,
     /// The controller manager
     Controllers,
-    /// The stand-ins for operators and other programs of an exported cluster
+    /// The stand-ins that imitate the operators of a cluster dump
     StandIns,
 }
 
 /// When the cluster's clock begins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Clock {
-    /// Now; exported objects are as old as they were
+    /// The current time; timestamps in a dump are shifted so that objects keep their age
     Now,
-    /// At the moment of the export, and all times stay as they were
+    /// The time of the dump; timestamps are not changed
     Dump,
 }
 
@@ -129,7 +131,7 @@ pub(crate) enum Clock {
 fn address(text: &str) -> Result<SocketAddr, String> {
     let local = text.strip_prefix("localhost:").map(|port| format!("127.0.0.1:{port}"));
     let parsed = local.as_deref().unwrap_or(text).parse();
-    parsed.map_err(|_| "it is no IP address with a port, such as 127.0.0.1:6443".to_owned())
+    parsed.map_err(|_| "expected an IP address and a port, such as 127.0.0.1:6443".to_owned())
 }
 
 pub(super) fn run(args: &UpArgs, console: &Console) -> Result<CommandOutput, Failure> {
@@ -162,7 +164,7 @@ pub(super) fn run(args: &UpArgs, console: &Console) -> Result<CommandOutput, Fai
     server.stop_on_signal();
     create(&server, &plan)?;
     if !server.wait_for_nodes() && !console.quiet {
-        print_stderr("note: not every node has registered yet");
+        print_stderr("note: some nodes have not registered yet");
     }
     if let Some(time) = args.after {
         server.advance(time);
@@ -184,7 +186,11 @@ pub(super) fn run(args: &UpArgs, console: &Console) -> Result<CommandOutput, Fai
         std::thread::spawn(move || recorded_run::interact(run, show).then(|| stopper.stop()));
     }
     server.until_stopped().map_err(failure)?;
-    Ok(CommandOutput::Text(if console.quiet { String::new() } else { "stopped\n".to_owned() }))
+    Ok(CommandOutput::Text(if console.quiet {
+        String::new()
+    } else {
+        "Stopped the simulated cluster\n".to_owned()
+    }))
 }
 
 fn spec(args: &UpArgs) -> Result<ClusterSpec, Failure> {
@@ -213,7 +219,7 @@ fn spec(args: &UpArgs) -> Result<ClusterSpec, Failure> {
 fn open_kubeconfig(path: &Path) -> Result<KubeconfigFile, Failure> {
     KubeconfigFile::open(path).map_err(|error| {
         Failure::usage(format!("{}: {error}", path.display()))
-            .hint("name another file by --kubeconfig, or remove this one")
+            .hint("choose another file with --kubeconfig, or remove this one")
     })
 }
 
@@ -223,15 +229,14 @@ fn plan_failure(error: PlanError) -> Failure {
         PlanError::Source(error) => error.into(),
         PlanError::Authority(error) => Failure::internal(error.to_string()),
         PlanError::Manifests { more: more @ 1.., .. } => {
-            usage.hint(format!("{more} more things are wrong with what was given"))
+            usage.hint(format!("the manifests have {}", report::plural(more, "more error")))
         }
-        PlanError::OpenState(_) => usage.hint("--state takes a folder of its own for each cluster"),
+        PlanError::OpenState(_) => usage.hint("use a separate --state directory for each cluster"),
         PlanError::NodesWithoutKubelets(_) => {
-            usage.hint("leave out --nodes and create Nodes through the API, as their kubelets do")
+            usage.hint("remove --nodes, and create the Node objects through the API")
         }
-        PlanError::NoDumpTime => usage.hint(
-            "give what was exported from a cluster by --manifests, or the --state of a cluster made of it",
-        ),
+        PlanError::NoDumpTime => usage
+            .hint("give a cluster dump with --manifests, or a --state directory that was created from one"),
         _ => usage,
     }
 }
@@ -243,11 +248,11 @@ fn create(server: &SimServer, plan: &ClusterPlan) -> Result<(), Failure> {
     let Some(first) = refused.first() else { return Ok(()) };
     let given = &plan.manifests.to_create[first.index];
     let what = format!("{} {}", given.object.kind(), given.object.full_name());
-    let message = format!("{}: {what} was refused: {}", given.place, first.error);
+    let message = format!("{}: the API server rejected {what}: {}", given.place, first.error);
     let failure = Failure::usage(message);
     Err(match refused.len() {
         1 => failure,
-        all => failure.hint(format!("{} more of {} objects were refused", all - 1, objects.len())),
+        all => failure.hint(format!("{all} of {} objects were rejected", objects.len())),
     })
 }
 
@@ -269,11 +274,11 @@ fn welcome(args: &UpArgs, plan: &ClusterPlan, access: &Connection<'_>) -> String
         None => writeln!(
             text,
             "  kubectl --server {} --token {} --insecure-skip-tls-verify get nodes\n  \
-             (--kubeconfig FILE writes this to a file, with the certificate authority)",
+             (--kubeconfig FILE writes a kubeconfig with the token and the CA certificate)",
             access.url, access.token
         ),
     };
-    text.push_str("ctrl-c stops it\n");
+    text.push_str("Press Ctrl-C to stop\n");
     text
 }
 
@@ -282,14 +287,14 @@ fn failure(error: ServeError) -> Failure {
     match error {
         ServeError::Listen { source, .. } if source.kind() == std::io::ErrorKind::AddrInUse => {
             Failure::usage(message)
-                .hint("another program listens there, maybe a cluster that is still up; --listen 127.0.0.1:0 takes a free port")
+                .hint("another process is using the port, possibly an earlier seaworthy up; use --listen 127.0.0.1:0 to pick a free port")
         }
         ServeError::Listen { .. } => {
-            Failure::usage(message).hint("--listen takes an address of this machine, such as 127.0.0.1:6443")
+            Failure::usage(message).hint("--listen requires an address of this machine, such as 127.0.0.1:6443")
         }
         ServeError::Cluster(_) | ServeError::Scenario(_) | ServeError::ThreadDied | ServeError::EndedEarly | ServeError::State(_) => Failure::usage(message),
         ServeError::StartTimeout { .. } => {
-            Failure::usage(message).hint("a fault that a scenario puts in force at its beginning may keep it from that")
+            Failure::usage(message).hint("check whether the scenario has a fault that blocks the API server at startup")
         }
         ServeError::Aborted(_) | ServeError::System(_) | ServeError::Authority(_) => Failure::internal(message),
     }

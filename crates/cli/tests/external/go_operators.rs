@@ -55,7 +55,7 @@ fn tests_that_do_not_end_have_not_passed() {
     cli.write("short.yaml", "{apiVersion: seaworthy.dev/v1alpha1, kind: Scenario, metadata: {name: short}}");
     assert!(cli.run(["guest", "test", "--seeds", "1"]).exits(0).starts_with("ok"));
     let ran = cli.run(["guest", "test", "--seeds", "1", "--scenario", "short.yaml"]);
-    assert!(ran.exits(1).contains("go-test had not ended when the run did"));
+    assert!(ran.exits(1).contains("go-test was still running when the run ended"));
 }
 
 #[test]
@@ -103,7 +103,7 @@ fn a_vendored_module_has_its_gap_closed_and_a_program_that_keeps_failing_is_told
     let ran = cli.run(["simulate", "short.yaml", "--seeds", "3", "--component", "a=guest:a.wasm"]);
     let said = ran.exits(1);
     assert!(said.contains("(in 3 of 3 runs") && said.matches("terminal: false").count() == 1, "{said}");
-    assert!(cli.run(["guest", "test"]).transcript().contains("the package . has no tests"));
+    assert!(cli.run(["guest", "test"]).transcript().contains("package . has no tests"));
 }
 
 #[test]
@@ -124,5 +124,5 @@ fn four_operators_fail_broken_and_hold_correct_without_a_property_of_their_own()
         cli.run(format!("{line} --param correct=true").split(' ')).exits(0);
     }
     cli.run("explore tls.yaml --blind --faults crash --runs 32 -o found".split(' ')).exits(1);
-    assert!(cli.run(["replay", "found/1-secret-missing-at-the-end"]).exits(1).contains("as the key says"));
+    assert!(cli.run(["replay", "found/1-secret-missing-at-the-end"]).exits(1).contains("matches the key"));
 }

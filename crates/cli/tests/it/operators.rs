@@ -10,7 +10,7 @@ const CONFIG: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../examples/go-ope
 fn a_scenario_comes_of_manifests_and_wants_its_program() {
     let cli = cli();
     let written = cli.run(["guest", "new", CONFIG, "--program", "databases.wasm"]);
-    assert!(written.exits(0).contains("scenario.yaml is written"));
+    assert!(written.exits(0).contains("Wrote scenario.yaml"));
     let text = cli.read("scenario.yaml");
     for part in [
         "program: guest:databases.wasm",
@@ -27,14 +27,14 @@ fn a_scenario_comes_of_manifests_and_wants_its_program() {
     let said = cli.run(["simulate", "scenario.yaml", "--seeds", "1"]);
     said.exits(2);
     assert!(
-        said.transcript().contains("databases-0: there is no file databases.wasm"),
+        said.transcript().contains("databases-0: file databases.wasm not found"),
         "{}",
         said.transcript()
     );
     // Existing files are not overwritten.
     let again = cli.run(["guest", "new", CONFIG]);
     again.exits(2);
-    assert!(again.transcript().contains("scenario.yaml is there already"));
+    assert!(again.transcript().contains("scenario.yaml already exists"));
 }
 
 #[test]
@@ -43,7 +43,7 @@ fn what_is_no_operator_is_refused() {
     cli.write("map.yaml", "{apiVersion: v1, kind: ConfigMap, metadata: {name: a}}");
     let said = cli.run(["guest", "new", "map.yaml"]);
     said.exits(2);
-    assert!(said.transcript().contains("map.yaml holds no Deployment with an image"));
+    assert!(said.transcript().contains("map.yaml contains no Deployment with an image"));
 }
 
 const MANAGER: &str = include_str!("../fixtures/operator-manager.yaml");
@@ -53,7 +53,7 @@ const DEFINITION: &str =
 #[test]
 fn a_program_gets_what_its_deployment_gives_it() {
     let cli = cli().with_input(format!("{MANAGER}{DEFINITION}"));
-    assert!(cli.run(["guest", "new", "-"]).exits(0).contains("do not say what KEY is"));
+    assert!(cli.run(["guest", "new", "-"]).exits(0).contains("no value for environment variable KEY"));
     let scenario = yaml::parse(&cli.read("scenario.yaml")).unwrap();
     let expected = value!({
         "program": "guest:operator.wasm", "args": ["run", "--greeting=good $${morning}"],
@@ -69,7 +69,11 @@ fn of_several_deployments_one_has_to_be_named() {
     let cli = cli();
     cli.write("config/a.yaml", format!("{MANAGER}{DEFINITION}"));
     cli.write("config/b.yaml", MANAGER.replace("controller-manager", "other"));
-    assert!(cli.run(["guest", "new"]).transcript().contains("config deploys controller-manager, other"));
+    assert!(
+        cli.run(["guest", "new"])
+            .transcript()
+            .contains("config contains several Deployments: controller-manager, other")
+    );
     cli.run(["guest", "new", "--deployment", "other"]).exits(0);
     assert!(cli.read("scenario.yaml").contains("\n    other:\n"));
 }
@@ -79,7 +83,11 @@ fn a_run_that_takes_too_long_is_a_finding_and_the_last_one() {
     let cli = cli();
     let ran = cli.run(["simulate", "rolling-update", "--seeds", "50", "--jobs", "1", "--time-limit", "1ms"]);
     let said = ran.exits(1);
-    assert!(said.contains("\n1 runs") && said.contains("took longer than 0.001 s"), "{said}");
-    let key = said.split_whitespace().last().unwrap().trim_matches('\'');
+    assert!(said.contains("\n1 run, ") && said.contains("took longer than 0.001"), "{said}");
+    let key = said
+        .lines()
+        .find_map(|line| line.trim().strip_prefix("seaworthy replay "))
+        .unwrap()
+        .trim_matches('\'');
     assert!(cli.run(["replay", key, "--time-limit", "1ms"]).exits(1).contains("took longer than"));
 }

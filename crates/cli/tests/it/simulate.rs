@@ -23,6 +23,62 @@ fn k8s_129795_is_reproduced_and_its_mitigation_holds() {
 }
 
 #[test]
+fn the_text_names_the_fix_and_ends_with_the_result() {
+    let run = |more: &[&str], code| {
+        let arguments = ["simulate", "k8s-129795", "--seeds", "2", "--param", "replicas=5"];
+        cli().run(arguments.iter().chain(more)).exits(code).to_owned()
+    };
+    let broken = run(&[], 1);
+    for part in [
+        &format!("Feature gates: {GATE}=false"),
+        &format!("Known fix: feature gate {GATE}=true (KEP-5647)"),
+        "\n  seaworthy simulate k8s-129795 --fixed\n",
+        "FAIL replicaset-pods-bounded",
+    ] {
+        assert!(broken.contains(part), "{part} is missing in {broken}");
+    }
+    assert!(broken.ends_with("\nProperty replicaset-pods-bounded was violated in all 2 runs\n"), "{broken}");
+    let recovery = broken.lines().find(|line| line.contains("timeToRecover")).expect("the measurement");
+    for time in recovery.split_whitespace().skip(1).filter(|word| *word != "to") {
+        assert!(time.ends_with('s') && time.len() <= "0.001s".len(), "a unit and few decimals: {recovery}");
+    }
+    for fixed in [run(&["--fixed"], 0), run(&["--gate", &format!("{GATE}=true")], 0)] {
+        assert!(fixed.contains(&format!("Fix applied: feature gate {GATE}=true")), "{fixed}");
+        assert!(
+            !fixed.contains("--fixed") && fixed.ends_with("\nNo property was violated in 2 runs\n"),
+            "{fixed}"
+        );
+    }
+}
+
+#[test]
+fn json_has_a_schema_version_beside_its_other_keys() {
+    let result = json(cli().run(["simulate", "k8s-10147", "--seeds", "1", "--format", "json"]).exits(1));
+    let mut keys: Vec<&String> = result.as_object().expect("an object").keys().collect();
+    keys.sort();
+    assert_eq!(keys, ["findings", "runs", "scenario", "schema_version"]);
+    assert_eq!(result["schema_version"], report::SCHEMA_VERSION);
+    let replayed = json(cli().run(["replay", "k8s-10147@1", "--format", "json"]).exits(1));
+    assert_eq!(replayed["schema_version"], report::SCHEMA_VERSION);
+    assert_eq!(replayed["trace_hash"], result["runs"][0]["trace_hash"]);
+}
+
+#[test]
+fn an_issue_or_a_kep_suggests_its_scenarios() {
+    for (typed, suggested) in [
+        ("129795", "did you mean k8s-129795 or k8s-129795-missed-add?"),
+        ("kubernetes#69376", "did you mean k8s-69376?"),
+        ("https://github.com/kubernetes/kubernetes/issues/69376", "did you mean k8s-69376?"),
+        ("kep-5647", "did you mean kep-5647-backoff, k8s-129795, "),
+        ("roling-update", "did you mean rolling-update?"),
+    ] {
+        let ran = cli().run(["simulate", typed]);
+        ran.exits(2);
+        assert!(ran.stderr.contains(suggested), "{}", ran.transcript());
+    }
+}
+
+#[test]
 fn the_number_of_pods_follows_the_lag() {
     // N * (1 + floor(L / 5 min))
     for (lag, pods) in [("4m", 10.0), ("7m", 20.0), ("17m", 40.0)] {
@@ -51,7 +107,9 @@ fn the_key_that_simulate_prints_replays_the_run() {
     let replayed = cli().run(["replay", key, "--trace", "--kind", "commit", "--object", "default/web"]);
     let shown = replayed.exits(1);
     assert!(
-        shown.contains("the same run") && shown.contains("commit replicasets.apps default/web"),
+        shown.contains("matches the key")
+            && shown.ends_with("\nReplayed seed 7: the failure was reproduced\n")
+            && shown.contains("commit replicasets.apps default/web"),
         "{shown}"
     );
     let other = format!("{}0", &key[..key.len() - 1]);
@@ -71,7 +129,7 @@ fn junit_has_a_case_per_property_and_per_fault_with_the_command_that_replays() {
     assert_eq!(cases.len(), 5, "{text}");
     assert!(text.contains("fault pod-watch-stands-still fired"), "{text}");
     assert_eq!(text.matches("<failure").count(), 1, "{text}");
-    for said in ["in all 3 runs", "seed 1, 310.0 s", "seed 3, ", "do: seaworthy replay", "gate."] {
+    for said in ["in all 3 runs", "seed 1, 310.0s", "seed 3, ", "seaworthy replay", "gate."] {
         assert!(text.contains(said), "{said} is missing in {text}");
     }
     let on = junit(&format!("{GATE}=true"));
@@ -83,11 +141,15 @@ fn a_page_shows_the_violation_the_figures_and_the_course_of_a_run() {
     let cli = cli();
     let arguments = ["simulate", "k8s-129795", "--seeds", "3", "--param", "replicas=10", "-o", "run.html"];
     let told = cli.run(arguments);
-    assert!(told.exits(1).contains("report: run.html"), "{}", told.transcript());
+    assert!(told.exits(1).contains("Wrote run.html"), "{}", told.transcript());
     let page = cli.read("run.html");
-    for shown in
-        ["PROPERTY_VIOLATED", "peakPods", "Seed 1 over virtual time", "pod-watch-stands-still ends", "median"]
-    {
+    for shown in [
+        "PROPERTY_VIOLATED",
+        "peakPods",
+        "Seed 1 over simulated time",
+        "pod-watch-stands-still ends",
+        "median",
+    ] {
         assert!(page.contains(shown), "{shown} is missing");
     }
     let (first, last) = (page.find("PROPERTY_VIOLATED"), page.find("<polyline"));
@@ -120,7 +182,7 @@ fn the_command_that_replays_names_the_file_of_a_scenario_of_ones_own() {
     cli.write("mine.yaml", scenario.replace("name: k8s-129795", "name: mine"));
     let ran = cli.run(["simulate", "mine.yaml", "--seeds", "1", "--param", "replicas=5"]);
     let text = ran.exits(1).to_owned();
-    let command = text.split_once("seaworthy replay '").expect("a command").1.trim();
+    let command = text.split_once("seaworthy replay '").expect("a command").1.lines().next().expect("a line");
     let (key, rest) = command.split_once("' ").expect("a key and a file");
     assert_eq!(rest, "--file mine.yaml");
     cli.run(["replay", key, "--file", "mine.yaml"]).exits(1);
@@ -133,7 +195,7 @@ fn what_does_not_exist_is_named() {
     assert!(gate.transcript().contains(GATE), "the gates that exist are told: {}", gate.transcript());
     let file = cli().run(["simulate", "nowhere.yaml"]);
     file.exits(2);
-    assert!(file.transcript().contains("k8s-129795-missed-add"), "{}", file.transcript());
+    assert!(file.transcript().contains("rolling-update"), "{}", file.transcript());
     cli().run(["simulate", "k8s-129795", "--seeds", "5..5"]).exits(2);
     cli().run(["replay", "no key at all"]).exits(2);
 }

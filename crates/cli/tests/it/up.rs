@@ -41,7 +41,7 @@ fn another_command_finds_the_cluster_by_its_kubeconfig() {
     let said = ended.exits(0);
     assert!(said.contains("2 nodes, seed 1, speed 1x"), "{said}");
     assert!(said.contains("kubectl --kubeconfig ship.yaml get nodes"), "{said}");
-    assert!(said.ends_with("stopped\n"), "{said}");
+    assert!(said.ends_with("Stopped the simulated cluster\n"), "{said}");
 }
 
 /// On a staging cluster, the plan's own commands perform the upgrade, and the first failure stops it.
@@ -102,7 +102,7 @@ fn a_port_that_is_taken_is_named_with_what_to_do() {
     let ran = cli().run(["up", "--listen", &address]);
     assert_eq!(ran.code, Some(2), "{}", ran.transcript());
     assert!(ran.stderr.contains(&format!("cannot listen on {address}")), "{}", ran.stderr);
-    assert!(ran.stderr.contains("--listen 127.0.0.1:0 takes a free port"), "{}", ran.stderr);
+    assert!(ran.stderr.contains("--listen 127.0.0.1:0 to pick a free port"), "{}", ran.stderr);
 }
 
 #[test]
@@ -111,7 +111,7 @@ fn an_address_is_an_ip_address_or_localhost_with_a_port() {
     for wrong in ["6443", "ship.example:6443", "127.0.0.1"] {
         let ran = cli.run(["up", "--listen", wrong]);
         assert_eq!(ran.code, Some(2), "{}", ran.transcript());
-        let expected = "it is no IP address with a port, such as 127.0.0.1:6443";
+        let expected = "expected an IP address and a port, such as 127.0.0.1:6443";
         assert!(ran.stderr.contains(expected), "{}", ran.stderr);
     }
     let mut running = cli.spawn(["up", "--listen", "localhost:0", "--kubeconfig", "ship.yaml"]);
@@ -124,18 +124,21 @@ fn what_is_wrong_with_a_file_is_said_with_its_place() {
     let cases: [(&[&str], &str); 14] = [
         (
             &["--token-auth-file", "bad-tokens"],
-            "bad-tokens: line 2: 1 field, and token, user and uid are needed",
+            "bad-tokens: line 2: expected token,user,uid but found 1 field",
         ),
         (&["--token-auth-file", "nowhere"], "nowhere: No such file"),
-        (&["--manifests", "bad.yaml"], "bad.yaml:1 (document 1): ConfigMap Not A Name was refused"),
+        (
+            &["--manifests", "bad.yaml"],
+            "bad.yaml:1 (document 1): the API server rejected ConfigMap Not A Name",
+        ),
         (&["--manifests", "nowhere"], "nowhere: no such file"),
-        (&["--kubeconfig", "notes.txt"], "notes.txt: it is no kubeconfig"),
-        (&["--kubeconfig", "no/where.yaml"], "there is no folder no"),
+        (&["--kubeconfig", "notes.txt"], "notes.txt: not a kubeconfig"),
+        (&["--kubeconfig", "no/where.yaml"], "directory no does not exist"),
         (&["--kubernetes-version", "1.20"], "only 1.29 to 1.37"),
-        (&["--nodes", "3", "--without", "kubelets"], "a node needs its kubelet"),
-        (&["--scenario", "no-such"], "there is no file and no scenario no-such"),
+        (&["--nodes", "3", "--without", "kubelets"], "each node needs a kubelet"),
+        (&["--scenario", "no-such"], "\"no-such\" is not a file or a built-in scenario"),
         (&["--scenario", "bad.yaml"], "bad.yaml:1:"),
-        (&["--state", "notes.txt"], "notes.txt: it is a file, and --state takes a folder"),
+        (&["--state", "notes.txt"], "notes.txt is a file, but --state requires a directory"),
         (&["--without", "kubelet"], "a similar value exists: 'kubelets'"),
         (
             &["--without", "scheduler,kubeproxy"],
@@ -143,7 +146,7 @@ fn what_is_wrong_with_a_file_is_said_with_its_place() {
         ),
         (
             &["--speed", "fast"],
-            "\"fast\" is no speed: give a number of times such as 1x or 10x, max, or step",
+            "invalid speed \"fast\": expected a factor such as 1x or 10x, or max, or step",
         ),
     ];
     for (arguments, expected) in cases {

@@ -106,10 +106,7 @@ fn a_program_that_ends_by_itself_is_started_again() {
         assert!(sim.now().is_zero(), "a failure shows what happened to programs");
     });
     let report = runs[0].to_string();
-    assert!(
-        report.contains("hasty ended by itself, and is started again: \"the lease is lost\""),
-        "{report}"
-    );
+    assert!(report.contains("hasty exited and is restarted: \"the lease is lost\""), "{report}");
 }
 
 async fn count_once(client: Client) -> kube::Result<()> {

@@ -92,7 +92,7 @@ fn whatever_goes_wrong_in_a_scenario_fails_its_seed() {
     });
     assert!(error.contains("configmaps \\\"tides\\\" not found"), "{error}");
     let endless = fails(|_| Box::pin(std::future::pending()));
-    assert!(endless.contains("the scenario has not ended after 3600s of virtual time"), "{endless}");
+    assert!(endless.contains("the scenario did not finish within 3600s of simulated time"), "{endless}");
 }
 
 #[test]
@@ -100,7 +100,7 @@ fn a_property_that_was_never_put_to_the_test_fails_the_test() {
     let text = report(|| {
         Setup::new().seeds(1..=2).property("one-daemon-pod-per-node", ()).run(async |_: Sim| {});
     });
-    assert!(text.contains("one-daemon-pod-per-node never applied in any of 2 runs"), "{text}");
+    assert!(text.contains("one-daemon-pod-per-node was not tested"), "{text}");
 }
 
 #[test]
@@ -117,13 +117,15 @@ fn a_report_says_when_a_seed_may_not_fail_again() {
         println!("{}", fails());
         return;
     }
-    assert!(!fails().contains("may not fail again"));
+    assert!(!fails().contains("may not be reproducible"));
     let binary = std::env::current_exe().expect("this test is a program");
     let name = "reports::a_report_says_when_a_seed_may_not_fail_again";
     let run = Command::new(binary).args(["--exact", name, "--nocapture"]).env(ASKED, "1").output();
     let text = String::from_utf8(run.expect("it runs").stdout).expect("text");
     assert!(
-        text.contains("may not fail again, since these do not follow from it: the order of ahash's maps"),
+        text.contains(
+            "may not be reproducible, because the seed does not control: the iteration order of ahash maps"
+        ),
         "{text}"
     );
 }

@@ -1,6 +1,6 @@
 //! Generates the files of a bug's directory: its explanation, its trace, its run key and a regression test.
 
-use crate::search::{Bug, Symptom};
+use crate::search::{Bug, Symptom, describe_symptom};
 use crate::story::{Operation, Story, describe};
 use controlplane::ReceiptKind;
 use object::{ObjectExt, Value, value};
@@ -26,7 +26,7 @@ import (
 	"testing"
 )
 
-// TestBug fails for as long as the bug in bug.md is there. Build the program first: seaworthy guest build.
+// TestBug fails until the bug described in bug.md is fixed. Build the controller first with `seaworthy guest build`.
 func TestBug(t *testing.T) {
 	out, err := exec.Command("seaworthy", "simulate", "scenario.yaml", "--seeds", "SEEDS").CombinedOutput()
 	if err != nil {
@@ -35,13 +35,13 @@ func TestBug(t *testing.T) {
 }
 "#;
 
-const RUST_TEST: &str = r#"//! Fails for as long as the bug in bug.md is there. Keep scenario.yaml beside this file.
+const RUST_TEST: &str = r#"//! Fails until the bug described in bug.md is fixed. Keep scenario.yaml next to this file.
 
 #[test]
-fn the_bug_is_gone() {
-    let here = std::env::current_dir().expect("a working folder");
+fn the_bug_is_fixed() {
+    let here = std::env::current_dir().expect("a working directory");
     let mut places = here.ancestors().map(|root| root.join(file!()).with_file_name("scenario.yaml"));
-    let scenario = places.find(|path| path.exists()).expect("scenario.yaml is beside this file");
+    let scenario = places.find(|path| path.exists()).expect("scenario.yaml is next to this file");
     let mut seaworthy = std::process::Command::new("seaworthy");
     let ran = seaworthy.arg("simulate").arg(scenario).args(["--seeds", "SEEDS"]).output().expect("seaworthy is on PATH");
     assert!(ran.status.success(), "{}", String::from_utf8_lossy(&[ran.stdout, ran.stderr].concat()));
@@ -84,8 +84,8 @@ pub fn files(
         files.push((
             SUMMARY_FILE,
             format!(
-                "# {}\nVerdict: unknown. The search saw this, and {SCENARIO_FILE} does not show it again.\n",
-                escape_markdown(&bug.symptom)
+                "# {}\nNot reproduced: the search saw this failure, but it did not occur again when {SCENARIO_FILE} was run.\n",
+                escape_markdown(&describe_symptom(&bug.symptom))
             ),
         ));
         return Ok(files);
@@ -102,14 +102,14 @@ pub fn files(
     let programs =
         scenario.topology.components.values().find_map(|what| what.strip_prefix("guest:kubernetes@"));
     let release = programs.map_or(format!("simulated Kubernetes {}", scenario.version), |release| {
-        format!("controllers of Kubernetes {release}")
+        format!("real controllers of Kubernetes {release}")
     });
     let (result, log) = symptom.text.split_once('\n').unwrap_or((&symptom.text, ""));
     let mut page = BugPage {
         title: format!(
             "{}: {} ({}, {release})",
             scenario.name,
-            symptom.key,
+            describe_symptom(&symptom.key),
             report::plural(story.faults.len(), "fault")
         ),
         story: story
@@ -155,7 +155,7 @@ pub fn files(
     files.push((
         "diff.txt",
         redact::text(&format!(
-            "At the end:\n{end}\n\nOn the way (+ only with faults, - only without):\n{apart}{log}"
+            "Final state, compared with the run without faults:\n{end}\n\nOperations (+ only with faults, - only without faults):\n{apart}{log}"
         )),
     ));
     files.push(("trace.jsonl", redact::json(&trace(&run)).into_owned()));
@@ -175,7 +175,7 @@ pub fn files(
         [0, 1].map(|at| &page.commands[at]),
     );
     files.push((SUMMARY_FILE, format!(
-            "# {title}\n{lines}- Result: {result}\n- Verdict: invalid, which means that the system misbehaved. To see it with the simulator Seaworthy, in this folder: `{replay}`, or `{up}` for kubectl.\n")));
+            "# {title}\n{lines}- Result: {result}\n- Reproduce: Seaworthy found this bug in a simulation. In this directory, run `{replay}`, or run `{up}` to inspect the cluster with kubectl.\n")));
     Ok(files)
 }
 
@@ -202,16 +202,14 @@ fn fill_lanes(page: &mut BugPage, story: &Story, acts: &[(&Operation, &str)]) {
     let is_shown =
         |at: &usize| [skipped, parted].iter().any(|from| (*from..from + ROWS_MAX / 2).contains(at));
     let row = |at, lane, class, text| (at, LaneRow { time: timestamp(at), lane, class, text });
-    let mut rows = Vec::from_iter(
-        story
-            .parting
-            .map(|at| row(at, None, "parting", "Here this run and the one without faults part".to_owned())),
-    );
+    let mut rows = Vec::from_iter(story.parting.map(|at| {
+        row(at, None, "parting", "From here on, this run differs from the run without faults".to_owned())
+    }));
     for (at, (act, sign)) in acts.iter().enumerate() {
         if !is_shown(&at) {
             let is_gap = at.checked_sub(1).is_none_or(|before| is_shown(&before));
             rows.extend(is_gap.then(|| {
-                row(act.at, None, "minor", "Some are left out here; trace.jsonl has all".to_owned())
+                row(act.at, None, "minor", "Some operations are omitted here; see trace.jsonl".to_owned())
             }));
             continue;
         }

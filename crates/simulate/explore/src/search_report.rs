@@ -1,10 +1,11 @@
 //! Builds the report of a search.
 
 use crate::bug_report::{SCENARIO_FILE, SUMMARY_FILE};
-use crate::search::{BUGS_MAX, SearchState};
+use crate::search::{BUGS_MAX, SearchState, describe_doubt, describe_symptom};
 use object::ObjectExt;
 use report::{
-    Chapter, CheckResult, Code, Draft, Finding, ObjectRef, Outcome, Report, ResourceCount, Table, plural,
+    Chapter, CheckResult, Code, Draft, Finding, Headline, ObjectRef, Outcome, Report, ResourceCount, Table,
+    plural,
 };
 use std::path::{Path, PathBuf};
 
@@ -17,7 +18,7 @@ pub fn bug_directory(directory: &Path, at: usize, symptom: &str) -> PathBuf {
 
 /// Completes the report of a search that is stored in `directory`.
 pub fn report(directory: &Path, mut draft: Draft, progress: &SearchState) -> Report {
-    let mut strategies = Table::new("Runs by verdict", ["strategy", "valid", "invalid", "unknown"]);
+    let mut strategies = Table::new("Runs by strategy", ["strategy", "no bug", "bug found", "inconclusive"]);
     for (name, score) in &progress.strategies {
         strategies.row([
             name.clone(),
@@ -27,8 +28,8 @@ pub fn report(directory: &Path, mut draft: Draft, progress: &SearchState) -> Rep
         ]);
     }
     let mut table = Table::new(
-        "Bugs, those with few faults and much damage first",
-        ["bug", "found by", "after runs", "seconds", "hits", "faults", "objects that differ"],
+        "Bugs, sorted by fewest faults, then by most affected objects",
+        ["bug", "found by", "found in run", "time (s)", "failing runs", "faults", "affected objects"],
     );
     let mut bugs: Vec<_> = progress.bugs.iter().enumerate().collect();
     bugs.sort_by_key(|(_, bug)| (bug.scenario["faults"].items().len(), std::cmp::Reverse(bug.damage)));
@@ -51,38 +52,37 @@ pub fn report(directory: &Path, mut draft: Draft, progress: &SearchState) -> Rep
         let cause = change["field"].as_str().map_or(String::new(), |field| {
             format!(" when {field} of {} {} changes", change["kind"].str(), change["name"].str())
         });
-        let title = format!("bug {}: {}{cause}", at + 1, bug.symptom);
-        let finding =
-            Finding::new(Code::BUG_FOUND, Outcome::Fail, object, &title).about([bug.scenario.name(), &title]);
+        let subject = format!("bug {}: {}{cause}", at + 1, bug.symptom);
+        let title = format!("bug {}: {}{cause}", at + 1, describe_symptom(&bug.symptom));
+        let finding = Finding::new(Code::BUG_FOUND, Outcome::Fail, object, &title)
+            .about([bug.scenario.name(), &subject]);
         findings.push(finding.remedy(format!("read {}", path.display())));
         draft.notes.extend((!bug.is_minimal).then(|| {
-            format!("bug {} is not shrunk to the end; explore its {SCENARIO_FILE} to go on", at + 1)
+            format!("bug {} is not fully shrunk; run seaworthy explore on its {SCENARIO_FILE} to shrink it further", at + 1)
         }));
     }
     draft.notes.extend(
         (progress.bugs.len() >= BUGS_MAX).then(|| format!("only the first {BUGS_MAX} bugs are kept")),
     );
-    draft.notes.extend(
-        progress
-            .doubts
-            .iter()
-            .map(|(why, runs)| format!("unknown in {}: {why}", plural(*runs as usize, "run"))),
-    );
+    draft.notes.extend(progress.doubts.iter().map(|(why, runs)| {
+        format!("no result in {}: {}", plural(*runs as usize, "run"), describe_doubt(why))
+    }));
     let is_unknown = findings.is_empty() && progress.strategies.values().all(|score| score.valid == 0);
-    let verdict = if is_unknown {
-        "unknown"
-    } else if findings.is_empty() {
-        "valid"
-    } else {
-        "invalid"
-    };
-    let mut chapter = Chapter::new("explore", "The search for bugs");
+    let mut chapter = Chapter::new("explore", "Bug search");
     let runs = progress.runs() as usize;
     let [bugs, made, states] = [(findings.len(), "bug"), (runs, "run"), (progress.coverage.len(), "state")]
         .map(|(count, noun)| plural(count, noun));
-    chapter.headline = format!("{verdict}: {bugs} in {made} and {:.0} s; {states} reached", progress.seconds);
-    let unknown = "in no run did all faults strike and all steps end; see whether the scenario passes seaworthy simulate, or give more --budget";
-    let check = CheckResult::new("search", "fault", "the runs with faults that were tried end well");
+    chapter.headline = format!("{bugs} found in {made} ({:.0}s); {states} reached", progress.seconds);
+    draft.headline = Headline::default()
+        .passed(format!("No bug found in {made}"))
+        .failed(format!("Found {bugs} in {made}"));
+    if findings.is_empty() && !is_unknown {
+        draft
+            .notes
+            .push("a longer search may still find a bug; run the same command again to continue".to_owned());
+    }
+    let unknown = "every run was inconclusive, because a fault had no effect or a step did not finish; check that the scenario passes seaworthy simulate, or increase --budget";
+    let check = CheckResult::new("search", "fault", "no run with injected faults shows a bug");
     chapter.checks.push(
         check
             .with_looked_at([ResourceCount::new("runs", runs)])

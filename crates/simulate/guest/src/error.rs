@@ -5,32 +5,32 @@ use crate::instance::Termination;
 /// A module is not valid WebAssembly, or was not built for the simulation.
 #[derive(Debug, thiserror::Error)]
 pub enum WasmError {
-    #[error("this is no WebAssembly; build it with `seaworthy guest build`")]
+    #[error("the file is not a WebAssembly module; build it with `seaworthy guest build`")]
     NotWasm,
-    #[error("this WebAssembly is damaged: {0}")]
+    #[error("invalid WebAssembly module: {0}")]
     Malformed(Box<dyn std::error::Error + Send + Sync>),
-    #[error("this WebAssembly is damaged: it names a type or a function that it does not have")]
+    #[error("invalid WebAssembly module: a type or function index is out of range")]
     IndexOutOfRange,
-    #[error("this WebAssembly is damaged: it calls a function that it does not have")]
+    #[error("invalid WebAssembly module: it calls an undefined function")]
     UnknownCallee,
-    #[error("it imports {name}, which is no function")]
+    #[error("unsupported WebAssembly module: import {name} is not a function")]
     UnsupportedImport { name: String },
-    #[error("its table is filled in a way that Go does not use")]
+    #[error("unsupported WebAssembly module: it has an element segment that Go does not generate")]
     UnsupportedElementSegment,
-    #[error("its table begins where no number says")]
+    #[error("unsupported WebAssembly module: its table offset is not a constant")]
     NonConstantTableOffset,
-    #[error("it starts by itself")]
+    #[error("unsupported WebAssembly module: it has a start function")]
     StartFunction,
-    #[error("it does not have one memory and one table")]
+    #[error("unsupported WebAssembly module: expected exactly one memory and one table")]
     MemoryOrTableCount,
     #[error(
-        "the program does not use the package seaworthy, or was not built with -buildmode=c-shared; \
+        "the module does not import the Go package seaworthy, or was not built with -buildmode=c-shared; \
          `seaworthy guest build` does both"
     )]
     MissingStepExport,
     #[error("{0:#}")]
     Compile(wasmtime::Error),
-    #[error("the compiler panicked")]
+    #[error("the WebAssembly compiler panicked")]
     CompilerPanicked,
 }
 

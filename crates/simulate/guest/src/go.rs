@@ -148,19 +148,17 @@ pub struct Program<'a> {
 pub enum BuildError {
     /// Go is not installed.
     #[error(
-        "building Go programs needs Go 1.24 or newer (Kubernetes 1.36: 1.26), and there is no command go"
+        "command go not found; building a real controller requires Go 1.24 or later (Go 1.26 for Kubernetes 1.36)"
     )]
     NoGo,
     /// A patch does not apply to this version of Go.
-    #[error(
-        "{version} cannot build programs for the simulation: its {file} is not the one that was expected"
-    )]
+    #[error("{version} is not supported: seaworthy cannot patch its {file} for the simulation")]
     UnknownGo {
         version: String,
         /// The file of the standard library that differs.
         file: &'static str,
     },
-    #[error("the package {0} has no tests; name one that has, such as ./internal/controller")]
+    #[error("package {0} has no tests; specify a package with tests, such as ./internal/controller")]
     NoTests(String),
     /// A `go` command failed.
     #[error("go {command} failed:\n{output}")]

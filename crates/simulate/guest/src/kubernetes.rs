@@ -46,7 +46,7 @@ fn build_in(
         write(&module.join("go.mod"), MODULE)?;
         write(&module.join("go.sum"), SUMS)?;
     } else {
-        progress("finding its modules");
+        progress("downloading Go modules");
         write(&module.join("go.mod"), &requirements(&module, release)?)?;
         // This also records the indirect requirements and checksums.
         go(&module, &["list", "-mod=mod", "-deps", "./..."])?;

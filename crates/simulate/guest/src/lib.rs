@@ -25,7 +25,7 @@
 //! - The crate knows nothing of scenarios, faults or properties. A fault affects a guest as it affects a
 //!   model, on the way to the API server.
 //!
-//! `docs/GUESTS.md` is the user documentation.
+//! `docs/simulation/go-operators.md` is the user documentation.
 
 mod cache;
 mod code;

@@ -23,19 +23,17 @@ pub struct Library {
 /// A program could not be found, built or loaded.
 #[derive(Debug, thiserror::Error)]
 pub enum LibraryError {
-    #[error("Kubernetes {release} is not built for the simulation{}", others(built))]
+    #[error("the real controllers of Kubernetes {release} are not built{}", others(built))]
     NotBuilt {
         release: String,
         /// The releases that are built.
         built: Vec<String>,
     },
     /// The string is not a Kubernetes release.
-    #[error("{0:?} is no release of Kubernetes, such as 1.36.3")]
+    #[error("invalid Kubernetes version {0:?}: expected a version such as 1.36.3")]
     Release(String),
     /// The process is not a Kubernetes component.
-    #[error(
-        "{0} is no component of Kubernetes that can be a program: kube-controller-manager, kube-scheduler"
-    )]
+    #[error("{0} cannot run real Kubernetes code; only kube-controller-manager and kube-scheduler can")]
     Component(String),
     #[error(transparent)]
     Build(#[from] BuildError),
@@ -47,7 +45,7 @@ pub enum LibraryError {
 }
 
 fn others(built: &[String]) -> String {
-    if built.is_empty() { String::new() } else { format!("; what is built: {}", built.join(", ")) }
+    if built.is_empty() { String::new() } else { format!(" (built versions: {})", built.join(", ")) }
 }
 
 impl Library {

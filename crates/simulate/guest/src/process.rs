@@ -218,7 +218,7 @@ fn log(ctx: &Ctx, place: &ProgramContext, lines: &[String]) {
     let (process, mut failures) = (ctx.process_name().to_string(), place.world.failures.borrow_mut());
     if let Some(line) = recovered.filter(|_| !failures.iter().any(|it| it.is_crash && it.process == process))
     {
-        let why = "the program panicked, and went on".to_owned();
+        let why = "the controller panicked and recovered".to_owned();
         failures.push(ProgramFailure {
             process,
             at: ctx.now(),

@@ -144,7 +144,7 @@ impl GuestExecutor {
                 self.digest = done.digest;
                 done.outcome.clone()
             }
-            ExecutorState::Over => unreachable!("nobody runs what is gone"),
+            ExecutorState::Over => unreachable!("a finished executor is not run again"),
         }
     }
 

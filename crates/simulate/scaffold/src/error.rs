@@ -11,18 +11,18 @@ pub enum ScaffoldError {
     /// A file contains something that is not a valid manifest.
     #[error("{0}")]
     Manifest(Box<source::LoadProblem>),
-    #[error("{} is a chart, and templates are no manifests yet", path.display())]
+    #[error("{} is a Helm chart; render its templates first", path.display())]
     HelmChart { path: PathBuf },
     #[error("{} has more than {FILES_MAX} files", path.display())]
     TooManyFiles { path: PathBuf },
     #[error("kustomize could not build {}: {source}", path.display())]
     Kustomize { path: PathBuf, source: KustomizeError },
-    #[error("{} holds no Deployment with an image", path.display())]
+    #[error("{} contains no Deployment with an image", path.display())]
     NoDeployment { path: PathBuf },
     /// There are several Deployments and none was selected, or the selected one does not exist.
-    #[error("{} deploys {}", path.display(), names.join(", "))]
+    #[error("{} contains several Deployments: {}", path.display(), names.join(", "))]
     AmbiguousDeployment { path: PathBuf, names: Vec<String> },
-    #[error("{} holds no definition of a custom resource", path.display())]
+    #[error("{} contains no CRD", path.display())]
     NoCrd { path: PathBuf },
 }
 

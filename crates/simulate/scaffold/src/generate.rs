@@ -69,7 +69,7 @@ fn read(options: &Options, path: &Path, notes: &mut Vec<String>) -> Result<Vec<V
         if ["data", "stringData"].iter().any(|field| redacted[*field] != object[*field]) {
             let name = format!("{} {}", object.kind(), object.name());
             notes.push(if options.keep_secrets {
-                format!("the values of {name} are in the files that were written")
+                format!("the generated files contain the values of {name}")
             } else {
                 format!("the values of {name} are redacted; pass --secrets if the operator needs them")
             });
@@ -123,7 +123,7 @@ fn sample(options: &Options, all: &[Value], notes: &mut Vec<String>) -> Result<V
         return Ok(sample.clone());
     }
     notes.push(format!(
-        "the {} that is created is made up from its definition; --sample names a real one",
+        "no sample was found, so a minimal {} was generated from its CRD; use --sample FILE to provide one",
         resource.kind
     ));
     let version =

@@ -49,7 +49,7 @@ pub(crate) fn read_directory(directory: &Path, notes: &mut Vec<String>) -> Resul
         if !is_manifest || name.starts_with("kustomiz") {
             continue;
         }
-        let read = read_file(&path).map_err(|error| notes.push(format!("passed over: {error}")));
+        let read = read_file(&path).map_err(|error| notes.push(format!("skipped a file: {error}")));
         for object in read.unwrap_or_default() {
             let key = (object.api_version().to_owned(), object.kind().to_owned(), object.full_name());
             let known = found.entry(key).or_default();

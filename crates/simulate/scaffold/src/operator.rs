@@ -102,9 +102,10 @@ impl<'a> Operator<'a> {
         }
         match self.named("ServiceAccount", &self.template["spec"]["serviceAccountName"]) {
             Some(account) => component.set(&["account"], format!("{}/{}", self.namespace, account.name())),
-            None => {
-                notes.push("its service account is not among the manifests, so it may do anything".to_owned())
-            }
+            None => notes.push(
+                "the operator's ServiceAccount is not in the manifests, so it runs without RBAC restrictions"
+                    .to_owned(),
+            ),
         }
         if let Some(service) = self.service() {
             component.set(&["service"], format!("{}/{}", service["namespace"].str(), service["name"].str()));
@@ -130,7 +131,7 @@ impl<'a> Operator<'a> {
                 }
                 if webhook_services(&object).any(|service| Some(&service["name"]) != own) {
                     notes.push(format!(
-                        "the webhooks of {kind} {} are not asked: another program serves them",
+                        "the webhooks of {kind} {} are not called, because the operator does not serve them",
                         object.name()
                     ));
                     object.set(&["metadata", "annotations", apiserver::ANSWER_ANNOTATION], "allow");
@@ -198,7 +199,7 @@ impl<'a> Operator<'a> {
             match text {
                 Some(text) => drop(environment.insert(name.to_owned(), text)),
                 None => notes.push(format!(
-                    "the manifests do not say what {name} is; give it under env if it is needed"
+                    "the manifests have no value for environment variable {name}; if the operator needs it, set it under `env` in the scenario"
                 )),
             }
         }
@@ -235,7 +236,7 @@ impl<'a> Operator<'a> {
                 (Some(_), _) => component.push(&["certificates"], path),
                 (_, Some(_)) => component.push(&["folders"], path),
                 _ => notes.push(format!(
-                    "the manifests do not say what lies in {path}; give it under files if it is needed"
+                    "the manifests have no content for the volume at {path}; if the operator needs it, add it under `files` in the scenario"
                 )),
             }
             return;

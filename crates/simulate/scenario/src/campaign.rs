@@ -6,6 +6,7 @@
 use crate::format::{ScenarioFile, Settings};
 use crate::run::{Finding, FindingKind, RecordOptions, RunError, RunResult, run};
 use crate::twin::{TwinRuns, twins};
+use report::plural;
 use rules::property::Outcome;
 use serde::Serialize;
 use sim::Instant;
@@ -224,8 +225,12 @@ fn summarise(runs: &[RunResult]) -> Vec<Finding> {
     findings.extend(repeated.into_values().map(|(finding, seeds)| {
         let (head, log) =
             finding.message.split_at(finding.message.find('\n').unwrap_or(finding.message.len()));
-        let message =
-            format!("{head} (in {} of {} runs, first with seed {}){log}", seeds.len(), runs.len(), seeds[0]);
+        let message = format!(
+            "{head} (in {} of {}, first with seed {}){log}",
+            seeds.len(),
+            plural(runs.len(), "run"),
+            seeds[0]
+        );
         Finding { message, ..finding.clone() }
     }));
     findings
@@ -236,11 +241,11 @@ fn untested_properties(runs: &[RunResult]) -> Vec<Finding> {
     let untested = first.verdicts.iter().enumerate().filter_map(|(at, verdict)| {
         let outcomes = || runs.iter().filter_map(|run| run.verdicts.get(at)).map(|verdict| verdict.outcome);
         let all = |wanted: Outcome| outcomes().all(|outcome| outcome == wanted);
-        let (name, runs) = (&verdict.property, runs.len());
+        let (name, runs) = (&verdict.property, plural(runs.len(), "run"));
         let message = if all(Outcome::NeverReached) {
-            format!("property {name} never applied in any of {runs} runs: it proves nothing")
+            format!("property {name} was not tested: nothing that it applies to occurred in {runs}")
         } else if outcomes().all(|outcome| matches!(outcome, Outcome::DidNotHappen | Outcome::NeverReached)) {
-            format!("{name} did not happen in any of {runs} runs")
+            format!("property {name} must be true at least once, but was never true in {runs}")
         } else {
             return None;
         };
@@ -258,12 +263,11 @@ fn unfired_faults(runs: &[RunResult]) -> Vec<Finding> {
     let finding = |(plan, _): (&str, u64)| {
         let mut own = runs.iter().flat_map(|run| &run.faults).filter(|fault| fault.plan == plan);
         let why = if own.all(|fault| fault.is_waiting) {
-            ", since what begins it did not come before faultsStop"
+            ", because its trigger did not occur before deadlines.faultsStop"
         } else {
             ""
         };
-        let message =
-            format!("fault {plan} never mattered in any of {} runs{why}: it proves nothing", runs.len());
+        let message = format!("fault {plan} had no effect in {}{why}", plural(runs.len(), "run"));
         Finding { kind: FindingKind::NeverFired, subject: plan.to_owned(), message }
     };
     unfired.map(finding).collect()

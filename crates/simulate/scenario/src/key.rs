@@ -28,7 +28,7 @@ pub struct Key {
 
 /// A string is not a valid key.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{text:?} is no replay key: {source}")]
+#[error("invalid replay key {text:?}: {source}")]
 pub struct KeyError {
     /// The first 200 characters of the input.
     pub text: String,
@@ -38,33 +38,33 @@ pub struct KeyError {
 /// The part of a key that is invalid.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum KeySyntaxError {
-    #[error("it is too long")]
+    #[error("the key is too long")]
     TooLong,
-    #[error("a key looks like scenario@seed")]
+    #[error("expected SCENARIO@SEED")]
     MissingSeed,
-    #[error("the scenario is missing")]
+    #[error("the scenario name is missing")]
     MissingScenario,
-    #[error("{text:?} is no seed")]
+    #[error("seed {text:?} is not a number")]
     InvalidSeed { text: String },
-    #[error("{text:?} is no hexadecimal number of {digits} digits")]
+    #[error("{text:?} is not a hexadecimal number of {digits} digits")]
     InvalidHexadecimal { text: String, digits: usize },
-    #[error("{text:?} is no number")]
+    #[error("{text:?} is not a number")]
     InvalidNumber { text: String },
-    #[error("{text:?} is not escaped properly")]
+    #[error("{text:?} has an invalid percent escape")]
     InvalidEscape { text: String },
-    #[error("{text:?} says nothing")]
+    #[error("setting {text:?} is incomplete")]
     IncompleteSetting { text: String },
-    #[error("{name:?} is none of gate, set, component, with, without, choice, mutant, past")]
+    #[error("unknown setting {name:?}; expected gate, set, component, with, without, choice, mutant or past")]
     UnknownSetting { name: String },
-    #[error("gate {name} is true or false, not {value:?}")]
+    #[error("feature gate {name} must be true or false, not {value:?}")]
     InvalidGate { name: String, value: String },
-    #[error("{text:?} is no choice: site/entity/occurrence=value")]
+    #[error("invalid choice {text:?}: expected SITE/ENTITY/OCCURRENCE=VALUE")]
     InvalidChoice { text: String },
-    #[error("{text:?} is no choice")]
+    #[error("invalid choice value {text:?}")]
     InvalidChoiceValue { text: String },
-    #[error("{name:?} is none of faultless, fix, load")]
+    #[error("unknown option {name:?}; expected faultless, fix or load")]
     UnknownOption { name: String },
-    #[error("there is no mutant {name:?}")]
+    #[error("unknown mutant {name:?}")]
     UnknownMutant { name: String },
 }
 
@@ -294,8 +294,8 @@ mod tests {
 
     #[test]
     fn what_is_no_key_is_told_why() {
-        refuse("k8s-129795", "a key looks like scenario@seed");
-        refuse("@1", "the scenario is missing");
+        refuse("k8s-129795", "expected SCENARIO@SEED");
+        refuse("@1", "the scenario name is missing");
         refuse("a@x", "\"x\" is no seed");
         refuse("a@1:12", "\"12\" is no hexadecimal number of 16 digits");
         refuse("a@1+gate.A=maybe", "gate A is true or false, not \"maybe\"");

@@ -40,7 +40,8 @@ pub use plan::PlannedFault;
 pub use replay::{ReplayError, TraceFilter, prove, replay, replay_with};
 pub use run::{
     FaultReport, Figure, Finding, FindingKind, OutageTracker, RecordOptions, Run, RunError, RunResult,
-    ServiceOutage, SimulatedUser, StepResult, TimeSeries, Writes, check, run, run_on, set_up,
+    ServiceOutage, SimulatedUser, StepResult, TimeSeries, Writes, check, describe_outcome, run, run_on,
+    set_up,
 };
 
 pub use twin::{TwinRuns, WriteCounts};

@@ -100,6 +100,31 @@ pub fn fix(file: &ScenarioFile) -> Settings {
     Key::parse(&format!("fix@0+{fix}")).expect("a test reads them all").settings
 }
 
+/// Returns the KEP that introduced a feature gate, for the gates of the corpus that have one.
+pub fn kep_of(gate: &str) -> Option<&'static str> {
+    let keps = [("StaleControllerConsistency", "KEP-5647"), ("WatchCacheStallResume", "KEP-6268")];
+    keps.into_iter().find_map(|(prefix, kep)| gate.starts_with(prefix).then_some(kep))
+}
+
+/// Returns the scenarios that a user may mean by an issue number, an issue URL, a KEP or a mistyped name.
+pub fn similar(text: &str) -> Vec<&'static str> {
+    let wanted = text.trim_end_matches('/').rsplit(['/', '#']).next().unwrap_or(text).to_lowercase();
+    let wanted = wanted.trim_end_matches(".yaml");
+    if wanted.len() < 4 {
+        return Vec::new();
+    }
+    let is_fixed_by_kep = |fix: &str| {
+        fix.strip_prefix("gate.").and_then(kep_of).is_some_and(|kep| kep.eq_ignore_ascii_case(wanted))
+    };
+    let fixed_by_kep = FILES.iter().filter(|(path, fix, _)| is_fixed_by_kep(fix) && !path.contains(wanted));
+    let mut found: Vec<&str> = names().filter(|name| name.contains(wanted)).collect();
+    found.extend(fixed_by_kep.map(|(path, ..)| name_of(path)));
+    if found.is_empty() {
+        found.extend(document::nearest(wanted, &names().collect::<Vec<_>>()));
+    }
+    found
+}
+
 /// Returns a built-in scenario by name.
 ///
 /// # Panics

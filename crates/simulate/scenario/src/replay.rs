@@ -15,12 +15,12 @@ pub enum ReplayError {
     Run(#[from] RunError),
     /// The scenario changed after the key was created.
     #[error(
-        "{file} has changed since the key was made, so the run cannot be the same; leave out ~{digest:08x} to run it all the same"
+        "{file} has changed since the key was created; remove ~{digest:08x} from the key to run the changed scenario"
     )]
     Changed { file: String, digest: u32 },
     /// The trace hash differs from the one in the key.
     #[error(
-        "a model has changed since this key was made: the trace hash was {expected:016x} and is {got:016x} today; leave out :{expected:016x} to see the run as it goes now"
+        "the simulator or a controller has changed since the key was created (trace hash {got:016x}, expected {expected:016x}); remove :{expected:016x} from the key to run the current version"
     )]
     Hash { expected: u64, got: u64 },
     /// Two runs of the same key differ, which is a bug in Seaworthy.

@@ -1,7 +1,7 @@
 //! Runs the same scenario, seed and faults with models and with real programs, and compares the results.
 
 use crate::format::{MODEL, ScenarioFile, Settings};
-use crate::run::{RecordOptions, RunError, RunResult, run};
+use crate::run::{RecordOptions, RunError, RunResult, describe_outcome, run};
 use controlplane::Component;
 use rules::equivalence;
 use serde::Serialize;
@@ -51,11 +51,14 @@ pub(crate) fn twins(file: &ScenarioFile, settings: &Settings, seed: u64) -> Resu
     }
     let model = run(file, &plain, seed, &RecordOptions::default())?;
     let guest = run(file, settings, seed, &RecordOptions::default())?;
-    let differences = equivalence::differences(&model.state, &guest.state, ["model", "guest"]);
+    let differences = equivalence::differences(&model.state, &guest.state, ["simulated", "real"]);
     let (model, guest) = (model.result, guest.result);
     let verdicts = model.verdicts.iter().zip(&guest.verdicts).filter(|(a, b)| a.outcome != b.outcome);
     let verdicts = verdicts
-        .map(|(a, b)| format!("{}: model {:?}, guest {:?}", a.property, a.outcome, b.outcome))
+        .map(|(a, b)| {
+            let [simulated, real] = [a.outcome, b.outcome].map(describe_outcome);
+            format!("{}: {simulated} with simulated controllers, {real} with real controllers", a.property)
+        })
         .collect();
     let writes = writes(&model, &guest);
     Ok(TwinRuns { seed, differences, verdicts, writes, model, guest })

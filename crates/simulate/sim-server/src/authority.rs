@@ -28,15 +28,15 @@ const SERVICE_NAMES: &[&str] = &[
 /// Why a certificate cannot be generated or used.
 #[derive(Debug, thiserror::Error)]
 pub enum AuthorityError {
-    #[error("no certificate can be made: {0}")]
+    #[error("cannot generate a certificate: {0}")]
     Certificate(#[from] rcgen::Error),
-    #[error("the system gives no random bytes")]
+    #[error("cannot get random bytes from the operating system")]
     Entropy,
-    #[error("TLS cannot be set up: {0}")]
+    #[error("cannot set up TLS: {0}")]
     Pem(#[from] pem::Error),
-    #[error("TLS cannot be set up: {0}")]
+    #[error("cannot set up TLS: {0}")]
     Verifier(#[from] VerifierBuilderError),
-    #[error("TLS cannot be set up: {0}")]
+    #[error("cannot set up TLS: {0}")]
     Tls(#[from] rustls::Error),
 }
 

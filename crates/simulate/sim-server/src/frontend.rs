@@ -26,7 +26,7 @@ pub(crate) struct Frontend {
 
 /// A request got no response. Its connection or stream is closed.
 #[derive(Debug, thiserror::Error)]
-#[error("no answer from the simulated API server")]
+#[error("no response from the simulated API server")]
 pub struct NoResponse;
 
 impl Frontend {

@@ -12,15 +12,15 @@ const BYTES_MAX: u64 = 16 << 20;
 /// Why a path cannot be used as a kubeconfig. The texts are written to follow the path.
 #[derive(Debug, thiserror::Error)]
 pub enum KubeconfigError {
-    #[error("there is no folder {}", .0.display())]
+    #[error("directory {} does not exist", .0.display())]
     NoDirectory(PathBuf),
     #[error(transparent)]
     Io(#[from] std::io::Error),
-    #[error("it has {bytes} bytes, which no kubeconfig has")]
+    #[error("the file is too large for a kubeconfig ({bytes} bytes)")]
     TooLarge { bytes: u64 },
-    #[error("it is no kubeconfig: {0}")]
+    #[error("not a kubeconfig: {0}")]
     Yaml(#[from] yaml::YamlError),
-    #[error("it is no kubeconfig: its kind is not Config")]
+    #[error("not a kubeconfig: expected kind: Config")]
     WrongKind,
 }
 

@@ -11,31 +11,32 @@ use std::time::Duration;
 use store::{Event, Snapshot};
 
 const HELP: &str = "\
-step [N], back [N]   go over changes
+step [N], back [N]   move forward or back by N changes
 continue             go to the next stop, or to the end
-stop WHAT            stop at the violation of a property, or at changes of KIND[/NAMESPACE]/NAME; alone it clears all stops
-at TIME              go to a time
-as PROCESS           show what its watches have told it; alone it shows etcd again
-quit";
+stop WHAT            stop when the property WHAT is violated, or when the object
+                     KIND[/NAMESPACE]/NAME changes; without WHAT, clear all stops
+at TIME              go to a time, such as 12m30s
+as PROCESS           show the process's cache; without PROCESS, show etcd again
+quit                 stop the server";
 /// The maximum number of changes that one command prints.
 const LISTED_MAX: usize = 20;
 
 /// Why a command cannot be executed.
 #[derive(Debug, thiserror::Error)]
 pub enum NavigationError {
-    #[error("{0:?} is no time; write it as in 12m30s")]
+    #[error("invalid time {0:?}: expected a duration such as 12m30s")]
     InvalidTime(String),
-    #[error("{0:?} is no number of changes")]
+    #[error("invalid number of changes {0:?}")]
     InvalidCount(String),
-    #[error("{} is after the end of the run, at {}", timestamp(*time), timestamp(*end))]
+    #[error("{} is after the end of the run ({})", timestamp(*time), timestamp(*end))]
     AfterEnd { time: Duration, end: Duration },
-    #[error("no process {process} watches anything in this run; these do: {}", known.join(", "))]
+    #[error("process {process} has no watches in this run; choose one of {}", known.join(", "))]
     UnknownProcess { process: String, known: Vec<String> },
-    #[error("there is no command {0:?}\n{HELP}")]
+    #[error("unknown command {0:?}\n{HELP}")]
     UnknownCommand(String),
-    #[error("{property} is not violated in this run")]
+    #[error("property {property} is not violated in this run")]
     NotViolated { property: String },
-    #[error("{what} is no object that changes in this run, and none of its properties: {}", properties.join(", "))]
+    #[error("cannot stop at {what}: expected KIND/NAME of an object that changes in this run, or one of the properties {}", properties.join(", "))]
     UnknownStop { what: String, properties: Vec<String> },
 }
 
@@ -92,10 +93,11 @@ impl RecordedRun {
                 report::plural(beliefs.resources().count(), "resource"),
                 report::plural(beliefs.errors(truth).len(), "object"),
             );
-            text += &format!(", as seen by {process}, which watches {watched} and is behind on {wrong}");
+            text +=
+                &format!(", as seen by {process}, which watches {watched} and has a stale view of {wrong}");
         }
         let faults = result.faults.iter().filter(|fault| (fault.at..fault.until).contains(&now));
-        text.extend(faults.map(|fault| format!("; fault {} is in force", fault.name)));
+        text.extend(faults.map(|fault| format!("; fault {} is active", fault.name)));
         for verdict in &result.verdicts {
             let violation = verdict.violation.iter().filter(|it| it.at == now);
             text.extend(

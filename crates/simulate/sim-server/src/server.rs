@@ -71,7 +71,7 @@ pub enum ServeError {
     #[error("cannot listen on {address}: {source}")]
     Listen { address: SocketAddr, source: std::io::Error },
     /// A thread or a socket cannot be set up.
-    #[error("cannot start: {0}")]
+    #[error("cannot start the server: {0}")]
     System(#[from] std::io::Error),
     #[error(transparent)]
     Authority(#[from] AuthorityError),
@@ -80,16 +80,16 @@ pub enum ServeError {
     /// The scenario cannot be set up.
     #[error(transparent)]
     Scenario(#[from] RunError),
-    #[error("the simulation's thread died")]
+    #[error("the simulation thread exited unexpectedly")]
     ThreadDied,
-    #[error("the simulation ended before it began")]
+    #[error("the simulation ended during startup")]
     EndedEarly,
-    #[error("the cluster's state cannot be kept: {0}")]
+    #[error("cannot save the cluster's state: {0}")]
     State(#[from] StateError),
     /// The API server does not respond, for example because of a fault.
-    #[error("the simulated API server did not answer within {seconds} s")]
+    #[error("the simulated API server did not respond within {seconds}s")]
     StartTimeout { seconds: u64 },
-    #[error("the simulation broke off: {0}")]
+    #[error("the simulation was aborted: {0}")]
     Aborted(Outcome),
 }
 

@@ -44,13 +44,13 @@ pub enum StateError {
 pub enum RecordError {
     #[error(transparent)]
     Json(#[from] json::JsonError),
-    #[error("it is not written in format {FORMAT}, which this version reads")]
+    #[error("unsupported state format; this version of seaworthy reads format {FORMAT}")]
     UnsupportedFormat,
-    #[error("it has no revision")]
+    #[error("the record has no revision")]
     NoRevision,
-    #[error("it names no resource")]
+    #[error("the record has no resource")]
     NoResource,
-    #[error("it holds no object with a name")]
+    #[error("the record has no object with a name")]
     NoObject,
 }
 

@@ -13,16 +13,16 @@ const FILE_BYTES_MAX: u64 = 16 << 20;
 pub enum TokenFileError {
     #[error(transparent)]
     Io(#[from] std::io::Error),
-    #[error("it has {bytes} bytes, more than {FILE_BYTES_MAX}")]
+    #[error("the file is too large ({bytes} bytes; the limit is {FILE_BYTES_MAX})")]
     TooLarge { bytes: u64 },
-    #[error("line {line}: a quotation mark is missing or stands within a field")]
+    #[error("line {line}: missing or misplaced quotation mark")]
     Quoting { line: usize },
-    #[error("line {line}: {fields} {}, and token, user and uid are needed", if *fields == 1 { "field" } else { "fields" })]
+    #[error("line {line}: expected token,user,uid but found {fields} {}", if *fields == 1 { "field" } else { "fields" })]
     MissingFields { line: usize, fields: usize },
     #[error("line {line}: the token is empty")]
     EmptyToken { line: usize },
     /// There is no token at all.
-    #[error("it holds no token: write lines of token,user,uid,\"group1,group2\"")]
+    #[error("the file contains no tokens; expected lines of token,user,uid,\"group1,group2\"")]
     Empty,
 }
 
@@ -132,8 +132,8 @@ mod tests {
         assert_eq!(said("a,b,c\nd,e\n"), "line 2: 2 fields, and token, user and uid are needed");
         assert_eq!(said("a"), "line 1: 1 field, and token, user and uid are needed");
         assert_eq!(said(",b,c"), "line 1: the token is empty");
-        assert_eq!(said("a,b,c,\"devs"), "line 1: a quotation mark is missing or stands within a field");
-        assert_eq!(said("a,b\"x,c"), "line 1: a quotation mark is missing or stands within a field");
+        assert_eq!(said("a,b,c,\"devs"), "line 1: missing or misplaced quotation mark");
+        assert_eq!(said("a,b\"x,c"), "line 1: missing or misplaced quotation mark");
         assert!(said("\n").starts_with("it holds no token"));
     }
 }

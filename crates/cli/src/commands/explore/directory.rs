@@ -36,19 +36,20 @@ impl SearchDirectory {
         written: &Value,
     ) -> Result<(Self, SearchState), Failure> {
         let refuse = |why: &str| {
-            Failure::usage(format!("{}: {why}", path.display())).hint("name another folder by --output")
+            Failure::usage(format!("{}: {why}", path.display()))
+                .hint("choose another directory with --output")
         };
         let is_ours = path.join(STATE_FILE).exists();
         if !is_ours
             && path.read_dir().is_ok_and(|entries| entries.flatten().any(|entry| entry.file_name() != LOCK))
         {
-            return Err(refuse("it holds other files than a search"));
+            return Err(refuse("the directory is not empty and does not contain a search"));
         }
         let lock = std::fs::create_dir_all(path)
             .and_then(|()| File::create(path.join(LOCK)))
             .map_err(|error| refuse(&error.to_string()))?;
         if let Err(std::fs::TryLockError::WouldBlock) = lock.try_lock() {
-            return Err(refuse("another search is running in it"));
+            return Err(refuse("another search is running in this directory"));
         }
         let components = written["topology"]["components"].clone();
         let modules = components.entries().filter_map(|(process, what)| {
@@ -65,7 +66,7 @@ impl SearchDirectory {
         let mut ways = directory.modules.iter().map(|(.., module)| files::relative(module, path));
         if let Some(way) = ways.find(|way| way.contains(char::is_whitespace)) {
             return Err(refuse(&format!(
-                "from there the program is {way}, and a scenario cannot name a path with a space"
+                "the path from this directory to the controller, {way}, contains a space, which scenarios do not support"
             )));
         }
         let digest = |bytes: &[u8]| format!("{:016x}", object::fnv::digest(bytes));
@@ -75,12 +76,12 @@ impl SearchDirectory {
         let progress = if is_ours { read(path)?.swap_remove(0) } else { SearchState::new(target.clone()) };
         if progress.target != target {
             let again = format!(
-                "to go on with that one: seaworthy explore {} -o {}",
+                "to continue that search, run: seaworthy explore {} -o {}",
                 quoted(&path.join(SCENARIO_FILE)),
                 quoted(path)
             );
             return Err(refuse(
-                "it holds the search of another scenario, or of another build of its programs",
+                "the directory contains a search of another scenario, or of another build of its controllers",
             )
             .hint(again));
         }
@@ -126,8 +127,9 @@ impl SearchDirectory {
     }
 
     fn write_bug(&self, path: &Path, bug: &Bug) -> Result<(), Failure> {
-        std::fs::create_dir_all(path)
-            .map_err(|error| Failure::usage(format!("{} could not be made: {error}", path.display())))?;
+        std::fs::create_dir_all(path).map_err(|error| {
+            Failure::usage(format!("cannot create directory {}: {error}", path.display()))
+        })?;
         let text = self.text(&bug.scenario, &|module| files::relative(module, path));
         files::write_private(&path.join(SCENARIO_FILE), &text)?;
         let contents = bug_report::files(&text, &self.settings, bug).map_err(|error| match error {
@@ -149,13 +151,15 @@ fn read(path: &Path) -> Result<Vec<SearchState>, Failure> {
     let all = SearchState::parse_all(&files::read(&path, BYTES_MAX)?).map_err(|error| {
         let failure = Failure::usage(format!("{}, {error}", path.display()));
         match error {
-            StateError::Damaged { .. } => failure.hint("fetch it again, or begin anew in another folder"),
+            StateError::Damaged { .. } => {
+                failure.hint("download the file again, or start a new search in another directory")
+            }
             StateError::NewerFormat { .. } => failure,
         }
     })?;
     if all.is_empty() {
-        return Err(Failure::usage(format!("{} holds no result of a search", path.display()))
-            .hint("a pod prints its result when it ends"));
+        return Err(Failure::usage(format!("{} contains no search result", path.display()))
+            .hint("wait until the Job is complete; each pod prints its result when it exits"));
     }
     Ok(all)
 }

@@ -15,17 +15,17 @@ const BYTES_MAX: usize = 1 << 20;
 const PROGRAMS: &str = "/programs";
 
 #[derive(Args, Debug)]
-#[command(next_help_heading = "Many machines")]
+#[command(next_help_heading = "Distributed search")]
 pub(super) struct JobArgs {
-    /// Print the search as an Indexed Job; budget and runs are those of each pod
+    /// Print an Indexed Job that runs the search in a cluster; --budget and --runs apply to each pod
     #[arg(long, conflicts_with_all = ["shard", "merge"])]
     pub(super) job: bool,
 
-    /// How many pods
+    /// Number of pods of the Job
     #[arg(long, value_name = "N", default_value_t = 4, requires = "job", value_parser = clap::value_parser!(u32).range(1..=10_000))]
     pods: u32,
 
-    /// Their image
+    /// Container image of the Job
     #[arg(long, value_name = "IMAGE", requires = "job", default_value = concat!("seaworthy:", env!("CARGO_PKG_VERSION")))]
     image: String,
 
@@ -33,7 +33,7 @@ pub(super) struct JobArgs {
     #[arg(long, value_name = "N", conflicts_with = "merge", value_parser = clap::value_parser!(u32).range(0..10_000))]
     pub(super) shard: Option<u32>,
 
-    /// Take in the folders of shards, or files with the logs of their pods, and search no further
+    /// Merge the results of shards (directories, or files with pod logs) instead of searching
     #[arg(long, value_name = "PATH", num_args = 1..)]
     pub(super) merge: Vec<PathBuf>,
 }
@@ -49,10 +49,10 @@ pub(super) fn write(
     let text = directory.text(written, &in_image);
     if text.len() > BYTES_MAX {
         return Err(Failure::usage(format!(
-            "the scenario has {} bytes, and a ConfigMap holds {BYTES_MAX}",
+            "the scenario is too large for a ConfigMap ({} bytes; the limit is {BYTES_MAX})",
             text.len()
         ))
-        .hint("search one --namespace, or bring it to each machine yourself and run it with --shard N"));
+        .hint("limit the search with --namespace, or copy the scenario to each machine and run it with --shard N"));
     }
     let stem = format!("{:.36}", written.name().replace('.', "-"));
     let name = format!("explore-{stem}-{:06x}", object::fnv::digest(text.as_bytes()) >> 40);
@@ -103,14 +103,14 @@ pub(super) fn write(
         quoted(&directory.path)
     );
     head.extend(
-        directory.modules.iter().map(|(.., path)| format!("The image must hold {}.\n", in_image(path))),
+        directory.modules.iter().map(|(.., path)| format!("The image must contain {}.\n", in_image(path))),
     );
     for release in written["topology"]["components"]
         .entries()
         .filter_map(|(_, what)| what.str().strip_prefix("guest:kubernetes@"))
     {
         head += &format!(
-            "The image must hold {PROGRAMS}/seaworthy/guests/kubernetes-{release}, as guest build made it.\n"
+            "The image must contain {PROGRAMS}/seaworthy/guests/kubernetes-{release}, built by seaworthy guest build.\n"
         );
     }
     Ok(head.lines().map(|line| format!("# {line}\n")).chain([yaml::to_string_all(&manifests)]).collect())

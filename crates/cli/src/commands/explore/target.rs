@@ -18,7 +18,7 @@ pub(super) fn read(
     let is_operator = args.target.as_deref().and_then(GuestCommand::parse).is_some();
     if !is_operator && (args.config.is_some() || args.sample.is_some() || args.secrets) {
         return Err(Failure::usage("--config, --sample and --secrets apply only to an operator")
-            .hint("name it, as in guest:operator.wasm"));
+            .hint("give the operator as the target: seaworthy explore guest:operator.wasm"));
     }
     draft.source = Source::new("simulation", args.target.clone().unwrap_or_default());
     let written = match (&args.target, args.source.is_given() || args.source.narrows().is_some()) {
@@ -26,8 +26,8 @@ pub(super) fn read(
         (Some(target), false) => return Ok((scenario_input::read(target)?, false)),
         (None, true) if args.source.is_given() => of_cluster(args, draft, console)?,
         _ => {
-            return Err(Failure::usage("name one thing to search").hint(
-                "a scenario, guest:operator.wasm, or a cluster by --context, --kubeconfig or --manifests",
+            return Err(Failure::usage("expected exactly one target to search").hint(
+                "give a scenario, guest:operator.wasm, or a cluster with --context, --kubeconfig or -f",
             ));
         }
     };
@@ -48,13 +48,15 @@ fn of_operator(
         keep_secrets: args.secrets,
     };
     let (written, samples) = scaffold::for_search(&options, command, notes)
-        .map_err(|error| Failure::from(error).hint("--config names the operator's manifests"))?;
+        .map_err(|error| Failure::from(error).hint("use --config PATH to select the operator's manifests"))?;
     Ok(written.section("steps", workload::of_samples(&samples)))
 }
 
 #[cfg(not(feature = "guest"))]
 fn of_operator(_: &ExploreArgs, command: &str, _: &mut Vec<String>) -> Result<ScenarioBuilder, Failure> {
-    Err(Failure::usage(format!("{command}: this seaworthy was built without guests")))
+    Err(Failure::usage(format!(
+        "{command}: this seaworthy binary was built without support for real controllers (Cargo feature guest)"
+    )))
 }
 
 fn of_cluster(args: &ExploreArgs, draft: &mut Draft, console: &Console) -> Result<ScenarioBuilder, Failure> {
@@ -67,14 +69,14 @@ fn of_cluster(args: &ExploreArgs, draft: &mut Draft, console: &Console) -> Resul
     let written = workload::of_cluster(&initial_state);
     if !written.has_steps() {
         let message =
-            "no Deployment, StatefulSet or DaemonSet wants any pod, so there is nothing to search".to_owned();
+            "nothing to search: the cluster has no Deployment, StatefulSet or DaemonSet with at least one desired pod".to_owned();
         let hints = loaded.troubles.iter().take(3).map(ToString::to_string).collect();
         return Err(Failure { kind: report::ProblemKind::CouldNotLook, message, hints });
     }
     draft.notes.extend(rules::cluster_version(&loaded.view).and_then(simulated_as));
     draft.notes.extend(crate::commands::programs::stand_ins_note(initial_state.stand_ins()));
     draft.notes.push(
-        "the cluster's own operators do not run in this search, and the folder holds a copy of its objects"
+        "the cluster's operators do not run in this search; the output directory contains a copy of the cluster's objects"
             .to_owned(),
     );
     Ok(written)

@@ -7,21 +7,31 @@ use clap::Args;
 use scaffold::{Options, ScaffoldError};
 use std::path::{Path, PathBuf};
 
-/// Write a scenario for an operator, from the manifests that deploy it
+const EXAMPLES: &str = "\
+Examples:
+  # In a kubebuilder project, read ./config and write scenario.yaml
+  seaworthy guest new
+  # Read a single install file, and create the objects in sample.yaml
+  seaworthy guest new dist/install.yaml --sample sample.yaml
+  # Read a rendered Helm chart
+  helm template --include-crds ./chart | seaworthy guest new -";
+
+/// Generate a scenario from an operator's manifests
 ///
-/// They are its definitions, roles, webhooks and its Deployment, as kubebuilder has them in config, or as one file for
-/// kubectl apply. The scenario creates an object, has things go wrong, and says what must hold.
+/// Reads the operator's CRDs, RBAC roles, webhooks and Deployment. The scenario creates a custom resource, injects faults
+/// into the operator, and checks general properties.
 #[derive(Args, Debug)]
+#[command(after_help = EXAMPLES)]
 pub(super) struct NewArgs {
-    /// The file or the folder with the manifests, or -; a kustomization in it or in its folder default is built
+    /// File or directory with the manifests, or - for stdin; a kustomization in PATH or PATH/default is built first
     #[arg(value_name = "PATH", default_value = "config")]
     manifests: PathBuf,
 
-    /// The Deployment that is the operator, if there are several
+    /// Name of the operator's Deployment, if the manifests have several
     #[arg(long, value_name = "NAME")]
     deployment: Option<String>,
 
-    /// A file with the objects to create; by default one of PATH/samples, or the least that a definition allows
+    /// File with the objects to create [default: a file in PATH/samples, or a minimal object generated from a CRD]
     #[arg(long, value_name = "FILE")]
     sample: Option<PathBuf>,
 
@@ -29,11 +39,11 @@ pub(super) struct NewArgs {
     #[arg(long)]
     secrets: bool,
 
-    /// The program, as guest build makes it
+    /// The operator's WebAssembly file, from seaworthy guest build
     #[arg(long, value_name = "FILE", default_value = "operator.wasm")]
     program: String,
 
-    /// Where the scenario is written; what it takes from the manifests comes beside it
+    /// The scenario file to write; the manifests are copied to NAME.objects.yaml next to it
     #[arg(long, short, value_name = "FILE", default_value = "scenario.yaml")]
     out: PathBuf,
 }
@@ -41,8 +51,8 @@ pub(super) struct NewArgs {
 pub(super) fn run(args: &NewArgs) -> Result<CommandOutput, Failure> {
     let objects_path = args.out.with_extension("objects.yaml");
     if let Some(taken) = [&args.out, &objects_path].into_iter().find(|path| path.exists()) {
-        let message = format!("{} is there already", taken.display());
-        return Err(Failure::usage(message).hint("--out names another file"));
+        let message = format!("{} already exists", taken.display());
+        return Err(Failure::usage(message).hint("remove it, or choose another file with --out"));
     }
     let options = Options {
         manifests: args.manifests.clone(),
@@ -58,11 +68,13 @@ pub(super) fn run(args: &NewArgs) -> Result<CommandOutput, Failure> {
     let out = args.out.to_string_lossy();
     scenario_input::read(&out).map_err(|failure| {
         let objects = objects_path.display();
-        failure.hint(format!("{out} and {objects} are written, and do not run until that is mended"))
+        failure.hint(format!(
+            "{out} and {objects} were written; fix this error in them before you run the scenario"
+        ))
     })?;
     let notes: String = generated.notes.iter().map(|note| format!("note: {note}\n")).collect();
     Ok(CommandOutput::Text(format!(
-        "{notes}{out} is written. Build the operator, then run it:\n  seaworthy guest build ./cmd -o {}\n  seaworthy simulate \
+        "{notes}Wrote {out}. Build the operator, then run it:\n  seaworthy guest build ./cmd -o {}\n  seaworthy simulate \
          {out} --seeds 20\n",
         args.program
     )))
@@ -75,19 +87,23 @@ impl From<ScaffoldError> for Failure {
             ScaffoldError::Source(error) => return Self::from(*error),
             ScaffoldError::Manifest(_) => return failure,
             ScaffoldError::HelmChart { .. } => {
-                "helm template --include-crds --namespace NAME CHART | seaworthy guest new -"
+                "run: helm template --include-crds --namespace NAME CHART | seaworthy guest new -"
             }
-            ScaffoldError::TooManyFiles { .. } => "name the folder with the manifests",
+            ScaffoldError::TooManyFiles { .. } => {
+                "give the directory that contains only the operator's manifests"
+            }
             ScaffoldError::Kustomize { .. } => {
-                "name a file with all manifests instead, such as dist/install.yaml of make build-installer"
+                "give a single file with all manifests instead, such as dist/install.yaml from make build-installer"
             }
             ScaffoldError::NoDeployment { .. } => {
-                "name the folder or the file by which the operator is deployed"
+                "give the directory or file with the manifests that deploy the operator"
             }
             ScaffoldError::AmbiguousDeployment { .. } => {
-                "--deployment names the one of these that is the operator"
+                "select the operator's Deployment with --deployment NAME"
             }
-            ScaffoldError::NoCrd { .. } => "--sample names a file with what the operator works on",
+            ScaffoldError::NoCrd { .. } => {
+                "use --sample FILE to give the objects that the operator reconciles"
+            }
         };
         failure.hint(hint)
     }

@@ -17,25 +17,34 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Run the tests of a Go package inside the simulation, once for each seed
+const EXAMPLES: &str = "\
+Examples:
+  # Run the controller tests with 100 seeds
+  seaworthy guest test ./internal/controller --seeds 100
+  # Run one test under the faults of a scenario
+  seaworthy guest test ./internal/controller --run TestSync --scenario f.yaml";
+
+/// Run a Go package's tests on a simulated cluster
 ///
-/// They are ordinary tests. `ctrl.GetConfigOrDie()`, envtest and `rest.InClusterConfig()` find a cluster of three nodes with all
-/// of Kubernetes's controllers and the definitions of config/crd/bases, and `time.Sleep` costs nothing.
+/// Runs ordinary Go tests once for each seed. `ctrl.GetConfigOrDie()`, envtest and `rest.InClusterConfig()` connect to a
+/// simulated cluster with three nodes, the Kubernetes controllers, and the CRDs in config/crd/bases. `time.Sleep` takes no real
+/// time.
 #[derive(Args, Debug)]
+#[command(after_help = EXAMPLES)]
 pub(super) struct TestArgs {
     /// The package, such as ./internal/controller
     #[arg(value_name = "PACKAGE", default_value = ".")]
     package: String,
 
-    /// Only tests whose names match, as with go test
+    /// Run only the tests whose names match, as with go test -run
     #[arg(long, value_name = "PATTERN", default_value = "")]
     run: String,
 
-    /// How many seeds, or which: 200 is 1..201, and A..B is from A up to but without B
+    /// Seeds to run: N means 1 to N, and A..B means A to B-1
     #[arg(long, value_name = "N|A..B", default_value = "20", value_parser = seeds)]
     seeds: Range<u64>,
 
-    /// A scenario whose cluster, faults and steps the tests meet
+    /// Run the tests with the cluster, faults and steps of this scenario
     #[arg(long, value_name = "FILE")]
     scenario: Option<String>,
 
@@ -45,7 +54,7 @@ pub(super) struct TestArgs {
 
 /// The process name of the tests, which faults refer to.
 const TEST_PROCESS: &str = "go-test";
-/// Where kubebuilder puts CRDs and webhook configurations, and where envtest is told to find them.
+/// Where kubebuilder puts CRDs and webhook configurations, and where envtest looks for them.
 const DEFINITIONS: &str = "config/crd/bases";
 const WEBHOOKS: &str = "config/webhook";
 
@@ -54,7 +63,8 @@ pub(super) fn run(
     library: &mut Library,
     console: &Console,
 ) -> Result<CommandOutput, Failure> {
-    let here = std::env::current_dir().map_err(|error| Failure::usage(format!("this folder: {error}")))?;
+    let here = std::env::current_dir()
+        .map_err(|error| Failure::usage(format!("cannot read the current directory: {error}")))?;
     let root = here.ancestors().find(|directory| directory.join("go.mod").is_file()).unwrap_or(&here);
     let file = match &args.scenario {
         Some(name) => read(name)?,
@@ -129,26 +139,33 @@ fn failures(run: &RunResult) -> Vec<String> {
     let findings = run.findings.iter().filter(|it| kinds.contains(&it.kind)).map(|it| it.message.clone());
     let violations = run.verdicts.iter().filter_map(|verdict| {
         let found = verdict.violation.as_ref()?;
-        Some(format!("{}: {}: {}, allowed {}", verdict.property, found.object, found.observed, found.allowed))
+        Some(format!(
+            "{}: {}: {} (allowed: {})",
+            verdict.property, found.object, found.observed, found.allowed
+        ))
     });
     findings.chain(violations).collect()
 }
 
 fn answer(args: &TestArgs, runs: &[RunResult]) -> CommandOutput {
     let failed: Vec<&RunResult> = runs.iter().filter(|run| !failures(run).is_empty()).collect();
-    let (package, runs) = (&args.package, runs.len());
+    let (package, seeds) = (&args.package, report::plural(runs.len(), "seed"));
     let Some(first) = failed.first() else {
-        return CommandOutput::Text(format!("ok: the tests of {package} pass with {runs} seeds\n"));
+        return CommandOutput::Text(format!("ok: the tests of {package} passed with {seeds}\n"));
     };
     let seed = first.seed;
-    let mut text = format!("FAIL: the tests of {package} fail with {} of {runs} seeds\n", failed.len());
-    text.extend(failures(first).iter().map(|failure| format!("\nseed {seed}: {failure}\n")));
+    let mut text: String =
+        failures(first).iter().map(|failure| format!("seed {seed}: {failure}\n\n")).collect();
     let given =
         [("--run", Some(&args.run).filter(|run| !run.is_empty())), ("--scenario", args.scenario.as_ref())];
     let given: String = given
         .iter()
         .filter_map(|(name, value)| Some(format!(" {name} {}", redact::shell_word(value.as_ref()?))))
         .collect();
-    text += &format!("\nagain: seaworthy guest test {package}{given} --seeds {seed}..{}\n", seed + 1);
+    text += &format!(
+        "To run only this seed:\n  seaworthy guest test {package}{given} --seeds {seed}..{}\n",
+        seed + 1
+    );
+    text += &format!("\nFAIL: the tests of {package} failed with {} of {seeds}\n", failed.len());
     CommandOutput::Rendered { text, code: 1 }
 }

@@ -7,7 +7,7 @@ use crate::failure::Failure;
 use explore::campaign_report::curves::{Point, chapter};
 use explore::campaign_report::queue_waits;
 use object::GoDuration;
-use report::{Draft, Source};
+use report::{Draft, Headline, Source};
 use scenario::{Campaign, RecordOptions, Settings};
 
 /// The maximum number of values.
@@ -21,18 +21,18 @@ fn points(args: &SimulateArgs, base: &Settings) -> Result<(String, Vec<Point>), 
             value: f64::from(*load),
             settings: Settings { load: Some(*load), ..base.clone() },
         };
-        return Ok(("requests a second".to_owned(), args.load.iter().map(point).collect()));
+        return Ok(("requests per second".to_owned(), args.load.iter().map(point).collect()));
     };
     let refuse = |why: String| {
         Failure::usage(format!("--over {over}: {why}"))
-            .hint("write it as in replicas=10,100,1000 or lag=1m,5m")
+            .hint("expected NAME=A,B,…, such as replicas=10,100,1000 or lag=1m,5m")
     };
-    let (name, values) = over.split_once('=').ok_or_else(|| refuse("no values".to_owned()))?;
+    let (name, values) = over.split_once('=').ok_or_else(|| refuse("the values are missing".to_owned()))?;
     let points = values.split(',').map(|text| {
         let number = text.parse().ok().or_else(|| Some(GoDuration::parse(text).ok()?.to_std().as_secs_f64()));
         let mut settings = base.clone();
         settings.parameters.insert(name.to_owned(), text.to_owned());
-        let value = number.ok_or_else(|| refuse(format!("{text:?} is no number and no duration")))?;
+        let value = number.ok_or_else(|| refuse(format!("{text:?} is not a number or a duration")))?;
         Ok(Point { text: text.to_owned(), value, settings })
     });
     Ok((name.to_owned(), points.collect::<Result<_, Failure>>()?))
@@ -50,7 +50,7 @@ pub(super) fn run(
     points.dedup_by(|one, other| one.value == other.value);
     if points.len() > POINTS_MAX {
         return Err(Failure::usage(format!(
-            "{} values of {axis}: a curve has at most {POINTS_MAX}",
+            "too many values for {axis}: got {}, and the limit is {POINTS_MAX}",
             points.len()
         )));
     }
@@ -73,6 +73,12 @@ pub(super) fn run(
     }
     bar.finish_and_clear();
     let mut draft = Draft::new("simulate", Source::new("simulation", file.name()));
+    let is_violated = results.iter().any(|result| result.violated().next().is_some());
+    draft.headline = if is_violated {
+        Headline::default().failed(&curves.headline)
+    } else {
+        Headline::default().passed(&curves.headline)
+    };
     draft.chapters.push(curves);
     Ok(CommandOutput::Report(Box::new(draft.conclude())))
 }

@@ -1,8 +1,9 @@
-//! `seaworthy simulate --twin`: models and programs side by side.
+//! `seaworthy simulate --twin`: simulated and real controllers side by side.
 
 use crate::commands::CommandOutput;
 use crate::failure::Failure;
 use crate::output::Format;
+use explore::campaign_report::share_of_runs;
 use indicatif::ProgressBar;
 use scenario::{Campaign, MODEL, ScenarioFile, TwinRuns};
 use std::collections::BTreeMap;
@@ -17,11 +18,14 @@ pub(super) fn run(
     let (file, settings) = (campaign.file, &campaign.settings);
     let scenario = file.resolve(settings).map_err(|error| Failure::usage(error.to_string()))?;
     if scenario.topology.components.values().all(|what| what == MODEL) {
-        return Err(Failure::usage("--twin compares programs with models, and every process is a model")
-            .hint("add --component controller-manager=guest:kubernetes@1.36.3"));
+        return Err(Failure::usage(
+            "--twin compares real controllers with simulated ones, but this run has no real controller",
+        )
+        .hint("add --component controller-manager=guest:kubernetes@1.36.3"));
     }
     if !matches!(format, Format::Text | Format::Json) {
-        return Err(Failure::usage("twins are compared as text or as JSON").hint("give --format text"));
+        return Err(Failure::usage("--twin supports only text and JSON output")
+            .hint("use --format text or --format json"));
     }
     let all = campaign.twins(&|_| bar.inc(1)).map_err(|error| Failure::usage(error.to_string()));
     bar.finish_and_clear();
@@ -38,13 +42,12 @@ pub(super) fn run(
 
 fn describe(file: &ScenarioFile, all: &[TwinRuns]) -> String {
     let alike = all.iter().filter(|pair| pair.are_alike()).count();
-    let mut out =
-        format!("{}: models and programs end alike with {alike} of {} seeds\n", file.name(), all.len());
+    let mut out = format!("{}: simulated controllers compared with real controllers\n", file.name());
     // Writing to a string cannot fail.
     let _ = writeln!(
         out,
-        "\nwrites, from the fewest to the most of any seed\n{:68}{:>14}{:>14}",
-        "", "model", "program"
+        "\nWrites per run (min..max over all seeds)\n{:68}{:>14}{:>14}",
+        "", "simulated", "real"
     );
     let mut writes: BTreeMap<(&str, &str), [(u64, u64); 2]> = BTreeMap::new();
     for one in all.iter().flat_map(|pair| &pair.writes) {
@@ -60,10 +63,18 @@ fn describe(file: &ScenarioFile, all: &[TwinRuns]) -> String {
         let _ = writeln!(out, "  {process:<30} {resource:<34} {model:>14}{guest:>14}");
     }
     for pair in all.iter().filter(|pair| !pair.are_alike()).take(3) {
-        let _ = writeln!(out, "\nseed {}", pair.seed);
+        let _ = writeln!(out, "\nDifferences with seed {}", pair.seed);
         for line in pair.verdicts.iter().chain(&pair.differences) {
             let _ = writeln!(out, "  {line}");
         }
     }
+    let _ = match all.len() - alike {
+        0 => writeln!(out, "\nSimulated and real controllers agree in {}", share_of_runs(alike, alike)),
+        differing => writeln!(
+            out,
+            "\nSimulated and real controllers differ in {}",
+            share_of_runs(differing, all.len())
+        ),
+    };
     out
 }

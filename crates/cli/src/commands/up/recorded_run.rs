@@ -13,21 +13,21 @@ use std::time::Duration;
 use store::Snapshot;
 
 #[derive(Args, Debug)]
-#[command(next_help_heading = "Back in time")]
+#[command(next_help_heading = "Recorded run")]
 pub(super) struct RecordedRunArgs {
-    /// Serve the past of a run, read-only: its key, or the folder of a bug. Type step, continue or help
+    /// Serve a finished run read-only, from its replay key or bug directory; type step, continue or help to move in time
     #[arg(long, value_name = "KEY", conflicts_with_all = ["kubernetes_version", "nodes", "without", "manifests", "state", "clock", "seed", "after", "speed"])]
     pub(super) run: Option<String>,
 
-    /// The time in the run [default: its beginning]
+    /// Simulated time to show, such as 6m [default: the start of the run]
     #[arg(long, value_name = "TIME", requires = "run", value_parser = parse_run_time)]
     at: Option<Duration>,
 
-    /// Show what the watches of a process had told it by then
+    /// Show the informer cache of this process instead of etcd
     #[arg(long, value_name = "PROCESS", requires = "run")]
     as_seen_by: Option<String>,
 
-    /// Go on to the violation of a property, or to the next change of KIND/NAME
+    /// Move forward to the violation of this property, or to the next change of KIND/NAME
     #[arg(long, value_name = "WHAT", requires = "run")]
     stop_at: Vec<String>,
 }
@@ -48,7 +48,10 @@ pub(super) fn open(
     let run = run.map_err(|error| Failure::usage(error.to_string()))?;
     let (history, mut result) = (run.history.expect("it was kept"), run.result);
     if let Some((at, _)) = history.entries.last().filter(|_| !history.is_whole()) {
-        print_stderr(&format!("note: the run is too long to keep; it is shown up to {}", timestamp(*at)));
+        print_stderr(&format!(
+            "note: the run is too long to record completely; it is available up to {}",
+            timestamp(*at)
+        ));
         result.virtual_time = *at;
     }
     let mut run = RecordedRun::new(version, history, result);

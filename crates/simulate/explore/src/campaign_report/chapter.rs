@@ -1,6 +1,9 @@
 //! The chapter of a campaign: a check for each property and fault, its figures, and the failing seeds.
 
-use super::phrases::{describe_property, describe_settings, format_duration, share_of_runs};
+use super::phrases::{
+    describe_gates, describe_property, describe_settings, format_duration, format_figure, share_of_runs,
+    unit_of,
+};
 use super::replay_command;
 use report::{Chapter, CheckResult, Code, Evidence, Figure, Finding, ObjectRef, ResourceCount, Table};
 use rules::property::{Outcome, Verdict, Violation};
@@ -46,13 +49,13 @@ impl ChapterBuilder<'_> {
 
     fn headline(&self) -> String {
         let (runs, violated) = (self.result.runs.len(), self.result.violated().count());
-        let hours = self.result.virtual_time().as_secs_f64() / 3600.0;
+        let simulated = report::duration::approximate(self.result.virtual_time());
         let outcome = match violated {
             0 => "no property was violated".to_owned(),
             count => format!("a property was violated in {}", share_of_runs(count, runs)),
         };
         let runs = if runs == 1 { "1 run".to_owned() } else { format!("{runs} runs") };
-        format!("{runs} over {hours:.1} virtual hours: {outcome}")
+        format!("{runs} ({simulated} of simulated time): {outcome}")
     }
 
     fn prose(&self) -> Vec<String> {
@@ -67,9 +70,12 @@ impl ChapterBuilder<'_> {
         if !self.scenario.issue.is_empty() {
             prose.push(format!("Upstream: {}", self.scenario.issue));
         }
+        if !self.scenario.gates.is_empty() {
+            prose.push(format!("Feature gates: {}", describe_gates(&self.scenario.gates)));
+        }
         let changes = describe_settings(self.settings);
         if !changes.is_empty() {
-            prose.push(format!("Run with {}.", changes.join(", ")));
+            prose.push(format!("Changes to the scenario: {}.", changes.join(", ")));
         }
         prose
     }
@@ -80,12 +86,13 @@ impl ChapterBuilder<'_> {
             self.scenario.figures.iter().filter_map(|spec| Some((spec, self.result.range(&spec.name)?)));
         ranges
             .filter(|(_, (least, most))| least == most)
-            .map(|(spec, (value, _))| Figure::new(&spec.name, value, ""))
+            .map(|(spec, (value, _))| Figure::new(&spec.name, value, unit_of(self.scenario, &spec.name)))
             .collect()
     }
 
     fn figure_table(&self) -> Option<Table> {
-        let mut table = Table::new("Figures over all runs", ["figure", "least", "median", "most", "runs"]);
+        let mut table =
+            Table::new("Measurements over all runs", ["measurement", "min", "median", "max", "runs"]);
         for spec in &self.scenario.figures {
             let mut values: Vec<f64> =
                 self.result.runs.iter().filter_map(|run| run.figure(&spec.name)).collect();
@@ -93,6 +100,7 @@ impl ChapterBuilder<'_> {
             let (Some(least), Some(most)) = (values.first(), values.last()) else { continue };
             let median = values[values.len() / 2];
             let runs = values.len().to_string();
+            let short = |value| format_figure(self.scenario, &spec.name, value);
             table.row([spec.name.clone(), short(*least), short(median), short(*most), runs]);
         }
         (!table.rows.is_empty()).then_some(table)
@@ -105,7 +113,7 @@ impl ChapterBuilder<'_> {
         } else {
             "Runs with a violation".to_owned()
         };
-        let columns = ["seed", "property", "at (s)", "object", "seen", "allowed", "trace hash"];
+        let columns = ["seed", "property", "time (s)", "object", "observed", "allowed", "trace hash"];
         let mut table = Table::new(title, columns);
         for run in self.result.violated().take(SEEDS_LISTED) {
             for (verdict, violation) in violations(run) {
@@ -149,7 +157,7 @@ impl ChapterBuilder<'_> {
             .collect();
         let (run, first) = *failing.first()?;
         let title = format!(
-            "{} is violated in {}; first with seed {} after {}: {}, allowed {}",
+            "property {} was violated in {}, first with seed {} after {}: {} (allowed: {})",
             property.name,
             share_of_runs(failing.len(), self.result.runs.len()),
             run.seed,
@@ -160,10 +168,10 @@ impl ChapterBuilder<'_> {
         let mut finding =
             Finding::new(Code::PROPERTY_VIOLATED, report::Outcome::Fail, self.object(&first.object), title)
                 .about(self.subject("property", &property.name).iter().map(String::as_str))
-                .because(format!("the scenario demands of every run, {}", describe_property(property)));
+                .because(format!("the scenario requires this {}", describe_property(property)));
         for (run, violation) in failing.iter().take(SEEDS_DETAILED) {
             let seen = format!(
-                "seed {}, {:.1} s, revision {}: {}; {}",
+                "seed {}, {:.1}s, revision {}: {}; {}",
                 run.seed,
                 violation.at.as_secs_f64(),
                 violation.revision,
@@ -189,7 +197,7 @@ impl ChapterBuilder<'_> {
         let kinds = kinds.into_iter().collect::<Vec<_>>().join(", ");
         let fired: u64 = faults.iter().map(|fault| fault.fired).sum();
         let fired = usize::try_from(fired).unwrap_or(usize::MAX);
-        let description = format!("it takes effect ({kinds}), so that the runs prove something about it");
+        let description = format!("the fault ({kinds}) has an effect in at least one run");
         let check = CheckResult::new(&format!("fault {plan} fired"), "fault", &description)
             .with_looked_at([
                 ResourceCount::new("runs", self.result.runs.len()),
@@ -207,20 +215,24 @@ impl ChapterBuilder<'_> {
     /// Converts a finding of a run or of the campaign.
     fn finding(&self, finding: &scenario::Finding) -> Finding {
         let (code, why) = match finding.kind {
-            FindingKind::BrokenOff => (Code::RUN_BROKEN_OFF, "what would have come after is not known"),
+            FindingKind::BrokenOff => (Code::RUN_BROKEN_OFF, "the rest of the scenario was not tested"),
             FindingKind::NeverReached => {
-                (Code::PROPERTY_NEVER_REACHED, "what was never put to the test did not hold")
+                (Code::PROPERTY_NEVER_REACHED, "a property that was never tested does not count as passed")
             }
             FindingKind::NeverFired => {
-                (Code::FAULT_NEVER_FIRED, "the runs say nothing about what would happen under it")
+                (Code::FAULT_NEVER_FIRED, "the runs do not show how the cluster behaves under this fault")
             }
-            FindingKind::ProgramFailed => (Code::PROGRAM_FAILED, "a controller that ends does not control"),
-            FindingKind::StepFailed => (Code::STEP_FAILED, "the scenario did not do what it is meant to do"),
+            FindingKind::ProgramFailed => {
+                (Code::PROGRAM_FAILED, "a controller reconciles nothing while it is down")
+            }
+            FindingKind::StepFailed => {
+                (Code::STEP_FAILED, "the runs did not test what the scenario was written to test")
+            }
             FindingKind::Unexpected => {
-                (Code::UNEXPECTED_RESULT, "the scenario says what comes out, and it does not")
+                (Code::UNEXPECTED_RESULT, "the result differs from the `expect` section of the scenario")
             }
             FindingKind::Undecided => {
-                (Code::PROPERTY_UNDECIDED, "whether it holds is not known: the run was too short")
+                (Code::PROPERTY_UNDECIDED, "the run was too short to show whether the property holds")
             }
         };
         let scenario = ObjectRef::new("seaworthy.dev/v1alpha1", "Scenario", "", &self.scenario.name);
@@ -256,10 +268,4 @@ fn violations(run: &RunResult) -> impl Iterator<Item = (&Verdict, &Violation)> {
 
 fn join(words: Vec<&str>) -> String {
     words.join(" ")
-}
-
-/// Formats a number with at most two decimals.
-fn short(value: f64) -> String {
-    let text = format!("{value:.2}");
-    text.trim_end_matches('0').trim_end_matches('.').to_owned()
 }

@@ -16,7 +16,7 @@ const MARKS_MAX: usize = 6;
 /// Plots the live pods of one run and marks its faults; `None` if no figure counts pods.
 pub(super) fn over_time(run: &Run) -> Option<Chart> {
     let end = run.result.virtual_time.as_secs_f64() / 60.0;
-    let title = format!("Seed {} over virtual time", run.result.seed);
+    let title = format!("Seed {} over simulated time", run.result.seed);
     let mut chart = Chart::new(title, ChartKind::Step, "minutes", "live pods");
     let mut drawn: BTreeSet<String> = BTreeSet::new();
     for course in &run.courses {
@@ -35,7 +35,7 @@ pub(super) fn over_time(run: &Run) -> Option<Chart> {
         let minute = |time: std::time::Duration| time.as_secs_f64() / 60.0;
         // The name of a random fault identifies only its plan, so add its kind.
         let kind = if fault.name == fault.plan { String::new() } else { format!(" ({})", fault.kind) };
-        chart = chart.mark(minute(fault.at), format!("{}{kind} begins", fault.name));
+        chart = chart.mark(minute(fault.at), format!("{}{kind} starts", fault.name));
         if fault.until > fault.at && fault.until <= run.result.virtual_time {
             chart = chart.mark(minute(fault.until), format!("{} ends", fault.name));
         }
@@ -58,7 +58,7 @@ pub(super) fn by_seed(scenario: &Scenario, result: &CampaignResult) -> Vec<Chart
 /// Plots the queue wait times of one run; `None` if it has no processing costs.
 pub fn queue_waits(run: &Run) -> Option<Chart> {
     let chart = Chart::new(
-        format!("Waits in the queues of seed {}", run.result.seed),
+        format!("Queue wait times with seed {}", run.result.seed),
         ChartKind::Line,
         "seconds",
         "wait (s)",

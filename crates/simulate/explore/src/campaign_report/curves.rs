@@ -1,6 +1,7 @@
 //! Plots each figure over a series of campaigns that differ in their load or in one parameter.
 
 use super::chapter::ChapterBuilder;
+use super::format_figure;
 use report::{Chapter, Chart, ChartKind, Table};
 use scenario::{CampaignResult, RunError, ScenarioFile, Settings};
 
@@ -30,13 +31,15 @@ pub fn chapter(
         curves.findings.append(&mut chapter.findings);
     }
     let first = points.iter().zip(results).find(|(_, result)| result.violated().next().is_some());
-    curves.headline = first.map_or("no property is violated at any value".to_owned(), |(point, _)| {
-        format!("the first violation is at {axis} = {}", point.text)
-    });
+    curves.headline = first
+        .map_or(format!("No property was violated at any value of {axis}"), |(point, _)| {
+            format!("A property is first violated at {axis} = {}", point.text)
+        });
     let mut table = Table::new(
-        "Medians; – where there was nothing to measure, or no recovery",
+        "Median of each measurement (– means no value, or no recovery)",
         [axis].into_iter().chain(points.iter().map(|it| &*it.text)),
     );
+    let specs = points.first().map(|point| file.resolve(&point.settings)).transpose()?;
     for name in results
         .iter()
         .flat_map(|result| &result.runs)
@@ -45,11 +48,11 @@ pub fn chapter(
         .map(|figure| &figure.name)
     {
         let values: Vec<Option<f64>> = results.iter().map(|result| median(result, name)).collect();
-        table.row(
-            [name.clone()]
-                .into_iter()
-                .chain(values.iter().map(|value| value.map_or("–".to_owned(), |it| it.to_string()))),
-        );
+        table.row([name.clone()].into_iter().chain(values.iter().map(|value| {
+            value
+                .zip(specs.as_ref())
+                .map_or("–".to_owned(), |(value, scenario)| format_figure(scenario, name, value))
+        })));
         let measured = points.iter().zip(&values).filter_map(|(point, value)| Some((point.value, (*value)?)));
         let chart =
             Chart::new(format!("{name} over {axis}"), ChartKind::Line, axis, name).series(name, measured);

@@ -9,11 +9,12 @@ pub mod curves;
 mod phrases;
 
 pub use charts::queue_waits;
-pub use phrases::describe_settings;
+pub use phrases::{applied_fix, describe_fix, describe_gates, format_figure, headline, share_of_runs};
 
 use chapter::ChapterBuilder;
-use report::{Draft, Report, Source};
-use scenario::{CampaignResult, RecordOptions, RunError, RunResult, ScenarioFile, Settings};
+use phrases::has_fix;
+use report::{Draft, Headline, Report, Source};
+use scenario::{CampaignResult, FindingKind, RecordOptions, RunError, RunResult, ScenarioFile, Settings};
 
 /// Returns the report of a campaign. Its charts show the first run with a violation, or else the first run, which is repeated
 /// for that purpose.
@@ -36,7 +37,27 @@ pub fn report(
     let mut draft = Draft::new(command, source);
     draft.chapters.push(chapter);
     draft.next.extend(first_failing_run(result).map(|run| replay_command(run, path)));
+    if let Some((fix, command)) = suggest_fix(file, path, settings, result) {
+        draft.notes.push(format!("--fixed applies the known fix: {fix}"));
+        draft.next.push(command);
+    }
+    draft.notes.extend(applied_fix(file, settings).map(|fix| format!("the known fix is applied: {fix}")));
+    let last_line = headline(&scenario, result);
+    draft.headline = Headline::default().passed(&last_line).failed(&last_line);
     Ok(draft.conclude())
+}
+
+/// If the runs show a bug whose known fix was not applied, returns the fix and the command that applies it.
+pub fn suggest_fix(
+    file: &ScenarioFile,
+    path: Option<&str>,
+    settings: &Settings,
+    result: &CampaignResult,
+) -> Option<(String, String)> {
+    let shows_bug = result.violated().next().is_some()
+        || result.findings.iter().any(|it| it.kind == FindingKind::ProgramFailed);
+    let fix = describe_fix(file).filter(|_| shows_bug && !has_fix(file, settings))?;
+    Some((fix, format!("seaworthy simulate {} --fixed", redact::shell_word(path.unwrap_or(file.name())))))
 }
 
 /// Returns the first run with a violation, or else a run that has the campaign's first finding.

@@ -1,7 +1,11 @@
 //! Text fragments for campaign reports.
 
-use rules::property::Kind;
-use scenario::{PropertySpec, Settings};
+use report::plural;
+use rules::property::{Kind, Outcome};
+use scenario::{
+    CampaignResult, FigureKind, LoadFigure, PropertySpec, Scenario, ScenarioFile, Settings, library,
+};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// Describes what a property requires, and when.
@@ -12,16 +16,16 @@ pub(super) fn describe_property(property: &PropertySpec) -> String {
         .map_or("", |(_, summary)| summary);
     let summary = rules::property::definition(&property.rule).map_or(of_run, |definition| definition.summary);
     let when = match property.kind {
-        Kind::Always => "after every commit".to_owned(),
+        Kind::Always => "after every write".to_owned(),
         Kind::Eventually { within } => format!("within {} after the faults stop", format_duration(within)),
         Kind::Sometimes => "at least once".to_owned(),
-        Kind::Never => "after no commit".to_owned(),
+        Kind::Never => "never".to_owned(),
     };
     format!("{when}: {summary}")
 }
 
-/// Describes each setting that overrides the scenario.
-pub fn describe_settings(settings: &Settings) -> Vec<String> {
+/// Describes each setting that overrides the scenario. The words are part of finding identities and must not change.
+pub(super) fn describe_settings(settings: &Settings) -> Vec<String> {
     let gates = settings.gates.iter().map(|(name, on)| format!("gate {name}={on}"));
     let parameters = settings.parameters.iter().map(|(name, value)| format!("{name}={value}"));
     let components = settings.components.iter().map(|(name, what)| format!("{name} is {what}"));
@@ -31,6 +35,87 @@ pub fn describe_settings(settings: &Settings) -> Vec<String> {
     let fixed = settings.fixed.then(|| "the fix".to_owned());
     let load = settings.load.map(|load| format!("{load} more requests a second"));
     gates.chain(parameters).chain(components).chain(without).chain(past).chain(fixed).chain(load).collect()
+}
+
+/// Says in one line what a campaign found.
+pub fn headline(scenario: &Scenario, result: &CampaignResult) -> String {
+    let is_violated = |property: &&PropertySpec| {
+        let mut verdicts = result.runs.iter().filter_map(|run| run.verdict(&property.name));
+        verdicts.any(|verdict| verdict.outcome == Outcome::Violated)
+    };
+    let violated: Vec<&PropertySpec> = scenario.properties.iter().filter(is_violated).collect();
+    let (runs, share) =
+        (plural(result.runs.len(), "run"), share_of_runs(result.violated().count(), result.runs.len()));
+    match (&violated[..], result.findings.len()) {
+        ([], 0) => format!("No property was violated in {runs}"),
+        ([], problems) => {
+            format!("Found {} in {runs}; no property was violated", plural(problems, "problem"))
+        }
+        ([only], _) => format!("Property {} was violated in {share}", only.name),
+        (several, _) => format!("{} properties were violated in {share}", several.len()),
+    }
+}
+
+/// Lists feature gates with their values.
+pub fn describe_gates(gates: &BTreeMap<String, bool>) -> String {
+    gates.iter().map(|(name, on)| format!("{name}={on}")).collect::<Vec<_>>().join(", ")
+}
+
+/// Describes what `--fixed` changes; `None` if the scenario has no known fix.
+pub fn describe_fix(file: &ScenarioFile) -> Option<String> {
+    let fix = library::fix(file);
+    file.resolve(&fix).ok()?;
+    let gates = fix.gates.iter().map(|(name, on)| {
+        let kep = library::kep_of(name).map_or(String::new(), |kep| format!(" ({kep})"));
+        format!("feature gate {name}={on}{kep}")
+    });
+    let parameters = fix.parameters.iter().map(|(name, value)| format!("parameter {name}={value}"));
+    let components = fix.components.iter().map(|(name, what)| {
+        let program = what.split(' ').next().unwrap_or(what);
+        format!("the real {name} of Kubernetes {}", program.trim_start_matches("guest:kubernetes@"))
+    });
+    let switch = fix.fixed.then(|| "simulated controllers without the bug".to_owned());
+    Some(gates.chain(parameters).chain(components).chain(switch).collect::<Vec<_>>().join(", "))
+}
+
+/// Describes the known fix of a scenario, if the settings apply it.
+pub fn applied_fix(file: &ScenarioFile, settings: &Settings) -> Option<String> {
+    has_fix(file, settings).then(|| describe_fix(file))?
+}
+
+/// Returns whether the settings include the fix of a scenario.
+pub(super) fn has_fix(file: &ScenarioFile, settings: &Settings) -> bool {
+    let fix = library::fix(file);
+    fix.gates.iter().all(|(name, on)| settings.gates.get(name) == Some(on))
+        && fix.parameters.iter().all(|(name, value)| settings.parameters.get(name) == Some(value))
+        && fix.components.iter().all(|(name, what)| settings.components.get(name) == Some(what))
+        && (settings.fixed || !fix.fixed)
+}
+
+/// Returns the unit of a figure: `s`, or nothing for a count.
+pub(super) fn unit_of(scenario: &Scenario, figure: &str) -> &'static str {
+    match scenario.figures.iter().find(|spec| spec.name == figure).map(|spec| &spec.of) {
+        Some(
+            FigureKind::TimeToRecover(_)
+            | FigureKind::ReactionTime(_)
+            | FigureKind::Load(LoadFigure::Wait | LoadFigure::Recovery),
+        ) => "s",
+        _ => "",
+    }
+}
+
+/// Formats the value of a figure with its unit: `9.7s`, `0.025s`, `300`, `1.33`.
+pub fn format_figure(scenario: &Scenario, figure: &str, value: f64) -> String {
+    let unit = unit_of(scenario, figure);
+    let decimals = if value.abs() < 1.0 {
+        3
+    } else if unit.is_empty() {
+        2
+    } else {
+        1
+    };
+    let text = format!("{value:.decimals$}");
+    format!("{}{unit}", text.trim_end_matches('0').trim_end_matches('.'))
 }
 
 /// Formats a duration, with tenths of a second below one minute: `4.2 s`, `12 min 5 s`.
@@ -43,9 +128,9 @@ pub(super) fn format_duration(time: Duration) -> String {
 }
 
 /// Formats a share of the runs: `all 20 runs`, `3 of 20 runs`.
-pub(super) fn share_of_runs(count: usize, runs: usize) -> String {
+pub fn share_of_runs(count: usize, runs: usize) -> String {
     match (count, runs) {
-        (1, 1) => "the one run".to_owned(),
+        (1, 1) => "the only run".to_owned(),
         (count, runs) if count == runs => format!("all {runs} runs"),
         (count, runs) => format!("{count} of {runs} runs"),
     }
@@ -62,7 +147,7 @@ mod tests {
         assert_eq!(said, ["4.2 s", "59 s", "1 min", "5 min 10 s"]);
         assert_eq!(
             [share_of_runs(1, 1), share_of_runs(3, 3), share_of_runs(1, 20)],
-            ["the one run", "all 3 runs", "1 of 20 runs"]
+            ["the only run", "all 3 runs", "1 of 20 runs"]
         );
     }
 }

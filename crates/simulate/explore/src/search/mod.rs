@@ -13,7 +13,7 @@ pub mod workload;
 
 pub use generate::fault_names;
 pub use state::{Bug, MergeError, SearchState, StateError, VerdictCounts};
-pub use symptom::Symptom;
+pub use symptom::{Symptom, describe_doubt, describe_symptom};
 
 use generate::{Rng, TriggerPoints};
 use object::Value;
@@ -35,7 +35,7 @@ const SHARD: u64 = 1_000_000_000;
 /// The maximum number of bugs that are shrunk and stored. Further failures only count as invalid runs.
 pub const BUGS_MAX: usize = 100;
 
-/// The strategies, see `docs/EXPLORE.md`.
+/// The strategies, see `docs/simulation/search.md`.
 pub const STRATEGIES: [&str; 4] = ["random", "priority", "partial-order", "fork"];
 
 #[derive(Clone, Debug, Default)]

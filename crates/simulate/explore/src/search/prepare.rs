@@ -106,11 +106,12 @@ impl Search {
             units.retain(|unit| unit.iter().all(|step| step["name"] != *failed.name));
             if units.is_empty() || failed.name == super::workload::CREATE {
                 return Err(self.refuse(format!(
-                    "step {:?} fails without any fault, so there is nothing to search: {why}",
+                    "step {:?} fails even without faults, so the search cannot start: {why}",
                     failed.name
                 )));
             }
-            self.notes.push(format!("step {:?} fails without any fault and is left out: {why}", failed.name));
+            self.notes
+                .push(format!("step {:?} fails even without faults and is skipped: {why}", failed.name));
             self.written.set(&["steps"], units.concat());
         }
     }
@@ -155,8 +156,8 @@ impl Search {
         let masks: BTreeSet<Mask> = masks.collect();
         if !masks.is_empty() {
             self.notes.push(format!(
-                "what differs between seeds without any fault is not compared; masks in scenario.yaml: {}",
-                masks.len()
+                "the search ignores fields and objects that also vary without faults ({} in scenario.yaml)",
+                report::plural(masks.len(), "mask")
             ));
         }
         // A lagging controller may skip a change that the user has since reverted.

@@ -15,18 +15,18 @@ const MARKER: &str = "{\"seaworthySearch\":";
 /// A stored search state could not be parsed.
 #[derive(Debug, thiserror::Error)]
 pub enum StateError {
-    #[error("line {line}: a newer seaworthy wrote this search")]
+    #[error("line {line}: the search state was written by a newer version of seaworthy")]
     NewerFormat { line: usize },
-    #[error("line {line}: the search is cut off or damaged: {source}")]
+    #[error("line {line}: the search state is truncated or corrupt: {source}")]
     Damaged { line: usize, source: serde_json::Error },
 }
 
 /// Two search states cannot be merged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum MergeError {
-    #[error("it is a search of another scenario, or of another build of its programs")]
+    #[error("the results are from another scenario, or from another build of its controllers")]
     DifferentTarget,
-    #[error("its seeds were searched here, too; give each machine a --shard of its own")]
+    #[error("the results cover seeds that were already searched; give each machine a different --shard")]
     OverlappingShards,
 }
 

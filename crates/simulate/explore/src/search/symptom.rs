@@ -7,11 +7,14 @@ use std::time::Duration;
 
 /// The prefix of the symptom keys of steps.
 pub(super) const STEP: &str = "step ";
+/// The symptom key of an aborted run.
+const ABORTED: &str = "the run gets nowhere";
 
 /// A failure that was observed in a run.
 #[derive(Clone, Debug)]
 pub struct Symptom {
-    /// An identifier that stays the same while the run is shrunk.
+    /// An identifier that stays the same while the run is shrunk. It is stored, and is part of finding identities, so
+    /// its wording must not change; [`describe_symptom`] words it for people.
     pub key: String,
     /// One sentence.
     pub text: String,
@@ -44,7 +47,7 @@ impl Symptom {
         let mut found: Vec<(u8, Self)> =
             failed.map(|it| (0, plain(format!("{} fails", it.subject), &it.message))).collect();
         let broken_off = result.broken_off.as_ref().filter(|_| !result.is_timed_out());
-        found.extend(broken_off.map(|why| (0, plain("the run gets nowhere".to_owned(), why))));
+        found.extend(broken_off.map(|why| (0, plain(ABORTED.to_owned(), why))));
         let stuck = stuck_step(run, written).filter(|_| result.broken_off.is_none());
         // After a failed step, the user's actions differ from those in the fault-free run.
         let is_comparable =
@@ -68,7 +71,7 @@ impl Symptom {
                 }
                 None if violation.observed == "false" => plain(
                     format!("{name} violated"),
-                    &format!("this is false of {object}: {}", violation.allowed),
+                    &format!("the expression is false for {object}: {}", violation.allowed),
                 ),
                 None => plain(
                     format!("{name} violated"),
@@ -99,9 +102,9 @@ impl Symptom {
             let mut asked = wait.clone();
             asked.remove(&["timeout"]);
             let text = if wait.is_null() {
-                format!("step {name:?} never ends")
+                format!("step {name:?} never finishes")
             } else {
-                format!("the user waits in vain for {asked}")
+                format!("step {name:?} never finishes waiting for {asked}")
             };
             let object = Subject::of(&object::value!({"kind": &wait["kind"], "metadata": wait}));
             (4, Self { object: Some(object), ..plain(format!("{STEP}{name:?} never ends"), &text) })
@@ -126,7 +129,41 @@ pub(super) fn are_steps_done(run: &Run) -> bool {
     run.result.findings_of(FindingKind::StepFailed).next().is_none()
 }
 
-/// Returns why a run without symptoms is inconclusive, if it is.
+/// Returns the displayed form of a [`Symptom::key`].
+pub fn describe_symptom(key: &str) -> String {
+    if key == ABORTED {
+        return "the run is aborted because it makes no progress".to_owned();
+    }
+    if let Some(step) = key.strip_suffix(" never ends") {
+        return format!("{step} never finishes");
+    }
+    if let Some(property) = key.strip_suffix(" violated") {
+        return format!("property {property} is violated");
+    }
+    if key.ends_with(" fails") {
+        return key.to_owned();
+    }
+    format!(
+        "{}, compared with the run without faults",
+        key.replacen(" ends with another ", " ends with a different ", 1)
+    )
+}
+
+/// Returns the displayed form of a reason in `SearchState::doubts`.
+pub fn describe_doubt(stored: &str) -> &str {
+    match stored {
+        "the run was broken off" => "the run was aborted",
+        "no event was there to put such a fault at" => "no event could trigger a fault of the selected kinds",
+        "a fault never struck" => "a fault had no effect",
+        "a step failed or came too late" => "a step failed or did not finish in time",
+        "a property was not decided" => "the run ended before a property was decided",
+        "no property applied" => "no property was tested",
+        "the run without faults fails, too" => "the same seed also fails without faults",
+        other => other,
+    }
+}
+
+/// Returns why a run without symptoms is inconclusive, if it is. The reasons are keys in `search.json`.
 pub(super) fn doubt(run: &Run) -> Option<&'static str> {
     let has = |kind| run.result.findings_of(kind).next().is_some();
     let doubts = [

@@ -25,26 +25,29 @@ const IN_FLIGHT: Duration = Duration::from_millis(2);
 /// The description of each kind of fault, with its fields in braces. `{for}` is its duration and `{until}`
 /// its end.
 const FAULTS: &[(&str, &str)] = &[
-    ("pauseWatch", "{client}'s watch of {resource} stands still until {until}, then catches up"),
-    ("delayWatch", "changes of {resource} made until {until} reach {client} {delay} late"),
-    ("holdObject", "{client} misses the changes of {resource} {name} until {until}, then lists again"),
+    ("pauseWatch", "{client}'s watch of {resource} stalls until {until}, then catches up"),
+    ("delayWatch", "until {until}, watch events for {resource} reach {client} with a delay of {delay}"),
+    ("holdObject", "{client} misses the watch events for {resource} {name} until {until}, then relists"),
     (
         "stallCache",
-        "API server {apiserver} stops updating its cache of {resource}; at {until} it replays what it missed",
+        "API server {apiserver} stops updating its watch cache of {resource} until {until}, then catches up",
     ),
-    ("lagCache", "until {until}, {apiserver}'s cache of {resource} is {lag} behind"),
-    ("loseResponse", "until {until}, {client}'s writes of {resource} are stored but the answers are lost"),
+    ("lagCache", "until {until}, {apiserver}'s watch cache of {resource} lags by {lag}"),
+    ("loseResponse", "until {until}, {client}'s writes of {resource} are stored but the responses are lost"),
     ("refuse", "until {until}, {client}'s {verb} requests for {resource} fail with {code}"),
     (
         "delayRequest",
-        "{verb} requests for {resource} that {client} sends before {until} take {delay} to reach the server",
+        "{verb} requests for {resource} that {client} sends before {until} take {delay} to reach the API server",
     ),
-    ("delayResponse", "until {until}, the answers to {client}'s {verb} requests for {resource} take {delay}"),
-    ("reorder", "{client} is slow with some messages: {only}"),
+    (
+        "delayResponse",
+        "until {until}, the responses to {client}'s {verb} requests for {resource} are delayed by {delay}",
+    ),
+    ("reorder", "some messages of {client} are delayed: {only}"),
     ("changeField", "in etcd, {field} of {kind} {name} becomes {to}"),
-    ("crash", "{process} crashes, and starts again {for} later"),
+    ("crash", "{process} crashes and restarts {for} later"),
     ("pause", "{process} is frozen until {until}"),
-    ("isolate", "{process} is cut off from the network until {until}"),
+    ("isolate", "{process} is disconnected from the network until {until}"),
 ];
 
 /// One key event of a [`Story`].
@@ -83,14 +86,14 @@ fn fault_words(fault: &FaultReport) -> String {
         ("until", _) => timestamp(fault.until),
         ("for", _) => lasted.clone(),
         ("resource", it) if it.is_null() || *it == "*" => "all resources".to_owned(),
-        ("only", keys) if keys.items().len() > 3 => format!("{} of them wait", keys.items().len()),
+        ("only", keys) if keys.items().len() > 3 => format!("{} writes and watch events", keys.items().len()),
         ("only", keys) => {
             let parts = keys.items().iter().filter_map(|key| key.str().rsplit_once(' '));
             let parts = parts.filter_map(|(stream, nth)| Some((stream.rsplit_once(' ')?, nth)));
             parts
                 .map(|((who, resource), nth)| {
                     format!(
-                        "{} no. {nth} of {resource} from now",
+                        "{} #{nth} for {resource}",
                         if who.ends_with("sees") { "watch event" } else { "write" }
                     )
                 })
@@ -150,11 +153,11 @@ fn old_state(history: &History, act: &Operation, faults: &[&FaultReport]) -> Opt
     });
     let (_, error, field, more, place) = candidates.min_by_key(|it| it.0)?;
     let (name, [seen, is]) = (named(&either(&error)), &error);
-    let when = if place < act.place { "a moment before, " } else { "" };
+    let when = if place < act.place { "shortly before, " } else { "" };
     let wrong = if seen.is_null() {
         format!("did not have {name} yet")
     } else if is.is_null() {
-        format!("still had {name}, which was gone")
+        format!("still had {name}, which had been deleted")
     } else if seen.uid() != is.uid() {
         format!(
             "still had the old {name}{}, not the new one",
@@ -170,7 +173,7 @@ fn old_state(history: &History, act: &Operation, faults: &[&FaultReport]) -> Opt
     };
     Some(format!(
         " <- {when}its cache {wrong}{}",
-        if more > 0 { format!(" (and was behind on {more} more)") } else { String::new() }
+        if more > 0 { format!(" (and was stale for {more} more)") } else { String::new() }
     ))
 }
 
@@ -247,10 +250,10 @@ impl Story {
                 .filter(is_alike)
                 .filter(|it| is_repeated && (it.is_extra || it.at <= act.at + Duration::from_secs(1)))
                 .count();
-            let more = if more > 0 { format!(" (and {more} more like it)") } else { String::new() };
+            let more = if more > 0 { format!(" (and {more} similar)") } else { String::new() };
             let old = is_culprit.then(|| old_state(history, act, struck)).flatten();
             let old = old.or((is_culprit && act.is_extra && act.is_major)
-                .then(|| " <- not done without faults".to_owned()));
+                .then(|| " <- does not happen without faults".to_owned()));
             format!("{} {}{more}{}", act.who, act.text, old.unwrap_or_default())
         };
         for (at, words) in &self.faults {
@@ -270,7 +273,7 @@ impl Story {
         let never = lacking.map(|act| StoryLine {
             at: symptom.at,
             text: format!(
-                "NEVER HAPPENS: {} {} (without faults it does, at {})",
+                "NEVER HAPPENS: {} {} (happens at {} without faults)",
                 act.who,
                 act.text,
                 timestamp(act.at)
@@ -285,8 +288,7 @@ impl Story {
                 && acts.iter().rev().take(5).all(|it| it.signature == act.signature)
         });
         let refused = refused.and_then(|last| acts.iter().find(|act| act.signature == last.signature));
-        let refused =
-            refused.or(acts.iter().find(|act| act.is_extra && act.text.starts_with("is answered 5")));
+        let refused = refused.or(acts.iter().find(|act| act.is_extra && act.text.starts_with("gets HTTP 5")));
         let culprits = [wrong, extra, refused, last].into_iter().flatten().map(|act| (act, true));
         // The first two executions of a repeated step are enough.
         let steps: Vec<&Operation> = acts.iter().filter(|act| act.is_step).collect();

@@ -194,7 +194,7 @@ pub(super) fn acts(history: &History, users: &BTreeSet<&str>) -> Vec<Operation> 
                     && !receipt.resource.starts_with("events")
                 {
                     let text = format!(
-                        "is answered {code} to {} {} {}",
+                        "gets HTTP {code} for {} {} {}",
                         verb.as_str(),
                         receipt.resource,
                         names.stable(name)

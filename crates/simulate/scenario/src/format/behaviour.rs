@@ -70,7 +70,7 @@ fn read_target(node: &Node<'_>) -> Read<ContainerSelector> {
     let label = fields.maybe("label", |node| {
         let pair = node.text()?.split_once('=');
         pair.map(|(key, value)| (key.into(), value.into()))
-            .ok_or_else(|| node.error("a label looks like key=value"))
+            .ok_or_else(|| node.error("invalid label: expected KEY=VALUE"))
     })?;
     let target = ContainerSelector {
         namespace: fields.text("namespace")?.into(),
@@ -97,7 +97,7 @@ fn read_course(fields: &mut Fields<'_>) -> Read<Option<ExitBehaviour>> {
     let mut given = [exits, killed, hangs].into_iter().flatten();
     match (given.next(), given.next()) {
         (course, None) => Ok(course),
-        _ => Err(fields.node().error("a program does one of exits, oomKilledAfter, hangsAfter")),
+        _ => Err(fields.node().error("set only one of exits, oomKilledAfter and hangsAfter")),
     }
 }
 
@@ -125,7 +125,7 @@ fn read_bytes(node: &Node<'_>) -> Read<i64> {
 
 fn read_amount(node: &Node<'_>) -> Read<Quantity> {
     let amount = Quantity::of(node.value).map_err(|error| node.error(error.to_string()))?;
-    if amount.is_negative() { Err(node.error("an amount is not less than nothing")) } else { Ok(amount) }
+    if amount.is_negative() { Err(node.error("the quantity must not be negative")) } else { Ok(amount) }
 }
 
 /// Parses a range of durations: `{min: 1s, max: 5s}`, or a single duration.
@@ -137,5 +137,9 @@ fn read_span(node: &Node<'_>) -> Read<DurationRange> {
     let mut fields = node.fields()?;
     let (min, max) = (fields.require("min")?.duration()?, fields.require("max")?.duration()?);
     fields.finish()?;
-    if max < min { Err(node.error("max is less than min")) } else { Ok(DurationRange::new(min, max)) }
+    if max < min {
+        Err(node.error("max must not be less than min"))
+    } else {
+        Ok(DurationRange::new(min, max))
+    }
 }

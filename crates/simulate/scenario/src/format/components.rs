@@ -59,7 +59,7 @@ pub(super) fn read(node: &Node<'_>, load: Loader<'_>) -> Read<Components> {
         let (name, text) = check(name, program.text()?).map_err(|error| program.error(error.to_string()))?;
         if Component::of(&name).is_some() {
             return Err(what.error(format!(
-                "{name} is a component of Kubernetes, of which topology says how many there are"
+                "{name} is a Kubernetes component; write it as a string, and set its replicas with topology.controllerManagers or topology.schedulers"
             )));
         }
         let replicas = fields.or("replicas", 1, |node| node.int(1, REPLICAS_MAX.into()))?;
@@ -116,21 +116,21 @@ fn read_program_config(fields: &mut Fields<'_>, load: Loader<'_>) -> Read<Progra
         let pair = node.text()?.split_once('/');
         let pair = pair.filter(|(namespace, name)| !namespace.is_empty() && !name.is_empty());
         pair.map(|(namespace, name)| (namespace.to_owned(), name.to_owned()))
-            .ok_or_else(|| node.error("it is named by NAMESPACE/NAME"))
+            .ok_or_else(|| node.error("expected NAMESPACE/NAME"))
     };
     let (service, account) = (fields.maybe("service", named)?, fields.maybe("account", named)?);
     let text = |(name, node): (&str, Node<'_>)| {
         if name.is_empty() || name.contains(['=', '\0']) {
-            return Err(node.document.key_error(&node.pointer, format!("{name:?} is no name of a variable")));
+            return Err(node
+                .document
+                .key_error(&node.pointer, format!("invalid environment variable name {name:?}")));
         }
         Ok((name.to_owned(), plain(&node)?))
     };
     let environment = fields.get("env").map_or(Ok(Vec::new()), |node| node.entries())?;
     let file = |(path, node): (&str, Node<'_>)| {
         if !path.starts_with('/') {
-            return Err(node
-                .document
-                .key_error(&node.pointer, format!("{path:?} does not begin at the root, /")));
+            return Err(node.document.key_error(&node.pointer, format!("path {path:?} must be absolute")));
         }
         let Some(from) = node.value["file"].as_str() else { return Ok((path.to_owned(), plain(&node)?)) };
         Ok((path.to_owned(), load(from).map_err(|error| node.error(error.to_string()))?))
@@ -151,7 +151,7 @@ fn read_program_config(fields: &mut Fields<'_>, load: Loader<'_>) -> Read<Progra
 /// Converts a scalar to the string that an environment variable or a file contains.
 fn plain(node: &Node<'_>) -> Read<String> {
     if node.value.is_null() || node.value.as_map().is_some() || node.value.as_list().is_some() {
-        return Err(node.error("one text belongs here; an empty one is \"\""));
+        return Err(node.error("expected a string; write \"\" for an empty one"));
     }
     Ok(node.value.as_str().map_or_else(|| node.value.to_string(), str::to_owned))
 }
@@ -159,11 +159,13 @@ fn plain(node: &Node<'_>) -> Read<String> {
 /// A process cannot be the given component.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum ComponentError {
-    #[error("{name:?} is no name of a process: lower-case letters, digits, '-' and '.', up to 63")]
+    #[error("invalid process name {name:?}: use at most 63 lowercase letters, digits, '-' and '.'")]
     InvalidName { name: String },
-    #[error("there is no model of {name}; it can be guest:path/to/module.wasm")]
+    #[error("{name} has no simulated controller; use guest:path/to/module.wasm")]
     NoModel { name: String },
-    #[error("{value:?} is none of model, guest:kubernetes@1.36.3 and guest:path/to/module.wasm")]
+    #[error(
+        "invalid component {value:?}: expected model, guest:kubernetes@VERSION or guest:path/to/module.wasm"
+    )]
     InvalidValue { value: String },
 }
 

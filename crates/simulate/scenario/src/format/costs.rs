@@ -11,7 +11,7 @@ const PER_SECOND_MAX: u32 = 20_000;
 fn short(node: &Node<'_>) -> Read<Duration> {
     Some(node.duration()?)
         .filter(|time| *time <= Duration::from_secs(60))
-        .ok_or_else(|| node.error("it is at most a minute"))
+        .ok_or_else(|| node.error("a cost must be at most 1m"))
 }
 
 pub(super) fn read_costs(node: &Node<'_>) -> Read<Costs> {

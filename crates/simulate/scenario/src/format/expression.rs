@@ -15,15 +15,15 @@ pub(crate) enum ExpressionError {
     TrailingInput { rest: String, expression: String },
     #[error("the expression is nested too deeply")]
     TooDeep,
-    #[error("a parenthesis is not closed")]
+    #[error("missing closing parenthesis")]
     UnclosedParenthesis,
-    #[error("{function}(… is not closed")]
+    #[error("missing closing parenthesis in the call of {function}")]
     UnclosedCall { function: String },
-    #[error("a number, a duration or a parameter is missing before {found:?}")]
+    #[error("expected a number, a duration or a parameter before {found:?}")]
     MissingOperand { found: char },
-    #[error("a number, a duration or a parameter is missing before its end")]
+    #[error("expected a number, a duration or a parameter at the end of the expression")]
     UnexpectedEnd,
-    #[error("{text:?} is no number and no duration")]
+    #[error("{text:?} is not a number or a duration")]
     InvalidLiteral { text: String },
     #[error("{}", document::unknown("parameter", name, &known.iter().map(String::as_str).collect::<Vec<_>>()))]
     UnknownParameter { name: String, known: Vec<String> },
@@ -31,11 +31,11 @@ pub(crate) enum ExpressionError {
     UnknownFunction { name: String },
     #[error("{function} takes one number")]
     InvalidArguments { function: String },
-    #[error("{left} and {right} cannot be compared")]
+    #[error("cannot compare {left} with {right}")]
     Incomparable { left: &'static str, right: &'static str },
-    #[error("{left} {operator} {right} makes no sense")]
+    #[error("cannot apply {operator} to {left} and {right}")]
     InvalidOperands { left: &'static str, operator: char, right: &'static str },
-    #[error("a division by zero, or a number out of range")]
+    #[error("division by zero, or a number is out of range")]
     NotFinite,
 }
 
@@ -82,8 +82,8 @@ impl Scalar {
         match self {
             Self::Number(_) => "a number",
             Self::Duration(_) => "a duration",
-            Self::Bool(_) => "true or false",
-            Self::Text(_) => "a text",
+            Self::Bool(_) => "a boolean",
+            Self::Text(_) => "a string",
         }
     }
 
@@ -316,13 +316,13 @@ mod tests {
     #[test]
     fn nonsense_is_refused() {
         check("n + lag", Err("a number + a duration makes no sense"));
-        check("n / 0", Err("a division by zero, or a number out of range"));
-        check("(n", Err("a parenthesis is not closed"));
+        check("n / 0", Err("division by zero, or a number is out of range"));
+        check("(n", Err("missing closing parenthesis"));
         check("n n", Err("unexpected \"n\" in ${n n}"));
         check("log", Err("unknown parameter \"log\"; did you mean \"lag\"?"));
         check("flor(n)", Err("unknown function \"flor\"; did you mean \"floor\"?"));
         check("12parsecs", Err("\"12parsecs\" is no number and no duration"));
-        check("", Err("a number, a duration or a parameter is missing before its end"));
+        check("", Err("expected a number, a duration or a parameter at the end of the expression"));
         check(&"(".repeat(40), Err("the expression is nested too deeply"));
     }
 }

@@ -93,9 +93,10 @@ pub(super) const MILLION: f64 = 1e6;
 /// Validates faults in another kind of file by the rules of scenarios.
 pub fn check_faults(node: &Node<'_>) -> Read<()> {
     match read_faults(node)?.iter().find(|fault| fault.waits()) {
-        Some(fault) => {
-            Err(node.error(format!("fault {:?} waits for a step: at: TIME says when", fault.name)))
-        }
+        Some(fault) => Err(node.error(format!(
+            "fault {:?} has `at: step`, which is not allowed here; set `at` to a time",
+            fault.name
+        ))),
         None => Ok(()),
     }
 }
@@ -106,7 +107,7 @@ pub(crate) fn read_faults(node: &Node<'_>) -> Read<Vec<FaultPlan>> {
         let mut fields = item.fields()?;
         let name = fields.or("name", format!("fault-{at}"), |name| name.text().map(str::to_owned))?;
         if plans.iter().any(|plan| plan.name == name) {
-            return Err(item.error(format!("a second fault is named {name:?}")));
+            return Err(item.error(format!("duplicate fault name {name:?}")));
         }
         let (triggers, plan) = match fields.get("draw") {
             Some(draw) => (Triggers::default(), Plan::Drawn(read_draw(&draw)?)),
@@ -129,21 +130,26 @@ fn read_fixed(fields: &mut Fields<'_>) -> Read<Plan> {
     let lasting = fields.maybe("for", Node::duration)?;
     let until = fields.get("until").filter(|until| until.value.as_map().is_none());
     let lasting = match (lasting, until) {
-        (Some(_), Some(until)) => return Err(until.error("either for or until, not both")),
+        (Some(_), Some(until)) => return Err(until.error("set either `for` or `until`, not both")),
         (lasting, None) => lasting,
         (None, Some(until)) => {
             let what = if written["when"].is_null() { "step" } else { "event" };
             let at = at.ok_or_else(|| {
-                until.error(format!("when its {what} comes is not known: it has for, not until"))
+                until.error(format!("use `for` instead of `until`, because the time of the fault's {what} is not known in advance"))
             })?;
-            Some(until.duration()?.checked_sub(at).ok_or_else(|| until.error("until lies before at"))?)
+            Some(
+                until
+                    .duration()?
+                    .checked_sub(at)
+                    .ok_or_else(|| until.error("`until` must not be earlier than `at`"))?,
+            )
         }
     };
     let kind = read_kind(fields)?;
     if kind.is_momentary() && (lasting.is_some() || !written["until"].is_null()) {
         return Err(fields
             .node()
-            .error(format!("{} happens once: it takes neither for nor until", kind.name())));
+            .error(format!("{} happens only once, so it cannot have `for` or `until`", kind.name())));
     }
     Ok(Plan::Fixed { at, lasting, kind })
 }
@@ -162,7 +168,7 @@ fn read_draw(node: &Node<'_>) -> Read<Draw> {
     }
     fields.finish()?;
     if of.iter().all(|alternative| alternative.weight == 0) {
-        return Err(node.error("nothing to draw from: every weight is 0"));
+        return Err(node.error("at least one weight must be greater than 0"));
     }
     let draw = Draw { count, between, lasting, of, document: node.document.clone() };
     // Parse every possible value once, so that no draw can fail later.
@@ -254,5 +260,9 @@ fn read_range_of<'a, T: PartialOrd + Copy>(
     let mut fields = node.fields()?;
     let (least, most) = (read(&fields.require(low)?)?, read(&fields.require(high)?)?);
     fields.finish()?;
-    if most < least { Err(node.error(format!("{high} is less than {low}"))) } else { Ok((least, most)) }
+    if most < least {
+        Err(node.error(format!("{high} must not be less than {low}")))
+    } else {
+        Ok((least, most))
+    }
 }

@@ -238,9 +238,10 @@ const KINDS: &[(&str, ReadKind)] = &[
         let machine = fields.or("machine", false, Node::bool)?;
         let apiserver = fields.maybe("apiserver", |node| match node.text()? {
             name if name.starts_with("kube-apiserver-") => Ok(name.to_owned()),
-            other => {
-                Err(node.error(format!("{other} is no API server; {} is one", controlplane::SPARE_SERVER)))
-            }
+            other => Err(node.error(format!(
+                "{other} is not an API server; expected a name such as {}",
+                controlplane::SPARE_SERVER
+            ))),
         })?;
         Ok(FaultKind::Crash { process: process(fields, "process")?, machine, apiserver })
     }),
@@ -288,7 +289,8 @@ pub(super) fn read_kind(fields: &mut Fields<'_>) -> Read<FaultKind> {
     for (name, read) in KINDS {
         let Some(node) = fields.get(name) else { continue };
         if let Some(first) = &found {
-            return Err(node.error(format!("one fault is either {} or {name}, not both", first.name())));
+            return Err(node
+                .error(format!("a fault has one kind, but this one has both {} and {name}", first.name())));
         }
         let mut details = node.fields()?;
         found = Some(read(&mut details)?);
@@ -300,7 +302,7 @@ pub(super) fn read_kind(fields: &mut Fields<'_>) -> Read<FaultKind> {
     let known: Vec<&str> = KINDS.iter().map(|(name, _)| *name).collect();
     match fields.others().next() {
         Some(other) => Err(fields.node().error(document::unknown("kind of fault", other, &known))),
-        None => Err(fields.node().error(format!("what goes wrong is missing: one of {}", known.join(", ")))),
+        None => Err(fields.node().error(format!("the fault has no kind; add one of {}", known.join(", ")))),
     }
 }
 
@@ -319,7 +321,7 @@ fn fraction(node: &Node<'_>) -> Read<f64> {
     if (0.0..=1.0).contains(&fraction) {
         Ok(fraction)
     } else {
-        Err(node.error("a probability lies from 0 to 1"))
+        Err(node.error("probability must be between 0 and 1"))
     }
 }
 
@@ -346,7 +348,7 @@ fn reorder(fields: &mut Fields<'_>) -> Read<FaultKind> {
     let ordering = fields.or("strategy", Ordering::Random, |node| node.word_for("strategy", &words))?;
     let within = fields.or("within", Duration::from_secs(2), Node::duration)?;
     if within < Duration::from_millis(1) {
-        return Err(fields.node().error("within is at least 1ms"));
+        return Err(fields.node().error("`within` must be at least 1ms"));
     }
     let seed = fields.or("seed", 0, |node| node.int(0, i64::MAX))?.unsigned_abs();
     let only = fields
@@ -363,7 +365,9 @@ fn change_field(fields: &mut Fields<'_>) -> Read<FaultKind> {
         [] => true,
     };
     if is_identity {
-        return Err(node.error(format!("{field} says where the object is stored; choose another field")));
+        return Err(
+            node.error(format!("cannot change {field}, because it is part of the object's storage key"))
+        );
     }
     let object = super::ObjectSelector {
         kind: process(fields, "kind")?,

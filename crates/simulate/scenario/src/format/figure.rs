@@ -12,7 +12,7 @@ pub(super) fn read_figures(node: &Node<'_>, properties: &[PropertySpec]) -> Read
         let of = read_figure(&mut fields, properties)?;
         fields.finish()?;
         if specs.iter().any(|other| other.name == name) {
-            return Err(item.error(format!("a second figure is named {name:?}")));
+            return Err(item.error(format!("duplicate figure name {name:?}")));
         }
         specs.push(FigureSpec { name, of });
     }
@@ -21,31 +21,40 @@ pub(super) fn read_figures(node: &Node<'_>, properties: &[PropertySpec]) -> Read
 
 /// The kinds of figures: name, argument syntax and description.
 pub const FIGURES: [(&str, &str, &str); 9] = [
-    ("maxLivePods", ": OWNER", "how many live pods the owner and its workloads have at the peak"),
-    ("livePods", ": OWNER", "how many they have in the end"),
+    ("maxLivePods", ": OWNER", "the highest number of live pods of the owner and its workloads"),
+    ("livePods", ": OWNER", "the number of those pods at the end of the run"),
     (
         "writes",
         " {resource, writer, verb}",
-        "committed writes: `create`, `update` or `delete`, by user agents that begin with `writer`",
+        "the number of committed writes; `verb` is `create`, `update` or `delete`, and `writer` is a prefix of the user agent",
     ),
-    ("amplification", ": OWNER", "writes of controllers per change and replica"),
-    ("timeToRecover", ": PROPERTY", "seconds from the end of the faults until the property held for good"),
-    ("counter", ": NAME", "the sum of the metrics whose names end like this, of models and of programs"),
+    ("amplification", ": OWNER", "the number of controller writes per change and per replica"),
+    (
+        "timeToRecover",
+        ": PROPERTY",
+        "seconds from the end of the faults until the property became true and stayed true",
+    ),
+    (
+        "counter",
+        ": NAME",
+        "the sum of the metrics of simulated and real controllers whose names end with NAME",
+    ),
     (
         "reactionTime",
         ": OWNER",
-        "the longest time in seconds from a change of `spec` until `status.observedGeneration` follows",
+        "the longest time in seconds from a change of `spec` until `status.observedGeneration` reports it",
     ),
     (
         "value",
         " {kind, namespace, name, expression}",
-        "what an expression, as above, comes to in the end for the first object that matches",
+        "the value of a CEL expression for the first matching object at the end of the run",
     ),
     (
         "load",
         ": WHAT",
-        "with costs: `serverQueue`, `etcdQueue`, `cacheQueue` and `clientQueue` at their longest; the longest `wait` in one, and the \
-         `recovery` of all after the faults, in seconds; `requestAmplification`, what load sent for each request that it wanted",
+        "requires `topology.costs`. `serverQueue`, `etcdQueue`, `cacheQueue`, `clientQueue`: the maximum queue length. `wait`: the \
+         longest wait in a queue, in seconds. `recovery`: seconds from the end of the faults until no queue is overloaded. \
+         `requestAmplification`: requests sent, including retries, per intended request",
     ),
 ];
 
@@ -78,7 +87,7 @@ fn read_figure(fields: &mut Fields<'_>, properties: &[PropertySpec]) -> Read<Fig
     let [max_pods, pods, writes, amplification, recover, counter, reaction, value, load] = &nodes;
     if nodes.iter().filter(|node| node.is_some()).count() != 1 {
         let known = FIGURES.map(|(name, ..)| name).join(", ");
-        return Err(fields.node().error(format!("a figure measures exactly one of {known}")));
+        return Err(fields.node().error(format!("a figure must have exactly one of {known}")));
     }
     if let Some(node) = load {
         return node.word(&LOAD_FIGURES).map(FigureKind::Load);

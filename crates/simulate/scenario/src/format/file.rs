@@ -218,7 +218,7 @@ impl ScenarioFile {
         scenario.steps.extend(self.steps.iter().cloned());
         if settings.fixed && std::mem::take(&mut scenario.topology.bugs).is_empty() {
             return Err(
-                self.invalid("no fix is known: it is not of the corpus, and has no topology.bugs".to_owned())
+                self.invalid("no fix is known for --fixed to apply: the scenario is not in the corpus and has no topology.bugs".to_owned())
             );
         }
         let mut known = controlplane::FeatureGates::of(scenario.version);
@@ -233,13 +233,14 @@ impl ScenarioFile {
             let (name, what) =
                 components::check(name, what).map_err(|error| self.invalid(error.to_string()))?;
             if scenario.steps.iter().any(|step| step.actor == name) {
-                return Err(self
-                    .invalid(format!("{name} does the steps of this file; give the program another name")));
+                return Err(self.invalid(format!(
+                    "{name} is already the name of a user in the steps; give the component another name"
+                )));
             }
             let replica = format!("{name}-0");
             if scenario.topology.places.contains_key(&replica) {
                 return Err(
-                    self.invalid(format!("{name} has replicas; name each of them, such as {replica}"))
+                    self.invalid(format!("{name} has several replicas; name one of them, such as {replica}"))
                 );
             }
             if Component::of(&name).is_none() {
@@ -250,7 +251,7 @@ impl ScenarioFile {
         let end = scenario.deadlines.run_length;
         if let Some(past) = settings.past.filter(|past| past.until >= end) {
             let [until, end] = [past.until, end].map(|time| time.as_secs_f64());
-            return Err(self.invalid(format!("a run of {end} s cannot be forked at {until} s")));
+            return Err(self.invalid(format!("cannot fork at {until}s, because the run lasts only {end}s")));
         }
         let programs = || {
             scenario
@@ -264,7 +265,7 @@ impl ScenarioFile {
             controlplane::BUGS.iter().filter(|bug| scenario.topology.bugs.iter().any(|name| name == bug.0));
         if let Some((bug, process, _)) = bugs.find(|bug| programs().any(|name| name.starts_with(bug.1))) {
             return Err(self.invalid(format!(
-                "bug {bug} is a switch of the model of {process}, which is a program here; add --fixed"
+                "bug {bug} can be injected only into the simulated {process}, but this run uses a real one; add --fixed"
             )));
         }
         if settings.past.is_some()
@@ -272,7 +273,7 @@ impl ScenarioFile {
             && scenario.properties.iter().any(|it| it.rule == rules::faultless::RULE)
         {
             return Err(self.invalid(
-                "programs cannot share their past with a run without faults; leave out --fork-at".to_owned(),
+                "with real controllers, --fork-at cannot be combined with the same-as-faultless rule; remove --fork-at".to_owned(),
             ));
         }
         Ok((scenario, written))
@@ -295,8 +296,9 @@ impl ScenarioFile {
                 return Err(self.invalid(unknown("parameter", name, &known)));
             };
             let given = value.parse_like(text);
-            *value = given
-                .ok_or_else(|| self.invalid(format!("parameter {name} is {}, not {text:?}", value.kind())))?;
+            *value = given.ok_or_else(|| {
+                self.invalid(format!("parameter {name} must be {}, not {text:?}", value.kind()))
+            })?;
         }
         Ok(values)
     }
@@ -341,7 +343,7 @@ impl ScenarioFile {
         for (name, values) in fields.get("parameters").map_or(Ok(Vec::new()), |node| node.entries())? {
             all = multiply(&values, all, |settings, value| {
                 let scalar = Scalar::of(value.value)
-                    .ok_or_else(|| value.error("a parameter is no list and no map"))?;
+                    .ok_or_else(|| value.error("a parameter cannot be a list or a map"))?;
                 settings.parameters.insert(name.to_owned(), scalar.to_string());
                 Ok(())
             })?;
@@ -363,7 +365,7 @@ fn multiply(
 ) -> Read<Vec<Settings>> {
     let values_listed = values.items()?;
     if values_listed.len().saturating_mul(all.len()) > MATRIX_MAX {
-        return Err(values.error(format!("the matrix stands for more than {MATRIX_MAX} settings")));
+        return Err(values.error(format!("the matrix has more than {MATRIX_MAX} combinations")));
     }
     let mut product = Vec::new();
     for settings in all {
@@ -394,16 +396,14 @@ fn read_parameters(document: &Document, value: &Value) -> Read<BTreeMap<String, 
     let mut parameters = BTreeMap::new();
     for (name, entry) in node.entries()? {
         if matches!(name, "true" | "false") {
-            let message = format!(
-                "YAML takes this name for {name}: give the parameter another one, or put it in quotes"
-            );
+            let message = format!("YAML reads this name as {name}; quote the name or choose another one");
             return Err(entry.document.key_error(&entry.pointer, message));
         }
         let is_name = |c: char| c.is_ascii_alphanumeric() || c == '_';
         if !name.starts_with(|c: char| c.is_ascii_alphabetic()) || !name.chars().all(is_name) {
             return Err(entry
                 .document
-                .key_error(&entry.pointer, "a parameter's name is made of letters and digits"));
+                .key_error(&entry.pointer, "a parameter name may contain only letters and digits"));
         }
         let (default, meaning) = match entry.value {
             Value::Map(_) => {
@@ -415,8 +415,8 @@ fn read_parameters(document: &Document, value: &Value) -> Read<BTreeMap<String, 
             }
             _ => (entry.clone(), String::new()),
         };
-        let scalar =
-            Scalar::of(default.value).ok_or_else(|| default.error("a parameter is no list and no map"))?;
+        let scalar = Scalar::of(default.value)
+            .ok_or_else(|| default.error("a parameter cannot be a list or a map"))?;
         parameters.insert(name.to_owned(), Parameter { default: scalar, meaning });
     }
     Ok(parameters)

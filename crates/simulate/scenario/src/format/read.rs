@@ -74,14 +74,16 @@ pub(crate) fn read_scenario(
     if let Some(step) = steps.iter().find(|step| topology.components.contains_key(&step.actor)) {
         let (step, actor) = (&step.name, &step.actor);
         return Err(root.error(format!(
-            "{actor} is a program of this file and does a step, {step:?}; have somebody else do that (as: NAME), or name the \
-             program differently"
+            "step {step:?} runs as {actor}, which is also the name of a component; set `as` to another name, or rename \
+             the component"
         )));
     }
     let begins =
         |name: &str| steps.iter().any(|step| matches!(&step.action, Action::Fault(of) if of == name));
     if let Some(idle) = waiting.iter().find(|name| !begins(name)) {
-        return Err(root.error(format!("fault {idle:?} waits for a step, and no step has it begin")));
+        return Err(root.error(format!(
+            "fault {idle:?} has `at: step`, but no step starts it; add the step `fault: {idle}`"
+        )));
     }
     let properties = fields.or("properties", Vec::new(), |node| read_properties(node, liveness))?;
     let deadlines = finish_deadlines(deadlines, &properties, &steps, &mut fields)?;
@@ -136,13 +138,13 @@ fn read_definitions(node: &Node<'_>, load: Loader<'_>) -> Read<Vec<Value>> {
         let (crds, others): (Vec<Value>, Vec<Value>) =
             documents.into_iter().partition(|document| document.kind() == "CustomResourceDefinition");
         if let Some(other) = others.first() {
-            let kind = if other.kind().is_empty() { "something without a kind" } else { other.kind() };
+            let kind = if other.kind().is_empty() { "an object without a kind" } else { other.kind() };
             return Err(path.error(format!(
-                "crds takes definitions of custom resources, and here is {kind}; objects takes all"
+                "`crds` accepts only CRDs, but found {kind}; list other objects under `objects`"
             )));
         }
         if crds.is_empty() {
-            return Err(path.error("no definition of a custom resource is there"));
+            return Err(path.error("no CRD found at this path"));
         }
         definitions.extend(crds);
     }
@@ -172,7 +174,7 @@ pub(crate) fn read_metadata(node: &Node<'_>) -> Read<(String, String, String, St
     let text = name.text()?.to_owned();
     let is_plain = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-' || c == '.';
     if text.is_empty() || !text.chars().all(is_plain) {
-        return Err(name.error("a name is made of lower-case letters, digits, '-' and '.'"));
+        return Err(name.error("the name may contain only lowercase letters, digits, '-' and '.'"));
     }
     let read = (text, fields.text("title")?, fields.text("issue")?, fields.text("description")?);
     fields.finish()?;
@@ -221,13 +223,13 @@ fn last_end(document: &Document, faults: &[FaultPlan]) -> Read<Duration> {
             Plan::Fixed { at: Some(at), lasting: Some(lasting), .. } => *at + *lasting,
             Plan::Fixed { at, .. } => {
                 let why = if fault.triggers != super::Triggers::default() {
-                    "waits for an event"
+                    "is triggered by an event"
                 } else if at.is_some() {
                     "has no end"
                 } else {
-                    "waits for its step"
+                    "is started by a step"
                 };
-                let message = format!("fault {:?} {why}, and no deadlines.faultsStop ends it", fault.name);
+                let message = format!("fault {:?} {why}, so deadlines.faultsStop is required", fault.name);
                 return Err(document.error(&format!("/faults/{index}"), message));
             }
             Plan::Drawn(draw) => draw.between.1 + draw.lasting.1,
@@ -248,10 +250,7 @@ fn check_faults(document: &Document, faults: &[FaultPlan], context: &StepContext
         };
         if begins > faults_stop {
             let stop = faults_stop.as_secs_f64();
-            let message = format!(
-                "fault {:?} begins after the faults have stopped, {stop} s after the beginning",
-                fault.name
-            );
+            let message = format!("fault {:?} starts after deadlines.faultsStop ({stop}s)", fault.name);
             return Err(document.error(&pointer, message));
         }
         for kind in fault.kinds() {
@@ -306,15 +305,13 @@ fn finish_deadlines(
         deadlines.run_length = decided.max(last_step + Duration::from_secs(60));
     }
     let message = match deadlines.run_length {
-        length if length > RUN_MAX => format!("a run lasts at most {} h", RUN_MAX.as_secs() / 3600),
+        length if length > RUN_MAX => format!("a run can last at most {}h", RUN_MAX.as_secs() / 3600),
         length if length < decided => {
             let (length, decided) = (length.as_secs_f64(), decided.as_secs_f64());
-            format!(
-                "runLength of {length} s ends before everything is decided, {decided} s after the beginning"
-            )
+            format!("runLength is {length}s, but the properties need {decided}s to be decided")
         }
         length => match steps.iter().find(|step| step.at.is_some_and(|at| at > length)) {
-            Some(step) => format!("{} comes after the end of the run", step.name),
+            Some(step) => format!("step \"{}\" starts after the end of the run", step.name),
             None => return Ok(deadlines),
         },
     };
@@ -326,9 +323,7 @@ fn read_properties(node: &Node<'_>, liveness: Duration) -> Read<Vec<PropertySpec
     for item in node.items()? {
         let spec = read_property(&item, liveness)?;
         if specs.iter().any(|other| other.name == spec.name) {
-            return Err(
-                item.error(format!("a second property is named {:?}; give it a name of its own", spec.name))
-            );
+            return Err(item.error(format!("duplicate property name {:?}; set a unique `name`", spec.name)));
         }
         specs.push(spec);
     }
@@ -365,7 +360,7 @@ fn read_property(node: &Node<'_>, liveness: Duration) -> Read<PropertySpec> {
     let kind = fields.or("kind", property.kind().name(), |node| node.word(&kinds))?;
     let within = fields.get("within");
     if let (Some(within), true) = (&within, kind != KindName::Eventually) {
-        return Err(within.error(format!("within belongs to eventually, not to {kind}")));
+        return Err(within.error(format!("`within` requires `kind: eventually`, but the kind is {kind}")));
     }
     let within = within.map_or(Ok(liveness), |node| node.duration())?;
     let name = fields.or("name", rule_name.clone(), |node| node.text().map(str::to_owned))?;
@@ -427,7 +422,7 @@ fn read_bounds(node: &Node<'_>) -> Read<(f64, f64)> {
     let least = fields.or("atLeast", f64::NEG_INFINITY, figure_value)?;
     let most = fields.or("atMost", f64::INFINITY, figure_value)?;
     fields.finish()?;
-    if most < least { Err(node.error("atMost is less than atLeast")) } else { Ok((least, most)) }
+    if most < least { Err(node.error("atMost must not be less than atLeast")) } else { Ok((least, most)) }
 }
 
 /// Reads a number, or a duration as seconds.

@@ -32,9 +32,9 @@ pub(super) fn check_kinds(root: &Node<'_>, context: &StepContext<'_>) -> Read<()
         };
         let hint = match document::nearest(kind, &kinds) {
             Some(meant) => format!("did you mean {meant:?}?"),
-            None => "a custom one needs its definition, under crds or objects".to_owned(),
+            None => "for a custom resource, add its CRD under `crds` or `objects`".to_owned(),
         };
-        return Err(root.document.error(&pointer, format!("there is no kind {kind:?}; {hint}")));
+        return Err(root.document.error(&pointer, format!("unknown kind {kind:?}; {hint}")));
     }
     Ok(())
 }
@@ -46,7 +46,8 @@ pub(super) fn check_measures(
     properties: &[PropertySpec],
     figures: &[FigureSpec],
 ) -> Read<()> {
-    const NO_COSTS: &str = "without costs nothing waits in a queue; add topology.costs: {}";
+    const NO_COSTS: &str =
+        "queues are simulated only with processing costs; add `costs: {}` under `topology`";
     let names: Vec<&str> = figures.iter().map(|figure| &*figure.name).collect();
     for (index, property) in properties.iter().enumerate() {
         let message = match &property.of_run {
@@ -85,7 +86,7 @@ pub(super) fn check_accounts(
         let Some((namespace, name)) = &place.account else { continue };
         if name != "default" && !accounts.contains(&format!("{namespace}/{name}")) {
             let message = format!(
-                "{process} runs as {namespace}/{name}, and there is no such ServiceAccount; add it and its roles under objects"
+                "ServiceAccount {namespace}/{name} of {process} not found; add it and its RBAC roles under `objects`"
             );
             return Err(root.document.error("/topology/components", message));
         }

@@ -11,9 +11,12 @@ const FIGURE_AT_MOST: &str = "figure-at-most";
 
 /// The name and summary of each rule.
 pub const RUN_RULES: [(&str, &str); 3] = [
-    (faultless::RULE, "the run ends as the same seed does without faults, and creates and deletes as much"),
-    (LEAVES_OVERLOAD, "no queue holds more than a second of work any more, and no server is at its limit"),
-    (FIGURE_AT_MOST, "the `figure` comes to no more than `max`"),
+    (
+        faultless::RULE,
+        "the run has the same final objects, and as many creations and deletions, as the same seed without faults",
+    ),
+    (LEAVES_OVERLOAD, "no queue has more than one second of work, and no API server is at its request limit"),
+    (FIGURE_AT_MOST, "the measurement named by `figure` is at most `max`"),
 ];
 
 /// A whole-run rule with its parameters.
@@ -58,7 +61,9 @@ fn read_mask(node: &Node<'_>) -> Read<Mask> {
     let mut fields = node.fields()?;
     let is_any = fields.maybe("counts", |node| node.word(&[("any", true), ("fewer", false)]))?;
     let hides = match (fields.maybe("field", read_field)?, is_any) {
-        (Some(_), Some(_)) => return Err(node.error("a mask has either field or counts; write two")),
+        (Some(_), Some(_)) => {
+            return Err(node.error("a mask cannot have both `field` and `counts`; write two masks"));
+        }
         (Some(field), None) => Hides::Field(field),
         (None, Some(true)) => Hides::Counts,
         (None, Some(false)) => Hides::Fewer,
@@ -74,7 +79,7 @@ fn read_mask(node: &Node<'_>) -> Read<Mask> {
     if mask.hides == Hides::Object
         && [&mask.kind, &mask.namespace, &mask.name].iter().all(|it| matches!(it.as_str(), "" | "*"))
     {
-        return Err(node.error("this mask hides everything; name a kind, a field or counts"));
+        return Err(node.error("this mask would ignore every difference; set `kind`, `field` or `counts`"));
     }
     Ok(mask)
 }

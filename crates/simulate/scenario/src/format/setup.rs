@@ -11,9 +11,9 @@ const CREATED: i64 = 1_767_225_600;
 /// An API server would not store an object. `object` is its kind and name.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ObjectError {
-    #[error("there is no kind {kind}")]
+    #[error("unknown kind {kind}")]
     UnknownKind { kind: String },
-    #[error("an API server makes this kind for each answer and stores none")]
+    #[error("the API server does not store objects of this kind")]
     NeverStored,
     /// The message omits the object's name, because it applies to all objects of the kind.
     #[error(transparent)]
@@ -22,7 +22,7 @@ pub(crate) enum ObjectError {
     Restore { object: String, source: RestoreError },
     #[error("{object}: {message}")]
     Rejected { object: String, message: String },
-    #[error("{object}: an unexpected answer")]
+    #[error("{object}: unexpected response from the API server")]
     UnexpectedResponse { object: String },
 }
 

@@ -57,7 +57,7 @@ pub(super) fn read_topology(node: &Node<'_>, version: KubernetesVersion, load: L
         let write =
             (fields.or("writeMin", min, Node::duration)?, fields.or("writeMax", max, Node::duration)?);
         fields.finish()?;
-        if write.1 < write.0 { Err(node.error("writeMax is less than writeMin")) } else { Ok(write) }
+        if write.1 < write.0 { Err(node.error("writeMax must not be less than writeMin")) } else { Ok(write) }
     })?;
     let provisioner = fields.or("provisioner", default.provisioner, Node::bool)?;
     let (components, places) =

@@ -35,12 +35,12 @@ pub(super) fn read_triggers(fields: &mut Fields<'_>, earlier: &[FaultPlan]) -> R
     let (mut triggers, written) = (Triggers::default(), fields.node().value);
     if let Some(when) = fields.get("when") {
         if !written["at"].is_null() {
-            return Err(when.error("either at or when, not both"));
+            return Err(when.error("set either `at` or `when`, not both"));
         }
         let mut fields = when.fields()?;
         triggers.after = fields.maybe("after", |node| match node.text()? {
             name if earlier.iter().any(|plan| plan.name == name) => Ok(name.to_owned()),
-            name => Err(node.error(format!("no fault above this one is named {name:?}"))),
+            name => Err(node.error(format!("no earlier fault is named {name:?}"))),
         })?;
         triggers.when = Some(read_trigger(fields)?);
     }
@@ -70,10 +70,10 @@ fn read_trigger(mut fields: Fields<'_>) -> Read<Trigger> {
     };
     fields.finish()?;
     if trigger.field.is_none() && (trigger.from.is_some() || trigger.to.is_some()) {
-        return Err(node.error("from and to are values of a field; add field"));
+        return Err(node.error("`from` and `to` require `field`"));
     }
     if trigger.answered && (trigger.by.is_empty() || !trigger.seen_by.is_empty()) {
-        return Err(node.error("answered is about the writer: it needs by, and goes without seenBy"));
+        return Err(node.error("`answered` requires `by`, and cannot be combined with `seenBy`"));
     }
     Ok(trigger)
 }
@@ -85,7 +85,7 @@ pub(super) fn read_field(node: &Node<'_>) -> Read<FieldPath> {
         || node.text()?.contains('[')
         || node.text()?.starts_with('/')
     {
-        return Err(node.error("a field is written as in spec.containers.0.image"));
+        return Err(node.error("invalid field path: expected a path such as spec.containers.0.image"));
     }
     Ok(field)
 }

@@ -288,14 +288,25 @@ pub(crate) fn compare(
             };
             match result.figure(name) {
                 Some(value) if (*least..=*most).contains(&value) => {}
-                Some(value) => differ(name, format!("figure {name} is {value}, not {wanted}")),
-                None => differ(name, format!("figure {name} was not measured; {wanted} was expected")),
+                Some(value) => {
+                    differ(name, format!("measurement {name} is {value}, but the scenario expects {wanted}"))
+                }
+                None => differ(
+                    name,
+                    format!("measurement {name} has no value, but the scenario expects {wanted}"),
+                ),
             }
         }
         for (name, outcome) in &expectation.properties {
             let Some(verdict) = result.verdict(name) else { continue };
             if verdict.outcome != *outcome {
-                differ(name, format!("property {name} came out as {:?}, not {outcome:?}", verdict.outcome));
+                let [found, expected] = [verdict.outcome, *outcome].map(super::describe_outcome);
+                differ(
+                    name,
+                    format!(
+                        "the result of property {name} is \"{found}\", but the scenario expects \"{expected}\""
+                    ),
+                );
             }
         }
     }

@@ -10,7 +10,7 @@ use rules::property::Outcome;
 pub(super) fn failure(failure: &controlplane::ProgramFailure) -> Finding {
     let controlplane::ProgramFailure { process, at, why, log, .. } = failure;
     let log: String = log.iter().map(|line| format!("\n  | {line}")).collect();
-    let message = format!("{process}, {:.1} s into the run: {why}{log}", at.elapsed().as_secs_f64());
+    let message = format!("{process} failed after {:.1}s: {why}{log}", at.elapsed().as_secs_f64());
     Finding { kind: FindingKind::ProgramFailed, subject: process.clone(), message }
 }
 
@@ -20,15 +20,13 @@ pub(super) fn findings(scenario: &Scenario, result: &RunResult, log: &[StepProgr
         findings.push(Finding { kind, subject: subject.to_owned(), message });
     };
     if let Some(why) = &result.broken_off {
-        add(FindingKind::BrokenOff, &scenario.name, format!("the run was broken off: {why}"));
+        add(FindingKind::BrokenOff, &scenario.name, format!("the run was aborted: {why}"));
     }
     for verdict in &result.verdicts {
         let name = &verdict.property;
         match verdict.outcome {
             Outcome::NeverReached => {
-                let times = verdict.evaluations;
-                let message =
-                    format!("property {name} was judged {times} times and never applied: it proves nothing");
+                let message = format!("property {name} was not tested: nothing that it applies to occurred");
                 add(FindingKind::NeverReached, name, message);
             }
             Outcome::Undecided => {
@@ -42,18 +40,18 @@ pub(super) fn findings(scenario: &Scenario, result: &RunResult, log: &[StepProgr
         let has_event =
             scenario.faults.iter().any(|plan| plan.name == fault.plan && plan.triggers.when.is_some());
         let why = if fault.is_waiting && has_event {
-            ", since its event did not come before faultsStop"
+            ", because its trigger did not occur before deadlines.faultsStop"
         } else {
             ""
         };
-        let message = format!("fault {} ({}) never mattered{why}: it proves nothing", fault.name, fault.kind);
+        let message = format!("fault {} ({}) had no effect{why}", fault.name, fault.kind);
         add(FindingKind::NeverFired, &fault.name, message);
     }
     for (step, progress) in scenario.steps.iter().zip(log) {
         if let Some(failure) = &progress.failure {
-            add(FindingKind::StepFailed, &step.name, format!("{}: {failure}", step.name));
+            add(FindingKind::StepFailed, &step.name, format!("step \"{}\" failed: {failure}", step.name));
         } else if progress.over_at.is_none() {
-            let message = format!("{} was not finished when the run ended", step.name);
+            let message = format!("step \"{}\" had not finished when the run ended", step.name);
             add(FindingKind::StepFailed, &step.name, message);
         }
     }

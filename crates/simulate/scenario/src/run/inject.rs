@@ -16,11 +16,11 @@ use store::Snapshot;
 /// A fault could not be started on demand.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum FaultError {
-    #[error("there are no faults in this cluster")]
+    #[error("faults cannot be injected into this cluster")]
     NoInjector,
-    #[error("fault {name:?} has begun before")]
+    #[error("fault {name:?} has already started")]
     AlreadyStarted { name: String },
-    #[error("fault {name:?} would begin after all faults have stopped")]
+    #[error("fault {name:?} would start after deadlines.faultsStop")]
     TooLate { name: String },
 }
 

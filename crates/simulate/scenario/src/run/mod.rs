@@ -15,7 +15,7 @@ mod workload;
 pub use external::set_up;
 pub use figures::TimeSeries;
 pub use outages::ServiceOutage;
-pub use result::{FaultReport, Figure, Finding, FindingKind, RunResult, Writes};
+pub use result::{FaultReport, Figure, Finding, FindingKind, RunResult, Writes, describe_outcome};
 
 use crate::format::{Deadlines, PropertySpec, RunRule, Scenario, ScenarioError, ScenarioFile, Settings};
 use crate::history::History;
@@ -121,7 +121,7 @@ pub enum RunError {
     #[error("{file}: {why}")]
     Cluster { file: String, why: ClusterError },
     /// A process needs a program that was not loaded.
-    #[error("{file}: {process} is to be {what}, which was not loaded")]
+    #[error("{file}: {process} requires {what}, which is not loaded")]
     Program {
         file: String,
         process: String,
@@ -452,7 +452,7 @@ impl<'a> PreparedRun<'a> {
         result.findings.extend(unfinished.map(|process| {
             let busy = self.cluster.world.describe_programs();
             let message = format!(
-                "{process} had not ended when the run did, after {} s (deadlines.runLength){busy}",
+                "{process} was still running when the run ended after {}s (deadlines.runLength){busy}",
                 at.as_secs()
             );
             Finding { kind: FindingKind::ProgramFailed, subject: process, message }

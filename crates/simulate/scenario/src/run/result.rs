@@ -136,6 +136,17 @@ impl RunResult {
     }
 }
 
+/// Returns the outcome of a property in words.
+pub fn describe_outcome(outcome: Outcome) -> &'static str {
+    match outcome {
+        Outcome::Held => "held",
+        Outcome::Violated => "violated",
+        Outcome::NeverReached => "not tested",
+        Outcome::Undecided => "undecided",
+        Outcome::DidNotHappen => "did not happen",
+    }
+}
+
 fn seconds<S: Serializer>(duration: &Duration, serializer: S) -> Result<S::Ok, S::Error> {
     serializer.serialize_f64(duration.as_secs_f64())
 }

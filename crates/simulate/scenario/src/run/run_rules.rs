@@ -82,8 +82,9 @@ pub(super) fn leaves_overload(property: &PropertySpec, world: &World, faults_sto
     let recovered_after = recovery(world, faults_stop, within);
     let judged = last_overload(world).map(|(until, queue)| {
         let (name, after) = (queue_name(queue), until.saturating_sub(faults_stop).min(within).as_secs());
-        let observed = format!("the {name} queue is still overloaded {after} s after the faults stopped");
-        let allowed = format!("{} s of work in a queue, and no refusals", OVERLOADED.as_secs());
+        let observed = format!("the {name} queue is still overloaded {after}s after the faults stopped");
+        let allowed =
+            format!("at most {}s of work in a queue, and no rejected requests", OVERLOADED.as_secs());
         recovered_after.is_none().then(|| violation(world, faults_stop + within, observed, allowed))
     });
     Verdict { recovered_after, ..Verdict::of_run(&property.name, judged) }

@@ -37,7 +37,7 @@ impl Watchdog {
         let why = why.or_else(|| {
             let why = self.timeout_check.as_mut()?(at, length)?;
             self.is_timed_out = true;
-            Some(format!("{why}, {:.1} s into it", at.as_secs_f64()))
+            Some(format!("{why}, at {:.1}s of simulated time", at.as_secs_f64()))
         })?;
         Some(why + &world.describe_programs())
     }
@@ -60,7 +60,7 @@ impl Watchdog {
             let (idle, seconds) = (asked - last_write.asked, at.saturating_sub(last_write.at).as_secs());
             if idle > IDLE_WRITES_MAX && idle > IDLE_WRITES_PER_SECOND * seconds {
                 return Some(format!(
-                    "{process} sent {idle} writes in {seconds} s that changed nothing, and never comes to rest"
+                    "{process} is in a hot loop: it sent {idle} writes in {seconds}s that changed nothing"
                 ));
             }
         }

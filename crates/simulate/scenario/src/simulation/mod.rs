@@ -60,7 +60,10 @@ pub enum SimulationError {
 pub fn version_of(view: &View) -> (KubernetesVersion, Option<String>) {
     let Some(runs) = rules::cluster_version(view) else {
         let latest = KubernetesVersion::LATEST;
-        return (latest, Some(format!("The cluster's version is not known; it is simulated as {latest}.")));
+        return (
+            latest,
+            Some(format!("The cluster's Kubernetes version is unknown, so the simulation uses {latest}.")),
+        );
     };
     let simulated = runs.nearest_supported();
     let note = match runs.supported() {
@@ -69,7 +72,7 @@ pub fn version_of(view: &View) -> (KubernetesVersion, Option<String>) {
         )),
         Some(_) => runs
             .from_kubelets
-            .then(|| format!("The cluster's version, {runs}, is that of its newest kubelet.")),
+            .then(|| format!("The cluster's version, {runs}, was taken from its newest kubelet.")),
     };
     (simulated, note)
 }
@@ -165,7 +168,7 @@ pub fn check_entry(name: &str, description: &str) -> CheckResult {
 
 /// Lists the stand-ins of a copy, and the objects that were assumed to exist.
 pub fn describe_stand_ins(chapter: &mut Chapter, state: &InitialState) {
-    let mut table = Table::new(STAND_INS, ["for", "in the simulation"]);
+    let mut table = Table::new(STAND_INS, ["object", "behavior in the simulation"]);
     for (stand_in, subjects) in state.stand_ins().used() {
         table.row([abbreviate(subjects.iter()), stand_in.description().to_owned()]);
     }
@@ -185,7 +188,7 @@ pub fn describe_stand_ins(chapter: &mut Chapter, state: &InitialState) {
 }
 
 /// The title of the table of stand-ins.
-pub const STAND_INS: &str = "Stand-ins for what does not run in the simulator";
+pub const STAND_INS: &str = "Stand-ins for software that does not run in the simulator";
 
 /// Names the first few of a list, and counts the others.
 pub fn abbreviate(names: impl ExactSizeIterator<Item = impl ToString>) -> String {

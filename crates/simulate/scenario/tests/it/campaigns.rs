@@ -70,10 +70,10 @@ fn only_what_no_run_reached_is_a_finding() {
     let expected = [
         (
             FindingKind::NeverReached,
-            "property one-daemon-pod-per-node never applied in any of 16 runs: it proves nothing",
+            "property one-daemon-pod-per-node was not tested: nothing that it applies to occurred in 16 runs",
         ),
         (FindingKind::NeverReached, "pod-count did not happen in any of 16 runs"),
-        (FindingKind::NeverFired, "fault idle never mattered in any of 16 runs: it proves nothing"),
+        (FindingKind::NeverFired, "fault idle had no effect in 16 runs"),
     ];
     assert_eq!(findings, expected);
 }

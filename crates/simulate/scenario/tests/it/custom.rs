@@ -103,10 +103,10 @@ fn programs_are_named_so_that_nobody_takes_them_for_others() {
         format!("apiVersion: seaworthy.dev/v1alpha1\nkind: Scenario\nmetadata: {{name: test}}\n{text}");
     let error =
         ScenarioFile::parse("test.yaml", &text, &scenario::no_files).expect_err("both are called user");
-    assert!(error.to_string().contains("user is a program of this file and does a step"), "{error}");
+    assert!(error.to_string().contains("runs as user, which is also the name of a component"), "{error}");
     let taken = scenario("topology: {components: {etcd: 'guest:a.wasm'}}");
     let error = scenario::check(&taken, &scenario::Settings::default()).expect_err("etcd is there already");
-    assert!(error.to_string().contains("give the program another name"), "{error}");
+    assert!(error.to_string().contains("give the component another name"), "{error}");
 }
 
 #[test]
@@ -114,7 +114,9 @@ fn a_program_of_the_command_line_is_not_called_like_who_does_the_steps() {
     let components = [("user".to_owned(), "guest:a.wasm".to_owned())].into();
     let refused =
         scenario("steps: [{sleep: 1s}]").resolve(&scenario::Settings { components, ..Default::default() });
-    assert!(refused.expect_err("both are called user").to_string().contains("give the program another name"));
+    assert!(
+        refused.expect_err("both are called user").to_string().contains("give the component another name")
+    );
 }
 
 #[test]

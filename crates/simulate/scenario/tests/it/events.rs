@@ -57,7 +57,7 @@ fn a_change_of_a_field_counts_when_it_is_stored_or_when_a_client_sees_it() {
 fn an_event_that_never_comes_is_a_finding() {
     let (run, _) = play("{when: {kind: Job}, crash: {process: KCM}}");
     let finding = run.result.findings_of(FindingKind::NeverFired).next().unwrap();
-    assert!(finding.message.contains("its event did not come"), "{finding:?}");
+    assert!(finding.message.contains("its trigger did not occur"), "{finding:?}");
 }
 
 #[test]

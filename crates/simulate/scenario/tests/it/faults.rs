@@ -76,7 +76,7 @@ fn a_fault_that_never_mattered_is_a_finding() {
         1,
     );
     let messages: Vec<&str> = run.result.findings.iter().map(|finding| finding.message.as_str()).collect();
-    assert_eq!(messages, ["fault idle (refuse) never mattered: it proves nothing"]);
+    assert_eq!(messages, ["fault idle (refuse) had no effect"]);
 }
 
 const STORM: &str = r#"
@@ -169,7 +169,7 @@ fn a_fault_below_the_api_that_nothing_meets_never_mattered() {
     ];
     for (kind, fault) in faults {
         let fault = fault.replace("to: user", "to: kube-controller-manager-0");
-        assert_eq!(idle(&fault), format!("fault idle ({kind}) never mattered: it proves nothing"));
+        assert_eq!(idle(&fault), format!("fault idle ({kind}) had no effect"));
     }
 }
 

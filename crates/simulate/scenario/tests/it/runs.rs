@@ -62,7 +62,7 @@ fn looking_at_a_run_does_not_change_it() {
 #[test]
 fn a_property_that_never_applied_is_a_finding() {
     let run = run(&format!("{CALM}properties: [{{rule: one-daemon-pod-per-node}}]\n"), 1);
-    let expected = "property one-daemon-pod-per-node was judged 0 times and never applied: it proves nothing";
+    let expected = "property one-daemon-pod-per-node was not tested: nothing that it applies to occurred";
     assert_eq!(messages(&run), [(FindingKind::NeverReached, expected)]);
 }
 
@@ -78,7 +78,7 @@ steps:
     let [grow, wait, impossible] = &messages(&run)[..] else { panic!("{:?}", messages(&run)) };
     assert_eq!(grow.1, "grow: replicasets default/nowhere: replicasets.apps \"nowhere\" not found");
     assert!(wait.1.starts_with("wait: replicasets default/web: not "), "{}", wait.1);
-    assert_eq!(impossible.1, "impossible was not finished when the run ended");
+    assert_eq!(impossible.1, "step \"impossible\" had not finished when the run ended");
 }
 
 #[test]

@@ -118,7 +118,9 @@ impl Manifests {
         let more = if more > 0 { format!(" and {more} other kinds") } else { String::new() };
         let objects = if total == 1 { "object was" } else { "objects were" };
         let named = named.collect::<Vec<_>>().join(", ");
-        Some(format!("{total} {objects} left out, for no API server would store them here: {named}{more}"))
+        Some(format!(
+            "{total} {objects} skipped because the simulated API server does not store these kinds: {named}{more}"
+        ))
     }
 
     /// Returns the time of the export, if there are exported objects.
@@ -196,7 +198,7 @@ mod tests {
         assert_eq!(
             manifests.note().as_deref(),
             Some(
-                "4 objects were left out, for no API server would store them here: 1 ComponentStatus (v1), \
+                "4 objects were skipped because the simulated API server does not store these kinds: 1 ComponentStatus (v1), \
                  2 NodeMetrics (metrics.k8s.io/v1beta1), 1 Ship (sea.io/v1)"
             )
         );

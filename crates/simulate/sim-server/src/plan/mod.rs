@@ -76,7 +76,7 @@ pub enum PlanError {
     Manifests { first: Box<LoadProblem>, more: usize },
     #[error("{}: {source}", path.display())]
     TokenFile { path: PathBuf, source: TokenFileError },
-    #[error("{}: it is a file, and --state takes a folder", .0.display())]
+    #[error("{} is a file, but --state requires a directory", .0.display())]
     StateIsFile(PathBuf),
     #[error(transparent)]
     OpenState(StateError),
@@ -84,11 +84,11 @@ pub enum PlanError {
     SaveCredentials(StateError),
     #[error(transparent)]
     Authority(#[from] AuthorityError),
-    #[error("--nodes {0}: more than {NODES_MAX}, which Kubernetes supports")]
+    #[error("--nodes {0}: Kubernetes supports at most {NODES_MAX} nodes")]
     TooManyNodes(usize),
-    #[error("--nodes {0}: a node needs its kubelet, and --without leaves those out")]
+    #[error("--nodes {0} cannot be combined with --without kubelets, because each node needs a kubelet")]
     NodesWithoutKubelets(usize),
-    #[error("--clock dump: no object says when it was read")]
+    #[error("--clock dump: the time of the dump is unknown, because no object has a timestamp")]
     NoDumpTime,
 }
 
