@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::figure::number;
+use crate::headline::KINDS_MAX;
 use crate::{Chart, Figure, Finding, Outcome, Table};
 
 /// The number of objects of one resource that a check read.
@@ -57,7 +58,7 @@ pub struct CheckResult {
     /// The stages that its rules belong to.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub stages: Vec<String>,
-    /// What the check proves, in one sentence.
+    /// What the check verifies, in one sentence.
     pub description: String,
     /// The worst outcome of its errors and counted findings.
     pub outcome: Outcome,
@@ -147,15 +148,28 @@ impl CheckResult {
         self
     }
 
-    /// Summarizes the objects that were read: `45 pods, 8 nodes`.
-    pub(crate) fn looked_text(&self) -> String {
-        let looked = self.looked_at.iter().filter(|looked| looked.count > 0);
-        looked.map(|looked| counted(looked.count, &looked.resource)).collect::<Vec<_>>().join(", ")
+    /// Summarizes the findings and the checked objects: `2 failures; 45 pods checked`. Many kinds of objects are
+    /// added up, unless `whole`.
+    pub(crate) fn result_text(&self, whole: bool) -> String {
+        let read = || self.looked_at.iter().filter(|read| read.count > 0);
+        let has_judged = !whole && read().any(|read| read.judged);
+        let shown: Vec<&ResourceCount> = read().filter(|read| read.judged || !has_judged).collect();
+        let objects = if shown.len() > KINDS_MAX && !whole {
+            plural(shown.iter().map(|read| read.count).sum(), "object")
+        } else {
+            shown.iter().map(|read| counted(read.count, &read.resource)).collect::<Vec<_>>().join(", ")
+        };
+        let found = tally(self.findings.iter().filter(|finding| finding.counts())).join(", ");
+        match (found.is_empty(), objects.is_empty()) {
+            (_, true) => found,
+            (true, false) => format!("{objects} checked"),
+            (false, false) => format!("{found}; {objects} checked"),
+        }
     }
 
     /// Recomputes the outcome and sorts the findings.
     pub fn judge(&mut self) {
-        self.findings.sort_by(|a, b| a.rank().cmp(&b.rank()));
+        self.findings.sort_by(|a, b| a.urgency().cmp(&b.urgency()));
         self.outcome = worst(&self.findings, &self.errors, self.skipped.as_ref(), Outcome::Pass);
     }
 }
@@ -167,6 +181,9 @@ pub struct Chapter {
     /// A stable name, as in `validate` or `withstand`.
     pub id: String,
     pub title: String,
+    /// The kubeconfig context that the chapter is about, in a report on several clusters.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cluster: Option<String>,
     /// A one-sentence summary.
     #[serde(default)]
     pub headline: String,
@@ -200,6 +217,7 @@ impl Chapter {
         Self {
             id: id.to_owned(),
             title: title.to_owned(),
+            cluster: None,
             headline: String::new(),
             outcome: Outcome::Pass,
             prose: Vec::new(),
@@ -213,21 +231,22 @@ impl Chapter {
         }
     }
 
-    /// Creates a chapter whose headline counts the checks and their findings.
+    /// Creates a chapter whose headline counts the checks by outcome.
     pub fn of_checks(id: &str, title: &str, checks: impl IntoIterator<Item = CheckResult>) -> Self {
         let mut chapter = Self::new(id, title);
         chapter.checks.extend(checks);
         chapter.judge();
-        chapter.headline = headline(&chapter);
+        chapter.headline = headline(&chapter.checks);
         chapter
     }
 
-    /// Returns the findings of the chapter and its checks, the worst first.
+    /// Returns the findings of the chapter and its checks, in the order of [`crate::Report::ranked`].
     pub fn all_findings(&self) -> Vec<&Finding> {
-        let of_checks = self.checks.iter().flat_map(|check| &check.findings);
-        let mut all: Vec<&Finding> = of_checks.chain(&self.findings).collect();
-        all.sort_by(|a, b| a.rank().cmp(&b.rank()));
-        all
+        crate::rank::rank(std::slice::from_ref(self)).into_iter().map(|entry| entry.finding).collect()
+    }
+
+    pub(crate) fn unranked_findings(&self) -> impl Iterator<Item = &Finding> {
+        self.checks.iter().flat_map(|check| &check.findings).chain(&self.findings)
     }
 
     /// Like [`Chapter::all_findings`], mutable and unsorted.
@@ -237,8 +256,13 @@ impl Chapter {
 
     /// Recomputes the outcomes of the chapter and its checks, and sorts the findings.
     pub fn judge(&mut self) {
+        // Waivers change the outcomes of checks, and so the headline that counts them.
+        let is_counting = self.headline == headline(&self.checks);
         self.checks.iter_mut().for_each(CheckResult::judge);
-        self.findings.sort_by(|a, b| a.rank().cmp(&b.rank()));
+        if is_counting {
+            self.headline = headline(&self.checks);
+        }
+        self.findings.sort_by(|a, b| a.urgency().cmp(&b.urgency()));
         let of_checks = self.checks.iter().map(|check| check.outcome);
         // The chapter is skipped only if all of its checks are.
         let rest =
@@ -258,26 +282,33 @@ fn worst(findings: &[Finding], errors: &[String], skipped: Option<&String>, rest
     counted.chain(error).chain(skip).chain([rest]).max().unwrap_or(rest)
 }
 
-fn headline(chapter: &Chapter) -> String {
-    let findings = chapter.all_findings();
-    let count = |outcome| findings.iter().filter(|finding| finding.outcome == outcome).count();
-    let looked_at: usize =
-        chapter.checks.iter().flat_map(|check| &check.looked_at).map(|looked| looked.count).sum();
-    let could_not = chapter.checks.iter().filter(|check| !check.errors.is_empty()).count();
-    let skipped = chapter.checks.iter().filter(|check| check.outcome == Outcome::Skip).count();
-    let mut parts = vec![
-        plural(chapter.checks.len(), "check"),
-        format!("{} looked at", plural(looked_at, "object")),
-        plural(count(Outcome::Fail), "failure"),
-        plural(count(Outcome::Warn), "warning"),
-    ];
-    if skipped > 0 {
-        parts.push(format!("{skipped} skipped"));
-    }
-    if could_not > 0 {
-        parts.push(format!("{could_not} could not look at everything"));
-    }
-    parts.join(", ")
+/// Summarizes the checks of a chapter: `13 checks: 8 failed, 2 with warnings, 3 passed`.
+fn headline(checks: &[CheckResult]) -> String {
+    let part = |outcome| {
+        let count = checks.iter().filter(|check| check.outcome == outcome).count();
+        let words = match outcome {
+            Outcome::Fail => "failed",
+            Outcome::Error => "incomplete",
+            Outcome::Warn => "with warnings",
+            Outcome::Skip => "skipped",
+            Outcome::Pass => "passed",
+        };
+        (count > 0).then(|| format!("{count} {words}"))
+    };
+    let outcomes = [Outcome::Fail, Outcome::Error, Outcome::Warn, Outcome::Pass, Outcome::Skip];
+    let parts: Vec<String> = outcomes.into_iter().filter_map(part).collect();
+    let total = plural(checks.len(), "check");
+    if parts.is_empty() { total } else { format!("{total}: {}", parts.join(", ")) }
+}
+
+/// Counts failures and warnings, and omits a count of zero: `["2 failures", "1 warning"]`.
+pub(crate) fn tally<'a>(findings: impl Iterator<Item = &'a Finding>) -> Vec<String> {
+    let outcomes: Vec<Outcome> = findings.map(|finding| finding.outcome).collect();
+    let part = |(wanted, noun)| {
+        let count = outcomes.iter().filter(|outcome| **outcome == wanted).count();
+        (count > 0).then(|| plural(count, noun))
+    };
+    [(Outcome::Fail, "failure"), (Outcome::Warn, "warning")].into_iter().filter_map(part).collect()
 }
 
 /// Formats a count of a resource: `45 pods`, `1 ingress`.

@@ -30,6 +30,16 @@ impl Figure {
         self
     }
 
+    /// Formats the value with its unit.
+    pub fn text(&self) -> String {
+        quantity(self.value, &self.unit)
+    }
+
+    /// Formats the goal with the figure's unit: `≤ 30s`.
+    pub(crate) fn goal_text(&self) -> Option<String> {
+        self.goal.map(|goal| goal.text_in(&self.unit))
+    }
+
     /// Returns whether the goal is met, or `None` if there is no goal.
     pub fn is_met(&self) -> Option<bool> {
         self.goal.map(|goal| goal.holds(self.value))
@@ -58,10 +68,14 @@ impl Goal {
 
     /// Formats the goal: `≤ 4`.
     pub fn text(self) -> String {
+        self.text_in("")
+    }
+
+    fn text_in(self, unit: &str) -> String {
         match self {
-            Self::AtMost(limit) => format!("≤ {}", number(limit)),
-            Self::AtLeast(limit) => format!("≥ {}", number(limit)),
-            Self::Exactly(wanted) => format!("= {}", number(wanted)),
+            Self::AtMost(limit) => format!("≤ {}", quantity(limit, unit)),
+            Self::AtLeast(limit) => format!("≥ {}", quantity(limit, unit)),
+            Self::Exactly(wanted) => format!("= {}", quantity(wanted, unit)),
         }
     }
 }
@@ -197,17 +211,30 @@ pub struct Mark {
     pub label: String,
 }
 
+/// Formats a measurement with its unit, which may be empty: `9.7s`, `12.2 min`, `1 pod`.
+pub fn quantity(value: f64, unit: &str) -> String {
+    let is_time = matches!(unit, "s" | "ms" | "min" | "h");
+    let value = if is_time && value.abs() >= 1.0 { (value * 10.0).round() / 10.0 } else { value };
+    let is_noun = unit.len() > 3 && unit.bytes().all(|byte| byte.is_ascii_lowercase());
+    match unit {
+        "" | "s" | "ms" | "%" => format!("{}{unit}", number(value)),
+        _ if value == 1.0 && is_noun => crate::chapter::counted(1, unit),
+        _ => format!("{} {unit}", number(value)),
+    }
+}
+
 /// Formats a number: thousands separators, no decimals for an integer, and three significant digits below
 /// 100.
 pub(crate) fn number(value: f64) -> String {
-    if value.fract() == 0.0 && value.abs() < 1e15 {
-        return grouped(value as i64);
+    if (value.fract() == 0.0 || value.abs() >= 100.0) && value.abs() < 1e15 {
+        return grouped(value.round_ties_even() as i64);
     }
     let digits = match value.abs() {
         v if v >= 100.0 => 0,
         v if v >= 10.0 => 1,
         v if v >= 1.0 => 2,
-        _ => 3,
+        v if v >= 0.001 => 3,
+        _ => 6,
     };
     let text = format!("{value:.digits$}");
     let text = if digits > 0 { text.trim_end_matches('0').trim_end_matches('.') } else { &text };
@@ -234,6 +261,16 @@ mod tests {
     fn numbers_read_well() {
         let written = [0.0, 300.0, 1234.0, 12345.0, -1_234_567.0, 0.1234, 2.71, 12.25, 1234.5].map(number);
         assert_eq!(written, ["0", "300", "1234", "12,345", "-1,234,567", "0.123", "2.71", "12.2", "1234"]);
+    }
+
+    #[test]
+    fn measurements_have_a_unit_and_few_digits() {
+        let all = [(9.671_765_987, "s"), (10.404_443_619, "s"), (0.0421, "s"), (12.26, "min"), (1.0, "pods")];
+        assert_eq!(
+            all.map(|(value, unit)| quantity(value, unit)),
+            ["9.7s", "10.4s", "0.042s", "12.3 min", "1 pod"]
+        );
+        assert_eq!(quantity(12_345.6, ""), "12,346");
     }
 
     #[test]

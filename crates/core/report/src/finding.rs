@@ -1,5 +1,6 @@
 //! Findings: one root cause each, with its object, evidence and remedy.
 
+use std::cmp::Reverse;
 use std::fmt;
 
 use object::{ObjectExt, Value};
@@ -124,6 +125,54 @@ impl Standing {
     }
 }
 
+/// How badly a finding affects the users of a cluster. The worst is first, so `min` returns it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Impact {
+    /// A route or a Service is down.
+    Outage,
+    /// A workload has no ready pods.
+    Unavailable,
+    /// Something works, but with fewer replicas or less capacity than desired.
+    Degraded,
+    /// Everything works now, but the next restart, drain or expiry may break it.
+    AtRisk,
+}
+
+impl Impact {
+    pub const WORST_FIRST: [Self; 4] = [Self::Outage, Self::Unavailable, Self::Degraded, Self::AtRisk];
+
+    /// Returns the name used in JSON.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Outage => "outage",
+            Self::Unavailable => "unavailable",
+            Self::Degraded => "degraded",
+            Self::AtRisk => "at_risk",
+        }
+    }
+
+    /// Returns the text for people.
+    pub fn words(self) -> &'static str {
+        if self == Self::AtRisk { "at risk" } else { self.as_str() }
+    }
+}
+
+/// The place in an input file at which an object starts.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Location {
+    /// The path, relative to the working directory if the file is inside it.
+    pub file: String,
+    /// The first line is 1.
+    pub line: usize,
+}
+
+impl fmt::Display for Location {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}:{}", self.file, self.line)
+    }
+}
+
 /// One root cause.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
@@ -165,6 +214,21 @@ pub struct Finding {
     /// The waiver's reason, the baseline, or the injected fault.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub standing_reason: Option<String>,
+    /// The name that is displayed instead of the object, such as `Zone zone-b`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub shown_as: Option<String>,
+    /// The worst impact of the finding and of what it breaks.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub impact: Option<Impact>,
+    /// What the finding breaks, one sentence each.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub consequences: Vec<String>,
+    /// The identity of the finding that causes this one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub caused_by: Option<String>,
+    /// Where the object was read, if the input is a file.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub location: Option<Location>,
 }
 
 impl Finding {
@@ -193,6 +257,11 @@ impl Finding {
             stages: Vec::new(),
             standing: Standing::Counted,
             standing_reason: None,
+            shown_as: None,
+            impact: None,
+            consequences: Vec::new(),
+            caused_by: None,
+            location: None,
         }
     }
 
@@ -209,6 +278,18 @@ impl Finding {
     pub fn owned_by(mut self, owner: ObjectRef) -> Self {
         self.owner = Some(owner).filter(|owner| *owner != self.object);
         self
+    }
+
+    /// Sets the name that is displayed instead of the object. The object and the identity do not change.
+    #[must_use]
+    pub fn shown_as(mut self, name: impl Into<String>) -> Self {
+        self.shown_as = Some(name.into());
+        self
+    }
+
+    /// Returns the name to display: that of [`Finding::shown_as`], or else the owner, or else the object.
+    pub fn shown_object(&self) -> String {
+        self.shown_as.clone().unwrap_or_else(|| self.owner.as_ref().unwrap_or(&self.object).to_string())
     }
 
     #[must_use]
@@ -253,11 +334,14 @@ impl Finding {
         self.standing == Standing::Counted
     }
 
-    /// Returns the sort key: the worst first, then by object.
-    pub(crate) fn rank(&self) -> impl Ord + '_ {
+    /// Returns the sort key: the most urgent first, then by object.
+    pub(crate) fn urgency(&self) -> impl Ord + '_ {
         let object = &self.object;
         (
-            std::cmp::Reverse(self.outcome),
+            !self.counts(),
+            Reverse(self.outcome),
+            (self.impact.is_none(), self.impact),
+            Reverse(self.consequences.len()),
             &object.namespace,
             &object.kind,
             &object.name,

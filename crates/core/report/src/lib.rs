@@ -8,9 +8,9 @@
 //! use report::{Chapter, CheckResult, Code, Draft, Finding, ObjectRef, Outcome, Source, Verdict};
 //!
 //! let pod = ObjectRef::new("v1", "Pod", "shop", "cart-5d4f-x2x");
-//! let finding = Finding::new(Code::POD_CRASH_LOOP, Outcome::Fail, pod, "container app is crash looping")
+//! let finding = Finding::new(Code::POD_CRASH_LOOP, Outcome::Fail, pod, "container is in CrashLoopBackOff")
 //!     .about(["Deployment", "shop", "cart", "app"])
-//!     .because("the workload serves with fewer replicas than it was given")
+//!     .because("the Deployment has fewer ready replicas than desired")
 //!     .remedy("kubectl logs --previous -n shop cart-5d4f-x2x -c app");
 //! let check = CheckResult::new("pod-health", "compute", "every pod runs and is ready").with_findings([finding]);
 //!
@@ -34,16 +34,19 @@ mod code;
 pub mod duration;
 mod figure;
 mod finding;
+mod headline;
 mod model;
 mod outcome;
+mod rank;
 mod rule;
 mod verdict;
 pub mod write;
 
 pub use chapter::{Chapter, CheckResult, NotGiven, ResourceCount, plural};
-pub use code::{Code, Family};
-pub use figure::{Chart, ChartKind, Figure, Goal, Mark, Series, Table};
-pub use finding::{Evidence, Finding, ObjectRef, Standing};
+pub use code::{Code, Explanation, Family};
+pub use figure::{Chart, ChartKind, Figure, Goal, Mark, Series, Table, quantity};
+pub use finding::{Evidence, Finding, Impact, Location, ObjectRef, Standing};
+pub use headline::Headline;
 pub use model::{Draft, Report, SCHEMA_VERSION, Source, Tool, Unread};
 pub use outcome::Outcome;
 pub use rule::Rule;

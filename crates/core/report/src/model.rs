@@ -4,8 +4,9 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::collections::BTreeMap;
 
+use crate::headline::Terms;
 use crate::verdict::judge;
-use crate::{Chapter, CheckResult, Finding, Judgement, Problem};
+use crate::{Chapter, CheckResult, Finding, Headline, Judgement, Problem, rank};
 
 /// The version of the format. The major number changes only when a field is renamed or removed.
 pub const SCHEMA_VERSION: &str = "1.0";
@@ -112,13 +113,21 @@ pub struct Report {
     /// Suggested next commands, such as a replay.
     #[serde(default)]
     pub next: Vec<String>,
+    /// The identities of all findings, in the order of [`Report::ranked`].
+    #[serde(default)]
+    pub ranking: Vec<String>,
+    /// Kept for [`Report::into_draft`].
+    #[serde(skip)]
+    terms: Terms,
 }
 
 impl Report {
-    /// Reopens a report, so that it can be edited and concluded again. `strict` and `omission` are not kept.
+    /// Reopens a report, so that it can be edited and concluded again. A report that was parsed from JSON
+    /// has lost its `headline`, `strict` and `omission`.
     pub fn into_draft(self) -> Draft {
-        let Self { command, source, now, chapters, unread, problems, notes, next, .. } = self;
-        Draft { now, chapters, unread, problems, notes, next, ..Draft::new(&command, source) }
+        let Self { command, source, now, chapters, unread, problems, notes, next, terms, .. } = self;
+        let Terms { headline, strict, omission } = terms;
+        Draft { command, source, now, chapters, unread, problems, notes, next, headline, strict, omission }
     }
 
     /// Applies [`redact::text`] to every text. It goes through the serialized form, so that it cannot miss a field.
@@ -127,14 +136,22 @@ impl Report {
         if !redact_tree(&mut tree, false, &mut BTreeMap::new()) {
             return self;
         }
-        serde_json::from_value(tree).expect("only free text has changed")
+        Self { terms: self.terms, ..serde_json::from_value(tree).expect("only free text has changed") }
     }
 
     pub fn checks(&self) -> impl Iterator<Item = &CheckResult> {
         self.chapters.iter().flat_map(|chapter| &chapter.checks)
     }
 
-    /// Returns the findings of all chapters, the worst first within each chapter.
+    /// Returns the findings of all chapters in the order in which to fix them.
+    ///
+    /// Counted findings come before accepted ones, failures before warnings, then the worst impact and the most
+    /// consequences. A finding with `caused_by` directly follows its cause.
+    pub fn ranked(&self) -> Vec<&Finding> {
+        rank::rank(&self.chapters).into_iter().map(|entry| entry.finding).collect()
+    }
+
+    /// Returns the findings chapter by chapter, ranked within each chapter.
     pub fn findings(&self) -> impl Iterator<Item = &Finding> {
         self.chapters.iter().flat_map(Chapter::all_findings)
     }
@@ -143,7 +160,7 @@ impl Report {
 /// Returns whether anything has changed. Most texts recur in a large report, so `done` remembers the results.
 fn redact_tree(tree: &mut Value, is_fixed: bool, done: &mut BTreeMap<String, String>) -> bool {
     /// The fields that programs match. They hold no secret, even if one happens to be the same word.
-    const FIXED: [&str; 12] = [
+    const FIXED: [&str; 15] = [
         "schema_version",
         "tool",
         "command",
@@ -156,6 +173,9 @@ fn redact_tree(tree: &mut Value, is_fixed: bool, done: &mut BTreeMap<String, Str
         "layer",
         "stages",
         "goal",
+        "impact",
+        "caused_by",
+        "ranking",
     ];
     match tree {
         Value::String(text) => {
@@ -188,6 +208,8 @@ pub struct Draft {
     pub problems: Vec<Problem>,
     pub notes: Vec<String>,
     pub next: Vec<String>,
+    /// The wording of the last line.
+    pub headline: Headline,
     /// Whether warnings count as findings.
     pub strict: bool,
     /// What the user excluded. The verdict on a partial view then names this instead of listing what was checked.
@@ -205,6 +227,7 @@ impl Draft {
             problems: Vec::new(),
             notes: Vec::new(),
             next: Vec::new(),
+            headline: Headline::default(),
             strict: false,
             omission: None,
         }
@@ -213,18 +236,22 @@ impl Draft {
     /// Derives every outcome and the verdict, and returns the finished report, with every text redacted.
     pub fn conclude(mut self) -> Report {
         self.chapters.iter_mut().for_each(Chapter::judge);
+        let ranking = rank::sort(&mut self.chapters);
+        let terms = Terms { headline: self.headline, strict: self.strict, omission: self.omission };
         Report {
             schema_version: SCHEMA_VERSION.to_owned(),
             tool: Tool { name: "seaworthy".to_owned(), version: env!("CARGO_PKG_VERSION").to_owned() },
             command: self.command,
             source: self.source,
             now: self.now,
-            verdict: judge(&self.chapters, &self.problems, self.strict, self.omission.as_deref()),
+            verdict: judge(&self.chapters, &self.problems, &terms),
             chapters: self.chapters,
             unread: self.unread,
             problems: self.problems,
             notes: self.notes,
             next: self.next,
+            ranking,
+            terms,
         }
         .redacted()
     }

@@ -35,6 +35,17 @@ impl Outcome {
             Self::Fail => "fail",
         }
     }
+
+    /// Returns the marker that reports for people show, such as `FAIL`.
+    pub fn marker(self) -> &'static str {
+        match self {
+            Self::Pass => "PASS",
+            Self::Skip => "SKIP",
+            Self::Warn => "WARN",
+            Self::Error => "ERROR",
+            Self::Fail => "FAIL",
+        }
+    }
 }
 
 impl fmt::Display for Outcome {

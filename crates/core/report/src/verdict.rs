@@ -4,8 +4,9 @@ use serde::{Deserialize, Serialize};
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::chapter::{counted, plural};
-use crate::{Chapter, CheckResult, Finding, Outcome, Standing};
+use crate::chapter::plural;
+use crate::headline::{KINDS_MAX, LastLine, Terms, checked, listed};
+use crate::{Chapter, CheckResult, Outcome};
 
 /// The overall result of a report.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -53,15 +54,15 @@ impl Verdict {
         }
     }
 
-    /// Returns the text for people.
+    /// Returns a general description. [`Judgement::words`] describes one particular run.
     pub fn words(self) -> &'static str {
         match self {
-            Self::Proven => "proven",
-            Self::NothingWrong => "nothing wrong in what was given",
-            Self::Findings => "not proven: defects found",
-            Self::Usage => "not run: the command was not understood",
-            Self::CouldNotLook => "not proven: could not look at everything",
-            Self::Internal => "not proven: seaworthy itself failed",
+            Self::Proven => "No problems found",
+            Self::NothingWrong => "No problems found (partial input)",
+            Self::Findings => "Problems found",
+            Self::Usage => "Invalid arguments or input",
+            Self::CouldNotLook => "Checks are incomplete",
+            Self::Internal => "Internal error: this is a bug in Seaworthy",
         }
     }
 }
@@ -107,7 +108,7 @@ impl Problem {
 pub struct Judgement {
     pub result: Verdict,
     pub exit_code: u8,
-    /// The verdict as text. For a partial input it names what was checked.
+    /// One sentence that says what happened. It is the last line of the text report.
     #[serde(default)]
     pub words: String,
     /// All reasons, one sentence each, the deciding ones first.
@@ -145,7 +146,7 @@ impl Counts {
             counts.checks_skipped += outcome(Outcome::Skip);
             counts.errors += chapter.checks.iter().filter(|check| !check.errors.is_empty()).count();
             counts.errors += usize::from(!chapter.errors.is_empty());
-            for finding in chapter.all_findings() {
+            for finding in chapter.unranked_findings() {
                 match finding.outcome {
                     _ if !finding.counts() => counts.not_counted += 1,
                     Outcome::Fail => counts.failures += 1,
@@ -162,12 +163,8 @@ impl Counts {
 const REASONS_MAX: usize = 3;
 
 /// Computes the verdict. With `strict`, warnings count as findings.
-pub(crate) fn judge(
-    chapters: &[Chapter],
-    problems: &[Problem],
-    strict: bool,
-    omission: Option<&str>,
-) -> Judgement {
+pub(crate) fn judge(chapters: &[Chapter], problems: &[Problem], terms: &Terms) -> Judgement {
+    let strict = terms.strict;
     let counts = Counts::over(chapters);
     let mut held: Vec<(Verdict, String)> = Vec::new();
     for problem in problems {
@@ -182,23 +179,23 @@ pub(crate) fn judge(
         held.push((Verdict::Findings, plural(counts.failures, "failure")));
     }
     if counts.warnings > 0 && strict {
-        held.push((Verdict::Findings, format!("{} (strict)", plural(counts.warnings, "warning"))));
+        held.push((Verdict::Findings, plural(counts.warnings, "warning")));
     }
     for (place, errors) in errors(chapters) {
         let (told, more) = errors.split_at(errors.len().min(REASONS_MAX));
         held.extend(told.iter().map(|error| (Verdict::CouldNotLook, format!("{place}: {error}"))));
         if !more.is_empty() {
-            held.push((
-                Verdict::CouldNotLook,
-                format!("{place}: and {} like these", plural(more.len(), "error")),
-            ));
+            held.push((Verdict::CouldNotLook, format!("{place}: and {}", plural(more.len(), "more error"))));
         }
     }
     let looked = chapters.iter().any(|chapter| chapter.outcome != Outcome::Skip);
     let is_partial = checks(chapters).any(|check| check.partial);
     if !looked && held.is_empty() {
-        let reason =
-            if is_partial { "no check looks at what was given" } else { "there was nothing to look at" };
+        let reason = if is_partial {
+            "no check applies to the objects in the input"
+        } else {
+            "there was nothing to check"
+        };
         held.push((Verdict::CouldNotLook, reason.to_owned()));
     }
     let rank = |verdict| Verdict::BY_PRECEDENCE.iter().position(|v| *v == verdict);
@@ -209,23 +206,12 @@ pub(crate) fn judge(
     if counts.warnings > 0 && !strict {
         reasons.push(plural(counts.warnings, "warning"));
     }
+    let checked = checked(chapters);
+    if result == Verdict::NothingWrong && terms.omission.is_none() && checked.len() > KINDS_MAX {
+        reasons.push(format!("checked: {}", listed(&checked)));
+    }
     reasons.extend(not_given(chapters));
-    // An accepted failure is still a failure, so the verdict must not say "nothing wrong".
-    let is_accepted = |finding: &&Finding| matches!(finding.standing, Standing::Baseline | Standing::Waived);
-    let mut accepted = chapters.iter().flat_map(Chapter::all_findings).filter(is_accepted);
-    let is_accepted = accepted.any(|finding| finding.outcome == Outcome::Fail);
-    let words = match (result, judged(chapters)) {
-        (Verdict::Proven, _) if is_accepted => "nothing else wrong".to_owned(),
-        (Verdict::NothingWrong, judged) if !judged.is_empty() => {
-            let wrong = match () {
-                () if is_accepted => "nothing else wrong",
-                () if counts.warnings > 0 => "nothing but warnings",
-                () => "nothing wrong",
-            };
-            omission.map_or_else(|| format!("{wrong} in {judged}"), |omission| format!("{wrong}; {omission}"))
-        }
-        _ => result.words().to_owned(),
-    };
+    let words = LastLine { terms, chapters, counts: &counts, problems: problems.len() }.words(result);
     Judgement { result, exit_code: result.exit_code(), words, reasons, counts }
 }
 
@@ -233,21 +219,10 @@ fn checks(chapters: &[Chapter]) -> impl Iterator<Item = &CheckResult> {
     chapters.iter().flat_map(|chapter| &chapter.checks)
 }
 
-/// Says what was judged: `2 pods, 1 ingress`.
-fn judged(chapters: &[Chapter]) -> String {
-    let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
-    let looked = checks(chapters).filter(|check| check.skipped.is_none()).flat_map(|check| &check.looked_at);
-    for looked in looked.filter(|looked| looked.judged && looked.count > 0) {
-        let count = counts.entry(&looked.resource).or_default();
-        *count = looked.count.max(*count);
-    }
-    counts.into_iter().map(|(resource, count)| counted(count, resource)).collect::<Vec<_>>().join(", ")
-}
-
-/// So many objects are named of a resource that was not given; the others are counted.
+/// The number of objects that are named for a missing resource. The others are counted.
 const NAMED_MAX: usize = 2;
 
-/// Says in one sentence what files did not hold, so that something was not judged.
+/// Lists the resources that checks needed and that the input files do not contain.
 fn not_given(chapters: &[Chapter]) -> Option<String> {
     let mut wanted: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
     for lacking in checks(chapters).flat_map(|check| &check.not_given) {
@@ -268,16 +243,16 @@ fn not_given(chapters: &[Chapter]) -> Option<String> {
         if shown.is_empty() { resource } else { format!("{resource} ({})", shown.join(", ")) }
     };
     let wanted: Vec<String> = wanted.into_iter().map(named).collect();
-    (!wanted.is_empty()).then(|| format!("not given, and so not judged: {}", wanted.join(", ")))
+    (!wanted.is_empty()).then(|| format!("not in the input, so not checked: {}", wanted.join(", ")))
 }
 
-/// Gives a resource's name without its group.
+/// Returns a resource's name without its group.
 fn plain(resource: &str) -> &str {
     resource.split('.').next().unwrap_or_default()
 }
 
-/// Gives each check's and each chapter's errors, where there are any.
-fn errors(chapters: &[Chapter]) -> impl Iterator<Item = (&str, &[String])> {
+/// Returns each check's and each chapter's errors, where there are any.
+pub(crate) fn errors(chapters: &[Chapter]) -> impl Iterator<Item = (&str, &[String])> {
     let places = chapters.iter().flat_map(|chapter| {
         let of_checks = chapter.checks.iter().map(|check| (check.name.as_str(), &check.errors[..]));
         of_checks.chain([(chapter.id.as_str(), &chapter.errors[..])])

@@ -9,23 +9,23 @@ pub enum SourceError {
     #[error("{path}: no such file or directory")]
     NoSuchPath { path: PathBuf },
     /// Here and below, `path` is `stdin` for a stream.
-    #[error("{path} could not be read: {reason}")]
+    #[error("cannot read {path}: {reason}")]
     Unreadable {
         path: PathBuf,
         #[source]
         reason: std::io::Error,
     },
     /// `skipped` counts the files that were skipped because of their names.
-    #[error("{path} holds no object{}", skipped_text(*skipped))]
+    #[error("no Kubernetes objects found in {path}{}", skipped_text(*skipped))]
     Empty { path: PathBuf, skipped: usize },
-    /// `what` describes the quantity that exceeds the limit.
-    #[error("{path}: {what}, more than the limit of {limit}")]
+    /// `what` is the unit of the limit.
+    #[error("{path} is too large: the limit is {limit} {what}")]
     TooLarge { path: PathBuf, what: String, limit: u64 },
     /// The kubeconfig or the credentials are unusable.
     #[error(transparent)]
     Open(#[from] OpenError),
     /// The first request got no response.
-    #[error("the API server {server} of context {context} does not answer: {source}{}", suffix(.credential_problem))]
+    #[error("cannot reach the API server {server} (context {context}): {source}{}", suffix(.credential_problem))]
     Unreachable {
         server: String,
         context: String,
@@ -33,10 +33,10 @@ pub enum SourceError {
         credential_problem: Option<CredentialProblem>,
     },
     /// The credentials were rejected, or API discovery failed.
-    #[error("the API server {server} of context {context} refuses to say what it serves: {source}")]
+    #[error("API discovery failed on {server} (context {context}): {source}")]
     Discovery { server: String, context: String, source: Box<RequestError> },
     /// `place` names the source.
-    #[error("there is no namespace {namespace} in {place}")]
+    #[error("namespace {namespace:?} not found in {place}")]
     NoSuchNamespace { namespace: String, place: String },
 }
 
@@ -50,8 +50,5 @@ fn skipped_text(skipped: usize) -> String {
 
 /// Returns the note about files that were skipped because of their names.
 pub(crate) fn skipped_note(skipped: usize) -> String {
-    match skipped {
-        1 => "one file was skipped, for it is neither .json nor .yaml nor .yml".to_owned(),
-        _ => format!("{skipped} files were skipped, for they are neither .json nor .yaml nor .yml"),
-    }
+    format!("skipped {} without a .json, .yaml or .yml extension", report::plural(skipped, "file"))
 }

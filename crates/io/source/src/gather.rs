@@ -8,33 +8,39 @@ pub(crate) mod kinds;
 mod manifests;
 mod removed_versions;
 
-pub(crate) use batch::{Batch, Document, File, SyntaxError};
+pub(crate) use batch::{Batch, Document, File, FileName, ParsedObject, SyntaxError};
 pub(crate) use manifests::is_stored;
 
 use crate::helm::keep_manifests;
 use crate::parallel::map_chunks;
 use crate::redact::redact;
-use crate::{LoadProblem, Loaded, NowFrom, Objects, Options, Origin, PlacedObject, Record, SourceError};
-use batch::{Location, ParsedObject};
+use crate::{
+    LoadProblem, Loaded, NowFrom, Objects, Options, Origin, Origins, PlacedObject, Record, SourceError,
+};
+use batch::Location;
 use coverage::{Coverage, InputCoverage};
 use kinds::Kinds;
 use object::{GroupVersion, ObjectExt, Text, Time, Value};
+use report::plural;
 use std::collections::HashMap;
 use view::{Problem, Unread, View, latest_time, mend_times, newest_time};
 
 /// The reason why a resource without objects counts as unread.
-const ABSENT: &str = "none were given, and there may be some that were not exported";
+const ABSENT: &str = "the input has none, but the cluster may have some";
 /// The reason why a resource with some objects counts as unread.
-const SOME: &str = "some were given, and there may be others that were not exported";
+const SOME: &str = "the input has some, but the cluster may have more";
 
 /// The note for input that is treated as a full cluster dump.
-const FULL_DUMP_NOTE: &str = "taken for the export of a whole cluster, for it holds every resource that no cluster is without: \
-                     of kinds it does not hold, Secrets and events aside, there are none";
+const FULL_DUMP_NOTE: &str =
+    "input treated as a full cluster dump; missing kinds count as empty (except Secrets and Events)";
 
 /// How many objects a note names; the rest are counted.
 const NAMED_MAX: usize = 5;
 /// How many errors are shown per file; the rest are counted.
 const TROUBLES_PER_FILE_MAX: usize = 100;
+
+/// The group, kind, namespace and name of an object.
+pub(crate) type ObjectKey = (Text, Text, Text, Text);
 
 /// Builds a view from the contents of files.
 pub(crate) fn gather(mut batch: Batch, origin: Origin, options: &Options<'_>) -> Result<Loaded, SourceError> {
@@ -55,11 +61,12 @@ pub(crate) fn gather(mut batch: Batch, origin: Origin, options: &Options<'_>) ->
         &mut troubles,
     );
     notes.extend(gathering.notes());
-    let Collector { kinds, mut kept, .. } = gathering;
+    let Collector { kinds, mut kept, places, .. } = gathering;
+    let origins = Origins::new(&files, places, &kept);
 
     let given = InputCoverage::of(&kept, &lists, &kinds, &files);
     let nameless = given.nameless.iter().map(|file| &files[*file].name);
-    notes.extend(nameless.map(|name| format!("{name}: an empty List that does not say of what")));
+    notes.extend(nameless.map(|name| format!("{name}: ignored an empty List of unknown kind")));
     // Determine the time before filtering: the last event of a quiet namespace may be old.
     let taken = record.as_ref().and_then(Record::taken).filter(|_| options.at.is_none());
     let (now, latest, now_from) = match taken {
@@ -94,6 +101,7 @@ pub(crate) fn gather(mut batch: Batch, origin: Origin, options: &Options<'_>) ->
         return Ok(Loaded {
             view,
             origin,
+            origins,
             now_from,
             objects,
             manifests,
@@ -114,7 +122,7 @@ pub(crate) fn gather(mut batch: Batch, origin: Origin, options: &Options<'_>) ->
         }
     }
     let troubles = sorted(troubles);
-    Ok(Loaded { view, origin, now_from, objects, manifests, troubles, notes, record: None })
+    Ok(Loaded { view, origin, origins, now_from, objects, manifests, troubles, notes, record: None })
 }
 
 /// Returns the objects as they were written, with Secret values, for loading into a cluster.
@@ -127,9 +135,10 @@ pub(crate) fn objects(mut batch: Batch) -> Objects {
         Collector::of(objects, &files, Normalization { is_raw: true, secrets: true }, &mut troubles);
     notes.extend(gathering.notes());
     let newest = newest_time(gathering.kept.iter().map(|given| &given.object));
+    let origins = Origins::new(&files, gathering.places, &gathering.kept);
     let placed = |given: ParsedObject| PlacedObject { place: given.place.text(&files), object: given.object };
     let objects = gathering.kept.into_iter().map(placed).collect();
-    Objects { objects, newest, troubles: sorted(troubles), notes, record }
+    Objects { objects, origins, newest, troubles: sorted(troubles), notes, record }
 }
 
 fn sorted(mut troubles: Vec<LoadProblem>) -> Vec<LoadProblem> {
@@ -138,7 +147,7 @@ fn sorted(mut troubles: Vec<LoadProblem>) -> Vec<LoadProblem> {
     let of_file = |troubles: &[LoadProblem]| {
         let more = troubles.get(TROUBLES_PER_FILE_MAX).map(|next| LoadProblem {
             file: next.file.clone(),
-            message: format!("{} more errors are not shown", troubles.len() - TROUBLES_PER_FILE_MAX),
+            message: format!("{} not shown", plural(troubles.len() - TROUBLES_PER_FILE_MAX, "more error")),
             ..LoadProblem::default()
         });
         troubles.iter().take(TROUBLES_PER_FILE_MAX).cloned().chain(more).collect::<Vec<_>>()
@@ -157,15 +166,15 @@ struct Normalization {
 
 #[derive(Default)]
 struct Collector<'a> {
-    files: &'a [batch::FileName],
+    files: &'a [FileName],
     /// Whether objects are left as written, for loading into a cluster.
     is_raw: bool,
     kinds: Kinds,
     /// Caches the group of each pair of apiVersion and kind that is still served.
     groups: HashMap<(Text, Text), Text>,
     kept: Vec<ParsedObject>,
-    /// The index in `kept` of each object, by group, kind, namespace and name.
-    places: HashMap<(Text, Text, Text, Text), usize>,
+    /// The index in `kept` of each object.
+    places: HashMap<ObjectKey, usize>,
     duplicates: Vec<String>,
     older: Vec<String>,
     defaulted: Vec<String>,
@@ -178,7 +187,7 @@ struct Collector<'a> {
 impl<'a> Collector<'a> {
     fn of(
         mut objects: Vec<ParsedObject>,
-        files: &'a [batch::FileName],
+        files: &'a [FileName],
         Normalization { is_raw, secrets }: Normalization,
         troubles: &mut Vec<LoadProblem>,
     ) -> Self {
@@ -208,12 +217,12 @@ impl<'a> Collector<'a> {
     /// Returns notes about objects that were adjusted without losing anything.
     fn notes(&self) -> Vec<String> {
         let notes = [
-            count_note(&self.duplicates, "came more than once, all alike"),
-            count_note(&self.older, "came more than once; the newest revision of each is taken"),
-            count_note(&self.defaulted, "named no namespace and count as in namespace default"),
-            count_note(&self.renewed, "came in API versions that are gone and are read as those of today"),
-            count_note(&self.unnamed, "used generateName, so only manifest validation applies"),
-            count_note(&self.not_for_clusters, "are instructions for kustomize, not objects of a cluster"),
+            count_note(&self.duplicates, "ignored identical duplicates of"),
+            count_note(&self.older, "used the newest of several revisions of"),
+            count_note(&self.defaulted, "assumed namespace \"default\" for"),
+            count_note(&self.renewed, "converted from a removed API version:"),
+            count_note(&self.unnamed, "only manifest validation applies to objects with generateName:"),
+            count_note(&self.not_for_clusters, "skipped kustomize configuration in"),
         ];
         notes.into_iter().flatten().collect()
     }
@@ -286,7 +295,8 @@ impl<'a> Collector<'a> {
             }
         } else {
             let first = kept.place.text(self.files);
-            let message = format!("{name} differs from the one in {first}, which is judged instead");
+            let message =
+                format!("duplicate {name} differs from the one in {first}; only the first is checked");
             self.conflicts.push(given.place.trouble(self.files, message));
         }
     }
@@ -304,23 +314,23 @@ fn is_same_state(one: &Value, other: &Value) -> bool {
 /// Why a document is not a valid Kubernetes object.
 #[derive(Debug, thiserror::Error)]
 enum ObjectError {
-    #[error("no object but a bare value")]
+    #[error("expected a Kubernetes object, found a plain value")]
     NotAMap,
-    #[error("no object of Kubernetes: it has no {field}")]
+    #[error("not a Kubernetes object: {field} is missing")]
     MissingField { field: &'static str },
-    #[error("{field} is no name: {value}")]
+    #[error("{field} must be a non-empty string, found {value}")]
     InvalidField { field: &'static str, value: Value },
     #[error(transparent)]
     InvalidApiVersion(#[from] object::GroupVersionError),
-    #[error("{kind:?} is no kind; kinds are written like Pod")]
+    #[error("invalid kind {kind:?}; expected a name such as Pod")]
     InvalidKind { kind: String },
-    #[error("{kind:?} is no kind; it is written {expected}")]
+    #[error("invalid kind {kind:?}; did you mean {expected:?}?")]
     MisspeltKind { kind: String, expected: String },
-    #[error("this {kind} has no metadata.name, only a generateName, so it cannot be told from others")]
+    #[error("this {kind} has metadata.generateName but no metadata.name, so it cannot be identified")]
     OnlyGenerateName { kind: String },
     #[error("this {kind} has no metadata.name")]
     MissingName { kind: String },
-    #[error("metadata.name of this {kind} is no name: {name}")]
+    #[error("metadata.name of this {kind} must be a non-empty string, found {name}")]
     InvalidName { kind: String, name: Value },
 }
 
@@ -399,7 +409,7 @@ fn moment(at: Option<Time>, kept: &mut [ParsedObject]) -> (Time, Time, NowFrom) 
 }
 
 /// Converts a problem that the view reports.
-fn refused(problem: &Problem, places: &[Location], files: &[batch::FileName]) -> LoadProblem {
+fn refused(problem: &Problem, places: &[Location], files: &[FileName]) -> LoadProblem {
     match problem {
         Problem::NotAnObject { position, reason } => places[*position].trouble(files, reason.to_string()),
         other => LoadProblem { message: other.to_string(), ..LoadProblem::default() },
@@ -424,8 +434,8 @@ fn merge_identical(troubles: Vec<LoadProblem>) -> Vec<LoadProblem> {
     let counted = folded.into_iter().map(|(mut trouble, more)| {
         match more {
             0 => {}
-            1 => trouble.message.push_str("; so is an item after it"),
-            _ => trouble.message.push_str(&format!("; so are {more} items after it")),
+            1 => trouble.message.push_str(" (1 more item has the same error)"),
+            _ => trouble.message.push_str(&format!(" ({more} more items have the same error)")),
         }
         trouble
     });
@@ -433,7 +443,7 @@ fn merge_identical(troubles: Vec<LoadProblem>) -> Vec<LoadProblem> {
 }
 
 fn count_note(names: &[String], what: &str) -> Option<String> {
-    listed(names).map(|names| format!("{names} {what}"))
+    listed(names).map(|names| format!("{what} {names}"))
 }
 
 /// Lists the first names and counts the rest. Returns `None` if there are none.

@@ -17,13 +17,13 @@ const RELEASE_BYTES_MAX: usize = 64 << 20;
 /// Why a release cannot be read.
 #[derive(Debug, thiserror::Error)]
 enum ReleaseError {
-    #[error("its Secret is redacted; take a new copy, which keeps Helm's manifests")]
+    #[error("the release Secret is redacted; take a new copy, which keeps Helm's manifests")]
     Redacted,
-    #[error("it is not in base64, as Helm writes it")]
+    #[error("the release data is not valid base64")]
     NotBase64,
-    #[error("it is packed, and cannot be unpacked")]
+    #[error("the release data is not valid gzip")]
     InvalidGzip(#[source] std::io::Error),
-    #[error("it unpacks to more than {} bytes", RELEASE_BYTES_MAX)]
+    #[error("the release data expands to more than {} bytes", RELEASE_BYTES_MAX)]
     TooLarge,
     #[error(transparent)]
     InvalidJson(#[from] json::JsonError),

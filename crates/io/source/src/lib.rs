@@ -44,6 +44,7 @@ mod files;
 mod gather;
 mod helm;
 mod loaded;
+mod origins;
 mod parallel;
 mod record;
 pub mod redact;
@@ -56,6 +57,7 @@ pub use files::{
     FILE_BYTES_MAX, FILES_MAX, TOTAL_BYTES_MAX, read_objects, read_path, read_paths, read_stream,
 };
 pub use loaded::{CUSTOM, LoadProblem, Loaded, NowFrom, Objects, Options, Origin, PlacedObject, Progress};
+pub use origins::Origins;
 pub use record::{
     PLACEHOLDER_ANNOTATION, RECORD_FORMAT, RECORD_PATH, ReadList, Record, RecordError, UnreadList,
 };

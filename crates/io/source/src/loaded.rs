@@ -1,6 +1,6 @@
 //! The options and results that all sources share.
 
-use crate::Record;
+use crate::{Origins, Record};
 use object::{GroupResource, Time, Value};
 use std::fmt;
 use view::View;
@@ -81,6 +81,8 @@ pub struct Loaded {
     /// The objects, and the resources that could not be read.
     pub view: View,
     pub origin: Origin,
+    /// The file and line of each object.
+    pub origins: Origins,
     /// Where the view's "now" comes from.
     pub now_from: NowFrom,
     /// The number of objects that were read.
@@ -101,6 +103,8 @@ pub struct Loaded {
 pub struct Objects {
     /// In input order, without duplicates, and with Secret values.
     pub objects: Vec<PlacedObject>,
+    /// The file and line of each object.
+    pub origins: Origins,
     /// The newest timestamp in the objects, which is a lower bound for when they were exported.
     pub newest: Option<Time>,
     /// Input that could not be read or parsed.
@@ -160,12 +164,12 @@ pub enum NowFrom {
 impl fmt::Display for NowFrom {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Self::Caller => "as given",
+            Self::Caller => "set by --at",
             Self::Server => "the API server's clock",
-            Self::Copy => "when the copy was taken",
-            Self::Objects => "the newest time in the objects",
-            Self::Renewals => "the newest time in the objects, which include Leases or heartbeats",
-            Self::Clock => "this machine's clock, for no object tells a time",
+            Self::Copy => "the time at which the copy was taken",
+            Self::Objects => "the newest timestamp in the objects",
+            Self::Renewals => "the newest Lease renewal or node heartbeat",
+            Self::Clock => "the local clock, because no object has a timestamp",
         })
     }
 }

@@ -104,7 +104,7 @@ pub enum RecordError {
     #[error(transparent)]
     Malformed(#[from] serde_json::Error),
     #[error(
-        "the copy is of format {format}, and this program knows up to {}: a newer one reads it",
+        "the copy has format {format}, but this version of Seaworthy reads only up to {}; upgrade Seaworthy",
         RECORD_FORMAT
     )]
     NewerFormat { format: u32 },

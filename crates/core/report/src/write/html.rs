@@ -1,146 +1,166 @@
 //! A self-contained HTML report with a light and a dark theme.
+//!
+//! One inline script adds the search and the namespace filter. Everything else works without it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::LazyLock;
 
 use askama::Template;
+use base64ct::{Base64, Encoding};
 
 use super::chart::{Drawing, draw};
-use super::matrix::{Row, STAGES, matrix};
-use super::{WriteError, is_command, unread_by_reason};
+use super::outline::{Outline, TOP_MAX, cause_text, is_open};
+use super::{WriteError, errors, is_command, remarks, sentence, source_facts, unread_by_reason};
 use crate::chapter::plural;
 use crate::figure::number;
-use crate::{Chapter, Figure, Finding, Outcome, Report};
+use crate::rank::Ranked;
+use crate::{Chapter, Code, Figure, Finding, Outcome, Report, Standing};
 
-/// Writes a report as one HTML file without scripts or outside references.
-pub fn html(report: &Report) -> Result<String, WriteError> {
-    let chapters = report.chapters.iter().map(|chapter| {
-        let charts = chapter.charts.iter().filter_map(draw).collect();
-        ChapterPage { chapter, matrix: matrix(&chapter.checks), layers: by_layer(chapter), charts }
-    });
-    let counts = &report.verdict.counts;
-    // The banner already shows these counts.
-    let told = [plural(counts.failures, "failure"), plural(counts.warnings, "warning")];
-    let reasons = report.verdict.reasons.iter().filter(|reason| !told.contains(reason));
-    let page = Page {
-        report,
-        reasons: reasons.map(String::as_str).collect(),
-        objects: report.source.objects.as_ref().map(grouped),
-        unread: unread_by_reason(report),
-        chapters: chapters.collect(),
-    };
-    Ok(page.render()?)
-}
-
-/// The collapsed findings of one code.
-struct CollapsedFindings<'a> {
-    code: &'a str,
-    count: usize,
-    findings: Vec<&'a Finding>,
-}
+const SCRIPT: &str = include_str!("../../templates/filter.js");
 
 /// Findings of one code beyond this number are collapsed.
 const ALIKE_MAX: usize = 20;
 
-/// Splits findings into visible and collapsed ones, keeping their order.
-fn part(findings: Vec<&Finding>) -> (Vec<&Finding>, Vec<CollapsedFindings<'_>>) {
-    let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
-    let (mut shown, mut alike) = (Vec::new(), BTreeMap::<&str, Vec<&Finding>>::new());
-    for finding in findings {
-        let count = counts.entry(&finding.code).or_default();
-        *count += 1;
-        if *count <= ALIKE_MAX {
-            shown.push(finding);
-        } else {
-            alike.entry(&finding.code).or_default().push(finding);
-        }
-    }
-    let alike = alike.into_iter();
-    (
-        shown,
-        alike.map(|(code, findings)| CollapsedFindings { code, count: findings.len(), findings }).collect(),
-    )
-}
+/// Longer texts are collapsed.
+const LONG: usize = 280;
 
-/// Groups a chapter's findings by layer, the layer with the worst finding first.
-fn by_layer(chapter: &Chapter) -> Vec<LayerPage<'_>> {
-    let of_checks = chapter.checks.iter().flat_map(|check| {
-        check.findings.iter().map(|finding| (finding.identity.as_str(), check.layer.as_str()))
+/// The entry of the namespace filter for objects without a namespace.
+const CLUSTER_SCOPED: &str = "(cluster-scoped)";
+
+/// Returns the hash of the page's only script, as a Content-Security-Policy names it: `sha256-…`.
+pub fn script_hash() -> &'static str {
+    static HASH: LazyLock<String> = LazyLock::new(|| {
+        format!("sha256-{}", Base64::encode_string(&object::sha256::sha256(SCRIPT.as_bytes())))
     });
-    let layers: BTreeMap<&str, &str> = of_checks.collect();
-    let mut parts: Vec<(&str, Vec<&Finding>)> = Vec::new();
-    for finding in chapter.all_findings() {
-        let layer = layers.get(finding.identity.as_str()).copied().unwrap_or_default();
-        match parts.iter_mut().find(|(name, _)| *name == layer) {
-            Some((_, findings)) => findings.push(finding),
-            None => parts.push((layer, vec![finding])),
-        }
-    }
-    let page = |(name, findings)| {
-        let (findings, alike) = part(findings);
-        LayerPage { name, findings, alike }
-    };
-    parts.into_iter().map(page).collect()
+    &HASH
 }
 
-/// The findings of one layer.
-struct LayerPage<'a> {
-    /// Empty for findings that belong to no check.
-    name: &'a str,
-    findings: Vec<&'a Finding>,
-    /// The collapsed findings, by code.
-    alike: Vec<CollapsedFindings<'a>>,
+/// Returns the Content-Security-Policy that the page needs.
+pub fn content_security_policy() -> &'static str {
+    static POLICY: LazyLock<String> = LazyLock::new(|| {
+        format!("default-src 'none'; style-src 'unsafe-inline'; script-src '{}'", script_hash())
+    });
+    &POLICY
+}
+
+/// Writes a report as one HTML file without outside references.
+pub fn html(report: &Report) -> Result<String, WriteError> {
+    let outline = Outline::of(report);
+    let open = outline.ranked.iter().filter(|entry| is_open(entry.finding)).count();
+    // A few findings are shown expanded, and need no list of the most urgent ones.
+    let is_short = open <= TOP_MAX;
+    let card = |entry| Card::new(&outline, entry, is_short);
+    let top = outline.causes(is_open).into_iter().take(if is_short { 0 } else { TOP_MAX });
+    let (cards, alike) = part(outline.ranked.iter().map(card));
+    let findings = || outline.ranked.iter().map(|entry| entry.finding);
+    let has = |outcome| findings().any(|finding| finding.outcome == outcome);
+    let codes: BTreeSet<&str> = findings().map(|finding| finding.code.as_str()).collect();
+    let chapters = report.chapters.iter();
+    let page = Page {
+        report,
+        facts: source_facts(report).join(" · "),
+        remarks: remarks(report),
+        errors: errors(report),
+        unread: unread_by_reason(report),
+        top: top.map(card).collect(),
+        total: outline.ranked.len(),
+        cards,
+        alike,
+        namespaces: findings().flat_map(namespaces).collect(),
+        has_failures_and_warnings: has(Outcome::Fail) && has(Outcome::Warn),
+        chapters: chapters
+            .map(|chapter| (chapter, chapter.charts.iter().filter_map(draw).collect()))
+            .collect(),
+        codes: codes.into_iter().filter_map(Code::parse).collect(),
+    };
+    Ok(page.render()?)
 }
 
 #[derive(Template)]
 #[template(path = "report.html")]
 struct Page<'a> {
     report: &'a Report,
-    reasons: Vec<&'a str>,
-    objects: Option<String>,
+    facts: String,
+    remarks: Vec<&'a str>,
+    errors: Vec<String>,
     unread: Vec<(&'a str, Vec<String>)>,
-    chapters: Vec<ChapterPage<'a>>,
+    top: Vec<Card<'a>>,
+    /// The number of findings.
+    total: usize,
+    cards: Vec<Card<'a>>,
+    /// The collapsed findings, by code.
+    alike: BTreeMap<&'a str, Vec<Card<'a>>>,
+    namespaces: BTreeSet<&'a str>,
+    has_failures_and_warnings: bool,
+    chapters: Vec<(&'a Chapter, Vec<Drawing>)>,
+    codes: Vec<Code>,
 }
 
-struct ChapterPage<'a> {
-    chapter: &'a Chapter,
-    matrix: Vec<Row<'a>>,
-    layers: Vec<LayerPage<'a>>,
-    charts: Vec<Drawing>,
+/// A finding as the page shows it.
+struct Card<'a> {
+    finding: &'a Finding,
+    /// The number in its anchor.
+    id: usize,
+    chapter: Option<&'a str>,
+    /// The name and the `id` of its cause.
+    cause: Option<(String, usize)>,
+    is_symptom: bool,
+    is_expanded: bool,
+    /// Whether the page explains its code.
+    is_explained: bool,
+    /// Its namespaces, separated by slashes.
+    namespaces: String,
 }
 
-impl<'a> ChapterPage<'a> {
-    /// Returns whether a layer has findings.
-    fn has(&self, layer: &str) -> bool {
-        self.layers.iter().any(|page| page.name == layer)
+impl<'a> Card<'a> {
+    fn new(outline: &Outline<'a>, entry: &Ranked<'a>, is_short: bool) -> Self {
+        let finding = entry.finding;
+        Self {
+            finding,
+            id: entry.index,
+            chapter: outline.chapter_of(entry),
+            cause: cause_text(entry).zip(entry.cause.map(|(_, index)| index)),
+            is_symptom: entry.is_symptom,
+            is_expanded: is_short && finding.counts(),
+            is_explained: Code::parse(&finding.code).is_some(),
+            namespaces: namespaces(finding).into_iter().collect::<Vec<_>>().join("/"),
+        }
     }
 
-    /// Returns the visible findings.
-    fn findings(&self) -> impl Iterator<Item = &'a Finding> {
-        self.layers.iter().flat_map(|layer| layer.findings.iter().copied())
-    }
-}
-
-impl Page<'_> {
-    /// Counted failures are expanded, unless there are more than [`OPEN_MAX`].
-    fn is_open(&self, page: &ChapterPage<'_>, finding: &Finding) -> bool {
-        let is_failure = |finding: &Finding| finding.outcome == Outcome::Fail && finding.counts();
-        is_failure(finding) && page.findings().filter(|other| is_failure(other)).count() <= OPEN_MAX
-    }
-
-    /// The severity filter is shown only if there are both.
-    fn has_failures_and_warnings(&self) -> bool {
-        let has = |outcome| {
-            self.chapters.iter().any(|page| page.findings().any(|finding| finding.outcome == outcome))
-        };
-        has(Outcome::Fail) && has(Outcome::Warn)
+    fn waiver(&self) -> Option<&str> {
+        self.finding.standing_reason.as_deref().filter(|_| self.finding.standing == Standing::Waived)
     }
 }
 
-/// A chapter with more failures shows all of them collapsed.
-const OPEN_MAX: usize = 12;
+/// Returns the namespaces of all objects that a finding affects.
+fn namespaces(finding: &Finding) -> BTreeSet<&str> {
+    let objects = [&finding.object].into_iter().chain(&finding.owner).chain(&finding.affected);
+    objects
+        .map(|object| if object.namespace.is_empty() { CLUSTER_SCOPED } else { &object.namespace })
+        .collect()
+}
 
-/// Longer texts are collapsed.
-const LONG: usize = 280;
+/// Splits findings into visible and collapsed ones, keeping their order.
+fn part<'a>(cards: impl Iterator<Item = Card<'a>>) -> (Vec<Card<'a>>, BTreeMap<&'a str, Vec<Card<'a>>>) {
+    let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
+    let (mut shown, mut alike) = (Vec::new(), BTreeMap::<&str, Vec<Card<'_>>>::new());
+    for card in cards {
+        let code = card.finding.code.as_str();
+        let count = counts.entry(code).or_default();
+        *count += 1;
+        if *count <= ALIKE_MAX {
+            shown.push(card);
+        } else {
+            alike.entry(code).or_default().push(card);
+        }
+    }
+    (shown, alike)
+}
+
+/// Splits a text at its backticks. Each part says whether it is code.
+fn spans(text: &str) -> Vec<(&str, bool)> {
+    text.split('`').enumerate().map(|(at, part)| (part, at % 2 == 1)).collect()
+}
 
 fn is_long(text: &str) -> bool {
     text.chars().count() > LONG
@@ -155,7 +175,7 @@ fn folded<T>(list: &[T], shown: usize) -> (&[T], &[T]) {
     if list.len() <= shown + 1 { (list, &[]) } else { list.split_at(shown) }
 }
 
-/// Returns the CSS class of a count. Zero is not coloured.
+/// Returns the CSS class of a count. Zero is not colored.
 fn or_none(count: &usize, class: &'static str) -> &'static str {
     if *count == 0 { "none" } else { class }
 }
@@ -168,12 +188,8 @@ fn s(count: &usize) -> &'static str {
     if *count == 1 { "" } else { "s" }
 }
 
-fn value(figure: &Figure) -> String {
-    number(figure.value)
-}
-
-fn goal(figure: &Figure) -> String {
-    figure.goal.map_or(String::new(), |goal| goal.text())
+fn counted(count: &usize, noun: &str) -> String {
+    plural(*count, noun)
 }
 
 fn met(figure: &Figure) -> &'static str {

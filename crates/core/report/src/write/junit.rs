@@ -1,47 +1,71 @@
 //! JUnit XML: one suite per chapter, one case per check, one case for the chapter's own findings.
 //!
+//! Suites and cases are ordered by their most urgent finding.
+//!
 //! JUnit has no word for a warning: a check that only warns passes, with its warnings in `system-out` and a property.
 //! No time, duration or random id is written, so that the same report gives the same bytes.
 
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use quick_junit::{NonSuccessKind, Property, TestCase, TestCaseStatus, TestSuite};
 
+use super::outline::{Outline, cause_text};
 use super::{WriteError, evidence_line};
+use crate::rank::Ranked;
 use crate::{Chapter, Finding, Outcome, ProblemKind, Report};
 
 /// Writes a report as JUnit XML.
 pub fn junit(report: &Report) -> Result<String, WriteError> {
     let mut suites = quick_junit::Report::new("seaworthy");
-    for chapter in &report.chapters {
-        suites.add_test_suite(suite(chapter));
+    let outline = Outline::of(report);
+    let mut places: Vec<Places<'_>> = vec![Places::new(); report.chapters.len()];
+    for (place, entry) in outline.ranked.iter().enumerate() {
+        places[entry.chapter].entry(&entry.finding.identity).or_insert((place, entry));
     }
+    let mut chapters: Vec<_> = report.chapters.iter().zip(&places).collect();
+    chapters.sort_by_key(|(chapter, places)| first_place(chapter.unranked_findings(), places));
+    suites.add_test_suites(chapters.into_iter().map(|(chapter, places)| suite(chapter, places)));
     if !report.problems.is_empty() {
         suites.add_test_suite(problems(report));
     }
     Ok(suites.to_string()?)
 }
 
-fn suite(chapter: &Chapter) -> TestSuite {
-    let mut suite = TestSuite::new(&chapter.id);
+/// The rank of each finding of a chapter, by identity.
+type Places<'a> = BTreeMap<&'a str, (usize, &'a Ranked<'a>)>;
+
+/// Returns the best rank of the counted findings. Without any, it is the last.
+fn first_place<'a>(findings: impl Iterator<Item = &'a Finding>, places: &Places<'_>) -> usize {
+    let ranked =
+        findings.filter(|finding| finding.counts()).filter_map(|of| places.get(of.identity.as_str()));
+    ranked.map(|(place, _)| *place).min().unwrap_or(usize::MAX)
+}
+
+fn suite(chapter: &Chapter, places: &Places<'_>) -> TestSuite {
+    let mut cases = Vec::new();
     for check in &chapter.checks {
         let said = CaseResult {
             outcome: check.outcome,
             findings: &check.findings,
             errors: &check.errors,
             skipped: check.skipped.as_deref(),
+            places,
         };
         let mut case = said.case(&check.name);
         case.set_classname(format!("{}.{}", chapter.id, check.layer));
-        suite.add_test_case(case);
+        cases.push((first_place(check.findings.iter(), places), case));
     }
     if chapter.checks.is_empty() || !chapter.findings.is_empty() || !chapter.errors.is_empty() {
-        suite.add_test_case(own_case(chapter));
+        cases.push((first_place(chapter.findings.iter(), places), own_case(chapter, places)));
     }
+    cases.sort_by_key(|(place, _)| *place);
+    let mut suite = TestSuite::new(&chapter.id);
+    suite.add_test_cases(cases.into_iter().map(|(_, case)| case));
     suite
 }
 
-fn own_case(chapter: &Chapter) -> TestCase {
+fn own_case(chapter: &Chapter, places: &Places<'_>) -> TestCase {
     let counted = chapter.findings.iter().filter(|finding| finding.counts()).map(|finding| finding.outcome);
     let error = (!chapter.errors.is_empty()).then_some(Outcome::Error);
     let skip = chapter.skipped.as_ref().map(|_| Outcome::Skip);
@@ -50,6 +74,7 @@ fn own_case(chapter: &Chapter) -> TestCase {
         findings: &chapter.findings,
         errors: &chapter.errors,
         skipped: chapter.skipped.as_deref(),
+        places,
     };
     let mut case = said.case(&chapter.title);
     case.set_classname(chapter.id.clone());
@@ -62,6 +87,7 @@ struct CaseResult<'a> {
     findings: &'a [Finding],
     errors: &'a [String],
     skipped: Option<&'a str>,
+    places: &'a Places<'a>,
 }
 
 impl CaseResult<'_> {
@@ -90,7 +116,11 @@ impl CaseResult<'_> {
 
     fn message(&self) -> Option<String> {
         match self.outcome {
-            Outcome::Fail => self.findings.iter().find(|finding| finding.counts()).map(|f| f.title.clone()),
+            Outcome::Fail => self
+                .findings
+                .iter()
+                .find(|finding| finding.counts())
+                .map(|finding| format!("{}: {}", finding.shown_object(), finding.title)),
             Outcome::Error => self.errors.first().cloned(),
             Outcome::Skip => self.skipped.map(str::to_owned),
             Outcome::Pass | Outcome::Warn => None,
@@ -105,16 +135,24 @@ impl CaseResult<'_> {
         }
         for finding in self.findings {
             let standing = if finding.counts() { "" } else { finding.standing.as_str() };
+            let object = finding.shown_as.clone().unwrap_or_else(|| finding.object.to_string());
             let line = format!(
                 "{} {} {}: {} [{}] {standing}",
-                finding.outcome, finding.code, finding.object, finding.title, finding.identity
+                finding.outcome, finding.code, object, finding.title, finding.identity
             );
             let _ = writeln!(body, "{}", line.trim_end());
+            for consequence in &finding.consequences {
+                let _ = writeln!(body, "    impact: {consequence}");
+            }
+            if let Some(cause) = self.places.get(finding.identity.as_str()).and_then(|(_, of)| cause_text(of))
+            {
+                let _ = writeln!(body, "    caused by: {cause}");
+            }
             for evidence in &finding.evidence {
-                let _ = writeln!(body, "    read: {}", evidence_line(evidence));
+                let _ = writeln!(body, "    evidence: {}", evidence_line(evidence));
             }
             for step in &finding.remedy {
-                let _ = writeln!(body, "    do: {step}");
+                let _ = writeln!(body, "    help: {step}");
             }
         }
         body

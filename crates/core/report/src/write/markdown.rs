@@ -1,64 +1,79 @@
-//! Markdown for a pull request or a job summary: the verdict, a table of counted findings, and the rest
-//! collapsed.
+//! Markdown for a pull request or a job summary: the verdict, a ranked table of the counted findings, and the
+//! rest collapsed.
 
 use std::collections::BTreeMap;
-use std::fmt::Write as _;
 
-use crate::{Finding, Outcome, Report};
+use super::outline::{Outline, cause_text};
+use super::{errors, remarks, source_facts};
+use crate::chapter::plural;
+use crate::rank::Ranked;
+use crate::{Outcome, Report};
 
 /// Beyond this length findings are summarized by code. A GitHub comment is limited to 65,536 characters.
 const LENGTH_MAX: usize = 50_000;
 
+/// The number of errors that are listed. The others are counted.
+const ERRORS_MAX: usize = 20;
+
 pub fn markdown(report: &Report) -> String {
-    let mut text = String::new();
-    let (verdict, source) = (&report.verdict, &report.source);
-    // Writing to a string cannot fail.
-    let _ = writeln!(text, "### seaworthy {}: {}\n", plain(&report.command), plain(&verdict.words));
-    let objects = source.objects.map_or(String::new(), |count| format!(", {count} objects"));
-    let now = report.now.as_ref().map_or(String::new(), |now| format!(", as of {now}"));
-    let _ = writeln!(text, "{} {}{objects}{now}\n", plain(&source.kind), plain(&source.name));
-    for reason in &verdict.reasons {
-        let _ = writeln!(text, "- {}", plain(reason));
-    }
-    for problem in &report.problems {
-        let hint = problem.hint.as_ref().map_or(String::new(), |hint| format!(": {}", plain(hint)));
-        let _ = writeln!(text, "- {}{hint}", plain(&problem.message));
-    }
+    let mut text = format!("### seaworthy {}: {}\n\n", plain(&report.command), plain(&report.verdict.words));
+    text += &format!("{}\n\n", plain(&source_facts(report).join(", ")));
     for chapter in &report.chapters {
-        let (counted, others): (Vec<&Finding>, Vec<&Finding>) =
-            chapter.all_findings().into_iter().partition(|finding| finding.counts());
-        let _ = writeln!(text, "\n**{}**: {}", plain(&chapter.title), plain(&chapter.headline));
-        let of_checks = chapter.checks.iter().flat_map(|check| &check.errors);
-        for error in of_checks.chain(&chapter.errors) {
-            let _ = writeln!(text, "- could not look: {}", plain(error));
-        }
-        table(&mut text, &counted);
-        if !others.is_empty() {
-            let _ = writeln!(text, "\n<details><summary>{} that do not count</summary>", others.len());
-            table(&mut text, &others);
-            text.push_str("\n</details>\n");
-        }
+        let (marker, title) = (chapter.outcome.marker(), plain(&chapter.title));
+        text += &format!("- {marker} **{title}**: {}\n", plain(&chapter.headline));
+    }
+    let errors = errors(report);
+    for error in errors.iter().take(ERRORS_MAX) {
+        text += &format!("- ERROR {}\n", plain(error));
+    }
+    if errors.len() > ERRORS_MAX {
+        text += &format!("- ERROR and {}\n", plural(errors.len() - ERRORS_MAX, "more error"));
+    }
+    for remark in remarks(report) {
+        text += &format!("- Note: {}\n", plain(remark));
+    }
+    let outline = Outline::of(report);
+    let (counted, others): (Vec<_>, Vec<_>) = outline.ranked.iter().partition(|entry| entry.finding.counts());
+    table(&mut text, &outline, &counted);
+    if !others.is_empty() {
+        let count = plural(others.len(), "finding");
+        text += &format!(
+            "\n<details><summary>Not counted: {count} (waived, in the baseline or expected)</summary>\n"
+        );
+        table(&mut text, &outline, &others);
+        text.push_str("\n</details>\n");
     }
     text
 }
 
-fn table(text: &mut String, findings: &[&Finding]) {
-    if findings.is_empty() {
+fn table(text: &mut String, outline: &Outline<'_>, entries: &[&Ranked<'_>]) {
+    if entries.is_empty() {
         return;
     }
-    text.push_str("\n| | finding | on | what |\n|---|---|---|---|\n");
+    text.push_str("\n| Result | Code | Object | Problem |\n|---|---|---|---|\n");
     let mut rest: BTreeMap<(&str, Outcome), usize> = BTreeMap::new();
-    for finding in findings {
+    for entry in entries {
+        let finding = entry.finding;
         if text.len() > LENGTH_MAX {
             *rest.entry((&finding.code, finding.outcome)).or_default() += 1;
             continue;
         }
-        let whom = finding.owner.as_ref().unwrap_or(&finding.object).to_string();
-        let (outcome, code, title) = (finding.outcome, &finding.code, &finding.title);
-        let _ = writeln!(text, "| {outcome} | `{code}` | {} | {} |", plain(&whom), plain(title));
+        let chapter = outline.chapter_of(entry).map(|title| format!(" ({title})")).unwrap_or_default();
+        let object = plain(&format!("{}{chapter}", finding.shown_object()));
+        let mut lines = vec![finding.title.clone()];
+        lines.extend(finding.consequences.first().map(|consequence| format!("Impact: {consequence}")));
+        lines.extend(cause_text(entry).map(|cause| format!("Caused by {cause}")));
+        let standing = finding.standing.as_str();
+        lines.extend(finding.standing_reason.as_ref().map(|reason| format!("({standing}: {reason})")));
+        let problem = lines.iter().map(|line| plain(line)).collect::<Vec<_>>().join("<br>");
+        text.push_str(&format!(
+            "| {} | `{}` | {object} | {problem} |\n",
+            finding.outcome.marker(),
+            finding.code
+        ));
     }
     for ((code, outcome), count) in rest {
-        let _ = writeln!(text, "| {outcome} | `{code}` | {count} more | |");
+        text.push_str(&format!("| {} | `{code}` | {count} more | |\n", outcome.marker()));
     }
 }
 

@@ -1,37 +1,93 @@
 //! The output formats: text, JSON, JUnit XML, HTML, Markdown, SARIF and Prometheus. Each writer is a pure
 //! function of the report.
 //!
-//! A writer never omits a finding, an error or a problem, though it may shorten them. Markdown and Prometheus
-//! summarize what exceeds their limits.
+//! A writer never omits a finding, an error or a problem, though it may shorten them. Markdown, SARIF,
+//! Prometheus and the summary count what exceeds their limits. Findings are in the order of [`Report::ranked`].
 
+mod areas;
 mod chart;
 mod html;
 mod json;
 mod junit;
 mod lanes;
 mod markdown;
-mod matrix;
+mod outline;
 mod prometheus;
 mod sarif;
 mod text;
 
+use crate::chapter::plural;
 use crate::{Evidence, Report};
 
-pub use html::html;
+pub use areas::{Area, areas};
+pub use html::{content_security_policy, html, script_hash};
 pub use json::{from_json, json};
 pub use junit::junit;
 pub use lanes::{BugPage, LaneRow};
 pub use markdown::markdown;
-pub use matrix::{Cell, Row, STAGES, matrix};
 pub use prometheus::{Metrics, prometheus};
 pub use sarif::sarif;
-pub use text::{TextOptions, text};
+pub use text::{TextOptions, compact, summary, text};
 
 pub const STYLE: &str = include_str!("../../templates/style.css");
 
 /// Returns whether a remedy step is a command. Commands are not wrapped, so that they can be copied.
 fn is_command(step: &str) -> bool {
-    step.starts_with("kubectl ") || step.starts_with("seaworthy ")
+    ["kubectl ", "seaworthy ", "helm "].iter().any(|program| step.starts_with(program))
+        && !step.ends_with('.')
+}
+
+/// Describes the source: its name, version, size and time.
+fn source_facts(report: &Report) -> Vec<String> {
+    let source = &report.source;
+    let kind = if source.kind == "manifests" { "input" } else { &source.kind };
+    let name = [kind, &source.name].into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(" ");
+    let mut facts = if name.is_empty() { Vec::new() } else { vec![name] };
+    facts.extend(source.kubernetes_version.iter().map(|version| format!("Kubernetes {version}")));
+    facts.extend(source.objects.map(|count| plural(count, "object")));
+    facts.extend(report.now.iter().map(|now| format!("as of {now}")));
+    facts
+}
+
+/// Lists the errors of the command, and those of its chapters and checks with their names.
+fn errors(report: &Report) -> Vec<String> {
+    let mut errors = Vec::new();
+    for problem in &report.problems {
+        let hint = problem.hint.as_ref().map(|hint| format!(" (help: {hint})")).unwrap_or_default();
+        errors.push(format!("{}{hint}", problem.message));
+    }
+    for chapter in &report.chapters {
+        errors.extend(chapter.errors.iter().map(|error| format!("{}: {error}", chapter.title)));
+        let title = if report.chapters.len() > 1 { format!("{}: ", chapter.title) } else { String::new() };
+        for check in &chapter.checks {
+            errors.extend(check.errors.iter().map(|error| format!("{title}{}: {error}", check.name)));
+        }
+    }
+    errors
+}
+
+/// Returns the reasons of the verdict that repeat neither a count nor an error, such as what was not checked.
+fn remarks(report: &Report) -> Vec<&str> {
+    let counts = &report.verdict.counts;
+    let counts = [plural(counts.failures, "failure"), plural(counts.warnings, "warning")];
+    let is_error = |reason: &str| {
+        let is_of = |place: &str| reason.strip_prefix(place).is_some_and(|rest| rest.starts_with(": "));
+        crate::verdict::errors(&report.chapters).any(|(place, _)| is_of(place))
+            || report.problems.iter().any(|problem| problem.message == reason)
+    };
+    let reasons =
+        report.verdict.reasons.iter().filter(|reason| !counts.contains(reason) && !is_error(reason));
+    reasons.map(String::as_str).collect()
+}
+
+/// Makes a sentence of a lowercase phrase. A first word such as `maxReplicas` keeps its spelling.
+fn sentence(phrase: &str) -> String {
+    let mut sentence = format!("{phrase}.");
+    let first = phrase.split([' ', ':']).next().unwrap_or_default();
+    if !first.is_empty() && first.bytes().all(|byte| byte.is_ascii_lowercase()) {
+        sentence[..1].make_ascii_uppercase();
+    }
+    sentence
 }
 
 /// Formats the location, observed value and expected value.
@@ -41,7 +97,7 @@ fn evidence_line(evidence: &Evidence) -> String {
     // Neither an object nor a path: the whole object is meant.
     let place = if place.trim().is_empty() { "object" } else { place.trim() };
     let expected = evidence.expected.as_ref().map_or(String::new(), |wanted| format!(" (expected {wanted})"));
-    let by = evidence.by.as_ref().map_or(String::new(), |by| format!(", by {by}"));
+    let by = evidence.by.as_ref().map_or(String::new(), |by| format!(", set by {by}"));
     format!("{place} = {}{expected}{by}", evidence.observed)
 }
 
@@ -64,13 +120,13 @@ fn unread_by_reason(report: &Report) -> Vec<(&str, Vec<String>)> {
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum WriteError {
-    #[error("json report: {0}")]
+    #[error("invalid JSON report: {0}")]
     Json(#[from] serde_json::Error),
-    #[error("junit report: {0}")]
+    #[error("cannot write the JUnit report: {0}")]
     Junit(#[from] quick_junit::SerializeError),
-    #[error("html report: {0}")]
+    #[error("cannot write the HTML report: {0}")]
     Html(#[from] askama::Error),
     /// The report has a major version this program does not know.
-    #[error("report of schema version {0}, which this program does not know")]
+    #[error("unsupported report schema_version {0}; this version of Seaworthy reads 1.x")]
     Version(String),
 }

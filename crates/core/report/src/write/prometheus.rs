@@ -15,43 +15,54 @@ pub fn prometheus(report: &Report) -> String {
     let command = ("command", report.command.as_str());
     metrics.family(
         "seaworthy_exit_code",
-        "What the command ended with: 0 is well, 1 is sick, 3 could not look.",
+        "Exit code of the command: 0 passed, 1 failures found, 2 usage error, 3 incomplete, 4 internal error.",
     );
     metrics.series(&[command], f64::from(report.verdict.exit_code));
 
-    metrics.family("seaworthy_check_result", "The present result of each check.");
-    for check in report.checks() {
-        let labels = [("check", check.name.as_str()), ("result", check.outcome.as_str())];
-        metrics.series(&labels, 1.0);
+    metrics.family("seaworthy_check_result", "The current result of each check.");
+    let checks = || {
+        let chapters = report.chapters.iter();
+        chapters.flat_map(|chapter| chapter.checks.iter().map(|check| (chapter.cluster.as_deref(), check)))
+    };
+    for (cluster, check) in checks() {
+        metrics
+            .series(&of_cluster(cluster, &[("check", &check.name), ("result", check.outcome.as_str())]), 1.0);
     }
 
-    metrics.family("seaworthy_check_errors", "What each check could not look at.");
-    for check in report.checks() {
-        metrics.series(&[("check", &check.name)], check.errors.len() as f64);
+    metrics.family("seaworthy_check_errors", "The number of errors that left a check incomplete.");
+    for (cluster, check) in checks() {
+        metrics.series(&of_cluster(cluster, &[("check", &check.name)]), check.errors.len() as f64);
     }
 
-    let mut counts: BTreeMap<[&str; 4], usize> = BTreeMap::new();
-    let of_checks = report.checks().map(|check| (check.name.as_str(), &check.findings));
-    let of_chapters = report.chapters.iter().map(|chapter| (chapter.id.as_str(), &chapter.findings));
-    let all = of_checks.chain(of_chapters);
-    for (check, finding) in all.flat_map(|(name, findings)| findings.iter().map(move |of| (name, of))) {
-        let (severity, standing) = (finding.outcome.as_str(), finding.standing.as_str());
-        *counts.entry([check, severity, standing, &finding.object.namespace]).or_default() += 1;
+    let mut counts: BTreeMap<(Option<&str>, [&str; 4]), usize> = BTreeMap::new();
+    let of_checks = checks().map(|(cluster, check)| (cluster, check.name.as_str(), &check.findings));
+    let of_chapters = report.chapters.iter().map(|of| (of.cluster.as_deref(), of.id.as_str(), &of.findings));
+    for (cluster, check, findings) in of_checks.chain(of_chapters) {
+        for finding in findings {
+            let (severity, standing) = (finding.outcome.as_str(), finding.standing.as_str());
+            *counts.entry((cluster, [check, severity, standing, &finding.object.namespace])).or_default() +=
+                1;
+        }
     }
     if counts.len() > SERIES_MAX {
         let mut fewer = BTreeMap::new();
-        for ([check, severity, standing, _], count) in counts {
-            *fewer.entry([check, severity, standing, ""]).or_default() += count;
+        for ((cluster, [check, severity, standing, _]), count) in counts {
+            *fewer.entry((cluster, [check, severity, standing, ""])).or_default() += count;
         }
         counts = fewer;
     }
     metrics.family("seaworthy_findings", "Findings by check, severity, standing and namespace.");
-    for ([check, severity, standing, namespace], count) in counts {
+    for ((cluster, [check, severity, standing, namespace]), count) in counts {
         let labels =
             [("check", check), ("severity", severity), ("standing", standing), ("namespace", namespace)];
-        metrics.series(&labels, count as f64);
+        metrics.series(&of_cluster(cluster, &labels), count as f64);
     }
     metrics.into_text()
+}
+
+/// Adds the label `cluster` in a report on several clusters.
+fn of_cluster<'a>(cluster: Option<&'a str>, labels: &[(&'a str, &'a str)]) -> Vec<(&'a str, &'a str)> {
+    cluster.map(|name| ("cluster", name)).into_iter().chain(labels.iter().copied()).collect()
 }
 
 /// A builder for the Prometheus text format.
@@ -67,7 +78,7 @@ impl Metrics {
     /// Starts with the metric that holds Seaworthy's version.
     pub fn of_version(version: &str) -> Self {
         let mut metrics = Self::default();
-        metrics.family("seaworthy_build_info", "The version that wrote these metrics.");
+        metrics.family("seaworthy_build_info", "The version of Seaworthy that wrote these metrics.");
         metrics.series(&[("version", version)], 1.0);
         metrics
     }

@@ -1,27 +1,39 @@
-//! SARIF 2.1.0, which code scanning reads (OASIS, sarif-v2.1.0).
+//! SARIF 2.1.0 (OASIS), within what GitHub's "SARIF support for code scanning" requires and allows.
 
 use std::collections::BTreeMap;
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::{Value, json};
 
-use super::WriteError;
-use crate::{Finding, Outcome, Report, Source};
+use super::outline::{Outline, cause_text};
+use super::{WriteError, errors, sentence};
+use crate::rank::Ranked;
+use crate::{Code, Finding, Outcome, Report};
+
+/// GitHub rejects a run with more results.
+const RESULTS_MAX: usize = 25_000;
+
+/// GitHub's limit for the descriptions of a rule, in characters.
+const DESCRIPTION_MAX: usize = 1_024;
+
+/// The limit for a message. It keeps a full run under GitHub's 10 MB after compression.
+const MESSAGE_MAX: usize = 2_048;
 
 pub fn sarif(report: &Report) -> Result<String, WriteError> {
-    let mut rules: BTreeMap<&str, &str> = BTreeMap::new();
-    for finding in report.findings() {
-        rules.entry(&finding.code).or_insert(&finding.why);
+    let outline = Outline::of(report);
+    let (shown, omitted) = outline.ranked.split_at(outline.ranked.len().min(RESULTS_MAX));
+    let mut rules: BTreeMap<&str, &Finding> = BTreeMap::new();
+    for entry in shown {
+        rules.entry(&entry.finding.code).or_insert(entry.finding);
     }
-    let rule = |(code, why): (&&str, &&str)| match *why {
-        "" => json!({"id": code}),
-        why => json!({"id": code, "fullDescription": {"text": why}}),
-    };
-    let results: Vec<Value> = report.findings().map(|finding| result(finding, &report.source)).collect();
-    let errors = report.checks().flat_map(|check| &check.errors);
-    let errors = errors.chain(report.problems.iter().map(|problem| &problem.message));
-    let notifications: Vec<Value> =
-        errors.map(|error| json!({"level": "error", "message": {"text": error}})).collect();
+    let errors = errors(report);
+    let mut notifications: Vec<Value> =
+        errors.iter().map(|error| json!({"level": "error", "message": message(error)})).collect();
+    if !omitted.is_empty() {
+        let text =
+            format!("only the {RESULTS_MAX} most urgent of {} findings are listed", outline.ranked.len());
+        notifications.push(json!({"level": "warning", "message": message(&text)}));
+    }
     let log = json!({
         "$schema": "https://json.schemastore.org/sarif-2.1.0.json",
         "version": "2.1.0",
@@ -29,15 +41,16 @@ pub fn sarif(report: &Report) -> Result<String, WriteError> {
             "tool": {"driver": {
                 "name": report.tool.name,
                 "version": report.tool.version,
-                "rules": rules.iter().map(rule).collect::<Vec<Value>>(),
+                "rules": rules.into_values().map(rule).collect::<Vec<Value>>(),
             }},
             "automationDetails": {"id": format!("seaworthy/{}", report.command)},
             "invocations": [{
                 "exitCode": report.verdict.exit_code,
-                "executionSuccessful": notifications.is_empty(),
+                "exitCodeDescription": report.verdict.words,
+                "executionSuccessful": errors.is_empty(),
                 "toolExecutionNotifications": notifications,
             }],
-            "results": results,
+            "results": shown.iter().map(|entry| result(&outline, entry)).collect::<Vec<Value>>(),
         }],
     });
     let mut text = serde_json::to_string_pretty(&log)?;
@@ -45,25 +58,60 @@ pub fn sarif(report: &Report) -> Result<String, WriteError> {
     Ok(text)
 }
 
-fn result(finding: &Finding, source: &Source) -> Value {
-    let whom = finding.owner.as_ref().unwrap_or(&finding.object);
-    let level = if finding.outcome == Outcome::Fail { "error" } else { "warning" };
-    let steps = finding.remedy.iter().map(|step| format!("\n- {step}"));
-    let text = format!("{whom}: {}{}", finding.title, steps.collect::<String>());
-    // Code scanning needs a file for each result. A live object has none, so its name is used.
-    let uri = match source.kind.as_str() {
-        "manifests" if !source.name.starts_with(['/', '-']) => path(&source.name),
-        _ => path(&format!("{}/{}", whom.kind, whom.full_name())),
+/// Describes the code of a finding. A code that is not in the registry has only its name.
+fn rule(finding: &Finding) -> Value {
+    let Some(code) = Code::parse(&finding.code) else {
+        let text = json!({"text": finding.code});
+        return json!({"id": finding.code, "shortDescription": text, "fullDescription": text, "help": text});
     };
+    let explanation = code.explanation();
+    let meaning = sentence(&explanation.meaning);
+    let full = format!("{meaning} {}", explanation.causes.join(" "));
+    let list = |title: &str, items: &[String]| {
+        let items: String = items.iter().map(|item| format!("- {item}\n")).collect();
+        if items.is_empty() { items } else { format!("{title}:\n\n{items}\n") }
+    };
+    let (causes, fix) = (list("Usual causes", &explanation.causes), list("How to fix", &explanation.fix));
+    let help = format!("{meaning}\n\n{causes}{fix}For more, run `seaworthy explain {code}`.");
+    json!({
+        "id": code.as_str(),
+        "shortDescription": {"text": cut(&meaning, DESCRIPTION_MAX)},
+        "fullDescription": {"text": cut(full.trim_end(), DESCRIPTION_MAX)},
+        "help": {"text": help, "markdown": help},
+        "defaultConfiguration": {"level": level(code.outcome())},
+    })
+}
+
+fn result(outline: &Outline<'_>, entry: &Ranked<'_>) -> Value {
+    let finding = entry.finding;
+    let object = finding.owner.as_ref().unwrap_or(&finding.object);
+    let chapter = outline.chapter_of(entry).map(|title| format!(" ({title})")).unwrap_or_default();
+    let mut lines = vec![format!("{}{chapter}: {}", finding.shown_object(), finding.title)];
+    lines.extend(finding.consequences.first().map(|consequence| format!("impact: {consequence}")));
+    lines.extend(cause_text(entry).map(|cause| format!("caused by: {cause}")));
+    lines.extend(finding.remedy.iter().map(|step| format!("help: {step}")));
+    // Code scanning needs a file for each result. An object without one gets a path made of its name.
+    let (uri, line) = finding.location.as_ref().map_or_else(
+        || (uri(&["", &object.kind, &object.full_name()].join("/"), true), 1),
+        |location| (uri(&location.file, false), location.line),
+    );
     let mut result = json!({
         "ruleId": finding.code,
-        "level": level,
-        "message": {"text": text},
+        // GitHub does not read `suppressions`, and a note does not fail a pull request.
+        "level": if finding.counts() { level(finding.outcome) } else { "note" },
+        "message": message(&lines.join("\n")),
         "locations": [{
-            "physicalLocation": {"artifactLocation": {"uri": uri}, "region": {"startLine": 1}},
-            "logicalLocations": [{"kind": "resource", "name": whom.name, "fullyQualifiedName": whom.to_string()}],
+            "physicalLocation": {
+                "artifactLocation": {"uri": uri},
+                "region": {"startLine": line, "startColumn": 1, "endLine": line, "endColumn": 2},
+            },
+            "logicalLocations": [{"kind": "resource", "name": object.name, "fullyQualifiedName": object.to_string()}],
         }],
-        "partialFingerprints": {"seaworthy/v1": finding.identity},
+        "partialFingerprints": {
+            // GitHub reads only this key. The chapter tells the same finding on two clusters apart.
+            "primaryLocationLineHash": format!("{}:{}", finding.identity, entry.chapter + 1),
+            "seaworthy/v1": finding.identity,
+        },
     });
     if !finding.counts() {
         let reason = finding.standing_reason.as_deref().unwrap_or(finding.standing.as_str());
@@ -72,9 +120,32 @@ fn result(finding: &Finding, source: &Source) -> Value {
     result
 }
 
-/// Percent-encodes a path as a URI reference (RFC 3986).
-fn path(text: &str) -> String {
+fn level(outcome: Outcome) -> &'static str {
+    if outcome == Outcome::Fail { "error" } else { "warning" }
+}
+
+/// Makes a message. `[text](target)` would be a link even in plain text (SARIF §3.11.6), so it is taken apart.
+fn message(text: &str) -> Value {
+    json!({"text": cut(&text.replace("](", "] ("), MESSAGE_MAX)})
+}
+
+fn cut(text: &str, characters_max: usize) -> String {
+    if text.chars().count() <= characters_max {
+        return text.to_owned();
+    }
+    text.chars().take(characters_max - 1).chain(['…']).collect()
+}
+
+/// Percent-encodes a path as a URI reference (RFC 3986). An absolute path becomes a `file:` URI, unless the
+/// path is only a name.
+fn uri(path: &str, is_name: bool) -> String {
     const RESERVED: &AsciiSet =
         &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~').remove(b'/');
-    utf8_percent_encode(text, RESERVED).to_string()
+    let encoded = utf8_percent_encode(path, RESERVED).to_string();
+    match encoded.trim_matches('/') {
+        "" => "cluster".to_owned(),
+        name if is_name => name.to_owned(),
+        _ if path.starts_with('/') => format!("file://{encoded}"),
+        _ => encoded,
+    }
 }

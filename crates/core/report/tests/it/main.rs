@@ -1,6 +1,7 @@
 //! The integration tests of `report`.
 
 mod common;
+mod ranking;
 mod schema;
 mod verdict;
 mod writers;

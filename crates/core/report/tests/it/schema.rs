@@ -5,7 +5,7 @@ use crate::common;
 use std::collections::BTreeSet;
 
 use report::{
-    Chart, ChartKind, Draft, Figure, Goal, Outcome, Problem, ProblemKind, Source, Standing, Verdict,
+    Chart, ChartKind, Draft, Figure, Goal, Impact, Outcome, Problem, ProblemKind, Source, Standing, Verdict,
 };
 use serde_json::Value;
 
@@ -111,6 +111,7 @@ fn samples() -> Vec<Value> {
     let mut whole = serde_json::to_value(common::whole()).unwrap();
     // Only a chapter that does not apply carries its reason.
     whole["chapters"][0]["skipped"] = "because".into();
+    whole["chapters"][0]["cluster"] = "prod".into();
     let mut draft = Draft::new("check", Source::new("manifests", "here"));
     for kind in [ProblemKind::Usage, ProblemKind::CouldNotLook, ProblemKind::Internal] {
         draft.problems.push(Problem::new(kind, "trouble"));
@@ -158,6 +159,10 @@ fn enumerated_words_are_the_models() {
     assert_eq!(
         listed(&defs["judgement"]["properties"]["result"]),
         words(&Verdict::BY_PRECEDENCE.map(Verdict::as_str))
+    );
+    assert_eq!(
+        listed(&defs["finding"]["properties"]["impact"]),
+        words(&Impact::WORST_FIRST.map(Impact::as_str))
     );
     let standings = [Standing::Counted, Standing::Expected, Standing::Baseline, Standing::Waived];
     assert_eq!(listed(&defs["finding"]["properties"]["standing"]), words(&standings.map(Standing::as_str)));

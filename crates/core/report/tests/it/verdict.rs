@@ -1,8 +1,8 @@
 //! The verdict and its exit code.
 
 use report::{
-    Chapter, CheckResult, Draft, Finding, NotGiven, ObjectRef, Outcome, Problem, ProblemKind, ResourceCount,
-    Source, Standing, Verdict,
+    Chapter, CheckResult, Draft, Finding, Headline, NotGiven, ObjectRef, Outcome, Problem, ProblemKind,
+    ResourceCount, Source, Standing, Verdict,
 };
 
 fn finding(outcome: Outcome) -> Finding {
@@ -40,8 +40,8 @@ fn a_part_of_a_cluster_is_never_proven() {
     let lacking = || [NotGiven::new("nodes", ["worker-1".to_owned()]), NotGiven::new("events", [])];
     check(draft([pods(1).with_not_given(true, [])]), Verdict::NothingWrong, 0);
     let report = draft([pods(2).with_not_given(true, lacking())]).conclude();
-    assert_eq!(report.verdict.words, "nothing wrong in 2 pods");
-    assert_eq!(report.verdict.reasons, ["not given, and so not judged: events, other nodes (worker-1)"]);
+    assert_eq!(report.verdict.words, "No problems found in 2 pods (partial input)");
+    assert_eq!(report.verdict.reasons, ["not in the input, so not checked: events, other nodes (worker-1)"]);
     let sick = pods(1).with_not_given(true, lacking()).with_findings([finding(Outcome::Fail)]);
     check(draft([sick]), Verdict::Findings, 1);
     check(
@@ -95,7 +95,11 @@ fn expected_known_and_waived_findings_do_not_count() {
         known.set_standing(standing, "because");
         let report = draft([check_result().with_findings([known])]).conclude();
         assert_eq!(report.verdict.result, Verdict::Proven);
-        let words = if standing == Standing::Expected { "proven" } else { "nothing else wrong" };
+        let words = match standing {
+            Standing::Baseline => "No problems found, apart from 1 finding in the baseline",
+            Standing::Waived => "No problems found, apart from 1 waived finding",
+            _ => "No problems found",
+        };
         assert_eq!(report.verdict.words, words, "what is accepted is still wrong");
         assert_eq!(report.verdict.counts.not_counted, 1);
         assert_eq!(report.findings().count(), 1, "it is still shown");
@@ -127,7 +131,59 @@ fn one_of_a_resource_is_written_in_the_singular() {
     let words = |looked: ResourceCount| {
         draft([check_result().with_looked_at([looked]).with_not_given(true, [])]).conclude().verdict.words
     };
-    assert_eq!(words(looked("ingresses.networking.k8s.io", 1)), "nothing wrong in 1 ingress");
-    assert_eq!(words(looked("storageclasses.storage.k8s.io", 1)), "nothing wrong in 1 storageclass");
-    assert_eq!(words(looked("pods", 1_200)), "nothing wrong in 1200 pods");
+    assert_eq!(
+        words(looked("ingresses.networking.k8s.io", 1)),
+        "No problems found in 1 ingress (partial input)"
+    );
+    assert_eq!(
+        words(looked("storageclasses.storage.k8s.io", 1)),
+        "No problems found in 1 storageclass (partial input)"
+    );
+    assert_eq!(words(looked("pods", 1_200)), "No problems found in 1200 pods (partial input)");
+}
+
+fn words(headline: &Headline, checks: impl IntoIterator<Item = CheckResult>) -> String {
+    let mut draft = draft(checks);
+    draft.headline = headline.clone();
+    draft.conclude().verdict.words
+}
+
+fn with(outcomes: &[Outcome]) -> CheckResult {
+    check_result().with_findings(outcomes.iter().copied().map(finding))
+}
+
+#[test]
+fn the_last_line_says_what_happened() {
+    use Outcome::{Fail, Warn};
+    let forbidden = || check_result().with_errors(["pods: forbidden".to_owned()]);
+    let plain = Headline::default();
+    assert_eq!(words(&plain, [with(&[])]), "No problems found");
+    assert_eq!(words(&plain, [with(&[Warn])]), "No failures, 1 warning");
+    assert_eq!(words(&plain, [with(&[Fail, Fail, Fail, Warn, Warn])]), "3 failures, 2 warnings");
+    assert_eq!(words(&plain, [with(&[Fail]), forbidden()]), "1 failure (1 check incomplete)");
+    assert_eq!(words(&plain, [with(&[]).with_skipped("no pods")]), "Nothing was checked");
+
+    let upgrade = Headline::default().passed("Upgrade to 1.35 succeeded").blocked("Upgrade to 1.35");
+    assert_eq!(words(&upgrade, [with(&[Warn])]), "Upgrade to 1.35 succeeded (1 warning)");
+    assert_eq!(words(&upgrade, [with(&[Fail, Fail])]), "Upgrade to 1.35 is blocked by 2 problems");
+    assert_eq!(words(&upgrade, [with(&[]), forbidden()]), "Checks are incomplete: 1 of 2 checks had errors");
+    assert_eq!(words(&Headline::default().failed("Found 1 bug"), [with(&[Fail])]), "Found 1 bug");
+}
+
+#[test]
+fn the_headline_survives_redaction_and_follows_later_waivers() {
+    let mut draft = draft([with(&[Outcome::Fail, Outcome::Warn])]);
+    draft.headline = Headline::default().blocked("Upgrade of https://me:hunter2@prod");
+    draft.strict = true;
+    let report = draft.conclude();
+    assert_eq!(report.verdict.words, "Upgrade of https://me:*****@prod is blocked by 2 problems");
+
+    let mut draft = report.into_draft();
+    draft.chapters[0].checks[0].findings[0].set_standing(Standing::Waived, "known");
+    let report = draft.conclude();
+    assert_eq!(
+        report.verdict.words,
+        "Upgrade of https://me:*****@prod is blocked by 1 problem (not counting 1 waived finding)"
+    );
+    assert_eq!(report.chapters[0].headline, "1 check: 1 with warnings");
 }

@@ -33,7 +33,6 @@ fn brief_text_still_names_every_finding_error_and_problem() {
         "archive ends early",
         "take the copy again",
         "secrets in namespace shop",
-        "(exit 1)",
     ] {
         assert!(written.contains(needle), "{needle} is missing in:\n{written}");
     }
@@ -44,8 +43,7 @@ fn brief_text_still_names_every_finding_error_and_problem() {
 fn text_keeps_to_the_width_except_for_commands() {
     let written = text(&common::whole(), &TextOptions { width: 60, verbose: true, ..TextOptions::default() });
     let too_long = written.lines().filter(|line| line.chars().count() > 60);
-    let excused =
-        |line: &&str| ["kubectl", "/status/", "CLAIM_UNUSED"].iter().any(|word| line.contains(word));
+    let excused = |line: &&str| line.contains("kubectl") || *line == common::whole().verdict.words;
     assert_eq!(too_long.filter(|line| !excused(line)).collect::<Vec<_>>(), Vec::<&str>::new());
 }
 
@@ -134,9 +132,14 @@ fn a_very_sick_cluster_is_counted_where_its_findings_have_no_room() {
 #[test]
 fn html_needs_nothing_else_and_escapes_what_it_is_given() {
     let page = html(&common::whole()).unwrap();
-    for outside in ["http://", "https://", "<script", "url(", "@import", "src="] {
+    for outside in ["href=\"http", "url(", "@import", "src="] {
         assert!(!page.contains(outside), "{outside} in the page");
     }
+    let [_, script] = page.split("<script>").collect::<Vec<_>>()[..] else { panic!("expected one script") };
+    let digest = object::sha256::sha256(script.split_once("</script>").unwrap().0.as_bytes());
+    let hash = report::write::script_hash();
+    assert_eq!(object::base64::decode(hash.strip_prefix("sha256-").unwrap()).unwrap(), digest);
+    assert!(page.contains(&format!("script-src '{hash}'")));
     assert!(page.contains("&#60;script&#62;alert(1)"), "prose is escaped, not dropped");
     for needle in ["POD_CRASH_LOOP", "pods created", "polyline", "watch resumes", "prefers", "seed 9 ran out"]
     {
@@ -144,7 +147,7 @@ fn html_needs_nothing_else_and_escapes_what_it_is_given() {
         assert!(found, "{needle} is missing");
     }
     assert_eq!(page.matches("<section").count(), page.matches("</section>").count());
-    assert!(html(&empty()).unwrap().contains("could not look at everything"));
+    assert!(html(&empty()).unwrap().contains("Nothing was checked"));
 }
 
 #[test]
@@ -182,9 +185,9 @@ fn html_opens_what_counts_and_folds_what_was_expected() {
         let start = page[..at].rfind("<details class=\"finding").unwrap();
         page[start..].split_once('>').unwrap().0.to_owned()
     };
-    assert_eq!(opening("container app ends again and again"), "<details class=\"finding fail\" open");
-    assert_eq!(opening("no pod uses it"), "<details class=\"finding warn uncounted\"");
-    assert!(page.contains("<dt>expected</dt><dd>planted by fault 2</dd>"));
+    assert!(opening("(9 restarts)").starts_with("<details class=\"finding fail\" open "));
+    assert!(opening("no pod uses it").starts_with("<details class=\"finding warn uncounted\" id="));
+    assert!(page.contains("<dt>expected</dt><dd>injected by fault 2</dd>"));
 }
 
 #[test]
@@ -199,6 +202,9 @@ fn html_folds_the_many_findings_of_one_code_and_keeps_the_others_in_sight() {
     draft.chapters.push(Chapter::of_checks("check", "Layer checks", [check]));
     let page = html(&draft.conclude()).unwrap();
     let at = |needle: &str| page.find(needle).unwrap_or_else(|| panic!("{needle} is missing"));
+    assert_eq!(page.matches("<details class=\"finding").count(), 1_501, "each finding has one card");
+    assert!(at("<h2>Fix first") < at("id=\"search\"") && at("<option value=\"data\">") < at("claim-0019"));
+    assert!(at("href=\"#code-CLAIM_LOST\"") < at("<article id=\"code-CLAIM_LOST\""));
     assert!(at("claim-0019") < at("its volume is gone"));
     assert!(at("its volume is gone") < at("1480 more <code>CLAIM_UNUSED"));
     assert!(at("1480 more <code>CLAIM_UNUSED") < at("claim-0020"));

@@ -176,7 +176,7 @@ impl DiscoveryBuilder {
                 let number = version["version"].str();
                 if version["freshness"] == "Stale" {
                     // The resources of a stale version may be out of date.
-                    let reason = format!("the server behind {name}/{number} does not answer");
+                    let reason = format!("the aggregated API server for {name}/{number} is unavailable");
                     self.mark_unread(Some(name), &reason);
                     continue;
                 }

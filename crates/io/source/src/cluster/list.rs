@@ -40,13 +40,13 @@ const SAMPLE_OBJECTS_MAX: usize = 100;
 enum ListError {
     #[error(transparent)]
     Request(#[from] RequestError),
-    #[error("not asked for: the API server had stopped answering")]
+    #[error("not requested, because the API server had stopped responding")]
     Skipped,
-    #[error("the answer is no list")]
+    #[error("the response is not a list")]
     NotAList,
-    #[error("more than {} objects in all", OBJECTS_MAX)]
+    #[error("more than {} objects in total", OBJECTS_MAX)]
     TooManyObjects,
-    #[error("the API server gave the same page twice")]
+    #[error("the API server returned the same page twice")]
     RepeatedPage,
 }
 
@@ -203,7 +203,9 @@ impl<'a> Lister<'a> {
         }
         if !given_up.is_empty() {
             let what = given_up.join(", ");
-            listed.notes.push(format!("too many namespaces to try each for {what}; --namespace reads one"));
+            listed.notes.push(format!(
+                "too many namespaces to list {what} in each of them; select one with --namespace"
+            ));
         }
     }
 

@@ -14,7 +14,7 @@ pub use list::{OBJECTS_MAX, PAGE_OBJECTS};
 
 use crate::gather::kinds::built_in;
 use crate::redact::redact;
-use crate::{LoadProblem, Loaded, NowFrom, Options, Origin, RECORD_FORMAT, Record, SourceError};
+use crate::{LoadProblem, Loaded, NowFrom, Options, Origin, Origins, RECORD_FORMAT, Record, SourceError};
 use base64ct::{Base64, Encoding};
 use discovery::{Discovered, Resource};
 use futures::{StreamExt, stream};
@@ -31,7 +31,7 @@ use view::{Plurals, Unread, View, newest_time};
 const SKEW_MAX: Duration = Duration::from_mins(5);
 
 /// The reason recorded for resources that were not requested.
-const UNWANTED: &str = "it was not asked for";
+const UNWANTED: &str = "not requested";
 
 /// Runs a server-side apply with `dryRun=All` for each object, and returns the redacted results in order.
 pub async fn apply_dry(
@@ -59,7 +59,7 @@ pub enum DataError {
     Open { object: String, source: OpenError },
     #[error("{object}: {source}")]
     Request { object: String, source: Box<RequestError> },
-    #[error("Secret {namespace}/{name} has no key {key}")]
+    #[error("Secret {namespace}/{name} has no key {key:?}")]
     NoSuchKey { namespace: String, name: String, key: String },
 }
 
@@ -153,7 +153,7 @@ fn with_facts(mut loaded: Loaded, version: Option<String>, unread: impl Iterator
     if let Some(version) = version {
         loaded.view = loaded.view.with_kubernetes_version(&version);
     } else {
-        loaded.notes.push("the API server did not tell its version".to_owned());
+        loaded.notes.push("the API server did not report its version".to_owned());
     }
     for unread in unread {
         loaded.view = loaded.view.with_unread(unread);
@@ -171,7 +171,7 @@ fn finish(listed: ListResults, client: &Client, discovered: &Discovered, options
     {
         let (ahead, newest) = (newest.since(date).as_secs(), newest.rfc3339());
         notes.push(format!(
-            "an object tells the time {newest}, {ahead} s ahead of the API server: a clock is wrong"
+            "possible clock skew: an object has the timestamp {newest}, {ahead}s ahead of the API server"
         ));
     }
     let plurals = discovered.resources.iter().fold(Plurals::new(), |plurals, resource| {
@@ -189,7 +189,18 @@ fn finish(listed: ListResults, client: &Client, discovered: &Discovered, options
     };
     let troubles = view.problems().iter().map(|problem| trouble(problem.to_string())).collect();
     let origin = Origin::Cluster { context: client.context().to_owned(), server: client.server() };
-    Loaded { view, origin, now_from, objects: count, manifests: Vec::new(), troubles, notes, record: None }
+    let origins = Origins::default();
+    Loaded {
+        view,
+        origin,
+        origins,
+        now_from,
+        objects: count,
+        manifests: Vec::new(),
+        troubles,
+        notes,
+        record: None,
+    }
 }
 
 fn now(at: Option<Time>, date: Option<Time>, newest: Option<Time>) -> (Time, NowFrom) {

@@ -91,8 +91,9 @@ impl<R: Read> Read for RatioLimitedReader<R> {
         let length = self.0.read(buffer)?;
         let (given, taken) = (self.0.1.get(), self.1.get());
         if given > EXPANDED_BYTES_FREE.max(taken.saturating_mul(EXPANSION_MAX)) {
-            let message =
-                format!("it expands to more than {EXPANSION_MAX} times its size, as no manifests do");
+            let message = format!(
+                "the archive expands to more than {EXPANSION_MAX} times its size and may be a decompression bomb"
+            );
             return Err(io::Error::new(io::ErrorKind::QuotaExceeded, message));
         }
         Ok(length)
@@ -149,13 +150,16 @@ pub(super) fn each_of_zip(
         let is_encrypted = entry.flags().is_encrypted();
         let file = archive.get_entry(entry.wayfinder()).map_err(io::Error::other)?;
         if is_encrypted {
-            visit(&name, &mut FailingReader("it is encrypted; unpack it with its password first"))?;
+            visit(
+                &name,
+                &mut FailingReader("the zip entry is encrypted; unpack the archive with its password first"),
+            )?;
         } else if method == CompressionMethod::STORE {
             visit(&name, &mut file.verifying_reader(expansion.bounded(file.data(), |data| data)))?;
         } else if method == CompressionMethod::DEFLATE {
             visit(&name, &mut file.verifying_reader(expansion.bounded(file.data(), DeflateDecoder::new)))?;
         } else {
-            visit(&name, &mut FailingReader("it is compressed in an unusual way; unpack it first"))?;
+            visit(&name, &mut FailingReader("unsupported zip compression method; unpack the archive first"))?;
         }
     }
     Ok(())

@@ -7,18 +7,18 @@ use super::split::is_klog;
 const LINES_EXAMINED: usize = 40;
 
 /// The hint that names a supported format.
-const SUPPORTED_FORMAT_HINT: &str = "what can be read is the output of kubectl get with -o yaml";
+const SUPPORTED_FORMAT_HINT: &str = "expected manifests or the output of kubectl get -o yaml";
 
 /// The magic bytes of other file formats.
 const MAGIC_BYTES: [(&[u8], &str); 9] = [
     (b"%PDF", "a PDF document"),
-    (b"\x89PNG", "a picture"),
-    (b"\xff\xd8\xff", "a picture"),
-    (b"GIF8", "a picture"),
-    (b"RIFF", "a picture"),
-    (b"BM", "a picture"),
+    (b"\x89PNG", "an image"),
+    (b"\xff\xd8\xff", "an image"),
+    (b"GIF8", "an image"),
+    (b"RIFF", "an image"),
+    (b"BM", "an image"),
     (b"\xd0\xcf\x11\xe0", "an Office document"),
-    (b"\x7fELF", "a program"),
+    (b"\x7fELF", "an executable"),
     (b"SQLite format 3", "a database"),
 ];
 
@@ -46,20 +46,20 @@ pub(super) fn of_text(text: &str) -> Option<String> {
     let first = lines.first()?;
     let what = if first.to_lowercase().starts_with("<!doctype") || first.starts_with('<') {
         return Some(format!(
-            "this is a page for a browser, maybe a login in place of the file; {SUPPORTED_FORMAT_HINT}"
+            "this is an HTML page, possibly a login page that was saved instead of the file; {SUPPORTED_FORMAT_HINT}"
         ));
     } else if lines.contains(&"kind: Config") && lines.contains(&"clusters:") {
-        return Some("this is a kubeconfig: --kubeconfig takes it, and looks at its cluster".to_owned());
+        return Some("this is a kubeconfig; pass it with --kubeconfig to check its cluster".to_owned());
     } else if any(is_described) {
-        "what kubectl describe prints"
+        "the output of kubectl describe"
     } else if any(is_header) {
-        "a table for people, as kubectl get prints it"
+        "the table output of kubectl get"
     } else if most(is_logged) {
         "a log"
     } else if let Some(said) = lines.iter().find(|line| is_refusal(line)) {
-        return Some(format!("there are no objects in it, for kubectl said: {said}"));
+        return Some(format!("no Kubernetes objects found; kubectl reported: {said}"));
     } else if text.contains("{{") {
-        return Some("this is a template: render it first, as helm template does".to_owned());
+        return Some("this is a template; render it first, for example with helm template".to_owned());
     } else if lines.iter().all(|line| is_name(line)) {
         "a list of names"
     } else {

@@ -40,7 +40,11 @@ pub(super) fn read(text: &str, lines_before: usize, file: &mut File<'_>) {
         match found.read(text[place.at], &mut reader) {
             Ok(()) => {
                 let length = reader.into_iter::<IgnoredAny>().byte_offset();
-                file.add(found.document(place.lines_before + 1));
+                let mut document = found.document(place.lines_before + 1);
+                if document.items.is_some() {
+                    document.item_lines = large::item_lines(&text[place.at..][..length], document.line);
+                }
+                file.add(document);
                 place.advance(length);
             }
             Err(error) => {
@@ -146,7 +150,7 @@ impl PartialDocument {
     fn document(self, line: usize) -> Document {
         let head = if self.is_map { Value::Map(Map::from_pairs(self.pairs)) } else { self.other };
         let items = self.items.map(|items| items.into_iter().map(with_integers).collect());
-        Document { head: with_integers(head), items, line }
+        Document { head: with_integers(head), items, line, item_lines: Vec::new() }
     }
 }
 

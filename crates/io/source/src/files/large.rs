@@ -1,4 +1,4 @@
-//! Large JSON Lists: the items are located first and then parsed in parallel.
+//! Finds the items of JSON Lists. Those of a large List are then parsed in parallel.
 
 use super::json::{reader, with_integers};
 use crate::gather::Document;
@@ -19,6 +19,7 @@ pub(super) fn read(text: &[u8], line: usize) -> Option<(Document, usize)> {
     }
     let mut cursor = Cursor { text, at: 0 };
     let (pairs, mut places) = cursor.outline()?;
+    let item_lines = lines_of(text, line, &places);
     let items = map_chunks(&mut places, |part| {
         // The pods of one workload share most of their fields.
         let mut pool = Pool::default();
@@ -28,7 +29,26 @@ pub(super) fn read(text: &[u8], line: usize) -> Option<(Document, usize)> {
     let items: Option<Vec<Vec<Value>>> = items.into_iter().collect();
     let head = with_integers(Value::Map(Map::from_pairs(pairs)));
     let items = items?.into_iter().flatten().collect();
-    Some((Document { head, items: Some(items), line }, cursor.at))
+    Some((Document { head, items: Some(items), line, item_lines }, cursor.at))
+}
+
+/// Returns the line of each item of the List or array at the start of a text, which begins on `line`.
+pub(super) fn item_lines(text: &[u8], line: usize) -> Vec<usize> {
+    let mut cursor = Cursor { text, at: 0 };
+    let places =
+        if text.starts_with(b"[") { cursor.items() } else { cursor.outline().map(|(_, places)| places) };
+    lines_of(text, line, &places.unwrap_or_default())
+}
+
+fn lines_of(text: &[u8], mut line: usize, places: &[Range<usize>]) -> Vec<usize> {
+    let mut counted = 0;
+    let line_of = |place: &Range<usize>| {
+        let start = place.end - text[place.clone()].trim_ascii_start().len();
+        line += memchr::memchr_iter(b'\n', &text[counted..start]).count();
+        counted = start;
+        line
+    };
+    places.iter().map(line_of).collect()
 }
 
 /// The fields of a List other than `items`, and the byte range of each item.
@@ -116,6 +136,7 @@ mod tests {
         let text = list(5_000, ",\n");
         let (document, length) = read(text.as_bytes(), 1).expect("a large List");
         assert_eq!((length, document.head["kind"].str()), (text.trim_end().len(), "List"));
+        assert_eq!((document.item_lines[0], document.item_lines[4_999]), (2, 5_001));
         let items = document.items.expect("items");
         assert_eq!((items.len(), items[4_999].name()), (5_000, "settings-4999"));
         assert_eq!(items[0]["spec"]["whole"], Value::from(1), "whole numbers are integers");

@@ -30,7 +30,7 @@ pub const TOTAL_BYTES_MAX: u64 = 8 << 30;
 pub const FILES_MAX: usize = 1_000_000;
 
 /// The name of a stream in messages.
-const STREAM: &str = "stdin";
+pub(crate) const STREAM: &str = "stdin";
 
 /// The path that means stdin.
 const STDIN: &str = "-";

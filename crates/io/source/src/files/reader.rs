@@ -22,7 +22,10 @@ pub(super) fn read_all(paths: &[PathBuf], progress: ProgressCallback<'_>) -> Res
         let before = reader.batch.mark();
         reader.path(path)?;
         if paths.len() > 1 && reader.batch.mark() == before {
-            reader.trouble(&InputName::new(display_name(path), false), "there is no object in it".to_owned());
+            reader.trouble(
+                &InputName::new(display_name(path), false),
+                "no Kubernetes objects found".to_owned(),
+            );
         }
     }
     reader.finish(&paths)
@@ -90,7 +93,7 @@ impl FileReader<'_> {
                 Err(_) => self.batch.skipped += 1,
             }
             if self.bytes > TOTAL_BYTES_MAX {
-                let (path, what) = (path.to_owned(), "more bytes in all its files".to_owned());
+                let (path, what) = (path.to_owned(), "bytes for all files together".to_owned());
                 return Err(SourceError::TooLarge { path, what, limit: TOTAL_BYTES_MAX });
             }
         }
@@ -126,8 +129,7 @@ impl FileReader<'_> {
         let mut whole = head.as_slice().chain(file);
         if is_archive && foreign_format.is_none() {
             let Some(depth) = depth.checked_sub(1) else {
-                let message =
-                    format!("archives lie in each other deeper than the limit of {}", archive::NESTED_MAX);
+                let message = format!("archives are nested more than {} levels deep", archive::NESTED_MAX);
                 return Err(io::Error::new(ErrorKind::QuotaExceeded, message));
             };
             let read = self.archive(form, named, &mut whole, expansion, depth);
@@ -138,7 +140,10 @@ impl FileReader<'_> {
             return Ok(());
         }
         if let FileFormat::Unsupported(name, command) = form {
-            self.trouble(named, format!("it is compressed by {name}, which is not read: {command} opens it"));
+            self.trouble(
+                named,
+                format!("{name} compression is not supported; unpack the file first with {command}"),
+            );
             return Ok(());
         }
         if let Some(message) = foreign_format {
@@ -172,7 +177,7 @@ impl FileReader<'_> {
         let visit = |entry: &str, file: &mut dyn Read| {
             self.packed_files += 1;
             if self.packed_files > FILES_MAX {
-                let message = format!("archives hold more files than the limit of {FILES_MAX}");
+                let message = format!("the archives contain more than {FILES_MAX} files");
                 return Err(io::Error::new(ErrorKind::QuotaExceeded, message));
             }
             if entry.trim_start_matches("./") == RECORD_PATH {
@@ -207,7 +212,9 @@ impl FileReader<'_> {
         self.bytes += bytes.len() as u64;
         if bytes.len() as u64 > FILE_BYTES_MAX || self.bytes > TOTAL_BYTES_MAX {
             let message = format!(
-                "more bytes than the limit of {FILE_BYTES_MAX} for one file and {TOTAL_BYTES_MAX} for all"
+                "input is too large: the limit is {} GiB per file and {} GiB in total",
+                FILE_BYTES_MAX >> 30,
+                TOTAL_BYTES_MAX >> 30
             );
             return (Vec::new(), Some(io::Error::new(ErrorKind::QuotaExceeded, message)));
         }
@@ -259,15 +266,13 @@ impl FileReader<'_> {
         }
         if file.holds_no_object() {
             let is_text = file.is_empty() && cleared.left_out.is_some();
-            let only_text = is_text.then(|| "there is no object in it, only text".to_owned());
+            let only_text = is_text.then(|| "no Kubernetes objects found, only plain text".to_owned());
             if let Some(message) = foreign_formats::of_text(text).or(only_text) {
                 return file.mark_foreign(message);
             }
         }
         if let Some(line) = damaged_line {
-            file.note(format!(
-                "from line {line} on it has bytes that are no UTF-8, which are read as \u{fffd}"
-            ));
+            file.note(format!("invalid UTF-8 was replaced with \u{fffd}, first on line {line}"));
         }
         if let Some(left_out) = &cleared.left_out {
             file.note(left_out.to_string());
@@ -279,7 +284,7 @@ impl FileReader<'_> {
         match error.kind() {
             ErrorKind::QuotaExceeded => return Err(error),
             ErrorKind::UnexpectedEof => {
-                self.trouble(named, "it breaks off; what came before is read".to_owned())
+                self.trouble(named, "the file is truncated; only its first part was read".to_owned())
             }
             _ => self.trouble(named, format!("could not be read: {error}")),
         }

@@ -328,11 +328,13 @@ impl SkippedLines {
 impl fmt::Display for SkippedLines {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.lines {
-            1 => write!(f, "line {} belongs to no object and was left out", self.line)?,
-            lines => {
-                write!(f, "{lines} lines from line {} on belong to no object and were left out", self.line)?
-            }
+            1 => write!(f, "skipped line {}, which is not part of an object", self.line)?,
+            lines => write!(
+                f,
+                "skipped {lines} lines that are not part of an object, starting at line {}",
+                self.line
+            )?,
         }
-        self.said.as_ref().map_or(Ok(()), |said| write!(f, "; kubectl said: {said}"))
+        self.said.as_ref().map_or(Ok(()), |said| write!(f, "; kubectl reported: {said}"))
     }
 }

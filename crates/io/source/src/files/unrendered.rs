@@ -142,7 +142,10 @@ fn flux(batch: &mut Batch, paths: &[PathBuf], troubles: &mut Vec<LoadProblem>) -
     };
     let Some(root) = paths.iter().find(|path| file.is_discovered && Path::new(&file.name).starts_with(path))
     else {
-        let note = format!("{}: what Flux installs was not checked; render it first: {command}", file.name);
+        let note = format!(
+            "{}: the objects that Flux installs were not checked; render them first: {command}",
+            file.name
+        );
         batch.notes.push(note);
         return Vec::new();
     };

@@ -36,7 +36,7 @@ impl Walk<'_> {
             return Ok(());
         }
         if depth == 0 {
-            self.trouble(directory, format!("folders lie deeper than the limit of {DEPTH_MAX}"));
+            self.trouble(directory, format!("directories are nested more than {DEPTH_MAX} levels deep"));
             return Ok(());
         }
         let mut entries = Vec::new();
@@ -71,7 +71,7 @@ impl Walk<'_> {
             Err(_) => self.found.files.push(path.to_owned()),
         }
         if self.found.files.len() > FILES_MAX {
-            let (path, what) = (self.root.to_owned(), "more files".to_owned());
+            let (path, what) = (self.root.to_owned(), "files".to_owned());
             return Err(SourceError::TooLarge { path, what, limit: FILES_MAX as u64 });
         }
         Ok(())

@@ -2,6 +2,7 @@
 
 use super::json;
 use crate::gather::{Document, File, SyntaxError};
+use object::Value;
 use object::yaml::{Limits, NODES_MAX, YamlError, parse_documents};
 
 /// Without aliases, a text has no more nodes than bytes.
@@ -31,9 +32,8 @@ pub(super) fn read(text: &str, lines_before: usize, nodes_left: &mut Option<usiz
         Err(error) if error.is_node_limit() => {
             *nodes_left = None;
             file.drop_objects();
-            let message = format!(
-                "the aliases of this file expand to more nodes than the limit of {NODES_MAX}; the file was not read"
-            );
+            let message =
+                format!("YAML aliases expand to more than {NODES_MAX} nodes, so the file was skipped");
             YamlError { message, ..error }
         }
         Err(error) => error,
@@ -45,14 +45,17 @@ pub(super) fn read(text: &str, lines_before: usize, nodes_left: &mut Option<usiz
                 match document.value.as_str().filter(|text| json::is_likely(text)) {
                     // JSON in shell quotes.
                     Some(text) => json::read(text, line - 1, file),
-                    None => file.add(Document::whole(document.value, line)),
+                    None => {
+                        let item_lines = item_lines(text, lines_before, &document.value);
+                        file.add(Document { item_lines, ..Document::whole(document.value, line) });
+                    }
                 }
             }
             return;
         }
     };
     let hint = if text.contains("{{") {
-        "; if this is a template, render it first, as helm template does"
+        "; if this is a template, render it first, for example with helm template"
     } else {
         ""
     };
@@ -61,6 +64,34 @@ pub(super) fn read(text: &str, lines_before: usize, nodes_left: &mut Option<usiz
         SyntaxError { line: error.line + lines_before, column: error.column, message },
         &[named_kind(text)],
     );
+}
+
+/// Returns the line of each item of a List or a sequence in block style, or nothing if they cannot be found.
+///
+/// The parser can record the position of every node, but that is too slow for a dump of a large cluster.
+fn item_lines(text: &str, lines_before: usize, document: &Value) -> Vec<usize> {
+    let is_sequence = document.as_list().is_some();
+    let count = if is_sequence { document.items().len() } else { document["items"].items().len() };
+    if count == 0 {
+        return Vec::new();
+    }
+    let content = (lines_before + 1..).zip(text.lines()).filter_map(|(number, line)| {
+        let rest = line.trim_start();
+        let is_content = !rest.is_empty() && !rest.starts_with('#') && !line.starts_with("---");
+        is_content.then_some((number, line.len() - rest.len(), rest.trim_end()))
+    });
+    let mut content = content.peekable();
+    if !is_sequence {
+        let top = content.peek().map(|(_, indent, _)| *indent);
+        content.find(|(_, indent, line)| Some(*indent) == top && line.starts_with("items:"));
+    }
+    let depth = content.peek().map_or(0, |(_, indent, _)| *indent);
+    let is_item = |(_, indent, line): &(usize, usize, &str)| {
+        *indent == depth && (*line == "-" || line.starts_with("- "))
+    };
+    let items = content.filter(|(_, indent, _)| *indent <= depth).take_while(is_item);
+    let lines: Vec<usize> = items.map(|(number, ..)| number).collect();
+    if lines.len() == count { lines } else { Vec::new() }
 }
 
 fn limits(text: &str, nodes_max: usize) -> Limits {

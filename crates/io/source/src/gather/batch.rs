@@ -62,6 +62,8 @@ pub(crate) struct Location {
     pub line: usize,
     /// The item of the List, from 1.
     pub item: Option<usize>,
+    /// The line on which the item begins, if known.
+    pub item_line: Option<usize>,
 }
 
 /// A List that was read completely.
@@ -101,11 +103,13 @@ pub(crate) struct Document {
     pub head: Value,
     pub items: Option<Vec<Value>>,
     pub line: usize,
+    /// The line on which each item begins. Empty if unknown.
+    pub item_lines: Vec<usize>,
 }
 
 impl Document {
     pub(crate) fn whole(value: Value, line: usize) -> Self {
-        Self { head: value, items: None, line }
+        Self { head: value, items: None, line, item_lines: Vec::new() }
     }
 }
 
@@ -171,11 +175,9 @@ impl Batch {
     /// Takes the notes about whole files.
     pub(super) fn take_notes(&mut self) -> Vec<String> {
         let mut notes = std::mem::take(&mut self.notes);
-        notes.extend(count_note(&self.completed, "said no kind, which the path or the fields tell"));
-        notes.extend(count_note(&self.kindless, "said no kind, and nothing else tells it"));
-        notes.extend(
-            listed(&self.foreign_files).map(|files| format!("there are no objects of a cluster in {files}")),
-        );
+        notes.extend(count_note(&self.completed, "inferred the missing kind from the path or the fields of"));
+        notes.extend(count_note(&self.kindless, "skipped objects without a kind:"));
+        notes.extend(listed(&self.foreign_files).map(|files| format!("no Kubernetes objects in {files}")));
         notes.extend((self.skipped > 0).then(|| skipped_note(self.skipped)));
         notes
     }
@@ -233,7 +235,7 @@ impl File<'_> {
     pub(crate) fn add(&mut self, document: Document) {
         self.documents += 1;
         let place = self.place(document.line);
-        self.open(document.head, document.items, place, LIST_DEPTH_MAX);
+        self.open(document.head, document.items, &document.item_lines, place, LIST_DEPTH_MAX);
     }
 
     /// Adds the part of a document before a syntax error. A truncated List does not count as complete.
@@ -259,7 +261,7 @@ impl File<'_> {
         for (at, mut item) in items.into_iter().enumerate() {
             inherit_kind(&mut item, &document.head);
             place.item = Some(at + 1);
-            self.open(item, None, place, LIST_DEPTH_MAX - 1);
+            self.open(item, None, &[], place, LIST_DEPTH_MAX - 1);
         }
     }
 
@@ -275,7 +277,7 @@ impl File<'_> {
             message: fault.message,
         };
         for (api_version, kind) in kinds.iter().filter(|(_, kind)| !kind.is_empty() && kind != "List") {
-            let reason = format!("some of it is broken, {trouble}");
+            let reason = format!("some objects could not be parsed: {trouble}");
             let (api_version, kind) =
                 (api_version.clone(), kind.strip_suffix("List").unwrap_or(kind).to_owned());
             self.batch.broken.push(UnreadableKind { file: self.number, api_version, kind, reason });
@@ -284,11 +286,18 @@ impl File<'_> {
     }
 
     fn place(&self, line: usize) -> Location {
-        Location { file: self.number, document: self.documents, line, item: None }
+        Location { file: self.number, document: self.documents, line, item: None, item_line: None }
     }
 
     /// Flattens Lists and arrays, and adds the objects.
-    fn open(&mut self, mut head: Value, items: Option<Vec<Value>>, place: Location, depth: usize) {
+    fn open(
+        &mut self,
+        mut head: Value,
+        items: Option<Vec<Value>>,
+        lines: &[usize],
+        place: Location,
+        depth: usize,
+    ) {
         let is_list = head.kind().ends_with("List") && (items.is_some() || holds_list(&head));
         let is_array = head.as_list().is_some() || head.is_null();
         if !is_list && !is_array || depth == 0 {
@@ -322,15 +331,16 @@ impl File<'_> {
                 inherit_kind(&mut item, &head);
             }
             // The items of a nested List keep the item number of the outer one.
-            let item_place = Location { item: place.item.or(Some(at + 1)), ..place };
-            self.open(item, None, item_place, depth - 1);
+            let item_line = place.item_line.or(lines.get(at).copied());
+            let item_place = Location { item: place.item.or(Some(at + 1)), item_line, ..place };
+            self.open(item, None, &[], item_place, depth - 1);
         }
     }
 
     fn add_object(&mut self, mut object: Value, place: Location) {
         let file = &self.batch.files[self.number].name;
         if let Some(resource) = kindless::refused(file) {
-            let reason = format!("it was refused to the tool that wrote {file}: {object}");
+            let reason = format!("the tool that wrote {file} could not list them: {object}");
             let (api_version, kind) = (resource.api_version(), resource.kind.to_string());
             self.batch.broken.push(UnreadableKind { file: self.number, api_version, kind, reason });
             return;

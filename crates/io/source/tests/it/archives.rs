@@ -131,7 +131,7 @@ fn archives_in_archives_end_somewhere() {
     }
     assert_eq!(read(&bytes).objects, 1);
     let said = troubles(&read(&gzip(&bytes)));
-    assert!(said.contains("deeper than the limit of 8"), "{said}");
+    assert!(said.contains("nested more than 8 levels deep"), "{said}");
 }
 
 #[test]
@@ -141,14 +141,14 @@ fn an_archive_that_breaks_off_gives_what_was_before() {
     let packed = gzip(pods.as_bytes());
     let loaded = read(&packed[..packed.len() / 2]);
     assert!(loaded.objects > 100, "{}", loaded.objects);
-    assert!(troubles(&loaded).contains("it breaks off"), "{}", troubles(&loaded));
+    assert!(troubles(&loaded).contains("the file is truncated"), "{}", troubles(&loaded));
 }
 
 #[test]
 fn what_is_not_opened_says_what_opens_it() {
     for (head, expected) in [
-        (&b"\xfd7zXZ\0\0\x04"[..], "compressed by xz, which is not read: xz -d opens it"),
-        (b"\x89PNG\r\n\x1a\n\0\0", "this is a picture"),
+        (&b"\xfd7zXZ\0\0\x04"[..], "xz compression is not supported; unpack the file first with xz -d"),
+        (b"\x89PNG\r\n\x1a\n\0\0", "this is an image"),
         (b"%PDF-1.7\n%\xe2\xe3", "this is a PDF document"),
     ] {
         let said = troubles(&read(head));

@@ -81,6 +81,7 @@ fn access(folder: &TestDir, url: &str) -> ClientConfig {
         all_must_exist: true,
         context: None,
         in_cluster: false,
+        impersonate: kubeclient::Impersonation::default(),
         request_timeout: Duration::from_secs(10),
     }
 }
@@ -308,8 +309,7 @@ fn a_group_whose_server_has_not_answered_for_a_while_is_not_asked() {
         _ => refuse(500, "nobody should ask for this"),
     });
     let loaded = read(&server);
-    let stale =
-        "*.metrics.k8s.io could not be read: the server behind metrics.k8s.io/v1beta1 does not answer";
+    let stale = "*.metrics.k8s.io could not be read: the aggregated API server for metrics.k8s.io/v1beta1 is unavailable";
     assert_eq!((loaded.objects, unread(&loaded)), (1, vec![stale.to_owned()]));
 }
 
@@ -358,7 +358,7 @@ fn one_namespace_is_read_without_rights_on_the_others() {
     let loaded = read_cluster(&access(&TestDir::new(), &server.url()), &within("shop")).unwrap();
     assert_eq!((loaded.objects, unread(&loaded)), (3, Vec::new()));
     let error = read_cluster(&access(&TestDir::new(), &server.url()), &within("shpo")).unwrap_err();
-    assert_eq!(error.to_string(), "there is no namespace shpo in context play");
+    assert_eq!(error.to_string(), "namespace \"shpo\" not found in context play");
 }
 
 #[test]
@@ -409,10 +409,7 @@ fn a_server_that_is_not_there_is_named() {
     // Port 9 of the loopback, "discard", is served by nobody.
     let error = read_cluster(&access(&folder, "http://127.0.0.1:9"), &Options::default()).unwrap_err();
     let text = error.to_string();
-    assert!(
-        text.starts_with("the API server http://127.0.0.1:9 of context play does not answer: "),
-        "{text}"
-    );
+    assert!(text.starts_with("cannot reach the API server http://127.0.0.1:9 (context play): "), "{text}");
     assert!(text.contains("refused"), "{text}");
 }
 

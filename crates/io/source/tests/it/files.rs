@@ -103,7 +103,7 @@ fn an_export_of_everything_says_what_there_is_none_of() {
     let whole = read(whole_cluster(""));
     assert!(whole.view.readable("replicationcontrollers").is_ok() && whole.view.readable("pods").is_ok());
     assert!(whole.view.readable("secrets").is_err() && whole.view.readable("events").is_err());
-    assert!(whole.notes.iter().any(|note| note.contains("whole cluster")), "{:?}", whole.notes);
+    assert!(whole.notes.iter().any(|note| note.contains("full cluster dump")), "{:?}", whole.notes);
     for left_out in ["APIService", "Lease", "ClusterRole", "Namespace"] {
         let partial = read(whole_cluster(left_out));
         assert!(partial.view.readable("replicationcontrollers").is_err(), "without {left_out}");

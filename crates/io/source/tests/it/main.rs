@@ -3,3 +3,4 @@
 mod archives;
 mod cluster;
 mod files;
+mod origins;

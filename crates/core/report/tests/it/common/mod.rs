@@ -1,8 +1,9 @@
 //! A report in which every field of the format is set.
 
 use report::{
-    Chapter, Chart, ChartKind, CheckResult, Draft, Evidence, Figure, Finding, Goal, NotGiven, ObjectRef,
-    Outcome, Problem, ProblemKind, Report, ResourceCount, Source, Standing, Table, Unread,
+    Chapter, Chart, ChartKind, CheckResult, Draft, Evidence, Figure, Finding, Goal, Impact, Location,
+    NotGiven, ObjectRef, Outcome, Problem, ProblemKind, Report, ResourceCount, Source, Standing, Table,
+    Unread,
 };
 
 fn pod(name: &str) -> ObjectRef {
@@ -14,7 +15,7 @@ fn crash_loop() -> Finding {
         report::Code::POD_CRASH_LOOP,
         Outcome::Fail,
         pod("search-6f-a"),
-        "container app ends again and again, exit code 1",
+        "container app is in CrashLoopBackOff (9 restarts)",
     )
     .about(["Deployment", "shop", "search", "container app"])
     .owned_by(ObjectRef::new("apps/v1", "Deployment", "shop", "search"))
@@ -28,19 +29,19 @@ fn crash_loop() -> Finding {
             .on(ObjectRef::new("v1", "Node", "", "worker-1"))
             .by("kubelet at 10:00"),
     )
-    .because("search answers with fewer replicas than it was given, or not at all")
+    .because("the Deployment has fewer ready replicas than desired")
     .remedy("kubectl logs --previous -n shop search-6f-a -c app")
     .since("2026-11-20T10:00:00Z")
 }
 
-fn planted() -> Finding {
+fn injected() -> Finding {
     let mut finding = Finding::new(
         report::Code::CLAIM_UNUSED,
         Outcome::Warn,
         ObjectRef::new("v1", "PersistentVolumeClaim", "data", "old"),
         "no pod uses it",
     );
-    finding.set_standing(Standing::Expected, "planted by fault 2");
+    finding.set_standing(Standing::Expected, "injected by fault 2");
     finding
 }
 
@@ -48,15 +49,23 @@ fn planted() -> Finding {
 pub fn whole() -> Report {
     let mut crashing = crash_loop();
     crashing.stages = vec!["provisioning".to_owned()];
+    crashing.impact = Some(Impact::Outage);
+    crashing.consequences =
+        vec!["Deployment shop/search has no ready pods, so shop.example.com/search is down".to_owned()];
+    crashing.location = Some(Location { file: "dump/pods.yaml".to_owned(), line: 12 });
+    let service = ObjectRef::new("v1", "Service", "shop", "search");
+    let mut symptom = Finding::unregistered("NO_ENDPOINTS", Outcome::Fail, service, "has no ready endpoints");
+    symptom.caused_by = Some(crashing.identity.clone());
     let compute = CheckResult::new("pod-health", "compute", "every pod runs and is ready")
         .with_stages(["provisioning", "drift"])
         .with_looked_at([
             ResourceCount::new("pods", 45).judged(),
             ResourceCount::new("replicasets.apps", 1600),
         ])
-        .with_findings([planted(), crashing])
+        .with_findings([injected(), crashing])
         .with_notes(["Pod shop/mailer-1: 14 restarts, the last 25 days ago".to_owned()]);
-    let network = CheckResult::new("route-health", "networking", "every route answers")
+    let network = CheckResult::new("route-health", "networking", "every route responds")
+        .with_findings([symptom.shown_as("Route shop.example.com/search")])
         .with_not_given(true, [NotGiven::new("services", ["shop/web".to_owned()])])
         .with_errors(["secrets: forbidden".to_owned()]);
     let storage =
@@ -68,7 +77,7 @@ pub fn whole() -> Report {
     draft.chapters.push(withstand());
     draft.unread.push(Unread::new("secrets", "forbidden").namespace("shop"));
     draft.unread.push(Unread::new("services", "some were given").not_given());
-    draft.notes.push("times are judged as of the newest time in the objects".to_owned());
+    draft.notes.push("ages are relative to the newest timestamp in the objects".to_owned());
     draft
         .problems
         .push(Problem::new(ProblemKind::CouldNotLook, "archive ends early").hint("take the copy again"));
@@ -78,7 +87,7 @@ pub fn whole() -> Report {
 
 fn withstand() -> Chapter {
     let mut chapter = Chapter::new("withstand", "Withstand");
-    chapter.headline = "a Pod watch that lags 12 minutes makes 300 pods of 100".to_owned();
+    chapter.headline = "a Pod watch that lags 12 minutes creates 300 pods instead of 100".to_owned();
     chapter
         .prose
         .push("The controller's expectations expire after 5 minutes <script>alert(1)</script>.".to_owned());
@@ -99,7 +108,7 @@ fn withstand() -> Chapter {
         ObjectRef::new("apps/v1", "ReplicaSet", "shop", "web-5d"),
         "live pods exceed replicas",
     ));
-    chapter.errors.push("seed 9 ran out of its time".to_owned());
+    chapter.errors.push("seed 9 ran out of time".to_owned());
     chapter.skipped = None;
     chapter
 }

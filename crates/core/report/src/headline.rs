@@ -1,0 +1,189 @@
+//! The last line of a report: one sentence that says what happened.
+
+use std::collections::BTreeMap;
+
+use crate::chapter::{counted, plural};
+use crate::{Chapter, Counts, Outcome, Standing, Verdict};
+
+/// How a command words its last line. The default is "3 failures, 2 warnings" or "No problems found".
+///
+/// The verdict selects the sentence. Warnings, accepted findings and errors are appended to it, so a sentence
+/// does not need to mention them.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Headline {
+    passed: Option<String>,
+    failed: Option<Failed>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+enum Failed {
+    Sentence(String),
+    /// The action that the failures block.
+    Blocked(String),
+}
+
+impl Headline {
+    /// Sets the sentence for exit code 0, such as "Wrote prod.tar.gz".
+    #[must_use]
+    pub fn passed(mut self, sentence: impl Into<String>) -> Self {
+        self.passed = Some(sentence.into());
+        self
+    }
+
+    /// Sets the sentence for exit code 1, such as "Found 2 bugs in 94 runs".
+    #[must_use]
+    pub fn failed(mut self, sentence: impl Into<String>) -> Self {
+        self.failed = Some(Failed::Sentence(sentence.into()));
+        self
+    }
+
+    /// Words exit code 1 as "`action` is blocked by 2 problems".
+    #[must_use]
+    pub fn blocked(mut self, action: impl Into<String>) -> Self {
+        self.failed = Some(Failed::Blocked(action.into()));
+        self
+    }
+}
+
+/// What a command tells the verdict besides its results.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Terms {
+    pub(crate) headline: Headline,
+    pub(crate) strict: bool,
+    pub(crate) omission: Option<String>,
+}
+
+/// The facts that the last line is made of.
+pub(crate) struct LastLine<'a> {
+    pub(crate) terms: &'a Terms,
+    pub(crate) chapters: &'a [Chapter],
+    pub(crate) counts: &'a Counts,
+    /// The number of errors of the command itself.
+    pub(crate) problems: usize,
+}
+
+/// With more kinds of objects than this, the last line gives only their total.
+pub(crate) const KINDS_MAX: usize = 2;
+
+impl LastLine<'_> {
+    pub(crate) fn words(&self, result: Verdict) -> String {
+        let line = match result {
+            Verdict::Proven => self.passed(false),
+            Verdict::NothingWrong => self.passed(true),
+            Verdict::Findings => self.failed(),
+            Verdict::CouldNotLook => self.incomplete(),
+            Verdict::Usage | Verdict::Internal => result.words().to_owned(),
+        };
+        line.replace('\n', " ")
+    }
+
+    fn passed(&self, is_partial: bool) -> String {
+        let warnings = (self.counts.warnings > 0).then(|| plural(self.counts.warnings, "warning"));
+        let custom = self.terms.headline.passed.as_ref();
+        let mut line = match (custom, &warnings) {
+            (Some(sentence), _) => sentence.clone(),
+            (None, Some(warnings)) => format!("No failures, {warnings}"),
+            (None, None) => Verdict::Proven.words().to_owned(),
+        };
+        let checked = checked(self.chapters);
+        if is_partial && custom.is_none() && self.terms.omission.is_none() && !checked.is_empty() {
+            let total = plural(checked.values().sum(), "object");
+            line += &format!(" in {}", if checked.len() > KINDS_MAX { total } else { listed(&checked) });
+        }
+        // An accepted failure is still a failure, so the sentence must not stand unqualified.
+        line.extend(self.accepted().map(|accepted| format!(", apart from {accepted}")));
+        let mut remarks: Vec<String> = warnings.filter(|_| custom.is_some()).into_iter().collect();
+        if is_partial {
+            remarks.push(self.terms.omission.clone().unwrap_or_else(|| "partial input".to_owned()));
+        }
+        with_remarks(line, &remarks)
+    }
+
+    fn failed(&self) -> String {
+        let Counts { failures, warnings, .. } = *self.counts;
+        let mut remarks = Vec::new();
+        let line = match &self.terms.headline.failed {
+            Some(Failed::Sentence(sentence)) => sentence.clone(),
+            Some(Failed::Blocked(action)) => {
+                let blocking = if self.terms.strict { failures + warnings } else { failures };
+                if warnings > 0 && !self.terms.strict {
+                    remarks.push(format!("also {}", plural(warnings, "warning")));
+                }
+                format!("{action} is blocked by {}", plural(blocking, "problem"))
+            }
+            None if failures == 0 => {
+                remarks.push("warnings fail the run in strict mode".to_owned());
+                plural(warnings, "warning")
+            }
+            None if warnings == 0 => plural(failures, "failure"),
+            None => format!("{}, {}", plural(failures, "failure"), plural(warnings, "warning")),
+        };
+        remarks.extend(self.accepted().map(|accepted| format!("not counting {accepted}")));
+        match self.incomplete_checks() {
+            0 if self.errors() == 0 => {}
+            0 => remarks.push(format!("incomplete because of {}", plural(self.errors(), "error"))),
+            checks => remarks.push(format!("{} incomplete", plural(checks, "check"))),
+        }
+        with_remarks(line, &remarks)
+    }
+
+    fn incomplete(&self) -> String {
+        let Counts { checks, warnings, .. } = *self.counts;
+        let errors = plural(self.errors(), "error");
+        let line = match self.incomplete_checks() {
+            0 if self.errors() == 0 => return "Nothing was checked".to_owned(),
+            0 if checks == 0 => format!("Results are incomplete because of {errors}"),
+            0 => format!("Checks are incomplete because of {errors}"),
+            count => format!("Checks are incomplete: {count} of {} had errors", plural(checks, "check")),
+        };
+        let warnings = (warnings > 0).then(|| plural(warnings, "warning"));
+        with_remarks(line, &warnings.into_iter().chain(self.accepted()).collect::<Vec<_>>())
+    }
+
+    fn incomplete_checks(&self) -> usize {
+        let checks = self.chapters.iter().flat_map(|chapter| &chapter.checks);
+        checks.filter(|check| !check.errors.is_empty()).count()
+    }
+
+    /// Counts the errors that belong to no check.
+    fn errors(&self) -> usize {
+        self.problems + self.chapters.iter().map(|chapter| chapter.errors.len()).sum::<usize>()
+    }
+
+    /// Describes the findings that the user has accepted: `2 waived findings`.
+    fn accepted(&self) -> Option<String> {
+        let count = |standing| {
+            let findings = self.chapters.iter().flat_map(Chapter::unranked_findings);
+            findings
+                .filter(|finding| finding.standing == standing && finding.outcome >= Outcome::Warn)
+                .count()
+        };
+        match (count(Standing::Waived), count(Standing::Baseline)) {
+            (0, 0) => None,
+            (waived, 0) => Some(plural(waived, "waived finding")),
+            (0, known) => Some(format!("{} in the baseline", plural(known, "finding"))),
+            (waived, known) => Some(plural(waived + known, "accepted finding")),
+        }
+    }
+}
+
+fn with_remarks(line: String, remarks: &[String]) -> String {
+    if remarks.is_empty() { line } else { format!("{line} ({})", remarks.join("; ")) }
+}
+
+/// Counts the objects that were checked themselves, by resource.
+pub(crate) fn checked(chapters: &[Chapter]) -> BTreeMap<&str, usize> {
+    let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
+    let checks = chapters.iter().flat_map(|chapter| &chapter.checks);
+    let read = checks.filter(|check| check.skipped.is_none()).flat_map(|check| &check.looked_at);
+    for read in read.filter(|read| read.judged && read.count > 0) {
+        let count = counts.entry(&read.resource).or_default();
+        *count = read.count.max(*count);
+    }
+    counts
+}
+
+/// Formats counts of resources: `1 ingress, 2 pods`.
+pub(crate) fn listed(counts: &BTreeMap<&str, usize>) -> String {
+    counts.iter().map(|(resource, count)| counted(*count, resource)).collect::<Vec<_>>().join(", ")
+}

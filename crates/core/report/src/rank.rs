@@ -1,0 +1,99 @@
+//! The order of findings: what to fix first.
+//!
+//! Counted findings come before accepted ones, failures before warnings, then the worst impact and the most
+//! consequences. A symptom directly follows its cause, and the two take the place of the more urgent one.
+
+use std::collections::BTreeMap;
+
+use crate::{Chapter, Finding};
+
+/// A finding with its place in a report.
+#[derive(Clone, Copy)]
+pub(crate) struct Ranked<'a> {
+    pub(crate) finding: &'a Finding,
+    /// The index of its chapter.
+    pub(crate) chapter: usize,
+    /// Its index among the unranked findings of all chapters.
+    pub(crate) index: usize,
+    /// The finding that `caused_by` names, if the report has it, and that finding's `index`.
+    pub(crate) cause: Option<(&'a Finding, usize)>,
+    /// Whether it is listed under a cause, rather than by its own urgency.
+    pub(crate) is_symptom: bool,
+}
+
+/// Ranks the findings of all chapters.
+pub(crate) fn rank(chapters: &[Chapter]) -> Vec<Ranked<'_>> {
+    let of_chapters = chapters.iter().enumerate();
+    let all: Vec<(usize, &Finding)> =
+        of_chapters.flat_map(|(at, chapter)| chapter.unranked_findings().map(move |of| (at, of))).collect();
+    let mut by_urgency: Vec<usize> = (0..all.len()).collect();
+    by_urgency.sort_by(|a, b| all[*a].1.urgency().cmp(&all[*b].1.urgency()));
+
+    let causes = causes(&all);
+    let mut parents: Vec<Option<usize>> = vec![None; all.len()];
+    let mut children: Vec<Vec<usize>> = vec![Vec::new(); all.len()];
+    for &at in &by_urgency {
+        // A symptom that counts must not follow a waived cause to the end. A cycle is left open.
+        let is_usable =
+            |cause: &usize| all[*cause].1.counts() == all[at].1.counts() && root(&parents, *cause) != at;
+        if let Some(cause) = causes[at].filter(is_usable) {
+            parents[at] = Some(cause);
+            children[cause].push(at);
+        }
+    }
+
+    let mut is_listed = vec![false; all.len()];
+    let mut ranked = Vec::with_capacity(all.len());
+    for at in by_urgency {
+        let mut stack = if is_listed[at] { Vec::new() } else { vec![root(&parents, at)] };
+        while let Some(index) = stack.pop() {
+            is_listed[index] = true;
+            let (chapter, finding) = all[index];
+            let cause = causes[index].map(|cause| (all[cause].1, cause));
+            ranked.push(Ranked { finding, chapter, index, cause, is_symptom: parents[index].is_some() });
+            stack.extend(children[index].iter().rev());
+        }
+    }
+    ranked
+}
+
+/// Resolves each `caused_by`. Chapters may be different clusters with the same identities, so a finding's own
+/// chapter is searched first.
+fn causes(all: &[(usize, &Finding)]) -> Vec<Option<usize>> {
+    let mut by_identity: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
+    for (at, (_, finding)) in all.iter().enumerate() {
+        by_identity.entry(&finding.identity).or_default().push(at);
+    }
+    let cause = |(chapter, finding): &(usize, &Finding)| {
+        let candidates = by_identity.get(finding.caused_by.as_deref()?)?;
+        candidates.iter().find(|at| all[**at].0 == *chapter).or(candidates.first()).copied()
+    };
+    all.iter().map(cause).collect()
+}
+
+fn root(parents: &[Option<usize>], mut at: usize) -> usize {
+    while let Some(parent) = parents[at] {
+        at = parent;
+    }
+    at
+}
+
+/// Sorts every list of findings by rank, and returns the identities in that order.
+pub(crate) fn sort(chapters: &mut [Chapter]) -> Vec<String> {
+    let ranked = rank(chapters);
+    let identities = ranked.iter().map(|entry| entry.finding.identity.clone()).collect();
+    let mut places = vec![0; ranked.len()];
+    for (place, entry) in ranked.iter().enumerate() {
+        places[entry.index] = place;
+    }
+    let mut places = places.into_iter();
+    for chapter in chapters {
+        let of_checks = chapter.checks.iter_mut().map(|check| &mut check.findings);
+        for list in of_checks.chain([&mut chapter.findings]) {
+            let mut placed: Vec<(Finding, usize)> = list.drain(..).zip(places.by_ref()).collect();
+            placed.sort_by_key(|(_, place)| *place);
+            list.extend(placed.into_iter().map(|(finding, _)| finding));
+        }
+    }
+    identities
+}

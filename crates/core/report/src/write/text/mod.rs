@@ -1,0 +1,262 @@
+//! Terminal output: the full report, and the short forms of [`brief`].
+
+mod brief;
+mod page;
+
+use super::outline::{Outline, cause_text};
+use super::{evidence_line, remarks, unread_by_reason};
+use crate::chapter::plural;
+use crate::rank::Ranked;
+use crate::{Chapter, CheckResult, Code, Finding, Outcome, ProblemKind, Report, Standing, Verdict};
+use page::{BOLD, DIM, PLAIN, Page, colour_of, columns};
+
+pub use brief::{compact, summary};
+
+#[derive(Clone, Copy, Debug)]
+pub struct TextOptions {
+    /// Whether ANSI colors are used.
+    pub colour: bool,
+    /// The terminal's width in characters; lines are wrapped to it, never below 40.
+    pub width: usize,
+    /// Whether evidence, reasons and notes are shown too.
+    pub verbose: bool,
+}
+
+impl Default for TextOptions {
+    fn default() -> Self {
+        Self { colour: false, width: 80, verbose: false }
+    }
+}
+
+/// The rows of a small terminal, without the one that the shell's prompt takes.
+const SCREEN_ROWS: usize = 23;
+
+/// With more skipped checks than this, one line summarizes them.
+const SKIPPED_MAX: usize = 3;
+
+/// The number of objects or consequences that a finding lists without `verbose`.
+const LISTED_MAX: usize = 4;
+
+/// Writes the full report. Its last line is the verdict.
+pub fn text(report: &Report, options: &TextOptions) -> String {
+    let outline = Outline::of(report);
+    let mut page = Page::new(*options);
+    page.head(report);
+    for (at, chapter) in report.chapters.iter().enumerate() {
+        page.chapter(chapter, outline.ranked.iter().filter(|entry| entry.chapter == at));
+    }
+    page.notes(report);
+    page.problems(report);
+    page.next(report);
+
+    let causes = outline.causes(Finding::counts);
+    let mut end = Page::new(*options);
+    end.last_lines(report, &causes);
+    page.gap();
+    if page.rows + end.rows > SCREEN_ROWS && !causes.is_empty() {
+        page.fix_first(&outline, &causes, false, SCREEN_ROWS.saturating_sub(end.rows));
+    }
+    page.append(&end);
+    page.out
+}
+
+impl Page {
+    fn head(&mut self, report: &Report) {
+        self.wrapped("", BOLD, &format!("seaworthy {} {}", report.tool.version, report.command));
+        self.wrapped("", DIM, &super::source_facts(report).join(" · "));
+    }
+
+    fn chapter<'a>(&mut self, chapter: &Chapter, findings: impl Iterator<Item = &'a Ranked<'a>>) {
+        self.gap();
+        self.wrapped(&format!("{} ", self.badge(chapter.outcome)), BOLD, &chapter.title);
+        self.wrapped("      ", PLAIN, &chapter.headline);
+        for error in &chapter.errors {
+            self.wrapped("      error: ", colour_of(Outcome::Error), error);
+        }
+        if let Some(reason) = &chapter.skipped {
+            self.wrapped("      skipped: ", DIM, reason);
+        }
+        let is_old =
+            |entry: &&Ranked<'_>| entry.finding.standing == Standing::Baseline && !self.options.verbose;
+        let (old, others): (Vec<_>, Vec<_>) = findings.partition(is_old);
+        for entry in others {
+            self.finding(entry);
+        }
+        if !old.is_empty() {
+            self.gap();
+            self.wrapped("  ", DIM, "Already in the baseline:");
+        }
+        for Ranked { finding, .. } in old {
+            let lead = format!("  {} ", self.badge(finding.outcome));
+            self.fields(&lead, &[(PLAIN, &finding.shown_object()), (PLAIN, &finding.code)]);
+        }
+        for paragraph in &chapter.prose {
+            self.gap();
+            self.step("  ", paragraph, usize::MAX);
+        }
+        self.figures(chapter);
+        chapter.tables.iter().for_each(|table| self.table(table));
+        self.checks(&chapter.checks);
+    }
+
+    fn finding(&mut self, entry: &Ranked<'_>) {
+        let (finding, verbose) = (entry.finding, self.options.verbose);
+        let tag = match finding.standing {
+            Standing::Counted => finding.impact.map(|impact| format!("[{}]", impact.words())),
+            other => Some(format!("({})", other.as_str())),
+        };
+        self.gap();
+        self.fields(
+            &format!("  {} ", self.badge(finding.outcome)),
+            &[(BOLD, &finding.shown_object()), (PLAIN, &finding.code), (DIM, &tag.unwrap_or_default())],
+        );
+        self.wrapped("    ", PLAIN, &finding.title);
+        let reason =
+            finding.standing_reason.as_ref().filter(|_| verbose || finding.standing == Standing::Waived);
+        if let Some(reason) = reason {
+            self.wrapped(&format!("    {}: ", finding.standing.as_str()), PLAIN, reason);
+        }
+        if !finding.counts() && !verbose {
+            // This finding needs no action.
+            return;
+        }
+        if let Some(location) = &finding.location {
+            self.line(&format!("    --> {}", self.paint(DIM, &location.to_string())));
+        }
+        for consequence in shortened(&finding.consequences, verbose) {
+            self.wrapped("    impact: ", PLAIN, &consequence);
+        }
+        if let Some(cause) = cause_text(entry) {
+            self.wrapped("    caused by: ", PLAIN, &cause);
+        }
+        if !finding.affected.is_empty() {
+            self.wrapped("    affects: ", DIM, &shortened(&finding.affected, verbose).join(", "));
+        } else if finding.owner.is_some() && finding.shown_as.is_none() {
+            self.wrapped("    affects: ", DIM, &finding.object.to_string());
+        }
+        if verbose {
+            for evidence in &finding.evidence {
+                self.wrapped("    evidence: ", DIM, &evidence_line(evidence));
+            }
+            if !finding.why.is_empty() {
+                self.wrapped("    why: ", PLAIN, &finding.why);
+            }
+        }
+        for step in &finding.remedy {
+            self.step("    help: ", step, usize::MAX);
+        }
+    }
+
+    fn figures(&mut self, chapter: &Chapter) {
+        let names = chapter.figures.iter().map(|figure| columns(&figure.name)).max().unwrap_or(0);
+        let names = names.min(self.width() / 2);
+        if !chapter.figures.is_empty() {
+            self.gap();
+        }
+        for figure in &chapter.figures {
+            let goal = figure.goal_text().map(|goal| {
+                format!(" (goal {goal}: {})", if figure.is_met() == Some(true) { "met" } else { "missed" })
+            });
+            let value = format!("{}{}", figure.text(), goal.unwrap_or_default());
+            if columns(&figure.name) > names {
+                self.wrapped("  ", PLAIN, &format!("{}: {value}", figure.name));
+            } else {
+                self.wrapped(&format!("  {:<names$}  ", figure.name), PLAIN, &value);
+            }
+        }
+    }
+
+    fn checks(&mut self, checks: &[CheckResult]) {
+        let verbose = self.options.verbose;
+        let names = checks.iter().map(|check| columns(&check.name)).max().unwrap_or(0).min(self.width() / 3);
+        if !checks.is_empty() {
+            self.gap();
+        }
+        let skipped: Vec<&str> =
+            checks.iter().filter(|check| check.skipped.is_some()).map(|check| check.name.as_str()).collect();
+        let is_folded = skipped.len() > SKIPPED_MAX && !verbose;
+        for check in checks.iter().filter(|check| !is_folded || check.skipped.is_none()) {
+            let lead = format!("  {} ", self.badge(check.outcome));
+            let result = check.skipped.clone().unwrap_or_else(|| check.result_text(verbose));
+            if columns(&check.name) > names {
+                self.fields(&lead, &[(PLAIN, &check.name), (DIM, &result)]);
+            } else {
+                self.wrapped(&format!("{lead}{:<names$}  ", check.name), DIM, &result);
+            }
+            for error in &check.errors {
+                self.wrapped("        error: ", colour_of(Outcome::Error), error);
+            }
+            // A check that was run alone has room for its notes, such as "no removed APIs found".
+            for note in shortened(&check.notes, verbose).iter().filter(|_| verbose || checks.len() == 1) {
+                self.wrapped("        note: ", DIM, note);
+            }
+        }
+        if is_folded {
+            let lead = format!("  {} ", self.badge(Outcome::Skip));
+            self.wrapped(&lead, DIM, &format!("nothing to check for {}", skipped.join(", ")));
+        }
+    }
+
+    fn notes(&mut self, report: &Report) {
+        let expected = report.chapters.iter().flat_map(Chapter::unranked_findings);
+        let expected = match expected.filter(|finding| finding.standing == Standing::Expected).count() {
+            0 => None,
+            count => Some(format!("not counted: {}", plural(count, "expected finding"))),
+        };
+        self.gap();
+        for note in report.notes.iter().chain(&expected) {
+            self.wrapped("note: ", DIM, note);
+        }
+        for remark in remarks(report) {
+            self.wrapped("note: ", PLAIN, remark);
+        }
+    }
+
+    fn problems(&mut self, report: &Report) {
+        self.gap();
+        for (reason, resources) in unread_by_reason(report) {
+            let message = format!("could not read {}: {reason}", resources.join(", "));
+            self.wrapped("warning: ", colour_of(Outcome::Error), &message);
+        }
+        for problem in &report.problems {
+            let lead = if problem.kind == ProblemKind::Internal { "internal error: " } else { "error: " };
+            self.wrapped(lead, colour_of(Outcome::Fail), &problem.message);
+            if let Some(hint) = &problem.hint {
+                self.step("  help: ", hint, usize::MAX);
+            }
+        }
+    }
+
+    fn next(&mut self, report: &Report) {
+        self.gap();
+        for step in &report.next {
+            self.step("next: ", step, usize::MAX);
+        }
+    }
+
+    /// Writes the pointer to the explanation of the most urgent code, and the verdict.
+    fn last_lines(&mut self, report: &Report, causes: &[&Ranked<'_>]) {
+        if let Some(code) = causes.iter().find_map(|entry| Code::parse(&entry.finding.code)) {
+            self.wrapped("", DIM, &format!("For causes and fixes, run: seaworthy explain {code}"));
+        }
+        self.verdict(report);
+    }
+
+    /// Writes the last line. It is never wrapped, so that `tail -1` gets all of it.
+    fn verdict(&mut self, report: &Report) {
+        let outcome = match report.verdict.result {
+            Verdict::Proven | Verdict::NothingWrong if report.verdict.counts.warnings > 0 => Outcome::Warn,
+            Verdict::Proven | Verdict::NothingWrong => Outcome::Pass,
+            Verdict::CouldNotLook => Outcome::Error,
+            Verdict::Findings | Verdict::Usage | Verdict::Internal => Outcome::Fail,
+        };
+        self.line(&self.paint(&format!("1;{}", colour_of(outcome)), &report.verdict.words));
+    }
+}
+
+/// Lists the first items and counts the rest, unless `whole`. A DaemonSet can have hundreds of pods.
+fn shortened<T: ToString>(items: &[T], whole: bool) -> Vec<String> {
+    let shown = if whole { items.len() } else { LISTED_MAX };
+    let more = (items.len() > shown).then(|| format!("and {} more", items.len() - shown));
+    items.iter().take(shown).map(T::to_string).chain(more).collect()
+}
