@@ -2,7 +2,7 @@
 //! simulated on its own copy, and compared with a control run.
 
 use object::{GroupVersionResource, ObjectExt, Selector, Value};
-use report::{Chapter, Code, Evidence, Finding, ObjectRef, Outcome, Table};
+use report::{Chapter, Code, Evidence, Finding, Impact, ObjectRef, Outcome, Table, plural};
 use scenario::simulation::{self, SimulationError};
 use scenario::{InitialState, RecordOptions, ScenarioBuilder, Settings};
 use std::collections::{BTreeMap, BTreeSet};
@@ -29,6 +29,8 @@ const NAMED_MAX: usize = 4;
 struct Loss {
     what: String,
     object: ObjectRef,
+    /// What is displayed instead of `object`, for a zone, which is not an object.
+    shown_as: Option<String>,
     scenario: ScenarioBuilder,
     remedy: &'static str,
 }
@@ -75,9 +77,8 @@ pub(crate) fn judge(chapter: &mut Chapter, state: &InitialState, seed: u64) {
         Ok(control) => control,
         Err(error) => return chapter.errors.push(format!("the control run failed: {error}")),
     };
-    let title =
-        format!("Pods that are not Ready again {} minutes after a loss", LOSS_DURATION.as_secs() / 60);
-    let mut table = Table::new(title, ["lost", "not Ready again"]);
+    let title = format!("Pods that have not recovered {} minutes after a loss", LOSS_DURATION.as_secs() / 60);
+    let mut table = Table::new(title, ["simulated loss", "not recovered"]);
     for ((part, loss), end) in losses.into_iter().zip(ends) {
         let missing = match end {
             Ok(end) => missing(&movable, &control, &end),
@@ -154,26 +155,31 @@ fn missing(movable: &BTreeMap<ObjectRef, bool>, control: &View, after: &View) ->
 }
 
 fn named(missing: &[(ObjectRef, usize)]) -> String {
-    let named = missing.iter().take(NAMED_MAX).map(|(workload, count)| match count {
-        1 => format!("1 pod of {workload}"),
-        count => format!("{count} pods of {workload}"),
-    });
+    let named = missing
+        .iter()
+        .take(NAMED_MAX)
+        .map(|(workload, count)| format!("{} of {workload}", plural(*count, "pod")));
     let mut named: Vec<String> = named.collect();
     match missing.len().checked_sub(NAMED_MAX) {
         _ if missing.is_empty() => return "none".to_owned(),
-        Some(more @ 1..) => named.push(format!("and pods of {more} more")),
+        Some(more @ 1..) => named.push(format!("and pods of {}", plural(more, "more workload"))),
         _ => {}
     }
     named.join(", ")
 }
 
 fn finding(loss: &Loss, missing: Vec<(ObjectRef, usize)>) -> Finding {
-    let title = format!("after the loss of {}, these do not recover: {}", loss.what, named(&missing));
-    Finding::new(Code::LOSS_NOT_SURVIVED, Outcome::Warn, loss.object.clone(), title)
-        .because("the loss was simulated on a copy of this cluster; no new nodes were added")
+    let title = format!("if {} is lost, these pods do not recover: {}", loss.what, named(&missing));
+    let mut finding = Finding::new(Code::LOSS_NOT_SURVIVED, Outcome::Warn, loss.object.clone(), title)
+        .because("these pods stay down until an operator intervenes or new nodes are added (the simulation adds none)")
         .affecting(missing.into_iter().map(|(workload, _)| workload))
         .evidence(Evidence::new("", format!("not Ready after {} minutes", LOSS_DURATION.as_secs() / 60)))
-        .remedy(loss.remedy)
+        .remedy(loss.remedy);
+    finding.impact = Some(Impact::AtRisk);
+    match &loss.shown_as {
+        Some(shown) => finding.shown_as(shown.clone()),
+        None => finding,
+    }
 }
 
 fn scenario() -> ScenarioBuilder {
@@ -206,11 +212,12 @@ fn node(view: &View, nodes: &[&Value], movable: &BTreeMap<ObjectRef, bool>) -> R
     let most = nodes.iter().max_by_key(|node| (pods(node), std::cmp::Reverse(node.name())));
     let most = most.filter(|_| nodes.len() > 1).ok_or(Skipped("the cluster has fewer than two nodes"))?;
     if pods(most) == 0 {
-        return Err(Skipped("no node has Ready pods that could move"));
+        return Err(Skipped("no node has Ready pods that could be rescheduled"));
     }
     Ok(Loss {
         what: format!("node {}", most.name()),
         object: ObjectRef::of(most),
+        shown_as: None,
         scenario: without_machines(&[most]),
         remedy: "keep one node's worth of spare capacity, and avoid node-local volumes; the pods of a StatefulSet only move \
                  once the Node is deleted or tainted node.kubernetes.io/out-of-service",
@@ -232,8 +239,9 @@ fn zone(view: &View, nodes: &[&Value], movable: &BTreeMap<ObjectRef, bool>) -> R
     Ok(Loss {
         what: format!("zone {name}"),
         object: ObjectRef::of(nodes[0]),
+        shown_as: Some(format!("Zone {name}")),
         scenario: without_machines(&nodes),
-        remedy: "spread replicas over zones, and keep one zone's worth of spare capacity",
+        remedy: "spread replicas over zones with topologySpreadConstraints, and keep one zone's worth of spare capacity",
     })
 }
 
@@ -262,8 +270,9 @@ fn webhook(view: &View) -> Result<Loss, Skipped> {
                 .at(at)
         };
         return Ok(Loss {
-            what: format!("all pods of webhook {}", webhook["name"].str()),
+            what: format!("every pod of webhook {}", webhook["name"].str()),
             object: ObjectRef::of(configuration),
+            shown_as: None,
             scenario: scenario()
                 .steps([scale(BEGIN, 0), scale(2 * BEGIN, workload["spec"]["replicas"].int())]),
             remedy: "exclude the webhook's own namespace with a namespaceSelector, or set failurePolicy: Ignore",

@@ -129,13 +129,13 @@ impl<'a> Validator<'a> {
 
     fn validate(&mut self, object: &Value) -> Validation {
         if !object["sops"].is_null() {
-            return Validation::Skipped("it is encrypted with SOPS");
+            return Validation::Skipped("the manifest is encrypted with SOPS");
         }
         let (group, version) = split_api_version(object.api_version());
         let schema = self.server.schema();
         if let Some(resource) = schema.resource_for_kind(group, version, object.kind()) {
             if !resource.verbs.contains(Verb::Create) || !resource.verbs.contains(Verb::List) {
-                return Validation::Skipped("objects of this kind are not stored");
+                return Validation::Skipped("the API server does not store objects of this kind");
             }
             return match self.create_built_in(&self.server, resource, object) {
                 Ok(()) if schema.served_by_default(group, version) => Validation::Accepted,
@@ -151,7 +151,7 @@ impl<'a> Validator<'a> {
         let of_kind = schema.resources_by_default().filter(|resource| *resource.kind == *object.kind());
         let instead: Vec<String> = of_kind.map(Resource::api_version).collect();
         if instead.is_empty() && schema.type_for_kind(group, version, object.kind()).is_some() {
-            Validation::Skipped("objects of this kind are not stored")
+            Validation::Skipped("the API server does not store objects of this kind")
         } else if !is_meant_as_built_in(group, object.kind()) {
             Validation::NoCrd
         } else if self.has_version() && rules::release_of(self.view).is_none() {
@@ -251,7 +251,7 @@ impl<'a> Validator<'a> {
 
     fn rejected(&self, object: &Value, location: &str, rejection: &Rejection) -> Finding {
         let version = self.version;
-        let title = format!("the API server of Kubernetes {version} would reject it: {rejection}");
+        let title = format!("the API server of Kubernetes {version} would reject this manifest: {rejection}");
         match rejection {
             Rejection::NotServed { instead, .. } => {
                 let remedy = match instead.first() {

@@ -8,7 +8,8 @@ use crate::losses;
 use controlplane::{Component, Programs};
 use object::{ObjectExt, Value};
 use report::{
-    Chapter, Chart, ChartKind, Code, Evidence, Figure, Finding, Goal, ObjectRef, Outcome, Standing, Table,
+    Chapter, Chart, ChartKind, Code, Evidence, Figure, Finding, Goal, Impact, ObjectRef, Outcome, Standing,
+    Table, plural,
 };
 use rules::property::Outcome as PropertyOutcome;
 use scenario::simulation::{self, ControllerManagerLookup, RealControllerManager, SimulationError};
@@ -20,7 +21,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use view::View;
 
 const ID: &str = "withstand";
-const TITLE: &str = "Chapter 2: Withstand";
+const TITLE: &str = "Resilience";
 /// The feature gate that limits the effect of a stale cache (KEP-5647).
 const GATE: &str = "StaleControllerConsistencyReplicaSet";
 const SCENARIO: &str = include_str!("withstand.yaml");
@@ -70,9 +71,10 @@ pub fn test_resilience(
     chapter.prose.extend(substitution);
     let (state, left) = InitialState::of(view, version);
     let count = state.objects().len();
-    chapter
-        .prose
-        .push(format!("{count} objects were loaded into a simulated Kubernetes {version} control plane."));
+    chapter.prose.push(format!(
+        "Loaded {} into a simulated Kubernetes {version} control plane.",
+        plural(count, "object")
+    ));
     if simulation::needs_bring_up(state.objects()) {
         chapter.prose.push("No pod in the input is running, so the workloads were started first.".to_owned());
     }
@@ -97,15 +99,18 @@ pub fn test_resilience(
     );
     match stall_watch(&mut chapter, &state, origin, seed, managers) {
         Ok(None) if origin == ClusterOrigin::User && rules::cluster_version(view).is_none() => {
-            chapter.headline =
-                format!("exposed to kubernetes#129795 if the cluster is older than {FIXED_IN}");
-            chapter.checks.push(stalled_watch.with_skipped("the cluster's version is not known"));
+            chapter.headline = format!(
+                "the cluster is affected by kubernetes#129795 (too many pods after a stalled watch) if it is older than {FIXED_IN}"
+            );
+            chapter
+                .checks
+                .push(stalled_watch.with_skipped("the Kubernetes version of the cluster is unknown"));
         }
         Ok(None) if origin == ClusterOrigin::Demo || chapter.findings.iter().any(Finding::counts) => {}
         Ok(None) => chapter.checks.push(stalled_watch),
         Ok(Some(why)) if origin == ClusterOrigin::Demo => chapter.errors.push(why),
         Ok(Some(why)) => {
-            chapter.headline = "kubernetes#129795 was not simulated".to_owned();
+            chapter.headline = "the stalled pod watch (kubernetes#129795) was not simulated".to_owned();
             chapter.checks.push(stalled_watch.with_skipped(why));
         }
         Err(error) => chapter.errors.push(error.to_string()),
@@ -134,8 +139,9 @@ fn stall_watch(
 ) -> Result<Option<String>, SimulationError> {
     let Some(subject) = subject(state.objects()) else {
         let has_any = state.objects().iter().any(|object| object.kind() == "ReplicaSet");
-        let why = if has_any { "no ReplicaSet has all its pods" } else { "no ReplicaSet was given" };
-        return Ok(Some(format!("{why}, so there is none to scale")));
+        let why =
+            if has_any { "no ReplicaSet has all its desired pods" } else { "the input has no ReplicaSet" };
+        return Ok(Some(format!("{why}, so no workload can be scaled up for this test")));
     };
     let version = state.version();
     let manager = managers(version.into());
@@ -144,7 +150,7 @@ fn stall_watch(
     if peak(&runs[1].result) < wanted as f64 {
         let (scaled, created) = (&subject.scaled, peak(&runs[1].result));
         return Ok(Some(format!(
-            "{scaled} could not be scaled to {wanted} pods: admission or a quota allowed {created:.0}"
+            "{scaled} could not be scaled to {wanted} pods: admission or a quota allowed only {created:.0}"
         )));
     }
     let aborted = runs.iter().filter_map(|run| run.result.broken_off.clone());
@@ -156,7 +162,8 @@ fn stall_watch(
         .errors
         .extend(aborted.chain(troubles.map(|finding| finding.message.clone())).collect::<BTreeSet<_>>());
     // Only a Deployment has a deadline; `withstand.yaml` says why it is removed.
-    let changed = if subject.scaled.kind == "Deployment" { ", without a progress deadline," } else { "" };
+    let changed =
+        if subject.scaled.kind == "Deployment" { ", with progressDeadlineSeconds disabled," } else { "" };
     chapter.prose.push(format!(
         "{} was scaled from {} to {wanted} replicas{changed} while the controller manager's watch of pods was stalled for 12 \
          minutes (kubernetes#129795). Its ReplicaSet is {}.",
@@ -166,12 +173,12 @@ fn stall_watch(
     ));
     chapter.prose.push(match &manager {
         Some(manager) => format!(
-            "The controllers are those of Kubernetes {} itself, compiled to run in the simulation.",
+            "The real controllers of Kubernetes {} were used.",
             manager.release
         ),
         None => format!(
-            "The controllers are models. With Go installed, `seaworthy guest build kubernetes@{version}.N` builds the \
-             real ones of a release, and this chapter takes them."
+            "Simulated controllers were used. To use the real ones, build them once with `seaworthy guest build \
+             kubernetes@{version}.PATCH` (requires Go; about 10 minutes)."
         ),
     });
     compare(chapter, &subject, &runs);
@@ -252,10 +259,13 @@ fn report_left_out(chapter: &mut Chapter, left: &[SkippedObjects]) {
         let named: Vec<&str> = kinds.iter().copied().take(LEFT_OUT_MAX).collect();
         let more = if kinds.len() > LEFT_OUT_MAX { " and others" } else { "" };
         let were = if *count == 1 { "object was" } else { "objects were" };
-        chapter.prose.push(format!("{count} {were} left out, {}{more}: {why}.", named.join(", ")));
+        chapter.prose.push(format!("{count} {were} not simulated ({}{more}): {why}.", named.join(", ")));
     }
     if reasons.len() > LEFT_OUT_MAX {
-        chapter.prose.push(format!("So were others, for {} more reasons.", reasons.len() - LEFT_OUT_MAX));
+        chapter.prose.push(format!(
+            "More objects were not simulated, for {}.",
+            plural(reasons.len() - LEFT_OUT_MAX, "other reason")
+        ));
     }
 }
 
@@ -270,8 +280,7 @@ fn is_violated(run: &RunResult) -> bool {
 fn compare(chapter: &mut Chapter, subject: &ScaleTarget<'_>, runs: &[GateRun; 2]) {
     let [off, on] = runs.each_ref().map(|run| &run.result);
     let wanted = (2 * subject.replicas) as f64;
-    let mut table =
-        Table::new("The same failure without and with the mitigation", ["", "gate off", "gate on"]);
+    let mut table = Table::new(format!("Effect of the feature gate {GATE}"), ["", "gate off", "gate on"]);
     let mut row = |what: &str, show: &dyn Fn(&RunResult) -> String| table.row([what, &show(off), &show(on)]);
     let figure = |name: &'static str, unit: &'static str| {
         move |run: &RunResult| {
@@ -280,19 +289,19 @@ fn compare(chapter: &mut Chapter, subject: &ScaleTarget<'_>, runs: &[GateRun; 2]
     };
     row("pods at the peak", &|run| format!("{:.0}", peak(run)));
     row("pods at the end", &|run| format!("{:.0}", run.figure("podsAtEnd").unwrap_or(0.0)));
-    row("controllers' writes per pod of the change", &figure("amplification", ""));
+    row("controller writes per added pod", &figure("amplification", ""));
     row("time to recover", &figure("timeToRecover", " s"));
-    row("no more pods than replicas", &|run| if is_violated(run) { "violated" } else { "held" }.to_owned());
+    row("more pods than desired", &|run| if is_violated(run) { "yes" } else { "no" }.to_owned());
     chapter.tables.push(table);
     let goal = Goal::AtMost(wanted);
     chapter.figures.push(Figure::new("pods at the peak, gate off", peak(off), "pods"));
     chapter.figures.push(Figure::new("pods at the peak, gate on", peak(on), "pods").goal(goal));
     let title = format!("Live pods of ReplicaSet {}", subject.set.full_name());
-    let chart = Chart::new(title, ChartKind::Step, "virtual minutes", "pods")
+    let chart = Chart::new(title, ChartKind::Step, "simulated minutes", "pods")
         .series("gate off", points(&runs[0]))
         .series("gate on", points(&runs[1]))
-        .mark(STALL_FROM_MIN, "watch stands still")
-        .mark(STALL_TO_MIN, "watch goes on");
+        .mark(STALL_FROM_MIN, "watch stalls")
+        .mark(STALL_TO_MIN, "watch resumes");
     chapter.charts.push(chart);
 }
 
@@ -315,8 +324,7 @@ fn judge(
     let [off, on] = runs.each_ref().map(|run| &run.result);
     let (own, other) = if by_default { (on, off) } else { (off, on) };
     chapter.headline = format!(
-        "{} pods wanted: {:.0} at the peak with the gate off, {:.0} with it on (its default here: {})",
-        wanted,
+        "stalled pod watch: {wanted} pods desired; peak of {:.0} with the feature gate off, {:.0} with it on (default: {})",
         peak(off),
         peak(on),
         if by_default { "on" } else { "off" }
@@ -329,8 +337,12 @@ fn judge(
     }
     let mut finding = runaway(subject, other, !by_default, origin);
     let reason = match origin {
-        ClusterOrigin::Demo => "reproduced on purpose: this is what the gate prevents",
-        ClusterOrigin::User => "not with this cluster's own setting of the gate",
+        ClusterOrigin::Demo => {
+            "the demo turns the feature gate off on purpose, to show the bug that the gate prevents"
+        }
+        ClusterOrigin::User => {
+            "this does not happen with the default of the feature gate in this Kubernetes version"
+        }
     };
     finding.set_standing(Standing::Expected, reason);
     chapter.findings.push(finding);
@@ -339,10 +351,8 @@ fn judge(
 fn runaway(subject: &ScaleTarget<'_>, run: &RunResult, gate: bool, origin: ClusterOrigin) -> Finding {
     let wanted = 2 * subject.replicas;
     let state = if gate { "on" } else { "off" };
-    let mut title = format!(
-        "with {GATE} {state}, a stalled watch of pods makes {:.0} pods where {wanted} are wanted",
-        peak(run)
-    );
+    let mut title =
+        format!("a stalled pod watch creates {:.0} pods instead of {wanted} if {GATE} is {state}", peak(run));
     // Every cluster of a version is exposed alike, and nothing in this one is broken.
     let outcome = if origin == ClusterOrigin::User && !gate { Outcome::Warn } else { Outcome::Fail };
     if outcome == Outcome::Warn {
@@ -353,11 +363,12 @@ fn runaway(subject: &ScaleTarget<'_>, run: &RunResult, gate: bool, origin: Clust
         .about([subject.scaled.kind.as_str(), &subject.scaled.namespace, &subject.scaled.name, "gate", state])
         .owned_by(subject.scaled.clone())
         .because(
-            "the controller cannot see its own pods, waits five minutes, and creates them again: in a cluster that is \
-             overloaded already, each round makes it worse (kubernetes#129795)",
+            "the ReplicaSet controller does not see the pods that it created, and creates them again every 5 minutes; this adds \
+             load to a control plane that is already overloaded (kubernetes#129795)",
         )
-        .remedy(format!("run Kubernetes {FIXED_IN} or newer with feature gate {GATE} on (its default there)"))
+        .remedy(format!("use Kubernetes {FIXED_IN} or later, where the feature gate {GATE} is on by default"))
         .remedy("seaworthy simulate k8s-129795 --seeds 200");
+    finding.impact = Some(Impact::AtRisk);
     let violation = run.verdict(BOUNDED).and_then(|verdict| verdict.violation.as_ref());
     if let Some(violation) = violation {
         let at = violation.at.as_secs_f64();

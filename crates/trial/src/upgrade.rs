@@ -2,7 +2,7 @@
 
 use crate::demo::run::DemoCluster;
 use object::{Selector, Value};
-use rehearse::{NODE_DRAIN, Plan, PlanError, Progress, rehearse, skipped_drain};
+use rehearse::{NODE_DRAIN, Plan, PlanError, Progress, rehearse, skipped_drain, upgrade_headline};
 use report::{Chapter, Code, Finding, ObjectRef, Standing, Table, plural};
 use rules::Parameters;
 use scenario::simulation::{self, ControllerManagerLookup, STAND_INS, affected_objects};
@@ -10,7 +10,7 @@ use schema::{ClusterVersion, KubernetesVersion};
 use std::collections::BTreeSet;
 use view::View;
 
-const TITLE: &str = "Chapter 3: Upgrade";
+const TITLE: &str = "Upgrade";
 const IDS: [&str; 2] = ["rehearse", "way-back"];
 
 /// Rehearses the next minor version and the rollback on a copy of a cluster.
@@ -21,8 +21,7 @@ pub fn rehearse_next(
     progress: Progress<'_>,
 ) -> Vec<Chapter> {
     let Some(runs) = rules::cluster_version(view) else {
-        let why = "the cluster's version is not known: neither the API server nor a Node reports it";
-        return vec![skipped(why.to_owned())];
+        return vec![skipped(PlanError::UnknownVersion.to_string())];
     };
     let Some((from, to)) = runs.supported().and_then(|from| Some((from, from.next()?))) else {
         return vec![drain_only(view, runs, seed, progress)];
@@ -33,14 +32,28 @@ pub fn rehearse_next(
         Ok(chapters) => chapters,
         Err(error) => return vec![failed(&error)],
     };
-    let titles = [format!("Chapter 3: Upgrade to {to}"), format!("Chapter 4: The way back to {from}")];
+    let titles = [format!("{TITLE} to {to}"), format!("Rollback to {from}")];
     for ((chapter, id), title) in chapters.iter_mut().zip(IDS).zip(titles) {
         (chapter.id, chapter.title) = (id.to_owned(), title);
-        // Chapter 1 already reports the cluster's current problems.
-        chapter.checks.retain(|check| check.name == "upgrade-readiness" || check.name == NODE_DRAIN);
-        chapter.judge();
+    }
+    if let Some(upgrade) = chapters.first_mut() {
+        remove_health_checks(upgrade, to);
     }
     chapters
+}
+
+/// Removes the preflight checks whose findings the health chapter has too, and names their codes in the headline.
+fn remove_health_checks(chapter: &mut Chapter, to: KubernetesVersion) {
+    let repeated =
+        chapter.checks.extract_if(.., |check| check.name != "upgrade-readiness" && check.name != NODE_DRAIN);
+    let codes: BTreeSet<String> =
+        repeated.flat_map(|check| check.findings).map(|finding| finding.code).collect();
+    chapter.judge();
+    chapter.headline = upgrade_headline(chapter, to.into());
+    if !codes.is_empty() {
+        let codes = codes.into_iter().collect::<Vec<_>>().join(", ");
+        chapter.headline += &format!("; before the upgrade, also fix {codes} (listed under Health)");
+    }
 }
 
 fn skipped(why: String) -> Chapter {
@@ -62,7 +75,9 @@ fn failed(error: &PlanError) -> Chapter {
 fn drain_only(view: &View, runs: ClusterVersion, seed: u64, progress: Progress<'_>) -> Chapter {
     let (simulated, substitution) = simulation::version_of(view);
     if simulated == KubernetesVersion::LATEST {
-        return skipped(format!("the cluster runs {runs}, and no version after {simulated} is known yet"));
+        return skipped(format!(
+            "the cluster runs {runs}, and {simulated} is the newest version that Seaworthy supports"
+        ));
     }
     let (plan, to) = (Plan::of_drains(view, simulated), format!("1.{}", runs.minor + 1));
     let mut chapter = match rehearse(view, &plan, seed..seed + 1, &|_| None, progress) {
@@ -72,16 +87,17 @@ fn drain_only(view: &View, runs: ClusterVersion, seed: u64, progress: Progress<'
     (chapter.id, chapter.title) = (IDS[0].to_owned(), format!("{TITLE} to {to}"));
     chapter.prose = substitution.into_iter().collect();
     chapter.checks = rules::run_all(view, None, &Parameters::default(), &["upgrade-readiness"]);
-    let control_plane = simulation::check_entry(
-        "control-plane-upgrade",
-        "the next version takes over without restarting pods",
-    );
+    let control_plane =
+        simulation::check_entry("control-plane-upgrade", "the control plane upgrade restarts no pods");
     chapter
         .checks
         .push(control_plane.with_skipped(format!("versions before {simulated} cannot be simulated")));
     chapter.checks.extend(plan.steps.is_empty().then(|| skipped_drain(view)));
-    let rehearsed =
-        if plan.steps.is_empty() { "the preflight rules" } else { "the preflight rules and the drains" };
+    let rehearsed = if plan.steps.is_empty() {
+        "the preflight checks"
+    } else {
+        "the preflight checks and the node drains"
+    };
     chapter.headline = format!("{} from {rehearsed}", plural(chapter.all_findings().len(), "finding"));
     chapter.judge();
     chapter
@@ -113,7 +129,9 @@ pub fn merge_repeats(view: &View, chapters: &mut [Chapter]) {
         let mut has_changed = false;
         for check in &mut chapter.checks {
             for finding in check.findings.extract_if(.., |finding| is_repeated(finding)) {
-                check.notes.push(format!("{}: reported as a blocked drain in chapter 3", finding.object));
+                check
+                    .notes
+                    .push(format!("{}: reported as UPGRADE_DRAIN_BLOCKED under Upgrade", finding.object));
                 has_changed = true;
             }
         }
@@ -152,8 +170,10 @@ pub fn rehearse_demo(
         let (mut planned, mut own) = (0, 0);
         for finding in chapter.all_findings_mut() {
             if affected_objects(view, finding).iter().all(is_planned) {
-                finding
-                    .set_standing(Standing::Expected, "it follows from a planted fault, or from a lone pod");
+                finding.set_standing(
+                    Standing::Expected,
+                    "caused by an injected fault or by a workload with one replica",
+                );
                 planned += 1;
             } else {
                 own += 1;
@@ -162,7 +182,8 @@ pub fn rehearse_demo(
         chapter.judge();
         if planned + own > 0 {
             chapter.headline = format!(
-                "{planned} findings that follow from planted faults and lone pods, {own} to answer for"
+                "{} caused by injected faults or single replicas; {own} unexpected",
+                plural(planned, "finding")
             );
         }
     }

@@ -3,12 +3,13 @@
 use crate::demo::run::{DemoCluster, RouteResponse};
 use crate::demo::{Defect, Lookalike, names};
 use controlplane::dataplane::RouteStatus;
-use report::{Chapter, CheckResult, Code, Finding, ObjectRef, Outcome, Standing, Table};
+use report::{Chapter, CheckResult, Code, Finding, ObjectRef, Outcome, Standing, Table, plural};
 use rules::Parameters;
 use view::View;
 
 const ID: &str = "validate";
-const TITLE: &str = "Chapter 1: Validate";
+const TITLE: &str = "Health";
+const REPORT_BUG: &str = "report this as a bug in Seaworthy, with the value of --seed";
 
 /// Runs the layer checks over a cluster, and adds the result of [`validate_manifests`](crate::validate_manifests).
 pub fn validate(view: &View, parameters: &Parameters, manifests: Option<CheckResult>) -> Chapter {
@@ -25,26 +26,27 @@ pub fn validate_demo(demo: &DemoCluster) -> Chapter {
     let missed: Vec<Finding> = demo.defects.iter().flat_map(|defect| expect(&mut chapter, defect)).collect();
     let planned: usize = demo.defects.iter().map(|defect| defect.expected.len()).sum();
     let found = planned - missed.len();
+    let false_positives = chapter.all_findings().iter().filter(|finding| finding.counts()).count();
     chapter.findings.extend(missed);
     for (lookalike, codes) in demo.lookalikes.iter().zip(&flagged).filter(|(_, codes)| !codes.is_empty()) {
         chapter.findings.push(wrongly_flagged(lookalike, codes));
     }
-    let surplus = chapter.all_findings().iter().filter(|finding| finding.counts()).count();
+
     chapter.tables.push(faults(demo, &chapter));
     let table = lookalikes(demo, &flagged, &mut chapter);
     chapter.tables.push(table);
     let table = routes(&demo.responses, &mut chapter);
     chapter.tables.push(table);
     chapter.judge();
-    let quiet = flagged.iter().filter(|codes| codes.is_empty()).count();
     chapter.headline = format!(
-        "{found} of {planned} planted findings made, {quiet} of {} lookalikes left alone, {surplus} to answer for",
-        demo.lookalikes.len()
+        "found {found} of {planned} injected problems; {}",
+        plural(false_positives, "false positive")
     );
     chapter.prose.push(format!(
-        "A shop ran for {:.0} minutes of virtual time while faults struck it; nobody edited a status. Findings marked \
-         expected were planted: seeing them is what is proven here.",
-        demo.virtual_time.as_secs_f64() / 60.0
+        "The demo cluster is a simulated online shop that ran for {:.0} simulated minutes while faults were injected. It also has \
+         {} healthy objects that look broken. The self-test passes if the checks report every injected problem and nothing else.",
+        demo.virtual_time.as_secs_f64() / 60.0,
+        demo.lookalikes.len()
     ));
     chapter
 }
@@ -53,22 +55,23 @@ pub fn validate_demo(demo: &DemoCluster) -> Chapter {
 fn expect(chapter: &mut Chapter, defect: &Defect) -> Vec<Finding> {
     let mut missed = Vec::new();
     for expected in &defect.expected {
-        let reason = format!("planted by fault {}: {}", defect.name, defect.description);
+        let reason = format!("injected by fault {}: {}", defect.name, defect.description);
         match chapter.all_findings_mut().find(|finding| expected.is(finding)) {
             Some(finding) => finding.set_standing(Standing::Expected, reason),
             None => {
                 let object = ObjectRef::new("", expected.kind, &expected.namespace, &expected.name);
                 let title = format!(
-                    "fault {} must lead to {} here, and nothing was found",
+                    "the injected fault {} should cause {}, but no check reported it",
                     defect.name, expected.code
                 );
                 missed.push(
                     Finding::new(Code::PLANTED_DEFECT_MISSED, Outcome::Fail, object, title)
                         .about([defect.name, expected.code.as_str()])
                         .because(format!(
-                            "{}; a tool that misses this misses it in your cluster too",
+                            "Seaworthy would also miss this problem in a real cluster: {}",
                             defect.description
-                        )),
+                        ))
+                        .remedy(REPORT_BUG),
                 );
             }
         }
@@ -86,14 +89,18 @@ fn flags(chapter: &Chapter, object: &ObjectRef) -> Vec<String> {
 }
 
 fn wrongly_flagged(lookalike: &Lookalike, codes: &[String]) -> Finding {
-    let title = format!("only looks sick, and was flagged: {}", codes.join(", "));
+    let title = format!("false positive: this healthy object was reported as {}", codes.join(", "));
     Finding::new(Code::LOOKALIKE_FLAGGED, Outcome::Fail, lookalike.object.clone(), title)
         .about([lookalike.name])
-        .because(format!("{}; a tool that cries wolf is not listened to", lookalike.why))
+        .because(format!(
+            "Seaworthy would also report such an object in a real cluster, although {}",
+            lookalike.why
+        ))
+        .remedy(REPORT_BUG)
 }
 
 fn faults(demo: &DemoCluster, chapter: &Chapter) -> Table {
-    let mut table = Table::new("Faults that were planted", ["fault", "what happened", "found as"]);
+    let mut table = Table::new("Injected faults", ["fault", "what happened", "reported as"]);
     for defect in &demo.defects {
         let all = chapter.all_findings();
         let seen = |expected: &&crate::ExpectedFinding| all.iter().any(|finding| expected.is(finding));
@@ -106,16 +113,21 @@ fn faults(demo: &DemoCluster, chapter: &Chapter) -> Table {
 }
 
 fn lookalikes(demo: &DemoCluster, flagged: &[Vec<String>], chapter: &mut Chapter) -> Table {
-    let mut table = Table::new("Lookalikes beside them", ["object", "looks like", "but", "was"]);
+    let mut table =
+        Table::new("Healthy objects that look broken", ["object", "symptom", "healthy because", "result"]);
     for (lookalike, codes) in demo.lookalikes.iter().zip(flagged) {
         let shown = lookalike.shows(&demo.view).unwrap_or_else(|| {
-            chapter
-                .errors
-                .push(format!("lookalike {} did not come to look sick: it proves nothing", lookalike.name));
-            "nothing".to_owned()
+            chapter.errors.push(format!(
+                "false-positive test {} is invalid: its object does not show the symptom",
+                lookalike.name
+            ));
+            "none".to_owned()
         });
-        let was =
-            if codes.is_empty() { "left alone".to_owned() } else { format!("flagged: {}", codes.join(", ")) };
+        let was = if codes.is_empty() {
+            "not reported".to_owned()
+        } else {
+            format!("reported as {}", codes.join(", "))
+        };
         table.row([&lookalike.object.to_string(), &shown, lookalike.why, &was]);
     }
     table
@@ -123,7 +135,7 @@ fn lookalikes(demo: &DemoCluster, flagged: &[Vec<String>], chapter: &mut Chapter
 
 /// Compares the simulated responses of the routes with the findings about them.
 fn routes(responses: &[RouteResponse], chapter: &mut Chapter) -> Table {
-    let mut table = Table::new("What customers are answered", ["request", "answer", "the check says"]);
+    let mut table = Table::new("Requests through the Ingress", ["request", "response", "finding"]);
     for request in responses {
         let is_of = |object: &ObjectRef| object.kind == "Service" && object.name == request.service;
         let found: Vec<String> = chapter
@@ -135,11 +147,11 @@ fn routes(responses: &[RouteResponse], chapter: &mut Chapter) -> Table {
         let answers = matches!(request.answer.status, RouteStatus::Answered | RouteStatus::Outside);
         if answers != found.is_empty() {
             chapter.errors.push(format!(
-                "{}: the check and the data plane disagree; the answer was {}",
+                "{}: the route check disagrees with the simulated response, which was {}",
                 request.url, request.answer
             ));
         }
-        let said = if found.is_empty() { "well".to_owned() } else { found.join(", ") };
+        let said = if found.is_empty() { "none".to_owned() } else { found.join(", ") };
         table.row([request.url.clone(), request.answer.status.to_string(), said]);
     }
     table

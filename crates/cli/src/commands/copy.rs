@@ -1,4 +1,4 @@
-//! `seaworthy copy`: takes, shows, renames, anonymises, loads and compares copies of clusters.
+//! `seaworthy copy`: takes, shows, renames, anonymizes, loads and compares copies of clusters.
 
 use super::CommandOutput;
 use crate::args::EXIT_CODES;
@@ -12,7 +12,7 @@ use clap::{Args, Subcommand};
 use copy::{DataPlan, LoadError, NameMap, WrittenArchive};
 use kubeclient::ClientConfig;
 use object::{GroupResource, Value};
-use report::{Draft, ProblemKind, Report};
+use report::{Draft, Headline, ProblemKind, Report, plural};
 use source::{Loaded, Options, Record, SourceError};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -22,11 +22,22 @@ const NAMES_BYTES_MAX: u64 = 16 << 20;
 /// The shortest key for pseudonyms.
 const KEY_BYTES_MIN: usize = 16;
 
-/// Copy a cluster's objects into an archive, put them under other names, compare copies.
+const EXAMPLES: &str = "\
+Examples:
+  # Save all objects of a cluster in an archive
+  seaworthy copy take --context prod -o prod.tar.gz
+
+  # Replace all names, so that you can share the archive
+  seaworthy copy anonymize -f prod.tar.gz -o anonymous.tar.gz
+
+  # Load the archive into a staging cluster
+  seaworthy copy load prod.tar.gz --context staging";
+
+/// Save, rename, anonymize, load and compare cluster copies
 #[derive(Args, Debug)]
-#[command(after_help = EXIT_CODES)]
+#[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
 pub(crate) struct CopyArgs {
-    /// How to write the report
+    /// Format of the report
     #[arg(long, value_name = "FORMAT", default_value = "text", global = true, help_heading = "Output")]
     format: Format,
 
@@ -39,23 +50,31 @@ enum CopyCommand {
     Take(TakeArgs),
     Show(ShowArgs),
     Rename(RenameArgs),
-    Anonymise(AnonymiseArgs),
+    #[command(alias = "anonymise")]
+    Anonymize(AnonymizeArgs),
     Load(LoadArgs),
     Diff(DiffArgs),
 }
 
-/// Take a copy of everything that can be listed
+/// Save all objects of a cluster in an archive
 ///
-/// The cluster is only read. Objects are kept as they are stored, with each list's revision, what could not be read and
-/// why, the versions that are served, and the settings of kubelets where the right is there (nodes/proxy).
+/// The cluster is only read. The archive also records the served API versions, the resources that could not be read,
+/// and the kubelet settings if RBAC allows `get` on nodes/proxy.
 ///
-/// The archive is a backup in Velero's format, which every command of seaworthy reads by --manifests.
+/// The archive is a Velero backup. Pass it to other seaworthy commands with -f.
 #[derive(Args, Debug)]
+#[command(after_help = "\
+Examples:
+  # Save a cluster, without the values of Secrets
+  seaworthy copy take --context prod -o prod.tar.gz
+
+  # Write a backup directory that Velero can restore
+  seaworthy copy take --context prod --secrets -o backups/prod/")]
 struct TakeArgs {
     #[command(flatten)]
     to: OutputFile,
 
-    /// Keep the values of Secrets; without this only their keys and certificates are
+    /// Include the values of Secrets [default: only their keys and certificates]
     #[arg(long)]
     secrets: bool,
 
@@ -66,30 +85,44 @@ struct TakeArgs {
 /// Where a copy goes.
 #[derive(Args, Debug)]
 struct OutputFile {
-    /// The archive to write; of a folder, such as backups/prod/, Velero restores it
+    /// Archive to write; a directory such as backups/prod/ gets the files that Velero needs for a restore
     #[arg(long, short, value_name = "FILE")]
     output: PathBuf,
 }
 
-/// Show what a copy holds, and what it lacks
+/// Show what a copy contains and what is missing
 #[derive(Args, Debug)]
+#[command(after_help = "\
+Examples:
+  # Count the objects in an archive by resource
+  seaworthy copy show prod.tar.gz
+
+  # Print the same as JSON
+  seaworthy copy show prod.tar.gz --format json")]
 struct ShowArgs {
-    /// The archive
+    /// Archive to read
     #[arg(value_name = "FILE")]
     copy: PathBuf,
 }
 
-/// Put a copy under other names
+/// Replace names in a copy
 ///
-/// Names are replaced in every text of every object, also in what is encoded or compressed there, such as Helm's
-/// releases. A name stands by itself: shop is none in workshop, and one in shop-db.example.
+/// Names are replaced in every key and value of every object, also inside base64 and gzip data such as Helm
+/// releases. Only whole words match: "shop" matches in "shop-db.example", but not in "workshop".
 #[derive(Args, Debug)]
+#[command(after_help = "\
+Examples:
+  # Rename the objects in an archive
+  seaworthy copy rename -f prod.tar.gz --map names.yaml -o stage.tar.gz
+
+  # Copy a live cluster and rename its objects in one step
+  seaworthy copy rename --context prod --map names.yaml -o stage.tar.gz")]
 struct RenameArgs {
-    /// The names: kind: Names, with names: [{from: OLD, to: NEW}, …]
+    /// YAML file of kind Names, with a list `names: [{from: OLD, to: NEW}]`
     #[arg(long, value_name = "FILE")]
     map: PathBuf,
 
-    /// Keep the values of Secrets of a live cluster or of manifests; a copy always keeps those that it has
+    /// Include the values of Secrets from a live cluster or manifests; values in an archive are always kept
     #[arg(long)]
     secrets: bool,
 
@@ -100,17 +133,24 @@ struct RenameArgs {
     source: SourceArgs,
 }
 
-/// Give a copy pseudonyms instead of names
+/// Replace all names in a copy with pseudonyms
 ///
-/// Every word that is not Kubernetes's own gets one, the same wherever it stands, so that what belongs together still does.
-/// Addresses stay in their networks, certificates keep their dates, Secrets lose their values. Numbers, sizes and times stay:
-/// who knows the cluster may know it again.
+/// Every word that is not a Kubernetes term gets the same pseudonym everywhere, so selectors and references still
+/// match. IP addresses are replaced and keep their subnet structure, certificates keep their dates, and the values
+/// of Secrets are removed. Numbers, sizes and times are kept, so a person who knows the cluster may recognize it.
 #[derive(Args, Debug)]
-struct AnonymiseArgs {
+#[command(after_help = "\
+Examples:
+  # Anonymize an archive, to attach it to a bug report
+  seaworthy copy anonymize -f prod.tar.gz -o anonymous.tar.gz
+
+  # Use a key, so that later copies get the same pseudonyms
+  seaworthy copy anonymize --context prod --key key.txt -o anonymous.tar.gz")]
+struct AnonymizeArgs {
     #[command(flatten)]
     to: OutputFile,
 
-    /// A file whose content decides the pseudonyms, so that several copies get the same; by default chance does
+    /// File with a key of at least 16 bytes; the same key gives the same pseudonyms [default: a random key]
     #[arg(long, value_name = "FILE")]
     key: Option<PathBuf>,
 
@@ -120,24 +160,33 @@ struct AnonymiseArgs {
 
 /// Load a copy into another cluster
 ///
-/// Its own controllers run there and take over what belongs to them. Jobs are left out, CronJobs are suspended, load balancers become
-/// ClusterIPs, and what would take over names, roles or disks outside of the cluster is left out. Webhooks and API
-/// services come last, and only where somebody answers. What is there already stays as it is.
+/// Creates the objects in the target cluster and waits until the workloads are ready. Existing objects are not changed.
+///
+/// To protect the source cluster, Jobs are skipped, CronJobs are suspended, LoadBalancer Services become ClusterIP,
+/// and references to DNS names, cloud roles and disks are removed. Webhooks and APIServices are created last, and
+/// only if their Services have ready endpoints.
 #[derive(Args, Debug)]
+#[command(after_help = "\
+Examples:
+  # Load an archive into the staging cluster
+  seaworthy copy load prod.tar.gz --context staging
+
+  # Also copy the data of PVCs with your own commands
+  seaworthy copy load prod.tar.gz --context staging --data data.yaml")]
 struct LoadArgs {
-    /// The copy
+    /// Archive to load
     #[arg(value_name = "FILE")]
     copy: PathBuf,
 
-    /// The kubeconfig context of the cluster to load it into
+    /// Kubeconfig context of the target cluster
     #[arg(long, value_name = "NAME")]
     context: String,
 
-    /// The kubeconfig, instead of KUBECONFIG and ~/.kube/config
+    /// Path of the kubeconfig file [default: $KUBECONFIG or ~/.kube/config]
     #[arg(long, value_name = "FILE")]
     kubeconfig: Option<PathBuf>,
 
-    /// How the data of claims come into the copy: kind: Data, with a command to dump and one to load for each
+    /// YAML file of kind Data, with the commands that dump and load the data of each PVC
     #[arg(long, value_name = "FILE")]
     data: Option<PathBuf>,
 
@@ -145,27 +194,37 @@ struct LoadArgs {
     #[arg(long, value_name = "DURATION", default_value = "5m", value_parser = parse_duration)]
     timeout: Duration,
 
-    /// How long one request to the API server may take
+    /// Timeout of each request to the API server
     #[arg(long, value_name = "DURATION", default_value = "60s", value_parser = parse_duration)]
     request_timeout: Duration,
 }
 
-/// Show how two clusters differ, and what a rehearsal on one says about the other
+/// Compare two clusters or copies
+///
+/// Shows the differences that affect an upgrade test, such as versions, webhooks, PDBs and workloads. Use it to
+/// learn whether a rehearsal on staging is valid for production.
 #[derive(Args, Debug)]
+#[command(after_help = "\
+Examples:
+  # Compare two kubeconfig contexts
+  seaworthy copy diff prod staging
+
+  # Compare an archive with a live cluster
+  seaworthy copy diff prod.tar.gz staging")]
 struct DiffArgs {
-    /// The cluster that counts: a copy, other files, or a context
+    /// Reference cluster, such as production: an archive, a dump or a kubeconfig context
     #[arg(value_name = "ONE")]
     one: String,
 
-    /// The cluster on which is rehearsed
+    /// Cluster that you test on, such as staging: an archive, a dump or a kubeconfig context
     #[arg(value_name = "OTHER")]
     other: String,
 
-    /// The kubeconfig, instead of KUBECONFIG and ~/.kube/config
+    /// Path of the kubeconfig file [default: $KUBECONFIG or ~/.kube/config]
     #[arg(long, value_name = "FILE")]
     kubeconfig: Option<PathBuf>,
 
-    /// How long one request to an API server may take
+    /// Timeout of each request to an API server
     #[arg(long, value_name = "DURATION", default_value = "60s", value_parser = parse_duration)]
     request_timeout: Duration,
 }
@@ -181,7 +240,7 @@ pub(super) fn run(args: &CopyArgs, console: &Console) -> Result<CommandOutput, F
         CopyCommand::Take(args) => take(args, console),
         CopyCommand::Show(args) => show(args, console),
         CopyCommand::Rename(args) => rename(args, console),
-        CopyCommand::Anonymise(args) => anonymise(args, console),
+        CopyCommand::Anonymize(args) => anonymize(args, console),
         CopyCommand::Load(args) => load(args, console),
         CopyCommand::Diff(args) => diff(args, console),
     };
@@ -194,17 +253,17 @@ fn read_cluster(config: &ClientConfig, options: &Options<'_>) -> Result<Loaded, 
 
 fn take(args: &TakeArgs, console: &Console) -> Result<Report, Failure> {
     if args.source.live().is_none() {
-        return Err(Failure::usage("--manifests: these files are a copy already")
-            .hint("name a live cluster by --context or --kubeconfig"));
+        return Err(Failure::usage("copy take needs a live cluster, but -f selects files")
+            .hint("use --context or --kubeconfig; other commands can read these files directly with -f"));
     }
     let options = Options { secrets: args.secrets, ..Options::default() };
     let loaded = args.source.read_by(read_cluster, console, &options)?;
     let record = loaded.record.clone().unwrap_or_default();
     let written = write(&args.to.output, loaded.view.snapshot().iter(), &record, console)?;
     let mut draft = draft("copy", &loaded, &args.source, &[]);
-    let mut chapter = written.chapter("The copy");
+    let mut chapter = written.chapter("Copy");
     chapter.errors.extend(copy::missing_lists(&record));
-    draft.next = next(&written.archive);
+    announce(&mut draft, &written.archive);
     draft.chapters.push(chapter);
     Ok(draft.conclude())
 }
@@ -214,6 +273,8 @@ fn show(args: &ShowArgs, console: &Console) -> Result<Report, Failure> {
     let loaded = source.read(console, &Options::default())?;
     let mut draft = draft("copy", &loaded, &source, &[]);
     let chapter = copy::describe(&loaded);
+    draft.headline =
+        Headline::default().passed(format!("The copy contains {}", plural(loaded.objects, "object")));
     draft.chapters.push(chapter);
     Ok(draft.conclude())
 }
@@ -244,19 +305,21 @@ fn rename(args: &RenameArgs, console: &Console) -> Result<Report, Failure> {
     )?;
     let mut draft = draft("copy", &loaded, &args.source, &[]);
     let chapter = renamed.chapter(&names, &written);
-    draft.next = next(&written.archive);
+    announce(&mut draft, &written.archive);
     draft.chapters.push(chapter);
     Ok(draft.conclude())
 }
 
-fn anonymise(args: &AnonymiseArgs, console: &Console) -> Result<Report, Failure> {
+fn anonymize(args: &AnonymizeArgs, console: &Console) -> Result<Report, Failure> {
     let key = match &args.key {
         Some(path) => files::read(path, NAMES_BYTES_MAX)?.into_bytes(),
         None => copy::random_key(),
     };
     if key.len() < KEY_BYTES_MIN {
-        return Err(Failure::usage(format!("--key: a key has at least {KEY_BYTES_MIN} bytes"))
-            .hint("head -c 32 /dev/urandom | base64 > key"));
+        return Err(Failure::usage(format!(
+            "--key: the key is too short; it needs at least {KEY_BYTES_MIN} bytes"
+        ))
+        .hint("create a key with: head -c 32 /dev/urandom | base64 > key"));
     }
     let options = Options { secrets: true, ..Options::default() };
     let loaded = args.source.read_by(read_cluster, console, &options)?;
@@ -264,22 +327,22 @@ fn anonymise(args: &AnonymiseArgs, console: &Console) -> Result<Report, Failure>
         return Ok(damaged);
     }
     let known = rules::ALL.iter().flat_map(|check| check.reads.iter().copied());
-    let bar = console.progress("anonymise");
+    let bar = console.progress("anonymizing");
     let new = copy::anonymise(&loaded.view, &copy::record_of(&loaded), &key, known);
     bar.finish_and_clear();
     if !new.leaked.is_empty() {
         let leaked = new.leaked.join(", ");
         return Err(Failure::internal(format!(
-            "nothing was written, for these words would still stand in the copy: {leaked}"
+            "nothing was written, because these words could not be anonymized: {leaked}"
         ))
-        .hint("seaworthy copy rename gives them other names first"));
+        .hint("replace them with seaworthy copy rename, then anonymize the result"));
     }
     let objects = new.objects.iter().map(|(resource, object)| (resource, object));
     let written = write(&args.to.output, objects, &new.record, console)?;
     // The name of the source must not appear in the report either.
-    let mut draft = Draft::new("copy", report::Source::new("copy", "anonymised").objects(written.objects));
+    let mut draft = Draft::new("copy", report::Source::new("copy", "anonymized").objects(written.objects));
     let chapter = new.chapter(&written);
-    draft.next = next(&written.archive);
+    announce(&mut draft, &written.archive);
     draft.chapters.push(chapter);
     Ok(draft.conclude())
 }
@@ -310,6 +373,10 @@ fn load(args: &LoadArgs, console: &Console) -> Result<Report, Failure> {
     })?;
     let mut draft = draft("copy", &loaded, &source, &[]);
     draft.chapters.push(outcome.chapter(&args.context));
+    let done = format!("Loaded {} into {}", plural(outcome.created.values().sum(), "object"), args.context);
+    let not_ready = plural(outcome.readiness.findings.len(), "workload");
+    draft.headline =
+        Headline::default().failed(format!("{done}; {not_ready} did not become ready")).passed(done);
     let kubeconfig = args
         .kubeconfig
         .iter()
@@ -336,6 +403,8 @@ fn diff(args: &DiffArgs, console: &Console) -> Result<Report, Failure> {
         chapter.errors.extend(lacks.map(|lack| format!("{name}: {lack}")));
         draft.notes.extend(loaded.troubles.iter().map(|trouble| format!("{name}: {trouble}")));
     }
+    let result = if chapter.findings.is_empty() { "No differences found" } else { "The clusters differ" };
+    draft.headline = Headline::default().passed(result);
     draft.chapters.push(chapter);
     Ok(draft.conclude())
 }
@@ -343,7 +412,10 @@ fn diff(args: &DiffArgs, console: &Console) -> Result<Report, Failure> {
 /// Returns a report if part of the source could not be read. A partial copy would look like a complete one.
 fn damaged(loaded: &Loaded, source: &SourceArgs) -> Option<Report> {
     let mut draft = draft("copy", loaded, source, &[]);
-    draft.notes = vec!["nothing was done: a copy of what is left would look like a whole one".to_owned()];
+    draft.notes = vec![
+        "nothing was done, because part of the input could not be read and the result would be incomplete"
+            .to_owned(),
+    ];
     (!loaded.troubles.is_empty()).then(|| draft.conclude())
 }
 
@@ -357,11 +429,15 @@ fn write<'a>(
     let shown = objects.inspect(|_| bar.inc(1));
     let written = copy::write(path, shown, record);
     bar.finish_and_clear();
-    written.map_err(|error| Failure::usage(format!("{} could not be written: {error}", path.display())))
+    written.map_err(|error| Failure::usage(format!("cannot write {}: {error}", path.display())))
 }
 
-/// Returns the commands to suggest for a new archive.
-fn next(archive: &Path) -> Vec<String> {
+/// Sets the last line and the suggested commands for a new archive.
+fn announce(draft: &mut Draft, archive: &Path) {
+    draft.headline = Headline::default().passed(format!("Wrote {}", archive.display()));
     let archive = files::quoted(archive);
-    vec![format!("seaworthy check -f {archive}"), format!("seaworthy rehearse --to RELEASE -f {archive}")]
+    draft.next = vec![
+        format!("seaworthy check -f {archive}"),
+        format!("seaworthy rehearse --to VERSION --controllers model -f {archive}"),
+    ];
 }

@@ -7,13 +7,14 @@ use crate::args::EXIT_CODES;
 use crate::console::Console;
 use crate::failure::Failure;
 use crate::files;
+use crate::notify::NotifyArgs;
 use crate::output::{OutputArgs, print_stderr};
 use crate::runtime::block_on;
 use crate::sources::{SourceArgs, draft};
 use clap::Args;
 use redact::shell_word as word;
-use rehearse::{Direction, LossyEviction, Plan};
-use report::{Chapter, ProblemKind};
+use rehearse::{ClusterPart, Direction, LossyEviction, Plan};
+use report::{Chapter, Headline, ProblemKind, Report, Verdict};
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::io::IsTerminal;
@@ -25,52 +26,68 @@ use view::View;
 const REHEARSALS_MAX: u64 = 1000;
 const PLAN_BYTES_MAX: u64 = 4 << 20;
 
-/// Rehearse an upgrade of Kubernetes on a copy of a cluster.
+const EXAMPLES: &str = "\
+Examples:
+  # Test the upgrade to 1.37 with simulated controllers (no Go build)
+  seaworthy rehearse --to 1.37 --context prod --controllers model
+
+  # Test a dump, and write an HTML report
+  seaworthy rehearse --to 1.37 -f dump/ --controllers model -o upgrade.html
+
+  # Write the upgrade plan, to edit it
+  seaworthy rehearse --to 1.37 --context prod --plan-only > plan.yaml
+
+  # Test the edited plan with 10 seeds
+  seaworthy rehearse --plan plan.yaml -f dump/ --controllers model --seeds 10";
+
+/// Test a Kubernetes upgrade on a simulated copy
 ///
-/// The cluster is only read. A copy of its objects runs in the simulator, first as it
-/// is, then upgraded step by step, each minor release by itself: API servers,
-/// controllers, a first node, the other nodes in waves. The way back is walked, too.
-/// What happens that did not happen before is a finding, with the write that caused it.
+/// The cluster is only read. A simulated copy is upgraded one minor version at a time: API servers, controllers,
+/// add-ons, a canary node, then the other nodes. The rollback is simulated too. The report shows removed APIs,
+/// blocked drains, restarted pods and Services that lose their endpoints.
 ///
-/// With --live the same plan is carried out on the cluster itself, which should be a staging
-/// cluster: nodes are emptied and opened again, and the commands of the plan upgrade them.
-/// It stops as soon as something is wrong, and says how to go on or back.
+/// If Go is installed, the real Kubernetes controllers are built first, which takes about 10 minutes per version,
+/// once. Use --controllers model to skip the build.
+///
+/// With --live, the plan runs on the real cluster, which should be a staging cluster. Seaworthy drains and
+/// uncordons the nodes, and your commands in the plan upgrade them. The run stops at the first new failure and
+/// prints the commands to resume or roll back.
 #[derive(Args, Debug)]
-#[command(after_help = EXIT_CODES, verbatim_doc_comment)]
+#[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
 pub(crate) struct RehearseArgs {
-    /// The release to upgrade to, such as 1.37 or 1.36.3
-    #[arg(long, value_name = "RELEASE", required_unless_present = "plan", help_heading = "Upgrade")]
+    /// Kubernetes version to upgrade to, such as 1.37 or 1.36.3
+    #[arg(long, value_name = "VERSION", required_unless_present = "plan", help_heading = "Upgrade")]
     to: Option<String>,
 
-    /// The release that runs; by default what the cluster says of itself
-    #[arg(long, value_name = "RELEASE", help_heading = "Upgrade")]
+    /// Kubernetes version to start from [default: the version of the cluster]
+    #[arg(long, value_name = "VERSION", help_heading = "Upgrade")]
     from: Option<String>,
 
-    /// A plan to go by, as --plan-only writes it
+    /// Use this upgrade plan, as written by --plan-only
     #[arg(long, value_name = "FILE", conflicts_with_all = ["to", "from"], help_heading = "Upgrade")]
     plan: Option<PathBuf>,
 
-    /// Write the plan as YAML, to be edited, and rehearse nothing
+    /// Print the upgrade plan as YAML and exit
     #[arg(long, help_heading = "Upgrade")]
     plan_only: bool,
 
-    /// Let new API servers serve the APIs of the old release until the last step (--emulated-version), so that the way back is open
+    /// Run the new API servers with --emulated-version until the last step, so that a rollback loses nothing
     #[arg(long, conflicts_with = "plan", help_heading = "Upgrade")]
     emulate: bool,
 
-    /// Have each step of the plan done by this command on a real cluster; it finds PART, NODE, RELEASE and EMULATE in its environment
+    /// Put this shell command into each step of the plan, for --live; it gets the variables PART, NODE, RELEASE and EMULATE
     #[arg(long, value_name = "COMMAND", conflicts_with = "plan", help_heading = "Upgrade")]
     run: Option<String>,
 
-    /// Upgrade the cluster itself, by the commands of the plan
+    /// Upgrade the real cluster by running the commands of the plan
     #[arg(long, requires_all = ["plan", "context"], conflicts_with = "seeds", help_heading = "On a real cluster")]
     live: bool,
 
-    /// Do not ask before a drain destroys pods without a controller or emptyDir data
+    /// Do not ask for confirmation before a drain deletes pods without a controller or emptyDir data
     #[arg(long, short, requires = "live", help_heading = "On a real cluster")]
     yes: bool,
 
-    /// Begin with this step of the plan
+    /// Resume the upgrade at this step of the plan
     #[arg(long, value_name = "N", requires = "live", help_heading = "On a real cluster")]
     start_at: Option<usize>,
 
@@ -84,12 +101,12 @@ pub(crate) struct RehearseArgs {
     )]
     back_from: Option<usize>,
 
-    /// How many seeds, or which: 50 is 1..51, and A..B is from A up to but without B
+    /// Rehearse once per seed: N means seeds 1 to N; A..B means A up to but not including B
     #[arg(long, value_name = "N|A..B", default_value = "1", value_parser = seeds, help_heading = "Upgrade")]
     seeds: Range<u64>,
 
-    /// Whose controllers run: Kubernetes's own, built first where Go is installed, or models
-    #[arg(long, value_name = "WHOSE", default_value = "real", help_heading = "Upgrade")]
+    /// Use real or simulated controllers; without Go, real falls back to simulated ones
+    #[arg(long, value_name = "KIND", default_value = "real", help_heading = "Upgrade")]
     controllers: Controllers,
 
     #[command(flatten)]
@@ -97,16 +114,34 @@ pub(crate) struct RehearseArgs {
 
     #[command(flatten)]
     pub output: OutputArgs,
+
+    /// Exit with 0 even if the upgrade is blocked; errors still give a nonzero exit code
+    #[arg(long, conflicts_with = "live", help_heading = "Output")]
+    exit_zero: bool,
+
+    #[command(flatten)]
+    pub notify: NotifyArgs,
+}
+
+impl RehearseArgs {
+    /// Returns the exit code, taking `--exit-zero` into account.
+    pub(super) fn exit_code(&self, report: &Report) -> u8 {
+        match report.verdict.exit_code {
+            1 if self.exit_zero && report.problems.is_empty() && report.verdict.counts.errors == 0 => 0,
+            1 if self.exit_zero => Verdict::CouldNotLook.exit_code(),
+            code => code,
+        }
+    }
 }
 
 pub(super) fn run(args: &RehearseArgs, console: &Console) -> Result<CommandOutput, Failure> {
     sim::quiet_panics();
     if !args.source.is_given() {
-        return Err(Failure::usage("there is no cluster to rehearse on")
-            .hint("name one by --context, --kubeconfig or --manifests"));
+        return Err(Failure::usage("no cluster was selected for the rehearsal")
+            .hint("add --context NAME, --current-cluster, --kubeconfig FILE or -f PATH"));
     }
     if args.seeds.end - args.seeds.start > REHEARSALS_MAX {
-        return Err(Failure::usage(format!("--seeds: at most {REHEARSALS_MAX} rehearsals at a time")));
+        return Err(Failure::usage(format!("--seeds: too many seeds; the limit is {REHEARSALS_MAX}")));
     }
     let given = args.plan.as_deref().map(read).transpose()?;
     let loaded = args.source.load_with_releases(console, None)?;
@@ -136,8 +171,15 @@ pub(super) fn run(args: &RehearseArgs, console: &Console) -> Result<CommandOutpu
             rehearse::lossy_eviction_notice(&lossy).lines().map(|line| format!("# {line}\n")).collect();
         return Ok(CommandOutput::Text(comment + &plan.to_yaml()));
     }
+    let to = plan.steps.iter().map(|step| step.to).max().unwrap_or(plan.from);
     if args.live {
+        let action =
+            if args.back_from.is_some() { "Rollback".to_owned() } else { format!("Upgrade to {to}") };
+        draft.headline = Headline::default().passed(format!("{action} completed"));
         draft.chapters = vec![live(args, &plan, &loaded.view, &reads, console, &mut draft.next)?];
+        let ended =
+            if draft.next.is_empty() { "completed with failures" } else { "stopped before it was complete" };
+        draft.headline = draft.headline.failed(format!("{action} {ended}"));
         return Ok(CommandOutput::Report(Box::new(draft.conclude())));
     }
     if let Some(runs) = rules::cluster_version(&loaded.view).filter(|runs| runs.supported().is_none()) {
@@ -148,9 +190,9 @@ pub(super) fn run(args: &RehearseArgs, console: &Console) -> Result<CommandOutpu
         ));
     }
     if args.emulate && plan.from.minor < schema::KubernetesVersion::V1_31 {
-        draft
-            .notes
-            .push("--emulate applies from 1.31 on: kube-apiserver cannot emulate older versions".to_owned());
+        draft.notes.push(
+            "--emulate has no effect on versions before 1.31, which kube-apiserver cannot emulate".to_owned(),
+        );
     }
     let notes = RefCell::new(Vec::new());
     let managers = |release| match args.controllers {
@@ -162,14 +204,23 @@ pub(super) fn run(args: &RehearseArgs, console: &Console) -> Result<CommandOutpu
     let chapters = rehearse::rehearse(&loaded.view, &plan, args.seeds.clone(), &managers, &progress);
     bar.finish_and_clear();
     draft.chapters = chapters.map_err(refuse)?;
+    loaded.origins.locate(&mut draft.chapters);
     draft.notes.extend(notes.take());
+    draft.notes.extend(
+        args.exit_zero.then(|| "--exit-zero is set, so findings do not affect the exit code".to_owned()),
+    );
+    let has_nodes = plan.steps.iter().any(|step| matches!(step.part, ClusterPart::Nodes(_)));
+    let scope = if has_nodes { "Upgrade" } else { "Control plane upgrade" };
+    draft.headline = Headline::default()
+        .passed(format!("{scope} to {to} passed in simulation"))
+        .blocked(format!("Upgrade to {to}"));
     Ok(CommandOutput::Report(Box::new(draft.conclude())))
 }
 
 fn refuse(error: rehearse::PlanError) -> Failure {
     let failure = Failure::usage(error.to_string());
     match error {
-        rehearse::PlanError::UnknownVersion => failure.hint("name it with --from, or include the Nodes in the input"),
+        rehearse::PlanError::UnknownVersion => failure.hint("set the version with --from, or include the Nodes in the input"),
         rehearse::PlanError::Unsupported(runs) if runs.minor < schema::KubernetesVersion::LATEST.minor().into() => {
             failure.hint("seaworthy check --only upgrade-readiness finds removed APIs and kubelet skew for this version")
         }
@@ -188,9 +239,11 @@ fn live(
 ) -> Result<Chapter, Failure> {
     let first = args.start_at.or(args.back_from).unwrap_or(1);
     if let Some(option) = args.source.narrows() {
-        return Err(Failure::usage(format!("{option}: an upgrade is about the whole cluster, as it is now")));
+        return Err(Failure::usage(format!(
+            "{option} cannot be used with --live, which upgrades the whole cluster in its current state"
+        )));
     }
-    let runs = view.kubernetes_version().unwrap_or("nothing");
+    let runs = view.kubernetes_version().unwrap_or("no version");
     plan.check(view).and_then(|()| plan.check_live(first, runs)).map_err(refuse)?;
     let access = args.source.live().ok_or_else(|| Failure::usage("--live needs a live cluster"))?;
     let direction =
@@ -207,7 +260,7 @@ fn live(
     bar.finish_and_clear();
     let upgraded = upgraded.map_err(|why| Failure {
         kind: ProblemKind::CouldNotLook,
-        message: format!("the upgrade was not begun: {why}"),
+        message: format!("the upgrade was not started: {why}"),
         hints: Vec::new(),
     })?;
     if let Some(step) = upgraded.stopped {
@@ -219,7 +272,7 @@ fn live(
             again.push_str(&format!(" --kubeconfig {}", word(&kubeconfig.to_string_lossy())));
         }
         if args.back_from.is_none() {
-            next.push(format!("{again} --start-at {step}      # this step again, and on"));
+            next.push(format!("{again} --start-at {step}      # retry this step and continue"));
         }
         let what = if args.back_from.is_some() { "resume the rollback" } else { "roll back" };
         next.push(format!("{again} --back-from {step}     # {what}"));

@@ -1,4 +1,4 @@
-//! `seaworthy trial`: the main job, on the user's cluster or on the demo cluster.
+//! `seaworthy trial` and `seaworthy demo`: the main job, on the user's cluster or on the demo cluster.
 
 use super::{CommandOutput, programs};
 use crate::args::EXIT_CODES;
@@ -8,67 +8,136 @@ use crate::output::{Format, Output};
 use crate::sources::{SourceArgs, draft};
 use clap::Args;
 use object::Value;
-use report::{Draft, Source};
+use report::{Draft, Headline, Source};
 use rules::Parameters;
 use std::collections::BTreeSet;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use trial::{ClusterOrigin, DemoError};
 
-/// Validate a cluster, see how it withstands a failure, and rehearse its next upgrade.
+const DEFAULT_DIRECTORY: &str = "seaworthy-report";
+
+const TRIAL_EXAMPLES: &str = "\
+Examples:
+  # Check a live cluster, simulate failures and rehearse the next upgrade
+  seaworthy trial --context prod
+
+  # Do the same with a dump, and print the report as JSON
+  seaworthy trial -f prod.tar.gz -o json
+
+  # Also test whether new manifests would be admitted and become ready
+  seaworthy trial --context prod --with new.yaml";
+
+const DEMO_EXAMPLES: &str = "\
+Examples:
+  # Show the report of a broken cluster
+  seaworthy demo
+
+  # Show all findings, the injected faults and the self-test
+  seaworthy demo -v
+
+  # Use another demo cluster, without its memory leak
+  seaworthy demo --seed 7 --without memory-leak";
+
+/// Check a cluster, simulate failures, rehearse an upgrade
 ///
-/// With --context, --kubeconfig or --manifests it tries that cluster: it is only read,
-/// and what is tried on it is tried on a copy of its objects in the simulator. With
-/// none of them it makes a cluster of its own there, lets faults make it sick the way
-/// real clusters get sick, and proves that it sees all of that and nothing else.
+/// The cluster of --context, --kubeconfig or -f is only read. Failures and the upgrade to the next minor version
+/// run on a simulated copy. Nothing is compiled: real controllers are used only if they are already built.
+///
+/// Without --context, --kubeconfig or -f, this command runs `seaworthy demo`.
 #[derive(Args, Debug)]
-#[command(after_help = EXIT_CODES, verbatim_doc_comment)]
+#[command(after_help = format!("{TRIAL_EXAMPLES}\n\n{EXIT_CODES}"))]
 pub(crate) struct TrialArgs {
     #[command(flatten)]
     pub source: SourceArgs,
 
-    /// The seed: the same seed, the same cluster, the same report
-    #[arg(long, value_name = "N", default_value = "1", help_heading = "Trial")]
-    seed: u64,
-
-    /// Leave out a fault of the cluster that is made, by its name; may be given several times
-    #[arg(long, value_name = "FAULT", help_heading = "Trial")]
-    without: Vec<String>,
-
-    /// What is about to come: manifests that are created in a copy of the cluster; may be given several times
-    #[arg(long, value_name = "PATH", help_heading = "Trial")]
+    /// Apply these manifests to the simulated copy and report whether they work; can be repeated
+    #[arg(long, value_name = "PATH", help_heading = "Simulation")]
     with: Vec<PathBuf>,
 
-    /// Warnings count as findings; of the cluster that is made they always do
-    #[arg(long, help_heading = "Trial")]
+    /// Exit with 1 on warnings too (always on for the demo cluster)
+    #[arg(long, help_heading = "Simulation")]
     strict: bool,
 
-    /// How to write the report to the terminal
-    #[arg(long, value_name = "FORMAT", default_value = "text", help_heading = "Output")]
-    format: Format,
+    #[command(flatten)]
+    run: RunArgs,
+}
 
-    /// The folder for report.html, report.json and report.junit.xml
-    #[arg(long, short, value_name = "DIR", default_value = "seaworthy-report", help_heading = "Output")]
+/// Show a report for a broken demo cluster
+///
+/// Simulates an online shop, injects faults such as a memory leak and a lost node, and runs `seaworthy trial` on
+/// it. No cluster and no network are needed.
+///
+/// The demo is also a self-test: it exits with 0 if every injected problem is found and nothing else is reported.
+#[derive(Args, Debug)]
+#[command(after_help = format!("{DEMO_EXAMPLES}\n\n{EXIT_CODES}"))]
+pub(crate) struct DemoArgs {
+    #[command(flatten)]
+    run: RunArgs,
+}
+
+/// The options that `trial` and `demo` share.
+#[derive(Args, Debug)]
+struct RunArgs {
+    /// Seed of the simulation; the same seed and input give the same report
+    #[arg(long, value_name = "N", default_value = "1", help_heading = "Simulation")]
+    seed: u64,
+
+    /// Do not inject this fault into the demo cluster (-v lists the faults); can be repeated
+    #[arg(long, value_name = "FAULT", help_heading = "Simulation")]
+    without: Vec<String>,
+
+    /// Format of the report on stdout [default: text]
+    #[arg(long, value_name = "FORMAT", help_heading = "Output")]
+    format: Option<Format>,
+
+    /// Directory for report.html, report.json and report.junit.xml; a format name such as json selects the format instead
+    #[arg(long, short, value_name = "DIR|FORMAT", default_value = DEFAULT_DIRECTORY, help_heading = "Output")]
     output: PathBuf,
+}
+
+impl RunArgs {
+    fn output(&self) -> Output {
+        Output::to_folder_or_format(self.format, &self.output, Path::new(DEFAULT_DIRECTORY))
+    }
 }
 
 impl TrialArgs {
     pub(crate) fn output(&self) -> Output {
-        Output::to_folder(self.format, &self.output)
+        if self.source.is_given() { self.run.output() } else { self.run.output().summarized() }
+    }
+}
+
+impl DemoArgs {
+    pub(crate) fn output(&self) -> Output {
+        self.run.output().summarized()
     }
 }
 
 pub(super) fn run(args: &TrialArgs, console: &Console) -> Result<CommandOutput, Failure> {
+    if !args.source.is_given() {
+        if let Some(option) = args.source.narrows().or((!args.with.is_empty()).then_some("--with")) {
+            return Err(Failure::usage(format!("{option} needs a cluster, and none was selected"))
+                .hint("add --context NAME, --kubeconfig FILE or -f PATH"));
+        }
+        return of_demo("trial", &args.run, console);
+    }
     sim::quiet_panics();
-    let mut draft = if args.source.is_given() { of_source(args, console)? } else { of_demo(args, console)? };
-    draft.strict |= args.strict;
+    let mut draft = of_source(args, console)?;
+    draft.strict = args.strict;
+    draft.headline = Headline::default().passed("Trial found no failures");
     Ok(CommandOutput::Report(Box::new(draft.conclude())))
+}
+
+pub(super) fn demo(args: &DemoArgs, console: &Console) -> Result<CommandOutput, Failure> {
+    of_demo("demo", &args.run, console)
 }
 
 /// Runs the trial on the user's cluster.
 fn of_source(args: &TrialArgs, console: &Console) -> Result<Draft, Failure> {
-    if !args.without.is_empty() {
-        return Err(Failure::usage("--without: nothing is planted in a cluster that is there")
-            .hint("leave out --without, or the source"));
+    let seed = args.run.seed;
+    if !args.run.without.is_empty() {
+        return Err(Failure::usage("--without only applies to the demo cluster")
+            .hint("remove --without, or run seaworthy demo --without FAULT"));
     }
     let new_manifests = new_manifests(&args.with)?;
     let loaded = args.source.load_with_releases(console, None)?;
@@ -82,29 +151,30 @@ fn of_source(args: &TrialArgs, console: &Console) -> Result<Draft, Failure> {
     }
     let bar = console.progress("trial");
     bar.set_length(if new_manifests.is_empty() { 3 } else { 4 });
-    bar.set_message("validating");
+    bar.set_message("running checks");
     draft.chapters.push(trial::validate(
         &loaded.view,
         &Parameters::default(),
         crate::sources::manifests(&loaded),
     ));
     bar.inc(1);
-    bar.set_message("simulating");
+    bar.set_message("simulating failures");
     draft.chapters.push(trial::test_resilience(
         &loaded.view,
         ClusterOrigin::User,
-        args.seed,
+        seed,
         &programs::built_manager,
     ));
     bar.inc(1);
-    let progress = |what: &str| bar.set_message(format!("rehearsing the next release: {what}"));
-    draft.chapters.extend(trial::rehearse_next(&loaded.view, args.seed, &programs::built_manager, &progress));
+    let progress = |what: &str| bar.set_message(format!("rehearsing the upgrade: {what}"));
+    draft.chapters.extend(trial::rehearse_next(&loaded.view, seed, &programs::built_manager, &progress));
     bar.inc(1);
     if !new_manifests.is_empty() {
-        bar.set_message("simulating what comes");
-        draft.chapters.push(trial::try_manifests(&loaded.view, &new_manifests, args.seed));
+        bar.set_message("applying the new manifests");
+        draft.chapters.push(trial::try_manifests(&loaded.view, &new_manifests, seed));
     }
     trial::merge_repeats(&loaded.view, &mut draft.chapters);
+    loaded.origins.locate(&mut draft.chapters);
     bar.finish_and_clear();
     Ok(draft)
 }
@@ -116,8 +186,9 @@ fn new_manifests(paths: &[PathBuf]) -> Result<Vec<Value>, Failure> {
     }
     let given = source::read_objects(paths, None)?;
     if let Some(trouble) = given.troubles.first() {
-        return Err(Failure::usage(trouble.to_string())
-            .hint("templates are no manifests yet: helm template … > coming.yaml, or kubectl kustomize"));
+        return Err(Failure::usage(trouble.to_string()).hint(
+            "--with needs rendered manifests; render templates with helm template or kubectl kustomize",
+        ));
     }
     let mut objects: Vec<Value> = given.objects.into_iter().map(|placed| placed.object).collect();
     objects.iter_mut().for_each(source::redact::mask);
@@ -125,32 +196,33 @@ fn new_manifests(paths: &[PathBuf]) -> Result<Vec<Value>, Failure> {
 }
 
 /// Runs the trial on the demo cluster.
-fn of_demo(args: &TrialArgs, console: &Console) -> Result<Draft, Failure> {
-    if let Some(option) = args.source.narrows().or((!args.with.is_empty()).then_some("--with")) {
-        return Err(Failure::usage(format!("{option} is about a source, and none was given"))
-            .hint("name one by --context, --kubeconfig or --manifests"));
-    }
-    let bar = console.progress("trial");
+fn of_demo(command: &str, args: &RunArgs, console: &Console) -> Result<CommandOutput, Failure> {
+    sim::quiet_panics();
+    let bar = console.progress(command);
     bar.set_length(4);
-    bar.set_message("running a shop in the simulator");
+    bar.set_message("simulating the demo cluster");
     let without: BTreeSet<String> = args.without.iter().cloned().collect();
     let demo = trial::run_demo(args.seed, &without).map_err(|error| match error {
         DemoError::UnknownFault { .. } => Failure::usage(format!("--without: {error}")),
         _ => Failure::internal(error.to_string()),
     })?;
     bar.inc(1);
-    bar.set_message("validating");
-    let mut source = Source::new("simulation", format!("shakedown, seed {}", args.seed));
+    bar.set_message("running checks");
+    let mut source = Source::new("simulation", format!("demo cluster, seed {}", args.seed));
     source = source.objects(demo.view.snapshot().len());
     if let Some(version) = demo.view.kubernetes_version() {
         source = source.kubernetes_version(version);
     }
-    let mut draft = Draft::new("trial", source);
+    let mut draft = Draft::new(command, source);
     draft.strict = true;
     draft.now = Some(demo.view.now().rfc3339());
-    draft.chapters.push(trial::validate_demo(&demo));
+    let health = trial::validate_demo(&demo);
+    draft.headline = Headline::default()
+        .passed(format!("Demo cluster: {}", health.headline))
+        .failed("Demo self-test failed: this is a bug in Seaworthy");
+    draft.chapters.push(health);
     bar.inc(1);
-    bar.set_message("simulating a failure");
+    bar.set_message("simulating a stalled watch");
     draft.chapters.push(trial::test_resilience(
         &demo.view,
         ClusterOrigin::Demo,
@@ -158,15 +230,14 @@ fn of_demo(args: &TrialArgs, console: &Console) -> Result<Draft, Failure> {
         &programs::built_manager,
     ));
     bar.inc(1);
-    let progress = |what: &str| bar.set_message(format!("rehearsing the next release: {what}"));
+    let progress = |what: &str| bar.set_message(format!("rehearsing the upgrade: {what}"));
     draft.chapters.extend(trial::rehearse_demo(&demo, args.seed, &programs::built_manager, &progress));
     bar.finish_and_clear();
     draft.next = [
-        "seaworthy trial --context NAME      # your cluster; it is only read",
-        "seaworthy trial --manifests DIR     # or what kubectl get -A -o yaml wrote of it",
-        "seaworthy simulate k8s-129795 --seeds 200",
+        "seaworthy check                  # check your own cluster (read-only)",
+        "seaworthy trial --context NAME   # also simulate failures and an upgrade",
     ]
     .map(str::to_owned)
     .to_vec();
-    Ok(draft)
+    Ok(CommandOutput::Report(Box::new(draft.conclude())))
 }

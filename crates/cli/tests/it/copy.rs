@@ -59,35 +59,39 @@ fn a_copy_goes_into_another_cluster_under_other_names() {
     cli.write("names.yaml", names);
     let prod = up(&cli, "prod.yaml", &["--manifests", "shop.yaml", "--after", "1m"]);
     let taken = cli.run(["copy", "take", "--kubeconfig", "prod.yaml", "-o", "prod.tar.gz"]);
-    assert!(taken.exits(0).contains("prod.tar.gz: "), "{}", taken.transcript());
+    assert!(taken.exits(0).ends_with("\nWrote prod.tar.gz\n"), "{}", taken.transcript());
     let back =
         cli.run(["copy", "load", "prod.tar.gz", "--kubeconfig", "prod.yaml", "--context", "seaworthy"]);
     assert_eq!(back.code, Some(2));
-    assert!(back.stderr.contains("this is the cluster that the copy was taken from"), "{}", back.stderr);
+    assert!(
+        back.stderr.contains("the target is the cluster that the copy was taken from"),
+        "{}",
+        back.stderr
+    );
     prod.terminate();
 
     let renamed =
         cli.run(["copy", "rename", "-f", "prod.tar.gz", "--map", "names.yaml", "-o", "stage.tar.gz"]);
-    assert!(renamed.exits(0).contains("it occurs nowhere"), "{}", renamed.transcript());
+    assert!(renamed.exits(0).contains("0 (not found)"), "{}", renamed.transcript());
     let shown = cli.run(["copy", "show", "stage.tar.gz"]);
     let said = shown.exits(0);
     assert!(
-        said.contains("without the values of Secrets") && said.contains("put under other names"),
+        said.contains("without the values of Secrets") && said.contains("Changes since then: renamed"),
         "{said}"
     );
 
-    assert!(!said.contains("not streamed"), "objects are as they are stored: {said}");
+    assert!(!said.contains("did not stream"), "objects are as they are stored: {said}");
 
     let stage = up(&cli, "stage.yaml", &[]);
     let target = ["--kubeconfig", "stage.yaml", "--context", "seaworthy", "--timeout", "60s"];
     let loaded = cli.run([&["copy", "load", "stage.tar.gz"], &target[..]].concat());
     let said = loaded.exits(0);
-    assert!(said.contains("1 of 1 workloads are ready"), "{said}");
+    assert!(said.contains("1 of 1 workload ready"), "{said}");
     let again = cli.run(["copy", "take", "--kubeconfig", "stage.yaml", "-o", "again.tar.gz"]);
     again.exits(0);
     let differs = cli.run(["copy", "diff", "./stage.tar.gz", "./again.tar.gz"]);
     let said = differs.exits(0);
-    assert!(said.contains("the clusters differ in storage classes\n"), "{said}");
+    assert!(said.contains("the clusters differ in StorageClasses\n"), "{said}");
     stage.terminate();
 }
 
@@ -102,9 +106,9 @@ fn what_is_wrong_with_a_copy_is_said() {
     };
     let (code, said) =
         refused(&["copy", "rename", "-f", "not.tar.gz", "--map", "names.yaml", "-o", "x.tar.gz"]);
-    assert_eq!((code, said.contains("names.yaml:3:9: to is missing")), (Some(2), true), "{said}");
+    assert_eq!((code, said.contains("names.yaml:3:9: missing field \"to\"")), (Some(2), true), "{said}");
     let (code, said) = refused(&["copy", "take", "-f", "not.tar.gz", "-o", "x.tar.gz"]);
-    assert_eq!((code, said.contains("these files are a copy already")), (Some(2), true), "{said}");
+    assert_eq!((code, said.contains("copy take needs a live cluster")), (Some(2), true), "{said}");
     cli.write("half.yaml", "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\n---\nkind: [broken\n");
     let half = cli.run(["copy", "anonymise", "-f", "half.yaml", "-o", "x.tar.gz"]);
     assert!(half.exits(3).contains("nothing was done"), "{}", half.transcript());
@@ -132,9 +136,9 @@ fn codes(ran: &testkit::RunOutput) -> Vec<String> {
 fn a_copy_without_names_says_the_same() {
     let cli = cli();
     let harbor = concat!(env!("CARGO_MANIFEST_DIR"), "/../core/rules/tests/fixtures/harbor");
-    let made = cli.run(["copy", "anonymise", "-f", harbor, "-o", "nobody.tar.gz"]);
+    let made = cli.run(["copy", "anonymize", "-f", harbor, "-o", "nobody.tar.gz"]);
     let said = made.exits(0);
-    assert!(said.contains("none of them stands in the copy any more"), "{said}");
+    assert!(said.contains("verified that none remains"), "{said}");
     let check = |path: &str| codes(&cli.run(["check", "-f", path, "--format", "json"]));
     let rehearse = |path: &str| {
         let upgrade =

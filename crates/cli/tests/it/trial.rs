@@ -10,20 +10,21 @@ fn chapter<'a>(report: &'a serde_json::Value, id: &str) -> &'a serde_json::Value
 }
 
 #[test]
-fn without_a_source_it_proves_itself_and_leaves_a_report_in_every_form() {
+fn the_demo_fits_on_one_screen_and_leaves_a_report_in_every_form() {
     let cli = cli();
-    let text = cli.run(["trial"]).exits(0).to_owned();
-    for wanted in
-        ["Chapter 1: Validate", "POD_OOM_KILLED", "left alone", "Chapter 2: Withstand", "PROVEN (exit 0)"]
-    {
+    let text = cli.run(["demo"]).exits(0).to_owned();
+    for wanted in ["FAIL", "POD_OOM_KILLED", "seaworthy check"] {
         assert!(text.contains(wanted), "{wanted} is not in:\n{text}");
     }
+    assert!(!text.contains("Injected faults"), "{text}");
     assert!(
-        text.lines().all(|line| line.chars().count() <= 110),
-        "a line is too long for a terminal:\n{text}"
+        text.ends_with("\nDemo cluster: found 12 of 12 injected problems; 0 false positives\n"),
+        "{text}"
     );
+    let rows: usize = text.lines().map(|line| line.chars().count().div_ceil(80).max(1)).sum();
+    assert!(rows <= 40, "{rows} rows of 80 columns:\n{text}");
     let report = json(&cli.read("seaworthy-report/report.json"));
-    assert_eq!(report["source"]["name"], "shakedown, seed 1");
+    assert_eq!(report["source"]["name"], "demo cluster, seed 1");
     let planted = chapter(&report, "validate")["checks"].as_array().expect("checks").iter();
     let standings = planted.flat_map(|check| check["findings"].as_array().expect("findings"));
     let standings: Vec<&str> =
@@ -39,9 +40,10 @@ fn without_a_source_it_proves_itself_and_leaves_a_report_in_every_form() {
 #[test]
 fn the_seed_decides_the_report() {
     let cli = cli();
-    let made =
-        |seed: &str| cli.run(["trial", "--seed", seed, "--format", "json", "-o", "out"]).exits(0).to_owned();
+    let made = |seed: &str| cli.run(["trial", "--seed", seed, "-o", "json"]).exits(0).to_owned();
     let first = made("5");
+    assert_eq!(json(&first)["command"], "trial", "without a source, trial runs the demo");
+    assert!(!cli.directory().join("json").exists());
     assert_eq!(first, made("5"));
     assert_ne!(first, made("6"));
 }
@@ -49,12 +51,13 @@ fn the_seed_decides_the_report() {
 #[test]
 fn a_fault_that_is_left_out_is_not_found() {
     let cli = cli();
-    let text = cli.run(["trial", "--without", "memory-leak"]).exits(0).to_owned();
+    let text = cli.run(["demo", "-v", "--without", "memory-leak"]).exits(0).to_owned();
     assert!(!text.contains("POD_OOM_KILLED"), "{text}");
+    assert!(text.contains("Injected faults") && text.contains("Healthy objects that look broken"), "{text}");
     let refused = cli.run(["trial", "--without", "earthquake"]);
     refused.exits(2);
     assert!(
-        refused.stderr.contains("seed 1 has no fault \"earthquake\"; it has memory-leak"),
+        refused.stderr.contains("unknown fault \"earthquake\" for seed 1; its faults are memory-leak"),
         "{}",
         refused.stderr
     );
@@ -71,9 +74,12 @@ fn a_cluster_that_is_there_is_validated_and_tried_on_a_copy() {
     assert_eq!(found, Some("POD_CRASH_LOOP"));
     let withstand = chapter(&report, "withstand");
     let prose = withstand["prose"].to_string();
-    assert!(prose.contains("version, 1.35, is that of its newest kubelet"), "{prose}");
+    assert!(prose.contains("version, 1.35, was taken from its newest kubelet"), "{prose}");
     assert!(prose.contains("Deployment shop/web was scaled from 2 to 4 replicas"), "{prose}");
-    assert!(prose.contains("1 object was left out") && prose.contains("Gadget (example.com/v1)"), "{prose}");
+    assert!(
+        prose.contains("1 object was not simulated") && prose.contains("Gadget (example.com/v1)"),
+        "{prose}"
+    );
     // In 1.35 the gate is off by default: two pods exist, and two more are created three times.
     assert_eq!(withstand["figures"][0]["value"], 8.0);
     assert_eq!(withstand["figures"][1]["value"], 4.0);
@@ -144,7 +150,7 @@ fn what_was_not_exported_is_not_taken_for_gone() {
     cli.write("pods/part.yaml", part[1..3].join("---\n"));
     let report = json(cli.run(arguments("pods")).exits(1));
     let skipped = chapter(&report, "withstand")["skipped"].as_str().expect("a reason").to_owned();
-    assert!(skipped.starts_with("no ReplicaSet was given"), "{skipped}");
+    assert!(skipped.starts_with("the input has no ReplicaSet"), "{skipped}");
 }
 
 #[test]
@@ -173,10 +179,10 @@ fn bad_input_is_told_and_leaves_nothing_that_looks_like_a_result() {
         (&["trial", "-f", "nowhere"], 2, "nowhere"),
         (&["trial", "-f", "empty"], 3, "empty"),
         (&["trial", "--kubeconfig", "config"], 3, "127.0.0.1:1"),
-        (&["trial", "--namespace", "shop"], 2, "--namespace is about a source"),
+        (&["trial", "--namespace", "shop"], 2, "--namespace needs a cluster"),
         (&["trial", "-f", "empty", "--without", "memory-leak"], 2, "--without"),
         (&["trial", "--seed", "many"], 2, "many"),
-        (&["trial", "-o", "config"], 2, "name another folder by --output"),
+        (&["trial", "-o", "config"], 2, "--output"),
     ];
     for (arguments, code, told) in cases {
         let ran = cli.run(arguments.iter().copied());
@@ -212,11 +218,11 @@ fn an_upgrade_is_rehearsed_by_a_plan_that_can_be_edited() {
     cli.write("wrong.yaml", plan.replace("soak: 10m", "soka: 2m"));
     for (arguments, said) in [
         (with(&["--plan", "wrong.yaml"]), "unknown field \"soka\"; did you mean \"soak\"?"),
-        (with(&["--from", "1.36", "--to", "1.35"]), "an upgrade leads forward"),
-        (with(&["--to", "1.99"]), "Kubernetes 1.99 is not known"),
+        (with(&["--from", "1.36", "--to", "1.35"]), "the target version is older than the cluster"),
+        (with(&["--to", "1.99"]), "1.99"),
         (with(&["--plan", "plan.yaml", "--to", "1.36"]), "cannot be used with"),
-        (with(&[]), "--to <RELEASE>"),
-        (vec!["rehearse", "--to", "1.36"], "there is no cluster to rehearse on"),
+        (with(&[]), "--to <VERSION>"),
+        (vec!["rehearse", "--to", "1.36"], "no cluster was selected"),
     ] {
         let refused = cli.run(&arguments);
         refused.exits(2);
@@ -274,4 +280,48 @@ webhooks:
     for wanted in ["UPGRADE_WEBHOOK_ALONE alone", "WEBHOOK_DOWN alone", "UPGRADE_TEST_FAILED a Job runs"] {
         assert!(found.contains(wanted), "{wanted} is not among {found:?}");
     }
+}
+
+const HARBOR: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../core/rules/tests/fixtures/harbor");
+
+fn cluster(name: &str) -> String {
+    format!("{}/tests/fixtures/verdicts/clusters/{name}.yaml", env!("CARGO_MANIFEST_DIR"))
+}
+
+#[test]
+fn the_upgrade_headline_counts_what_it_lists_and_a_lost_zone_is_shown_as_the_zone() {
+    let report = json(cli().run(["trial", "-f", HARBOR, "-o", "json"]).exits(1));
+    let upgrade = chapter(&report, "rehearse");
+    let parts = upgrade["checks"].as_array().expect("checks").iter().chain([upgrade]);
+    let findings = parts.flat_map(|part| part["findings"].as_array().expect("findings"));
+    let failures = findings.filter(|finding| finding["outcome"] == "fail").count();
+    let headline = upgrade["headline"].as_str().expect("a headline");
+    assert!(headline.starts_with(&format!("found {failures} failures")), "{headline}");
+    assert!(headline.contains("WEBHOOK_DOWN (listed under Health)"), "{headline}");
+
+    let losses = chapter(&report, "withstand")["findings"].as_array().expect("findings");
+    let zone = losses.iter().find(|finding| finding["shown_as"] == "Zone zone-b").expect("the zone");
+    assert_eq!(zone["subject"], "Node gpu-1", "the identity is unchanged");
+}
+
+#[test]
+fn the_last_line_says_what_blocks_an_upgrade_and_exit_zero_ignores_it() {
+    let (cli, dump) = (cli(), cluster("budget-blocks"));
+    let arguments = ["rehearse", "--to", "1.35", "--controllers", "model", "-f", &dump];
+    let text = cli.run(arguments).exits(1).to_owned();
+    assert!(text.ends_with("\nUpgrade to 1.35 is blocked by 1 problem\n"), "{text}");
+    let at = |wanted: &str| text.find(wanted).unwrap_or_else(|| panic!("{wanted} is not in:\n{text}"));
+    assert!(at("UPGRADE_DRAIN_BLOCKED") < at("Simulated controllers were used"), "{text}");
+    at("Removed APIs: none in use");
+    assert!(!text.contains("does not serve by default"), "{text}");
+    cli.run(arguments.into_iter().chain(["--exit-zero"])).exits(0);
+}
+
+#[test]
+fn a_rehearsal_without_drains_says_so() {
+    let dump = cluster("fargate");
+    let ran = cli().run(["rehearse", "--to", "1.35", "--controllers", "model", "-f", &dump]);
+    let text = ran.exits(0);
+    assert!(text.contains("node upgrade not rehearsed"), "{text}");
+    assert!(text.contains("\nControl plane upgrade to 1.35 passed in simulation"), "{text}");
 }

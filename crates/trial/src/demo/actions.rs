@@ -60,9 +60,9 @@ impl PlannedAction {
 /// Why an action on the demo cluster failed.
 #[derive(Debug, thiserror::Error)]
 pub enum ActionError {
-    #[error("there is no Pod {namespace}/{name}")]
+    #[error("Pod {namespace}/{name} not found")]
     PodNotFound { namespace: String, name: String },
-    #[error("there is no machine {node}")]
+    #[error("node {node} not found")]
     MachineNotFound { node: String },
     #[error(transparent)]
     Step(#[from] StepError),

@@ -66,7 +66,7 @@ fn memory_leak(shop: &Shop) -> Defect {
     Defect {
         name: "memory-leak",
         description: format!(
-            "{name} 1.1.0 leaks: its container is OOM-killed every few minutes, and shown Running"
+            "{name} 1.1.0 leaks memory: its container is OOMKilled every few minutes and is Running in between"
         ),
         expected: vec![ExpectedFinding::of_deployment(Code::POD_OOM_KILLED, shop, name)],
         actions: vec![
@@ -83,7 +83,9 @@ fn node_replaced(shop: &Shop) -> Defect {
     let next = NodeConfig { labels: Pool::Data.labels(), ..shop.machine("data-new") };
     Defect {
         name: "node-replaced",
-        description: format!("the node of {pod} was replaced; claim {claim} lies on the old one's disk"),
+        description: format!(
+            "the node of {pod} was replaced, and PVC {claim} is on the disk of the old node"
+        ),
         expected: vec![ExpectedFinding {
             code: Code::VOLUME_NODE_GONE,
             kind: "PersistentVolumeClaim",
@@ -131,9 +133,7 @@ fn image_misspelt(shop: &Shop) -> Defect {
     let missing = Behaviour { image_missing: true, ..Behaviour::default() };
     Defect {
         name: "image-misspelt",
-        description: format!(
-            "{name} was released as {version}, with the letter O for a zero: there is no such image"
-        ),
+        description: format!("the image tag of {name} is {version}, with the letter O instead of a zero"),
         expected: vec![ExpectedFinding::of_deployment(Code::POD_IMAGE_PULL, shop, name)],
         actions: vec![
             ScheduledAction::at(Duration::ZERO, behave(of_image(name, version), missing)),
@@ -151,7 +151,7 @@ fn crash_loop(shop: &Shop) -> Defect {
     let crashes = Behaviour { course: ends, ready_after: None, ..Behaviour::default() };
     Defect {
         name: "crash-loop",
-        description: format!("{name} 1.1.0 ends seconds after its start"),
+        description: format!("{name} 1.1.0 crashes seconds after it starts"),
         expected: vec![ExpectedFinding::of_deployment(Code::POD_CRASH_LOOP, shop, name)],
         actions: vec![
             ScheduledAction::at(Duration::ZERO, behave(of_image(name, "1.1.0"), crashes)),
@@ -168,7 +168,7 @@ fn request_too_large(shop: &Shop) -> Defect {
     let asks = container(name, "1.1.0").with(&["resources", "requests", "cpu"], "64");
     Defect {
         name: "request-too-large",
-        description: format!("{name} 1.1.0 asks for 64 CPUs, which no node has"),
+        description: format!("{name} 1.1.0 requests 64 CPUs, which no node has"),
         expected: vec![ExpectedFinding::of_deployment(Code::POD_UNSCHEDULABLE, shop, name)],
         actions: vec![ScheduledAction::at(RELEASES + minutes(6), release(shop.namespace, name, asks))],
     }
@@ -178,7 +178,7 @@ fn driver_removed(shop: &Shop) -> Defect {
     let driver = objects::ARCHIVE_DRIVER;
     Defect {
         name: "driver-removed",
-        description: format!("driver {driver} was removed before claim {} was made", shop.exporter),
+        description: format!("CSI driver {driver} was removed before PVC {} was created", shop.exporter),
         expected: vec![ExpectedFinding {
             code: Code::CLAIM_DRIVER_MISSING,
             kind: "StorageClass",
@@ -196,7 +196,7 @@ fn service_deleted(shop: &Shop) -> Defect {
     let name = shop.returns;
     Defect {
         name: "service-deleted",
-        description: format!("Service {name} was deleted, and its route was not"),
+        description: format!("Service {name} was deleted, but the Ingress still routes to it"),
         expected: vec![ExpectedFinding::of_service(Code::ROUTE_SERVICE_MISSING, shop, name)],
         actions: vec![ScheduledAction::at(
             RELEASES + minutes(7),
@@ -210,7 +210,9 @@ fn port_renamed(shop: &Shop) -> Defect {
     let ports = value!({"spec": {"ports": [{"name": "web", "port": 80, "targetPort": "http"}]}});
     Defect {
         name: "port-renamed",
-        description: format!("the port of Service {name} was renamed to web, and its route still says http"),
+        description: format!(
+            "the port of Service {name} was renamed to web, but the Ingress still uses http"
+        ),
         expected: vec![ExpectedFinding::of_service(Code::ROUTE_PORT_MISSING, shop, name)],
         actions: vec![ScheduledAction::at(
             RELEASES + minutes(8),
@@ -223,7 +225,7 @@ fn node_lost(shop: &Shop) -> Defect {
     let node = shop.node_lost.clone();
     Defect {
         name: "node-lost",
-        description: format!("the machine of node {node} died and nobody brought it back"),
+        description: format!("the machine of node {node} failed and was not replaced"),
         expected: vec![ExpectedFinding {
             code: Code::POD_NODE_LOST,
             kind: "Node",
@@ -242,7 +244,7 @@ fn job_fails(shop: &Shop) -> Defect {
     };
     Defect {
         name: "job-fails",
-        description: format!("what Job {name} reads is gone: it failed as often as it may be tried again"),
+        description: format!("the input of Job {name} is missing, so the Job reached its backoffLimit"),
         expected: vec![ExpectedFinding {
             code: Code::POD_JOB_FAILED,
             kind: "Job",
@@ -267,9 +269,7 @@ fn target_renamed(shop: &Shop) -> Defect {
     });
     Defect {
         name: "target-renamed",
-        description: format!(
-            "Deployment {name} got another name, and its autoscaler still looks for the old one"
-        ),
+        description: format!("Deployment {name} was renamed, but its HPA still targets the old name"),
         expected: expected(Code::AUTOSCALER_TARGET_MISSING, "HorizontalPodAutoscaler", shop, name),
         actions: vec![ScheduledAction::at(minutes(22), PlannedAction::Create(vec![autoscaler]))],
     }
@@ -284,7 +284,7 @@ fn class_missing(shop: &Shop) -> Defect {
     ];
     Defect {
         name: "class-missing",
-        description: format!("claim {name} asks for class fast, which this cluster does not have"),
+        description: format!("PVC {name} requests StorageClass fast, which does not exist"),
         expected: expected(Code::CLAIM_CLASS_MISSING, "PersistentVolumeClaim", shop, name),
         actions: vec![ScheduledAction::at(minutes(22), PlannedAction::Create(made))],
     }
@@ -298,7 +298,7 @@ fn selector_misspelt(shop: &Shop) -> Defect {
         vec![objects::deployment(shop.namespace, name, 1, objects::template(name, Pool::Files)), service];
     Defect {
         name: "selector-misspelt",
-        description: format!("Service {name} selects {name}s, and its pods are called {name}"),
+        description: format!("Service {name} selects app={name}s, but the pods have app={name}"),
         expected: expected(Code::SERVICE_SELECTS_NOTHING, "Service", shop, name),
         actions: vec![ScheduledAction::at(minutes(23), PlannedAction::Create(made))],
     }
@@ -317,9 +317,7 @@ fn webhook_left(_: &Shop) -> Defect {
     });
     Defect {
         name: "webhook-left",
-        description: format!(
-            "{name} was uninstalled, and its webhook was left behind: no Secret can be made any more"
-        ),
+        description: format!("{name} was uninstalled but its webhook remains, so no Secret can be created"),
         expected: vec![ExpectedFinding {
             code: Code::WEBHOOK_DOWN,
             kind: "ValidatingWebhookConfiguration",
@@ -339,7 +337,7 @@ fn plugin_missing(_: &Shop) -> Defect {
     let node = "files-1";
     Defect {
         name: "plugin-missing",
-        description: format!("node {node} has a GPU, and no device plugin runs there to offer it"),
+        description: format!("node {node} has a GPU, but no device plugin advertises it"),
         expected: vec![ExpectedFinding {
             code: Code::DEVICES_NOT_ADVERTISED,
             kind: "Node",

@@ -95,7 +95,7 @@ fn restarts_long_ago(shop: &Shop) -> Lookalike {
     lookalike(
         "restarts-long-ago",
         object(shop, "apps/v1", "Deployment", name),
-        "what it depends on was away for a while, more than an hour ago",
+        "the last restart was more than an hour ago",
         actions,
         move |view| {
             let most = pods(view, namespace, name).map(restarts).max()?;
@@ -126,11 +126,11 @@ fn job_tried_again(shop: &Shop) -> Lookalike {
     lookalike(
         "job-tried-again",
         object(shop, "batch/v1", "Job", name),
-        "the Job was tried again and is complete",
+        "the Job succeeded on a retry",
         actions,
         move |view| {
             let failed = pods(view, namespace, name).filter(|pod| pod.phase() == "Failed").count();
-            (failed > 0).then(|| format!("{failed} failed pods"))
+            (failed > 0).then(|| report::plural(failed, "failed pod"))
         },
     )
 }
@@ -145,13 +145,13 @@ fn claim_of_finished_job(shop: &Shop) -> Lookalike {
     lookalike(
         "claim-of-finished-job",
         object(shop, "v1", "PersistentVolumeClaim", name),
-        "the Job that uses it has ended well",
+        "the Job that uses the PVC has completed",
         vec![ScheduledAction::at(Duration::from_secs(5), PlannedAction::Create(made))],
         move |view| {
             let pod = pods(view, namespace, name).next()?;
             let claim = view.get("persistentvolumeclaims", namespace, name)?;
             let looks = pod.phase() == "Succeeded" && claim.phase() == "Bound";
-            looks.then(|| "bound, and no running pod uses it".to_owned())
+            looks.then(|| "Bound, but not used by a running pod".to_owned())
         },
     )
 }
@@ -162,11 +162,11 @@ fn claim_waits(shop: &Shop) -> Lookalike {
     lookalike(
         "claim-waits",
         object(shop, "v1", "PersistentVolumeClaim", name),
-        "its class waits for the first pod that uses it",
+        "the StorageClass uses WaitForFirstConsumer",
         vec![ScheduledAction::at(Duration::from_secs(6), PlannedAction::Create(vec![made]))],
         move |view| {
             let claim = view.get("persistentvolumeclaims", namespace, name)?;
-            (claim.phase() == "Pending").then(|| "pending since the beginning".to_owned())
+            (claim.phase() == "Pending").then(|| "Pending since its creation".to_owned())
         },
     )
 }
@@ -180,7 +180,7 @@ fn scaled_to_zero(shop: &Shop) -> Lookalike {
     lookalike(
         "scaled-to-zero",
         object(shop, "apps/v1", "Deployment", name),
-        "it was scaled to zero on purpose, and no route leads there",
+        "the Deployment is scaled to zero, and no Ingress routes to it",
         vec![ScheduledAction::at(Duration::from_secs(7), PlannedAction::Create(made))],
         move |view| {
             let deployment = view.get("deployments.apps", namespace, name)?;
@@ -200,7 +200,7 @@ fn claim_of_no_replica(shop: &Shop) -> Lookalike {
     lookalike(
         "claim-of-no-replica",
         object(shop, "v1", "PersistentVolumeClaim", &claim),
-        "its StatefulSet is scaled to zero and will want it again",
+        "the StatefulSet is scaled to zero and reuses the PVC later",
         vec![
             ScheduledAction::at(
                 Duration::from_secs(8),
@@ -211,7 +211,7 @@ fn claim_of_no_replica(shop: &Shop) -> Lookalike {
         move |view| {
             let found = view.get("persistentvolumeclaims", namespace, &claim)?;
             let is_idle = found.phase() == "Bound" && pods(view, namespace, &name).next().is_none();
-            is_idle.then(|| "bound, and no pod uses it".to_owned())
+            is_idle.then(|| "Bound, but not used by a pod".to_owned())
         },
     )
 }
@@ -221,7 +221,7 @@ fn name_elsewhere(shop: &Shop) -> Lookalike {
     lookalike(
         "name-elsewhere",
         object(shop, "v1", "Service", name),
-        "it stands for a name outside the cluster and has no endpoints by design",
+        "an ExternalName Service has no endpoints by design",
         Vec::new(),
         move |view| {
             let service = view.get("services", namespace, name)?;
@@ -240,7 +240,7 @@ fn newborn(shop: &Shop) -> Lookalike {
     lookalike(
         "newborn",
         object(shop, "apps/v1", "Deployment", name),
-        "it was created seconds ago",
+        "the pod was created seconds ago",
         vec![
             ScheduledAction::at(
                 Duration::ZERO,
@@ -265,14 +265,14 @@ fn paused(shop: &Shop) -> Lookalike {
     lookalike(
         "paused",
         object(shop, "apps/v1", "Deployment", &name),
-        "its roll-out was paused on purpose",
+        "the rollout was paused on purpose",
         vec![
             ScheduledAction::at(Duration::from_secs(10), PlannedAction::Create(vec![deployment])),
             ScheduledAction::at(RELEASES, patch),
         ],
         move |view| {
             let status = &view.get("deployments.apps", namespace, &name)?["status"];
-            (status["updatedReplicas"].int() == 0).then(|| "no pod of its newest template".to_owned())
+            (status["updatedReplicas"].int() == 0).then(|| "no updated replicas".to_owned())
         },
     )
 }
@@ -289,11 +289,11 @@ fn volume_in_stock(_: &Shop) -> Lookalike {
     lookalike(
         "volume-in-stock",
         ObjectRef::new("v1", "PersistentVolume", "", name),
-        "it was made by hand for whoever will ask for it",
+        "the PV was provisioned statically for a future PVC",
         vec![ScheduledAction::at(Duration::from_secs(11), PlannedAction::Create(vec![volume]))],
         move |view| {
             let volume = view.get("persistentvolumes", "", name)?;
-            (volume.phase() == "Available").then(|| "a volume that no claim has".to_owned())
+            (volume.phase() == "Available").then(|| "a PV without a PVC".to_owned())
         },
     )
 }
@@ -311,12 +311,11 @@ fn egress_but_names(shop: &Shop) -> Lookalike {
     lookalike(
         "egress-but-names",
         object(shop, "networking.k8s.io/v1", "NetworkPolicy", name),
-        "it lets its pods ask for names",
+        "the NetworkPolicy allows DNS",
         vec![ScheduledAction::at(Duration::from_secs(12), PlannedAction::Create(vec![policy]))],
         move |view| {
             let policy = view.get("networkpolicies.networking.k8s.io", namespace, name)?;
-            (policy["spec"]["egress"].items().len() == 1)
-                .then(|| "a policy that forbids nearly all".to_owned())
+            (policy["spec"]["egress"].items().len() == 1).then(|| "almost all egress is denied".to_owned())
         },
     )
 }
@@ -331,7 +330,7 @@ fn config_optional(shop: &Shop) -> Lookalike {
     lookalike(
         "config-optional",
         object(shop, "apps/v1", "Deployment", &name),
-        "it can do without what it names",
+        "the ConfigMap reference is optional",
         vec![ScheduledAction::at(
             Duration::from_secs(13),
             PlannedAction::Create(vec![objects::deployment(namespace, &name, 1, template)]),
@@ -350,12 +349,12 @@ fn gpu_in_parts(_: &Shop) -> Lookalike {
     lookalike(
         "gpu-in-parts",
         ObjectRef::new("v1", "Node", "", node),
-        "its GPU is offered in parts, under their own names",
+        "the GPU is advertised as MIG devices",
         vec![ScheduledAction::at(minutes(10), discover(node, labels))],
         move |view| {
             let node = view.get("nodes", "", node)?;
             let is_whole = !node["status"]["capacity"]["nvidia.com/gpu"].is_null();
-            (!is_whole).then(|| "a GPU that nobody can ask for".to_owned())
+            (!is_whole).then(|| "a GPU, but no nvidia.com/gpu capacity".to_owned())
         },
     )
 }

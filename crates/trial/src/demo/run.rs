@@ -50,7 +50,7 @@ pub struct DemoCluster {
 #[derive(Debug, thiserror::Error)]
 pub enum DemoError {
     /// A fault to leave out is not one of this seed's faults.
-    #[error("seed {seed} has no fault {name:?}; it has {}", known.join(", "))]
+    #[error("unknown fault {name:?} for seed {seed}; its faults are {}", known.join(", "))]
     UnknownFault {
         seed: u64,
         name: String,
@@ -59,9 +59,9 @@ pub enum DemoError {
     },
     #[error(transparent)]
     Cluster(#[from] ClusterError),
-    #[error("the simulation was broken off: {outcome}")]
+    #[error("the simulation was aborted: {outcome}")]
     Aborted { outcome: String },
-    #[error("the shop could not be played: {}", failures.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "))]
+    #[error("cannot set up the demo cluster: {}", failures.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "))]
     ActionsFailed { failures: Vec<ActionError> },
 }
 

@@ -47,12 +47,12 @@ pub(super) fn limitation(finding: &Finding, manifests: &[Value], has_real_nodes:
         _ if PODS_MISSING.contains(&code)
             && manifests.iter().filter(is_custom).any(|object| object.namespace() == namespace) =>
         {
-            "an operator may create its pods"
+            "an operator may create the selected pods"
         }
         Code::POLICY_SELECTS_NOTHING | Code::SERVICE_SELECTS_NOTHING
             if has_operator && selects_unknown_label(finding, manifests) =>
         {
-            "an operator may create or label its pods"
+            "an operator may create or label the selected pods"
         }
         Code::STATEFULSET_SERVICE_MISSING if manifest(finding, manifests)?["spec"]["replicas"].int() <= 1 => {
             "its headless Service is missing, but a single replica has no peers that need it"

@@ -17,7 +17,7 @@ use steps::{Action, Step};
 use view::View;
 
 const ID: &str = "arrive";
-const TITLE: &str = "Chapter 5: What comes next";
+const TITLE: &str = "New manifests";
 /// When the first manifest is applied; the copy's controllers have started by then.
 const BEGIN: Duration = Duration::from_secs(60);
 /// How long new CRDs get to become established.
@@ -64,10 +64,12 @@ pub fn try_manifests(view: &View, new_manifests: &[Value], seed: u64) -> Chapter
     match (tried, not_tried) {
         (0, _) => {
             chapter.skipped =
-                Some(format!("none of the manifests could be tried ({})", plural(not_tried, "object")))
+                Some(format!("none of the manifests could be tested ({})", plural(not_tried, "object")))
         }
-        (_, 0) => chapter.headline = format!("{} tried: {result}", plural(tried, "object")),
-        _ => chapter.headline = format!("{} tried: {result}; {not_tried} not tried", plural(tried, "object")),
+        (_, 0) => chapter.headline = format!("{} tested: {result}", plural(tried, "object")),
+        _ => {
+            chapter.headline = format!("{} tested: {result}; {not_tried} not tested", plural(tried, "object"))
+        }
     }
     chapter.judge();
     chapter
@@ -150,9 +152,12 @@ impl Installation {
             if let Some(role) = limitations::role_that_may_create(&finding, &manifests) {
                 finding.outcome = Outcome::Warn;
                 let role = ObjectRef::of(role);
-                finding
-                    .remedy
-                    .insert(0, format!("no action is needed if a program creates it, which {role} allows"));
+                finding.remedy.insert(
+                    0,
+                    format!(
+                        "no action is needed if a controller or Job creates the Secret, which {role} allows"
+                    ),
+                );
             } else if finding.code == Code::ACCOUNT_MISSING {
                 // Unless the input lists all ServiceAccounts, the simulated API server admits the pods; a real one does not.
                 finding.outcome = Outcome::Fail;
@@ -204,7 +209,8 @@ impl Installation {
                     .or_default()
                     .insert(ObjectRef::of(object));
             } else {
-                let remedy = "correct the manifest, or create first what the message names".to_owned();
+                let remedy = "correct the manifest, or first create the object that the error message names"
+                    .to_owned();
                 self.rejected.entry((message, remedy)).or_default().push(ObjectRef::of(object));
             }
         }
@@ -236,8 +242,10 @@ impl Installation {
     /// Reports how many pods of each new workload are Ready.
     fn count_pods(&mut self, chapter: &mut Chapter, after: &View, explained: &BTreeSet<ObjectRef>) {
         let pods = count(after, &[]);
-        let mut table =
-            Table::new(format!("{} minutes later", OBSERVE.as_secs() / 60), ["workload", "state"]);
+        let mut table = Table::new(
+            format!("Workloads after {} simulated minutes", OBSERVE.as_secs() / 60),
+            ["workload", "state"],
+        );
         for (resource, object) in self.sent.iter().filter(|(_, object)| WITH_PODS.contains(&object.kind())) {
             let name = ObjectRef::of(object);
             let Some(stored) = after.get(&resource.group_resource(), &name.namespace, &name.name) else {
@@ -250,12 +258,12 @@ impl Installation {
                 _ => stored["spec"]["replicas"].int(),
             };
             let desired = all.max(desired.unsigned_abs() as usize);
-            let state = format!("{ready} of {desired} pods ready");
+            let state = format!("{ready} of {} ready", plural(desired, "pod"));
             if ready < desired && !explained.contains(&name) {
                 self.findings.push(
                     Finding::new(Code::ARRIVAL_NOT_READY, Outcome::Fail, name.clone(), format!("would have {state}"))
-                        .because("the manifests were applied to a simulated copy of this cluster")
-                        .remedy("to inspect the pods, start a copy with seaworthy up --manifests and apply the manifests"),
+                        .because("the workload did not become ready in a simulated copy of this cluster, so its rollout would not complete")
+                        .remedy("to inspect the pods with kubectl, serve a dump of the cluster with `seaworthy up -f DUMP` and apply the manifests there"),
                 );
             }
             table.row([name.to_string(), state]);
@@ -274,14 +282,14 @@ impl Installation {
                 objects[0].clone(),
                 format!("would be rejected: {message}"),
             )
-            .because("this is the response of the API server in a simulated copy of this cluster")
+            .because("kubectl apply or helm install would fail at this object and leave the installation incomplete")
             .remedy(remedy);
             if objects.len() > 1 {
                 finding = finding.affecting(objects);
             }
             chapter.findings.push(finding);
         }
-        let mut table = Table::new("Not tried, or not verified", ["objects", "reason"]);
+        let mut table = Table::new("Not tested or not verified", ["objects", "reason"]);
         for (why, objects) in self.unverified {
             table.row([abbreviate(objects.iter()), why]);
         }
@@ -295,11 +303,14 @@ impl Installation {
 fn missing_namespace(namespace: &Value, users: &[&Value]) -> Finding {
     let is_chart = users.iter().any(|object| object.label("app.kubernetes.io/managed-by") == Some("Helm"));
     let name = namespace.name();
-    let title = format!("does not exist, and the manifests put {} into it", plural(users.len(), "object"));
+    let title = format!(
+        "the namespace does not exist, but the manifests create {} in it",
+        plural(users.len(), "object")
+    );
     let outcome = if is_chart { Outcome::Warn } else { Outcome::Fail };
     let finding = Finding::new(Code::ARRIVAL_REFUSED, outcome, ObjectRef::of(namespace), title)
         .because(
-            "the API server rejects objects in a namespace that does not exist; they were tried as if it did",
+            "the API server rejects objects in a namespace that does not exist; the simulation created the namespace to test them",
         )
         .remedy(format!("kubectl create namespace {}", redact::name_argument(name)));
     if is_chart { finding.remedy("or install the chart with helm --create-namespace") } else { finding }

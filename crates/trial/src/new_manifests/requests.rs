@@ -47,7 +47,9 @@ impl<'a> Kinds<'a> {
         }
         let runs_on_install = |hooks: &str| hooks.contains("-install") || hooks.contains("-upgrade");
         match (object.annotation("helm.sh/hook").filter(|hooks| !runs_on_install(hooks)), found) {
-            (Some(hooks), _) => Disposition::NotTried(format!("Helm runs it only for the hook {hooks}")),
+            (Some(hooks), _) => {
+                Disposition::NotTried(format!("Helm creates this object only for the hook {hooks}"))
+            }
             (None, Ok(resource)) => Disposition::Send(resource.group_version_resource()),
             (None, Err(disposition)) => disposition,
         }
@@ -92,9 +94,9 @@ impl<'a> Kinds<'a> {
         if is_built_in_group || is_misspelt {
             let release = self.schema.version();
             return Err(match built_in {
-                _ if self.is_older => {
-                    Disposition::NotTried(format!("the cluster may serve it, and {release} does not"))
-                }
+                _ if self.is_older => Disposition::NotTried(format!(
+                    "the cluster may serve this API, but the simulated version {release} does not"
+                )),
                 Some(meant) => unserved(format!("set apiVersion to {}", meant.api_version())),
                 None => unserved(format!(
                     "Kubernetes {release} does not serve this kind; remove or replace the object"

@@ -134,7 +134,7 @@ fn what_is_missed_and_what_is_wrongly_flagged_fail_the_trial() {
 fn a_fault_that_the_seed_does_not_have_cannot_be_left_out() {
     let error = run_demo(1, &BTreeSet::from(["earthquake".to_owned()])).err().expect("there is none");
     assert!(
-        error.to_string().starts_with("seed 1 has no fault \"earthquake\"; it has memory-leak"),
+        error.to_string().starts_with("unknown fault \"earthquake\" for seed 1; its faults are memory-leak"),
         "{error}"
     );
 }
@@ -143,7 +143,7 @@ fn a_fault_that_the_seed_does_not_have_cannot_be_left_out() {
 fn rehearsed(demo: &DemoCluster) -> Chapter {
     let mut chapters = trial::rehearse_demo(demo, 1, &|_| None, &|_| {});
     let titles: Vec<&str> = chapters.iter().map(|chapter| chapter.title.as_str()).collect();
-    assert_eq!(titles, ["Chapter 3: Upgrade to 1.37", "Chapter 4: The way back to 1.36"]);
+    assert_eq!(titles, ["Upgrade to 1.37", "Rollback to 1.36"]);
     assert_eq!(chapters[1].outcome, Outcome::Pass, "{:?}", chapters[1]);
     chapters.swap_remove(0)
 }

@@ -69,7 +69,7 @@ fn a_daemon_runs_on_each_node() {
     let daemon = deployment(1, "500m", "")
         .replace("kind: Deployment", "kind: DaemonSet")
         .replace("  replicas: 1\n", "");
-    check(&daemon, "1 of 1 pods ready", &[]);
+    check(&daemon, "1 of 1 pod ready", &[]);
 }
 
 #[test]
@@ -98,7 +98,7 @@ rules: [{{apiGroups: [''], resources: [secrets], verbs: [create]}}]
 #[test]
 fn a_quota_a_node_and_a_class_refuse_each_in_their_way() {
     check(&deployment(5, "500m", ""), "3 of 5 pods ready", &["WORKLOAD_OVER_QUOTA"]);
-    check(&deployment(1, "8", ""), "0 of 1 pods ready", &["POD_UNSCHEDULABLE"]);
+    check(&deployment(1, "8", ""), "0 of 1 pod ready", &["POD_UNSCHEDULABLE"]);
     let claim = "\
 ---
 apiVersion: v1
@@ -107,7 +107,7 @@ metadata: {name: data, namespace: shop}
 spec: {accessModes: [ReadWriteOnce], storageClassName: none, resources: {requests: {storage: 1Gi}}}
 ";
     let volume = "{name: data, persistentVolumeClaim: {claimName: data}}";
-    check(&(deployment(1, "1", volume) + claim), "0 of 1 pods ready", &["CLAIM_CLASS_MISSING"]);
+    check(&(deployment(1, "1", volume) + claim), "0 of 1 pod ready", &["CLAIM_CLASS_MISSING"]);
 }
 
 #[test]
@@ -132,7 +132,7 @@ fn a_missing_namespace_is_one_finding_and_its_objects_are_still_tried() {
     let elsewhere = deployment(1, "1", "").replace("namespace: shop", "namespace: none");
     check(
         &format!("{elsewhere}---\n{}", elsewhere.replace("web", "api")),
-        "1 of 1 pods ready",
+        "1 of 1 pod ready",
         &["ARRIVAL_REFUSED"],
     );
 }
@@ -169,7 +169,7 @@ spec:
     let valid = try_manifests(&view(CLUSTER), &objects(&format!("{}\n---\n{CRD}", cache("3"))), 1);
     assert_eq!(
         (valid.outcome, valid.headline.as_str()),
-        (Outcome::Pass, "2 objects tried: no problem found")
+        (Outcome::Pass, "2 objects tested: no problem found")
     );
     assert_one_failure(&format!("{CRD}---\n{}", cache("large")), "spec.size in body must be of type integer");
     assert_one_failure(&cache("3"), "no matches for kind \"Cache\"");
@@ -178,7 +178,7 @@ spec:
 #[test]
 fn a_config_map_that_two_workloads_miss_is_one_finding() {
     let web = deployment(1, "1", "{name: settings, configMap: {name: settings}}");
-    check(&format!("{web}---\n{}", web.replace("web", "api")), "1 of 1 pods ready", &["POD_CONFIG_MISSING"]);
+    check(&format!("{web}---\n{}", web.replace("web", "api")), "1 of 1 pod ready", &["POD_CONFIG_MISSING"]);
 }
 
 #[test]
@@ -189,5 +189,5 @@ kind: Job
 metadata: {name: certgen, namespace: shop}
 spec: {template: {spec: {restartPolicy: Never, containers: [{name: c, image: certgen, args: [--secret-name=cert]}]}}}
 ";
-    check(&(deployment(1, "1", "{name: cert, secret: {secretName: cert}}") + job), "1 of 1 pods ready", &[]);
+    check(&(deployment(1, "1", "{name: cert, secret: {secretName: cert}}") + job), "1 of 1 pod ready", &[]);
 }

@@ -16,10 +16,11 @@ type Inventory = BTreeMap<String, String>;
 
 /// One respect in which clusters are compared.
 struct Aspect {
+    /// The subject of its finding, on which the identity depends.
     name: &'static str,
     /// Returns `None` if the source lacks this information.
     inventory: fn(&Loaded) -> Option<Inventory>,
-    /// What a rehearsal cannot show if this aspect differs.
+    /// What a rehearsal cannot test if this aspect differs.
     not_covered: &'static str,
 }
 
@@ -34,6 +35,23 @@ const POLICIES: [&str; 2] = [
     "validatingadmissionpolicies.admissionregistration.k8s.io",
 ];
 
+impl Aspect {
+    /// Returns the name in reports, which is the Kubernetes term.
+    fn label(&self) -> &'static str {
+        match self.name {
+            "release" => "Kubernetes version",
+            "kubelets" => "kubelet versions",
+            "custom resources" => "CRDs",
+            "storage classes" => "StorageClasses",
+            "ingress classes" => "IngressClasses",
+            "priority classes" => "PriorityClasses",
+            "disruption budgets" => "PDBs",
+            "images of kube-system" => "images in kube-system",
+            name => name,
+        }
+    }
+}
+
 const NOT_READY: &str = "workloads that are not ready";
 
 /// The aspects, most important first.
@@ -41,118 +59,104 @@ const ASPECTS: &[Aspect] = &[
     Aspect {
         name: "release",
         inventory: |of| Some(Inventory::from([(of.view.kubernetes_version()?.to_owned(), String::new())])),
-        not_covered: "what the other release does",
+        not_covered: "the behavior of the other Kubernetes version",
     },
-    Aspect { name: "API versions", inventory: served, not_covered: "what only one of them serves" },
+    Aspect { name: "API versions", inventory: served, not_covered: "APIs that only one cluster serves" },
     Aspect {
         name: "kubelets",
         inventory: |of| nodes(of, "kubeletVersion"),
-        not_covered: "what other kubelets do",
+        not_covered: "the other kubelet versions",
     },
     Aspect {
         name: "operating systems",
         inventory: |of| nodes(of, "osImage"),
-        not_covered: "what other systems do",
+        not_covered: "the other operating systems",
     },
-    Aspect {
-        name: "kernels",
-        inventory: |of| nodes(of, "kernelVersion"),
-        not_covered: "what other kernels do",
-    },
+    Aspect { name: "kernels", inventory: |of| nodes(of, "kernelVersion"), not_covered: "the other kernels" },
     Aspect {
         name: "container runtimes",
         inventory: |of| nodes(of, "containerRuntimeVersion"),
-        not_covered: "what other runtimes do",
+        not_covered: "the other container runtimes",
     },
-    Aspect {
-        name: "kubelet settings",
-        inventory: settings,
-        not_covered: "what other settings of kubelets do",
-    },
+    Aspect { name: "kubelet settings", inventory: settings, not_covered: "the other kubelet settings" },
     Aspect {
         name: "webhooks",
         inventory: |of| each(of, &WEBHOOKS, |webhook| written(&webhook["webhooks"])),
-        not_covered: "whom they would refuse",
+        not_covered: "which requests are rejected at admission",
     },
     Aspect {
         name: "admission policies",
         inventory: |of| each(of, &POLICIES, |policy| written(&policy["spec"])),
-        not_covered: "whom they would refuse",
+        not_covered: "which requests are rejected at admission",
     },
     Aspect {
         name: "custom resources",
         inventory: |of| {
             each(of, &["customresourcedefinitions.apiextensions.k8s.io"], |of| written(&of["spec"]))
         },
-        not_covered: "what becomes of those objects",
+        not_covered: "the custom resources of these CRDs",
     },
     Aspect {
         name: "storage classes",
         inventory: |of| each(of, &["storageclasses.storage.k8s.io"], |of| of["provisioner"].str().to_owned()),
-        not_covered: "how their volumes move",
+        not_covered: "how these volumes move between nodes",
     },
     Aspect {
         name: "ingress classes",
         inventory: |of| {
             each(of, &["ingressclasses.networking.k8s.io"], |of| of["spec"]["controller"].str().to_owned())
         },
-        not_covered: "how those routes are served",
+        not_covered: "how these Ingresses are served",
     },
     Aspect {
         name: "priority classes",
         inventory: |of| each(of, &["priorityclasses.scheduling.k8s.io"], |of| written(&of["value"])),
-        not_covered: "who gives way to whom",
+        not_covered: "which pods are preempted",
     },
     Aspect {
         name: "disruption budgets",
         inventory: |of| each(of, &["poddisruptionbudgets.policy"], |of| written(&of["spec"])),
-        not_covered: "where a drain waits",
+        not_covered: "which drains are blocked",
     },
-    Aspect { name: "images of kube-system", inventory: add_ons, not_covered: "what other add-ons do" },
-    Aspect {
-        name: NOT_READY,
-        inventory: not_ready,
-        not_covered: "what becomes of workloads that do not run",
-    },
+    Aspect { name: "images of kube-system", inventory: add_ons, not_covered: "the other add-on versions" },
+    Aspect { name: NOT_READY, inventory: not_ready, not_covered: "workloads that are not running" },
     Aspect {
         name: "workloads",
         inventory: |of| each(of, &WORKLOADS, template),
-        not_covered: "what becomes of them",
+        not_covered: "the workloads that differ",
     },
 ];
 
 /// Compares two clusters, each with its display name.
 pub fn compare([one, other]: [(&str, &Loaded); 2]) -> Chapter {
-    let mut chapter = Chapter::new("copy-diff", &format!("{} beside {}", other.0, one.0));
-    let (mut alike, mut unknown) = (Vec::new(), Vec::new());
+    let mut chapter = Chapter::new("copy-diff", &format!("Differences between {} and {}", one.0, other.0));
+    let (mut alike, mut unknown, mut differing) = (Vec::new(), Vec::new(), Vec::new());
     for aspect in ASPECTS {
         let (Some(here), Some(there)) = ((aspect.inventory)(one.1), (aspect.inventory)(other.1)) else {
-            unknown.push(aspect.name);
+            unknown.push(aspect.label());
             continue;
         };
         if here == there {
-            alike.push(aspect.name);
+            alike.push(aspect.label());
             continue;
         }
         let title = differences([(one.0, &here), (other.0, &there)]);
-        let why = format!("a rehearsal on {} does not show {}", other.0, aspect.not_covered);
+        let why = format!("a rehearsal on {} does not test {}", other.0, aspect.not_covered);
         let object = ObjectRef::new("", aspect.name, "", "");
-        chapter.findings.push(Finding::new(Code::COPY_DIFFERS, Outcome::Warn, object, title).because(why));
+        let finding = Finding::new(Code::COPY_DIFFERS, Outcome::Warn, object, title);
+        chapter.findings.push(finding.shown_as(aspect.label()).because(why));
+        differing.push(aspect.label());
     }
     chapter.tables.push(sizes([one, other]));
     let told =
         |what: &str, names: &[&str]| (!names.is_empty()).then(|| format!("{what} {}.", names.join(", ")));
-    chapter.prose.extend(told("Alike are", &alike));
-    chapter.prose.extend(told("One of them does not say its", &unknown));
+    chapter.prose.extend(told("Identical:", &alike));
+    chapter.prose.extend(told("Not compared, because one side lacks the data:", &unknown));
     chapter.judge();
     chapter.headline = match chapter.findings.len() {
-        0 if unknown.is_empty() => "a photocopy: nothing differs that a rehearsal would show".to_owned(),
-        0 => "nothing is known to differ".to_owned(),
-        _ => {
-            let differing: Vec<&str> =
-                chapter.findings.iter().map(|finding| finding.object.kind.as_str()).collect();
-            format!("the clusters differ in {}", differing.join(", "))
-        }
+        0 if unknown.is_empty() => "the clusters match in everything that affects a rehearsal".to_owned(),
+        0 => "no differences found in the data that both sides have".to_owned(),
+        _ => format!("the clusters differ in {}", differing.join(", ")),
     };
     chapter
 }
@@ -218,7 +222,7 @@ fn not_ready(of: &Loaded) -> Option<Inventory> {
         resources.iter().flat_map(|resource| of.view.list(*resource)).filter(|it| !it.uid().is_empty());
     let named = |workload: &Value| {
         let (ready, wanted) = ready_and_desired(workload);
-        (format!("{} {}", workload.kind(), workload.full_name()), format!("{ready} of {wanted} pods ready"))
+        (format!("{} {}", workload.kind(), workload.full_name()), format!("{ready}/{wanted} pods ready"))
     };
     Some(workloads.filter(|workload| !is_ready(workload)).map(named).collect())
 }

@@ -35,15 +35,15 @@ impl NameMap {
         for item in node.items()? {
             let name = read(&item)?;
             if names.iter().any(|known| known.from == name.from) {
-                return Err(item.error(format!("{:?} gets a second name", name.from)));
+                return Err(item.error(format!("{:?} is listed twice in `from`", name.from)));
             }
             names.push(name);
         }
         fields.finish()?;
         match names.len() {
-            0 => Err(node.error("which names? - {from: OLD, to: NEW}")),
+            0 => Err(node.error("`names` is empty; add an entry such as {from: OLD, to: NEW}")),
             1..=NAMES_MAX => Self::new(names).map_err(|why| node.error(why.to_string())),
-            _ => Err(node.error(format!("more than {NAMES_MAX} names"))),
+            _ => Err(node.error(format!("too many names: the limit is {NAMES_MAX}"))),
         }
     }
 
@@ -99,7 +99,7 @@ fn read(node: &Node<'_>) -> Read<Replacement> {
     fields.finish()?;
     for node in [&from, &to] {
         if node.text()?.trim().is_empty() {
-            return Err(node.error("a name is not empty"));
+            return Err(node.error("a name must not be empty"));
         }
     }
     Ok(Replacement { from: from.text()?.to_owned(), to: to.text()?.to_owned() })
@@ -132,6 +132,6 @@ mod tests {
         assert_eq!(names.within(b"\x0c\x0cshop.example0").map(|name| &*name.from), Some("shop.example"));
         let twice = text.replace("eu-1,", "shop,");
         let error = NameMap::parse("names.yaml", &twice).expect_err("twice").to_string();
-        assert_eq!(error, "names.yaml:6:3: \"shop\" gets a second name");
+        assert_eq!(error, "names.yaml:6:3: \"shop\" is listed twice in `from`");
     }
 }

@@ -33,7 +33,7 @@ pub struct LeftoverName {
 
 /// Two objects would get the same name.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{resource}: {first} and {second} would both be {new_name}")]
+#[error("{resource}: {first} and {second} would both be renamed to {new_name}")]
 pub struct NameCollision {
     pub resource: String,
     pub first: String,
@@ -90,7 +90,7 @@ impl NameMap {
         let kubelets =
             kubelets.map(|(config, nodes)| (new(config), nodes.iter().map(|node| new(node)).collect()));
         renamed.kubelets = kubelets.collect();
-        renamed.changed_by.push("put under other names".to_owned());
+        renamed.changed_by.push("renamed".to_owned());
         renamed
     }
 }

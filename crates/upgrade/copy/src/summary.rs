@@ -1,7 +1,7 @@
 //! The report chapters of the `copy` commands, except the one of [`crate::compare`].
 
 use crate::{Anonymised, LeftoverName, LoadResult, NameMap, Readiness, Renamed, WrittenArchive};
-use report::{Chapter, Code, Finding, Table};
+use report::{Chapter, Code, Finding, Table, plural};
 use source::{Loaded, Record};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,15 +10,18 @@ const LISTED_MAX: usize = 20;
 
 /// Returns the chapter that describes when an archive was taken, what it contains and what is missing.
 pub fn describe(loaded: &Loaded) -> Chapter {
-    let mut chapter = Chapter::new("copy", "The copy");
+    let mut chapter = Chapter::new("copy", "Copy");
     match &loaded.record {
         Some(record) => {
             chapter.prose.extend(about(record));
             chapter.errors.extend(missing_lists(record));
         }
-        None => chapter.prose.push("It does not say itself when and how it was taken.".to_owned()),
+        None => chapter.prose.push(
+            "The input does not record when and how it was taken, because `seaworthy copy` did not write it."
+                .to_owned(),
+        ),
     }
-    let mut table = Table::new("Objects", ["resource", "objects", "as of revision"]);
+    let mut table = Table::new("Objects", ["resource", "objects", "resourceVersion"]);
     for resource in loaded.view.resources() {
         let name = resource.to_string();
         let lists = loaded.record.iter().flat_map(|record| &record.lists);
@@ -35,7 +38,8 @@ impl WrittenArchive {
     pub fn chapter(&self, title: &str) -> Chapter {
         let mut chapter = Chapter::new("copy", title);
         let mebibytes = (self.bytes as f64 / f64::from(1 << 20) * 10.0).ceil() / 10.0;
-        chapter.headline = format!("{}: {} objects, {mebibytes} MiB", self.archive.display(), self.objects);
+        chapter.headline =
+            format!("{}: {}, {mebibytes} MiB", self.archive.display(), plural(self.objects, "object"));
         chapter
     }
 }
@@ -43,20 +47,22 @@ impl WrittenArchive {
 impl Renamed {
     /// Returns the chapter that counts the replacements and lists the names that could not be replaced.
     pub fn chapter(&self, names: &NameMap, written: &WrittenArchive) -> Chapter {
-        let mut chapter = written.chapter("The copy under other names");
-        let mut table = Table::new("Names", ["from", "to", "times"]);
+        let mut chapter = written.chapter("Renamed copy");
+        let mut table = Table::new("Names", ["from", "to", "replacements"]);
         for (name, &count) in names.names().iter().zip(&self.counts) {
-            let count = if count == 0 { "it occurs nowhere".to_owned() } else { count.to_string() };
+            let count = if count == 0 { "0 (not found)".to_owned() } else { count.to_string() };
             table.row([&name.from, &name.to, &count]);
         }
         chapter.tables.push(table);
         for LeftoverName { object, field, name } in self.leftovers.iter().take(LISTED_MAX) {
             chapter
                 .errors
-                .push(format!("{object}: {name:?} still stands in {field}, which cannot be changed"));
+                .push(format!("{object}: cannot replace {name:?} in {field}, because the field contains a certificate or binary data"));
         }
         let more = self.leftovers.len().saturating_sub(LISTED_MAX);
-        chapter.errors.extend((more > 0).then(|| format!("and so it is in {more} more places")));
+        chapter
+            .errors
+            .extend((more > 0).then(|| format!("old names also remain in {}", plural(more, "more field"))));
         chapter
     }
 }
@@ -64,10 +70,10 @@ impl Renamed {
 impl Anonymised {
     /// Returns the chapter that counts the pseudonyms and lists what was removed or kept.
     pub fn chapter(&self, written: &WrittenArchive) -> Chapter {
-        let mut chapter = written.chapter("The copy without names");
+        let mut chapter = written.chapter("Anonymized copy");
         chapter.prose.push(format!(
-            "{} words have a pseudonym, and none of them stands in the copy any more.",
-            self.replaced
+            "Replaced {} with pseudonyms, and verified that none remains in the copy.",
+            plural(self.replaced, "word")
         ));
         chapter.prose.extend((self.dropped_rules > 0).then(|| {
         format!("Removed from CRDs, because pseudonyms would not satisfy them: {} pattern and x-kubernetes-validations fields.", self.dropped_rules)
@@ -76,10 +82,12 @@ impl Anonymised {
         let named: Vec<&str> = self.kept_names.iter().take(LISTED_MAX).map(String::as_str).collect();
         let more =
             if kept > named.len() { format!(" and {} more", kept - named.len()) } else { String::new() };
-        chapter.prose.extend(
-            (kept > 0)
-                .then(|| format!("Names made of Kubernetes's own words stay: {}{more}.", named.join(", "))),
-        );
+        chapter.prose.extend((kept > 0).then(|| {
+            format!(
+                "These names were kept, because they consist only of Kubernetes terms: {}{more}.",
+                named.join(", ")
+            )
+        }));
         chapter
     }
 }
@@ -87,8 +95,8 @@ impl Anonymised {
 impl LoadResult {
     /// Returns the chapter that reports what was loaded into the cluster of a kubeconfig context.
     pub fn chapter(&self, context: &str) -> Chapter {
-        let mut chapter = Chapter::new("copy-load", &format!("The copy in {context}"));
-        let mut table = Table::new("Objects", ["resource", "created", "there already"]);
+        let mut chapter = Chapter::new("copy-load", &format!("Copy loaded into {context}"));
+        let mut table = Table::new("Objects", ["resource", "created", "already existed"]);
         let resources: BTreeSet<&String> = self.created.keys().chain(self.existing.keys()).collect();
         for resource in resources {
             let count =
@@ -97,14 +105,14 @@ impl LoadResult {
         }
         chapter.tables.push(table);
         if !self.data.is_empty() {
-            let mut table = Table::new("Data", ["claim", "both say"]);
+            let mut table = Table::new("Data", ["PVC", "check output"]);
             for (claim, copied) in &self.data {
-                table.row([claim.as_str(), copied.as_deref().unwrap_or("they differ, or were not copied")]);
+                table.row([claim.as_str(), copied.as_deref().unwrap_or("mismatch, or not copied")]);
             }
             chapter.tables.push(table);
         }
-        let left: Vec<String> = self.skipped.iter().map(|(why, count)| format!("{count} {why}")).collect();
-        chapter.prose.extend((!left.is_empty()).then(|| format!("Not taken along: {}.", left.join("; "))));
+        let left: Vec<String> = self.skipped.iter().map(|(why, count)| format!("{why} ({count})")).collect();
+        chapter.prose.extend((!left.is_empty()).then(|| format!("Not loaded: {}.", left.join("; "))));
         let data = self
             .data
             .iter()
@@ -113,12 +121,12 @@ impl LoadResult {
             self.refused.iter().chain(&self.readiness.errors).cloned().chain(data).collect();
         let more = wrong.len().saturating_sub(LISTED_MAX);
         chapter.errors.extend(wrong.into_iter().take(LISTED_MAX));
-        chapter.errors.extend((more > 0).then(|| format!("and {more} more")));
+        chapter.errors.extend((more > 0).then(|| format!("and {}", plural(more, "more error"))));
         let created: usize = self.created.values().sum();
         let Readiness { workloads, findings, errors } = &self.readiness;
         chapter.findings.extend(findings.iter().cloned());
         if let Some(first) = self.redacted_secrets.first() {
-            let count = report::plural(self.redacted_secrets.len(), "Secret");
+            let count = plural(self.redacted_secrets.len(), "Secret");
             let title = format!("the copy has no secret values, so {count} got the placeholder \"redacted\"");
             let finding =
                 Finding::new(Code::COPY_SECRETS_REDACTED, report::Outcome::Warn, first.clone(), title)
@@ -132,8 +140,11 @@ impl LoadResult {
         } else {
             "an unknown number".to_owned()
         };
-        chapter.headline =
-            format!("{created} objects were created; {ready} of {workloads} workloads are ready");
+        chapter.headline = format!(
+            "created {}; {ready} of {} ready",
+            plural(created, "object"),
+            plural(*workloads, "workload")
+        );
         chapter
     }
 }
@@ -141,7 +152,7 @@ impl LoadResult {
 /// Returns one message for each list that could not be read when the copy was taken.
 pub fn missing_lists(record: &Record) -> Vec<String> {
     let place = |namespace: &Option<String>| match namespace {
-        Some(namespace) => format!(" of namespace {namespace}"),
+        Some(namespace) => format!(" in namespace {namespace}"),
         None => String::new(),
     };
     let unread = record.unread.iter().filter(|lack| !lack.is_not_given);
@@ -155,10 +166,10 @@ fn about(record: &Record) -> Vec<String> {
     let only = record.namespace.as_ref().map(|namespace| format!("Only namespace {namespace} was read."));
     let filled = record.lists.iter().filter(|list| !list.is_stored_form).count();
     let filled = (filled > 0).then(|| {
-        format!("{filled} lists were not streamed: their objects have fields that the API server fills in, and may not be stored.")
+        format!("The API server did not stream {}, so those objects may contain default values that are not stored in etcd.", plural(filled, "list"))
     });
-    let changed =
-        (!record.changed_by.is_empty()).then(|| format!("Since then: {}.", record.changed_by.join(", ")));
-    let taken = format!("Taken at {} of Kubernetes {version}, {secrets}.", record.taken);
+    let changed = (!record.changed_by.is_empty())
+        .then(|| format!("Changes since then: {}.", record.changed_by.join(", ")));
+    let taken = format!("Taken at {} from Kubernetes {version}, {secrets}.", record.taken);
     [Some(taken), only, filled, changed].into_iter().flatten().collect()
 }

@@ -10,13 +10,13 @@ const LINES_MAX: usize = 20;
 /// Why a command failed. `tail` has the last lines of its stderr, or of its stdout if stderr is empty.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum CommandError {
-    #[error("/bin/sh could not be run: {0}")]
+    #[error("cannot run /bin/sh: {0}")]
     Spawn(#[source] io::Error),
     #[error("the command {0}")]
     TimedOut(#[source] io::Error),
-    #[error("the command ended with exit code {code}{}", on_new_lines(tail))]
+    #[error("the command exited with code {code}{}", on_new_lines(tail))]
     ExitCode { code: i32, tail: Vec<String> },
-    #[error("the command was ended by a signal{}", on_new_lines(tail))]
+    #[error("the command was killed by a signal{}", on_new_lines(tail))]
     Signal { tail: Vec<String> },
 }
 
@@ -63,6 +63,6 @@ mod tests {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
         let failed =
             runtime.block_on(run("echo said; echo $WHY >&2; exit 3", &[("WHY", "why")], Duration::MAX));
-        assert_eq!(failed.expect_err("it fails").to_string(), "the command ended with exit code 3\nwhy");
+        assert_eq!(failed.expect_err("it fails").to_string(), "the command exited with code 3\nwhy");
     }
 }

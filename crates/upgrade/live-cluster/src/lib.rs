@@ -34,7 +34,7 @@ pub enum StartError {
     /// The state or the logs of the cluster before the upgrade could not be read.
     #[error(transparent)]
     Baseline(#[from] UpgradeError),
-    #[error("/apis: {0}")]
+    #[error("API discovery (GET /apis) failed: {0}")]
     Discovery(#[source] Box<RequestError>),
     #[error(transparent)]
     InvalidSteps(#[from] DocumentError),

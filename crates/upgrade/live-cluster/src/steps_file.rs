@@ -16,9 +16,9 @@ use steps::{
 /// Why the file that records created objects (`--created`) cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub enum CreatedFileError {
-    #[error("{} was not written by --created; name a new file", path.display())]
+    #[error("{} was not written by --created; pass the path of a new file", path.display())]
     NotARecord { path: PathBuf },
-    #[error("{} could not be written: {source}", path.display())]
+    #[error("cannot write {}: {source}", path.display())]
     Write { path: PathBuf, source: std::io::Error },
 }
 

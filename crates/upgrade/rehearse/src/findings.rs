@@ -1,9 +1,10 @@
 //! Builds the findings of simulated and live upgrades.
 
 use crate::simulated::runner::{INVARIANTS, UNDISTURBED, Unreadable, violations};
-use crate::{PlanStep, Release, format};
+use crate::{PlanStep, Release};
 use object::{ObjectExt, Selector, Value};
-use report::{Code, Evidence, Finding, ObjectRef, Outcome};
+use redact::shell_word;
+use report::{Code, Evidence, Finding, Impact, ObjectRef, Outcome, duration, plural};
 use rules::property::{Subject, Violation, is_ready};
 use scenario::{FindingKind, LostField, Run, ServiceOutage};
 use std::collections::{BTreeMap, BTreeSet};
@@ -79,17 +80,15 @@ pub(crate) fn program_failed(
     let component = ObjectRef::new("", "Component", "", name);
     let named: Vec<String> = culprits.iter().map(ToString::to_string).collect();
     let by = if named.is_empty() { String::new() } else { format!(" because of {}", named.join(" and ")) };
-    let title = format!("{release} ends by itself{by}: {}", exit_reason(&failure.message));
-    let why = match culprits.len() {
-        0 => "the program of the next release ran on a copy of this cluster, and this is how it ended",
-        _ => {
-            "the program of the next release ran on a copy of this cluster; without these objects it goes on"
-        }
-    };
+    let title = format!("crashes in Kubernetes {release}{by}: {}", exit_reason(&failure.message));
     let mut finding = Finding::new(Code::UPGRADE_PROGRAM_FAILS, Outcome::Fail, component, title)
         .affecting(culprits)
-        .because(why)
-        .remedy("take a patch release in which that is mended, or change the objects before the upgrade");
+        .because("the component crashed on a copy of this cluster; while it is down, no workload is scaled, rolled out or repaired")
+        .remedy(format!("upgrade to a patch version other than {release} that fixes the crash"));
+    finding.impact = Some(Impact::Outage);
+    if !named.is_empty() {
+        finding = finding.remedy(format!("or change or delete {} before the upgrade", named.join(" and ")));
+    }
     let log: Vec<&str> = failure.message.lines().map(|line| line.trim_start_matches(['|', ' '])).collect();
     // Lines before a panic come from other threads. Without a panic, any line may matter.
     let first = log.iter().position(|line| line.starts_with("panic: ")).unwrap_or(1);
@@ -112,8 +111,7 @@ pub(crate) fn restarted(lost: &Violation, before: &View, run: &Run, release: &st
         own.first().map_or_else(|| ObjectRef::new("apps/v1", kind, namespace, name), |(_, of)| of.clone());
     let written =
         lost.evidence.first().and_then(|taken| taken.split_once(": ")).map_or("", |(_, taken)| taken);
-    let mut finding = restarts(object, gone, own.len(), release, written)
-        .because("the next release ran on a copy of this cluster, and this is what it wrote");
+    let mut finding = restarts(object, gone, own.len(), release, written);
     for written in &lost.evidence {
         finding = finding.evidence(Evidence::new("", written.clone()));
     }
@@ -123,12 +121,17 @@ pub(crate) fn restarted(lost: &Violation, before: &View, run: &Run, release: &st
 fn restarts(object: ObjectRef, gone: Vec<ObjectRef>, of: usize, release: &str, written: &str) -> Finding {
     let colon = if written.is_empty() { "" } else { ": " };
     let title = format!(
-        "{release} restarts {} of its {of} pods, though nobody changed it{colon}{written}",
-        gone.len()
+        "the upgrade to {release} restarts {} of {}, although the spec is unchanged{colon}{written}",
+        gone.len(),
+        plural(of, "pod")
     );
-    Finding::new(Code::UPGRADE_RESTARTS_PODS, Outcome::Fail, object, title).affecting(gone).remedy(
-        "take a patch release in which that is mended, or plan the restart and see that it may happen at that hour",
-    )
+    let mut finding = Finding::new(Code::UPGRADE_RESTARTS_PODS, Outcome::Fail, object, title)
+        .affecting(gone)
+        .because("the pods restart as soon as the control plane is upgraded, without a rollout or a drain that you started")
+        .remedy(format!("upgrade to a patch version other than {release} that does not restart the pods"))
+        .remedy("or upgrade the control plane in a maintenance window");
+    finding.impact = Some(Impact::Degraded);
+    finding
 }
 
 /// Returns a finding for each workload that lost pods although its spec is unchanged and their nodes were not
@@ -155,10 +158,7 @@ pub(crate) fn replaced(before: &View, after: &View, drained: &[String], release:
     };
     workloads
         .retain(|workload, (gone, _)| !gone.is_empty() && spec(before, workload) == spec(after, workload));
-    let of = |(workload, (gone, count))| {
-        restarts(workload, gone, count, &release.to_string(), "")
-            .because("the next release runs on this cluster, and these pods are gone since")
-    };
+    let of = |(workload, (gone, count))| restarts(workload, gone, count, &release.to_string(), "");
     workloads.into_iter().map(of).collect()
 }
 
@@ -166,10 +166,15 @@ pub(crate) fn replaced(before: &View, after: &View, drained: &[String], release:
 pub(crate) fn broken(property: &str, of: &Violation, step: &str) -> Finding {
     let Subject { kind, namespace, name, .. } = &of.object;
     let object = ObjectRef::new("", kind, namespace, name);
-    let title = format!("{property} does not hold: {}, {} allowed ({step})", of.observed, of.allowed);
+    let title = format!(
+        "property {property} is violated in step \"{step}\": {} (allowed: {})",
+        of.observed, of.allowed
+    );
     let mut finding = Finding::new(Code::UPGRADE_BREAKS_RULE, Outcome::Fail, object, title)
         .about([property, kind, namespace, name])
-        .because("it held on the copy before this step");
+        .because("two pods that use one volume or one StatefulSet identity at the same time can corrupt data")
+        .remedy("make sure that a node is shut down before its Node object or its pods are force-deleted");
+    finding.impact = Some(Impact::AtRisk);
     for written in &of.evidence {
         finding = finding.evidence(Evidence::new("", written.clone()));
     }
@@ -231,24 +236,28 @@ fn blocking_workloads<'a>(
 }
 
 fn blocked(subject: ObjectRef, why: &str, nodes: Vec<ObjectRef>) -> Finding {
-    let held = match nodes.as_slice() {
-        [node] => node.to_string(),
-        nodes => format!("{} nodes", nodes.len()),
+    let title = match nodes.as_slice() {
+        [node] if *node == subject => format!("cannot be drained: {why}"),
+        [node] => format!("blocks the drain of node {}: {why}", node.name),
+        nodes => format!("blocks the drain of {} nodes: {why}", nodes.len()),
     };
-    let remedy = if why.contains("more than one PodDisruptionBudget") {
-        "leave one budget for these pods: with two, nobody can evict them"
+    let list_budgets = format!("kubectl get pdb -n {}", shell_word(&subject.namespace));
+    let remedy = if subject.kind == "Node" {
+        vec![format!("kubectl describe node {}", redact::name_argument(&subject.name))]
+    } else if why.contains("more than one PodDisruptionBudget") {
+        vec!["change or delete PDBs until only one selects these pods".to_owned(), list_budgets]
+    } else if why.contains("disruption budget") {
+        vec!["add a replica, or set maxUnavailable: 1 in the PDB".to_owned(), list_budgets]
     } else {
-        "let one pod go at a time: one replica more, or a budget with maxUnavailable: 1"
+        let advice = "check the finalizers and terminationGracePeriodSeconds of the pods, or raise drainTimeout in the plan";
+        vec![advice.to_owned()]
     };
-    Finding::new(
-        Code::UPGRADE_DRAIN_BLOCKED,
-        Outcome::Fail,
-        subject,
-        format!("keeps {held} from being emptied: {why}"),
-    )
-    .because("nodes were drained as kubectl drain does it, and so it went")
-    .affecting(nodes)
-    .remedy(remedy)
+    let mut finding = Finding::new(Code::UPGRADE_DRAIN_BLOCKED, Outcome::Fail, subject, title)
+        .because("a node must be drained before it is upgraded, so the upgrade hangs at this node or removes the pods by force")
+        .affecting(nodes);
+    finding.remedy = remedy;
+    finding.impact = Some(Impact::AtRisk);
+    finding
 }
 
 /// Returns a warning about Longhorn volumes with one replica. Longhorn keeps its PDB on the node of a last replica, unless its
@@ -260,9 +269,10 @@ pub(crate) fn last_replicas(view: &View) -> Option<Finding> {
     let volumes: Vec<ObjectRef> = volumes.map(ObjectRef::of).collect();
     let first = volumes.first().filter(|_| blocks)?.clone();
     let title = "has one replica, so Longhorn can block the drain of the node that stores it";
-    let finding = Finding::new(Code::UPGRADE_DRAIN_BLOCKED, Outcome::Warn, first, title)
+    let mut finding = Finding::new(Code::UPGRADE_DRAIN_BLOCKED, Outcome::Warn, first, title)
         .because("Longhorn's node-drain-policy is block-if-contains-last-replica; this was not simulated")
         .remedy("set numberOfReplicas to 2 or more, or change node-drain-policy");
+    finding.impact = Some(Impact::AtRisk);
     Some(finding.affecting(volumes))
 }
 
@@ -280,43 +290,58 @@ pub(crate) fn silent(silences: Vec<ServiceOutage>, end: &View) -> Vec<Finding> {
         selects.is_some_and(|selects| end.pods_matching(&service.namespace, &selects).any(is_ready))
     };
     let (back, unavailable): (Vec<_>, Vec<_>) = longest.into_iter().partition(answers);
-    let of = |mut silent: Vec<(ObjectRef, Duration)>, outcome: Outcome, words: &str| {
+    let of = |mut silent: Vec<(ObjectRef, Duration)>, outcome: Outcome, impact: Impact, words: &str| {
         silent.sort_by_key(|(_, lasted)| std::cmp::Reverse(*lasted));
         let (first, _) = silent.first()?.clone();
         let named = silent.iter().take(NAMED_MAX);
-        let named = named.map(|(service, lasted)| format!("{} {} s", service.full_name(), lasted.as_secs()));
+        let named = named.map(|(service, lasted)| {
+            format!("{} for {}", service.full_name(), duration::rounded_up(*lasted))
+        });
         let mut named: Vec<String> = named.collect();
         if silent.len() > NAMED_MAX {
             named.push(format!("and {} more", silent.len() - NAMED_MAX));
         }
-        let finding = Finding::new(
+        let mut finding = Finding::new(
             Code::UPGRADE_SERVICE_SILENT,
             outcome,
             first,
             format!("{words}: {}", named.join(", ")),
         )
         .about([outcome.as_str()])
-        .because("all ready pods behind the Service were gone at the same time during the upgrade")
+        .because("requests to a Service fail while it has no ready endpoints")
         .affecting(silent.into_iter().map(|(service, _)| service))
-        .remedy("run a second replica on another node, with a disruption budget of maxUnavailable: 1");
+        .remedy("run at least 2 replicas on different nodes, and add a PDB with maxUnavailable: 1");
+        finding.impact = Some(impact);
         Some(finding)
     };
-    let back = of(back, Outcome::Warn, "does not answer for a while");
-    back.into_iter().chain(of(unavailable, Outcome::Fail, "does not answer any more")).collect()
+    let back = of(back, Outcome::Warn, Impact::AtRisk, "no ready endpoints during the upgrade");
+    back.into_iter()
+        .chain(of(
+            unavailable,
+            Outcome::Fail,
+            Impact::Outage,
+            "no ready endpoints during the upgrade, and no recovery after it",
+        ))
+        .collect()
 }
 
 /// Returns the findings for objects and fields that the new version cannot read. `upgrade-readiness` reports
 /// the same for known removals.
 pub(crate) fn lost(unread: &Unreadable) -> Vec<Finding> {
     let objects = unread.objects.iter().map(|left| {
-        let title = format!("{} cannot be read any more: {}", format::objects(left.count), left.why);
+        let title = format!("{} cannot be read after the upgrade: {}", plural(left.count, "object"), left.why);
         Finding::new(Code::UPGRADE_OBJECTS_LOST, Outcome::Fail, ObjectRef::new("", &left.what, "", ""), title)
             .about([left.api_version.as_str(), left.kind.as_str()])
-            .remedy("delete them before the upgrade, or move them to a version that stays")
+            .because("the new API server cannot read, update or delete these objects")
+            .remedy("before the upgrade, delete the objects or migrate them to an API version that the new version serves")
     });
     let fields = unread.fields.iter().map(|lost| {
-        of_field(lost, Code::UPGRADE_OBJECTS_LOST, "the next release drops")
-            .remedy("find what does the same in the next release before the upgrade")
+        of_field(lost, Code::UPGRADE_OBJECTS_LOST, "the new version drops")
+            .because("the setting in this field has no effect after the upgrade")
+            .remedy(format!(
+                "before the upgrade, replace {} as the release notes of the new version describe",
+                lost.field
+            ))
     });
     objects.chain(fields).collect()
 }
@@ -324,20 +349,24 @@ pub(crate) fn lost(unread: &Unreadable) -> Vec<Finding> {
 /// Returns the findings for objects and fields that a rollback loses.
 pub(crate) fn rollback_losses(unread: &Unreadable, step: &str) -> Vec<Finding> {
     let objects = unread.objects.iter().map(|left| {
-        let count = format::objects(left.count);
-        let title = format!("{count} would be lost on the way back after {step}: {}", left.why);
+        let count = plural(left.count, "object");
+        let title = format!("a rollback after step \"{step}\" loses {count}: {}", left.why);
         Finding::new(Code::UPGRADE_NO_WAY_BACK, Outcome::Warn, ObjectRef::new("", &left.what, "", ""), title)
     });
-    let dropped = format!("on the way back after {step} the old release drops");
+    let dropped = format!("a rollback after step \"{step}\" drops");
     let fields = unread.fields.iter().map(|lost| of_field(lost, Code::UPGRADE_NO_WAY_BACK, &dropped));
-    let remedy = "keep a snapshot of etcd from before this step, and know what is lost with it";
-    objects.chain(fields).map(|finding| finding.remedy(remedy)).collect()
+    let explain = |finding: Finding| {
+        finding
+            .because("the old API server does not know this kind or field, so the data is gone after a rollback")
+            .remedy("take an etcd snapshot before this step, and do not use the new kind or field until you no longer need a rollback")
+    };
+    objects.chain(fields).map(explain).collect()
 }
 
 fn of_field(lost: &LostField, code: Code, who_drops: &str) -> Finding {
     let objects: Vec<ObjectRef> = lost.objects.iter().map(ObjectRef::of).collect();
     let title = match objects.as_slice() {
-        [_] => format!("{who_drops} its field {}", lost.field),
+        [_] => format!("{who_drops} the field {}", lost.field),
         several => format!("{who_drops} the field {} of {} objects", lost.field, several.len()),
     };
     let object = match objects.as_slice() {
@@ -354,10 +383,10 @@ pub(crate) fn step_failed(step: &PlanStep, node: Option<&str>, why: &str) -> Fin
         None => ObjectRef::new("", "Component", "", step.part.name()),
     };
     let mut lines = why.lines();
-    let title = format!("was not upgraded to {}: {}", step.to, lines.next().unwrap_or_default());
+    let title = format!("upgrade to {} failed: {}", step.to, lines.next().unwrap_or_default());
     let mut finding = Finding::new(Code::UPGRADE_STEP_FAILED, Outcome::Fail, object, title)
-        .because("what the plan says for this step was done, and this is how it ended")
-        .remedy("mend what stopped it, and go on with the same step");
+        .because("the cluster stays partly upgraded until this step succeeds or is rolled back")
+        .remedy("fix the cause of the error, then run this step again");
     for line in lines.take(LINES_MAX) {
         finding = finding.evidence(Evidence::new("output", line));
     }
@@ -367,8 +396,8 @@ pub(crate) fn step_failed(step: &PlanStep, node: Option<&str>, why: &str) -> Fin
 /// Returns the finding for add-ons whose `back` steps failed.
 pub(crate) fn undo_failed(addon: &PlanStep, step: &str, why: &str) -> Finding {
     let object = ObjectRef::new("", "Component", "", addon.part.name());
-    let title = format!("do not go back after {step}: {why}");
+    let title = format!("rollback of the add-ons after step \"{step}\" failed: {why}");
     Finding::new(Code::UPGRADE_NO_WAY_BACK, Outcome::Warn, object, title)
-        .because("what the plan has under back was done on the copy, and this is how it ended")
-        .remedy("change these steps, and rehearse again")
+        .because("after a rollback, the new add-ons would keep running on the old Kubernetes version")
+        .remedy("correct the `back` steps of the addOns step in the plan, then rehearse again")
 }

@@ -24,7 +24,7 @@ pub use lossy::{LossyEviction, lossy_eviction_notice};
 pub use plan::{ClusterPart, Plan, PlanError, PlanStep, SmokeTest};
 pub use scenario::simulation::Release;
 pub use simulated::rehearse;
-pub use simulated::upgrade::{NODE_DRAIN, skipped_drain};
+pub use simulated::upgrade::{NODE_DRAIN, skipped_drain, upgrade_headline};
 
 /// A callback that receives a description of the next phase.
 pub type Progress<'a> = &'a (dyn Fn(&str) + Sync);

@@ -45,9 +45,9 @@ impl LossyEviction {
     /// Describes what the eviction loses.
     fn loss(&self) -> String {
         let unmanaged =
-            self.is_unmanaged().then(|| "it has no controller, so nothing recreates it".to_owned());
+            self.is_unmanaged().then(|| "the pod has no controller and is not recreated".to_owned());
         let data = (!self.volumes.is_empty())
-            .then(|| format!("its emptyDir data is deleted ({})", self.volumes.join(", ")));
+            .then(|| format!("the data in its emptyDir volumes is deleted ({})", self.volumes.join(", ")));
         unmanaged.into_iter().chain(data).collect::<Vec<_>>().join(", and ")
     }
 
@@ -55,10 +55,11 @@ impl LossyEviction {
     pub(crate) fn refused(&self, plan: &Plan) -> Option<Finding> {
         let setting = self.forbidden_by(plan)?;
         let title = format!(
-            "was not evicted, because the plan says `{setting}: stop`; after an eviction, {}",
+            "was not evicted, because the plan has `{setting}: stop`; after an eviction, {}",
             self.loss()
         );
-        let finding = Finding::new(Code::UPGRADE_EVICTION_REFUSED, Outcome::Fail, self.reference(), title);
+        let finding = Finding::new(Code::UPGRADE_EVICTION_REFUSED, Outcome::Fail, self.reference(), title)
+            .because("the node of this pod cannot be drained, so the upgrade cannot continue");
         Some(finding.remedy(format!("move or delete the pod yourself, or change {setting} in the plan")))
     }
 
@@ -69,8 +70,9 @@ impl LossyEviction {
         } else {
             (Code::UPGRADE_DATA_LOST, "use a PVC for data that must survive a drain")
         };
-        let title = format!("was evicted from Node {}: {}", self.pod.node_name(), self.loss());
-        let finding = Finding::new(code, Outcome::Warn, self.reference(), title);
+        let title = format!("was evicted from node {}: {}", self.pod.node_name(), self.loss());
+        let finding = Finding::new(code, Outcome::Warn, self.reference(), title)
+            .because("a rollback does not restore what an eviction deleted");
         // A StatefulSet's pod may lose its data on several nodes.
         finding.about(["Pod", &self.pod.full_name(), self.pod.node_name()]).remedy(remedy)
     }
@@ -78,7 +80,7 @@ impl LossyEviction {
 
 impl std::fmt::Display for LossyEviction {
     fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(out, "Pod {} on Node {}: {}", self.pod.full_name(), self.pod.node_name(), self.loss())
+        write!(out, "Pod {} on node {}: {}", self.pod.full_name(), self.pod.node_name(), self.loss())
     }
 }
 

@@ -99,25 +99,21 @@ pub enum PlanError {
         oldest = KubernetesVersion::OLDEST_SUPPORTED, latest = KubernetesVersion::LATEST
     )]
     Unsupported(ClusterVersion),
-    #[error("the cluster's version is not known: neither the API server nor a Node reports it")]
+    #[error("the Kubernetes version of the cluster is unknown: neither the API server nor a Node reports it")]
     UnknownVersion,
-    #[error("the cluster runs {from}, which is newer than {to}: an upgrade leads forward")]
+    #[error("cannot upgrade from {from} to {to}: the target version is older than the cluster")]
     Downgrade { from: Release, to: Release },
     /// The step with this number needs a command to run on a live cluster.
-    #[error(
-        "step {0} of the plan has no command: run: COMMAND says how that part of the real cluster is upgraded"
-    )]
+    #[error("step {0} of the plan has no command; --live needs `run: COMMAND` in each step")]
     MissingCommand(usize),
-    #[error("the plan has {steps} steps, and none with the number {number}")]
+    #[error("the plan has no step {number}; its last step is {steps}")]
     NoSuchStep {
         number: usize,
         /// The number of steps in the plan.
         steps: usize,
     },
     /// The live cluster does not run the version that the plan expects at this step.
-    #[error(
-        "before step {step} of the plan the API servers run {before}, and those of this cluster say {runs}"
-    )]
+    #[error("step {step} of the plan expects Kubernetes {before}, but the API server reports {runs}")]
     VersionMismatch {
         step: usize,
         /// The version that the API server reports.
@@ -305,7 +301,7 @@ impl Plan {
         let node = fields.require("steps")?;
         let steps = read_steps(&node, from)?;
         if steps.is_empty() {
-            return Err(node.error("an upgrade has at least one step"));
+            return Err(node.error("the plan needs at least one step"));
         }
         let tests = fields.or("tests", Vec::new(), |node| {
             node.items()?.iter().map(|test| read_test(test, from.minor)).collect::<Read<_>>()
@@ -407,9 +403,11 @@ fn read_steps(node: &Node<'_>, from: Release) -> Read<Vec<PlanStep>> {
         let words: Vec<(&str, usize)> = parts.iter().map(ClusterPart::name).zip(0..).collect();
         let part = match (parts[what.word(&words)?].clone(), nodes) {
             (ClusterPart::Nodes(_), Some(nodes)) if !nodes.is_empty() => ClusterPart::Nodes(nodes),
-            (ClusterPart::Nodes(_), _) => return Err(what.error("which nodes? nodes: [NAME, …]")),
+            (ClusterPart::Nodes(_), _) => {
+                return Err(what.error("`upgrade: nodes` needs a list of nodes: `nodes: [NAME, …]`"));
+            }
             (part, None) => part,
-            _ => return Err(what.error("only nodes are upgraded by their names")),
+            _ => return Err(what.error("`nodes` is only allowed with `upgrade: nodes`")),
         };
         let at = fields.require("to")?;
         let to = release(&at)?;
@@ -422,22 +420,28 @@ fn read_steps(node: &Node<'_>, from: Release) -> Read<Vec<PlanStep>> {
         };
         if !may {
             let why = match &part {
-                ClusterPart::ApiServers => format!("API servers of {apis} go up one minor release at a time"),
+                ClusterPart::ApiServers => {
+                    format!("API servers on {apis} can only be upgraded by one minor version at a time")
+                }
                 ClusterPart::Controllers => {
-                    format!("controllers of {controllers} go up, and not past the API servers' {apis}")
+                    format!(
+                        "controllers cannot be older than {controllers} or newer than the API servers ({apis} at this step)"
+                    )
                 }
                 ClusterPart::Apis => {
-                    format!("the API servers run {apis} then, and serve the APIs of {served}")
+                    format!(
+                        "`upgrade: apis` ends an emulation and needs the version of the API servers; at this step they run {apis} and serve the APIs of {served}"
+                    )
                 }
                 ClusterPart::Nodes(_) | ClusterPart::AddOns => {
-                    format!("kubelets are never newer than the API servers, which run {apis} then")
+                    format!("kubelets cannot be newer than the API servers ({apis} at this step)")
                 }
             };
             return Err(at.error(why));
         }
         if part == ClusterPart::ApiServers && served < apis {
             return Err(what.error(format!(
-                "the API servers still serve the APIs of {served}: upgrade: apis comes first"
+                "the API servers still emulate {served}; add a step `upgrade: apis` before this one"
             )));
         }
         let emulate = fields.maybe("emulate", |node| {
@@ -450,7 +454,9 @@ fn read_steps(node: &Node<'_>, from: Release) -> Read<Vec<PlanStep>> {
             if part == ClusterPart::ApiServers && emulated == served {
                 return Ok(emulated);
             }
-            Err(node.error(format!("API servers can emulate the release whose APIs are served, {served}")))
+            Err(node.error(format!(
+                "`emulate` is only allowed with `upgrade: apiServers`, and must be {served} at this step"
+            )))
         })?;
         match &part {
             ClusterPart::ApiServers => (apis, served) = (to.minor, emulate.unwrap_or(to.minor)),
@@ -461,7 +467,7 @@ fn read_steps(node: &Node<'_>, from: Release) -> Read<Vec<PlanStep>> {
         let mut addon_steps = |field: &'static str| {
             let read = |node: &Node<'_>| match part {
                 ClusterPart::AddOns => steps::read_plain_steps(node, served).map(|_| node.value.clone()),
-                _ => Err(node.error("only add-ons are upgraded by steps")),
+                _ => Err(node.error("`steps` and `back` are only allowed with `upgrade: addOns`")),
             };
             fields.or(field, value!([]), read)
         };
@@ -471,7 +477,7 @@ fn read_steps(node: &Node<'_>, from: Release) -> Read<Vec<PlanStep>> {
         let run = fields.maybe("run", command)?;
         fields.finish()?;
         if part == ClusterPart::AddOns && steps.is_empty() && run.is_none() {
-            return Err(what.error("how are they upgraded? steps: [STEP, …] or run: COMMAND"));
+            return Err(what.error("`upgrade: addOns` needs `steps: [STEP, …]` or `run: COMMAND`"));
         }
         let faults = faults.map_or(value!([]), |faults| faults.value.clone());
         Ok(PlanStep { part, to, emulate, steps, back, faults, run })
@@ -495,7 +501,7 @@ fn read_test(node: &Node<'_>, version: KubernetesVersion) -> Read<SmokeTest> {
 /// Parses a non-empty shell command.
 fn command(node: &Node<'_>) -> Read<String> {
     match node.text()?.trim() {
-        "" => Err(node.error("which command?")),
+        "" => Err(node.error("the command is empty")),
         command => Ok(command.to_owned()),
     }
 }
@@ -511,7 +517,7 @@ fn release(node: &Node<'_>) -> Result<Release, DocumentError> {
 fn span(node: &Node<'_>) -> Read<Duration> {
     let span = node.duration()?;
     let may = Duration::from_secs(1)..=SPAN_MAX;
-    if may.contains(&span) { Ok(span) } else { Err(node.error("it lasts from 1s to 24h")) }
+    if may.contains(&span) { Ok(span) } else { Err(node.error("the duration must be between 1s and 24h")) }
 }
 
 /// Formats a duration for a plan or a scenario: `5m`, `90s`. Unlike Go's `5m0s`, this form is part of printed

@@ -53,19 +53,21 @@ pub(crate) fn report_results(
     if tests.is_empty() {
         return;
     }
-    let mut table = Table::new("What people do each day", ["test", "before", "after"]);
+    let mut table = Table::new("Smoke tests", ["test", "before", "after"]);
     for ((test, before), after) in tests.iter().zip(before).zip(after) {
         let word = |result: &SmokeTestResult| match result {
-            SmokeTestResult::Passed => "works",
-            SmokeTestResult::Failed { .. } => "fails",
-            SmokeTestResult::Skipped => "only a real cluster shows it",
+            SmokeTestResult::Passed => "passed",
+            SmokeTestResult::Failed { .. } => "failed",
+            SmokeTestResult::Skipped => "skipped (needs --live)",
         };
         table.row([test.name.as_str(), word(before), word(after)]);
         if let (SmokeTestResult::Passed, SmokeTestResult::Failed { message }) = (before, after) {
             let object = ObjectRef::new("", "Test", "", &test.name);
-            let title = format!("works before the upgrade, and fails after it: {message}");
-            let finding = Finding::new(Code::UPGRADE_TEST_FAILED, Outcome::Fail, object, title);
-            chapter.findings.push(finding.remedy("mend what else was found, and rehearse again"));
+            let title = format!("smoke test passed before the upgrade and fails after it: {message}");
+            let finding = Finding::new(Code::UPGRADE_TEST_FAILED, Outcome::Fail, object, title)
+                .because("an operation that works today does not work on the upgraded cluster")
+                .remedy("fix the other findings of this upgrade first, because they usually cause this one; then rehearse again");
+            chapter.findings.push(finding);
         }
     }
     chapter.tables.push(table);
@@ -150,7 +152,7 @@ fn run_simulated(runner: &Runner<'_>, copy: &ClusterCopy) -> Result<Vec<SmokeTes
     let failure = |at: usize| -> Option<String> {
         let of = format!("test {at}, ");
         run.steps.iter().filter(|step| step.name.starts_with(&of)).find_map(|step| {
-            let unfinished = || step.at.is_none().then(|| "it was not finished".to_owned());
+            let unfinished = || step.at.is_none().then(|| "the test timed out".to_owned());
             step.failure.clone().or_else(unfinished)
         })
     };

@@ -41,16 +41,16 @@ pub struct VolumeCopy {
 /// Why the data of a PVC was not copied. `command` is `dump`, `mask`, `load` or `check`.
 #[derive(Debug, thiserror::Error)]
 pub enum DataError {
-    #[error("{command}: {source}")]
+    #[error("cannot run the {command} command: {source}")]
     Io { command: &'static str, source: io::Error },
-    #[error("{command} ended with {status}")]
+    #[error("the {command} command failed with {status}")]
     Failed { command: &'static str, status: ExitStatus },
-    #[error("{command} timed out after {} s and was killed", timeout.as_secs_f64())]
+    #[error("the {command} command timed out after {} s and was killed", timeout.as_secs_f64())]
     TimedOut { command: &'static str, timeout: Duration },
-    #[error("check said nothing")]
+    #[error("the check command printed nothing")]
     EmptyCheck,
     /// The two check commands printed different results.
-    #[error("the source says {in_source:?}, and the copy {in_copy:?}")]
+    #[error("the check command printed {in_source:?} for the source, but {in_copy:?} for the copy")]
     Mismatch { in_source: String, in_copy: String },
 }
 
@@ -76,13 +76,13 @@ impl DataPlan {
 fn read(node: &Node<'_>) -> Read<VolumeCopy> {
     let mut fields = node.fields()?;
     let command = |node: &Node<'_>| match node.text()?.trim() {
-        "" => Err(node.error("which command?")),
+        "" => Err(node.error("the command is empty")),
         command => Ok(command.to_owned()),
     };
     let claim = fields.require("claim")?;
     let name = claim.text()?.to_owned();
     if name.split('/').filter(|part| !part.is_empty()).count() != 2 {
-        return Err(claim.error("a claim is named by its namespace, too: shop/data-db-0"));
+        return Err(claim.error("expected the PVC as NAMESPACE/NAME, such as shop/data-db-0"));
     }
     let (dump, load) = (command(&fields.require("dump")?)?, command(&fields.require("load")?)?);
     let mask = fields.maybe("mask", command)?;
@@ -172,6 +172,7 @@ mod tests {
             all_must_exist: false,
             context: None,
             in_cluster: false,
+            impersonate: kubeclient::Impersonation::default(),
             request_timeout: std::time::Duration::ZERO,
         };
         let mut claim = data.claims[0].clone();
@@ -187,11 +188,11 @@ mod tests {
         assert_eq!(copied("cat", "wc -l < OUT"), Ok("3".to_owned()));
         assert_eq!(
             copied("head -n1", "wc -l < OUT"),
-            Err("the source says \"3\", and the copy \"1\"".to_owned())
+            Err("the check command printed \"3\" for the source, but \"1\" for the copy".to_owned())
         );
         assert!(
             copied("exit 3", "wc -l < OUT")
-                .is_err_and(|why| why.starts_with("mask ended with exit status: 3"))
+                .is_err_and(|why| why.starts_with("the mask command failed with exit status: 3"))
         );
     }
 }

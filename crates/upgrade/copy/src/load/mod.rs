@@ -60,16 +60,16 @@ pub enum LoadError {
     Open(#[from] OpenError),
     /// The copy has no UID for `kube-system`, which identifies a cluster.
     #[error(
-        "the copy does not say which cluster it is of, for it lacks the namespace kube-system: take one without --namespace"
+        "the copy lacks the namespace kube-system, whose UID identifies the source cluster; take the copy without --namespace"
     )]
     UnknownSource,
     /// The UID of the target's `kube-system` could not be read.
     #[error(
-        "whether this is another cluster is told by its namespace kube-system, which could not be read: {0}"
+        "cannot verify that the target is not the source cluster, because its namespace kube-system could not be read: {0}"
     )]
     UnknownTarget(#[source] Box<RequestError>),
     /// The target is the cluster from which the copy was taken.
-    #[error("this is the cluster that the copy was taken from: a copy goes into another one")]
+    #[error("the target is the cluster that the copy was taken from; use the --context of another cluster")]
     SameCluster,
 }
 
@@ -125,22 +125,22 @@ impl ClusterLoader<'_> {
         }
         let webhooks = phases.remove(&CreationPhase::Webhooks).unwrap_or_default();
         for (phase, objects) in phases {
-            (self.progress)(phase.description());
+            (self.progress)(&format!("creating {} ({})", phase.description(), objects.len()));
             tracing::debug!(phase = ?phase, objects = objects.len(), "creating objects");
             self.create(objects).await;
             if phase == CreationPhase::Crds {
                 self.wait_for_crds().await;
             }
         }
-        (self.progress)("owners and status");
+        (self.progress)("restoring owner references and status");
         self.restore_metadata().await;
-        (self.progress)("waiting for pods");
-        self.outcome.readiness = ready::wait(&self.client, self.view, self.timeout).await;
+
+        self.outcome.readiness = ready::wait(&self.client, self.view, self.timeout, self.progress).await;
         for claim in &data.claims {
-            (self.progress)(&format!("data of {}", claim.name));
+            (self.progress)(&format!("copying the data of PVC {}", claim.name));
             self.outcome.data.push((claim.name.clone(), claim.copy(config)));
         }
-        (self.progress)("webhooks and API services");
+        (self.progress)("creating webhooks and APIServices");
         self.create_webhooks(webhooks).await;
     }
 
@@ -254,7 +254,7 @@ impl ClusterLoader<'_> {
             match called_services.iter().find(|(namespace, name)| !answers(namespace, name)) {
                 None => answered.push((resource, object)),
                 Some((namespace, name)) => silent.push(format!(
-                    "{} {}: left out, for nobody answers behind Service {namespace}/{name}",
+                    "{} {}: not created, because Service {namespace}/{name} has no ready endpoints",
                     object.kind(),
                     object.full_name()
                 )),

@@ -26,15 +26,15 @@ impl CreationPhase {
     /// Returns the progress message of the phase.
     pub(super) fn description(self) -> &'static str {
         match self {
-            Self::Crds => "definitions",
+            Self::Crds => "CRDs",
             Self::Namespaces => "namespaces",
-            Self::Configuration => "classes, rights and settings",
-            Self::Claims => "claims",
+            Self::Configuration => "configuration and RBAC objects",
+            Self::Claims => "PVCs",
             Self::Pods => "pods",
             Self::Sets | Self::Workloads => "workloads",
-            Self::Others => "everything else",
-            Self::Limits => "limits",
-            Self::Webhooks => "webhooks and API services",
+            Self::Others => "other objects",
+            Self::Limits => "LimitRanges and ResourceQuotas",
+            Self::Webhooks => "webhooks and APIServices",
         }
     }
 }
@@ -68,23 +68,23 @@ const PHASES: &[(&str, CreationPhase)] = &[
 
 /// Resources that are specific to one cluster, each with the reason why it is skipped.
 const SKIPPED: &[(&str, &str)] = &[
-    ("certificatesigningrequests.certificates.k8s.io", "asked for by machines"),
-    ("csinodes.storage.k8s.io", "about nodes"),
-    ("csistoragecapacities.storage.k8s.io", "about nodes"),
-    ("endpoints", "made by controllers"),
-    ("endpointslices.discovery.k8s.io", "made by controllers"),
-    ("events", "about what happened"),
-    ("ipaddresses.networking.k8s.io", "made by controllers"),
-    ("leases.coordination.k8s.io", "made by controllers"),
-    ("nodes", "about nodes"),
-    ("persistentvolumes", "disks of the other cluster"),
-    ("resourceslices.resource.k8s.io", "about nodes"),
-    ("servicecidrs.networking.k8s.io", "about the network"),
-    ("servicenetworkendpointgroups.networking.gke.io", "load balancers of the other cluster"),
-    ("targetgroupbindings.eks.amazonaws.com", "load balancers of the other cluster"),
-    ("targetgroupbindings.elbv2.k8s.aws", "load balancers of the other cluster"),
-    ("volumeattachments.storage.k8s.io", "disks of the other cluster"),
-    ("volumesnapshotcontents.snapshot.storage.k8s.io", "disks of the other cluster"),
+    ("certificatesigningrequests.certificates.k8s.io", "CSRs and bootstrap tokens"),
+    ("csinodes.storage.k8s.io", "Nodes and per-node objects"),
+    ("csistoragecapacities.storage.k8s.io", "Nodes and per-node objects"),
+    ("endpoints", "objects that controllers recreate"),
+    ("endpointslices.discovery.k8s.io", "objects that controllers recreate"),
+    ("events", "Events"),
+    ("ipaddresses.networking.k8s.io", "objects that controllers recreate"),
+    ("leases.coordination.k8s.io", "objects that controllers recreate"),
+    ("nodes", "Nodes and per-node objects"),
+    ("persistentvolumes", "volumes of the source cluster"),
+    ("resourceslices.resource.k8s.io", "Nodes and per-node objects"),
+    ("servicecidrs.networking.k8s.io", "ServiceCIDRs"),
+    ("servicenetworkendpointgroups.networking.gke.io", "load balancers of the source cluster"),
+    ("targetgroupbindings.eks.amazonaws.com", "load balancers of the source cluster"),
+    ("targetgroupbindings.elbv2.k8s.aws", "load balancers of the source cluster"),
+    ("volumeattachments.storage.k8s.io", "volumes of the source cluster"),
+    ("volumesnapshotcontents.snapshot.storage.k8s.io", "volumes of the source cluster"),
 ];
 
 /// Prefixes of the annotations by which an object would use the DNS names, cloud roles, load balancers or addresses of the cluster
@@ -161,25 +161,25 @@ pub(super) fn skipped(view: &View, resource: &GroupResource, object: &Value) -> 
     let is_local = object["spec"]["service"].is_empty();
     let namespace = if name == "namespaces" { object.name() } else { object.namespace() };
     match name.as_str() {
-        _ if is_system_namespace(namespace) => Some("the system's own"),
-        _ if label("kubernetes.io/bootstrapping").is_some() => Some("the system's own"),
-        "apiservices.apiregistration.k8s.io" if is_local => Some("the system's own"),
+        _ if is_system_namespace(namespace) => Some("system objects"),
+        _ if label("kubernetes.io/bootstrapping").is_some() => Some("system objects"),
+        "apiservices.apiregistration.k8s.io" if is_local => Some("system objects"),
         "flowschemas.flowcontrol.apiserver.k8s.io"
         | "prioritylevelconfigurations.flowcontrol.apiserver.k8s.io"
             if object.annotation("apf.kubernetes.io/autoupdate-spec").is_some() =>
         {
-            Some("the system's own")
+            Some("system objects")
         }
-        "priorityclasses.scheduling.k8s.io" if object.name().starts_with("system-") => {
-            Some("the system's own")
-        }
-        "configmaps" if object.name() == "kube-root-ca.crt" => Some("made by controllers"),
+        "priorityclasses.scheduling.k8s.io" if object.name().starts_with("system-") => Some("system objects"),
+        "configmaps" if object.name() == "kube-root-ca.crt" => Some("objects that controllers recreate"),
         "services" if (object.namespace(), object.name()) == ("default", "kubernetes") => {
-            Some("the system's own")
+            Some("system objects")
         }
-        "secrets" if object["type"] == "kubernetes.io/service-account-token" => Some("made by controllers"),
-        "secrets" if object["type"] == "bootstrap.kubernetes.io/token" => Some("asked for by machines"),
-        "pods" if object.is_finished() => Some("ended"),
+        "secrets" if object["type"] == "kubernetes.io/service-account-token" => {
+            Some("objects that controllers recreate")
+        }
+        "secrets" if object["type"] == "bootstrap.kubernetes.io/token" => Some("CSRs and bootstrap tokens"),
+        "pods" if object.is_finished() => Some("finished pods"),
         "jobs.batch"
             if owner.is_some()
                 || !object["spec"]["suspend"].bool()
@@ -188,9 +188,11 @@ pub(super) fn skipped(view: &View, resource: &GroupResource, object: &Value) -> 
             Some("Jobs, which must not run twice")
         }
         // Their controllers immediately create new pods for the target's nodes.
-        "pods" if matches!(owner, Some("DaemonSet" | "Job" | "Node")) => Some("made by controllers"),
+        "pods" if matches!(owner, Some("DaemonSet" | "Job" | "Node")) => {
+            Some("objects that controllers recreate")
+        }
         "pods" | "replicasets.apps" if owner.is_some_and(|_| !has_owner(view, object)) => {
-            Some("owner not copied")
+            Some("objects whose owner is not in the copy")
         }
         _ => None,
     }

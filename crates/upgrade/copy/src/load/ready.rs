@@ -1,6 +1,6 @@
 //! Waits until the workloads of a copy are as ready as they were in the cluster that was copied.
 
-use super::{POLL, collection_path, objects};
+use super::{POLL, Progress, collection_path, objects};
 use crate::workloads::{CONTROLLERS, is_ready, ready_and_desired};
 use kubeclient::{Client, RequestError, escape};
 use object::{GroupResource, ObjectExt, Selector, Value};
@@ -27,7 +27,12 @@ pub struct Readiness {
 /// The objects of the target cluster, by resource and namespace.
 type Lists<'a> = BTreeMap<(&'a GroupResource, &'a str), Result<Value, RequestError>>;
 
-pub(super) async fn wait(client: &Client, copy: &View, timeout: Duration) -> Readiness {
+pub(super) async fn wait(
+    client: &Client,
+    copy: &View,
+    timeout: Duration,
+    progress: Progress<'_>,
+) -> Readiness {
     let is_workload = |(resource, object): &(&GroupResource, &Value)| {
         let name = resource.to_string();
         // A built-in controller represents the objects that it owns. An operator's pods represent their
@@ -60,6 +65,11 @@ pub(super) async fn wait(client: &Client, copy: &View, timeout: Duration) -> Rea
                     || lists[&(resource, was.namespace())].is_err()
             }
         });
+        progress(&format!(
+            "waiting for workloads: {} of {} ready",
+            workloads.len() - waiting.len(),
+            workloads.len()
+        ));
         let is_awaited =
             |&(resource, was): &(&GroupResource, &Value)| is_worse(was, find(&lists, resource, was));
         let has_waited_enough = began.elapsed() >= NOT_READY_IN_COPY_WAIT && !waiting.iter().any(is_awaited);
@@ -134,18 +144,18 @@ fn finding(was: &Value, now: Option<&Value>, pods: &[Value]) -> Finding {
         Some((now, _)) if has_lost_all_nodes(was, now) => "matches no node of the target cluster".to_owned(),
         Some((_, (ready, wanted))) => {
             format!(
-                "{ready} of {wanted} pods are ready; {}",
-                why.as_deref().unwrap_or("the others have not been created")
+                "{ready}/{wanted} pods are ready; {}",
+                why.as_deref().unwrap_or("the other pods have not been created")
             )
         }
     };
     let outcome = if is_worse(was, now) { Outcome::Fail } else { Outcome::Warn };
     if outcome == Outcome::Warn {
-        title.push_str("; it was not ready in the copy either");
+        title.push_str("; the workload was also not ready in the source cluster");
     }
     let (namespace, name) = (redact::shell_word(was.namespace()), redact::name_argument(was.name()));
     Finding::new(Code::COPY_WORKLOAD_NOT_READY, outcome, ObjectRef::of(was), title)
-        .because("a rehearsal on this cluster says nothing about this workload")
+        .because("a rehearsal on the target cluster does not test a workload that is not running there")
         .remedy(format!("kubectl -n {namespace} describe {} {name}", was.kind().to_lowercase()))
 }
 

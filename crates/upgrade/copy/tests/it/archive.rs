@@ -157,7 +157,7 @@ fn names_change_in_every_text_also_in_helms_releases() {
     let view = View::from_objects([both("web"), both("g")], cluster().now());
     let error =
         rename(&view, &NameMap::parse("names.yaml", &map).expect("names")).expect_err("two of one name");
-    assert_eq!(error.to_string(), "configmaps: shop/g and shop/web would both be shop/g");
+    assert_eq!(error.to_string(), "configmaps: shop/g and shop/web would both be renamed to shop/g");
 }
 
 #[test]

@@ -22,12 +22,12 @@ pub enum UpgradeError {
     Drain(StepError),
     #[error("the plan forbids an eviction, so the node was not drained")]
     EvictionForbidden,
-    #[error("the logs of {part} {node} cannot be read: {source}")]
+    #[error("cannot read the logs of {part} {node}: {source}")]
     KnownLogErrors { part: String, node: String, source: ClientError },
-    #[error("the API server is to run {expected}, and says {}", reported.as_deref().unwrap_or("nothing"))]
+    #[error("expected API server version {expected}, found {}", reported.as_deref().unwrap_or("none (no response)"))]
     ApiServerVersion { expected: Release, reported: Option<String> },
-    #[error("its kubelet is to run {expected}, and is {reported}")]
+    #[error("expected kubelet version {expected}, found {reported}")]
     KubeletVersion { expected: Release, reported: String },
-    #[error("it is not ready; it stays cordoned")]
+    #[error("the node is NotReady and stays cordoned")]
     NodeNotReady,
 }

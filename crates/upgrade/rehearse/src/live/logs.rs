@@ -69,14 +69,14 @@ impl KnownLogErrors {
             part => ObjectRef::new("", "Component", "", part.name()),
         };
         let title = match late.len() {
-            1 => format!("logs an error since {} that it did not log before: {first}", step.to),
-            kinds => format!("logs {kinds} kinds of errors since {} that it did not log before", step.to),
+            1 => format!("logs a new error since the upgrade to {}: {first}", step.to),
+            kinds => format!("logs {kinds} new kinds of errors since the upgrade to {}", step.to),
         };
         let mut finding = Finding::new(Code::UPGRADE_NEW_ERRORS, Outcome::Warn, object, title)
-            .because("they came again after the step was done")
-            .remedy("read what they say before the next step");
+            .because("the errors continued after the step had finished, so the restart alone does not explain them")
+            .remedy("find the cause of these errors before you continue the upgrade");
         for (count, line) in late.into_values().take(SHOWN_MAX) {
-            finding = finding.evidence(Evidence::new(format!("{count} times"), line));
+            finding = finding.evidence(Evidence::new(report::plural(count, "time"), line));
         }
         Ok(Some(finding))
     }

@@ -101,9 +101,9 @@ pub async fn upgrade<C: LiveClient>(
         Direction::Back { from } => (&whole.back(from), 0, (1..=from).rev().collect()),
     };
     let last = plan.steps.last().map_or(plan.from, |step| step.to);
-    let way = if is_rollback { "The rollback" } else { "The upgrade" };
-    let mut chapter = Chapter::new("upgrade", &format!("{way}, on the cluster itself"));
-    progress("looking at the cluster as it is");
+    let way = if is_rollback { "Rollback" } else { "Upgrade" };
+    let mut chapter = Chapter::new("upgrade", &format!("{way} of the live cluster"));
+    progress("reading the cluster before the first step");
     let start = cluster.snapshot().await?;
     let lossy = whole.lossy_evictions(&start, direction);
     chapter.findings.extend(lossy.iter().filter_map(|eviction| eviction.refused(plan)));
@@ -120,7 +120,7 @@ pub async fn upgrade<C: LiveClient>(
     let (now, reported) = (start.clone(), BTreeSet::new());
     let start = [cluster.snapshot().await.unwrap_or_else(|_| start.clone()), start];
     let mut upgrade = LiveUpgrade { cluster, plan, start, now, silent, logs, reported };
-    let mut table = Table::new("Steps", ["step", "took", "what was seen"]);
+    let mut table = Table::new("Steps", ["step", "duration", "result"]);
     let mut stopped = None;
     for (number, step) in numbers.into_iter().zip(&plan.steps[skipped..]) {
         let name = format!("{number}. {}", step_name(step, false));
@@ -139,15 +139,16 @@ pub async fn upgrade<C: LiveClient>(
     chapter.tables.push(table);
     // Smoke tests are pointless if the cluster cannot be read.
     if chapter.errors.is_empty() {
-        progress("trying what people do each day");
+        progress("running smoke tests");
         let after = smoke_tests::run_live(cluster, &plan.tests, last.minor).await;
         smoke_tests::report_results(&mut chapter, &plan.tests, &before, &after);
     }
     chapter.judge();
-    chapter.headline = match (stopped, chapter.findings.len()) {
-        (Some(step), _) => format!("it was stopped at step {step} of {}", whole.steps.len()),
-        (None, 0) if chapter.errors.is_empty() => "every step was done, and nothing went wrong".to_owned(),
-        (None, _) => "every step was done, and something went wrong".to_owned(),
+    chapter.headline = match (stopped, format::findings(&chapter)) {
+        (Some(step), _) => format!("stopped at step {step} of {}", whole.steps.len()),
+        (None, Some(found)) => format!("all steps completed, with {found}"),
+        (None, None) if chapter.errors.is_empty() => "all steps completed without problems".to_owned(),
+        (None, None) => "all steps completed, but some results could not be checked".to_owned(),
     };
     Ok(UpgradeResult { chapter, stopped })
 }
@@ -186,7 +187,7 @@ impl<C: LiveClient> LiveUpgrade<'_, C> {
         found.extend(blocked.findings());
         let nodes: &[String] = if let ClusterPart::Nodes(nodes) = &step.part { nodes } else { &[] };
         let restarted = findings::replaced(&self.now, &after, nodes, step.to);
-        let what = format::workloads(restarted.len(), "restarted that nobody changed");
+        let what = format::restarted(restarted.len());
         found.extend(restarted);
         let mut silences = seen.silences;
         silences.retain(|silence| !self.silent.contains(&findings::service(silence)));
@@ -206,11 +207,10 @@ impl<C: LiveClient> LiveUpgrade<'_, C> {
         }));
         found.retain(|finding| self.reported.insert(finding.identity.clone()));
         self.now = after;
-        let silence =
-            longest.map(|longest| format!("a Service did not answer for {}", duration::rounded_up(longest)));
-        let unavailable = seen
-            .unavailable
-            .map(|unavailable| format!("the API was away for {}", duration::rounded_up(unavailable)));
+        let silence = longest.map(format::outage);
+        let unavailable = seen.unavailable.map(|unavailable| {
+            format!("the API server was unavailable for {}", duration::rounded_up(unavailable))
+        });
         let said: Vec<String> = [Some(what), silence, unavailable].into_iter().flatten().collect();
         StepObservation { said: said.join("; "), is_done, findings: found, unread }
     }

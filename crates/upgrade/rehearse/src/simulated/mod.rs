@@ -8,7 +8,7 @@ mod rollback;
 pub(crate) mod runner;
 pub(crate) mod upgrade;
 
-use crate::{ClusterPart, Plan, PlanError, Progress, Release};
+use crate::{ClusterPart, Plan, PlanError, Progress, Release, format};
 use report::{Chapter, Evidence};
 use runner::{ClusterCopy, Runner};
 use scenario::simulation::{self, initial_state};
@@ -30,7 +30,7 @@ pub fn rehearse(
     let copy = match initial_state(view, seeds.start) {
         Ok(copy) => copy,
         Err(why) => {
-            let mut chapter = Chapter::new("rehearse", "The upgrade, rehearsed");
+            let mut chapter = Chapter::new("rehearse", "Upgrade");
             chapter.errors.push(why.to_string());
             chapter.judge();
             return Ok(vec![chapter]);
@@ -94,13 +94,14 @@ fn merge(rehearsals: Vec<Vec<Chapter>>) -> Vec<Chapter> {
             let seen = format!("{} of {count} rehearsals", often[&finding.identity]);
             finding.evidence.push(Evidence::new("seeds", seen));
         }
-        chapter.prose.push(format!("It was rehearsed {count} times, each time with other chances."));
+        chapter
+            .prose
+            .push(format!("The upgrade was rehearsed {count} times, each time with a different seed."));
         chapter.judge();
-        chapter.headline = match chapter.all_findings().len() {
-            _ if !chapter.errors.is_empty() => "not every rehearsal could be finished".to_owned(),
-            0 => format!("nothing was found in {count} rehearsals"),
-            1 => format!("one finding in {count} rehearsals"),
-            some => format!("{some} findings in {count} rehearsals"),
+        chapter.headline = match format::findings(chapter) {
+            _ if !chapter.errors.is_empty() => "some rehearsals could not be completed".to_owned(),
+            None => format!("no problems found in {count} rehearsals"),
+            Some(found) => format!("found {found} in {count} rehearsals"),
         };
     }
     merged

@@ -3,9 +3,9 @@
 use crate::findings::{ControlBaseline, rollback_losses, undo_failed};
 use crate::plan::duration_text;
 use crate::simulated::runner::{ClusterCopy, Runner, UNDISTURBED, took, violations};
-use crate::{PlanStep, Release, format};
+use crate::{PlanStep, Release};
 use object::{Value, value};
-use report::{Finding, Table, duration};
+use report::{Finding, Table, duration, plural};
 use scenario::ServiceOutage;
 use scenario::simulation::SimulationError;
 use std::time::Duration;
@@ -109,17 +109,18 @@ impl Runner<'_> {
 
 /// Returns the table that shows the cost of a rollback from each step.
 pub(crate) fn rollback_table(rows: &[RollbackResult]) -> Table {
-    let columns = ["after", "nodes emptied again", "on the way back", "and forward again", "what is lost"];
-    let mut table = Table::new("The way back", columns);
+    let columns = ["after step", "drain time", "restarts", "on retry", "data lost"];
+    let mut table = Table::new(
+        "Cost of a rollback (restarts: workloads that restart; on retry: when you upgrade again)",
+        columns,
+    );
     for of in rows {
         let drained = of.drained.map_or("none".to_owned(), duration::rounded_up);
-        let restarted = |count| format::workloads(count, "restarted");
         let lost = match of.findings.len() {
-            0 => "nothing".to_owned(),
-            1 => "one thing, see below".to_owned(),
-            several => format!("{several} things, see below"),
+            0 => "none".to_owned(),
+            count => format!("see {}", plural(count, "finding")),
         };
-        table.row([of.step.clone(), drained, restarted(of.restarted.0), restarted(of.restarted.1), lost]);
+        table.row([of.step.clone(), drained, of.restarted.0.to_string(), of.restarted.1.to_string(), lost]);
     }
     table
 }

@@ -124,9 +124,11 @@ impl Runner<'_> {
         let run = self.run(copy, &steps, faults, self.plan.soak)?;
         let failed = run.steps.iter().filter_map(|step| match (&step.failure, step.at) {
             (Some(why), _) => Some(why.clone()),
-            (None, None) => {
-                Some(format!("{} was not over after {}", step.name, duration_text(self.plan.soak)))
-            }
+            (None, None) => Some(format!(
+                "step \"{}\" did not finish within {}",
+                step.name,
+                duration_text(self.plan.soak)
+            )),
             _ => None,
         });
         let failed = failed.collect();

@@ -5,7 +5,7 @@ use crate::findings::{self, BlockedDrains, ControlBaseline};
 use crate::simulated::runner::{ClusterCopy, INVARIANTS, Runner, UNDISTURBED, took};
 use crate::{ClusterPart, PlanStep, Progress, Release, format, smoke_tests};
 use object::{ObjectExt, Value, value};
-use report::{Chapter, CheckResult, Code, Figure, Finding, Table, duration};
+use report::{Chapter, CheckResult, Code, Figure, Finding, Outcome, Table, duration};
 use rules::Parameters;
 use scenario::simulation::{self, SimulationError};
 use scenario::{FindingKind, Run, ServiceOutage};
@@ -24,6 +24,9 @@ const PREFLIGHT: [&str; 5] = [
     Code::WEBHOOK_DOWN.as_str(),
 ];
 
+/// The preflight findings about an API version that the upgrade removes.
+const REMOVED_APIS: [Code; 3] =
+    [Code::UPGRADE_API_REMOVED, Code::UPGRADE_OBJECTS_LOST, Code::UPGRADE_RELEASE_BROKEN];
 const KUBELET_SKEW: Code = Code::UPGRADE_KUBELET_TOO_OLD;
 /// The name under which a drain that was not rehearsed is reported.
 pub const NODE_DRAIN: &str = "node-drain";
@@ -82,12 +85,12 @@ impl<'a> Rehearsal<'a> {
             let (from, to) = (copy.apis, steps.iter().map(|step| step.to).max().unwrap_or(copy.apis));
             let is_idle = from.minor == to.minor && (from == to || to.patch.is_none());
             let title = match from.minor == to.minor {
-                true if is_idle => format!("{from} as it is"),
-                true => format!("From {from} to {to}"),
-                false => format!("From {} to {}", from.minor, to.minor),
+                true if is_idle => format!("Kubernetes {from} without an upgrade"),
+                true => format!("Upgrade from {from} to {to}"),
+                false => format!("Upgrade from {} to {}", from.minor, to.minor),
             };
             let mut forward = Chapter::new(&format!("rehearse-{}", to.minor), &title);
-            let title = format!("The way back from {} to {}", to.minor, from.minor);
+            let title = format!("Rollback from {} to {}", to.minor, from.minor);
             let mut back = Chapter::new(&format!("back-from-{}", to.minor), &title);
             if !is_idle {
                 self.preflight(&mut forward, &copy, to);
@@ -96,6 +99,9 @@ impl<'a> Rehearsal<'a> {
                 forward.checks.push(skipped_drain(self.view));
             }
             let went = self.upgrade_minor(&mut forward, &mut back, steps, &copy);
+            let is_drain_blocked = forward.findings.iter().any(|finding| {
+                finding.code == Code::UPGRADE_DRAIN_BLOCKED && finding.outcome == Outcome::Fail
+            });
             for chapter in [&mut forward, &mut back] {
                 chapter.findings.retain(|finding| self.reported.insert(finding.identity.clone()));
             }
@@ -103,17 +109,18 @@ impl<'a> Rehearsal<'a> {
                 forward.errors.push(why.to_string());
             }
             forward.judge();
-            forward.headline = headline(&forward, to, is_idle);
+            forward.headline = if is_idle && forward.outcome == Outcome::Pass {
+                "the version does not change, and no problems were found".to_owned()
+            } else {
+                upgrade_headline(&forward, to)
+            };
             chapters.push(forward);
             let Ok(after) = went else { break };
             copy = after;
             if !back.tables.is_empty() {
-                back.prose.extend(new_kinds_note(to.minor, from.minor));
+                back.prose.extend(new_kinds_note(self.view, to.minor, from.minor));
                 back.judge();
-                back.headline = match back.findings.len() {
-                    0 => "it was walked, and nothing is lost".to_owned(),
-                    _ => "from a step on there is no way back without loss".to_owned(),
-                };
+                back.headline = rollback_headline(&back, from.minor, is_drain_blocked);
                 chapters.push(back);
             }
         }
@@ -133,6 +140,19 @@ impl<'a> Rehearsal<'a> {
         let target = parameters.set("upgrade-readiness.target", &to.minor.to_string());
         target.expect("the parameter exists, and a release is a text");
         chapter.checks = rules::run_all(&view, None, &parameters, &PREFLIGHT);
+        let uses_removed_api = |finding: &Finding| REMOVED_APIS.iter().any(|code| finding.code == *code);
+        let uses_none = |check: &CheckResult| {
+            check.name == PREFLIGHT[0]
+                && check.errors.is_empty()
+                && check.skipped.is_none()
+                && !check.findings.iter().any(uses_removed_api)
+        };
+        if chapter.checks.iter().any(uses_none) {
+            chapter.prose.push(format!(
+                "Removed APIs: none in use. No object that was read uses an API version that {} removes.",
+                to.minor
+            ));
+        }
         for check in &mut chapter.checks {
             if check.name == PREFLIGHT[0] && from.minor != self.runner.plan.from.minor {
                 // Earlier steps have upgraded the kubelets; a plan without node steps leaves that to the user.
@@ -158,12 +178,12 @@ impl<'a> Rehearsal<'a> {
         copy: &ClusterCopy,
     ) -> Result<ClusterCopy, SimulationError> {
         let from = copy.apis;
-        (self.progress)(&format!("watching {from} as it is"));
+        (self.progress)(&format!("starting a simulated copy on {from}"));
         let mut minor = MinorUpgrade::begin(&self.runner, copy)?;
         let (mut done, mut rollback_points) = (Vec::new(), Vec::new());
         for (at, step) in steps.iter().enumerate() {
             let name = step_name(step, minor.waves.is_empty());
-            (self.progress)(&name);
+            (self.progress)(&format!("step {} of {}: {name}", at + 1, steps.len()));
             let run = minor.run_step(step)?;
             let (began_on, ended_on) = (minor.began_on.clone(), minor.copy.clone());
             done.push(SimulatedStep { step, name: name.clone(), run, began_on, ended_on });
@@ -174,9 +194,9 @@ impl<'a> Rehearsal<'a> {
                 rollback_points.push(RollbackPoint { step: name, copy, waves, addons, to: from });
             }
         }
-        (self.progress)(&format!("running {from} without the upgrade"));
+        (self.progress)(&format!("control run on {from}, without the upgrade"));
         let control = minor.control()?;
-        let mut table = Table::new("Steps", ["step", "took", "what was seen"]);
+        let mut table = Table::new("Steps", ["step", "duration", "result"]);
         for done in done {
             let seen = minor.judge(&done, &control.baseline);
             let is_drain = matches!(done.step.part, ClusterPart::Nodes(_));
@@ -188,7 +208,7 @@ impl<'a> Rehearsal<'a> {
         if !minor.waves.is_empty() {
             let drained: Duration = minor.waves.iter().map(|(_, took)| *took).sum();
             let minutes = (drained.as_secs_f64() / 6.0).round() / 10.0;
-            let what = "emptying all nodes, without what their upgrade itself takes";
+            let what = "time to drain all nodes, without their upgrade";
             forward.figures.push(Figure::new(what, minutes, "min"));
             forward.findings.extend(findings::last_replicas(self.view));
             if self.view.readable("poddisruptionbudgets.policy").is_err() {
@@ -196,7 +216,7 @@ impl<'a> Rehearsal<'a> {
                 forward.prose.push(note.to_owned());
             }
         }
-        (self.progress)("walking back, and trying what people do each day");
+        (self.progress)("simulating the rollback");
         let returns = self.runner.map_parallel(&rollback_points, |point| self.runner.roll_back(point));
         let returns: Vec<_> = returns.into_iter().collect::<Result<_, SimulationError>>()?;
         if let Some((nodes, _)) = minor.waves.first().filter(|_| !returns.is_empty()) {
@@ -209,6 +229,7 @@ impl<'a> Rehearsal<'a> {
         let after = minor.copy.clone();
         forward.errors.append(&mut minor.errors);
         forward.findings.extend(minor.finish(&control));
+        (self.progress)("running smoke tests");
         smoke_tests::compare(&self.runner, forward, &control.copy, &after)?;
         Ok(after)
     }
@@ -226,21 +247,22 @@ impl<'a> Rehearsal<'a> {
         let (after, silences) = self.runner.restore_etcd(&minor.before, &control.baseline, nodes)?;
         let longest = silences.iter().max_by_key(|silence| silence.lasted).map(|silence| {
             format!(
-                "{} does not answer for {}",
+                "{} had no ready endpoints for {}",
                 findings::service(silence),
                 duration::rounded_up(silence.lasted)
             )
         });
         back.prose.push(format!(
-            "With {} upgraded, etcd was restored from a snapshot of before the upgrade, its revisions raised: pods go back to \
-             where they were, and {}. What was made since the snapshot is lost.",
+            "A second rollback method was also simulated: after the upgrade of {}, etcd was restored from an earlier snapshot. \
+             Pods returned to their previous nodes, and {}. Use this method only as a last resort, because it discards \
+             everything that was written after the snapshot.",
             nodes.join(", "),
-            longest.as_deref().unwrap_or("every Service goes on answering"),
+            longest.as_deref().unwrap_or("every Service kept its ready endpoints"),
         ));
         let broken = minor.new_failures(control, &after);
-        back.findings.extend(
-            broken.into_iter().map(|finding| finding.because("etcd was restored from a snapshot before")),
-        );
+        back.findings.extend(broken.into_iter().map(|finding| {
+            finding.because("this problem appears when you roll back by restoring etcd from a snapshot")
+        }));
         Ok(())
     }
 
@@ -248,20 +270,27 @@ impl<'a> Rehearsal<'a> {
     fn controller_notes(&self, from: Release, steps: &[PlanStep]) -> Vec<String> {
         let releases = steps.iter().filter(|step| step.part == ClusterPart::Controllers).map(|step| step.to);
         let releases: BTreeSet<Release> = releases.chain([from]).collect();
-        let note = |release: &Release| {
-            match self.runner.managers.get(release) {
-            Some(manager) => format!(
-                "The controllers of {release} are those of Kubernetes {} itself; its API server, scheduler and kubelets are \
-                 models.",
-                manager.release
-            ),
-            None => "Simulated controllers were used, so bugs of a single version cannot be detected. With Go installed, \
-                     seaworthy rehearse builds and uses the real ones (1.33 and later)."
-                .to_owned(),
+        let real: Vec<&str> = releases
+            .iter()
+            .filter_map(|release| Some(self.runner.managers.get(release)?.release.as_str()))
+            .collect();
+        let mut notes = Vec::new();
+        if !real.is_empty() {
+            notes.push(format!(
+                "The real controllers of Kubernetes {} were used; the API server, scheduler and kubelets were simulated.",
+                real.join(" and ")
+            ));
         }
-        };
-        let limits = "What only a real node shows was not rehearsed: kubelets, runtimes, kernels, the network, and what add-ons do.";
-        releases.iter().map(note).chain([limits.to_owned()]).collect()
+        if real.len() < releases.len() {
+            notes.push(
+                "Simulated controllers were used, so bugs specific to one Kubernetes version cannot be detected. To use the \
+                 real ones (1.33 and later), run seaworthy rehearse --controllers real; it requires Go and takes about 10 \
+                 minutes per version, once."
+                    .to_owned(),
+            );
+        }
+        notes.push("Not simulated: real kubelets, container runtimes, kernels, the network and the behavior of add-ons.".to_owned());
+        notes
     }
 }
 
@@ -357,7 +386,7 @@ impl<'a> MinorUpgrade<'a> {
             ClusterPart::Nodes(nodes) => match self.blocked.note(run, &ended_on.state.view(), nodes) {
                 0 => "drained and uncordoned".to_owned(),
                 _ if nodes.len() == 1 => "could not be drained".to_owned(),
-                stuck => format!("{stuck} of {} could not be drained", nodes.len()),
+                stuck => format!("{stuck} of {} nodes could not be drained", nodes.len()),
             },
             _ => self.judge_control_plane(done, baseline),
         };
@@ -365,9 +394,7 @@ impl<'a> MinorUpgrade<'a> {
         let longest = silences.iter().map(|silence| silence.lasted).max();
         self.silences.extend(silences);
         match longest {
-            Some(longest) => {
-                format!("{seen}; a Service did not answer for {}", duration::rounded_up(longest))
-            }
+            Some(longest) => format!("{seen}; {}", format::outage(longest)),
             None => seen,
         }
     }
@@ -381,8 +408,8 @@ impl<'a> MinorUpgrade<'a> {
         let failed: Vec<Finding> = failed.collect();
         let lost = baseline.new_violations(run, UNDISTURBED);
         let seen = match failed.len() {
-            0 => format::workloads(lost.len(), "restarted"),
-            _ => "a component ended by itself".to_owned(),
+            0 => format::restarted(lost.len()),
+            _ => "a component crashed".to_owned(),
         };
         self.findings.extend(failed);
         if !lost.is_empty() {
@@ -405,7 +432,7 @@ pub fn skipped_drain(view: &View) -> CheckResult {
     let is_drainable = |node: &&Value| !is_virtual_node(node) && node.condition("Ready")["status"] == "True";
     let why = match view.list("nodes").filter(is_drainable).count() {
         _ if view.count("nodes") == 0 => "the input has no Nodes",
-        0 | 1 => "the cluster has fewer than two Ready nodes, so evicted pods could not run anywhere",
+        0 | 1 => "the cluster has fewer than two Ready nodes, so evicted pods have no other node",
         _ => "the plan upgrades no node",
     };
     simulation::check_entry(NODE_DRAIN, "every node can be drained").with_skipped(why)
@@ -414,13 +441,13 @@ pub fn skipped_drain(view: &View) -> CheckResult {
 pub(crate) fn step_name(step: &PlanStep, is_first: bool) -> String {
     match &step.part {
         ClusterPart::ApiServers => match step.emulate {
-            Some(emulated) => format!("API servers to {}, which serve the APIs of {emulated}", step.to),
+            Some(emulated) => format!("API servers to {}, emulating {emulated}", step.to),
             None => format!("API servers to {}", step.to),
         },
-        ClusterPart::Apis => format!("the APIs of {}", step.to),
+        ClusterPart::Apis => format!("enable the APIs of {}", step.to),
         ClusterPart::AddOns => format!("add-ons to {}", step.to),
         ClusterPart::Controllers => format!("controllers to {}", step.to),
-        ClusterPart::Nodes(nodes) if is_first => format!("first node, {}", nodes.join(", ")),
+        ClusterPart::Nodes(nodes) if is_first => format!("canary node {}", nodes.join(", ")),
         ClusterPart::Nodes(nodes) => match nodes.as_slice() {
             [node] => format!("node {node}"),
             nodes => format!("{} nodes, {} to {}", nodes.len(), nodes[0], nodes[nodes.len() - 1]),
@@ -428,30 +455,47 @@ pub(crate) fn step_name(step: &PlanStep, is_first: bool) -> String {
     }
 }
 
-/// Returns a note on the kinds that only the new version serves, whose objects a rollback makes inaccessible.
-fn new_kinds_note(new: KubernetesVersion, old: KubernetesVersion) -> Option<String> {
+/// Returns a note on the cluster's objects of kinds that only the new version serves by default.
+fn new_kinds_note(view: &View, new: KubernetesVersion, old: KubernetesVersion) -> Option<String> {
     let known = |of: &&Resource| {
         let mut kinds = Schema::for_version(old).resources_by_default();
         kinds.any(|known| known.group == of.group && known.kind == of.kind)
     };
-    let kinds: BTreeSet<&str> =
-        Schema::for_version(new).resources_by_default().filter(|of| !known(of)).map(|of| &*of.kind).collect();
-    let kinds: Vec<&str> = kinds.into_iter().collect();
-    let listed = kinds.join(", ");
-    (!kinds.is_empty()).then(|| {
-        format!("{old} serves no {listed} by default: what is made of them is out of reach on the way back.")
+    let in_use = Schema::for_version(new)
+        .resources_by_default()
+        .filter(|of| !known(of) && view.count(&of.group_resource()) > 0);
+    let kinds: BTreeSet<&str> = in_use.map(|of| &*of.kind).collect();
+    let listed = kinds.into_iter().collect::<Vec<_>>().join(", ");
+    (!listed.is_empty()).then(|| {
+        format!(
+            "The cluster has objects of kinds that {old} does not serve by default: {listed}. Keep these APIs enabled during a \
+             rollback, or the objects become inaccessible."
+        )
     })
 }
 
-fn headline(chapter: &Chapter, to: Release, is_idle: bool) -> String {
-    match chapter.all_findings().len() {
-        _ if !chapter.errors.is_empty() => "the rehearsal could not be finished".to_owned(),
-        0 if is_idle => "nothing happens that nobody asked for".to_owned(),
-        0 if chapter.checks.iter().any(|check| check.name == NODE_DRAIN) => {
-            format!("the control plane is upgraded to {to} without problems; no node was drained")
+/// Summarizes the findings of an upgrade chapter, and says if no node was upgraded.
+pub fn upgrade_headline(chapter: &Chapter, to: Release) -> String {
+    let result = match format::findings(chapter) {
+        _ if !chapter.errors.is_empty() => return "the rehearsal could not be completed".to_owned(),
+        None => format!("upgrade to {to} succeeded in simulation"),
+        Some(found) => format!("found {found}"),
+    };
+    let drain = chapter.checks.iter().find(|check| check.name == NODE_DRAIN);
+    match drain.and_then(|check| check.skipped.as_ref()) {
+        Some(why) => format!("{result}; node upgrade not rehearsed: {why}"),
+        None => result,
+    }
+}
+
+fn rollback_headline(chapter: &Chapter, to: KubernetesVersion, is_drain_blocked: bool) -> String {
+    match format::findings(chapter) {
+        Some(found) => format!("found {found} in the rollback to {to}"),
+        None if is_drain_blocked => {
+            format!(
+                "rollback to {to} loses no objects or fields, but the blocked drains of the upgrade also block the rollback of nodes"
+            )
         }
-        0 => format!("{to} takes over, and no workload notices"),
-        1 => "one thing to do before the upgrade".to_owned(),
-        some => format!("{some} things to do before the upgrade"),
+        None => format!("rollback to {to} succeeded in simulation; no objects or fields were lost"),
     }
 }

@@ -76,7 +76,7 @@ impl steps::Client for FakeLiveCluster {
         }
         self.commands.borrow_mut().push(format!("{command} {} {node} {release}", of("PART")));
         if [node, of("PART")].contains(&self.broken) && !self.broken.is_empty() {
-            return Err(ClientError::Command("the command ended with exit code 3\nno space left".into()));
+            return Err(ClientError::Command("the command exited with code 3\nno space left".into()));
         }
         if command == "restart" {
             let pods = Request::delete_collection(&kinds::PODS, "default");
@@ -260,7 +260,7 @@ fn a_command_that_fails_stops_it_and_new_errors_in_logs_are_told() {
     let (upgraded, commands, after) = upgrade_one(&plan, false, "n1", "");
     assert_eq!((upgraded.stopped, codes(&upgraded.chapter)), (Some(2), vec!["UPGRADE_STEP_FAILED"]));
     let finding = &upgraded.chapter.findings[0];
-    assert_eq!(finding.title, "was not upgraded to 1.36: the command ended with exit code 3");
+    assert_eq!(finding.title, "upgrade to 1.36 failed: the command exited with code 3");
     assert_eq!(finding.evidence[0].observed, "no space left");
     assert!(!commands.iter().any(|done| done.contains("n2")), "no further node is touched");
     assert_eq!(cordoned(&after), ["n1"], "nobody knows what is on it");
@@ -290,17 +290,17 @@ fn a_plan_for_a_real_cluster_says_how_each_part_is_upgraded() {
     let refused =
         |first| plan.check_live(first, "v1.35.2").expect_err("not a plan for a real cluster").to_string();
     assert!(refused(1).starts_with("step 2 of the plan has no command"), "{}", refused(1));
-    assert_eq!(refused(4), "the plan has 3 steps, and none with the number 4");
+    assert_eq!(refused(4), "the plan has no step 4; its last step is 3");
     let plan = Plan::parse("plan.yaml", PLAN).expect("a plan");
     assert_eq!(plan.check_live(2, "v1.36.3"), Ok(()));
     let elsewhere = plan.check_live(1, "v1.37.0").expect_err("another cluster").to_string();
-    assert_eq!(
-        elsewhere,
-        "before step 1 of the plan the API servers run 1.35, and those of this cluster say v1.37.0"
-    );
+    assert_eq!(elsewhere, "step 1 of the plan expects Kubernetes 1.35, but the API server reports v1.37.0");
     let empty = PLAN.replace("run: sell", "run: ' '");
     assert!(
-        Plan::parse("plan.yaml", &empty).expect_err("no command").to_string().ends_with("which command?")
+        Plan::parse("plan.yaml", &empty)
+            .expect_err("no command")
+            .to_string()
+            .ends_with("the command is empty")
     );
 }
 

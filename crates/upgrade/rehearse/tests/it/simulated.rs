@@ -181,8 +181,7 @@ fn a_component_that_does_not_bear_what_is_stored_is_named_with_its_log() {
     let dies = found(Value::Null);
     let codes: Vec<&str> = dies.iter().map(|finding| finding.code.as_str()).collect();
     assert_eq!(codes, ["UPGRADE_PROGRAM_FAILS"]);
-    let title =
-        "1.36.1 ends by itself because of Service shop/db: panic: index out of range [0] with length 0";
+    let title = "crashes in Kubernetes 1.36.1 because of Service shop/db: panic: index out of range [0] with length 0";
     assert_eq!(dies[0].title, title);
     assert_eq!(dies[0].affected.len(), 1);
     assert_eq!(found(value!(["IPv4"])), []);
@@ -197,8 +196,16 @@ fn a_budget_that_lets_nothing_go_holds_up_the_nodes() {
         "spec": {"minAvailable": 2, "selector": {"matchLabels": {"app": "db"}}},
     }));
     let blocked = ("UPGRADE_DRAIN_BLOCKED".to_owned(), "StatefulSet shop/db".to_owned());
-    let failures = found(objects, "1.35", "1.36", Outcome::Fail);
-    assert_eq!(failures, [blocked], "one cause, whatever the number of nodes");
+    let chapters = play(objects, "1.35", "1.36").unwrap();
+    let failures = chapters.iter().flat_map(Chapter::all_findings).filter(|of| of.outcome == Outcome::Fail);
+    let failures: Vec<_> = failures.map(|of| ((of.code.clone(), of.object.to_string()), of.impact)).collect();
+    assert_eq!(
+        failures,
+        [(blocked, Some(report::Impact::AtRisk))],
+        "one cause, whatever the number of nodes"
+    );
+    let rollback = &chapters[1].headline;
+    assert!(rollback.ends_with("also block the rollback of nodes"), "{rollback}");
 }
 
 #[test]
@@ -220,8 +227,8 @@ fn an_upgrade_leads_forward_one_minor_at_a_time() {
     let titles = |from: &str, to: &str| -> Vec<String> {
         play(cluster(), from, to).unwrap().into_iter().map(|chapter| chapter.title).collect()
     };
-    let there = ["From 1.34 to 1.35", "From 1.35 to 1.36"];
-    let back = ["The way back from 1.35 to 1.34", "The way back from 1.36 to 1.35"];
+    let there = ["Upgrade from 1.34 to 1.35", "Upgrade from 1.35 to 1.36"];
+    let back = ["Rollback from 1.35 to 1.34", "Rollback from 1.36 to 1.35"];
     assert_eq!(titles("1.34", "1.36"), [there[0], back[0], there[1], back[1]]);
     let error = play(cluster(), "1.36", "1.35").unwrap_err();
     assert_eq!(
@@ -258,7 +265,7 @@ fn what_only_the_new_release_knows_is_lost_on_the_way_back_unless_it_is_undone_b
     assert!(policies.starts_with("MutatingAdmissionPolicy (admissionregistration"), "{policies}");
     assert_eq!(driver, "CSIDriver new");
     assert!(
-        lost[0].title.ends_with("drops its field spec.preventPodSchedulingIfMissing"),
+        lost[0].title.ends_with("drops the field spec.preventPodSchedulingIfMissing"),
         "{}",
         lost[0].title
     );
@@ -287,7 +294,11 @@ fn two_pods_of_one_name_break_a_rule() {
     let found = follow(cluster(), step);
     let broken: Vec<_> = found.iter().filter(|of| of.code == "UPGRADE_BREAKS_RULE").collect();
     let [broken] = &broken[..] else { panic!("{found:?}") };
-    assert!(broken.title.starts_with("one-pod-per-statefulset-identity does not hold"), "{}", broken.title);
+    assert!(
+        broken.title.starts_with("property one-pod-per-statefulset-identity is violated"),
+        "{}",
+        broken.title
+    );
 }
 
 #[test]
@@ -310,7 +321,7 @@ fn the_apis_of_the_old_release_may_be_served_up_to_the_last_step() {
     assert_eq!(chapters.iter().map(|chapter| chapter.all_findings().len()).sum::<usize>(), 0, "{chapters:?}");
     let restored = chapters[1].prose.iter().find(|said| said.contains("etcd was restored"));
     assert!(
-        restored.is_some_and(|said| said.contains("every Service goes on answering")),
+        restored.is_some_and(|said| said.contains("every Service kept its ready endpoints")),
         "{:?}",
         chapters[1].prose
     );
@@ -364,19 +375,22 @@ fn a_plan_is_printed_edited_and_read_again() {
     for (steps, wrong) in [
         (
             "steps: [{upgrade: apiServers, to: 1.36}]",
-            "4:35: API servers of 1.34 go up one minor release at a time",
+            "4:35: API servers on 1.34 can only be upgraded by one minor version at a time",
         ),
         (
             "steps: [{upgrade: controllers, to: 1.35}]",
-            "4:36: controllers of 1.34 go up, and not past the API servers' 1.34",
+            "4:36: controllers cannot be older than 1.34 or newer than the API servers (1.34 at this step)",
         ),
-        ("steps: [{upgrade: nodes, to: 1.34}]", "4:19: which nodes? nodes: [NAME, …]"),
+        (
+            "steps: [{upgrade: nodes, to: 1.34}]",
+            "4:19: `upgrade: nodes` needs a list of nodes: `nodes: [NAME, …]`",
+        ),
         (
             "steps: [{upgrade: apiServer, to: 1.35}]",
             "4:19: unknown upgrade \"apiServer\"; did you mean \"apiServers\"?",
         ),
-        ("soak: 0s\nsteps: []", "4:7: it lasts from 1s to 24h"),
-        ("steps: []", "4:8: an upgrade has at least one step"),
+        ("soak: 0s\nsteps: []", "4:7: the duration must be between 1s and 24h"),
+        ("steps: []", "4:8: the plan needs at least one step"),
         (
             "steps: [{upgrade: apiServers, to: 1.35, faults: [{name: x, crush: {}}]}]",
             "4:50: unknown kind of fault \"crush\"; did you mean \"crash\"?",
@@ -423,7 +437,7 @@ fn a_fault_that_never_mattered_is_said() {
     )]);
     let chapters = rehearse(&view, &plan, 1..2, &|_| None, &|_| {}).unwrap();
     let errors = &chapters[0].errors;
-    assert!(errors.iter().any(|error| error.contains("never mattered")), "{errors:?}");
+    assert!(errors.iter().any(|error| error.contains("had no effect")), "{errors:?}");
 }
 
 #[test]

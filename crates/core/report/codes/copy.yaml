@@ -1,0 +1,29 @@
+COPY_DIFFERS:
+  meaning: two clusters differ in a way that affects an upgrade rehearsal
+  example: 'PDBs: only in prod: shop/billing'
+  causes:
+    - The clusters have different versions, node images, webhooks, CRDs, classes, PDBs or workloads.
+    - A workload is ready in one cluster and not in the other.
+  fix:
+    - Create the missing objects in the test cluster, for example with `seaworthy copy load prod.tar.gz --context staging`.
+    - Or rehearse on a simulated copy of production with `seaworthy rehearse --to VERSION --context prod --controllers model`.
+
+COPY_SECRETS_REDACTED:
+  meaning: Secrets were loaded with placeholder values, because the copy does not contain their values
+  example: 'Secret shop/login: the copy has no secret values, so 3 Secrets got the placeholder "redacted"'
+  causes:
+    - The copy was taken without `--secrets`, or it was anonymized.
+  fix:
+    - Set values for the target cluster with `kubectl edit secret -n NAMESPACE NAME`.
+    - Or take the copy with `seaworthy copy take --secrets`, and delete the placeholder Secrets before you load it, because existing objects are not changed.
+
+COPY_WORKLOAD_NOT_READY:
+  meaning: a workload did not become ready after the copy was loaded
+  example: 'Deployment shop/cart: 0/2 pods are ready; Pod cart-7d9f-x2x: ImagePullBackOff'
+  causes:
+    - The pods need the real value of a Secret, such as an image pull secret, and got a placeholder.
+    - The target cluster lacks capacity, node labels or a StorageClass.
+    - The workload was also not ready in the source cluster. This case is a warning.
+  fix:
+    - Read the events with `kubectl describe pod -n NAMESPACE POD` in the target cluster.
+    - Fix the cause and run `seaworthy copy load` again. Raise `--timeout` if the pods are only slow.

@@ -1,0 +1,122 @@
+UPGRADE_RESTARTS_PODS:
+  meaning: the upgrade restarts the pods of a workload whose spec did not change
+  example: 'StatefulSet shop/db: the upgrade to 1.34.0 restarts 2 of 2 pods, although the spec is unchanged'
+  causes:
+    - The new controller computes a different revision for the same pod template. Kubernetes 1.34.0 and 1.34.1 do this for StatefulSets (kubernetes#134773).
+    - With `--live`, the command of a step deleted pods on nodes that were not drained.
+  fix:
+    - Rehearse a later patch version, for example `seaworthy rehearse --to 1.34.2`, and upgrade to that version.
+    - If you cannot avoid the restart, upgrade the control plane in a maintenance window.
+
+UPGRADE_PROGRAM_FAILS:
+  meaning: a control plane component of the new version crashes on the objects of the cluster
+  example: 'Component kube-controller-manager: crashes in Kubernetes 1.36.1 because of Service shop/db: panic: index out of range [0] with length 0'
+  causes:
+    - The new version has a bug that an old object triggers. The controller manager of 1.36.1 crashes on a Service without `ipFamilies` (kubernetes#138735).
+  fix:
+    - Read the log of the crash with `-v`. Only `--controllers real` can detect such a crash.
+    - Upgrade to a patch version that fixes the crash.
+    - Or change or delete the objects that the finding names before the upgrade.
+
+UPGRADE_BREAKS_RULE:
+  meaning: during the upgrade, a volume is used on two nodes or a StatefulSet pod runs twice
+  example: 'Pod shop/db-0: property one-pod-per-statefulset-identity is violated in step "node worker-2": 2 running (allowed: 1)'
+  causes:
+    - A step or a fault in the plan force-deletes a pod or a Node while the machine still runs the containers.
+  fix:
+    - Read the writes that led to the violation with `-v`.
+    - Shut a machine down before you delete its Node or run `kubectl delete pod --force`.
+
+UPGRADE_DRAIN_BLOCKED:
+  meaning: a node cannot be drained within the drain timeout
+  example: "Deployment shop/billing: blocks the drain of node worker-2: Cannot evict pod as it would violate the pod's disruption budget."
+  causes:
+    - 'A PDB allows 0 disruptions, for example `minAvailable: 1` with one replica, or `maxUnavailable: 0`.'
+    - Two PDBs select the same pod, so the eviction API rejects every eviction.
+    - Replacement pods start or old pods terminate too slowly for the `drainTimeout` of the plan (5 minutes by default).
+    - A Longhorn volume has only one replica. This case is a warning, because it is not simulated.
+  fix:
+    - Find the PDB with `kubectl get pdb -n NAMESPACE`, and read its `ALLOWED DISRUPTIONS`.
+    - 'Add a replica, or set `maxUnavailable: 1` in the PDB.'
+    - Change or delete PDBs until only one selects each pod.
+    - If the drain is only slow, raise `drainTimeout` in the plan and the drain timeout of your upgrade tool.
+
+UPGRADE_SERVICE_SILENT:
+  meaning: a Service has no ready endpoints during the upgrade (warning) or after it (failure)
+  example: 'Service shop/cart: no ready endpoints during the upgrade: shop/cart for 12 s'
+  causes:
+    - The workload has one replica, or all its replicas run on nodes that are drained at the same time.
+    - The evicted pods cannot start again, because capacity, a volume or a webhook is missing.
+  fix:
+    - Run at least 2 replicas, and spread them over nodes with `topologySpreadConstraints`.
+    - 'Add a PDB with `maxUnavailable: 1`.'
+    - If the Service does not recover, fix the other findings about its pods first.
+
+UPGRADE_TEST_FAILED:
+  meaning: a smoke test passed before the upgrade and fails after it
+  example: 'Test a Job runs: smoke test passed before the upgrade and fails after it: the test timed out'
+  causes:
+    - The upgrade broke something that every workload needs, such as an admission webhook.
+    - A test under `tests` in the plan uses an API version or a field that the new version removes.
+  fix:
+    - Fix the other findings of the upgrade first, then rehearse again.
+    - Print the steps of the test with `seaworthy rehearse --to VERSION --context NAME --plan-only`.
+
+UPGRADE_NO_WAY_BACK:
+  meaning: a rollback loses objects or fields, or cannot roll back the add-ons
+  example: 'CSIDriver new: a rollback after step "add-ons to 1.36" drops the field spec.preventPodSchedulingIfMissing'
+  causes:
+    - After the upgrade, a controller or an add-on writes a kind or a field that the old API server does not know.
+    - The `back` steps of an `addOns` step in the plan fail.
+  fix:
+    - Take an etcd snapshot before the step that the finding names.
+    - Do not use new kinds and fields until you no longer need a rollback. Test this with `seaworthy rehearse --emulate`.
+    - Correct the `back` steps in the plan.
+
+UPGRADE_STEP_FAILED:
+  meaning: a step of the upgrade plan failed
+  example: 'Node worker-1: upgrade to 1.36 failed: the command exited with code 3'
+  causes:
+    - The `run` command of the step failed or exceeded `commandTimeout`.
+    - After the command, the API server or the kubelet did not report the new version, or the node stayed NotReady.
+    - One of the `steps` of an add-on failed.
+  fix:
+    - Read the output of the command with `-v`, and fix the cause.
+    - Resume a live upgrade with `--start-at N`, or roll it back with `--back-from N`. The report prints both commands.
+
+UPGRADE_POD_LOST:
+  meaning: a live upgrade evicted a pod that has no controller, so the pod is gone
+  example: 'Pod shop/debug: was evicted from node worker-1: the pod has no controller and is not recreated'
+  causes:
+    - The pod was created directly, for example with `kubectl run`. By default, `rehearse --live` evicts such pods.
+  fix:
+    - Recreate the pod from its manifest, preferably as a Deployment.
+    - 'To stop before such an eviction, set `unmanagedPods: stop` in the plan.'
+
+UPGRADE_DATA_LOST:
+  meaning: a live upgrade evicted a pod and deleted the data in its emptyDir volumes
+  example: 'Pod shop/cache-0: was evicted from node worker-1: the data in its emptyDir volumes is deleted (scratch)'
+  causes:
+    - An emptyDir volume is deleted with its pod. By default, `rehearse --live` evicts such pods.
+  fix:
+    - Use a PVC for data that must survive a drain. No action is needed for a cache.
+    - 'To stop before such an eviction, set `emptyDirData: stop` in the plan.'
+
+UPGRADE_EVICTION_REFUSED:
+  meaning: a live upgrade stopped, because the plan forbids an eviction that loses a pod or data
+  example: 'Pod shop/debug: was not evicted, because the plan has `unmanagedPods: stop`; after an eviction, the pod has no controller and is not recreated'
+  causes:
+    - 'The plan has `unmanagedPods: stop`, and a pod without a controller runs on a node to be drained.'
+    - 'The plan has `emptyDirData: stop`, and a pod with an emptyDir volume runs on a node to be drained.'
+  fix:
+    - Save what you need, delete the pod with `kubectl delete pod -n NAMESPACE POD`, and resume with `--start-at N`.
+    - 'Or allow the eviction with `unmanagedPods: evict` or `emptyDirData: delete` in the plan.'
+
+UPGRADE_NEW_ERRORS:
+  meaning: after a live upgrade step, a component logs errors that it did not log before
+  example: 'Node worker-2: logs 2 new kinds of errors since the upgrade to 1.36'
+  causes:
+    - The new version does not accept a setting, or does not work with the container runtime, the CNI plugin or a CSI driver.
+  fix:
+    - Read the log lines with `-v`. They come from the `logs` command of the plan.
+    - Search the release notes for the messages before you upgrade production.
