@@ -1,8 +1,8 @@
 apiVersion: v2
 name: seaworthy
-description: Checks a Kubernetes cluster again and again, and tells what changed.
+description: Checks a Kubernetes cluster on a schedule, and reports new and resolved problems.
 type: application
 version: 0.1.0
 appVersion: 0.1.0
-# CronJobs have had time zones since then.
+# The first version in which a CronJob's timeZone is stable.
 kubeVersion: ">=1.27.0-0"

@@ -1,82 +1,87 @@
-# cronjob: a pod runs `seaworthy check` and ends. serve: one pod stays, with triggers, notifications and a page.
+# cronjob: a CronJob runs `seaworthy check`. serve: a Deployment runs `seaworthy serve`, which adds triggers, notifications
+# and a web UI.
 mode: cronjob
 
-# The label `cluster` of metrics, and the name on the page and in notifications.
+# The cluster's name in the web UI, in notifications and in the `cluster` label of metrics.
 clusterName: ""
 
 image:
   registry: ""
   repository: seaworthy
-  # The chart's appVersion, unless a tag or a digest is given.
+  # Defaults to the chart's appVersion. A digest takes precedence over the tag.
   tag: ""
   digest: ""
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
 check:
-  # More options of `seaworthy check`, such as [--advice] or [--waivers=waivers.yaml].
+  # Additional flags for `seaworthy check`, such as [--advice] or [--waivers=waivers.yaml].
   args: []
-  # Lets it list all Secrets, to judge certificates and references to Secrets.
+  # Grants permission to list all Secrets, so that TLS certificates and references to Secrets can be checked.
   readSecrets: false
-  # Writes OpenReports or PolicyReports, whichever the cluster has. The chart installs neither.
+  # Writes findings as OpenReports or PolicyReports, if the cluster has their CRDs. The chart does not install the CRDs.
   reports: true
 
-# Texts by file name, for the folder in which commands run: waivers, probes, workflows.
+# Files for the working directory of the commands, as a map from name to content: waivers, probes, workflows.
 files: {}
 
 cronjob:
-  # Every hour, at a minute that follows from the names of cluster, namespace and release.
+  # Defaults to every hour, at a minute derived from the names of the cluster, the namespace and the release.
   schedule: ""
   timeZone: Etc/UTC
   activeDeadlineSeconds: 900
   startingDeadlineSeconds: 1800
-  # Where metrics go, such as http://pushgateway.monitoring:9091. It must be scraped with honor_labels.
+  # The Pushgateway for metrics, such as http://pushgateway.monitoring:9091. Scrape it with honor_labels: true.
   pushgateway: ""
-  # The longest time between two runs, which alerts go by. Change it with the schedule.
+  # The longest time between two runs. The alerts use it, so change it together with the schedule.
   intervalMinutes: 60
 
 serve:
-  # When the task `check` runs. Fields of tasks and notifications are in docs/IN-CLUSTER.md.
+  # The schedule and triggers of the built-in task `check`. docs/guides/in-cluster.md lists the fields of tasks.
   check:
     schedule: "@every 5m"
     triggers: [{event: upgraded}, {event: rolled-out}, {event: node-added}]
+  # Additional tasks.
   tasks: []
-  # Such as [{slack: "env:SLACK_URL"}], with the variable from a Secret by extraEnv.
+  # Receivers, such as [{slack: "env:SLACK_URL"}]. Set the variable from a Secret with extraEnv.
   notifications: []
-  # Where people reach the page, for links in notifications.
+  # The external URL of the web UI, for links in notifications.
   url: ""
-  # Listens on IPv6, too.
+  # Also listens on IPv6.
   ipv6: false
+  # The number of concurrent runs.
   parallel: 2
+  # The number of runs that are kept per task.
   keep: 20
-  # What the files of runs may take of the volume.
+  # The disk limit for the reports, output and artifacts of runs.
   filesMiB: 1024
-  # Secrets of yours with the key `token`. Without the first, the server makes a token; without the second, nobody can
-  # start or stop runs.
+  # An existing Secret with the read-only login token in the key `token`. If empty, the server generates a token.
   tokenSecret: ""
+  # An existing Secret with the admin token in the key `token`. If empty, runs cannot be started or stopped manually.
   adminTokenSecret: ""
-  # Namespaces in which tasks may run workflows with --runner=cluster. There it may create Jobs and read Secrets.
+  # Namespaces in which tasks may run workflows with --runner=cluster. Grants permission to create Jobs and read
+  # Secrets there.
   workflowNamespaces: []
-  # The same, and their TestTriggers and scheduled TestWorkflows are taken.
+  # Like workflowNamespaces, and the server also runs the TestTriggers and scheduled TestWorkflows in them.
   testkubeNamespaces: []
   persistence:
-    # Without a volume, a new pod knows nothing of earlier runs.
+    # Stores the history in a PVC. Without it, a new pod loses the history.
     enabled: true
     size: 2Gi
     storageClass: ""
-    # A claim of yours, which outlasts the release.
+    # An existing PVC to use instead. `helm uninstall` does not delete it.
     existingClaim: ""
 
 rbac:
   create: true
-  # Rules that your tasks need beyond those of `check`. A trigger on another kind needs list and watch.
+  # RBAC rules that your tasks need in addition to those of `check`. A trigger on another kind needs list and watch.
   extraRules: []
 serviceAccount:
   create: true
   name: ""
   annotations: {}
 
-# For the Prometheus operator, which often takes only objects with a label such as {release: kube-prometheus-stack}.
+# Objects for the Prometheus Operator. It often selects only objects with a label such as {release: kube-prometheus-stack}.
 serviceMonitor:
   enabled: false
   interval: 30s
@@ -85,7 +90,7 @@ prometheusRule:
   enabled: false
   labels: {}
   runbookUrl: ""
-# A ConfigMap for Grafana's sidecar.
+# A dashboard in a ConfigMap, for Grafana's sidecar.
 grafanaDashboard:
   enabled: false
   labels: {grafana_dashboard: "1"}

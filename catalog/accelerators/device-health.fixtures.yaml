@@ -24,7 +24,7 @@ fixtures:
       conditions: [{type: Ready, status: "True", reason: KubeletReady, message: ready, lastTransitionTime: "2026-01-01T00:00:00Z", lastHeartbeatTime: "2026-01-01T00:00:00Z"}]
       nodeInfo: {kubeletVersion: v1.36.3, kubeProxyVersion: "", containerRuntimeVersion: "containerd://2.1", osImage: Debian, kernelVersion: "6.1", operatingSystem: linux, architecture: amd64, machineID: a, systemUUID: b, bootID: c}
   finds: DEVICE
-- name: lookalike, a node has none
+- name: lookalike, a node has no devices
   without: kubelets
   objects:
   - apiVersion: v1

@@ -10,7 +10,7 @@ metadata:
     seaworthy.dev/stage: provisioning
   annotations:
     marketplace.testkube.io/display-name: Accelerators
-    marketplace.testkube.io/description: Every GPU or other device of a node works and can be used
+    marketplace.testkube.io/description: Every GPU or other device on a node is healthy and allocatable
 spec:
   pod: {serviceAccountName: device-health}
   container:

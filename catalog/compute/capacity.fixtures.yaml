@@ -15,6 +15,6 @@ fixtures:
   objects:
   - {apiVersion: v1, kind: ResourceQuota, metadata: {name: memory, namespace: default}, spec: {hard: {requests.memory: 130Mi}}}
   finds: QUOTA_NEARLY_FULL
-- name: lookalike, a quota of pods is meant to be what there is
+- name: lookalike, a pod quota equals the usage on purpose
   objects:
   - {apiVersion: v1, kind: ResourceQuota, metadata: {name: pods, namespace: default}, spec: {hard: {pods: "2"}}}

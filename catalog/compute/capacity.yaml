@@ -9,11 +9,11 @@ metadata:
     seaworthy.dev/layer: compute
     seaworthy.dev/stage: provisioning
   annotations:
-    marketplace.testkube.io/display-name: Room
-    marketplace.testkube.io/description: There is room for what runs when a node is lost, and no limit is nearly reached
+    marketplace.testkube.io/display-name: Capacity
+    marketplace.testkube.io/description: The cluster has enough spare capacity to lose a node, and no quota or limit is nearly reached
 spec:
   config:
-    namespace: {type: string, default: "", description: "The namespace to look at; all of them if it is empty"}
+    namespace: {type: string, default: "", description: "The namespace to check; empty for all namespaces"}
   pod: {serviceAccountName: capacity}
   container:
     image: seaworthy@sha256:d4741bd703b7c02d0d6ea8afcde71f06488e46831bdcff64ebb200541bcf26d7

@@ -10,7 +10,7 @@ metadata:
     seaworthy.dev/stage: provisioning
   annotations:
     marketplace.testkube.io/display-name: Nodes
-    marketplace.testkube.io/description: Every node is ready, has room left, and runs a kubelet that its API server supports
+    marketplace.testkube.io/description: Every node is Ready, has no resource pressure, and runs a kubelet version that the API server supports
 spec:
   pod: {serviceAccountName: node-health}
   container:

@@ -11,13 +11,13 @@ objects:
       spec: {containers: [{name: web, image: "registry.example/web:1", ports: [{containerPort: 8080}], resources: {requests: {cpu: 50m, memory: 64Mi}}}]}
 fixtures:
 - name: healthy
-- name: broken, a program ends again and again
+- name: broken, a container is in CrashLoopBackOff
   cluster: {behaviours: [{pods: {label: app=web}, exits: {after: 5s, code: 1}}]}
   finds: POD_CRASH_LOOP
 - name: broken, an image does not exist
   cluster: {behaviours: [{pods: {label: app=web}, imageMissing: true}]}
   finds: POD_IMAGE_PULL
-- name: lookalike, a Job has done its work and its pod is not ready
+- name: lookalike, the pod of a completed Job is not ready
   objects:
   - apiVersion: batch/v1
     kind: Job

@@ -10,10 +10,10 @@ metadata:
     seaworthy.dev/stage: provisioning
   annotations:
     marketplace.testkube.io/display-name: Pods
-    marketplace.testkube.io/description: Every pod that should run runs, is ready, and is not restarted again and again
+    marketplace.testkube.io/description: Every pod is Running and Ready or has completed, and none is in CrashLoopBackOff
 spec:
   config:
-    namespace: {type: string, default: "", description: "The namespace to look at; all of them if it is empty"}
+    namespace: {type: string, default: "", description: "The namespace to check; empty for all namespaces"}
   pod: {serviceAccountName: pod-health}
   container:
     image: seaworthy@sha256:d4741bd703b7c02d0d6ea8afcde71f06488e46831bdcff64ebb200541bcf26d7

@@ -10,11 +10,11 @@ metadata:
     seaworthy.dev/stage: post-upgrade
   annotations:
     marketplace.testkube.io/display-name: Rollouts
-    marketplace.testkube.io/description: A Deployment becomes available, is rolled out again and scaled
+    marketplace.testkube.io/description: A test Deployment becomes available, completes a rollout and scales
 spec:
   config:
-    image: {type: string, default: "seaworthy:0.1.0", description: "The image of this program, as the nodes can pull it"}
-    limit: {type: string, default: 2m, description: "How long one step may take, such as the start of a pod"}
+    image: {type: string, default: "seaworthy:0.1.0", description: "The Seaworthy image for the test pods; the nodes must be able to pull it"}
+    limit: {type: string, default: 2m, description: "The timeout of each step, such as starting a pod"}
   pod: {serviceAccountName: rollout}
   container:
     image: seaworthy@sha256:d4741bd703b7c02d0d6ea8afcde71f06488e46831bdcff64ebb200541bcf26d7

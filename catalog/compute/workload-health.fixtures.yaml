@@ -11,7 +11,7 @@ objects:
       spec: {containers: [{name: web, image: "registry.example/web:1", ports: [{containerPort: 8080}], resources: {requests: {cpu: 50m, memory: 64Mi}}}]}
 fixtures:
 - name: healthy
-- name: broken, no pod may be made
+- name: broken, pod creation is denied
   objects:
   - apiVersion: apps/v1
     kind: Deployment
@@ -22,14 +22,14 @@ fixtures:
         metadata: {labels: {app: accountless}}
         spec: {serviceAccountName: gone, containers: [{name: web, image: "registry.example/web:1"}]}
   finds: WORKLOAD_
-- name: broken, a budget lets no node be drained
+- name: broken, a PDB blocks drains
   objects:
   - apiVersion: policy/v1
     kind: PodDisruptionBudget
     metadata: {name: web, namespace: default}
     spec: {maxUnavailable: 0, selector: {matchLabels: {app: web}}}
   finds: BUDGET_BLOCKS_DRAIN
-- name: lookalike, a workload is scaled to nothing on purpose
+- name: lookalike, a workload is scaled to zero on purpose
   objects:
   - apiVersion: apps/v1
     kind: Deployment

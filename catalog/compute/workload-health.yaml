@@ -10,10 +10,10 @@ metadata:
     seaworthy.dev/stage: provisioning
   annotations:
     marketplace.testkube.io/display-name: Workloads
-    marketplace.testkube.io/description: Every workload has the pods it wants, can be scaled, and lets its nodes be drained
+    marketplace.testkube.io/description: Every workload has its desired replicas, its HPA works, and no PDB blocks a node drain
 spec:
   config:
-    namespace: {type: string, default: "", description: "The namespace to look at; all of them if it is empty"}
+    namespace: {type: string, default: "", description: "The namespace to check; empty for all namespaces"}
   pod: {serviceAccountName: workload-health}
   container:
     image: seaworthy@sha256:d4741bd703b7c02d0d6ea8afcde71f06488e46831bdcff64ebb200541bcf26d7

@@ -1,6 +1,6 @@
 fixtures:
 - name: healthy
-- name: broken, a webhook is not there and must be asked
+- name: broken, a webhook with failurePolicy Fail is down
   objects:
   - apiVersion: v1
     kind: Service
@@ -17,7 +17,7 @@ fixtures:
       clientConfig: {service: {name: judge, namespace: default}}
       rules: [{apiGroups: [apps], apiVersions: [v1], operations: [CREATE], resources: [deployments]}]
   finds: WEBHOOK_
-- name: lookalike, a webhook is not there and need not be
+- name: lookalike, a webhook with failurePolicy Ignore is down
   objects:
   - apiVersion: v1
     kind: Service

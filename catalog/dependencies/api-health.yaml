@@ -9,8 +9,8 @@ metadata:
     seaworthy.dev/layer: dependencies
     seaworthy.dev/stage: dependency
   annotations:
-    marketplace.testkube.io/display-name: Extensions of the API
-    marketplace.testkube.io/description: Every API and webhook that the API server leans on is there, and nothing hangs in deletion
+    marketplace.testkube.io/display-name: API extensions
+    marketplace.testkube.io/description: Every aggregated API and admission webhook is available, and no object is stuck in Terminating
 spec:
   pod: {serviceAccountName: api-health}
   container:

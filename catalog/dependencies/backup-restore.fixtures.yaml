@@ -67,7 +67,7 @@ fixtures:
           spec: {containers: [{name: web, image: "registry.example/web:1"}]}
   - waitFor: {apiVersion: velero.io/v1, kind: Restore, namespace: velero, name: t, timeout: 20s}
   - patch: {apiVersion: velero.io/v1, kind: Restore, namespace: velero, name: t, subresource: status, merge: {status: {phase: Completed}}}
-- name: broken, the restore says that it is complete, and nothing is there
+- name: broken, the restore completes but restores nothing
   config: {namespace: default, deployment: web, name: t, limit: 2s}
   after: 1m
   operator:
@@ -75,8 +75,8 @@ fixtures:
   - patch: {apiVersion: velero.io/v1, kind: Backup, namespace: velero, name: t, subresource: status, merge: {status: {phase: Completed}}}
   - waitFor: {apiVersion: velero.io/v1, kind: Restore, namespace: velero, name: t, timeout: 20s}
   - patch: {apiVersion: velero.io/v1, kind: Restore, namespace: velero, name: t, subresource: status, merge: {status: {phase: Completed}}}
-  finds: what was restored works
-- name: lookalike, the backup begins late
+  finds: the restored Deployment is available
+- name: lookalike, the backup starts late
   config: {namespace: default, deployment: web, name: t, limit: 20s}
   after: 1m
   operator:

@@ -9,15 +9,15 @@ metadata:
     seaworthy.dev/layer: dependencies
     seaworthy.dev/stage: post-upgrade
   annotations:
-    marketplace.testkube.io/display-name: Restore of a backup
-    marketplace.testkube.io/description: A fresh backup of Velero is restored under another name, and what was in it works there
+    marketplace.testkube.io/display-name: Backup and restore
+    marketplace.testkube.io/description: A new Velero backup of a namespace is restored into another namespace, and a Deployment becomes available there
 spec:
   config:
-    namespace: {type: string, description: "The namespace that is saved"}
-    deployment: {type: string, description: "A Deployment in it, which must become available again"}
+    namespace: {type: string, description: "The namespace to back up"}
+    deployment: {type: string, description: "A Deployment in that namespace, which must become available after the restore"}
     velero: {type: string, default: "velero", description: "The namespace of Velero"}
-    limit: {type: string, default: "10m", description: "How long saving and restoring may take, each"}
-    name: {type: string, default: "", description: "The name of the objects that the run creates, which must not exist; by default the id of the run"}
+    limit: {type: string, default: "10m", description: "The timeout of the backup, and of the restore"}
+    name: {type: string, default: "", description: "The name for the objects that the run creates, which must not exist yet; empty for the execution ID"}
   content:
     files:
     - path: /data/restore.yaml
@@ -27,7 +27,7 @@ spec:
         steps:
         - name: the namespace for the restore does not exist yet
           create: {apiVersion: v1, kind: Namespace, metadata: {name: "{{ config.name || execution.id }}"}}
-        - name: the namespace is saved
+        - name: create a Backup of the namespace
           create:
             apiVersion: velero.io/v1
             kind: Backup
@@ -35,7 +35,7 @@ spec:
             spec: {includedNamespaces: ["{{ config.namespace }}"], ttl: 1h0m0s}
         - name: the backup is complete
           waitFor: {apiVersion: velero.io/v1, kind: Backup, namespace: "{{ config.velero }}", name: "{{ config.name || execution.id }}", field: status.phase, equals: Completed, timeout: "{{ config.limit }}"}
-        - name: it is restored under another name
+        - name: restore the backup into another namespace
           create:
             apiVersion: velero.io/v1
             kind: Restore
@@ -43,7 +43,7 @@ spec:
             spec: {backupName: "{{ config.name || execution.id }}", namespaceMapping: {"{{ config.namespace }}": "{{ config.name || execution.id }}"}}
         - name: the restore is complete
           waitFor: {apiVersion: velero.io/v1, kind: Restore, namespace: "{{ config.velero }}", name: "{{ config.name || execution.id }}", field: status.phase, equals: Completed, timeout: "{{ config.limit }}"}
-        - name: what was restored works
+        - name: the restored Deployment is available
           waitFor: {kind: Deployment, namespace: "{{ config.name || execution.id }}", name: "{{ config.deployment }}", condition: Available, timeout: "{{ config.limit }}"}
     - path: /data/clear.yaml
       content: |
@@ -52,7 +52,7 @@ spec:
         steps:
         - delete: {kind: Namespace, name: "{{ config.name || execution.id }}"}
         - delete: {apiVersion: velero.io/v1, kind: Restore, namespace: "{{ config.velero }}", name: "{{ config.name || execution.id }}"}
-        - name: the backup is deleted with its files
+        - name: delete the backup and its files
           ifCreated: {apiVersion: velero.io/v1, kind: Backup, namespace: "{{ config.velero }}", name: "{{ config.name || execution.id }}"}
           create:
             apiVersion: velero.io/v1

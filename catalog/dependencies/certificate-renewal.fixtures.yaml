@@ -28,11 +28,11 @@ fixtures:
   - waitFor: {apiVersion: cert-manager.io/v1, kind: Certificate, name: shop, condition: Issuing, timeout: 20s}
   - patch: {kind: Secret, name: shop-tls, merge: {data: {tls.crt: dHdv}}}
   - patch: {apiVersion: cert-manager.io/v1, kind: Certificate, name: shop, subresource: status, merge: {status: {conditions: [{type: Ready, status: "True"}]}}}
-- name: broken, nobody issues it
+- name: broken, the certificate is never issued
   config: {certificate: shop, secret: shop-tls, limit: 1s}
   after: 1m
-  finds: another than before
-- name: lookalike, the issuer takes its time
+  finds: to have a new value
+- name: lookalike, the issuer is slow
   config: {certificate: shop, secret: shop-tls, limit: 10s}
   after: 1m
   operator:

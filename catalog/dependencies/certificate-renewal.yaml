@@ -9,14 +9,14 @@ metadata:
     seaworthy.dev/layer: dependencies
     seaworthy.dev/stage: dependency
   annotations:
-    marketplace.testkube.io/display-name: Renewal of certificates
-    marketplace.testkube.io/description: cert-manager renews a certificate when it is told to, and its Secret changes
+    marketplace.testkube.io/display-name: Certificate renewal
+    marketplace.testkube.io/description: cert-manager renews a Certificate on request and updates its Secret
 spec:
   config:
     namespace: {type: string, default: "default", description: "The namespace of the Certificate"}
     certificate: {type: string, description: "The name of the Certificate"}
-    secret: {type: string, description: "The Secret that it fills"}
-    limit: {type: string, default: "2m", description: "How long the renewal may take"}
+    secret: {type: string, description: "The Secret that stores the certificate"}
+    limit: {type: string, default: "2m", description: "The timeout of the renewal"}
   content:
     files:
     - path: /data/renew.yaml
@@ -24,14 +24,14 @@ spec:
         apiVersion: seaworthy.dev/v1alpha1
         kind: Steps
         steps:
-        - name: a new certificate is asked for, as cmctl renew does
+        - name: request a renewal, like cmctl renew
           setCondition:
             apiVersion: cert-manager.io/v1
             kind: Certificate
             namespace: "{{ config.namespace }}"
             name: "{{ config.certificate }}"
-            condition: {type: Issuing, status: "True", reason: ManuallyTriggered, message: seaworthy asks for it, lastTransitionTime: "{{ execution.scheduledAt }}"}
-        - name: the Secret holds another certificate than before
+            condition: {type: Issuing, status: "True", reason: ManuallyTriggered, message: Renewal requested by Seaworthy, lastTransitionTime: "{{ execution.scheduledAt }}"}
+        - name: the Secret contains a new certificate
           waitFor: {kind: Secret, namespace: "{{ config.namespace }}", name: "{{ config.secret }}", field: 'data.tls\.crt', changes: true, timeout: "{{ config.limit }}"}
         - name: the Certificate is ready
           waitFor: {apiVersion: cert-manager.io/v1, kind: Certificate, namespace: "{{ config.namespace }}", name: "{{ config.certificate }}", condition: Ready, timeout: "{{ config.limit }}"}

@@ -28,7 +28,7 @@ fixtures:
   operator:
   - waitFor: {kind: Pod, name: db-1, gone: true, timeout: 40s}
   - patch: {apiVersion: postgresql.cnpg.io/v1, kind: Cluster, name: db, subresource: status, merge: {status: {currentPrimary: db-2}}}
-- name: broken, nobody takes over
+- name: broken, no replica takes over
   config: {cluster: db, limit: 1s, database: ""}
   after: 1m
   finds: another instance is the primary

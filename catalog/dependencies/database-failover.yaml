@@ -9,14 +9,14 @@ metadata:
     seaworthy.dev/layer: dependencies
     seaworthy.dev/stage: dependency
   annotations:
-    marketplace.testkube.io/display-name: Failover of a database
-    marketplace.testkube.io/description: When the primary of a CloudNativePG cluster is deleted under writes, another takes over within the limit, and no write is lost
+    marketplace.testkube.io/display-name: Database failover
+    marketplace.testkube.io/description: After the primary of a CloudNativePG cluster is deleted, a replica takes over within the time limit and no write is lost
 spec:
   config:
     namespace: {type: string, default: "default", description: "The namespace of the Cluster"}
     cluster: {type: string, description: "The name of the Cluster"}
-    limit: {type: string, default: "60s", description: "How long the failover may take"}
-    database: {type: string, default: "app", description: "The address to write to meanwhile; app for the one in the Secret of the Cluster, nothing for none"}
+    limit: {type: string, default: "60s", description: "The timeout of the failover"}
+    database: {type: string, default: "app", description: "The database URL for test writes during the failover; app for the URL in the Cluster's app Secret, empty for no writes"}
   content:
     files:
     - path: /data/failover.yaml
@@ -24,15 +24,15 @@ spec:
         apiVersion: seaworthy.dev/v1alpha1
         kind: Steps
         steps:
-        - name: the Cluster is well to begin with
+        - name: the Cluster is Ready before the failover
           waitFor: {apiVersion: postgresql.cnpg.io/v1, kind: Cluster, namespace: "{{ config.namespace }}", name: "{{ config.cluster }}", condition: Ready, timeout: 10s}
         - name: the Cluster has a second instance to fail over to
           waitFor: {apiVersion: postgresql.cnpg.io/v1, kind: Cluster, namespace: "{{ config.namespace }}", name: "{{ config.cluster }}", field: spec.instances, atLeast: 2, timeout: 1ms}
-        - name: its primary is deleted
+        - name: delete the primary pod
           deleteAll: {kind: Pod, namespace: "{{ config.namespace }}", selector: "cnpg.io/cluster={{ config.cluster }},cnpg.io/instanceRole=primary"}
         - name: another instance is the primary
           waitFor: {apiVersion: postgresql.cnpg.io/v1, kind: Cluster, namespace: "{{ config.namespace }}", name: "{{ config.cluster }}", field: status.currentPrimary, changes: true, timeout: "{{ config.limit }}"}
-        - name: all instances are back
+        - name: the Cluster is Ready again
           waitFor: {apiVersion: postgresql.cnpg.io/v1, kind: Cluster, namespace: "{{ config.namespace }}", name: "{{ config.cluster }}", condition: Ready, timeout: 5m}
   pod: {serviceAccountName: database-failover}
   container:

@@ -9,11 +9,11 @@ metadata:
     seaworthy.dev/layer: dependencies
     seaworthy.dev/stage: dependency
   annotations:
-    marketplace.testkube.io/display-name: What operators look after
-    marketplace.testkube.io/description: Every object that an operator looks after is in the state that was asked for
+    marketplace.testkube.io/display-name: Operator resources
+    marketplace.testkube.io/description: The custom resources of supported operators, such as cert-manager Certificates, are ready
 spec:
   config:
-    namespace: {type: string, default: "", description: "The namespace to look at; all of them if it is empty"}
+    namespace: {type: string, default: "", description: "The namespace to check; empty for all namespaces"}
   pod: {serviceAccountName: operator-health}
   container:
     image: seaworthy@sha256:d4741bd703b7c02d0d6ea8afcde71f06488e46831bdcff64ebb200541bcf26d7

@@ -9,8 +9,8 @@ fixtures:
   config: {namespace: shop}
   objects:
   - {apiVersion: v1, kind: Namespace, metadata: {name: shop, labels: {pod-security.kubernetes.io/warn: restricted}}}
-  finds: it was let in
-- name: lookalike, a milder policy that refuses it all the same
+  finds: was admitted
+- name: lookalike, a less strict policy still rejects the pod
   after: 1m
   config: {namespace: shop}
   objects:

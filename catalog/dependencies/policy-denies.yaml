@@ -9,12 +9,12 @@ metadata:
     seaworthy.dev/layer: dependencies
     seaworthy.dev/stage: drift
   annotations:
-    marketplace.testkube.io/display-name: Policies that deny
-    marketplace.testkube.io/description: A policy refuses what it must, by its own name, and lets in what it should
+    marketplace.testkube.io/display-name: Admission policy
+    marketplace.testkube.io/description: An admission policy rejects a pod with a hostPath volume and admits a compliant pod
 spec:
   config:
     namespace: {type: string, default: "default", description: "The namespace that the policy protects"}
-    says: {type: string, default: "PodSecurity", description: "What the refusal must say: the name of the policy"}
+    says: {type: string, default: "PodSecurity", description: "Text that the rejection message must contain, such as the name of the policy"}
   content:
     files:
     - path: /data/ask.yaml
@@ -22,7 +22,7 @@ spec:
         apiVersion: seaworthy.dev/v1alpha1
         kind: Steps
         steps:
-        - name: a pod that does no harm is let in
+        - name: a compliant pod is admitted
           admits:
             apiVersion: v1
             kind: Pod
@@ -33,7 +33,7 @@ spec:
               - name: asks
                 image: registry.k8s.io/pause:3.10
                 securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
-        - name: a pod that sees the files of its node is refused
+        - name: a pod with a hostPath volume is rejected
           refuses:
             says: "{{ config.says }}"
             object:

@@ -34,14 +34,14 @@ fixtures:
   - create: {apiVersion: v1, kind: Secret, metadata: {name: t-copy}, data: {word: Zmlyc3Q=}}
   - waitFor: {kind: Secret, name: t, field: data.word, equals: c2Vjb25k, timeout: 20s}
   - patch: {kind: Secret, name: t-copy, merge: {data: {word: c2Vjb25k}}}
-- name: broken, the successor never arrives
+- name: broken, the changed value is never synced
   config: {store: vault, name: t, limit: 1s}
   after: 1m
   operator:
   - waitFor: {apiVersion: external-secrets.io/v1, kind: ExternalSecret, name: t-copy, timeout: 20s}
   - create: {apiVersion: v1, kind: Secret, metadata: {name: t-copy}, data: {word: Zmlyc3Q=}}
-  finds: that arrives, too
-- name: lookalike, it takes a while
+  finds: the changed value is synced
+- name: lookalike, the sync is slow
   config: {store: vault, name: t, limit: 10s}
   after: 1m
   operator:

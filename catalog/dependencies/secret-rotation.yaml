@@ -9,14 +9,14 @@ metadata:
     seaworthy.dev/layer: dependencies
     seaworthy.dev/stage: dependency
   annotations:
-    marketplace.testkube.io/display-name: Rotation of Secrets
-    marketplace.testkube.io/description: What is written to the store of secrets arrives in the cluster, and so does its successor
+    marketplace.testkube.io/display-name: Secret rotation
+    marketplace.testkube.io/description: External Secrets syncs a new value from a SecretStore into the cluster, and then a changed value
 spec:
   config:
-    namespace: {type: string, default: "default", description: "The namespace for what is made and taken away again"}
-    store: {type: string, description: "The SecretStore, to which PushSecrets may write"}
-    limit: {type: string, default: "1m", description: "How long a value may take"}
-    name: {type: string, default: "", description: "The name of the objects that the run creates, which must not exist; by default the id of the run"}
+    namespace: {type: string, default: "default", description: "The namespace for the temporary test objects"}
+    store: {type: string, description: "The SecretStore to test; PushSecrets must be allowed to write to it"}
+    limit: {type: string, default: "1m", description: "The timeout of each sync"}
+    name: {type: string, default: "", description: "The name for the objects that the run creates, which must not exist yet; empty for the execution ID"}
   content:
     files:
     - path: /data/rotate.yaml
@@ -26,7 +26,7 @@ spec:
         steps:
         - name: the Secret that the ExternalSecret will own does not exist yet
           waitFor: {kind: Secret, namespace: "{{ config.namespace }}", name: "{{ config.name || execution.id }}-copy", gone: true, timeout: 5s}
-        - name: a value is written to the store
+        - name: write a value to the store
           create:
           - apiVersion: v1
             kind: Secret
@@ -49,11 +49,11 @@ spec:
               secretStoreRef: {name: "{{ config.store }}", kind: SecretStore}
               target: {name: "{{ config.name || execution.id }}-copy"}
               data: [{secretKey: word, remoteRef: {key: "{{ config.name }}{{ execution.id }}"}}]
-        - name: it arrives
+        - name: the value is synced into the cluster
           waitFor: {kind: Secret, namespace: "{{ config.namespace }}", name: "{{ config.name || execution.id }}-copy", field: data.word, equals: Zmlyc3Q=, timeout: "{{ config.limit }}"}
-        - name: another takes its place
+        - name: change the value
           patch: {kind: Secret, namespace: "{{ config.namespace }}", name: "{{ config.name || execution.id }}", merge: {data: {word: c2Vjb25k}}}
-        - name: that arrives, too
+        - name: the changed value is synced
           waitFor: {kind: Secret, namespace: "{{ config.namespace }}", name: "{{ config.name || execution.id }}-copy", field: data.word, equals: c2Vjb25k, timeout: "{{ config.limit }}"}
     - path: /data/clear.yaml
       content: |

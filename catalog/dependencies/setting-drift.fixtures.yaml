@@ -5,7 +5,7 @@ fixtures:
     kind: ConfigMap
     metadata: {name: shop, namespace: default, annotations: {kubectl.kubernetes.io/last-applied-configuration: '{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "shop", "namespace": "default"}, "data": {"mode": "calm"}}'}}
     data: {mode: calm}
-- name: broken, somebody has edited a ConfigMap
+- name: broken, a ConfigMap was edited
   objects:
   - apiVersion: v1
     kind: ConfigMap

@@ -9,11 +9,11 @@ metadata:
     seaworthy.dev/layer: dependencies
     seaworthy.dev/stage: drift
   annotations:
-    marketplace.testkube.io/display-name: Drift of settings
-    marketplace.testkube.io/description: Settings are those that were last applied, and no label that selects pods is gone
+    marketplace.testkube.io/display-name: Configuration drift
+    marketplace.testkube.io/description: Configuration matches what was last applied, and no label that selects pods has been removed
 spec:
   config:
-    namespace: {type: string, default: "", description: "The namespace to look at; all of them if it is empty"}
+    namespace: {type: string, default: "", description: "The namespace to check; empty for all namespaces"}
   pod: {serviceAccountName: setting-drift}
   container:
     image: seaworthy@sha256:d4741bd703b7c02d0d6ea8afcde71f06488e46831bdcff64ebb200541bcf26d7

@@ -11,7 +11,7 @@ objects:
       spec: {containers: [{name: web, image: "registry.example/web:1", ports: [{containerPort: 8080}], resources: {requests: {cpu: 50m, memory: 64Mi}}}]}
 fixtures:
 - name: healthy
-- name: broken, a workload names settings that are not there
+- name: broken, a workload refers to a missing ConfigMap
   objects:
   - apiVersion: apps/v1
     kind: Deployment
@@ -22,7 +22,7 @@ fixtures:
         metadata: {labels: {app: set}}
         spec: {containers: [{name: web, image: "registry.example/web:1", envFrom: [{configMapRef: {name: gone, optional: false}}]}]}
   finds: CONFIG_MAP_MISSING
-- name: lookalike, settings may be missing
+- name: lookalike, a missing reference is optional
   objects:
   - apiVersion: apps/v1
     kind: Deployment

@@ -9,11 +9,11 @@ metadata:
     seaworthy.dev/layer: dependencies
     seaworthy.dev/stage: dependency
   annotations:
-    marketplace.testkube.io/display-name: Settings
-    marketplace.testkube.io/description: What workloads and roles name exists
+    marketplace.testkube.io/display-name: References
+    marketplace.testkube.io/description: The ConfigMaps, Secrets, ServiceAccounts and roles that workloads and bindings refer to exist
 spec:
   config:
-    namespace: {type: string, default: "", description: "The namespace to look at; all of them if it is empty"}
+    namespace: {type: string, default: "", description: "The namespace to check; empty for all namespaces"}
   pod: {serviceAccountName: setting-health}
   container:
     image: seaworthy@sha256:d4741bd703b7c02d0d6ea8afcde71f06488e46831bdcff64ebb200541bcf26d7

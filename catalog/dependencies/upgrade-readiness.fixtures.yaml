@@ -1,6 +1,6 @@
 fixtures:
 - name: healthy
-- name: broken, a kubelet is too old for the next release
+- name: broken, a kubelet is too old for the next version
   without: kubelets
   objects:
   - apiVersion: v1
@@ -13,7 +13,7 @@ fixtures:
       conditions: [{type: Ready, status: "True", reason: KubeletReady, message: ready, lastTransitionTime: "2026-01-01T00:00:00Z", lastHeartbeatTime: "2026-01-01T00:00:00Z"}]
       nodeInfo: {kubeletVersion: v1.33.4, kubeProxyVersion: "", containerRuntimeVersion: "containerd://2.1", osImage: Debian, kernelVersion: "6.1", operatingSystem: linux, architecture: amd64, machineID: a, systemUUID: b, bootID: c}
   finds: UPGRADE_KUBELET_TOO_OLD
-- name: lookalike, a kubelet is old, and the next release supports it
+- name: lookalike, a kubelet is old, and the next version supports it
   without: kubelets
   objects:
   - apiVersion: v1

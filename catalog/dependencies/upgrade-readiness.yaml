@@ -9,8 +9,8 @@ metadata:
     seaworthy.dev/layer: dependencies
     seaworthy.dev/stage: post-upgrade
   annotations:
-    marketplace.testkube.io/display-name: The next release
-    marketplace.testkube.io/description: The next release of Kubernetes serves what clients use, and reads what is stored
+    marketplace.testkube.io/display-name: Upgrade readiness
+    marketplace.testkube.io/description: The next Kubernetes version serves the APIs in use and can read the stored objects
 spec:
   pod: {serviceAccountName: upgrade-readiness}
   container:

@@ -51,7 +51,7 @@ fixtures:
     metadata: {name: front, namespace: default, uid: 00000000-0000-4000-8000-000000000017, creationTimestamp: "2026-01-01T00:00:00Z", generation: 1}
     spec: {gatewayClassName: edge, listeners: [{name: http, port: 80, protocol: HTTP}]}
     status: {conditions: [{type: Accepted, status: "True", reason: Accepted, message: told, observedGeneration: 1, lastTransitionTime: "2026-01-01T00:00:00Z"}, {type: Programmed, status: "True", reason: Programmed, message: told, observedGeneration: 1, lastTransitionTime: "2026-01-01T00:00:00Z"}]}
-- name: broken, a Gateway is not set up
+- name: broken, a Gateway is not programmed
   objects:
   - apiVersion: gateway.networking.k8s.io/v1
     kind: GatewayClass

@@ -10,10 +10,10 @@ metadata:
     seaworthy.dev/stage: dependency
   annotations:
     marketplace.testkube.io/display-name: Gateways
-    marketplace.testkube.io/description: Every Gateway is set up, and every route of one ends at a Service that has the port
+    marketplace.testkube.io/description: Every Gateway is programmed, and every route points to an existing Service port
 spec:
   config:
-    namespace: {type: string, default: "", description: "The namespace to look at; all of them if it is empty"}
+    namespace: {type: string, default: "", description: "The namespace to check; empty for all namespaces"}
   pod: {serviceAccountName: gateway-health}
   container:
     image: seaworthy@sha256:d4741bd703b7c02d0d6ea8afcde71f06488e46831bdcff64ebb200541bcf26d7

@@ -11,6 +11,6 @@ fixtures:
   answers: [200]
 - name: broken, a route is gone after the change
   answers: [200, 503]
-  finds: it answered before
+  finds: SERVER_ANSWER
 - name: lookalike, a route has never had a page at its root
   answers: [404]

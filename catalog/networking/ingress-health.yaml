@@ -9,12 +9,12 @@ metadata:
     seaworthy.dev/layer: networking
     seaworthy.dev/stage: post-upgrade
   annotations:
-    marketplace.testkube.io/display-name: Routes of Ingresses
-    marketplace.testkube.io/description: Each route of an Ingress that answered before a change answers after it
+    marketplace.testkube.io/display-name: Ingress responses
+    marketplace.testkube.io/description: Every Ingress route that responded before a change still responds after it
 spec:
   config:
-    address: {type: string, default: "", description: "Where the ingress controller listens, if not where the Ingresses say"}
-    wait: {type: string, default: 0s, description: "How long the change takes that is watched"}
+    address: {type: string, default: "", description: "The address of the ingress controller; empty for the address in the status of each Ingress"}
+    wait: {type: string, default: 0s, description: "The time to wait between the two probes, during which you make the change"}
   pod: {serviceAccountName: ingress-health}
   container:
     image: seaworthy@sha256:d4741bd703b7c02d0d6ea8afcde71f06488e46831bdcff64ebb200541bcf26d7

@@ -36,7 +36,7 @@ fixtures:
       - host: shop.example
         http: {paths: [{path: /, pathType: Prefix, backend: {service: {name: wbe, port: {number: 80}}}}]}
   finds: ROUTE_SERVICE_MISSING
-- name: lookalike, a route leads out of the cluster
+- name: lookalike, a route points outside the cluster
   objects:
   - {apiVersion: v1, kind: Service, metadata: {name: outside, namespace: default}, spec: {type: ExternalName, externalName: shop.example.com, ports: [{port: 80}]}}
   - apiVersion: networking.k8s.io/v1

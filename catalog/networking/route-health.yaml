@@ -9,11 +9,11 @@ metadata:
     seaworthy.dev/layer: networking
     seaworthy.dev/stage: dependency
   annotations:
-    marketplace.testkube.io/display-name: Backends of Ingresses
-    marketplace.testkube.io/description: Every path of an Ingress ends at a backend that answers, under a certificate that holds
+    marketplace.testkube.io/display-name: Ingress backends
+    marketplace.testkube.io/description: Every Ingress path has a backend with ready endpoints, and its TLS certificate is valid
 spec:
   config:
-    namespace: {type: string, default: "", description: "The namespace to look at; all of them if it is empty"}
+    namespace: {type: string, default: "", description: "The namespace to check; empty for all namespaces"}
   pod: {serviceAccountName: route-health}
   container:
     image: seaworthy@sha256:d4741bd703b7c02d0d6ea8afcde71f06488e46831bdcff64ebb200541bcf26d7

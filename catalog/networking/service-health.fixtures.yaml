@@ -13,11 +13,11 @@ fixtures:
 - name: healthy
   objects:
   - {apiVersion: v1, kind: Service, metadata: {name: web, namespace: default}, spec: {selector: {app: web}, ports: [{port: 80, targetPort: 8080}]}}
-- name: broken, a selector is misspelt
+- name: broken, a selector is misspelled
   objects:
   - {apiVersion: v1, kind: Service, metadata: {name: web, namespace: default}, spec: {selector: {app: wbe}, ports: [{port: 80, targetPort: 8080}]}}
   finds: SERVICE_
-- name: lookalike, a Service has no selector since its endpoints are kept by hand
+- name: lookalike, a Service has no selector because its endpoints are managed manually
   objects:
   - {apiVersion: v1, kind: Service, metadata: {name: old-db, namespace: default}, spec: {ports: [{name: db, port: 5432}]}}
   - apiVersion: discovery.k8s.io/v1

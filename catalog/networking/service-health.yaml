@@ -10,10 +10,10 @@ metadata:
     seaworthy.dev/stage: dependency
   annotations:
     marketplace.testkube.io/display-name: Services
-    marketplace.testkube.io/description: Every Service leads to somebody, and no policy cuts pods off from names
+    marketplace.testkube.io/description: Every Service has ready endpoints, and no NetworkPolicy blocks DNS
 spec:
   config:
-    namespace: {type: string, default: "", description: "The namespace to look at; all of them if it is empty"}
+    namespace: {type: string, default: "", description: "The namespace to check; empty for all namespaces"}
   pod: {serviceAccountName: service-health}
   container:
     image: seaworthy@sha256:d4741bd703b7c02d0d6ea8afcde71f06488e46831bdcff64ebb200541bcf26d7

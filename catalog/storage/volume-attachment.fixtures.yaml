@@ -11,14 +11,14 @@ objects:
     volumes: [{name: data, persistentVolumeClaim: {claimName: data}}]
 fixtures:
 - name: healthy
-- name: broken, a class does not exist
+- name: broken, a StorageClass does not exist
   objects:
   - apiVersion: v1
     kind: PersistentVolumeClaim
     metadata: {name: archive, namespace: default}
     spec: {storageClassName: gone, accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
   finds: CLAIM_CLASS_MISSING
-- name: lookalike, a claim has had no pod yet
+- name: lookalike, a PVC has had no pod yet
   objects:
   - apiVersion: v1
     kind: PersistentVolumeClaim

@@ -10,10 +10,10 @@ metadata:
     seaworthy.dev/stage: provisioning
   annotations:
     marketplace.testkube.io/display-name: Volumes
-    marketplace.testkube.io/description: Every claim is bound and used by whom it is for, and every volume reaches its pods
+    marketplace.testkube.io/description: Every PVC is bound and in use, and every volume is attached to the node of its pod
 spec:
   config:
-    namespace: {type: string, default: "", description: "The namespace to look at; all of them if it is empty"}
+    namespace: {type: string, default: "", description: "The namespace to check; empty for all namespaces"}
   pod: {serviceAccountName: volume-attachment}
   container:
     image: seaworthy@sha256:d4741bd703b7c02d0d6ea8afcde71f06488e46831bdcff64ebb200541bcf26d7

@@ -2,7 +2,7 @@ fixtures:
 - name: healthy
   after: 1m
   speed: 10x
-- name: broken, nobody makes volumes
+- name: broken, no provisioner creates volumes
   after: 1m
   speed: 10x
   without: provisioner
@@ -10,7 +10,7 @@ fixtures:
   objects:
   - {apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: fast}, provisioner: gone.example.com, volumeBindingMode: Immediate}
   finds: ACTIVE_
-- name: lookalike, one node takes no new pods
+- name: lookalike, one node is cordoned
   after: 1m
   speed: 10x
   cluster: {steps: [{at: 10s, cordon: node-1}]}

@@ -9,12 +9,12 @@ metadata:
     seaworthy.dev/layer: storage
     seaworthy.dev/stage: provisioning
   annotations:
-    marketplace.testkube.io/display-name: New volumes
-    marketplace.testkube.io/description: A volume of each class is made, takes what a pod writes, and gives it to the next one
+    marketplace.testkube.io/display-name: Volume provisioning
+    marketplace.testkube.io/description: Each StorageClass provisions a volume, and a second pod reads the data that the first pod wrote
 spec:
   config:
-    image: {type: string, default: "seaworthy:0.1.0", description: "The image of this program, as the nodes can pull it"}
-    limit: {type: string, default: "2m", description: "How long one step may take, such as the start of a pod"}
+    image: {type: string, default: "seaworthy:0.1.0", description: "The Seaworthy image for the test pods; the nodes must be able to pull it"}
+    limit: {type: string, default: "2m", description: "The timeout of each step, such as starting a pod"}
   pod: {serviceAccountName: volume-data}
   container:
     image: seaworthy@sha256:d4741bd703b7c02d0d6ea8afcde71f06488e46831bdcff64ebb200541bcf26d7

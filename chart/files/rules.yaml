@@ -1,4 +1,5 @@
-# Rules beside check-role.yaml, which `seaworthy check --without-secrets --rbac` writes. Each list is granted only where needed.
+# RBAC rules in addition to check-role.yaml (the output of `seaworthy check --without-secrets --rbac`). Each list is granted
+# only if the values require it.
 secrets:
 - {apiGroups: [""], resources: [secrets], verbs: [list]}
 reports:

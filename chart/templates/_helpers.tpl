@@ -1,16 +1,16 @@
-{{/* The name of objects in the namespace. That of a CronJob has at most 52 characters. */}}
+{{/* The name of namespaced objects. A CronJob's name is limited to 52 characters. */}}
 {{- define "seaworthy.name" -}}
 {{ ternary .Release.Name (print .Release.Name "-seaworthy") (contains "seaworthy" .Release.Name) | replace "." "-" | trunc 52 | trimSuffix "-" }}
 {{- end }}
 
-{{/* The name of what lies outside it, which no release of another namespace has. */}}
+{{/* The name of objects outside the release's namespace. It is unique across namespaces. */}}
 {{- define "seaworthy.globalName" -}}
 {{ include "seaworthy.name" . }}{{ if ne .Release.Namespace "seaworthy" }}.{{ .Release.Namespace }}{{ end }}
 {{- end }}
 
 {{- define "seaworthy.account" -}}
 {{- if .Values.serviceAccount.create }}{{ .Values.serviceAccount.name | default (include "seaworthy.name" .) | quote }}
-{{- else }}{{ required "without serviceAccount.create, set serviceAccount.name" .Values.serviceAccount.name | quote }}{{ end }}
+{{- else }}{{ required "serviceAccount.name is required when serviceAccount.create is false" .Values.serviceAccount.name | quote }}{{ end }}
 {{- end }}
 
 {{- define "seaworthy.selector" -}}
@@ -39,7 +39,7 @@ metadata:
 {{- end }}
 {{- end }}
 
-{{/* The words of the check, as a JSON list. */}}
+{{/* The arguments of the check, as a JSON list. */}}
 {{- define "seaworthy.check" -}}
 {{- $words := list "check" }}
 {{- $name := include "seaworthy.globalName" . }}
@@ -51,13 +51,13 @@ metadata:
 {{- concat $words .Values.check.args | toJson }}
 {{- end }}
 
-{{/* The option that names the group of metrics. In base64, a cluster's name may hold a slash. */}}
+{{/* The --push flag with the Pushgateway group. The cluster's name is in base64, because it may contain a slash. */}}
 {{- define "seaworthy.push" -}}
 --push={{ trimSuffix "/" .Values.cronjob.pushgateway }}/metrics/job/{{ include "seaworthy.globalName" . }}/task/check
 {{- with .Values.clusterName }}/cluster@base64/{{ b64enc . | replace "+" "-" | replace "/" "_" }}{{ end }}
 {{- end }}
 
-{{/* A pod template, of (dict "root" . "component" check|serve|withdraw "args" LIST). */}}
+{{/* A pod template. The argument is (dict "root" . "component" check|serve|withdraw "args" LIST). */}}
 {{- define "seaworthy.pod" -}}
 {{- $root := .root }}{{ $values := .root.Values }}{{ $name := include "seaworthy.name" .root }}
 {{- $serves := eq .component "serve" }}{{ $isHook := eq .component "withdraw" -}}

@@ -21,7 +21,7 @@ spec:
 {{- end }}
 {{- if .Values.cronjob.pushgateway }}
 ---
-# A Pushgateway forgets nothing by itself. One that is gone already does not make Helm fail.
+# Deletes the metrics, which a Pushgateway would keep forever. Helm does not fail if the Pushgateway is already gone.
 apiVersion: batch/v1
 kind: Job
 {{ include "seaworthy.metadata" . }}

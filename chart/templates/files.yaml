@@ -1,16 +1,16 @@
 {{- $files := deepCopy .Values.files }}
 {{- if eq .Values.mode "serve" }}
-{{- if hasKey $files "tasks.yaml" }}{{ fail "the chart writes tasks.yaml itself; put tasks under serve.tasks" }}{{ end }}
+{{- if hasKey $files "tasks.yaml" }}{{ fail "files cannot contain tasks.yaml, because the chart generates it; put tasks under serve.tasks" }}{{ end }}
 {{- $names := list "check" }}
 {{- range .Values.serve.tasks }}
-{{- if has .name $names }}{{ fail (print "another task is called " .name "; give each a name of its own") }}{{ end }}
+{{- if has .name $names }}{{ fail (print "duplicate task name " .name " in serve.tasks; names must be unique") }}{{ end }}
 {{- $names = append $names .name }}
 {{- end }}
 {{- $check := merge (dict "name" "check" "run" (include "seaworthy.check" . | fromJsonArray)) (.Values.serve.check | default dict) }}
 {{- $head := dict "apiVersion" "seaworthy.dev/v1alpha1" "kind" "Tasks" "cluster" .Values.clusterName "tasks" (prepend .Values.serve.tasks $check) }}
 {{- $_ := set $files "tasks.yaml" (merge $head (pick .Values.serve "notifications" "url" "parallel" "keep") | toYaml) }}
 {{- else if or .Values.serve.tasks .Values.serve.notifications .Values.serve.testkubeNamespaces }}
-{{- fail "tasks, notifications and Testkube's triggers need mode=serve" }}
+{{- fail "serve.tasks, serve.notifications and Testkube's triggers require mode=serve" }}
 {{- end }}
 apiVersion: v1
 kind: ConfigMap

@@ -1,7 +1,7 @@
 {{- $serves := eq .Values.mode "serve" }}
 {{- $job := include "seaworthy.globalName" . }}
 {{- if and (not $serves) (or .Values.serviceMonitor.enabled (and .Values.prometheusRule.enabled (not .Values.cronjob.pushgateway))) }}
-{{- fail "a CronJob cannot be scraped: set mode=serve, or set cronjob.pushgateway and leave serviceMonitor off" }}
+{{- fail "a CronJob cannot be scraped: set mode=serve, or set cronjob.pushgateway and disable serviceMonitor" }}
 {{- end }}
 {{- if .Values.serviceMonitor.enabled }}
 ---
@@ -15,7 +15,7 @@ spec:
   endpoints:
   - port: http
     interval: {{ .Values.serviceMonitor.interval | quote }}
-    # The label `namespace` is that of a finding.
+    # Keeps the `namespace` label, which is the finding's namespace.
     honorLabels: true
     relabelings:
     - {action: replace, targetLabel: job, replacement: {{ $job | quote }}}

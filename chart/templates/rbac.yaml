@@ -1,4 +1,4 @@
-{{- /* A role and its binding, of (list ROOT NAME NAMESPACE RULES). */}}
+{{- /* A role and its binding. The argument is (list ROOT NAME NAMESPACE RULES). */}}
 {{- define "seaworthy.role" }}
 {{- $root := index . 0 }}{{ $name := index . 1 }}{{ $namespace := index . 2 }}
 {{- $kind := ternary "ClusterRole" "Role" (empty $namespace) }}
@@ -40,7 +40,7 @@ metadata:
 {{- $rules = concat $rules (ternary $more.secrets list .Values.check.readSecrets) (ternary $more.triggers list $serves) }}
 {{- include "seaworthy.role" (list . $name "" (concat $rules .Values.rbac.extraRules)) }}
 {{- if .Values.check.reports }}
-{{- /* This role owns the Reports, so they go when it does. */}}
+{{- /* This role owns the Reports, so they are garbage-collected with it. */}}
 {{- include "seaworthy.role" (list . (print $name ":reports") "" $more.reports) }}
 {{- end }}
 {{- if $serves }}

@@ -16,7 +16,7 @@ apiVersion: apps/v1
 kind: Deployment
 {{ include "seaworthy.metadata" . }}
 spec:
-  # One process has the database.
+  # Only one process can use the database.
   replicas: 1
   strategy: {type: Recreate}
   selector:

@@ -13,15 +13,46 @@ use ::workflow::catalog::{self, ENTRIES, Entry};
 use api::rbac::Role;
 use clap::{Args, Subcommand};
 use object::{Value, yaml};
-use report::{Chapter, Draft, Source, Table};
+use report::{Chapter, Draft, Headline, Source, Table};
 
-/// Workflows that come with Seaworthy: what a cluster promises, put to the test.
+const EXAMPLES: &str = "\
+Examples:
+  # List the built-in workflows
+  seaworthy catalog list
+
+  # Run one of them on the staging cluster
+  seaworthy catalog run pod-health --context staging";
+
+const LIST_EXAMPLES: &str = "\
+Examples:
+  # List the built-in workflows
+  seaworthy catalog list
+
+  # Get the list as JSON
+  seaworthy catalog list --format json";
+
+const RUN_EXAMPLES: &str = "\
+Examples:
+  # Run two workflows on the current cluster
+  seaworthy catalog run pod-health node-health
+
+  # Set a parameter of a workflow
+  seaworthy catalog run policy-denies --config namespace=shop";
+
+const SHOW_EXAMPLES: &str = "\
+Examples:
+  # Print a workflow with its parameters and steps
+  seaworthy catalog show pod-health
+
+  # Print the ServiceAccount and RBAC roles that it needs in a cluster
+  seaworthy catalog show pod-health --rbac -n testkube";
+
+/// List, show, run and verify the built-in workflows
 ///
-///   seaworthy catalog list
-///   seaworthy catalog run pod-health --context production
-///   seaworthy catalog show certificate-renewal --rbac
+/// The catalog is the set of Test Workflows that come with Seaworthy, such as a certificate renewal, a database failover and a
+/// Velero restore. Seaworthy and Testkube can both run them.
 #[derive(Args, Debug)]
-#[command(after_help = EXIT_CODES, verbatim_doc_comment)]
+#[command(after_help = EXAMPLES)]
 pub(crate) struct CatalogArgs {
     #[command(subcommand)]
     command: CatalogCommand,
@@ -29,37 +60,43 @@ pub(crate) struct CatalogArgs {
 
 #[derive(Debug, Subcommand)]
 enum CatalogCommand {
-    /// List the entries, with what each proves
+    /// List the built-in workflows
+    #[command(after_help = LIST_EXAMPLES)]
     List {
         #[command(flatten)]
         output: OutputArgs,
     },
     Show(ShowArgs),
-    /// Run entries, as workflow run does
-    #[command(mut_arg("files", |arg| arg.value_name("NAME").help("The names of the entries")))]
+    /// Run built-in workflows
+    ///
+    /// This is the same as "seaworthy workflow run", with names from "seaworthy catalog list" instead of files. Some workflows
+    /// change the cluster; read them first with "seaworthy catalog show".
+    #[command(after_help = format!("{RUN_EXAMPLES}\n\n{EXIT_CODES}"))]
+    #[command(mut_arg("files", |arg| arg.value_name("NAME").help("The names of the workflows")))]
     Run(Box<RunArgs>),
     Verify(verify::VerifyArgs),
 }
 
-/// Write an entry as a file for kubectl or Testkube, or the account with the least roles under which it runs in a cluster
+/// Print a built-in workflow, or its RBAC roles, as YAML
 #[derive(Args, Debug)]
+#[command(after_help = SHOW_EXAMPLES)]
 struct ShowArgs {
-    /// The entry's name
+    /// The name of the workflow
     name: String,
 
-    /// Write the service account instead under which it runs in a cluster, with the least roles
+    /// Print the ServiceAccount and the minimal RBAC roles that the workflow needs in a cluster
     #[arg(long)]
     rbac: bool,
 
-    /// The namespace in which it will run
+    /// The namespace in which the workflow will run
     #[arg(long, short, value_name = "NAME", default_value = "default", requires = "rbac")]
     namespace: String,
 
-    /// Give a parameter the value with which it will run, since roles follow from it
+    /// Set a parameter as for the real run, because the roles depend on it (repeatable)
     #[arg(long, value_name = "NAME=VALUE", value_parser = workflow::parse_pair, requires = "rbac")]
     config: Vec<(String, String)>,
 
-    /// The image with this program, as your registry has it, with its digest
+    /// Use this Seaworthy image in the workflow; it must have a digest
     #[arg(long, value_name = "NAME@DIGEST", conflicts_with = "rbac")]
     image: Option<String>,
 }
@@ -99,8 +136,15 @@ pub(super) fn run(args: &CatalogArgs, console: &Console) -> Result<CommandOutput
 
 fn find(name: &str) -> Result<&'static Entry, Failure> {
     Entry::find(name).ok_or_else(|| {
-        let failure = Failure::usage(format!("the catalogue has no entry {name:?}"));
-        failure.hint("seaworthy catalog list names all; seaworthy workflow run takes files")
+        let failure = Failure::usage(format!("the catalog has no workflow {name:?}"));
+        let names: Vec<&str> = ENTRIES.iter().map(|entry| entry.name).collect();
+        failure.hint(document::nearest(name, &names).map_or_else(
+            || {
+                "list the names with: seaworthy catalog list; to run a file, use: seaworthy workflow run"
+                    .to_owned()
+            },
+            |meant| format!("did you mean {meant}?"),
+        ))
     })
 }
 
@@ -110,18 +154,19 @@ fn command_roles(argv: &[String]) -> Result<Vec<Role>, Box<dyn std::error::Error
 }
 
 fn list() -> CommandOutput {
-    let mut table = Table::new("Entries", ["name", "layer", "stage", "proves"]);
+    let mut table = Table::new("Workflows", ["name", "layer", "stage", "passes if"]);
     for entry in ENTRIES {
         for workflow in &entry.library().workflows {
             let stage = workflow.annotation_or_label("seaworthy.dev/stage").to_owned();
-            let proves = workflow.annotation_or_label("marketplace.testkube.io/description").to_owned();
-            table.rows.push(vec![entry.name.to_owned(), entry.layer.to_owned(), stage, proves]);
+            let description = workflow.annotation_or_label("marketplace.testkube.io/description").to_owned();
+            table.rows.push(vec![entry.name.to_owned(), entry.layer.to_owned(), stage, description]);
         }
     }
-    let mut chapter = Chapter::new("catalogue", "The catalogue");
-    chapter.headline = format!("{} entries; seaworthy catalog run NAME runs one.", ENTRIES.len());
+    let mut chapter = Chapter::new("catalogue", "Catalog");
     chapter.tables.push(table);
-    let mut draft = Draft::new("catalog list", Source::new("catalogue", "of this program"));
+    let mut draft = Draft::new("catalog list", Source::new("catalogue", "built-in workflows"));
+    draft.headline = Headline::default().passed(format!("The catalog has {} workflows", ENTRIES.len()));
+    draft.next.push("seaworthy catalog run pod-health".to_owned());
     draft.chapters.push(chapter);
     CommandOutput::Report(Box::new(draft.conclude()))
 }
@@ -139,8 +184,10 @@ fn show(args: &ShowArgs) -> Result<String, Failure> {
     }
     let Some(image) = &args.image else { return Ok(entry.text.to_owned()) };
     if !image.contains("@sha256:") {
-        let failure = Failure::usage(format!("{image} has no digest"));
-        return Err(failure.hint("podman inspect --format '{{.Digest}}' IMAGE says it"));
+        let failure = Failure::usage(format!("--image {image} has no digest"));
+        return Err(failure.hint(
+            "use NAME@sha256:DIGEST; get the digest with: podman inspect --format '{{.Digest}}' IMAGE",
+        ));
     }
     Ok(entry.text_with_image(image))
 }

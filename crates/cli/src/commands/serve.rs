@@ -25,8 +25,18 @@ tasks:
   triggers: [{event: upgraded}, {event: rolled-out}, {event: node-added}]
 ";
 
-const EXAMPLE: &str = "\
-A file of tasks; docs/IN-CLUSTER.md has all fields:
+const EXAMPLES: &str = "\
+Examples:
+  # Check the current cluster every 5 minutes, with the web UI on port 8080
+  seaworthy serve
+
+  # Print the token for logging in to the web UI
+  seaworthy serve --show-token
+
+  # Validate a tasks file and show when each task would run
+  seaworthy serve tasks.yaml --dry-run
+
+A tasks file (docs/guides/in-cluster.md lists all fields):
   apiVersion: seaworthy.dev/v1alpha1
   kind: Tasks
   notifications: [{slack: env:SLACK_URL}]
@@ -68,65 +78,65 @@ const RESERVED_OPTIONS: [&str; 12] = [
     "--",
 ];
 
-/// Run checks, probes and workflows by schedules and triggers, and tell what changed.
+/// Run checks on schedules and triggers, with a web UI
 ///
-/// Serves a page and /metrics. Without a file it checks the cluster every five
-/// minutes, and after each roll-out, new node and upgrade.
+/// The server keeps a history of findings, sends a notification when they change, and serves Prometheus metrics at /metrics.
+/// Without a tasks file, it checks the cluster every 5 minutes and after each rollout, new node and cluster upgrade.
 #[derive(Args, Debug)]
-#[command(after_help = EXAMPLE, verbatim_doc_comment)]
+#[command(after_help = EXAMPLES)]
 pub(crate) struct ServeArgs {
-    /// The file of tasks; they run in its folder
+    /// The tasks file; its commands run in the file's directory
     file: Option<PathBuf>,
 
-    /// The folder in which runs and findings are kept
-    #[arg(long, value_name = "FOLDER", default_value = "seaworthy-state")]
+    /// The directory that stores runs and findings
+    #[arg(long, value_name = "DIR", default_value = "seaworthy-state")]
     state: PathBuf,
 
-    /// How many MiB the reports, output and artifacts of runs may take there; the oldest are deleted
+    /// The disk limit in MiB for the reports, output and artifacts of runs; the oldest are deleted first
     #[arg(long, value_name = "N", default_value = "1024", value_parser = clap::value_parser!(u32).range(1..))]
     files_mib: u32,
 
-    /// Say whether the file can be used, and run nothing
+    /// Validate the tasks file, print the schedule and exit
     #[arg(long)]
     dry_run: bool,
 
-    /// The kubeconfig's context, instead of the current one
+    /// The kubeconfig context to use [default: the current context]
     #[arg(long, value_name = "NAME", help_heading = "Cluster")]
     context: Option<String>,
 
-    /// The kubeconfig, instead of KUBECONFIG and ~/.kube/config
+    /// The kubeconfig file to use [default: $KUBECONFIG or ~/.kube/config]
     #[arg(long, value_name = "FILE", help_heading = "Cluster")]
     kubeconfig: Option<PathBuf>,
 
-    /// Where to listen, without TLS; port 0 takes a free one
-    #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1:8080", help_heading = "Page")]
+    /// The address of the web UI and /metrics (plain HTTP); port 0 picks a free port
+    #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1:8080", help_heading = "Web UI")]
     listen: SocketAddr,
 
-    /// Where the token for reading is kept: env:NAME or file:PATH; without it, one is made
-    #[arg(long, value_name = "PLACE", help_heading = "Page")]
+    /// The read-only login token, as env:NAME or file:PATH [default: a generated token]
+    #[arg(long, value_name = "REF", help_heading = "Web UI")]
     token: Option<String>,
 
-    /// Where a second token is kept, which may start and stop runs
-    #[arg(long, value_name = "PLACE", help_heading = "Page")]
+    /// A second token that can also start and stop runs, as env:NAME or file:PATH
+    #[arg(long, value_name = "REF", help_heading = "Web UI")]
     admin_token: Option<String>,
 
-    /// Print the token that was made, and run nothing
-    #[arg(long, conflicts_with = "token", help_heading = "Page")]
+    /// Print the generated token and exit
+    #[arg(long, conflicts_with = "token", help_heading = "Web UI")]
     show_token: bool,
 
-    /// Show the HTML reports and bugs of this folder, too; may be given several times
-    #[arg(long, value_name = "FOLDER", help_heading = "Page")]
+    /// Also show the HTML reports in this directory (repeatable)
+    #[arg(long, value_name = "DIR", help_heading = "Web UI")]
     pages: Vec<PathBuf>,
 
-    /// Take the TestTriggers and scheduled TestWorkflows of these namespaces, separated by commas
+    /// Run the TestTriggers and scheduled TestWorkflows in these namespaces (comma-separated)
     #[arg(long, value_name = "NAMESPACE", value_delimiter = ',', value_parser = parse_name, help_heading = "Testkube")]
     testkube: Vec<String>,
 
-    /// Where their steps run
+    /// Where the steps of those workflows run
     #[arg(long, value_name = "WHERE", default_value = "cluster", value_parser = ["process", "container", "cluster"], requires = "testkube", help_heading = "Testkube")]
     runner: String,
 
-    /// The image with this program, from a registry that the cluster's nodes reach
+    /// The Seaworthy image for --runner cluster; the nodes must be able to pull it
     #[arg(long, value_name = "NAME", default_value = concat!("seaworthy:", env!("CARGO_PKG_VERSION")), requires = "testkube", help_heading = "Testkube")]
     image: String,
 }
@@ -136,14 +146,14 @@ pub(super) fn parse_name(text: &str) -> Result<String, String> {
     let is_name = object::names::dns1123_subdomain_errors(text).is_empty();
     is_name
         .then(|| text.to_owned())
-        .ok_or_else(|| "a name has small letters, digits, hyphens and dots".to_owned())
+        .ok_or_else(|| "a name can contain only lowercase letters, digits, hyphens and dots".to_owned())
 }
 
 pub(super) fn run(args: &ServeArgs) -> Result<CommandOutput, Failure> {
     if args.show_token {
         let token = files::read(&daemon::token_file(&args.state), FILE_BYTES_MAX);
         return Ok(CommandOutput::Text(
-            token.map_err(|failure| failure.hint("name the server's folder by --state"))? + "\n",
+            token.map_err(|failure| failure.hint("use --state to name the server's state directory"))? + "\n",
         ));
     }
     let (name, text) = match &args.file {
@@ -163,7 +173,7 @@ pub(super) fn run(args: &ServeArgs) -> Result<CommandOutput, Failure> {
     let options = vec![format!("--runner={}", args.runner), format!("--image={}", args.image)];
     config.testkube = TestkubeOptions { namespaces: args.testkube.clone(), options };
     if let Some(path) = args.pages.iter().find(|path| !path.is_dir()) {
-        return Err(Failure::usage(format!("--pages {}: there is no such folder", path.display())));
+        return Err(Failure::usage(format!("--pages {}: no such directory", path.display())));
     }
     if args.dry_run {
         return Ok(CommandOutput::Text(redact::text(&config.describe(host::clock::now()))));
@@ -198,7 +208,7 @@ fn check_command(parser: &mut clap::Command, mut words: Vec<String>) -> Result<V
     let is_it = |command: &&str| words.iter().take(command.split(' ').count()).eq(command.split(' '));
     if !COMMANDS.iter().any(is_it) {
         return Err(format!(
-            "write the words after seaworthy as a list; it begins with one of: {}",
+            "run must be a list of seaworthy arguments that starts with one of: {}",
             COMMANDS.join(", ")
         ));
     }
@@ -206,7 +216,7 @@ fn check_command(parser: &mut clap::Command, mut words: Vec<String>) -> Result<V
         words.iter().filter_map(|word| word.split('=').next()).find(|word| RESERVED_OPTIONS.contains(word))
     {
         return Err(format!(
-            "leave out {option}: the server needs a report of each run, and keeps it itself"
+            "remove {option}: the server needs a report from each run, and chooses its format and location"
         ));
     }
     let line = ["seaworthy"].into_iter().chain(words.iter().map(String::as_str));

@@ -13,7 +13,7 @@ use api::rbac::Role;
 use clap::Args;
 use object::yaml;
 use probe::ProbeSpec;
-use report::{Draft, ProblemKind, Source};
+use report::{Draft, Headline, ProblemKind, Source, plural};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -22,34 +22,42 @@ use steps::{Action, Step, StepOutcome, StepsFile};
 
 const FILE_BYTES_MAX: u64 = 16 << 20;
 
-/// Do something to a cluster, step by step, and say what did not come about.
+const EXAMPLES: &str = "\
+Examples:
+  # Run the steps of a file on the staging cluster
+  seaworthy steps failover.yaml --context staging
+
+  # Print the RBAC roles that the steps need
+  seaworthy steps failover.yaml --rbac
+
+  # Also check that a database loses no writes during the steps
+  seaworthy steps failover.yaml --writes-to env:DATABASE_URL";
+
+/// Run a file of steps against a live cluster
 ///
-/// A file of kind Steps holds them, in the words of scenarios: create, patch,
-/// delete, waitFor, refuses, check and others. The first that fails ends it.
+/// A file of kind Steps lists actions such as create, patch, delete, drain, waitFor and check. They run in order, and the run
+/// stops at the first step that fails. The steps can change the cluster.
 #[derive(Args, Debug)]
-#[command(
-    verbatim_doc_comment,
-    after_help = EXIT_CODES,
-)]
+#[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
 pub(crate) struct StepsArgs {
-    /// The file with the steps
+    /// The YAML file of kind Steps
     file: PathBuf,
 
-    /// Write the least roles that the steps need, and do nothing
+    /// Print the minimal RBAC roles that the steps need, and exit
     #[arg(long)]
     rbac: bool,
 
-    /// Record the UIDs of created objects in this file, and let delete steps delete only those; for a later cleanup
+    /// Record the UIDs of created objects in this file; delete steps then skip all other objects
     #[arg(long, value_name = "FILE")]
     created: Option<PathBuf>,
 
-    /// Write to this database meanwhile, and look at the end whether everything is there that it took: an address, or where one is
-    /// kept, as probe takes them
-    #[arg(long, value_name = "TARGET", help_heading = "Writes")]
+    /// Write to this database while the steps run, then check that no acknowledged write was lost; TARGET is a URL, env:NAME,
+    /// file:PATH or secret:NAMESPACE/NAME/KEY
+    #[arg(long, value_name = "TARGET", help_heading = "Database writes")]
     writes_to: Option<String>,
 
-    /// For how long it may take no write, as in a failover
-    #[arg(long, value_name = "DURATION", value_parser = parse_duration, default_value = "60s", help_heading = "Writes")]
+    /// The longest time that the database may reject writes, for example during a failover
+    #[arg(long, value_name = "DURATION", value_parser = parse_duration, default_value = "60s", help_heading = "Database writes")]
     pause_max: Duration,
 
     #[command(flatten)]
@@ -113,8 +121,9 @@ fn run_file(
     let resources: Vec<&str> = resources.into_iter().collect();
     let progress = |done: &StepOutcome| {
         if !console.quiet {
-            let how = done.failure.as_ref().map_or_else(|| "done".to_owned(), |why| format!("failed: {why}"));
-            print_stderr(&format!("{} {how}", done.name));
+            let how =
+                done.failure.as_ref().map_or_else(|| "passed".to_owned(), |why| format!("failed: {why}"));
+            print_stderr(&format!("step {:?} {how}", done.name));
         }
     };
     let database = args.writes_to.as_deref().filter(|address| !address.is_empty()).map(|address| {
@@ -142,9 +151,15 @@ fn run_file(
         message: error.to_string(),
         hints: Vec::new(),
     })?;
-    let written = written.map(|written| written.map_err(|_| Failure::internal("the writes broke off")));
+    let written = written.map(|written| {
+        written.map_err(|_| Failure::internal("the thread that writes to the database crashed"))
+    });
     let mut draft = Draft::new("steps", Source::new("steps", file.name));
     draft.chapters.push(steps::chapter(file.name, steps, &done));
+    draft.headline = Headline::default().passed(format!("{} passed", plural(steps.len(), "step")));
+    if let Some(at) = done.iter().position(|outcome| outcome.failure.is_some()) {
+        draft.headline = draft.headline.failed(format!("Step {} of {} failed", at + 1, steps.len()));
+    }
     draft.chapters.extend(written.transpose()?);
     Ok(CommandOutput::Report(Box::new(draft.conclude())))
 }

@@ -5,26 +5,48 @@ pub(super) use run::{RunArgs, run_workflows};
 mod show;
 
 use super::CommandOutput;
-use crate::args::EXIT_CODES;
 use crate::console::Console;
 use crate::failure::Failure;
 use crate::output::{Output, OutputArgs};
 use clap::{Args, Subcommand};
 use document::DocumentError;
 use object::Value;
-use report::{Chapter, Code, Draft, Finding, Outcome, Source, Table, plural};
+use report::{Chapter, Code, Draft, Finding, Headline, Outcome, Source, Table, plural};
 use std::path::PathBuf;
 use workflow::expression::Scope;
 use workflow::run::agent;
 use workflow::{Library, LookupError, Manifest, Plan, PlanError, workflow_ref};
 
-/// Run Test Workflows, Testkube's kinds, on this machine, in containers or in a cluster.
+const EXAMPLES: &str = "\
+Examples:
+  # Run a workflow on this machine
+  seaworthy workflow run smoke.yaml --config url=https://shop.example.com
+
+  # Validate all workflows in a directory
+  seaworthy workflow lint workflows/";
+
+const LINT_EXAMPLES: &str = "\
+Examples:
+  # Validate all workflows in a directory
+  seaworthy workflow lint workflows/
+
+  # Validate a workflow that uses templates from another directory
+  seaworthy workflow lint smoke.yaml --with templates/";
+
+const LIST_EXAMPLES: &str = "\
+Examples:
+  # List the workflows in a directory, with their parameters
+  seaworthy workflow list workflows/
+
+  # Get the list as JSON
+  seaworthy workflow list workflows/ --format json";
+
+/// Run and validate Test Workflows in Testkube's format
 ///
-///   seaworthy workflow run smoke.yaml --config shop=shop.example.com
-///   seaworthy workflow run workflows/ --only pod-health-check --runner cluster
-///   seaworthy workflow lint workflows/
+/// A workflow is a YAML file with steps, such as shell scripts and container commands. The steps can run on this machine, in
+/// local containers or in a cluster. Testkube is not required.
 #[derive(Args, Debug)]
-#[command(after_help = EXIT_CODES, verbatim_doc_comment)]
+#[command(after_help = EXAMPLES)]
 pub(crate) struct WorkflowArgs {
     #[command(subcommand)]
     command: WorkflowCommand,
@@ -36,7 +58,7 @@ enum WorkflowCommand {
     Lint(LintArgs),
     List(ListArgs),
     Show(show::ShowArgs),
-    /// What this program does in the pods of workflows
+    /// Internal: the agent in the pods of --runner cluster
     #[command(hide = true)]
     Inside {
         #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
@@ -47,11 +69,11 @@ enum WorkflowCommand {
 /// The files with workflows.
 #[derive(Args, Debug)]
 pub(super) struct FilesArgs {
-    /// Files with workflows, or folders of them
+    /// Workflow files or directories
     #[arg(value_name = "PATH", required = true)]
     files: Vec<PathBuf>,
 
-    /// Files or folders with what the workflows use: templates, other workflows, ConfigMaps and Secrets
+    /// Also load templates, workflows, ConfigMaps and Secrets from this path, without running them (repeatable)
     #[arg(long, value_name = "PATH")]
     with: Vec<PathBuf>,
 }
@@ -59,11 +81,11 @@ pub(super) struct FilesArgs {
 /// Which of the workflows are meant, and with which parameters.
 #[derive(Args, Debug)]
 pub(super) struct ChoiceArgs {
-    /// Take only the workflow of this name; may be given several times
+    /// Select only the workflow with this name (repeatable)
     #[arg(long, value_name = "NAME")]
     only: Vec<String>,
 
-    /// Give a parameter a value
+    /// Set a parameter of the workflow (repeatable)
     #[arg(long, value_name = "NAME=VALUE", value_parser = parse_pair)]
     config: Vec<(String, String)>,
 }
@@ -71,7 +93,7 @@ pub(super) struct ChoiceArgs {
 pub(in crate::commands) fn parse_pair(text: &str) -> Result<(String, String), String> {
     let pair = text.split_once('=').filter(|(name, _)| !name.is_empty());
     pair.map(|(name, value)| (name.to_owned(), value.to_owned()))
-        .ok_or_else(|| "write it as NAME=VALUE".to_owned())
+        .ok_or_else(|| "expected NAME=VALUE".to_owned())
 }
 
 /// Turns an error of the workflow library into a usage failure.
@@ -94,7 +116,10 @@ impl FilesArgs {
         let more = library.errors.len() - 1;
         let failure = Failure::usage(first.to_string());
         Err(if more > 0 {
-            failure.hint(format!("{more} more are told by seaworthy workflow lint"))
+            failure.hint(format!(
+                "run seaworthy workflow lint on the same files to see {}",
+                plural(more, "more error")
+            ))
         } else {
             failure
         })
@@ -131,14 +156,15 @@ impl ChoiceArgs {
             chosen.extend(own);
         }
         if chosen.is_empty() {
-            return Err(Failure::usage("these files hold no TestWorkflow"));
+            return Err(Failure::usage("no TestWorkflow found in the given files"));
         }
         Ok(chosen.into_iter().map(|workflow| (workflow, overrides.clone())).collect())
     }
 }
 
-/// Check files of workflows on all of their levels, and run nothing
+/// Validate workflow files without running them
 #[derive(Args, Debug)]
+#[command(after_help = LINT_EXAMPLES)]
 struct LintArgs {
     #[command(flatten)]
     files: FilesArgs,
@@ -147,8 +173,9 @@ struct LintArgs {
     output: OutputArgs,
 }
 
-/// List the workflows and templates of files
+/// List the workflows and templates in files
 #[derive(Args, Debug)]
+#[command(after_help = LIST_EXAMPLES)]
 struct ListArgs {
     #[command(flatten)]
     files: FilesArgs,
@@ -211,21 +238,26 @@ fn lint(args: &LintArgs) -> Result<CommandOutput, Failure> {
     }
     problems.sort_by_key(|(outcome, ..)| std::cmp::Reverse(*outcome));
     let mut draft = Draft::new("workflow lint", Source::new("workflows", display_paths(&args.files.files)));
-    let mut chapter = Chapter::new("lint", "Files of workflows");
-    chapter.headline = format!("Read were {}.", counts(&library));
+    let mut chapter = Chapter::new("lint", "Workflow files");
+    chapter.headline = format!("Checked {}.", counts(&library));
+    let errors = problems.iter().filter(|(outcome, ..)| *outcome == Outcome::Fail).count();
+    draft.headline = Headline::default()
+        .passed(format!("No errors in {}", counts(&library)))
+        .failed(format!("Found {} in the workflow files", plural(errors, "error")));
     chapter.findings.extend(problems.into_iter().map(|(outcome, location, message)| {
-        Finding::new(Code::WORKFLOW_INVALID, outcome, workflow_ref(&location), message)
+        Finding::new(Code::WORKFLOW_INVALID, outcome, workflow_ref(&location), message.replace('\n', " "))
+            .shown_as(location)
     }));
     draft.chapters.push(chapter);
     Ok(CommandOutput::Report(Box::new(draft.conclude())))
 }
 
 fn counts(library: &Library) -> String {
-    format!(
-        "{} and {}",
-        plural(library.workflows.len(), "workflow"),
-        plural(library.templates.len(), "template")
-    )
+    let workflows = plural(library.workflows.len(), "workflow");
+    match library.templates.len() {
+        0 => workflows,
+        templates => format!("{workflows} and {}", plural(templates, "template")),
+    }
 }
 
 pub(super) fn display_paths(paths: &[PathBuf]) -> String {
@@ -250,14 +282,14 @@ fn list(args: &ListArgs) -> Result<CommandOutput, Failure> {
         table.rows.push(vec![manifest.name.clone(), kind.to_owned(), parameters, manifest.file.clone()]);
     }
     let mut chapter = Chapter::new("list", "Workflows");
-    chapter.headline = format!("{}.", counts(&library));
     chapter.tables.push(table);
     let mut draft = Draft::new("workflow list", Source::new("workflows", display_paths(&args.files.files)));
+    draft.headline = Headline::default().passed(format!("Found {}", counts(&library)));
     draft.notes.extend(
         library
             .errors
             .first()
-            .map(|error| format!("{error}; seaworthy workflow lint tells all that is wrong.")),
+            .map(|error| format!("{error}; run seaworthy workflow lint to see all errors.")),
     );
     draft.chapters.push(chapter);
     Ok(CommandOutput::Report(Box::new(draft.conclude())))

@@ -27,7 +27,8 @@ fn the_first_step_that_fails_ends_it_and_roles_name_what_is_needed() {
     cluster.write("steps.yaml", HEAD.to_owned() + steps);
     let ran = cluster.run(["steps", "steps.yaml", "--kubeconfig", "ship.yaml"]);
     assert_eq!(ran.code, Some(1), "{}", ran.transcript());
-    for said in ["PASS  sees it", "FAIL  nobody else does", "a step before it has failed"] {
+    for said in ["PASS  sees it", "FAIL  nobody else does", "an earlier step failed", "Step 4 of 5 failed\n"]
+    {
         assert!(ran.stdout.contains(said), "{said}\n{}", ran.stdout);
     }
     let roles = cluster.run(["steps", "steps.yaml", "--rbac"]).stdout;

@@ -127,8 +127,39 @@ spec:
         assert!(ran.stdout.contains(place), "{place}\n{}", ran.stdout);
     }
     assert!(ran.stdout.contains("did you mean \"shell\""), "{}", ran.stdout);
+    assert!(ran.stdout.ends_with("Found 4 errors in the workflow files\n"), "{}", ran.stdout);
     let ran = cli.run(["workflow", "run", "own.yaml"]);
     assert_eq!(ran.code, Some(2), "{}", ran.transcript());
+}
+
+#[test]
+fn steps_find_programs_of_path_in_the_hosts_temporary_directory() {
+    let tools = testkit::TestDir::new();
+    std::os::unix::fs::symlink("/bin/sh", tools.path().join("own-shell")).expect("a symlink");
+    let path = format!("{}:/usr/bin:/bin:/usr/sbin", tools.path().display());
+    let (_, report) =
+        run(&cli().with_env("PATH", &path), "  steps: [{name: it, shell: own-shell -c true}]\n", &[]);
+    expect(&report, &[("it", "pass")]);
+}
+
+#[test]
+fn the_last_line_says_what_happened() {
+    let cli = cli();
+    for (name, shell) in [("good", "exit 0"), ("bad", "exit 1")] {
+        let head = "apiVersion: testworkflows.testkube.io/v1, kind: TestWorkflow";
+        let text = format!("{{{head}, metadata: {{name: {name}}}, spec: {{steps: [{{shell: {shell}}}]}}}}");
+        cli.write(&format!("all/{name}.yaml"), text);
+    }
+    for (arguments, code, last) in [
+        ("lint all", 0, "No errors in 2 workflows"),
+        ("list all", 0, "Found 2 workflows"),
+        ("run all/good.yaml", 0, "Workflow good passed"),
+        ("run all/bad.yaml", 1, "Workflow bad failed"),
+        ("run all", 1, "1 of 2 workflows failed"),
+    ] {
+        let ran = cli.run(["workflow"].into_iter().chain(arguments.split(' ')));
+        assert_eq!(ran.exits(code).lines().last(), Some(last), "{}", ran.transcript());
+    }
 }
 
 /// Runs the workflows from Testkube's own test suite that need only a shell.
@@ -146,16 +177,16 @@ fn public_workflows_end_as_their_authors_say() {
         missing-env-secret missing-configmap-key artifact-double-asterisk execute-workflows-selector-matchlabels \
         config-override parallel-steps parallel-steps-matrix parallel-steps-fail-fast-disabled";
     let fails = [
-        ("service-exit-code", 1, "ended before it was ready"),
-        ("step-retry", 1, "exit code 1"),
-        ("negative-step", 1, "should have failed"),
-        ("conditional-step-failed", 1, "exit code 1"),
+        ("service-exit-code", 1, "exited before it was ready"),
+        ("step-retry", 1, "exited with code 1"),
+        ("negative-step", 1, "requires it to fail"),
+        ("conditional-step-failed", 1, "exited with code 1"),
         ("missing-template", 3, "some-non-existant-template-name"),
         ("volume-not-mounted", 3, "missing-volume"),
         ("template-missing-config-options", 3, "has no default"),
-        ("parallel-step-fail-fast", 1, "exit code 1"),
+        ("parallel-step-fail-fast", 1, "exited with code 1"),
     ];
-    let passes = passes.split_whitespace().map(|name| (&good, format!("special-cases-{name}"), 0, "PROVEN"));
+    let passes = passes.split_whitespace().map(|name| (&good, format!("special-cases-{name}"), 0, "passed"));
     let fails = fails.map(|(name, code, why)| (&bad, format!("expected-fail-{name}"), code, why));
     for (file, name, code, why) in passes.chain(fails) {
         let ran = cli.run([

@@ -36,7 +36,7 @@ pub(crate) async fn check(
 /// Returns the failures, errors and skip reason of a check. Warnings are ignored.
 fn problems(result: &CheckResult) -> Vec<String> {
     let fails = result.findings.iter().filter(|finding| finding.outcome == Outcome::Fail);
-    let fails = fails.map(|finding| format!("{} {}", finding.object, finding.title));
+    let fails = fails.map(|finding| format!("{}: {}", finding.object, finding.title));
     let unknown = result.errors.iter().chain(&result.skipped);
     fails.chain(unknown.map(|why| format!("{}: {why}", result.name))).collect()
 }

@@ -23,22 +23,24 @@ pub enum ClientError {
     /// A fault could not be injected.
     #[error(transparent)]
     Fault(BoxError),
-    #[error("only on a real cluster there is a machine for {command:?}")]
+    #[error("cannot run the command {command:?}: commands are supported only on live clusters")]
     CommandsUnsupported { command: String },
-    #[error("fault {name:?} can only begin in a simulated cluster")]
+    #[error("cannot inject fault {name:?}: faults are supported only in simulated clusters")]
     FaultsUnsupported { name: String },
 }
 
 /// A [`crate::Loader`] could not return a referenced file.
 #[derive(Debug, thiserror::Error)]
 pub enum LoadError {
-    #[error("there is no file {path}")]
+    #[error("file {path} not found")]
     NotFound { path: String },
     /// The format of the referencing file only allows inline objects.
-    #[error("objects stand in this file itself")]
+    #[error("{{file: PATH}} is not supported here; write the objects inline")]
     InlineOnly,
     /// Overridden parameters name a file that the defaults did not, so it was not read when the document was parsed.
-    #[error("{path} was not read before")]
+    #[error(
+        "a parameter override cannot refer to a new file ({path}); change the default in the scenario instead"
+    )]
     NotCached { path: String },
     /// The file could not be read. The error type belongs to the loader.
     #[error(transparent)]
@@ -60,12 +62,12 @@ pub enum StepError {
     #[error(transparent)]
     Send(Box<ApiError>),
     /// A dry run that should have been rejected was admitted.
-    #[error("{target}: it was let in, and {expected:?} should have refused it")]
+    #[error("{target} was admitted, but a rejection that contains {expected:?} was expected")]
     NotRejected { target: Box<Target>, expected: String },
     /// A dry run failed, but not with the expected message.
-    #[error("{target}: it was not {expected:?} that refused it: {source}")]
+    #[error("{target} was rejected, but the message does not contain {expected:?}: {source}")]
     WrongRejection { target: Box<Target>, expected: String, source: Box<ApiError> },
-    #[error("{target}: not {condition} after {} s{}", timeout.as_secs_f64(), last_response(last_error.as_deref()))]
+    #[error("timed out after {}s waiting for {target} {condition}{}", timeout.as_secs_f64(), last_response(last_error.as_deref()))]
     WaitTimedOut {
         target: Box<Target>,
         condition: Box<Condition>,
@@ -75,7 +77,7 @@ pub enum StepError {
     /// A node could not be cordoned, or its pods could not be listed.
     #[error("Node {node}: {source}")]
     Node { node: String, source: Box<ApiError> },
-    #[error("after {} s: {}", timeout.as_secs(), join(blockers))]
+    #[error("the drain timed out after {}s: {}", timeout.as_secs(), join(blockers))]
     DrainTimedOut { timeout: Duration, blockers: Vec<DrainBlocker> },
     /// Checks still had failures, errors or skips at the timeout.
     #[error("{}", summarize(problems))]
@@ -106,7 +108,7 @@ pub struct DrainBlocker {
 
 impl DrainBlocker {
     pub fn reason(&self) -> &str {
-        self.eviction_error.as_deref().unwrap_or("it has not ended")
+        self.eviction_error.as_deref().unwrap_or("the pod is still Terminating")
     }
 }
 
@@ -117,7 +119,7 @@ impl fmt::Display for DrainBlocker {
 }
 
 fn last_response(error: Option<&ApiError>) -> String {
-    error.map_or(String::new(), |error| format!("; the last answer was: {error}"))
+    error.map_or(String::new(), |error| format!("; last error: {error}"))
 }
 
 fn join(blockers: &[DrainBlocker]) -> String {
@@ -143,7 +145,10 @@ mod tests {
         };
         let blockers = vec![blocker("a", Some("denied")), blocker("b", None)];
         let error = StepError::DrainTimedOut { timeout: Duration::from_secs(60), blockers };
-        assert_eq!(error.to_string(), "after 60 s: Pod shop/a: denied; Pod shop/b: it has not ended");
+        assert_eq!(
+            error.to_string(),
+            "the drain timed out after 60s: Pod shop/a: denied; Pod shop/b: the pod is still Terminating"
+        );
         assert_eq!(error.drain_blockers().len(), 2);
     }
 

@@ -146,7 +146,7 @@ impl std::fmt::Display for Target {
         write!(out, "{} ", self.resource.resource)?;
         match (&*self.namespace, &*self.name) {
             ("", name) => out.write_str(name),
-            (namespace, "") => write!(out, "in {namespace}"),
+            (namespace, "") => write!(out, "in namespace {namespace}"),
             (namespace, name) => write!(out, "{namespace}/{name}"),
         }
     }
@@ -170,13 +170,13 @@ pub enum Condition {
 impl std::fmt::Display for Condition {
     fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
-            Self::Exists => out.write_str("there"),
-            Self::Gone => out.write_str("gone"),
-            Self::True(kind) => out.write_str(kind),
+            Self::Exists => out.write_str("to exist"),
+            Self::Gone => out.write_str("to be deleted"),
+            Self::True(kind) => write!(out, "to have the condition {kind}=True"),
             // The value is omitted, because it may be secret.
-            Self::Field(path, _) => write!(out, "as wanted in {}", path.join(".")),
-            Self::AtLeast(path, minimum) => write!(out, "at least {minimum} in {}", path.join(".")),
-            Self::Changes(path, _) => write!(out, "another than before in {}", path.join(".")),
+            Self::Field(path, _) => write!(out, "to have the expected value in {}", path.join(".")),
+            Self::AtLeast(path, minimum) => write!(out, "to have at least {minimum} in {}", path.join(".")),
+            Self::Changes(path, _) => write!(out, "to have a new value in {}", path.join(".")),
         }
     }
 }

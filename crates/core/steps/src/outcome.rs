@@ -31,23 +31,23 @@ pub fn chapter(file: &str, steps: &[Step], outcomes: &[StepOutcome]) -> Chapter 
     let skipped = steps
         .iter()
         .skip(outcomes.len())
-        .map(|step| CheckResult::new(&step.name, "steps", "").with_skipped("a step before it has failed"));
+        .map(|step| CheckResult::new(&step.name, "steps", "").with_skipped("an earlier step failed"));
     let checks = outcomes.iter().map(|outcome| check_result(outcome, file)).chain(skipped);
     let mut chapter = Chapter::of_checks("steps", "Steps", checks);
     let duration: Duration = outcomes.iter().map(|outcome| outcome.duration).sum();
     let passed = outcomes.iter().filter(|outcome| outcome.failure.is_none()).count();
     chapter.headline =
-        format!("{passed} of {} done, {:.1} s", plural(steps.len(), "step"), duration.as_secs_f64());
+        format!("{passed} of {} passed in {:.1}s", plural(steps.len(), "step"), duration.as_secs_f64());
     chapter
 }
 
 fn check_result(outcome: &StepOutcome, file: &str) -> CheckResult {
-    let check = CheckResult::new(&outcome.name, "steps", "the step comes about");
+    let check = CheckResult::new(&outcome.name, "steps", "the step succeeds");
     match &outcome.failure {
         None => check,
         Some(StepFailure::Failed(error)) => {
             let object = ObjectRef::new(document::API_VERSION, "Steps", "", file);
-            let title = format!("{}: {error}", outcome.name);
+            let title = format!("step {:?} failed: {error}", outcome.name);
             check.with_findings([Finding::new(Code::STEP_FAILED, Outcome::Fail, object, title)])
         }
         Some(error) => check.with_errors([error.to_string()]),

@@ -13,7 +13,7 @@ const OBJECTS_MAX: usize = 10_000;
 const REPLICAS_MAX: i64 = 1_000_000;
 
 /// The hint for an unknown kind.
-const CRD_HINT: &str = "; a custom one needs its definition, under crds or objects";
+const CRD_HINT: &str = "; for a custom resource, add its CRD under crds or objects";
 
 /// What steps may refer to while they are parsed.
 pub struct StepContext<'a> {
@@ -58,7 +58,7 @@ fn read_step(node: &Node<'_>, index: usize, context: &StepContext<'_>) -> Read<S
     let every = fields.maybe("every", positive)?;
     let until = fields.maybe("until", Node::duration)?;
     if until.is_some() && every.is_none() {
-        return Err(node.error("until without every: what is done once has no end"));
+        return Err(node.error("until requires every"));
     }
     let repeat = every.map(|every| Repeat { every, until: until.unwrap_or(context.faults_stop) });
     let patience = fields.or("patience", Step::PATIENCE, Node::duration)?;
@@ -72,12 +72,12 @@ fn read_step(node: &Node<'_>, index: usize, context: &StepContext<'_>) -> Read<S
             | Action::Fault(_)
     );
     if repeat.is_some() && is_done_once {
-        return Err(node.error(format!("{verb} cannot be repeated")));
+        return Err(node.error(format!("a {verb} step cannot be repeated; remove every")));
     }
     let name = fields.or("name", format!("step-{index} {verb}"), |node| node.text().map(str::to_owned))?;
     let if_created = fields.maybe("ifCreated", |node| {
         if !context.is_live {
-            return Err(node.error("ifCreated works on real clusters only"));
+            return Err(node.error("ifCreated is supported only on live clusters"));
         }
         let mut fields = node.fields()?;
         let target = read_target(&mut fields, context)?;
@@ -89,7 +89,7 @@ fn read_step(node: &Node<'_>, index: usize, context: &StepContext<'_>) -> Read<S
 
 fn positive(node: &Node<'_>) -> Read<Duration> {
     let duration = node.duration()?;
-    if duration.is_zero() { Err(node.error("must be longer than nothing")) } else { Ok(duration) }
+    if duration.is_zero() { Err(node.error("the duration must be greater than 0")) } else { Ok(duration) }
 }
 
 type ReadAction = fn(&Node<'_>, &StepContext<'_>) -> Read<Action>;
@@ -99,16 +99,16 @@ const ACTIONS: &[(&str, &str, &str, ReadAction)] = &[
     (
         "create",
         ": OBJECTS",
-        "creates an object, a list of them, or those of `{file: PATH}`",
+        "creates an object, a list of objects, or the objects in `{file: PATH}`",
         |node, context| Ok(Action::Create(objects_with_resources(node, context)?)),
     ),
-    ("apply", ": OBJECTS", "applies them on the server's side", |node, context| {
+    ("apply", ": OBJECTS", "applies the objects with server-side apply", |node, context| {
         Ok(Action::Apply(objects_with_resources(node, context)?))
     }),
     (
         "patch",
         " {kind, namespace, name, merge, subresource}",
-        "changes an object by a merge patch",
+        "changes an object with a JSON merge patch",
         |node, context| {
             let mut fields = node.fields()?;
             let subresource = fields.text("subresource")?;
@@ -126,7 +126,7 @@ const ACTIONS: &[(&str, &str, &str, ReadAction)] = &[
     (
         "setCondition",
         " {kind, namespace, name, condition}",
-        "sets one condition in its status, and keeps the others",
+        "sets one status condition of an object, and keeps the others",
         |node, context| {
             let mut fields = node.fields()?;
             let condition = fields.require("condition")?;
@@ -136,46 +136,66 @@ const ACTIONS: &[(&str, &str, &str, ReadAction)] = &[
             Ok(Action::SetCondition { target, condition: condition.value.clone() })
         },
     ),
-    ("scale", " {kind, namespace, name, replicas}", "sets its `spec.replicas`", |node, context| {
+    ("scale", " {kind, namespace, name, replicas}", "sets `spec.replicas`", |node, context| {
         let mut fields = node.fields()?;
         let replicas = fields.require("replicas")?.int(0, REPLICAS_MAX)?;
         let action = Action::Scale { target: read_target(&mut fields, context)?, replicas };
         fields.finish()?;
         Ok(action)
     }),
-    ("delete", " {kind, namespace, name, propagation, gracePeriodSeconds}", "deletes it", |node, context| {
-        let mut fields = node.fields()?;
-        let words = [("Orphan", "Orphan"), ("Background", "Background"), ("Foreground", "Foreground")];
-        let propagation = fields.maybe("propagation", |node| node.word(&words))?;
-        let grace_s = fields.maybe("gracePeriodSeconds", |node| node.int(0, i64::from(u32::MAX)))?;
-        let target = read_target(&mut fields, context)?;
-        fields.finish()?;
-        Ok(Action::Delete { target, propagation, grace_s })
-    }),
-    ("deleteAll", " {kind, namespace, selector}", "deletes all that match", |node, context| {
-        let mut fields = node.fields()?;
-        let selector = fields.text("selector")?;
-        if let Err(error) = Selector::parse(&selector) {
-            return Err(fields.require("selector")?.error(error.to_string()));
-        }
-        let (resource, namespace) = read_resource(&mut fields, context)?;
-        fields.finish()?;
-        let target = Target { resource: resource.group_version_resource(), namespace, name: String::new() };
-        Ok(Action::DeleteAll { target, selector })
-    }),
-    ("evict", " {namespace, name}", "has a pod leave as soon as its budgets allow it", |node, _| {
-        let mut fields = node.fields()?;
-        let namespace =
-            fields.or("namespace", "default".to_owned(), |node| node.text().map(str::to_owned))?;
-        let name = fields.require("name")?.text()?.to_owned();
-        fields.finish()?;
-        Ok(Action::Evict(Target { resource: GroupVersionResource::new("", "v1", "pods"), namespace, name }))
-    }),
+    (
+        "delete",
+        " {kind, namespace, name, propagation, gracePeriodSeconds}",
+        "deletes an object",
+        |node, context| {
+            let mut fields = node.fields()?;
+            let words = [("Orphan", "Orphan"), ("Background", "Background"), ("Foreground", "Foreground")];
+            let propagation = fields.maybe("propagation", |node| node.word(&words))?;
+            let grace_s = fields.maybe("gracePeriodSeconds", |node| node.int(0, i64::from(u32::MAX)))?;
+            let target = read_target(&mut fields, context)?;
+            fields.finish()?;
+            Ok(Action::Delete { target, propagation, grace_s })
+        },
+    ),
+    (
+        "deleteAll",
+        " {kind, namespace, selector}",
+        "deletes all objects that match a label selector",
+        |node, context| {
+            let mut fields = node.fields()?;
+            let selector = fields.text("selector")?;
+            if let Err(error) = Selector::parse(&selector) {
+                return Err(fields.require("selector")?.error(error.to_string()));
+            }
+            let (resource, namespace) = read_resource(&mut fields, context)?;
+            fields.finish()?;
+            let target =
+                Target { resource: resource.group_version_resource(), namespace, name: String::new() };
+            Ok(Action::DeleteAll { target, selector })
+        },
+    ),
+    (
+        "evict",
+        " {namespace, name}",
+        "evicts a pod, and retries while a PDB denies the eviction",
+        |node, _| {
+            let mut fields = node.fields()?;
+            let namespace =
+                fields.or("namespace", "default".to_owned(), |node| node.text().map(str::to_owned))?;
+            let name = fields.require("name")?.text()?.to_owned();
+            fields.finish()?;
+            Ok(Action::Evict(Target {
+                resource: GroupVersionResource::new("", "v1", "pods"),
+                namespace,
+                name,
+            }))
+        },
+    ),
     (
         "waitFor",
         " {kind, namespace, name, timeout}",
-        "waits until an object is there, is `gone: true`, has a `condition`, or has a `field` that `equals` a value, is `atLeast` a number or \
-         `changes: true`; a dot within a name is written `\\.`",
+        "waits until an object exists, is `gone: true`, has a `condition`, or has a `field` that `equals` a value, is `atLeast` a number or \
+         `changes: true`; write a dot in a field name as `\\.`",
         |node, context| {
             let mut fields = node.fields()?;
             let target = read_target(&mut fields, context)?;
@@ -188,23 +208,28 @@ const ACTIONS: &[(&str, &str, &str, ReadAction)] = &[
     (
         "admits",
         ": OBJECT",
-        "asks the server whether it would take an object, which is not stored",
+        "creates an object as a server-side dry run, which must succeed",
         |node, context| read_dry_run(node, context, None),
     ),
-    ("refuses", " {object, says}", "asks the same, and wants a refusal with these words", |node, context| {
-        let mut fields = node.fields()?;
-        let object = fields.require("object")?;
-        let says = fields.require("says")?.text()?.to_owned();
-        fields.finish()?;
-        read_dry_run(&object, context, Some(says))
-    }),
-    ("sleep", ": 30s", "waits", |node, _| Ok(Action::Sleep(node.duration()?))),
-    ("cordon", ": NODE", "closes a node", |node, _| Ok(Action::cordon(node.text()?, true))),
-    ("uncordon", ": NODE", "opens it", |node, _| Ok(Action::cordon(node.text()?, false))),
+    (
+        "refuses",
+        " {object, says}",
+        "creates an object as a server-side dry run, which must be rejected with a message that contains `says`",
+        |node, context| {
+            let mut fields = node.fields()?;
+            let object = fields.require("object")?;
+            let says = fields.require("says")?.text()?.to_owned();
+            fields.finish()?;
+            read_dry_run(&object, context, Some(says))
+        },
+    ),
+    ("sleep", ": 30s", "waits for a duration", |node, _| Ok(Action::Sleep(node.duration()?))),
+    ("cordon", ": NODE", "marks a node as unschedulable", |node, _| Ok(Action::cordon(node.text()?, true))),
+    ("uncordon", ": NODE", "marks a node as schedulable", |node, _| Ok(Action::cordon(node.text()?, false))),
     (
         "drain",
         " {node, timeout}",
-        "empties a node as kubectl does; one that is not empty in time is a finding with the reason",
+        "drains a node like `kubectl drain`; after the timeout, it fails and names the pods that block the drain",
         |node, _| {
             let mut fields = node.fields()?;
             let name = fields.require("node")?.text()?.to_owned();
@@ -216,7 +241,7 @@ const ACTIONS: &[(&str, &str, &str, ReadAction)] = &[
     (
         "check",
         " {rules, timeout}",
-        "waits until rules or checks of the [catalogue](../docs/CHECKS.md) have nothing against the cluster",
+        "waits until the named checks or finding codes of `seaworthy check` report no failure",
         |node, _| {
             let mut fields = node.fields()?;
             let rules = fields.require("rules")?;
@@ -224,7 +249,7 @@ const ACTIONS: &[(&str, &str, &str, ReadAction)] = &[
             fields.finish()?;
             let rules = rules.items()?.iter().map(read_rule).collect::<Read<Vec<String>>>()?;
             if rules.is_empty() {
-                Err(node.error("which rules?"))
+                Err(node.error("rules is empty; list at least one check or finding code"))
             } else {
                 Ok(Action::Check { rules, timeout })
             }
@@ -233,24 +258,23 @@ const ACTIONS: &[(&str, &str, &str, ReadAction)] = &[
     (
         "run",
         ": COMMAND",
-        "runs a command; only in [plans of upgrades](../docs/cli.md#seaworthy-rehearse) and for \
-         [`seaworthy steps`](../docs/cli.md#seaworthy-steps), beside a real cluster",
+        "runs a shell command on this machine; only for live clusters, in upgrade plans and `seaworthy steps`",
         |node, context| match node.text()?.trim() {
-            "" => Err(node.error("which command?")),
+            "" => Err(node.error("the command is empty")),
             _ if !context.is_live => {
-                Err(node.error("commands run beside real clusters, not beside simulated ones"))
+                Err(node.error("run steps are supported only on live clusters, not in simulations"))
             }
             command => Ok(Action::Run(command.to_owned())),
         },
     ),
-    ("fault", ": NAME", "has a fault begin that waits for it", |node, context| {
+    ("fault", ": NAME", "starts a fault that is declared with `at: step`", |node, context| {
         let name = node.text()?;
         if context.faults.contains(&name) {
             return Ok(Action::Fault(name.to_owned()));
         }
         Err(node.error(match context.faults {
-            [] => "no fault of this file waits for a step: it would have at: step".to_owned(),
-            known => document::unknown("fault that waits for a step", name, known),
+            [] => "this file declares no fault with \"at: step\", so a step cannot start one".to_owned(),
+            known => document::unknown("step-triggered fault", name, known),
         }))
     }),
 ];
@@ -264,7 +288,7 @@ fn read_dry_run(node: &Node<'_>, context: &StepContext<'_>, rejection: Option<St
     let mut objects = objects_with_resources(node, context)?;
     match (objects.pop(), objects.is_empty()) {
         (Some(object), true) => Ok(Action::DryRun { object: Box::new(object), rejection }),
-        _ => Err(node.error("it is asked about one object at a time")),
+        _ => Err(node.error("admits and refuses take exactly one object")),
     }
 }
 
@@ -279,7 +303,7 @@ fn read_rule(node: &Node<'_>) -> Read<String> {
         .flat_map(|check| [check.name].into_iter().chain(check.rules.iter().map(|rule| rule.code.as_str())));
     let known: Vec<&str> = known.collect();
     let meant = document::nearest(name, &known).map(|meant| format!("; did you mean {meant:?}?"));
-    Err(node.error(format!("the catalogue has no check and no rule {name:?}{}", meant.unwrap_or_default())))
+    Err(node.error(format!("unknown check or finding code {name:?}{}", meant.unwrap_or_default())))
 }
 
 fn objects_with_resources(
@@ -295,14 +319,16 @@ fn read_action(fields: &mut Fields<'_>, context: &StepContext<'_>) -> Read<(&'st
     for (name, _, _, read) in ACTIONS {
         let Some(node) = fields.get(name) else { continue };
         if let Some((first, _)) = &found {
-            return Err(node.error(format!("one step either does {first} or {name}, not both")));
+            return Err(
+                node.error(format!("a step can have only one action, but this one has {first} and {name}"))
+            );
         }
         found = Some((name, read(&node, context)?));
     }
     let known: Vec<&str> = ACTIONS.iter().map(|(name, ..)| *name).collect();
     found.ok_or_else(|| match fields.others().find(|name| *name != "name") {
         Some(other) => fields.node().error(document::unknown("action", other, &known)),
-        None => fields.node().error(format!("what is to be done is missing: one of {}", known.join(", "))),
+        None => fields.node().error(format!("the step has no action; expected one of {}", known.join(", "))),
     })
 }
 
@@ -326,9 +352,9 @@ fn read_condition(fields: &mut Fields<'_>) -> Read<Condition> {
         (false, None, Some(field), Some(equals)) => {
             Ok(Condition::Field(object::FieldPath::parse(&field).0, equals.value.clone()))
         }
-        _ => Err(fields
-            .node()
-            .error("wait for one of: gone: true, condition: TYPE, field: PATH with equals: VALUE")),
+        _ => Err(fields.node().error(
+            "waitFor takes only one of gone, condition and field; field requires equals, atLeast or changes",
+        )),
     }
 }
 
@@ -348,7 +374,7 @@ fn read_resource<'s>(fields: &mut Fields<'_>, context: &StepContext<'s>) -> Read
         let meant = match document::nearest(text, &kinds) {
             Some(meant) => format!("; did you mean {meant:?}?"),
             None if context.is_live && version.is_none() => {
-                "; of a custom one, say the apiVersion, too".to_owned()
+                "; for a custom resource, also set apiVersion".to_owned()
             }
             None if context.is_live => String::new(),
             None => CRD_HINT.to_owned(),
@@ -360,7 +386,9 @@ fn read_resource<'s>(fields: &mut Fields<'_>, context: &StepContext<'s>) -> Read
         (None, true) => "default".to_owned(),
         (None, false) => String::new(),
         (Some(node), true) => node.text()?.to_owned(),
-        (Some(node), false) => return Err(node.error(format!("{} lies in no namespace", resource.kind))),
+        (Some(node), false) => {
+            return Err(node.error(format!("{} is cluster-scoped; remove namespace", resource.kind)));
+        }
     };
     Ok((resource, namespace))
 }
@@ -392,7 +420,7 @@ pub fn read_objects<'s>(node: &Node<'_>, context: &StepContext<'s>) -> Read<Vec<
             None => objects.push(resolve_object(item, item.value.clone(), context)?),
         }
         if objects.len() > OBJECTS_MAX {
-            return Err(item.error(format!("more than {OBJECTS_MAX} objects")));
+            return Err(item.error(format!("the list has more than {OBJECTS_MAX} objects")));
         }
     }
     Ok(objects)

@@ -27,18 +27,20 @@ const RECONCILE_INTERVAL_MAX: Duration = Duration::from_secs(10);
 const WRITE_RETRY_INTERVAL: Duration = Duration::from_secs(2);
 /// How long the runs of a removed task are kept.
 const REMOVED_SECONDS_MAX: i64 = 30 * 86_400;
-const DATABASE: &str = "the database";
+const DATABASE: &str = "database";
 
 /// A resource limit or storage failure, shown as a problem of the server.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum EngineError {
-    #[error("it is full; runs wait until there is room")]
+    #[error("the state directory has no free space; runs are paused until it has")]
     DiskFull,
-    #[error("{0}; runs wait until it can be written")]
+    #[error("{0}; runs are paused until the database is writable again")]
     Database(#[source] rusqlite::Error),
-    #[error("only {limit} of its triggers and schedules are taken")]
+    #[error("too many TestTriggers and scheduled TestWorkflows; only the first {limit} are used")]
     TooManyTasks { limit: usize },
-    #[error("only {limit} of its series are shown; split the tasks among several servers")]
+    #[error(
+        "the metric has too many series, and only {limit} are exported; split the tasks among several servers"
+    )]
     TooManySeries { limit: usize },
 }
 
@@ -148,7 +150,7 @@ impl Engine {
         self.queue_due()?;
         self.queue_events()?;
         let disk = self.platform.has_disk_space().then_some(()).ok_or(EngineError::DiskFull);
-        if self.track_problem("the disk", disk).is_some() {
+        if self.track_problem("disk", disk).is_some() {
             self.start_queued()?;
         }
         let due = self.store.value("SELECT min(due) FROM tasks WHERE due > ?", &[&began])?;
@@ -232,7 +234,7 @@ impl Engine {
         }
         for (name,) in store.rows::<(String,)>("SELECT task FROM tasks WHERE removed IS NULL", &[])? {
             if self.task(&name).is_none() && !self.is_temporarily_missing(&name) {
-                let sql = "UPDATE runs SET state = 'stopped', summary = 'its task was removed', ended = ? WHERE task = ? AND ended IS NULL";
+                let sql = "UPDATE runs SET state = 'stopped', summary = 'the task was removed', ended = ? WHERE task = ? AND ended IS NULL";
                 self.skip(&name, SkipReason::Removed, store.execute(sql, &[&now, &name])?)?;
                 store.execute("UPDATE tasks SET removed = ?, due = NULL WHERE task = ?", &[&now, &name])?;
             }
@@ -268,7 +270,7 @@ impl Engine {
         match &result {
             Ok(_) => {
                 if problems.remove(component).is_some() {
-                    tracing::info!(component, "{}", self.log_line(format!("{component} works again")));
+                    tracing::info!(component, "{}", self.log_line(format!("{component}: recovered")));
                 }
             }
             Err(error) => {

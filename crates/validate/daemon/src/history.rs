@@ -3,7 +3,7 @@
 use crate::queue::Run;
 use crate::store::{DbResult, Store, row};
 use crate::trigger::digest;
-use report::{CheckResult, Code, Finding, ObjectRef, Outcome, Report, Standing};
+use report::{Chapter, CheckResult, Code, Finding, Impact, ObjectRef, Outcome, Report, Standing};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The name of the pseudo-check for problems of a whole run.
@@ -35,6 +35,15 @@ row! {
         last_run: i64,
         gone: Option<i64>,
         is_regression: bool,
+        label: String,
+        consequences: String,
+    }
+}
+
+impl FindingRow {
+    /// Returns the object as reports display it. Rows of earlier versions have only a subject.
+    pub(crate) fn label(&self) -> &str {
+        if self.label.is_empty() { &self.subject } else { &self.label }
     }
 }
 
@@ -55,7 +64,11 @@ pub(crate) fn truncated(text: &str, chars_max: usize) -> String {
 /// end are notified.
 pub(crate) fn checks_of(report: &Report) -> BTreeMap<String, CheckResult> {
     let mut problems: Vec<String> = report.problems.iter().map(|problem| problem.message.clone()).collect();
-    problems.extend(report.chapters.iter().flat_map(|chapter| chapter.errors.clone()));
+    let located = |chapter: &Chapter, errors: &[String]| -> Vec<String> {
+        let cluster = chapter.cluster.as_ref().map(|name| format!("cluster {name}: ")).unwrap_or_default();
+        errors.iter().map(|error| format!("{cluster}{error}")).collect()
+    };
+    problems.extend(report.chapters.iter().flat_map(|chapter| located(chapter, &chapter.errors)));
     if report.verdict.exit_code > 1 && report.verdict.counts.errors == 0 {
         problems.clone_from(&report.verdict.reasons);
     }
@@ -72,6 +85,7 @@ pub(crate) fn checks_of(report: &Report) -> BTreeMap<String, CheckResult> {
             if check.layer == "workflow" {
                 check.name = format!("{}: {}", chapter.id, check.name);
             }
+            check.errors = located(chapter, &check.errors);
             own.push(check);
         }
     }
@@ -91,7 +105,64 @@ pub(crate) fn checks_of(report: &Report) -> BTreeMap<String, CheckResult> {
     checks
 }
 
-/// Returns a result's stages in the overview matrix. Results from a copy of the cluster have none.
+/// Returns each finding once, in the order of [`Report::ranked`]. The errors of checks follow the failures.
+pub(crate) fn ranked<'a>(
+    report: &Report,
+    checks: &'a BTreeMap<String, CheckResult>,
+) -> Vec<(&'a CheckResult, &'a Finding)> {
+    let ranked = report.ranked();
+    let last_failure =
+        ranked.iter().rposition(|finding| finding.counts() && finding.outcome == Outcome::Fail);
+    let after_failures = last_failure.map_or(0, |at| at + 1);
+    let positions: BTreeMap<&str, usize> =
+        ranked.iter().enumerate().rev().map(|(at, finding)| (finding.identity.as_str(), at)).collect();
+    let all = checks.values().flat_map(|check| check.findings.iter().map(move |finding| (check, finding)));
+    // Problems that `trial` injected say nothing about the cluster.
+    let mut found: Vec<_> = all.filter(|(_, finding)| finding.standing != Standing::Expected).collect();
+    found.sort_by_key(|(_, finding)| {
+        let position = positions.get(finding.identity.as_str());
+        (position.copied().unwrap_or(after_failures), position.is_some(), std::cmp::Reverse(finding.outcome))
+    });
+    let mut seen = BTreeSet::new();
+    found.retain(|(_, finding)| seen.insert(finding.identity.clone()));
+    found
+}
+
+/// Returns the subject that is stored and sent to webhooks. `origin` names the task or the command.
+pub(crate) fn subject(finding: &Finding, origin: &str) -> String {
+    let object = finding.owner.as_ref().unwrap_or(&finding.object);
+    match finding.outcome {
+        Outcome::Error => origin.to_owned(),
+        _ if object.name.is_empty() => finding.subject.clone(),
+        _ => object.to_string(),
+    }
+}
+
+/// Returns the name under which a finding is displayed.
+pub(crate) fn label(check: &str, finding: &Finding, origin: &str) -> String {
+    match &finding.shown_as {
+        Some(name) => name.clone(),
+        None if finding.outcome == Outcome::Error && check != RUN => format!("check {check}"),
+        None => subject(finding, origin),
+    }
+}
+
+/// Returns a number per ranked finding by which the web UI merges the findings of several tasks; 0 is an outage.
+/// The numbers never decrease, so a cause stays in front of a more urgent symptom.
+fn urgencies(ranked: &[(&CheckResult, &Finding)]) -> Vec<usize> {
+    let mut most_urgent = usize::MAX;
+    let urgency = |(_, finding): &(&CheckResult, &Finding)| {
+        let outcome = Outcome::WORST_FIRST.iter().take_while(|of| **of != finding.outcome).count();
+        let impact = Impact::WORST_FIRST.iter().take_while(|of| Some(**of) != finding.impact).count();
+        most_urgent = most_urgent.min(usize::from(!finding.counts()) * 100 + outcome * 10 + impact);
+        most_urgent
+    };
+    let mut urgencies: Vec<usize> = ranked.iter().rev().map(urgency).collect();
+    urgencies.reverse();
+    urgencies
+}
+
+/// Returns a result's stages. Results from a copy of the cluster have none, and are not in the overview's table of layers.
 fn stages(command: &str, own: &[String]) -> String {
     match command {
         "check" => own.join(" "),
@@ -101,7 +172,7 @@ fn stages(command: &str, own: &[String]) -> String {
     }
 }
 
-/// Stores a run's findings and returns the changes, worst first.
+/// Stores a run's findings and returns the changes, in the order of the report. Resolved findings come last.
 pub(crate) fn update(
     store: &Store,
     run: &Run,
@@ -113,17 +184,11 @@ pub(crate) fn update(
     let open = history.open()?;
     let mut open: BTreeMap<&str, &FindingRow> =
         open.iter().map(|entry| (entry.identity.as_str(), entry)).collect();
-    let mut found: Vec<(&CheckResult, &Finding)> = history
-        .checks
-        .values()
-        .flat_map(|check| check.findings.iter().map(move |finding| (check, finding)))
-        .collect();
-    // Problems that `trial` injected say nothing about the cluster.
-    found.retain(|(_, finding)| finding.standing != Standing::Expected);
-    found.sort_by_key(|(_, finding)| std::cmp::Reverse(finding.outcome));
-    let (mut changes, mut seen) = (Vec::new(), BTreeSet::new());
-    for (check, finding) in found.into_iter().filter(|(_, finding)| seen.insert(&finding.identity)) {
-        let id = history.set_finding(check, finding)?;
+    let (mut changes, mut positions) = (Vec::new(), BTreeMap::new());
+    let found = ranked(report, &history.checks);
+    for (position, (urgency, (check, finding))) in urgencies(&found).into_iter().zip(found).enumerate() {
+        let id = history.set_finding(check, finding, urgency, position)?;
+        positions.insert(id, position);
         let what = match open.remove(finding.identity.as_str()).filter(|before| before.standing == "counted")
         {
             None if !finding.counts() => continue,
@@ -149,7 +214,8 @@ pub(crate) fn update(
                    AND NOT is_regression AND standing = 'counted' RETURNING id";
         let marked = BTreeSet::from_iter(store.rows::<(i64,)>(sql, &[&run.task, &began])?);
         changes.retain(|change| !marked.contains(&(change.id,)));
-        changes.splice(..0, marked.into_iter().map(|(id,)| FindingChange { what: "regression", id }));
+        changes.extend(marked.into_iter().map(|(id,)| FindingChange { what: "regression", id }));
+        changes.sort_by_key(|change| positions.get(&change.id).copied().unwrap_or(usize::MAX));
     }
     history.set_checks()?;
     history.prune(!changes.is_empty())?;
@@ -213,19 +279,22 @@ impl History<'_> {
         !is_left_out && (check.errors.is_empty() || errors_of(check) == entry.errors)
     }
 
-    fn set_finding(&self, check: &CheckResult, finding: &Finding) -> DbResult<i64> {
+    fn set_finding(
+        &self,
+        check: &CheckResult,
+        finding: &Finding,
+        urgency: usize,
+        position: usize,
+    ) -> DbResult<i64> {
         let sql = "INSERT INTO findings (task, scope, identity, check_name, code, namespace, subject, stages, why,
-                                         outcome, standing, title, remedy, errors, first_seen, last_seen, first_run, last_run)
-                   VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?10, ?11, ?12, ?13, ?14, ?15, ?15, ?16, ?16)
+                                         outcome, standing, title, remedy, errors, first_seen, last_seen, first_run, last_run,
+                                         label, consequences, urgency, position)
+                   VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?10, ?11, ?12, ?13, ?14, ?15, ?15, ?16, ?16, ?17, ?18, ?19, ?20)
                    ON CONFLICT DO UPDATE SET namespace = ?6, subject = ?7, outcome = ?10, standing = ?11, title = ?12, remedy = ?13, errors = ?14,
-                                             last_seen = ?15, last_run = ?16
+                                             last_seen = ?15, last_run = ?16, why = ?9, label = ?17, consequences = ?18,
+                                             urgency = ?19, position = ?20
                    RETURNING id";
-        let object = finding.owner.as_ref().unwrap_or(&finding.object);
-        let subject = match finding.outcome {
-            Outcome::Error => format!("task {}", self.run.task),
-            _ if object.name.is_empty() => finding.subject.clone(),
-            _ => object.to_string(),
-        };
+        let origin = format!("task {}", self.run.task);
         let short = |text: &str| truncated(text, TEXT_CHARS_MAX);
         let values = rusqlite::params![
             self.run.task,
@@ -234,7 +303,7 @@ impl History<'_> {
             check.name,
             finding.code,
             finding.object.namespace,
-            short(&subject),
+            short(&subject(finding, &origin)),
             stages(&self.run.command, &finding.stages),
             short(&finding.why),
             finding.outcome.as_str(),
@@ -244,6 +313,10 @@ impl History<'_> {
             errors_of(check),
             self.now,
             self.run.id,
+            short(&label(&check.name, finding, &origin)),
+            short(&finding.consequences.join("\n")),
+            urgency as i64,
+            position as i64,
         ];
         self.store.number(sql, values)
     }

@@ -1,4 +1,5 @@
-//! The server behind `seaworthy serve`, and the publishing of a CronJob's results ([`publish`]).
+//! The server behind `seaworthy serve`, the publishing of a CronJob's results ([`publish`]), and notifications
+//! ([`Receiver`]).
 //!
 //! A task is a Seaworthy command with a schedule, triggers or both. The [`Engine`] moves work through this
 //! pipeline:
@@ -42,6 +43,7 @@ mod watch;
 mod web;
 
 pub use engine::Engine;
+pub use notify::{DeliveryError, InvalidReceiverUrl, Receiver, ReceiverKind};
 pub use platform::{ClusterError, Platform, RunSpec, WatchStream};
 pub use runner::RunError;
 pub use server::{ServeError, ServeOptions, StateError, serve, token_file};

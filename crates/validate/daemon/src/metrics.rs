@@ -12,17 +12,17 @@ type Family = (&'static str, &'static str, &'static str);
 const FAMILIES: [Family; 14] = [
     (
         "seaworthy_check_result",
-        "The present result of each check.",
+        "The latest result of each check.",
         "SELECT DISTINCT task, name AS 'check', outcome AS result, 1 FROM shown_checks",
     ),
     (
         "seaworthy_check_errors",
-        "What each check could not look at.",
+        "The number of errors that kept each check from completing.",
         "SELECT task, name AS 'check', sum(errors) FROM shown_checks GROUP BY 1, 2",
     ),
     (
         "seaworthy_check_consecutive_failures",
-        "In how many runs in a row a check has failed.",
+        "The number of consecutive runs in which a check has failed.",
         "SELECT task, name AS 'check', command, max(failures) FROM shown_checks WHERE failures GROUP BY 1, 2",
     ),
     (
@@ -36,26 +36,26 @@ const FAMILIES: [Family; 14] = [
     ),
     (
         "seaworthy_regressions",
-        "Failures that came with an upgrade of the cluster.",
+        "Failures that first appeared during a cluster upgrade.",
         "SELECT task, check_name AS 'check', count(*) FROM shown_findings
          WHERE gone IS NULL AND is_regression AND outcome = 'fail' AND standing = 'counted' GROUP BY 1, 2",
     ),
     (
         "seaworthy_probe_success",
-        "Whether a dependency answered as it should.",
+        "Whether the last probe of a dependency succeeded.",
         "SELECT task, name AS target, min(outcome IN ('pass', 'warn')) FROM shown_checks
          WHERE command = 'probe' AND layer != '' AND outcome != 'skip' GROUP BY 1, 2",
     ),
     (
         "seaworthy_drift_objects",
-        "Objects that are not as they were declared.",
+        "Objects that differ from their declared configuration.",
         "SELECT task, namespace, count(DISTINCT subject) FROM shown_findings
          WHERE gone IS NULL AND outcome != 'error' AND standing = 'counted'
          AND task IN (SELECT task FROM checks WHERE command = 'drift') GROUP BY 1, 2",
     ),
     (
         "seaworthy_exit_code",
-        "What the command ended with: 0 is well, 1 is sick, 3 could not look.",
+        "The exit code of the last run: 0 no failures, 1 failures, 3 checks incomplete.",
         "SELECT task, command, exit_code FROM last_runs",
     ),
     (DURATION.0, DURATION.1, "SELECT task, max(ended - started, 0) FROM last_runs"),
@@ -67,12 +67,12 @@ const FAMILIES: [Family; 14] = [
     ),
     (
         "seaworthy_runs_total",
-        "Runs that have ended.",
+        "Finished runs by result.",
         "SELECT owner AS task, label AS result, count FROM counters WHERE name = 'runs'",
     ),
     (
         "seaworthy_skips_total",
-        "Times and events that got no run of their own.",
+        "Scheduled times and events that did not start a separate run.",
         "SELECT owner AS task, label AS reason, count FROM counters WHERE name = 'skips'",
     ),
     (
@@ -82,15 +82,17 @@ const FAMILIES: [Family; 14] = [
     ),
     (
         "seaworthy_waiting",
-        "Events, runs and notifications that wait.",
+        "Pending events, runs and notifications.",
         "SELECT 'events' AS queue, count(*) FROM events UNION ALL SELECT 'runs', count(*) FROM runs WHERE state = 'queued'
          UNION ALL SELECT 'notifications', count(*) FROM outbox",
     ),
 ];
 
-pub(crate) const DURATION: (&str, &str) = ("seaworthy_run_duration_seconds", "How long the last run took.");
-pub(crate) const TIMESTAMP: (&str, &str) =
-    ("seaworthy_run_timestamp_seconds", "When a run last finished, and when one last came to a verdict.");
+pub(crate) const DURATION: (&str, &str) = ("seaworthy_run_duration_seconds", "The duration of the last run.");
+pub(crate) const TIMESTAMP: (&str, &str) = (
+    "seaworthy_run_timestamp_seconds",
+    "When a run last finished, and when one last succeeded (exit code 0 or 1).",
+);
 
 /// The limit on series per metric.
 const SERIES_MAX: usize = 20_000;
@@ -124,7 +126,7 @@ impl Engine {
         }
         metrics.family(
             "seaworthy_run_deadline_timestamp_seconds",
-            "The second time of a schedule after its last verdict.",
+            "When a task is overdue: its second scheduled time after the last run with exit code 0 or 1.",
         );
         let sql = "SELECT task, max(added, ifnull(succeeded, 0)) FROM tasks WHERE due";
         for (name, since) in self.store.rows::<(String, i64)>(sql, &[])? {
@@ -136,7 +138,7 @@ impl Engine {
         }
         metrics.family(
             "seaworthy_problems",
-            "Parts of the server that do not work; its page and its log say why.",
+            "The number of failing server components. The web UI and the log have the errors.",
         );
         metrics.series(&[], self.problems.borrow().len() as f64);
         Ok(metrics.into_text())

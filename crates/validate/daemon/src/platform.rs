@@ -17,21 +17,21 @@ pub type WatchStream = LocalBoxStream<'static, Bytes>;
 pub enum ClusterError {
     #[error(transparent)]
     Request(Box<RequestError>),
-    #[error("there is no kubeconfig")]
+    #[error("no kubeconfig found")]
     NoKubeconfig,
-    #[error("no answer")]
+    #[error("the request to the API server timed out")]
     Timeout,
-    #[error("the cluster does not serve this kind; it is watched as soon as it does")]
+    #[error("the API server does not serve this kind; the watch starts when its CRD is installed")]
     KindNotServed,
-    #[error("the answer is no list")]
+    #[error("the response of the API server is not a list")]
     NotAList,
-    #[error("an event has more than {bytes_max} bytes")]
+    #[error("a watch event is larger than {bytes_max} bytes")]
     EventTooLarge { bytes_max: usize },
     /// An `ERROR` event, or an event that cannot be parsed.
-    #[error("{}", .message.as_deref().unwrap_or("an event cannot be read"))]
+    #[error("{}", .message.as_deref().unwrap_or("a watch event could not be parsed"))]
     WatchEvent { code: u16, message: Option<String> },
     /// `/version` has no `gitVersion`.
-    #[error("it is not told")]
+    #[error("the response of /version has no gitVersion")]
     MissingVersion,
 }
 

@@ -29,15 +29,15 @@ pub enum PublishError {
     Open(#[from] OpenError),
     #[error(transparent)]
     Request(#[from] Box<RequestError>),
-    #[error("there is no ClusterRole {name} to own them")]
+    #[error("ClusterRole {name} (--reports-owner) not found")]
     MissingOwner { name: String },
-    #[error("{kind} {name} is not Seaworthy's")]
+    #[error("{kind} {name} already exists and is not managed by Seaworthy")]
     Unmanaged { kind: &'static str, name: String },
-    #[error("{} refused: {first}", plural(*.count, "write"))]
+    #[error("{} failed; first error: {first}", plural(*.count, "write"))]
     Rejected { count: usize, first: Box<Self> },
     #[error(transparent)]
     Push(#[from] HttpError),
-    #[error("it answers {status}")]
+    #[error("the Pushgateway returned HTTP status {status}")]
     PushStatus { status: u16 },
 }
 
@@ -116,8 +116,12 @@ pub async fn write_reports(
             ),
         }
     }
-    let none =
-        || format!("no Reports were written: the cluster has neither {} nor {}", GROUPS[0].0, GROUPS[1].0);
+    let none = || {
+        format!(
+            "no Reports were written: the cluster has the CRDs of neither {} nor {}",
+            GROUPS[0].0, GROUPS[1].0
+        )
+    };
     Ok(done.into_iter().next().unwrap_or_else(none))
 }
 
@@ -209,7 +213,7 @@ impl ReportWriter<'_> {
         match refused.into_iter().next() {
             Some(first) => Err(PublishError::Rejected { count, first: Box::new(first) }),
             None => Ok(format!(
-                "{} of {api_version}: {written} written, {deleted} deleted",
+                "{} ({api_version}): {written} written, {deleted} deleted",
                 plural(wanted.len(), kind)
             )),
         }

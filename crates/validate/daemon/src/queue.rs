@@ -66,7 +66,7 @@ impl Engine {
             };
         }
         if let Some(running) = open.iter().find(|run| replaces && run.state == "running") {
-            self.stop(running.id, "a newer run replaced it")?;
+            self.stop(running.id, "replaced by a newer run")?;
             if running.upgrade_began.is_some() {
                 (cause, upgrade_began) = (&running.cause, running.upgrade_began);
             }
@@ -123,7 +123,7 @@ impl Engine {
 
     /// Executes a run and stores its result.
     pub(crate) async fn execute(self: Rc<Self>, run: Run, task: Rc<Task>) {
-        let message = format!("run {} of {} begins: {}", run.id, run.task, run.cause);
+        let message = format!("run {} of task {} started: {}", run.id, run.task, run.cause);
         tracing::info!(run = run.id, task = run.task, cause = run.cause, "{}", self.log_line(message));
         let stop = Box::pin(self.clone().stop_signal(run.id, task.timeout));
         let result = match task.command_with(&run.variables) {
@@ -143,7 +143,12 @@ impl Engine {
         let mut state = "";
         self.write_with_retry(&mut || self.end(&run, &task, &report, has_report).map(|ended| state = ended))
             .await;
-        let message = self.log_line(format!("run {} of {}: {state}: {}", run.id, run.task, summary(&report)));
+        let message = self.log_line(format!(
+            "run {} of task {} finished: {state}: {}",
+            run.id,
+            run.task,
+            summary(&report)
+        ));
         if state == "error" {
             tracing::warn!(run = run.id, task = run.task, state, "{message}");
         } else {
@@ -168,20 +173,17 @@ impl Engine {
     fn end(&self, run: &Run, task: &Task, report: &Report, has_report: bool) -> DbResult<&'static str> {
         let (store, now, code) = (&self.store, self.now(), report.verdict.exit_code);
         let before = store.value::<String>("SELECT state FROM runs WHERE id = ?", &[&run.id])?;
-        let state = match (before.as_deref(), code) {
+        let state = match before.as_deref() {
             // The task was removed.
-            (None | Some("stopped"), _) => return Ok("stopped"),
-            (Some("stopping"), _) if !has_report => "stopped",
-            (_, 0) if report.verdict.counts.warnings > 0 => "warn",
-            (_, 0) => "pass",
-            (_, 1) => "fail",
-            _ => "error",
+            None | Some("stopped") => return Ok("stopped"),
+            Some("stopping") if !has_report => "stopped",
+            _ => state_of(report),
         };
         let code = (state != "stopped").then_some(code);
         let scope = &task.scope(&run.variables);
         let changes =
             if code.is_some() { history::update(store, run, scope, report, now)? } else { Vec::new() };
-        self.notify(run, state, &changes)?;
+        self.notify(run, report, &changes)?;
         let sql =
             "UPDATE runs SET state = ?, ended = ?, exit_code = ?, summary = ?, changes = ? WHERE id = ?";
         store.execute(sql, &[&state, &now, &code, &summary(report), &(changes.len() as i64), &run.id])?;
@@ -206,9 +208,20 @@ impl Engine {
     }
 }
 
+/// Returns the state of a run that ended with this report.
+pub(crate) fn state_of(report: &Report) -> &'static str {
+    match report.verdict.exit_code {
+        0 if report.verdict.counts.warnings > 0 => "warn",
+        0 => "pass",
+        1 => "fail",
+        _ => "error",
+    }
+}
+
+/// Returns the report's last line, or the errors of a run that could not check everything.
 fn summary(report: &Report) -> String {
     let verdict = &report.verdict;
-    if verdict.reasons.is_empty() {
+    if verdict.exit_code <= 1 || verdict.reasons.is_empty() {
         verdict.words.clone()
     } else {
         history::truncated(&verdict.reasons.join("; "), 300)

@@ -45,19 +45,19 @@ pub enum RunError {
     /// `reason` is the summary stored with the run.
     #[error("{reason}")]
     Stopped { reason: String },
-    #[error("it took longer than {}, the task's timeout", GoDuration::from(*.timeout))]
+    #[error("the run exceeded the task's timeout of {}", GoDuration::from(*.timeout))]
     Timeout { timeout: Duration },
-    #[error("{value:?} would be taken for an option; write --OPTION={template}")]
+    #[error("the value {value:?} would be parsed as a flag; use the form --FLAG={template} in the task")]
     ValueLooksLikeOption { value: String, template: String },
-    #[error("it could not be started: {0}")]
+    #[error("the run could not be started: {0}")]
     Start(#[from] io::Error),
-    #[error("the server went down {} times during this run; does it have enough memory?", STARTS_MAX)]
+    #[error("the server crashed {} times during this run; check whether it was OOMKilled", STARTS_MAX)]
     TooManyStarts,
-    #[error("it wrote more than {} bytes of output", OUTPUT_BYTES_MAX)]
+    #[error("the run wrote more than {} MiB of output", OUTPUT_BYTES_MAX >> 20)]
     OutputTooLarge,
-    #[error("its report has more than {} bytes; let the task look at less", REPORT_BYTES_MAX)]
+    #[error("the report is larger than {} MiB; narrow the task, for example with --namespace", REPORT_BYTES_MAX >> 20)]
     ReportTooLarge,
-    #[error("it left no report; see its output, its memory and the disk")]
+    #[error("the run exited without a report; check its output, the memory limit and the free disk space")]
     NoReport,
     #[error("{source} ({status})")]
     Exited { status: ExitStatus, source: Box<Self> },
@@ -209,7 +209,7 @@ impl ProcessRunner {
             Ok(report) => return Ok(report),
             Err(_) if starts >= STARTS_MAX => return Err(RunError::TooManyStarts),
             Err(_) if size(&directory.join(OUTPUT)) > 0 => {
-                writeln!(output, "\nThe run was interrupted, and begins again.")?
+                writeln!(output, "\nThe run was interrupted and is restarting.")?
             }
             Err(_) => {}
         }

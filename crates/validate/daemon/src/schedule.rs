@@ -21,15 +21,15 @@ const COUNTED_MAX: i64 = 1_000;
 /// The reason why a schedule is invalid.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ScheduleError {
-    #[error("there is no time zone {name:?}; write it as in Europe/Berlin")]
+    #[error("unknown time zone {name:?}; expected a name such as Europe/Berlin")]
     UnknownZone { name: String },
-    #[error("the time zone has a field of its own")]
+    #[error("TZ= is not allowed in the schedule; set the field timeZone instead")]
     InlineZone,
-    #[error("an interval is a second or more")]
+    #[error("the interval must be at least 1s")]
     IntervalTooShort,
-    #[error("{0}; write it as in \"30 2 * * *\" or \"@every 10m\"")]
+    #[error("{0}; expected a schedule such as \"30 2 * * *\" or \"@every 10m\"")]
     Syntax(#[source] Box<dyn std::error::Error>),
-    #[error("{schedule:?} is never due")]
+    #[error("the schedule {schedule:?} matches no date")]
     NeverDue { schedule: String },
 }
 
@@ -73,7 +73,9 @@ impl Cron {
     pub(crate) fn read(fields: &mut Fields<'_>) -> Read<Option<Self>> {
         let (zone, missed) = (fields.get("timeZone"), fields.get("missed"));
         let Some(schedule) = fields.get("schedule") else {
-            return zone.or(missed).map_or(Ok(None), |node| Err(node.error("schedule is missing beside it")));
+            return zone
+                .or(missed)
+                .map_or(Ok(None), |node| Err(node.error("this field requires the field schedule")));
         };
         let runs_missed = missed.map_or(Ok(true), |node| node.word(&[("run", true), ("skip", false)]))?;
         let zone_name = zone.as_ref().map_or(Ok("UTC"), |node| node.text())?;
@@ -144,7 +146,7 @@ impl Engine {
         let (last, before) = cron.last(due, now);
         let is_run = cron.runs_missed || now - last <= LATE_SECONDS_MAX;
         self.skip(&task.name, SkipReason::Missed, before as usize + usize::from(!is_run))?;
-        let cause = format!("due at {}", cron.zone.rfc3339(Time::from_unix_seconds(last)));
+        let cause = format!("scheduled for {}", cron.zone.rfc3339(Time::from_unix_seconds(last)));
         let request =
             RunRequest { cause: &cause, variables: &task.variables_of(&Value::Null), upgrade_began: None };
         if is_run && !self.queue(task, &request)? {

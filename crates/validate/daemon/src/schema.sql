@@ -1,4 +1,4 @@
--- Format 1 of the state of `seaworthy serve`. Times are seconds since 1970.
+-- Format 1 of the state of `seaworthy serve`. Times are seconds since 1970. store.rs adds columns to `findings`.
 
 CREATE TABLE tasks (
   task TEXT PRIMARY KEY,

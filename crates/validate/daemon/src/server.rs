@@ -43,17 +43,17 @@ pub struct ServeOptions {
 /// The reason why the server cannot start.
 #[derive(Debug, thiserror::Error)]
 pub enum ServeError {
-    #[error("{0}; name the cluster by --kubeconfig and --context")]
+    #[error("{0}; select a cluster with --kubeconfig and --context")]
     Cluster(#[from] OpenError),
-    #[error("{} cannot be used: {source}; mend that, or name another folder by --state", .path.display())]
+    #[error("cannot use {}: {source}; fix this, or choose another directory with --state", .path.display())]
     State { path: PathBuf, source: StateError },
-    #[error("this state is of the context {stored}, not of {current}; give that --context or another --state, or delete {} if the cluster is the same", .path.display())]
+    #[error("the state directory belongs to context {stored}, not {current}; use --context {stored} or another --state directory, or delete {} if both contexts are the same cluster", .path.display())]
     ContextChanged { stored: String, current: String, path: PathBuf },
-    #[error("this machine gives no random numbers")]
+    #[error("could not generate a token: the operating system returned no random bytes")]
     NoRandomness,
-    #[error("a token needs {chars_min} characters or more; openssl rand -hex 32 makes one")]
+    #[error("a token must have at least {chars_min} characters; generate one with: openssl rand -hex 32")]
     TokenTooShort { chars_min: usize },
-    #[error("{address} cannot be listened on: {source}; name another address by --listen")]
+    #[error("cannot listen on {address}: {source}; choose another address with --listen")]
     Listen { address: SocketAddr, source: io::Error },
 }
 
@@ -64,7 +64,7 @@ pub enum StateError {
     Io(#[from] io::Error),
     #[error(transparent)]
     Store(#[from] StoreError),
-    #[error("another seaworthy serve has it")]
+    #[error("the directory is locked by another seaworthy serve process")]
     Locked,
 }
 
@@ -201,10 +201,11 @@ pub async fn serve(config: Config, options: &ServeOptions) -> Result<(), ServeEr
     let listener = tokio::net::TcpListener::bind(listen).await.map_err(unbound)?;
     let shutdown = host::shutdown::requested();
     let address = listener.local_addr().map_err(unbound)?;
-    let message = format!("{}; the page is at http://{address}", report::plural(config.tasks.len(), "task"));
+    let message =
+        format!("loaded {}; the web UI is at http://{address}", report::plural(config.tasks.len(), "task"));
     tracing::info!(%address, "{}", log_line(platform.now(), message));
     if options.token.is_none() {
-        let message = format!("its token is in {}", token_file(&options.state).display());
+        let message = format!("the login token is in {}", token_file(&options.state).display());
         tracing::info!("{}", log_line(platform.now(), message));
     }
     let engine = Engine::new(platform.clone(), store, config);

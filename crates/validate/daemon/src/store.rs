@@ -8,6 +8,15 @@ use std::rc::Rc;
 /// The `user_version` of `schema.sql`.
 const FORMAT: i64 = 1;
 
+/// Columns that were added to format 1. They have defaults, so earlier versions can still use the database.
+const ADDED_COLUMNS: &str = "
+    ALTER TABLE findings ADD COLUMN label TEXT NOT NULL DEFAULT '';         -- the object as reports display it
+    ALTER TABLE findings ADD COLUMN consequences TEXT NOT NULL DEFAULT '';  -- one per line
+    ALTER TABLE findings ADD COLUMN urgency INTEGER NOT NULL DEFAULT 0;     -- see history.rs
+    ALTER TABLE findings ADD COLUMN position INTEGER NOT NULL DEFAULT 0;    -- in the ranking of its last report
+    UPDATE findings SET urgency = CASE outcome WHEN 'fail' THEN 4 WHEN 'error' THEN 14 ELSE 24 END;
+";
+
 pub(crate) type DbResult<T> = rusqlite::Result<T>;
 
 /// The reason why a database cannot be opened.
@@ -15,9 +24,9 @@ pub(crate) type DbResult<T> = rusqlite::Result<T>;
 pub enum StoreError {
     #[error(transparent)]
     Sqlite(#[from] rusqlite::Error),
-    #[error("it is the database of another program")]
+    #[error("the file is not a Seaworthy database")]
     ForeignDatabase,
-    #[error("it has format {format}, and this release reads format {}", FORMAT)]
+    #[error("the database has format {format}, but this version of Seaworthy reads only format {}", FORMAT)]
     UnsupportedFormat { format: i64 },
 }
 
@@ -66,6 +75,9 @@ impl Store {
             (0, _) => return Err(StoreError::ForeignDatabase),
             (format, _) => return Err(StoreError::UnsupportedFormat { format }),
         }
+        if number("SELECT count(*) FROM pragma_table_info('findings') WHERE name = 'position'")? == 0 {
+            store.transaction(&mut || store.0.execute_batch(ADDED_COLUMNS))?;
+        }
         Ok(store)
     }
 
@@ -112,12 +124,28 @@ impl Store {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::history::FindingRow;
+
+    #[test]
+    fn a_database_without_the_added_columns_keeps_its_findings_and_its_format() {
+        let connection = Rc::new(Connection::open_in_memory().unwrap());
+        connection.execute_batch(include_str!("schema.sql")).unwrap();
+        let row = "1, 't', '', 'id', 'c', 'CODE', 'fail', 'counted', '', '', 'Pod a', '', '', '', '', 1, 1, 1, 1, NULL, 0";
+        connection.execute_batch(&format!("INSERT INTO findings VALUES ({row})")).unwrap();
+        for _ in 0..2 {
+            let store = Store::new(connection.clone()).unwrap();
+            let rows = store.rows::<FindingRow>("SELECT * FROM shown_findings", &[]).unwrap();
+            assert_eq!(rows[0].label(), "Pod a");
+            assert_eq!(store.number("PRAGMA user_version", &[]).unwrap(), 1);
+        }
+    }
 
     #[test]
     fn a_database_of_another_format_or_program_is_refused() {
-        for (sql, said) in
-            [("PRAGMA user_version = 2", "it has format 2"), ("CREATE TABLE notes (text)", "another program")]
-        {
+        for (sql, said) in [
+            ("PRAGMA user_version = 2", "has format 2"),
+            ("CREATE TABLE notes (text)", "not a Seaworthy database"),
+        ] {
             let connection = Connection::open_in_memory().unwrap();
             connection.execute_batch(sql).unwrap();
             assert!(Store::new(Rc::new(connection)).unwrap_err().to_string().contains(said));

@@ -144,7 +144,7 @@ impl Task {
             namespace => format!("{} {} in {namespace}", trigger.target.kind, trigger.event.name),
         });
         let all: Vec<String> = schedule.chain(triggers).collect();
-        if all.is_empty() { vec!["only by hand".to_owned()] } else { all }
+        if all.is_empty() { vec!["manual only".to_owned()] } else { all }
     }
 
     /// Returns the command with its variables substituted.
@@ -200,11 +200,11 @@ impl Task {
         fields.finish()?;
         if task.needs_event() && (task.cron.is_some() || task.triggers.iter().any(|of| of.is_upgrade())) {
             return Err(
-                run.error("a schedule or an upgrade has no object to fill variables from; make two tasks")
+                run.error("$(KIND), $(NAMESPACE) and $(NAME) need a triggering object, but a schedule or an upgrade has none; use a separate task for it")
             );
         }
         if task.timeout.is_zero() {
-            return Err(node.error("timeout must be longer than nothing"));
+            return Err(node.error("timeout must be greater than 0"));
         }
         Ok(task)
     }
@@ -214,7 +214,7 @@ pub(crate) fn read_name(node: &Node<'_>) -> Read<String> {
     let name = node.text()?;
     if !names::dns1123_label_errors(name).is_empty() {
         return Err(
-            node.error(format!("{name:?} is no name; use up to 63 small letters, digits and hyphens"))
+            node.error(format!("invalid name {name:?}; use up to 63 lowercase letters, digits and hyphens"))
         );
     }
     Ok(name.to_owned())
@@ -223,17 +223,15 @@ pub(crate) fn read_name(node: &Node<'_>) -> Read<String> {
 /// Reads a list whose items must have unique names.
 fn named<T>(nodes: &[Node<'_>], read: impl Fn(&Node<'_>) -> Read<T>, name: fn(&T) -> &str) -> Read<Vec<T>> {
     if let Some(node) = nodes.get(TASKS_MAX) {
-        return Err(
-            node.error(format!("there are more than {TASKS_MAX}; split the file and serve each part"))
-        );
+        return Err(node.error(format!(
+            "the list has more than {TASKS_MAX} items; split the file among several servers"
+        )));
     }
     let mut names = BTreeSet::new();
     let one = |node: &Node<'_>| {
         let item = read(node)?;
         if !names.insert(name(&item).to_owned()) {
-            return Err(
-                node.error(format!("another one is called {}; give each a name of its own", name(&item)))
-            );
+            return Err(node.error(format!("duplicate name {:?}; names must be unique", name(&item))));
         }
         Ok(item)
     };
@@ -271,7 +269,7 @@ impl Config {
                 "{}: {}{}\n",
                 task.name,
                 task.when().join("; "),
-                first.map(|time| format!("; first at {time}")).unwrap_or_default()
+                first.map(|time| format!("; next run at {time}")).unwrap_or_default()
             )
         };
         self.tasks.iter().map(line).collect()

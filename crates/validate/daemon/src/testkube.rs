@@ -104,8 +104,7 @@ impl Engine {
             && self.config.watches()
             && self.get(&format!("/apis/{}", TRIGGER.0)).await.is_ok()
         {
-            let message =
-                "the cluster has Testkube's kinds; --testkube NAMESPACE takes its triggers and schedules";
+            let message = "Testkube's CRDs are installed; use --testkube NAMESPACE to run its TestTriggers and scheduled TestWorkflows";
             tracing::info!("{}", self.log_line(message));
         }
     }

@@ -205,9 +205,11 @@ pub(crate) fn text_at(path: &JsonPath, object: &Value) -> Option<String> {
 /// spelling.
 pub(crate) fn scalar(node: &Node<'_>) -> Read<String> {
     match node.value {
-        Value::Map(_) | Value::List(_) => Err(node.error("this must be one word; put it in quotes")),
+        Value::Map(_) | Value::List(_) => {
+            Err(node.error("expected a string, found a list or a map; put the value in quotes"))
+        }
         value if value.as_str().is_some() || value.as_i64().is_some() => Ok(plain(value)),
-        _ => Err(node.error("put this in quotes, or YAML may change it: 1.30 to 1.3, True to true")),
+        _ => Err(node.error("put this value in quotes, because YAML reads 1.30 as 1.3 and True as true")),
     }
 }
 
@@ -346,7 +348,9 @@ impl Trigger {
             for condition in fields.or("conditions", Vec::new(), Node::items)? {
                 let (name, status) = condition.text()?.split_once('=').unwrap_or((condition.text()?, "True"));
                 if !["True", "False", "Unknown"].contains(&status) {
-                    return Err(condition.error("write it as in Ready or Degraded=False"));
+                    return Err(condition.error(
+                        "invalid condition; expected TYPE or TYPE=STATUS, such as Ready or Degraded=False",
+                    ));
                 }
                 self.conditions.push(value!({"type": name, "status": status}));
             }
@@ -358,7 +362,7 @@ impl Trigger {
                 field.text()?.trim_matches(['{', '}']).trim_start_matches('.')
             ));
             let path =
-                path.ok_or_else(|| field.error("this is no JSONPath; write it as in .status.phase"))?;
+                path.ok_or_else(|| field.error("invalid JSONPath; expected a path such as .status.phase"))?;
             let (from, to) = (fields.maybe("from", scalar)?, fields.maybe("to", scalar)?);
             // An object may already have the target value when it is first observed.
             self.event.counts_first = to.is_some();
@@ -382,7 +386,7 @@ fn targets(event: EventType, fields: &mut Fields<'_>) -> Read<Vec<WatchTarget>> 
     if event.kinds.is_empty() {
         let api_version = fields.require("apiVersion")?;
         if !is_api_version(api_version.text()?) {
-            return Err(api_version.error("write it as a manifest does: v1, apps/v1"));
+            return Err(api_version.error("invalid apiVersion; expected a value such as v1 or apps/v1"));
         }
         return Ok(vec![WatchTarget::new(
             (api_version.text()?, fields.require("kind")?.text()?),

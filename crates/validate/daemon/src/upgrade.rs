@@ -29,13 +29,21 @@ fn numbers(version: &str) -> Vec<u32> {
         .collect()
 }
 
+/// Returns a stored pair of versions as text for users.
+fn displayed(generation: &str) -> String {
+    generation.split_once(BEHIND).map_or_else(
+        || generation.to_owned(),
+        |(server, kubelet)| format!("{server} (oldest kubelet: {kubelet})"),
+    )
+}
+
 impl Engine {
     pub(crate) async fn poll_versions(self: Rc<Self>, triggers: Vec<Rc<Trigger>>) {
         loop {
             let version = self.get("/version").await.and_then(|response| {
                 response["gitVersion"].as_str().map(str::to_owned).ok_or(ClusterError::MissingVersion)
             });
-            if let Some(version) = self.track_problem("the cluster's version", version) {
+            if let Some(version) = self.track_problem("cluster version", version) {
                 self.write(&mut || {
                     triggers.iter().try_for_each(|trigger| self.observe_versions(trigger, &version))
                 });
@@ -74,7 +82,7 @@ impl Engine {
             // The response came from another API server that is not upgraded yet.
             return self.skip(&trigger.task, SkipReason::Merged, 1);
         }
-        let cause = format!("the cluster went from {from} to {generation}");
+        let cause = format!("cluster upgraded from {} to {}", displayed(&from), displayed(&generation));
         let sql = "INSERT INTO events (task, trigger, uid, cause, variables, waits_for, since, upgrade_began, upgrade_from, kubelets_behind)
                    VALUES (?, ?, ?, ?, '', ?, ?, ?, ?, ?)";
         let waits_for = if behind == 0 { "delay" } else { "kubelets" };

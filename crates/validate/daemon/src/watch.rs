@@ -28,8 +28,8 @@ const BATCH_BYTES_MAX: usize = 1 << 20;
 impl WatchTarget {
     /// Returns the watch's name in the list of problems.
     pub(crate) fn component(&self) -> String {
-        let within = if self.namespace.is_empty() { "" } else { " in " };
-        format!("the watch of {} {}{within}{}", self.api_version, self.kind, self.namespace)
+        let within = if self.namespace.is_empty() { "" } else { " in namespace " };
+        format!("watch of {} {}{within}{}", self.api_version, self.kind, self.namespace)
     }
 }
 

@@ -13,7 +13,7 @@ pub enum LoadError {
     File(#[from] host::files::ReadError),
     #[error("{} could not be read: {source}", path.display())]
     Directory { path: PathBuf, source: io::Error },
-    #[error("{} could not be read: there are more than {FILES_MAX} files", path.display())]
+    #[error("{} could not be read: the directory has more than {FILES_MAX} files", path.display())]
     TooManyFiles { path: PathBuf },
 }
 
@@ -34,7 +34,7 @@ fn unknown(what: &str, name: &str, known: &[String]) -> String {
 
 fn testkube_hint(template: &str) -> &'static str {
     let is_bundled = template.starts_with("official") || template.starts_with("distribute");
-    if is_bundled { ": it comes with Testkube; give its file by --with" } else { "" }
+    if is_bundled { "; this template is part of Testkube, so pass its file with --with" } else { "" }
 }
 
 /// An expression that failed, with the path of its field.
@@ -74,45 +74,45 @@ pub enum ParameterError {
     #[error("{}", unknown("parameter", name, known))]
     Unknown { name: String, known: Vec<String> },
     #[error(
-        "parameter {name} has no default and was not given{}",
+        "parameter {name} has no default value and was not set{}",
         description.as_ref().map(|description| format!(" ({description})")).unwrap_or_default()
     )]
     Missing { name: String, description: Option<String> },
     #[error("parameter {name}: {} {source}", json::to_string(value))]
     Invalid { name: String, value: Value, source: ConstraintError },
     /// The value of a sensitive parameter is not retained.
-    #[error("parameter {name}: its value {source}")]
+    #[error("parameter {name}: the value {source}")]
     InvalidSensitive { name: String, source: ConstraintError },
 }
 
 /// How a value violates the declaration of its parameter. The message follows the value in a sentence.
 #[derive(Debug, thiserror::Error)]
 pub enum ConstraintError {
-    #[error("is no whole number")]
+    #[error("is not an integer")]
     NotAnInteger,
-    #[error("is no number")]
+    #[error("is not a number")]
     NotANumber,
-    #[error("is neither true nor false")]
+    #[error("is not true or false")]
     NotABoolean,
-    #[error("is none of {}", allowed.join(", "))]
+    #[error("is not one of {}", allowed.join(", "))]
     NotInEnum { allowed: Vec<String> },
     #[error(transparent)]
     InvalidPattern(#[from] regex::Error),
-    #[error("does not match {pattern}")]
+    #[error("does not match the pattern {pattern}")]
     PatternMismatch { pattern: String },
-    #[error("is shorter than {0}")]
+    #[error("is shorter than minLength {0}")]
     MinLength(i64),
-    #[error("is longer than {0}")]
+    #[error("is longer than maxLength {0}")]
     MaxLength(i64),
     #[error("is less than {0}")]
     Minimum(i64),
-    #[error("is more than {0}")]
+    #[error("is greater than {0}")]
     Maximum(i64),
-    #[error("is not more than {0}")]
+    #[error("must be greater than {0}")]
     ExclusiveMinimum(i64),
-    #[error("is not less than {0}")]
+    #[error("must be less than {0}")]
     ExclusiveMaximum(i64),
-    #[error("is no multiple of {0}")]
+    #[error("is not a multiple of {0}")]
     MultipleOf(i64),
 }
 
@@ -127,7 +127,7 @@ pub enum PlanError {
     Lookup(#[from] LookupError),
     #[error("a service cannot use a template that has {field}")]
     UnsuitableServiceTemplate { field: &'static str },
-    #[error("testCases is known to Testkube's commercial edition alone")]
+    #[error("testCases is not supported; it is a feature of Testkube's commercial edition")]
     TestCasesUnsupported,
     #[error("template {name}: {source}")]
     InTemplate { name: String, source: Box<Self> },

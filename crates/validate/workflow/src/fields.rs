@@ -225,7 +225,7 @@ static TIMEOUTS: ObjectType =
 static RETRY: ObjectType =
     ObjectType { name: "retry", groups: &[&[("count", Int(1, 1000)), ("until", Expression)]] };
 static VARIABLE: ObjectType = ObjectType {
-    name: "a variable",
+    name: "an environment variable",
     groups: &[&[
         ("name", Text),
         ("value", Text),
@@ -388,7 +388,7 @@ static EXECUTE: ObjectType = ObjectType {
     ]],
 };
 pub(crate) static EXECUTED: ObjectType = ObjectType {
-    name: "a workflow to execute",
+    name: "an item of execute.workflows",
     groups: &[
         &[
             ("name", Text),

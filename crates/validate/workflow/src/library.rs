@@ -106,7 +106,7 @@ impl Library {
         };
         for (document, value) in documents {
             self.warnings.extend(document.repeated().map(|error| DocumentError {
-                message: format!("{}; the last one counts", error.message),
+                message: format!("{}; the last value is used", error.message),
                 ..error
             }));
             if value.kind().ends_with("List") && value["items"].as_list().is_some() {

@@ -90,7 +90,8 @@ impl Validator<'_> {
             let field_type = object_type.field_type(name);
             if self.is_template && TEMPLATE_REFERENCES.contains(&name) && !value.is_null() {
                 self.errors.push(
-                    self.document.key_error(&below, format!("{name}: a template cannot use another one")),
+                    self.document
+                        .key_error(&below, format!("{name}: a template cannot use another template")),
                 );
                 continue;
             }
@@ -119,17 +120,17 @@ impl Validator<'_> {
             self.report(pointer, format!("{required} is missing in {}", object_type.name));
         }
         if object_type.is(&RUN) && has("shell") && (has("command") || has("args")) {
-            self.report(pointer, "run has either a shell script, or command and args, not both");
+            self.report(pointer, "run cannot have shell together with command or args");
         }
         if object_type.is(&EXECUTED) && has("name") == has("selector") {
-            self.report(pointer, "a workflow to execute has either a name or a selector");
+            self.report(pointer, "an item of execute.workflows needs exactly one of name and selector");
         }
         if object_type.is(&PARAMETER) {
             if let Some(error) =
                 value["pattern"].as_str().and_then(|pattern| regex::Regex::new(pattern).err())
             {
                 return self
-                    .report(&format!("{pointer}/pattern"), format!("it is no regular expression: {error}"));
+                    .report(&format!("{pointer}/pattern"), format!("invalid regular expression: {error}"));
             }
             let default = &value["default"];
             if let Some(error) = coerce(value, default).err().filter(|_| !default.is_null()) {
@@ -150,7 +151,7 @@ impl Validator<'_> {
         };
         match field_type {
             FieldType::Text => {
-                if expect(value.as_str().is_some(), "a text, in quotes if it looks like a number") {
+                if expect(value.as_str().is_some(), "a string (quote it if it looks like a number)") {
                     self.check_template(value.str(), pointer);
                 }
             }
@@ -162,9 +163,9 @@ impl Validator<'_> {
                     characters.next().is_some_and(is_first)
                         && characters.all(|character| is_first(character) || character == b'_')
                 };
-                expect(value.as_str().is_some_and(is_id), "lower-case letters, digits and underscores");
+                expect(value.as_str().is_some_and(is_id), "lowercase letters, digits and underscores");
             }
-            FieldType::Plain => drop(expect(value.as_str().is_some(), "a text")),
+            FieldType::Plain => drop(expect(value.as_str().is_some(), "a string")),
             FieldType::Expression => {
                 if expect(value.as_str().is_some(), "an expression, in quotes") {
                     self.check_expression(value.str(), pointer);
@@ -172,7 +173,7 @@ impl Validator<'_> {
             }
             FieldType::Count if value.as_i64().is_some() => {}
             FieldType::Count => {
-                if expect(value.as_str().is_some(), "a whole number or an expression") {
+                if expect(value.as_str().is_some(), "an integer or an expression") {
                     self.check_expression(value.str(), pointer);
                 }
             }
@@ -183,9 +184,9 @@ impl Validator<'_> {
             }
             FieldType::Int(min, max) => {
                 let what = if max == i64::MAX {
-                    "a whole number".to_owned()
+                    "an integer".to_owned()
                 } else {
-                    format!("a whole number from {min} to {max}")
+                    format!("an integer from {min} to {max}")
                 };
                 expect(value.as_i64().is_some_and(|number| (min..=max).contains(&number)), &what);
             }
@@ -194,7 +195,7 @@ impl Validator<'_> {
                 let text = value.str();
                 if expect(
                     parse_duration(text).is_some() || text.contains("{{"),
-                    "a length of time such as 90s or 1h30m",
+                    "a duration such as 90s or 1h30m",
                 ) {
                     self.check_template(text, pointer);
                 }
@@ -306,7 +307,7 @@ impl Validator<'_> {
         if let Some(inner) = inner {
             return self.report(
                 pointer,
-                format!("it is an expression itself: write {:?}, without braces", inner.trim()),
+                format!("this field is already an expression; write {:?} without the braces", inner.trim()),
             );
         }
         match Expression::parse(text) {
@@ -333,7 +334,7 @@ impl Validator<'_> {
                     self.report(pointer, message);
                 }
             } else if !BUILTIN_VARIABLES.contains(&first) && !["matrix", "shard", "_"].contains(&first) {
-                self.report(pointer, unknown("name", &name, &BUILTIN_VARIABLES));
+                self.report(pointer, unknown("variable", &name, &BUILTIN_VARIABLES));
             }
         }
     }

@@ -8,23 +8,34 @@ use crate::failure::Failure;
 use crate::output::{OutputArgs, print_stderr};
 use clap::Args;
 use object::Value;
-use report::{Draft, Source};
+use report::{Draft, Headline, Source, plural};
 use scenario::ScenarioBuilder;
 use schema::KubernetesVersion;
 use std::path::PathBuf;
 use workflow::catalog::{FixtureOutcome, Verifier};
 use workflow::{Library, Manifest};
 
-/// Judge files of a catalogue: images fixed, nothing installed, no privileges without a reason; and run each entry on simulated clusters
+const EXAMPLES: &str = "\
+Examples:
+  # Verify all workflows in a directory
+  seaworthy catalog verify my-catalog/
+
+  # Verify one workflow, and show its output if a fixture fails
+  seaworthy catalog verify my-catalog/ --only node-health -v";
+
+/// Test workflows before you publish them in a catalog
 ///
-/// Beside NAME.yaml, NAME.fixtures.yaml describes a healthy cluster, a broken one, and one that only looks broken.
+/// Each workflow must meet a security policy: images are pinned by digest, nothing is installed at run time, and privileges have
+/// a stated reason. It then runs on the simulated clusters in NAME.fixtures.yaml, next to NAME.yaml: a healthy cluster, a broken
+/// one, and a healthy one that looks broken.
 #[derive(Args, Debug)]
+#[command(after_help = EXAMPLES)]
 pub(super) struct VerifyArgs {
-    /// Files with workflows, or folders of them
+    /// Workflow files or directories
     #[arg(value_name = "PATH", default_value = "catalog")]
     paths: Vec<PathBuf>,
 
-    /// Verify only the entry of this name; may be given several times
+    /// Verify only the workflow with this name (repeatable)
     #[arg(long, value_name = "NAME")]
     only: Vec<String>,
 
@@ -35,20 +46,24 @@ pub(super) struct VerifyArgs {
 pub(super) fn run(args: &VerifyArgs, console: &Console) -> Result<CommandOutput, Failure> {
     let library = Library::read(&args.paths).map_err(usage)?;
     if let Some(error) = library.errors.iter().chain(&library.warnings).next() {
-        return Err(Failure::usage(error.to_string()).hint("seaworthy workflow lint tells all that is wrong"));
+        return Err(Failure::usage(error.to_string())
+            .hint("run seaworthy workflow lint on the same files to see all errors"));
     }
     let chosen = |workflow: &&Manifest| args.only.is_empty() || args.only.contains(&workflow.name);
     let workflows: Vec<&Manifest> = library.workflows.iter().filter(chosen).collect();
     if workflows.is_empty() {
-        return Err(Failure::usage("there is no such workflow"));
+        return Err(Failure::usage(match args.only.first() {
+            Some(name) => format!("no TestWorkflow {name:?} found in {}", display_paths(&args.paths)),
+            None => format!("no TestWorkflow found in {}", display_paths(&args.paths)),
+        }));
     }
     let program = std::env::current_exe().map_err(|error| Failure::internal(error.to_string()))?;
     let on_fixture = |outcome: FixtureOutcome<'_>| {
         if !console.quiet {
             let FixtureOutcome { workflow, fixture, is_as_expected, duration } = outcome;
-            let result = if is_as_expected { "as it should" } else { "not as it should" };
+            let result = if is_as_expected { "ok" } else { "unexpected result" };
             print_stderr(&format!(
-                "{workflow} on a cluster that is {fixture}: {result} ({:.1} s)",
+                "{workflow}, fixture {fixture:?}: {result} ({:.1}s)",
                 duration.as_secs_f64()
             ));
         }
@@ -60,7 +75,12 @@ pub(super) fn run(args: &VerifyArgs, console: &Console) -> Result<CommandOutput,
         on_fixture: &on_fixture,
     };
     let mut draft = Draft::new("catalog verify", Source::new("workflows", display_paths(&args.paths)));
-    draft.chapters.push(verifier.verify(&library, &workflows));
+    let chapter = verifier.verify(&library, &workflows);
+    let problems = chapter.checks.iter().map(|check| check.findings.len()).sum();
+    draft.headline = Headline::default()
+        .passed(format!("Verified {}", chapter.headline))
+        .failed(format!("Verification found {}", plural(problems, "problem")));
+    draft.chapters.push(chapter);
     Ok(CommandOutput::Report(Box::new(draft.conclude())))
 }
 

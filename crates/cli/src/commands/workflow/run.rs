@@ -1,6 +1,7 @@
 //! `seaworthy workflow run`.
 
 use super::{ChoiceArgs, CommandOutput, FilesArgs, display_paths, parse_pair, usage};
+use crate::args::EXIT_CODES;
 use crate::console::Console;
 use crate::failure::Failure;
 use crate::files;
@@ -9,7 +10,7 @@ use crate::sources::SourceArgs;
 use clap::{Args, ValueEnum};
 use kubeclient::ClientConfig;
 use object::Value;
-use report::{Draft, Source};
+use report::{Draft, Headline, Outcome, Source};
 use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -25,11 +26,23 @@ const RUNNER_REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 /// The timeout of a request for a Secret or ConfigMap.
 const CONFIG_REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Run workflows, one after the other
+const EXAMPLES: &str = "\
+Examples:
+  # Run a workflow on this machine, with a parameter
+  seaworthy workflow run smoke.yaml --config url=https://shop.example.com
+
+  # Read a secret parameter from an environment variable
+  seaworthy workflow run smoke.yaml --config-from token=env:TOKEN
+
+  # Run one workflow of a directory as a Job in the namespace tests
+  seaworthy workflow run workflows/ --only smoke --runner cluster -n tests";
+
+/// Run workflows and report the result of each step
 ///
-/// What steps write is shown while they run, and a report at the end. A step that needs a program which is not there is
-/// an error, never passed or skipped.
+/// The workflows run one after another, and the output of their steps is shown live. A step whose command is not installed is an
+/// error (exit code 3); it never passes and is never skipped.
 #[derive(Args, Debug)]
+#[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
 pub(in crate::commands) struct RunArgs {
     #[command(flatten)]
     files: FilesArgs,
@@ -37,39 +50,39 @@ pub(in crate::commands) struct RunArgs {
     #[command(flatten)]
     choice: ChoiceArgs,
 
-    /// Give a parameter the value that is kept there: env:NAME or file:PATH
-    #[arg(long, value_name = "NAME=PLACE", value_parser = parse_pair)]
+    /// Set a parameter to a secret value; REF is env:NAME or file:PATH (repeatable)
+    #[arg(long, value_name = "NAME=REF", value_parser = parse_pair)]
     config_from: Vec<(String, String)>,
 
     /// Where steps run
     #[arg(long, value_name = "WHERE", default_value = "process", help_heading = "Runner")]
     runner: RunnerKind,
 
-    /// Let steps see this variable of this machine, or give it a value
+    /// Pass this environment variable to the steps, or set it to VALUE (repeatable)
     #[arg(long, value_name = "NAME[=VALUE]", help_heading = "Runner")]
     env: Vec<String>,
 
-    /// The folder in which artifacts are kept
-    #[arg(long, value_name = "FOLDER", default_value = "seaworthy-artifacts", help_heading = "Runner")]
+    /// The directory in which artifacts are saved
+    #[arg(long, value_name = "DIR", default_value = "seaworthy-artifacts", help_heading = "Runner")]
     artifacts: PathBuf,
 
-    /// The kubeconfig's context that steps and the cluster runner use, instead of the current one
+    /// The kubeconfig context for the steps and for --runner cluster [default: the current context]
     #[arg(long, value_name = "NAME", help_heading = "Cluster")]
     context: Option<String>,
 
-    /// The kubeconfig, instead of KUBECONFIG and ~/.kube/config
+    /// The kubeconfig file to use [default: $KUBECONFIG or ~/.kube/config]
     #[arg(long, value_name = "FILE", help_heading = "Cluster")]
     kubeconfig: Option<PathBuf>,
 
-    /// The namespace in which workflows run, and from which their Secrets come
+    /// The namespace for the Jobs of --runner cluster, and of the Secrets and ConfigMaps that steps use
     #[arg(long, short, value_name = "NAME", default_value = "default", help_heading = "Cluster")]
     namespace: String,
 
-    /// The image with this program, from a registry that the cluster's nodes reach
+    /// The Seaworthy image for --runner cluster; the nodes must be able to pull it
     #[arg(long, value_name = "NAME", default_value = concat!("seaworthy:", env!("CARGO_PKG_VERSION")), help_heading = "Cluster")]
     image: String,
 
-    /// Write the role that --runner cluster needs, and run nothing
+    /// Print the RBAC Role that --runner cluster needs, and exit
     #[arg(long, help_heading = "Cluster")]
     rbac: bool,
 
@@ -79,11 +92,11 @@ pub(in crate::commands) struct RunArgs {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 enum RunnerKind {
-    /// As processes of this machine; no images are needed
+    /// As processes on this machine; images are ignored
     Process,
-    /// In containers of this machine, by podman or docker
+    /// In containers on this machine, with podman or docker
     Container,
-    /// In pods of a cluster, each of a Job
+    /// As Jobs in the cluster
     Cluster,
 }
 
@@ -158,13 +171,37 @@ pub(in crate::commands) fn run_workflows(
     let mut draft = Draft::new("workflow run", Source::new("workflows", source));
     for (workflow, overrides) in chosen {
         if cancel.reason().is_some() {
-            draft.notes.push(format!("{} was not run any more.", workflow.name));
+            draft
+                .notes
+                .push(format!("Workflow {} was not started, because the run was canceled.", workflow.name));
             continue;
         }
         let overrides: Vec<(String, Value)> = overrides.into_iter().chain(secrets.clone()).collect();
         draft.chapters.push(run.workflow(workflow, &overrides).chapter());
     }
+    draft.headline = headline(&draft);
     Ok(CommandOutput::Report(Box::new(draft.conclude())))
+}
+
+/// Returns the last line of a run. Each chapter is one workflow.
+fn headline(draft: &Draft) -> Headline {
+    let failed = draft.chapters.iter().filter(|chapter| {
+        chapter
+            .checks
+            .iter()
+            .flat_map(|check| &check.findings)
+            .any(|finding| finding.outcome == Outcome::Fail)
+    });
+    match &draft.chapters[..] {
+        [only] => Headline::default()
+            .passed(format!("{} passed", only.title))
+            .failed(format!("{} failed", only.title)),
+        all => Headline::default().passed(format!("All {} workflows passed", all.len())).failed(format!(
+            "{} of {} workflows failed",
+            failed.count(),
+            all.len()
+        )),
+    }
 }
 
 /// Prints progress. When the output of concurrent steps interleaves, the name of the step is repeated.
@@ -188,7 +225,7 @@ fn print_event(event: RunEvent<'_>, current_step: &mut String) {
                 if result.reason.is_empty() { String::new() } else { format!(": {}", result.reason) };
             print_stderr(&format!("< {step} {}{reason}", result.status.as_str()));
         }
-        RunEvent::Paused(step) => print_stderr(&format!("> {step} is paused; press Enter to let it go on")),
+        RunEvent::Paused(step) => print_stderr(&format!("> {step} is paused; press Enter to resume")),
     }
 }
 
@@ -208,7 +245,9 @@ impl RunArgs {
             Some((name, value)) => Ok((name.to_owned(), value.to_owned())),
             None => match std::env::var(variable) {
                 Ok(value) => Ok((variable.clone(), value)),
-                Err(_) => Err(Failure::usage(format!("the variable {variable} is not set here"))),
+                Err(_) => {
+                    Err(Failure::usage(format!("--env {variable}: the environment variable is not set")))
+                }
             },
         });
         let mut host_env = host_env.collect::<Result<Vec<_>, _>>()?;
@@ -223,7 +262,7 @@ impl RunArgs {
             RunnerKind::Container => Arc::new(ContainerRunner::new(temp_dir, host_env).map_err(usage)?),
             RunnerKind::Cluster if !self.env.is_empty() => {
                 return Err(Failure::usage(
-                    "--env is of this machine: in a cluster, steps get what the workflow gives them by env",
+                    "--env cannot be used with --runner cluster; set container.env in the workflow instead",
                 ));
             }
             RunnerKind::Cluster => Arc::new(ClusterRunner {

@@ -5,10 +5,21 @@ use crate::failure::Failure;
 use clap::Args;
 use object::{Value, yaml};
 use workflow::expression::{Scope, text};
-use workflow::{Action, Plan, Retry, Step};
+use workflow::{Action, Plan, PlanError, Retry, Step};
 
-/// Show what a workflow would do: its steps in their order, with templates and parameters filled in
+const EXAMPLES: &str = "\
+Examples:
+  # Show the steps; parameters without a default need a value
+  seaworthy workflow show smoke.yaml --config url=https://shop.example.com
+
+  # Print the workflow as YAML, with its templates expanded
+  seaworthy workflow show load-test.yaml --with templates/ --yaml";
+
+/// Show the steps of a workflow without running them
+///
+/// The steps are listed in the order in which they would run, with templates and parameters expanded.
 #[derive(Args, Debug)]
+#[command(after_help = EXAMPLES)]
 pub(super) struct ShowArgs {
     #[command(flatten)]
     files: FilesArgs,
@@ -16,7 +27,7 @@ pub(super) struct ShowArgs {
     #[command(flatten)]
     choice: ChoiceArgs,
 
-    /// Write the whole specification as YAML
+    /// Print the whole expanded workflow as YAML
     #[arg(long)]
     yaml: bool,
 }
@@ -27,7 +38,11 @@ pub(super) fn run(args: &ShowArgs) -> Result<CommandOutput, Failure> {
     for (workflow, overrides) in args.choice.choose(&library)? {
         let plan = Plan::new(&library, workflow, &overrides, &Scope::default());
         let plan = plan.map_err(|error| {
-            Failure::usage(format!("{}: workflow {}: {error}", workflow.file, workflow.name))
+            let failure = Failure::usage(format!("{}: workflow {}: {error}", workflow.file, workflow.name));
+            match error {
+                PlanError::Parameters(_) => failure.hint("set a parameter with --config NAME=VALUE"),
+                _ => failure,
+            }
         })?;
         if args.yaml {
             let mut whole = workflow.value.clone();
@@ -65,8 +80,8 @@ fn modifiers(step: &Step) -> String {
         step.is_negative.then(|| "must fail".to_owned()),
         step.is_optional.then(|| "optional".to_owned()),
         step.is_paused.then(|| "paused".to_owned()),
-        step.timeout.as_ref().map(|timeout| format!("at most {timeout}")),
-        step.retry.as_ref().map(|Retry { count, until }| format!("up to {count} times more until {until}")),
+        step.timeout.as_ref().map(|timeout| format!("timeout {timeout}")),
+        step.retry.as_ref().map(|Retry { count, until }| format!("retry until {until}, count {count}")),
     ];
     let words: Vec<String> = words.into_iter().flatten().collect();
     if words.is_empty() { String::new() } else { format!(" ({})", words.join(", ")) }
@@ -98,7 +113,7 @@ fn write_action(action: &Action, depth: usize, out: &mut String) {
             }
         }
         Action::Run(container) => {
-            let image = container["image"].as_str().unwrap_or("the usual image");
+            let image = container["image"].as_str().unwrap_or("the default image");
             let words = |name: &str| container[name].items().iter().map(text).collect::<Vec<_>>().join(" ");
             let command = match container["shell"].as_str() {
                 Some(script) if script.trim().lines().count() > 1 => {
@@ -125,7 +140,7 @@ fn write_action(action: &Action, depth: usize, out: &mut String) {
         }
         Action::Steps(inner) => write_steps(inner, depth, out),
         Action::Artifacts(artifacts) => line(format!(
-            "keeps {}",
+            "saves artifacts {}",
             artifacts["paths"].items().iter().map(text).collect::<Vec<_>>().join(", ")
         )),
     }

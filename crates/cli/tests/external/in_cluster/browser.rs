@@ -1,4 +1,4 @@
-//! Tests the web UI in Chromium through WebDriver. The UI forbids scripts; the scripts here only read the
+//! Tests the web UI in Chromium through WebDriver. Its pages forbid scripts; the scripts here only read the
 //! page.
 
 use super::{ADMIN, BROKEN, Cluster, Daemon, INGRESS, READER, cli, curl, parsed};
@@ -95,13 +95,13 @@ fn the_page_works_by_keyboard_on_a_phone_and_in_the_dark() {
 
         browser.open(&daemon, "/tasks");
         browser.log_in("something else");
-        browser.shows("That is not the token.");
+        browser.shows("Invalid token.");
         browser.log_in(READER);
         assert!(!browser.shows("@every 1h").contains("Run now"));
         for (link, words) in [
-            ("Overview", "Layers and stages"),
+            ("Overview", "Results by layer"),
             ("1 failure", "Findings: networking"),
-            ("Ingress default/shop", "What to do"),
+            ("Ingress default/shop", "How to fix"),
             ("Rehearsals", "Bugs and reports"),
             ("1-pod-left-over", "A bug"),
         ] {
@@ -109,10 +109,14 @@ fn the_page_works_by_keyboard_on_a_phone_and_in_the_dark() {
             browser.shows(words);
         }
 
+        browser.open(&daemon, "/runs/1/report.html");
+        let is_searchable = "document.querySelector('input[type=search]').checkVisibility()";
+        assert_eq!(browser.read(is_searchable), value!(true), "the report's script may run");
+
         browser.open(&daemon, "/");
         browser.choose("Log out");
         browser.log_in(ADMIN);
-        browser.shows("Layers and stages");
+        browser.shows("Results by layer");
         browser.open(&daemon, "/tasks");
         browser.choose("Run now: slow");
         assert!(browser.shows("  <b>first</b>").contains("running"), "output comes by itself, as text");

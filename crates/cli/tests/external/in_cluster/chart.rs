@@ -71,7 +71,7 @@ fn values_that_would_do_nothing_are_refused() {
             ("cronjob.shedule=x", "shedule"),
             ("mode=server", "serve"),
             ("mode=serve,serve.check.triggers[0].event=rollout", "rolled-out"),
-            ("mode=serve,serve.tasks[0].name=check,serve.tasks[0].run={drift}", "a name of its own"),
+            ("mode=serve,serve.tasks[0].name=check,serve.tasks[0].run={drift}", "names must be unique"),
             ("prometheusRule.enabled=true", "cannot be scraped"),
         ] {
             let refusal =

@@ -124,7 +124,7 @@ impl<'a> Daemon<'a> {
             "--admin-token=env:ADMIN",
             "--pages=bugs",
         ]);
-        running.wait_for_stdout("the page is at");
+        running.wait_for_stdout("the web UI is at");
         Self { url: format!("http://{address}"), running }
     }
 

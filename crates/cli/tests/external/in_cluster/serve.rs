@@ -16,7 +16,7 @@ fn a_break_and_its_repair_reach_the_page_the_metrics_and_the_webhook() {
         receiver.url()
     );
     let daemon = Daemon::start(&cli, &tasks);
-    daemon.shows("/", "Nothing is wrong");
+    daemon.shows("/", "No problems found");
     cluster.apply(INGRESS, BROKEN);
     daemon.shows("/findings?state=new", "Ingress default/shop");
     daemon.shows("/metrics", "severity=\"fail\",standing=\"counted\",namespace=\"default\"}");
@@ -38,6 +38,23 @@ fn a_break_and_its_repair_reach_the_page_the_metrics_and_the_webhook() {
             [change, "ROUTE_SERVICE_MISSING"]
         );
     }
+}
+
+#[test]
+fn the_web_ui_and_the_notification_list_findings_in_the_order_of_the_report() {
+    let (cli, receiver) = (cli(), HttpServer::start(|_| HttpReply::json(200, "ok")));
+    let harbor = concat!(env!("CARGO_MANIFEST_DIR"), "/../core/rules/tests/fixtures/harbor");
+    let task = format!("{{name: t, run: [check, -f, '{harbor}'], schedule: '@every 1h'}}");
+    let daemon =
+        Daemon::start(&cli, &format!("notifications: [{{webhook: '{}'}}]\ntasks: [{task}]", receiver.url()));
+    let message = parsed(&poll(|| receiver.requests(), |requests| !requests.is_empty())[0].body);
+    let report = report::write::from_json(&daemon.get("/runs/1/report.json").1).unwrap();
+    let ranked: Vec<&str> = report.ranked().iter().map(|finding| finding.code.as_str()).collect();
+    assert_eq!(message["text"].str().lines().next(), Some(report.verdict.words.as_str()));
+    assert_eq!(message["changes"].items().iter().map(|of| of["code"].str()).collect::<Vec<_>>(), ranked);
+    let page = daemon.get("/findings").1;
+    let shown = page.split("<span class=\"code\">").skip(1).filter_map(|rest| rest.split('<').next());
+    assert_eq!(shown.collect::<Vec<_>>(), ranked);
 }
 
 #[test]
@@ -109,7 +126,7 @@ fn only_a_token_reads_and_only_the_admins_starts_runs() {
         assert_eq!(daemon.get(path).0, 404, "{path}");
     }
     let second = cli.run(["serve", "tasks.yaml", "--listen=127.0.0.1:0"]);
-    assert!(second.stderr.contains("another seaworthy serve has it"), "{}", second.transcript());
+    assert!(second.stderr.contains("locked by another seaworthy serve"), "{}", second.transcript());
 }
 
 #[test]
@@ -131,8 +148,8 @@ fn the_oldest_files_go_when_runs_take_too_much_and_no_old_report_passes_for_new(
     let tasks = "tasks: [{name: t, run: [check, -f, tasks.yaml], schedule: '@every 1s'}]";
     cli.write("seaworthy-state/runs/1/files/of-a-deleted-database", "");
     let daemon = Daemon::start(&cli, tasks);
-    assert!(!daemon.shows("/runs/1", "The whole report").contains("of-a-deleted-database"));
-    daemon.shows("/runs/2", "The whole report");
+    assert!(!daemon.shows("/runs/1", "Full report").contains("of-a-deleted-database"));
+    daemon.shows("/runs/2", "Full report");
     daemon.running.terminate();
     std::fs::File::create(cli.directory().join("seaworthy-state/runs/1/large"))
         .unwrap()
@@ -160,7 +177,7 @@ fn a_finding_is_not_gone_when_it_spreads_or_is_waived() {
         daemon.shows("/metrics", &format!("result=\"sent\"}} {message}"));
     }
     let message = parsed(&receiver.requests()[1].body);
-    assert!(message["text"].str().starts_with("Seaworthy, task t: 1 accepted ("), "{message}");
+    assert!(message["text"].str().contains("\nSeaworthy task t: 1 ignored ("), "{message}");
 }
 
 #[test]
@@ -169,7 +186,11 @@ fn a_state_that_cannot_be_read_is_left_as_it_is() {
     write_tasks(&cli, "tasks: []");
     cli.write("seaworthy-state/state.db", &text);
     let ran = cli.run(["serve", "tasks.yaml", "--listen=127.0.0.1:0"]);
-    assert!(ran.code == Some(2) && ran.stderr.contains("state.db cannot be used"), "{}", ran.transcript());
+    assert!(
+        ran.code == Some(2) && ran.stderr.contains("state.db: file is not a database"),
+        "{}",
+        ran.transcript()
+    );
     assert_eq!(cli.read("seaworthy-state/state.db"), text);
 }
 
@@ -179,22 +200,22 @@ fn mistakes_in_the_file_are_told_with_their_place() {
     for (task, said) in [
         ("run: [check], schedul: '@daily'", "did you mean \"schedule\""),
         ("run: [check], schedule: '61 * * * *'", "above maximum (59)"),
-        ("run: [check], schedule: '0 0 30 2 *'", "is never due"),
+        ("run: [check], schedule: '0 0 30 2 *'", "matches no date"),
         ("run: [check], schedule: */5 * * * *", "begins with * in quotes"),
         ("run: [check], schedule: * * * * *", "begins with * in quotes"),
         ("run: [check], schedule: @daily", "begins with @ in quotes"),
-        ("run: [check], schedule: '@daily', timeZone: Berlin", "there is no time zone"),
+        ("run: [check], schedule: '@daily', timeZone: Berlin", "unknown time zone"),
         ("run: [check, --onli=x]", "--only"),
-        ("run: [check, --only=pods-health]", "there is no check pods-health"),
-        ("run: [check, --format=html]", "leave out --format"),
+        ("run: [check, --only=pods-health]", "pods-health"),
+        ("run: [check, --format=html]", "remove --format"),
         ("run: [rehearse, --live, --to=1.37, --run=true]", "--context <NAME>"),
-        ("run: [check], schedule: '@every 0s'", "a second or more"),
-        ("run: [up]", "it begins with one of"),
-        ("run: [rehearse, --to, 1.40]", "put this in quotes"),
-        ("run: [check, -n, $(NAMESPACE)], schedule: '@daily'", "has no object"),
+        ("run: [check], schedule: '@every 0s'", "at least 1s"),
+        ("run: [up]", "starts with one of"),
+        ("run: [rehearse, --to, 1.40]", "put this value in quotes"),
+        ("run: [check, -n, $(NAMESPACE)], schedule: '@daily'", "need a triggering object"),
         ("run: [check], triggers: [{event: upgrade}]", "did you mean \"upgraded\""),
-        ("run: [check], triggers: [{event: created, kind: Pod}]", "apiVersion is missing"),
-        ("run: [check]}, {name: t, run: [check]", "another one is called t"),
+        ("run: [check], triggers: [{event: created, kind: Pod}]", "missing field \"apiVersion\""),
+        ("run: [check]}, {name: t, run: [check]", "duplicate name \"t\""),
     ] {
         write_tasks(&cli, &format!("tasks: [{{name: t, {task}}}]"));
         let ran = cli.run(["serve", "tasks.yaml", "--dry-run"]);
@@ -209,7 +230,7 @@ fn mistakes_in_the_file_are_told_with_their_place() {
 #[test]
 fn the_file_of_the_manual_can_be_used() {
     let cli = cli().with_env("SLACK_URL", "https://receiver.test");
-    let manual = include_str!("../../../../../docs/IN-CLUSTER.md");
+    let manual = include_str!("../../../../../docs/guides/in-cluster.md");
     cli.write(
         "tasks.yaml",
         manual

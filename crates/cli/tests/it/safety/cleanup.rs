@@ -29,8 +29,8 @@ fn catalog_entries_leave_existing_objects_alone() {
         ("backup-restore", "namespace=shop deployment=web name=shop", "already exists"),
         ("backup-restore", "namespace=shop deployment=web name=nightly", "already exists"),
         ("secret-rotation", "store=any name=shop-tls", "already exists"),
-        ("database-failover", "cluster=db database=", "not at least 2 in spec.instances"),
-        ("certificate-renewal", "certificate=shop secret=shop-tls", "another than before"),
+        ("database-failover", "cluster=db database=", "to have at least 2 in spec.instances"),
+        ("certificate-renewal", "certificate=shop secret=shop-tls", "to have a new value"),
     ] {
         let ran = run(
             &cli,

@@ -34,7 +34,7 @@ pub(super) fn of(report: &Report, before: &[&Value]) -> BTreeMap<String, Value> 
     for check in checks.values() {
         for lacking in &check.not_given {
             let message =
-                format!("{} were not read, so what depends on them was not judged", lacking.resource);
+                format!("{} were not read, so the rules that need them were skipped", lacking.resource);
             let finding = Finding::new(Code::NOT_JUDGED, Outcome::Skip, ObjectRef::default(), message)
                 .about([check.name.as_str(), &lacking.resource]);
             all.push(("", result(check, &finding, &finding.object)));

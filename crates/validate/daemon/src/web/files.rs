@@ -61,14 +61,25 @@ fn is_page(path: &str) -> bool {
     Path::new(path).extension().is_some_and(|extension| extension == "html")
 }
 
-fn sandboxed(media_type: &'static str, bytes: Vec<u8>) -> WebResult {
+/// Who wrote a file, which decides whether it may run the script of HTML reports.
+#[derive(Clone, Copy)]
+enum Author {
+    Seaworthy,
+    WorkflowStep,
+}
+
+fn sandboxed(media_type: &'static str, bytes: Vec<u8>, author: Author) -> WebResult {
     let mut response = body(media_type, bytes)?;
-    let policy = "sandbox; default-src 'none'; style-src 'unsafe-inline'; img-src data:";
-    response.headers_mut().insert(CONTENT_SECURITY_POLICY, HeaderValue::from_static(policy));
+    let sandbox = match author {
+        Author::Seaworthy => format!("sandbox allow-scripts; script-src '{}'", report::write::script_hash()),
+        Author::WorkflowStep => "sandbox".to_owned(),
+    };
+    let policy = format!("{sandbox}; default-src 'none'; style-src 'unsafe-inline'; img-src data:");
+    response.headers_mut().insert(CONTENT_SECURITY_POLICY, HeaderValue::from_str(&policy)?);
     Ok(response)
 }
 
-fn file(directory: &Path, path: &str) -> WebResult {
+fn file(directory: &Path, path: &str, author: Author) -> WebResult {
     let found =
         directory.canonicalize().and_then(|directory| Ok((directory.join(path).canonicalize()?, directory)));
     let (path, _) = found
@@ -78,22 +89,25 @@ fn file(directory: &Path, path: &str) -> WebResult {
     if path.metadata()?.len() > FILE_BYTES_MAX {
         return Err(ErrorResponse(
             StatusCode::FORBIDDEN,
-            format!("It has more than {FILE_BYTES_MAX} bytes. Take it from the server's disk."),
+            format!("This file is larger than {} MiB. Copy it from the server's disk.", FILE_BYTES_MAX >> 20),
         ));
     }
     let known =
         MEDIA_TYPES.iter().find(|(extension, _)| path.extension().is_some_and(|own| own == *extension));
-    sandboxed(known.map_or(TEXT, |(_, media_type)| media_type), std::fs::read(path)?)
+    sandboxed(known.map_or(TEXT, |(_, media_type)| media_type), std::fs::read(path)?, author)
 }
 
 impl RequestContext<'_> {
     pub(super) async fn file_of_run(&self, id: &str, path: &[&str]) -> WebResult {
         /// Only one report is rendered at a time, to limit memory use.
         static WRITING: Mutex<()> = Mutex::const_new(());
-        let directory = self.server.runs.join(self.find_run(id)?.id.to_string());
+        let run = self.find_run(id)?;
+        let directory = self.server.runs.join(run.id.to_string());
+        let has_artifacts = ["workflow", "catalog"].contains(&run.command.as_str());
+        let author = if has_artifacts { Author::WorkflowStep } else { Author::Seaworthy };
         match path {
-            [name @ (REPORT | OUTPUT)] => file(&directory, name),
-            [FILES, path @ ..] => file(&directory.join(FILES), &path.join("/")),
+            [name @ (REPORT | OUTPUT)] => file(&directory, name, author),
+            [FILES, path @ ..] => file(&directory.join(FILES), &path.join("/"), author),
             ["report.html"] => {
                 let turn = WRITING.lock().await;
                 let write =
@@ -101,6 +115,7 @@ impl RequestContext<'_> {
                 sandboxed(
                     HTML,
                     tokio::task::spawn_blocking(write).await?.map_err(|_| not_found("report"))??.into_bytes(),
+                    Author::Seaworthy,
                 )
             }
             _ => Err(not_found("file")),
@@ -110,7 +125,7 @@ impl RequestContext<'_> {
     pub(super) fn file_of_pages(&self, at: &str, path: &[&str]) -> WebResult {
         let (directory, path) =
             (at.parse().ok().and_then(|at: usize| self.server.pages.get(at)), path.join("/"));
-        file(directory.filter(|_| is_page(&path)).ok_or_else(|| not_found("file"))?, &path)
+        file(directory.filter(|_| is_page(&path)).ok_or_else(|| not_found("file"))?, &path, Author::Seaworthy)
     }
 
     pub(super) fn rehearsals(&self) -> WebResult {
@@ -134,16 +149,13 @@ impl RequestContext<'_> {
             }));
         }
         let pages = Block::table(
-            &["Page", "From"],
+            &["Report", "Source"],
             rows,
-            "None. They come from tasks that run explore, and from --pages.",
+            "No reports yet. Tasks that run seaworthy explore and the directories of --pages appear here.",
         );
         self.page(
             "Rehearsals and bugs",
-            &[
-                ("Runs on copies and in simulations", vec![runs::table(&made)]),
-                ("Bugs and reports", vec![pages]),
-            ],
+            &[("Rehearsals and simulations", vec![runs::table(&made)]), ("Bugs and reports", vec![pages])],
         )
     }
 }

@@ -5,7 +5,7 @@ use super::{RequestContext, WebResult, not_found};
 use crate::history::FindingRow;
 use crate::store::DbResult;
 use host::url::escape;
-use report::write::{STAGES, matrix};
+use report::write::areas;
 use report::{CheckResult, Finding, ObjectRef, Outcome, plural};
 
 /// The values of the `state` parameter, each with its SQL condition.
@@ -16,19 +16,20 @@ const STATES: [(&str, &str); 4] = [
     ("gone", "gone NOT NULL"),
 ];
 
-const WORST_FIRST: &str = "gone DESC, standing != 'counted', outcome != 'fail', outcome, first_run DESC, id";
+/// The order of `Report::ranked`, extended to the findings of several tasks.
+const WORST_FIRST: &str = "gone DESC, standing != 'counted', urgency, position, id";
 
 impl FindingRow {
     fn state(&self) -> Item {
         let state = if self.gone.is_some() {
-            "gone"
+            "resolved"
         } else if self.first_run == self.last_run {
             "new"
         } else {
             "known"
         };
         let detail = match self.standing.as_str() {
-            "counted" if self.is_regression => "came with an upgrade",
+            "counted" if self.is_regression => "appeared during an upgrade",
             "counted" => "",
             other => other,
         };
@@ -38,7 +39,9 @@ impl FindingRow {
 
 pub(super) fn table(entries: &[FindingRow], empty: &str) -> Block {
     let row = |of: &FindingRow| {
-        let finding = text(&of.subject).link(format!("/findings/{}", of.id)).detail(&of.title);
+        let consequence = of.consequences.lines().next().filter(|_| of.gone.is_none());
+        let detail: Vec<&str> = [of.title.as_str()].into_iter().chain(consequence).collect();
+        let finding = text(of.label()).link(format!("/findings/{}", of.id)).detail(detail.join("\n"));
         let check = text(&of.code).class("code").detail(format!("{}, task {}", of.check_name, of.task));
         vec![finding, badge(&of.outcome), of.state(), check, time(of.gone.or(Some(of.first_seen)))]
     };
@@ -63,36 +66,42 @@ impl RequestContext<'_> {
             .collect();
         let title = match (count("fail")?, count("error")?, count("warn")?) {
             _ if store.number("SELECT count(*) FROM last_runs", &[])? == 0 => {
-                "No run has ended yet".to_owned()
+                "No run has finished yet".to_owned()
             }
-            (0, 0, _) if !problems.is_empty() => "A part of this server does not work".to_owned(),
-            (0, 0, 0) => "Nothing is wrong".to_owned(),
-            (0, 0, warnings) => plural(warnings, "warning"),
-            (0, ..) => "Not everything could be looked at".to_owned(),
-            (failures, ..) => plural(failures, "failure"),
+            (0, 0, _) if !problems.is_empty() => "A server component is failing".to_owned(),
+            (0, 0, 0) => "No problems found".to_owned(),
+            (0, 0, warnings) => format!("No failures, {}", plural(warnings, "warning")),
+            (0, ..) => "Checks are incomplete".to_owned(),
+            (failures, _, 0) => plural(failures, "failure"),
+            (failures, _, warnings) => {
+                format!("{}, {}", plural(failures, "failure"), plural(warnings, "warning"))
+            }
         };
         let mut sections = Vec::new();
         if !problems.is_empty() {
-            sections
-                .push(("Problems of this server", vec![Block::table(&["Part", "Problem"], problems, "")]));
+            sections.push(("Server errors", vec![Block::table(&["Component", "Error"], problems, "")]));
         }
-        sections.extend(self.matrix()?.map(|matrix| ("Layers and stages", vec![matrix])));
         let open = store.rows(
             &format!("SELECT * FROM shown_findings WHERE gone IS NULL ORDER BY {WORST_FIRST} LIMIT 10"),
             &[],
         )?;
         sections.push((
-            "Open findings",
-            vec![table(&open, "None."), Block::Line(vec![text("All findings").link("/findings")])],
+            "Fix first",
+            vec![
+                table(&open, "No open findings."),
+                Block::Line(vec![text("All findings").link("/findings")]),
+            ],
         ));
+        sections.extend(self.layers()?.map(|layers| ("Results by layer", vec![layers])));
         sections.push((
-            "Last runs",
+            "Recent runs",
             vec![super::runs::table(&store.rows("SELECT * FROM runs ORDER BY id DESC LIMIT 5", &[])?)],
         ));
         self.page(&title, &sections)
     }
 
-    fn matrix(&self) -> DbResult<Option<Block>> {
+    /// Returns the result of each layer of the live cluster. A finding that several tasks report counts once.
+    fn layers(&self) -> DbResult<Option<Block>> {
         let (store, mut checks) = (&self.server.engine.store, Vec::new());
         let sql = "SELECT name, layer, group_concat(DISTINCT stages), max(errors), min(outcome = 'skip') FROM shown_checks
                    WHERE stages != '' AND layer != '' GROUP BY layer, name";
@@ -104,33 +113,26 @@ impl RequestContext<'_> {
             check.skipped = is_skipped.then(String::new);
             checks.push(check);
         }
-        let sql = "SELECT check_name, stages, max(outcome = 'fail') FROM shown_findings
+        let sql = "SELECT check_name, identity, max(outcome = 'fail') FROM shown_findings
                    WHERE gone IS NULL AND standing = 'counted' AND outcome != 'error' AND stages != '' GROUP BY identity";
-        for (name, stages, fails) in store.rows::<(String, String, bool)>(sql, &[])? {
-            let mut finding = Finding::unregistered(
-                "",
-                if fails { Outcome::Fail } else { Outcome::Warn },
-                ObjectRef::default(),
-                "",
-            );
-            finding.stages = stages.split(' ').map(str::to_owned).collect();
+        for (name, identity, fails) in store.rows::<(String, String, bool)>(sql, &[])? {
+            let outcome = if fails { Outcome::Fail } else { Outcome::Warn };
+            let finding =
+                Finding::unregistered("", outcome, ObjectRef::default(), "").about([identity.as_str()]);
             if let Some(check) = checks.iter_mut().find(|check| check.name == name) {
                 check.findings.push(finding);
             }
         }
         let mut rows = Vec::new();
-        for row in matrix(&checks) {
-            let cells = row.cells.iter().zip(STAGES).map(|(cell, stage)| match cell.class {
-                "fail" | "warn" => text(&cell.text)
-                    .link(format!("/findings?layer={}&stage={stage}", escape(row.layer)))
-                    .class(cell.class),
-                _ => text(&cell.text).class(cell.class),
-            });
-            rows.push(std::iter::once(text(row.layer)).chain(cells).collect());
+        for area in areas(&checks) {
+            let has_findings = matches!(area.class, "fail" | "warn");
+            let link =
+                if has_findings { format!("/findings?layer={}", escape(area.layer)) } else { String::new() };
+            rows.push(vec![text(area.layer), text(&area.text).link(link).class(area.class)]);
         }
         Ok((!rows.is_empty()).then(|| Block::Table {
-            class: "matrix rows",
-            head: [&["Layer"][..], &STAGES].concat(),
+            class: "layers rows",
+            head: vec!["Layer", "Result"],
             rows,
         }))
     }
@@ -139,7 +141,7 @@ impl RequestContext<'_> {
         let store = &self.server.engine.store;
         let [state, words, layer, stage] = ["state", "q", "layer", "stage"].map(|name| self.field(name));
         let (state, chosen) = STATES.into_iter().find(|(name, _)| *name == state).unwrap_or(STATES[0]);
-        let from = "FROM shown_findings WHERE (?1 = '' OR instr(lower(concat_ws(' ', task, check_name, code, namespace, subject, title)), lower(?1)))
+        let from = "FROM shown_findings WHERE (?1 = '' OR instr(lower(concat_ws(' ', task, check_name, code, namespace, subject, label, title)), lower(?1)))
                     AND (?2 = '' OR check_name IN (SELECT name FROM checks WHERE layer = ?2)) AND instr(stages, ?3)";
         let count =
             |of: &str| store.number(&format!("SELECT count(*) {from} AND {of}"), &[&words, &layer, &stage]);
@@ -151,7 +153,7 @@ impl RequestContext<'_> {
                 escape(&layer),
                 escape(&stage)
             );
-            let tab = text(format!("{} {name}", count(of)?));
+            let tab = text(format!("{} {}", count(of)?, if name == "gone" { "resolved" } else { name }));
             tabs.push(if name == state { tab.class("chosen") } else { tab.link(link) });
         }
         let sql = format!("SELECT * {from} AND {chosen} ORDER BY {WORST_FIRST} LIMIT {ROWS} OFFSET ?4");
@@ -159,11 +161,11 @@ impl RequestContext<'_> {
         let blocks = vec![
             Block::Search(words.clone(), state.to_owned()),
             Block::Line(tabs),
-            table(&entries, "None."),
+            table(&entries, "No findings match."),
             self.pager(count(chosen)?),
         ];
         self.page(
-            &if layer.is_empty() { "Findings".to_owned() } else { format!("Findings: {layer}, {stage}") },
+            &if layer.is_empty() { "Findings".to_owned() } else { format!("Findings: {layer}") },
             &[("", blocks)],
         )
     }
@@ -175,12 +177,14 @@ impl RequestContext<'_> {
             .pop()
             .ok_or_else(|| not_found("finding"))?;
         let facts = vec![
-            ("What", text(&entry.title)),
+            ("Problem", text(&entry.title)),
+            ("Impact", text(&entry.consequences).class("lines")),
             ("Severity", badge(&entry.outcome)),
             ("State", entry.state()),
             ("Why it matters", text(&entry.why)),
-            ("What to do", text(&entry.remedy).class("lines")),
+            ("How to fix", text(&entry.remedy).class("lines")),
             ("Check", text(&entry.code).class("code").detail(&entry.check_name)),
+            ("More help", text(format!("seaworthy explain {}", entry.code)).class("code")),
             ("Task", task(&entry.task)),
         ];
         let of_run = |seconds: Option<i64>, run: i64| match store
@@ -200,10 +204,10 @@ impl RequestContext<'_> {
         let sql = "SELECT * FROM findings WHERE task = ? AND identity = ? ORDER BY id DESC LIMIT ?";
         let rows = store.rows(sql, &[&entry.task, &entry.identity, &ROWS])?.iter().map(row).collect();
         self.page(
-            &entry.subject,
+            entry.label(),
             &[
                 ("", vec![Block::Facts(facts)]),
-                ("History", vec![Block::table(&["First seen", "Last seen", "Gone"], rows, "")]),
+                ("History", vec![Block::table(&["First seen", "Last seen", "Resolved"], rows, "")]),
             ],
         )
     }

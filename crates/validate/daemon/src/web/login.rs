@@ -63,7 +63,7 @@ impl Tokens {
 
 impl RequestContext<'_> {
     pub(super) fn log_in(&self) -> WebResult {
-        let wrong = || ErrorResponse(StatusCode::UNAUTHORIZED, "That is not the token.".to_owned());
+        let wrong = || ErrorResponse(StatusCode::UNAUTHORIZED, "Invalid token.".to_owned());
         let (token, _) = self.server.tokens.find(&self.field("token")).ok_or_else(wrong)?;
         let (end, next) = ((self.server.engine.now() + SESSION_SECONDS).to_string(), self.field("next"));
         let is_here = next.starts_with('/')
@@ -91,9 +91,11 @@ impl RequestContext<'_> {
 
     pub(super) fn require_admin(&self) -> Result<(), ErrorResponse> {
         let why = match self.user.as_ref().filter(|user| user.is_admin) {
-            None => "This token only reads. Runs are started and stopped with the one of --admin-token.",
+            None => {
+                "This token is read-only. To start or stop runs, log in with the token from --admin-token."
+            }
             Some(user) if !is_same(&user.proof, &self.field("proof")) => {
-                "The form is out of date. Load its page again."
+                "The form has expired. Reload the page and try again."
             }
             Some(_) => return Ok(()),
         };

@@ -1,5 +1,5 @@
-//! The HTTP server for the web UI and the metrics. No response contains a script, and the CSP forbids
-//! scripts.
+//! The HTTP server for the web UI and the metrics. The CSP forbids all scripts except that of HTML
+//! reports.
 
 mod files;
 mod findings;
@@ -71,14 +71,14 @@ struct ErrorResponse(StatusCode, String);
 
 impl<E: std::error::Error> From<E> for ErrorResponse {
     fn from(error: E) -> Self {
-        Self(StatusCode::INTERNAL_SERVER_ERROR, format!("The state could not be read: {error}."))
+        Self(StatusCode::INTERNAL_SERVER_ERROR, format!("The server's state could not be read: {error}."))
     }
 }
 
 type WebResult = Result<Response<Full<Bytes>>, ErrorResponse>;
 
 fn not_found(what: &str) -> ErrorResponse {
-    ErrorResponse(StatusCode::NOT_FOUND, format!("There is no such {what}, or it is not kept any more."))
+    ErrorResponse(StatusCode::NOT_FOUND, format!("This {what} does not exist, or it has been deleted."))
 }
 
 fn body(media_type: &'static str, bytes: impl Into<Bytes>) -> WebResult {
@@ -129,7 +129,7 @@ impl WebServer {
             Some(_) => context.route().await,
             None => Err(ErrorResponse(
                 StatusCode::PAYLOAD_TOO_LARGE,
-                "The form is too large, or did not arrive.".to_owned(),
+                "The request body is too large or timed out.".to_owned(),
             )),
         };
         let mut response = response.unwrap_or_else(|error| context.error_page(&error));
@@ -186,7 +186,7 @@ impl RequestContext<'_> {
         let refused = || {
             ErrorResponse(
                 StatusCode::SERVICE_UNAVAILABLE,
-                "The database cannot be written; nothing was changed.".to_owned(),
+                "The database is not writable; nothing was changed.".to_owned(),
             )
         };
         self.server.engine.write(write).then_some(()).ok_or_else(refused)

@@ -16,9 +16,9 @@ pub(super) fn table(runs: &[Run]) -> Block {
         vec![name, badge(&run.state).detail(&run.summary), changes, time(run.started), took(run)]
     };
     Block::table(
-        &["Run", "Result", "Changes", "Started", "Took"],
+        &["Run", "Result", "Changes", "Started", "Duration"],
         runs.iter().map(row).collect(),
-        "None yet.",
+        "No runs yet.",
     )
 }
 
@@ -37,7 +37,7 @@ impl RequestContext<'_> {
             &[&task, &ROWS, &self.offset()],
         )?;
         let all = store.number("SELECT count(*) FROM runs WHERE ? IN ('', task)", &[&task])?;
-        let title = if task.is_empty() { "Runs".to_owned() } else { format!("Runs of {task}") };
+        let title = if task.is_empty() { "Runs".to_owned() } else { format!("Runs of task {task}") };
         self.page(&title, &[("", vec![table(&runs), self.pager(all)])])
     }
 
@@ -56,10 +56,10 @@ impl RequestContext<'_> {
         let facts = vec![
             ("Result", badge(&run.state).detail(&run.summary)),
             ("Task", task(&run.task)),
-            ("Cause", text(&run.cause)),
+            ("Trigger", text(&run.cause)),
             ("Queued", time(Some(run.queued))),
             ("Started", time(run.started)),
-            ("Took", took(&run)),
+            ("Duration", took(&run)),
         ];
         let is_live = run.ended.is_none() && self.field("paused").is_empty();
         let mut actions = match run.ended {
@@ -67,8 +67,8 @@ impl RequestContext<'_> {
             None => vec![text("Follow the output").link(&here)],
             Some(_) if !directory.join(REPORT).metadata().is_ok_and(|about| about.len() > 0) => Vec::new(),
             Some(_) => vec![
-                text("The whole report").link(format!("{here}/report.html")),
-                text("As JSON").link(format!("{here}/{REPORT}")),
+                text("Full report").link(format!("{here}/report.html")),
+                text("JSON report").link(format!("{here}/{REPORT}")),
             ],
         };
         actions.extend(
@@ -76,13 +76,11 @@ impl RequestContext<'_> {
                 .then(|| Item { posts: Some(run.task.clone()), ..text("Stop").link(format!("{here}/stop")) }),
         );
         let mut sections = vec![("", vec![Block::Facts(facts), Block::Line(actions)])];
-        let sql =
-            "SELECT * FROM findings WHERE first_run = ?1 OR last_run = ?1 AND gone ORDER BY id LIMIT ?2";
+        let sql = "SELECT * FROM findings WHERE first_run = ?1 OR last_run = ?1 AND gone ORDER BY gone NOT NULL, urgency, position, id LIMIT ?2";
         let changed =
             if run.changes > 0 { self.server.engine.store.rows(sql, &[&run.id, &ROWS])? } else { Vec::new() };
         sections.extend(
-            (!changed.is_empty())
-                .then(|| ("Findings that came or went", vec![findings::table(&changed, "")])),
+            (!changed.is_empty()).then(|| ("New and resolved findings", vec![findings::table(&changed, "")])),
         );
         let output = files::tail(&directory.join(OUTPUT)).unwrap_or_default();
         if !output.is_empty() {
@@ -90,7 +88,7 @@ impl RequestContext<'_> {
                 "Output",
                 vec![
                     Block::Output(output),
-                    Block::Line(vec![text("All output").link(format!("{here}/{OUTPUT}"))]),
+                    Block::Line(vec![text("Full output").link(format!("{here}/{OUTPUT}"))]),
                 ],
             ));
         }
@@ -99,7 +97,7 @@ impl RequestContext<'_> {
             .map(|name| vec![files::link(&format!("{here}/{FILES}"), name)])
             .collect();
         sections.extend((!rows.is_empty()).then(|| ("Files", vec![Block::table(&["File"], rows, "")])));
-        let mut response = self.page(&format!("Run {} of {}", run.id, run.task), &sections)?;
+        let mut response = self.page(&format!("Run {} of task {}", run.id, run.task), &sections)?;
         response
             .headers_mut()
             .extend(is_live.then(|| (http::header::REFRESH, HeaderValue::from_static("2"))));
@@ -113,11 +111,12 @@ impl RequestContext<'_> {
         if task.needs_event() {
             return Err(ErrorResponse(
                 StatusCode::CONFLICT,
-                "This task needs the object of an event.".to_owned(),
+                "This task cannot be started manually, because its command uses the object that triggers it."
+                    .to_owned(),
             ));
         }
         let request = RunRequest {
-            cause: "started by hand",
+            cause: "started manually",
             variables: &task.variables_of(&Value::Null),
             upgrade_began: None,
         };
@@ -130,7 +129,7 @@ impl RequestContext<'_> {
 
     pub(super) fn stop(&self, id: &str) -> WebResult {
         let id = self.find_run(id)?.id;
-        self.change(&mut || self.server.engine.stop(id, "it was stopped by hand"))?;
+        self.change(&mut || self.server.engine.stop(id, "stopped manually"))?;
         redirect(&format!("/runs/{id}"))
     }
 }

@@ -10,18 +10,18 @@ impl RequestContext<'_> {
     pub(super) fn tasks(&self) -> WebResult {
         let tasks = self.server.engine.tasks.borrow();
         let shown = tasks.values().skip(self.offset() as usize).take(ROWS as usize);
-        let head = ["Task", "When", "Next", "Last run", "Skipped", "Start"];
+        let head = ["Task", "Schedule and triggers", "Next run", "Last run", "Skipped runs", "Start"];
         let head = &head[..head.len() - usize::from(!self.user.as_ref().is_some_and(|user| user.is_admin))];
         let table = Block::table(head, shown.map(|task| self.task(task)).collect::<DbResult<_>>()?, "None.");
-        let sql = "SELECT cause, task, iif(waits_for = 'delay', 'its delay or its turn', waits_for), since FROM events ORDER BY id LIMIT ?";
+        let sql = "SELECT cause, task, iif(waits_for = 'delay', 'delay or an earlier run', waits_for), since FROM events ORDER BY id LIMIT ?";
         let events = self.server.engine.store.rows::<(String, String, String, i64)>(sql, &[&ROWS])?;
         let events = events.iter().map(|(cause, task, what, since)| {
             vec![text(cause), page::task(task), text(what), time(Some(*since))]
         });
-        let events = Block::table(&["Event", "Task", "Waits for", "Since"], events.collect(), "None.");
+        let events = Block::table(&["Event", "Task", "Waiting for", "Since"], events.collect(), "None.");
         self.page(
             "Tasks",
-            &[("", vec![table, self.pager(tasks.len() as i64)]), ("Events that wait", vec![events])],
+            &[("", vec![table, self.pager(tasks.len() as i64)]), ("Pending events", vec![events])],
         )
     }
 

@@ -6,13 +6,13 @@ use simtest::Sim;
 use std::time::Duration;
 
 const TASKS: &str = "keep: 2, tasks: [{name: t, run: [check], schedule: '@every 1m'}], notifications: [{slack: 'http://receiver.test'}]";
-const CRASHES: &str = "[fail] pod-health POD_CRASH_LOOP, Pod shop/&lt;!channel&gt;: it crashes";
+const CRASHES: &str = "FAIL Pod shop/&lt;!channel&gt;: it crashes (POD_CRASH_LOOP)";
 
 /// Waits for several runs, and returns the notifications' lines without their headings.
 async fn told(world: &World) -> Vec<String> {
     wait(600).await;
     let texts = world.sent.take().into_iter().map(|of| json::parse(&of.body).unwrap());
-    texts.map(|of| of["text"].str().split_once('\n').unwrap().1.to_owned()).collect()
+    texts.map(|of| of["text"].str().splitn(3, '\n').last().unwrap().to_owned()).collect()
 }
 
 #[test]
@@ -22,15 +22,15 @@ fn a_finding_is_told_when_it_comes_and_goes_and_is_not_gone_while_nobody_can_loo
         world.serve(TASKS).await;
         assert!(told(&world).await.is_empty());
         world.sick.replace(vec!["<!channel>"]);
-        assert_eq!(told(&world).await, [format!("new {CRASHES}")]);
+        assert_eq!(told(&world).await, [format!("[new] {CRASHES}")]);
         world.is_blind.set(true);
-        assert_eq!(told(&world).await, ["new [error] run COULD_NOT_LOOK, task t: no answer"]);
+        assert_eq!(told(&world).await, ["[new] ERROR task t: no answer (COULD_NOT_LOOK)"]);
         assert_eq!(world.metric("findings").len(), 1);
         assert!(world.metric("check_result").iter().all(|series| series.contains("result=error")));
         world.is_blind.set(false);
-        assert_eq!(told(&world).await, ["gone [error] run COULD_NOT_LOOK, task t: no answer"]);
+        assert_eq!(told(&world).await, ["[resolved] ERROR task t: no answer (COULD_NOT_LOOK)"]);
         world.sick.take();
-        assert_eq!(told(&world).await, [format!("gone {CRASHES}")]);
+        assert_eq!(told(&world).await, [format!("[resolved] {CRASHES}")]);
         assert!(world.metric("findings").is_empty());
         assert_eq!(world.causes("t").len(), 4, "the last two runs, and the last two that changed something");
     });
@@ -48,7 +48,7 @@ fn notifications_wait_for_their_receiver_across_a_restart() {
         assert_eq!(world.metric("problems"), ["1"]);
         world.program().crash(Duration::from_secs(5));
         world.refuses.set(false);
-        assert_eq!(told(&world).await, [format!("new {CRASHES}"), format!("gone {CRASHES}")]);
+        assert_eq!(told(&world).await, [format!("[new] {CRASHES}"), format!("[resolved] {CRASHES}")]);
     });
 }
 

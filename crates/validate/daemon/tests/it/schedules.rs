@@ -50,16 +50,16 @@ fn killed_at_every_write_of_a_week_every_schedule_runs_once_and_the_upgrade_fire
         wait(82 * HOUR).await;
 
         let start = Time::parse("2026-01-01T00:30:00Z").unwrap();
-        let hours: Vec<String> = (0..168).map(|hour| format!("due at {}", start + Duration::from_hours(hour))).collect();
+        let hours: Vec<String> = (0..168).map(|hour| format!("scheduled for {}", start + Duration::from_hours(hour))).collect();
         assert_eq!(world.causes("hourly"), hours);
-        let mut nights: Vec<String> = (1..=7).map(|day| format!("due at 2026-01-0{day}T02:30:00+01:00")).collect();
-        nights.insert(4, format!("the cluster went from {old} to {new}"));
+        let mut nights: Vec<String> = (1..=7).map(|day| format!("scheduled for 2026-01-0{day}T02:30:00+01:00")).collect();
+        nights.insert(4, format!("cluster upgraded from {old} to {new}"));
         assert_eq!(world.causes("nightly"), nights);
-        assert_eq!(world.causes("weekly"), ["due at 2026-01-05T09:00:00-05:00"]);
+        assert_eq!(world.causes("weekly"), ["scheduled for 2026-01-05T09:00:00-05:00"]);
         assert_eq!(world.take_ran(), [vec!["hourly"; 168], vec!["nightly"; 8], vec!["weekly"]].concat());
         assert!(world.metric("skips_total").is_empty());
         assert_eq!(world.metric("regressions"), ["{task=nightly,check=pod-health} 1"]);
-        assert!(world.sent.borrow().iter().any(|of| String::from_utf8_lossy(&of.body).contains("1 regression (the cluster went from")));
+        assert!(world.sent.borrow().iter().any(|of| String::from_utf8_lossy(&of.body).contains("1 regressed (cluster upgraded from")));
         let told: BTreeSet<i64> = world.sent.take().iter().map(|of| json::parse(&of.body).unwrap()["run"].int()).collect();
         assert_eq!(told.len(), 5, "the first run of each task, and two after the upgrade");
         println!("killed {} times", world.kills.get());
@@ -83,7 +83,7 @@ fn an_upgrade_fires_without_kubelets_that_stay_behind() {
         wait(HOUR).await;
         assert_eq!(
             world.causes("t"),
-            [format!("the cluster went from {old} to {new} with kubelets of {old}")]
+            [format!("cluster upgraded from {old} to {new} (oldest kubelet: {old})")]
         );
     });
 }
@@ -96,7 +96,7 @@ fn missed_times_get_one_run_or_none_and_are_counted() {
         world.program().crash(Duration::from_hours(3));
         wait(3 * HOUR + 60).await;
         assert_eq!(world.take_ran(), ["run"]);
-        assert_eq!(world.causes("run"), ["due at 2026-01-01T02:30:00Z"]);
+        assert_eq!(world.causes("run"), ["scheduled for 2026-01-01T02:30:00Z"]);
         assert_eq!(world.metric("skips_total"), ["{task=run,reason=missed} 2", "{task=skip,reason=missed} 3"]);
     });
 }
@@ -148,7 +148,7 @@ fn an_upgrade_gets_its_run_under_any_concurrency_and_an_older_node_is_none() {
         world.node("b", &old, "True").await;
         wait(2 * HOUR).await;
         for task in ["forbid", "replace"] {
-            assert_eq!(world.causes(task).pop(), Some(format!("the cluster went from {old} to {new}")), "{task}");
+            assert_eq!(world.causes(task).pop(), Some(format!("cluster upgraded from {old} to {new}")), "{task}");
         }
     });
 }

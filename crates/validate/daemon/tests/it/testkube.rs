@@ -100,15 +100,18 @@ fn a_trigger_that_could_never_fire_is_a_problem() {
     check(async |world| {
         for (spec, said) in [
             ("resource: content, event: git-push", "the event \"git-push\" is not supported"),
-            ("resource: pod, event: deployment-image-update", "no kind fits"),
+            ("resource: pod, event: deployment-image-update", "no built-in kind matches"),
             (
                 "resource: pod, event: created, match: [{path: .a, operator: changed}]",
-                "needs the event modified",
+                "requires event: modified",
             ),
-            ("resource: pod, event: created, resourceSelector: {nameRegex: '('}", "is no regular expression"),
+            (
+                "resource: pod, event: created, resourceSelector: {nameRegex: '('}",
+                "is not a valid regular expression",
+            ),
             (
                 "resource: pod, event: created, actionParameters: {config: {a: '{{ now | upper }}'}}",
-                "can only name fields",
+                "can only refer to fields",
             ),
         ] {
             ran_after(world, &trigger(spec)).await;

@@ -39,15 +39,15 @@ const FIELDS: [&str; 11] = [
 /// Why the fixtures of an entry could not be read.
 #[derive(Debug, thiserror::Error)]
 pub enum FixturesFileError {
-    #[error("{file} is missing: on which clusters does it show that it works?")]
+    #[error("{file} not found")]
     NotFound { file: String },
     #[error(transparent)]
     Read(#[from] ReadError),
     #[error("{file}: {source}")]
     Yaml { file: String, source: YamlError },
-    #[error("{file}: fixtures have no field {field:?}, only {}", FIELDS.join(", "))]
+    #[error("{file}: unknown field {field:?} in a fixture; expected one of {}", FIELDS.join(", "))]
     UnknownField { file: String, field: String },
-    #[error("{file}: a cluster that is {kind} is missing")]
+    #[error("{file}: no fixture has a name that starts with {kind:?}")]
     MissingFixture { file: String, kind: &'static str },
 }
 
@@ -63,14 +63,26 @@ pub enum FixtureError {
     #[error("{}: {source}", log.display())]
     Spawn { log: PathBuf, source: io::Error },
     /// The entry timed out.
-    #[error("it {0}")]
+    #[error("the workflow {0}")]
     Wait(#[source] io::Error),
-    #[error("its cluster does not start: {}", log.trim())]
+    #[error("the simulated cluster did not start: {}", log.trim())]
     ClusterStart { log: String },
-    #[error("it should pass, and ends with exit code {code}:\n{output}")]
+    #[error("expected the workflow to pass, but it exited with code {code}")]
     ExpectedPass { code: i32, output: String },
-    #[error("it should find {expected}, and ends with exit code {code}:\n{output}")]
+    #[error(
+        "expected exit code 1 and output that contains {expected:?}, but the workflow exited with code {code}"
+    )]
     ExpectedFinding { expected: String, code: i32, output: String },
+}
+
+impl FixtureError {
+    /// Returns the output of the workflow, if it ran to its end.
+    pub(super) fn output(&self) -> &str {
+        match self {
+            Self::ExpectedPass { output, .. } | Self::ExpectedFinding { output, .. } => output,
+            _ => "",
+        }
+    }
 }
 
 /// One simulated cluster, and the result that an entry must produce on it.
@@ -162,7 +174,7 @@ impl Fixture {
         }
         let operator_log = directory.read_log("operator.log");
         if !operator_log.trim().is_empty() {
-            output += &format!("\nthe operator:\n{operator_log}");
+            output += &format!("\noutput of the operator steps:\n{operator_log}");
         }
         Err(match expected {
             None => FixtureError::ExpectedPass { code, output },

@@ -46,7 +46,7 @@ pub fn check(library: &Library, workflow: &Manifest) -> Vec<Violation> {
     checker.has_privilege_reason = !metadata["annotations"][PRIVILEGE_REASON].str().trim().is_empty();
     for (field, wanted) in [("labels", &LABELS[..]), ("annotations", &ANNOTATIONS)] {
         for key in wanted.iter().filter(|key| metadata[field][**key].str().is_empty()) {
-            checker.report(Code::LABEL_MISSING, format!("it has no {key} among its {field}"));
+            checker.report(Code::LABEL_MISSING, format!("metadata.{field} has no {key}"));
         }
     }
     checker.parameters(&workflow.value["spec"]["config"]);
@@ -96,7 +96,10 @@ impl PolicyChecker<'_> {
             if parameter["sensitive"].bool() && !text(&parameter["default"]).is_empty() {
                 self.report(
                     Code::SECRET_WRITTEN,
-                    format!("parameter {} is sensitive, and its default stands in the file", name.as_str()),
+                    format!(
+                        "parameter {} is sensitive but has a default value; remove the default",
+                        name.as_str()
+                    ),
                 );
             }
         }
@@ -129,7 +132,9 @@ impl PolicyChecker<'_> {
                 ("tarball", Value::List(tarballs)) if !tarballs.is_empty() => {
                     self.report(
                         Code::FETCHES_UNFIXED,
-                        format!("{field_path}: what is fetched there may be another thing tomorrow"),
+                        format!(
+                            "{field_path}: the tarball is not pinned by a digest, so its content can change"
+                        ),
                     );
                 }
                 ("use", Value::List(used)) => used.iter().for_each(|used| self.template(used, &field_path)),
@@ -159,7 +164,7 @@ impl PolicyChecker<'_> {
             self.report(
                 Code::PRIVILEGED,
                 format!(
-                    "{at} gives it more than others have; if it must, say why in the annotation {PRIVILEGE_REASON}"
+                    "{at} grants elevated privileges; remove it, or give the reason in the annotation {PRIVILEGE_REASON}"
                 ),
             );
         }
@@ -168,22 +173,31 @@ impl PolicyChecker<'_> {
     fn script(&mut self, script: &str, at: &str) {
         if let Some(found) = INSTALLS.find(script) {
             let what = found.as_str().split_whitespace().collect::<Vec<_>>().join(" ");
-            self.report(Code::INSTALLS_WHILE_IT_RUNS, format!("{at}: {what:?} brings what no digest fixes"));
+            self.report(
+                Code::INSTALLS_WHILE_IT_RUNS,
+                format!("{at}: {what:?} installs or runs unpinned code; put the tool in the image instead"),
+            );
         } else if FETCHES.is_match(script) && !script.contains("sha256sum") {
-            self.report(Code::FETCHES_UNFIXED, format!("{at} fetches a file and never compares its digest"));
+            self.report(
+                Code::FETCHES_UNFIXED,
+                format!("{at} downloads a file without verifying it with sha256sum"),
+            );
         }
     }
 
     fn image(&mut self, image: &str, at: &str) {
-        let mut report = |code, reason: &str| self.report(code, format!("{at}: {image}: {reason}"));
+        let mut report = |code, reason: &str| self.report(code, format!("{at}: image {image:?} {reason}"));
         if image.contains("{{") {
-            return report(Code::IMAGE_OPEN, "which image runs must stand in the file");
+            return report(Code::IMAGE_OPEN, "contains an expression; write the image name in the file");
         }
         let Some((name, digest)) = image.split_once('@') else {
-            return report(Code::IMAGE_NOT_FIXED, "it has no digest: write NAME@sha256:…");
+            return report(Code::IMAGE_NOT_FIXED, "has no digest; use NAME@sha256:DIGEST");
         };
         if !DIGEST.is_match(digest) {
-            report(Code::IMAGE_NOT_FIXED, "a digest is sha256: and 64 hexadecimal digits");
+            report(
+                Code::IMAGE_NOT_FIXED,
+                "has an invalid digest; expected sha256: and 64 hexadecimal digits",
+            );
         }
         let (host, path) = match name.split_once('/') {
             Some((host, path)) if host.contains(['.', ':']) || host == "localhost" => (host, path),
@@ -191,7 +205,7 @@ impl PolicyChecker<'_> {
         };
         let path = path.rsplit_once(':').map_or(path, |(path, _)| path);
         if !path.split('/').all(|part| PATH_COMPONENT.is_match(part)) {
-            return report(Code::IMAGE_INVALID, "that is no name of a repository");
+            return report(Code::IMAGE_INVALID, "has an invalid repository name");
         }
         let path = if host == "docker.io" && !path.contains('/') {
             format!("library/{path}")
@@ -203,7 +217,7 @@ impl PolicyChecker<'_> {
             .iter()
             .any(|known| whole == *known || known.ends_with('/') && whole.starts_with(known))
         {
-            report(Code::IMAGE_FROM_ELSEWHERE, "its repository is none of those that are looked after");
+            report(Code::IMAGE_FROM_ELSEWHERE, "is not from an allowed repository");
         }
     }
 }

@@ -23,7 +23,7 @@ pub enum RolesError {
     Plan(#[from] PlanError),
     #[error(transparent)]
     Expression(#[from] EvalError),
-    #[error("it runs other programs, of which nobody knows here what they need")]
+    #[error("cannot compute the RBAC permissions, because the workflow runs commands other than seaworthy")]
     ForeignProgram,
     #[error("{}: {source}", argv.join(" "))]
     Command { argv: Vec<String>, source: Box<dyn Error + Send + Sync> },

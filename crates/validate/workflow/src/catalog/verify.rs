@@ -6,7 +6,7 @@ use super::roles::CommandRoles;
 use crate::pool::map_parallel;
 use crate::{Library, Manifest, workflow_ref};
 use object::Value;
-use report::{Chapter, CheckResult, Code, Finding, Outcome, plural};
+use report::{Chapter, CheckResult, Code, Evidence, Finding, Outcome, plural};
 use std::path::Path;
 use std::time::{Duration, Instant};
 
@@ -42,7 +42,10 @@ impl Verifier<'_> {
         for workflow in workflows {
             match Fixture::read_all(workflow) {
                 Ok(fixtures) => runs.extend(fixtures.into_iter().map(|fixture| (*workflow, fixture))),
-                Err(error) => checks.push(failed(workflow, "fixtures", Code::FIXTURE_MISSING, &error)),
+                Err(error) => {
+                    let missing = finding(workflow, Code::FIXTURE_MISSING, &error.to_string());
+                    checks.push(passed(workflow, "fixtures").with_findings([missing]));
+                }
             }
         }
         runs.sort_by_key(|(workflow, fixture)| (workflow.name.clone(), fixture.name.clone()));
@@ -50,7 +53,7 @@ impl Verifier<'_> {
         checks.extend(map_parallel(&runs, threads, |_, (workflow, fixture)| {
             self.check_fixture(library, workflow, fixture)
         }));
-        let mut chapter = Chapter::of_checks("catalogue", "The catalogue", checks);
+        let mut chapter = Chapter::of_checks("catalogue", "Catalog workflows", checks);
         chapter.headline =
             format!("{} on {}", plural(workflows.len(), "workflow"), plural(runs.len(), "simulated cluster"));
         chapter
@@ -67,7 +70,17 @@ impl Verifier<'_> {
         });
         match result {
             Ok(()) => passed(workflow, &fixture.name),
-            Err(error) => failed(workflow, &fixture.name, Code::FIXTURE_DIFFERS, &error),
+            Err(error) => {
+                let title = format!("fixture {:?}: {error}", fixture.name).replace('\n', " ");
+                let rerun = format!(
+                    "run catalog verify with --only {} -v to see the workflow's output",
+                    workflow.name
+                );
+                let mut differs = finding(workflow, Code::FIXTURE_DIFFERS, &title).remedy(rerun);
+                let lines = error.output().lines().filter(|line| !line.trim().is_empty());
+                differs.evidence.extend(lines.map(|line| Evidence::new("log", line)));
+                passed(workflow, &fixture.name).with_findings([differs])
+            }
         }
     }
 }
@@ -75,7 +88,7 @@ impl Verifier<'_> {
 fn check_policy(library: &Library, workflow: &Manifest) -> CheckResult {
     let violations = policy::check(library, workflow).into_iter();
     let findings = violations.map(|violation| finding(workflow, violation.code, &violation.message));
-    CheckResult::new(&workflow.name, "catalogue", "others may run it in their clusters")
+    CheckResult::new(&workflow.name, "catalogue", "the workflow meets the security policy of the catalog")
         .with_findings(findings)
 }
 
@@ -85,8 +98,4 @@ fn finding(workflow: &Manifest, code: Code, message: &str) -> Finding {
 
 fn passed(workflow: &Manifest, name: &str) -> CheckResult {
     CheckResult::new(&format!("{} / {name}", workflow.name), "catalogue", "")
-}
-
-fn failed(workflow: &Manifest, name: &str, code: Code, error: &dyn std::error::Error) -> CheckResult {
-    passed(workflow, name).with_findings([finding(workflow, code, &format!("{name}: {error}"))])
 }

@@ -23,9 +23,9 @@ pub enum AgentError {
     Io(#[from] std::io::Error),
     #[error(transparent)]
     Files(#[from] SandboxError),
-    #[error("{url} does not answer")]
+    #[error("{url} did not respond")]
     Unreachable { url: String },
-    #[error("this is what pods of seaworthy workflow run, and of no use elsewhere")]
+    #[error("this internal command is only for the pods of --runner cluster")]
     UnknownCommand,
 }
 

@@ -270,7 +270,7 @@ impl PodSandbox {
             }
             if object.is_finished() {
                 let is_late = object["status"]["reason"] == "DeadlineExceeded";
-                let reason = format!("ended with its pod: {}", status_summary(&object));
+                let reason = format!("terminated together with its pod: {}", status_summary(&object));
                 return Ok(if is_late {
                     ExitOutcome::Stopped(CancelReason::TimedOut)
                 } else {
@@ -284,7 +284,7 @@ impl PodSandbox {
                 let reason = state["waiting"]["reason"].str();
                 if lacks_image(&as_pod) || reason.ends_with("Error") || started.elapsed() > START_TIMEOUT {
                     return Ok(ExitOutcome::Error(format!(
-                        "its container does not start: {}",
+                        "the step's container did not start: {}",
                         status_summary(&as_pod)
                     )));
                 }
@@ -368,19 +368,19 @@ impl LogReader<'_> {
 fn outcome(terminated: &Value, task: &ContainerTask) -> ExitOutcome {
     let message = terminated["message"].str();
     match terminated["reason"].str() {
-        "OOMKilled" => ExitOutcome::Killed("killed: it needed more memory than its pod may have".to_owned()),
+        "OOMKilled" => ExitOutcome::Killed("OOMKilled; raise container.resources.limits.memory".to_owned()),
         "StartError" | "ContainerCannotRun"
             if message.contains("not found") || message.contains("no such file") =>
         {
             let image = task.container["image"].as_str().unwrap_or(DEFAULT_IMAGE);
             let first = task.command.as_ref().and_then(|words| words.first().cloned());
             ExitOutcome::MissingPrograms(vec![format!(
-                "{} in {image}",
+                "{} (in image {image})",
                 first.unwrap_or_else(|| "/bin/sh".to_owned())
             )])
         }
         "StartError" | "ContainerCannotRun" => {
-            ExitOutcome::Error(format!("its container does not start: {message}"))
+            ExitOutcome::Error(format!("the step's container did not start: {message}"))
         }
         _ => from_exit_code(terminated["exitCode"].as_i64().unwrap_or(-1) as i32),
     }

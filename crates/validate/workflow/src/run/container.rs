@@ -68,9 +68,11 @@ impl ContainerRunner {
                     let engine = engine.to_owned();
                     return Ok(Self { engine, temp_dir, kubeconfigs, host_env, count: AtomicUsize::new(0) });
                 }
-                Ok(outcome) => {
-                    String::from_utf8_lossy(&outcome.stderr).lines().last().unwrap_or("it fails").to_owned()
-                }
+                Ok(outcome) => String::from_utf8_lossy(&outcome.stderr)
+                    .lines()
+                    .last()
+                    .unwrap_or("failed without an error message")
+                    .to_owned(),
                 Err(error) => error.to_string(),
             };
             attempts.push((engine, stderr));
@@ -198,17 +200,15 @@ impl Sandbox for ContainerSandbox {
         let last: Vec<String> = last.into_inner().unwrap_or_else(PoisonError::into_inner).into();
         match outcome {
             ExitOutcome::Exited(ENGINE_FAILURE) => {
-                ExitOutcome::Error(format!("no container could be made: {}", last.join("; ")))
+                ExitOutcome::Error(format!("could not create the container: {}", last.join("; ")))
             }
             ExitOutcome::Exited(126 | 127) if task.shell.is_none() => {
                 let image = task.container["image"].as_str().unwrap_or(DEFAULT_IMAGE);
                 let first = task.command.as_ref().and_then(|words| words.first());
-                ExitOutcome::MissingPrograms(vec![
-                    first.map_or_else(
-                        || format!("a command of {image}"),
-                        |first| format!("{first} in {image}"),
-                    ),
-                ])
+                ExitOutcome::MissingPrograms(vec![first.map_or_else(
+                    || format!("the entrypoint of image {image}"),
+                    |first| format!("{first} (in image {image})"),
+                )])
             }
             outcome => outcome,
         }

@@ -72,7 +72,7 @@ impl SharedDirectories {
         if existing.canonicalize()?.starts_with(self.root.canonicalize()?) {
             return Ok(());
         }
-        Err(std::io::Error::other("a link leads out of what the containers share"))
+        Err(std::io::Error::other("a symlink points outside the directories that steps share"))
     }
 
     fn is_mounted(&self, path: &str) -> bool {

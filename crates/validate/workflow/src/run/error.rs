@@ -15,12 +15,12 @@ use std::path::PathBuf;
 pub enum RunnerError {
     /// `stderr` is the output of the last attempt.
     #[error(
-        "this machine lets no command have folders of its own (unshare --mount: {stderr}): run as root, or use --runner container or cluster"
+        "the process runner could not create a mount namespace (unshare --mount: {stderr}); run as root, enable user namespaces, or use --runner container or --runner cluster"
     )]
     NoMountNamespace { stderr: String },
     /// Each attempt is the name of an engine and its error output.
     #[error(
-        "neither podman nor docker runs containers here ({})",
+        "--runner container needs podman or docker, but neither works ({})",
         attempts.iter().map(|(engine, stderr)| format!("{engine}: {stderr}")).collect::<Vec<_>>().join("; ")
     )]
     NoContainerEngine { attempts: Vec<(&'static str, String)> },
@@ -35,9 +35,9 @@ pub enum SandboxError {
     File { path: PathBuf, source: io::Error },
     #[error(transparent)]
     Archive(io::Error),
-    #[error("{path} is no folder that containers share: keep files below /data")]
+    #[error("{path} is not in a directory that steps share; put the files under /data")]
     NotShared { path: String },
-    #[error("{pattern} is no pattern: {}", source.kind())]
+    #[error("invalid glob pattern {pattern:?}: {}", source.kind())]
     InvalidGlob { pattern: String, source: globset::Error },
     #[error("more than {FILES_MAX} files match")]
     TooManyFiles,
@@ -55,7 +55,7 @@ impl SandboxError {
 
 /// A timeout or delay that is not a duration.
 #[derive(Debug, thiserror::Error)]
-#[error("{text:?} is no length of time such as 90s")]
+#[error("invalid duration {text:?}; expected a value such as 90s")]
 pub struct InvalidDuration {
     pub text: String,
 }
@@ -63,11 +63,11 @@ pub struct InvalidDuration {
 /// Why a paused step cannot be resumed.
 #[derive(Debug, thiserror::Error)]
 pub enum ResumeError {
-    #[error("it is paused, and there is no terminal from which to let it go on")]
+    #[error("the step is paused and cannot be resumed, because stdin is not a terminal")]
     NoTerminal,
     #[error(transparent)]
     Input(#[from] io::Error),
-    #[error("it was broken off while it waited for the others")]
+    #[error("the step was canceled while it waited for the other workers")]
     Canceled,
 }
 
@@ -92,32 +92,38 @@ pub(crate) enum StepError {
     Concurrency(#[from] ConcurrencyError),
     #[error(transparent)]
     Tool(#[from] ToolError),
-    #[error("workflows run each other more than {DEPTH_MAX} deep")]
+    #[error(
+        "execute steps are nested more than {DEPTH_MAX} levels deep; check whether a workflow executes itself"
+    )]
     TooDeep,
-    #[error("{kind} {name} cannot be read")]
+    #[error("could not read {kind} {name} for an environment variable")]
     EnvSourceUnreadable { kind: &'static str, name: String },
-    #[error("{kind} {name}, a volume, cannot be read")]
+    #[error("could not read {kind} {name} for a volume")]
     VolumeSourceUnreadable { kind: &'static str, name: String },
-    #[error("a container mounts volume {name}, which the pod does not have")]
+    #[error("a container mounts volume {name}, which is not in pod.volumes")]
     UnknownVolume { name: Value },
-    #[error("{path}: what it holds is kept where it cannot be read")]
+    #[error("could not read the Secret or ConfigMap in contentFrom of file {path}")]
     FileSourceUnreadable { path: String },
-    #[error("git: the {field} is kept where it cannot be read: {}", json::to_string(reference))]
+    #[error("could not read the git {field} from {}", json::to_string(reference))]
     GitCredentialUnreadable { field: String, reference: Value },
     #[error("{uri} could not be fetched: {source}")]
     GitFetch { uri: String, source: ToolError },
     /// Content could not be staged in a temporary directory.
     #[error(transparent)]
     Staging(io::Error),
-    #[error("artifacts cannot be kept in {}: {source}", directory.display())]
+    #[error("could not save artifacts in {}: {source}", directory.display())]
     SaveArtifacts { directory: PathBuf, source: io::Error },
-    #[error("{name} is no name of a file")]
+    #[error("invalid file name {name:?} in artifacts.compress")]
     InvalidArchiveName { name: String },
-    #[error("tests are an old kind of Testkube, which it has replaced by workflows")]
+    #[error(
+        "execute.tests is not supported; Testkube has replaced Tests with TestWorkflows, so use execute.workflows"
+    )]
     TestsUnsupported,
-    #[error("tarball: files are handed on by Testkube's control plane alone; use transfer in parallel")]
+    #[error(
+        "tarball in execute needs Testkube's control plane and is not supported; use parallel.transfer instead"
+    )]
     TarballUnsupported,
-    #[error("its selector matches no workflow")]
+    #[error("the selector in execute matches no workflow")]
     EmptySelection,
     #[error("service {name}: {source}")]
     InService { name: String, source: Box<Self> },
@@ -130,7 +136,7 @@ pub(crate) enum MatrixError {
     Expression { field: String, source: EvalError },
     /// `count` saturates at `usize::MAX`.
     #[error(
-        "the matrix and the shards expand to {} copies; the limit is {INSTANCES_MAX}",
+        "the matrix and the shards expand to {} instances; the limit is {INSTANCES_MAX}",
         if *count == usize::MAX { "too many".to_owned() } else { count.to_string() }
     )]
     TooLarge { count: usize },
@@ -145,18 +151,18 @@ pub(crate) enum ConcurrencyError {
     Directory { group: String, source: io::Error },
     #[error("{}: {source}", directory.display())]
     Lock { directory: PathBuf, source: io::Error },
-    #[error("concurrency group {group} had no place for it in time (timeouts.queue)")]
+    #[error("timeouts.queue expired before concurrency group {group} had a free slot")]
     QueueTimeout { group: String },
-    #[error("its time was up while it waited for its concurrency group {group}")]
+    #[error("the workflow timed out while it waited for concurrency group {group}")]
     DeadlineExceeded { group: String },
-    #[error("it was broken off while it waited for its concurrency group {group}")]
+    #[error("the workflow was canceled while it waited for concurrency group {group}")]
     Canceled { group: String },
 }
 
 /// A failed call of git, curl or tar.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ToolError {
-    #[error("the program {program} is needed for it: {source}")]
+    #[error("could not run {program}: {source}")]
     Spawn { program: String, source: io::Error },
     /// It timed out or was canceled.
     #[error("{program} {source}")]
@@ -168,10 +174,10 @@ pub(crate) enum ToolError {
 /// Why a service did not become ready. The step is reported as failed.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ReadinessError {
-    #[error("service {service} ended before it was ready")]
+    #[error("service {service} exited before it was ready")]
     Exited { service: String },
-    #[error("service {service} was not ready after {seconds} s")]
+    #[error("service {service} was not ready after {seconds}s")]
     TimedOut { service: String, seconds: u64 },
-    #[error("service {service} was not ready in time")]
+    #[error("service {service} was not ready when the step timed out or was canceled")]
     Canceled { service: String },
 }

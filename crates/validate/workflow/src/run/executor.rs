@@ -135,18 +135,19 @@ impl<'f> Executor<'f> {
         let mut result =
             StepResult { name: name.clone(), is_optional: step.is_optional, ..StepResult::default() };
         let skip_reason = match &step.condition {
-            None => self.group_has_failed.then(|| "a step before it has failed".to_owned()),
+            None => self.group_has_failed.then(|| "an earlier step failed".to_owned()),
             Some(condition) => match self.evaluate_condition(condition, self.status_scope(None)) {
                 Ok(true) => None,
-                Ok(false) => Some(format!("its condition does not hold: {condition}")),
+                Ok(false) => Some(format!("the condition is false: {condition}")),
                 Err(error) => {
-                    result.abort(format!("its condition {condition}: {error}"));
+                    result.abort(format!("could not evaluate the condition {condition}: {error}"));
                     return result;
                 }
             },
         };
-        let canceled =
-            || self.cancel.reason().map(|_| "the time of the whole was up, or it was broken off".to_owned());
+        let canceled = || {
+            self.cancel.reason().map(|_| "the workflow or a parent step timed out or was canceled".to_owned())
+        };
         if let Some(reason) = skip_reason.or_else(canceled) {
             result.reason = reason;
             self.report_skipped(step, &result);
@@ -196,7 +197,7 @@ impl<'f> Executor<'f> {
                 Ok(false) if self.cancel.reason().is_none() => {}
                 Ok(_) => break,
                 Err(error) => {
-                    result.abort(format!("until {until}: {error}"));
+                    result.abort(format!("could not evaluate retry.until {until}: {error}"));
                     break;
                 }
             }
@@ -204,9 +205,8 @@ impl<'f> Executor<'f> {
         self.publish_status(step, &result);
         if step.is_negative {
             match result.status {
-                StepStatus::Passed => {
-                    result.escalate(StepStatus::Failed, "it passed, and should have failed")
-                }
+                StepStatus::Passed => result
+                    .escalate(StepStatus::Failed, "the step passed, but negative: true requires it to fail"),
                 StepStatus::Failed | StepStatus::TimedOut => {
                     (result.status, result.reason) = (StepStatus::Passed, String::new());
                     // Expected failures are not reported.
@@ -335,7 +335,7 @@ impl<'f> Executor<'f> {
                 missing.extend(value.lines().map(str::to_owned));
             } else if value.len() > OUTPUT_BYTES_MAX {
                 let line =
-                    format!("the value of {key} has more than {OUTPUT_BYTES_MAX} bytes and is left out");
+                    format!("output {key} is ignored because it is larger than {OUTPUT_BYTES_MAX} bytes");
                 (self.run.on_event)(RunEvent::Line(&self.path, &line));
             } else {
                 self.scope.set(format!("step.{}.outputs.{key}", step.id), value.trim());
@@ -349,7 +349,7 @@ impl<'f> Executor<'f> {
             .is_some_and(|first| first.ends_with("seaworthy"));
         let outcome = match outcome {
             ExitOutcome::Exited(code @ 2..=4) if is_seaworthy => {
-                ExitOutcome::Error(format!("it could not do its work (exit code {code})"))
+                ExitOutcome::Error(format!("seaworthy could not complete its checks (exit code {code})"))
             }
             outcome => outcome,
         };

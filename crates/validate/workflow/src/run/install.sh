@@ -40,7 +40,7 @@ for package in $wanted; do
     esac
     if ! command -v "$program" >/dev/null 2>&1; then
         echo "$program" >> /testkube/outputs/.lacks
-        echo "$program is not on this machine, and nothing is installed there" >&2
+        echo "$program is not installed on this machine, and --runner process does not install packages" >&2
         status=1
     fi
 done

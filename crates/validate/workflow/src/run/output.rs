@@ -88,7 +88,7 @@ pub(crate) fn from_exit_code(code: i32) -> ExitOutcome {
 
 fn killed(signal: i32) -> ExitOutcome {
     ExitOutcome::Killed(match signal {
-        9 => "killed (signal 9): it needed more memory than there was, or somebody ended it".to_owned(),
+        9 => "killed by SIGKILL, possibly because it ran out of memory".to_owned(),
         signal => format!("killed by signal {signal}"),
     })
 }

@@ -5,6 +5,7 @@ use super::directories::{SharedDirectories, set_mode};
 use super::output::run_streaming;
 use super::sandbox::{ContainerTask, ExitOutcome, Runner, Sandbox, SandboxFiles, SandboxSpec};
 use super::{CancelToken, RunnerError, SandboxError, shell};
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -111,6 +112,24 @@ struct ProcessSandbox {
 }
 
 impl ProcessSandbox {
+    /// Returns the directories of the kubeconfigs, of this executable and of `PATH` that are below `/tmp` or `/data`. Steps
+    /// need them, although they have their own `/tmp` and `/data`.
+    fn host_directories(&self) -> BTreeSet<PathBuf> {
+        let variable = |name: &str| {
+            let passed = self.host_env.iter().rfind(|(passed, _)| passed == name);
+            passed.map(|(_, value)| value.clone()).or_else(|| std::env::var(name).ok()).unwrap_or_default()
+        };
+        let (kubeconfigs, path) = (variable("KUBECONFIG"), variable("PATH"));
+        let default_kubeconfig = Path::new(&variable("HOME")).join(".kube/config");
+        let files = std::env::split_paths(&kubeconfigs).chain([default_kubeconfig, self.executable.clone()]);
+        let directories =
+            files.filter_map(|file| file.parent().map(Path::to_owned)).chain(std::env::split_paths(&path));
+        let is_hidden = |directory: &Path| {
+            ["/tmp", "/data"].iter().any(|own| directory.starts_with(own) && directory != Path::new(own))
+        };
+        directories.filter(|directory| is_hidden(directory) && directory.is_dir()).collect()
+    }
+
     fn command(&self, task: &ContainerTask) -> Result<Command, ExitOutcome> {
         let mut command = Command::new(&self.unshare[0]);
         command
@@ -123,24 +142,8 @@ impl ProcessSandbox {
             command.arg(path).arg(at);
         }
         command.arg(TOOLS_DIRECTORY).arg(self.root.join("ours"));
-        // Keep the kubeconfigs and this executable visible even if they are below `/tmp` or `/data`, which
-        // are replaced.
-        let lookup = |name: &str| {
-            std::env::var(name).ok().or_else(|| {
-                self.host_env
-                    .iter()
-                    .find(|(executable, _)| executable == name)
-                    .map(|(_, value)| value.clone())
-            })
-        };
-        let configs = lookup("KUBECONFIG").unwrap_or_default();
-        let visible = std::env::split_paths(&configs).chain([self.executable.clone()]);
-        for directory in visible.filter_map(|path| path.parent().map(Path::to_owned)) {
-            if directory.starts_with("/tmp") && directory != Path::new("/tmp")
-                || directory.starts_with("/data") && directory != Path::new("/data")
-            {
-                command.arg(&directory).arg(&directory);
-            }
+        for directory in self.host_directories() {
+            command.arg(&directory).arg(&directory);
         }
         command.arg("--");
         match (&task.shell, &task.command, &task.args) {
@@ -174,7 +177,7 @@ fn user(task: &ContainerTask) -> Result<String, ExitOutcome> {
     if user == i64::from(rustix::process::getuid().as_raw()) || user == 0 {
         return Ok(String::new());
     }
-    Err(ExitOutcome::Error(format!("only root can run it as user {user} (securityContext.runAsUser)")))
+    Err(ExitOutcome::Error(format!("only root can run the step as user {user} (securityContext.runAsUser)")))
 }
 
 /// Guesses an image's entrypoint from its name.

@@ -9,7 +9,7 @@ use std::time::Duration;
 pub(crate) const LOG_LINES_MAX: usize = 20;
 
 /// The reason shown for workers that `failFast` canceled.
-const FAILED_FAST: &str = "another copy had failed";
+const FAILED_FAST: &str = "another parallel worker failed (failFast)";
 
 /// The status of a finished step, ordered from best to worst.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -93,11 +93,11 @@ impl StepResult {
         match outcome {
             ExitOutcome::Exited(0) => self.escalate(StepStatus::Passed, ""),
             ExitOutcome::Exited(code) => {
-                self.escalate(StepStatus::Failed, format!("its command ended with exit code {code}"))
+                self.escalate(StepStatus::Failed, format!("the command exited with code {code}"))
             }
-            ExitOutcome::Killed(how) => self.escalate(StepStatus::Aborted, format!("its command was {how}")),
+            ExitOutcome::Killed(how) => self.escalate(StepStatus::Aborted, format!("the command was {how}")),
             ExitOutcome::Stopped(CancelReason::TimedOut) => {
-                self.escalate(StepStatus::TimedOut, "its time was up")
+                self.escalate(StepStatus::TimedOut, "the timeout expired")
             }
             ExitOutcome::Stopped(CancelReason::FailedFast) => self.inherit(&Self {
                 status: StepStatus::Canceled,
@@ -105,11 +105,10 @@ impl StepResult {
                 is_failed_fast: true,
                 ..Self::default()
             }),
-            ExitOutcome::Stopped(_) => self.escalate(StepStatus::Canceled, "it was broken off"),
-            ExitOutcome::MissingPrograms(programs) => self.escalate(
-                StepStatus::Aborted,
-                format!("it needs {}, which is not there", programs.join(", ")),
-            ),
+            ExitOutcome::Stopped(_) => self.escalate(StepStatus::Canceled, "the step was canceled"),
+            ExitOutcome::MissingPrograms(programs) => {
+                self.escalate(StepStatus::Aborted, format!("command not found: {}", programs.join(", ")))
+            }
             ExitOutcome::Error(reason) => self.escalate(StepStatus::Aborted, reason),
         }
     }
@@ -139,14 +138,14 @@ impl WorkflowResult {
         };
         let others = [
             (count(&[StepStatus::Failed, StepStatus::TimedOut]), "failed"),
-            (count(&[StepStatus::Aborted, StepStatus::Canceled]), "did not come to an end"),
+            (count(&[StepStatus::Aborted, StepStatus::Canceled]), "aborted"),
             (count(&[StepStatus::Skipped]), "skipped"),
         ];
         let mut parts = vec![format!("{} passed", plural(count(&[StepStatus::Passed]), "step"))];
         parts.extend(
             others.into_iter().filter(|(count, _)| *count > 0).map(|(count, word)| format!("{count} {word}")),
         );
-        chapter.headline = format!("{}, {:.1} s", parts.join(", "), self.root.duration.as_secs_f64());
+        chapter.headline = format!("{}, {:.1}s", parts.join(", "), self.root.duration.as_secs_f64());
         if !self.artifacts.is_empty() {
             let shown = self.artifacts.iter().take(10).cloned().collect::<Vec<_>>().join(", ");
             let more = self.artifacts.len().saturating_sub(10);
@@ -154,7 +153,7 @@ impl WorkflowResult {
             chapter.prose.push(format!("Artifacts: {shown}{more}."));
         }
         if !self.tests.is_empty() {
-            let mut table = Table::new("Reports of tests", ["report", "tests", "failed", "skipped"]);
+            let mut table = Table::new("JUnit test reports", ["report", "tests", "failed", "skipped"]);
             table.rows.extend(self.tests.iter().map(JunitSummary::row));
             chapter.tables.push(table);
         }
@@ -188,9 +187,9 @@ fn add_checks(
         return;
     }
     let label = if name.is_empty() { "workflow".to_owned() } else { name };
-    let mut check = CheckResult::new(&label, "workflow", "the step does what it should");
+    let mut check = CheckResult::new(&label, "workflow", "the step succeeds");
     let last = step.log.iter().rfind(|line| !line.trim().is_empty());
-    let last = last.map_or(String::new(), |line| format!("; its last line was: {}", line.trim()));
+    let last = last.map_or(String::new(), |line| format!("; last output: {}", line.trim()));
     match step.status {
         StepStatus::Passed => {}
         StepStatus::Skipped => check = check.with_skipped(step.reason.clone()),
@@ -200,12 +199,9 @@ fn add_checks(
         }
         StepStatus::Failed | StepStatus::TimedOut => {
             let outcome = if is_optional { Outcome::Warn } else { Outcome::Fail };
-            let (code, verb) = if step.status == StepStatus::Failed {
-                (Code::STEP_FAILED, "failed")
-            } else {
-                (Code::STEP_TIMED_OUT, "took too long")
-            };
-            let title = format!("step {label:?} {verb}: {}{last}", step.reason);
+            let code =
+                if step.status == StepStatus::Failed { Code::STEP_FAILED } else { Code::STEP_TIMED_OUT };
+            let title = format!("step {label:?} failed: {}{last}", step.reason);
             let mut finding = Finding::new(code, outcome, object.clone(), title)
                 .about([object.name.as_str(), label.as_str()]);
             finding.evidence.extend(step.log.iter().map(|line| Evidence::new("log", line.as_str())));

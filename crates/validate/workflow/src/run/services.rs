@@ -91,11 +91,11 @@ impl Executor<'_> {
             let (status, reason) = match outcome {
                 None | Some(ExitOutcome::Exited(0) | ExitOutcome::Stopped(_)) => continue,
                 Some(ExitOutcome::Exited(code)) => {
-                    (StepStatus::Failed, format!("it ended with exit code {code}"))
+                    (StepStatus::Failed, format!("the command exited with code {code}"))
                 }
-                Some(ExitOutcome::Killed(how)) => (StepStatus::Aborted, format!("it was {how}")),
+                Some(ExitOutcome::Killed(how)) => (StepStatus::Aborted, format!("the command was {how}")),
                 Some(ExitOutcome::MissingPrograms(programs)) => {
-                    (StepStatus::Aborted, format!("it needs {}, which is not there", programs.join(", ")))
+                    (StepStatus::Aborted, format!("command not found: {}", programs.join(", ")))
                 }
                 Some(ExitOutcome::Error(reason)) => (StepStatus::Aborted, reason),
             };

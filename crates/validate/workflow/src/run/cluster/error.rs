@@ -5,32 +5,34 @@ use kubeclient::{OpenError, RequestError};
 /// Why a Job or one of its steps could not run. `status` describes the state of the pod.
 #[derive(Debug, thiserror::Error)]
 pub enum ClusterError {
-    #[error("in a cluster no files can be brought to {directory}, which images need themselves: use /data")]
+    #[error("--runner cluster cannot put files in the system directory {directory}; use /data")]
     SystemDirectory { directory: &'static str },
     #[error(transparent)]
     Open(Box<OpenError>),
-    #[error("Job {namespace}/{name} could not be made: {source}")]
+    #[error("could not create Job {namespace}/{name}: {source}")]
     CreateJob { namespace: String, name: String, source: Box<RequestError> },
-    #[error("pods could not be listed: {0}")]
+    #[error("could not list pods: {0}")]
     ListPods(#[source] Box<RequestError>),
     #[error(
-        "no pod runs in namespace {namespace}: its Job makes no pod: is there a quota, or a policy that forbids it?"
+        "the Job in namespace {namespace} created no pod; look for a ResourceQuota or an admission error with: kubectl get events -n {namespace}"
     )]
     NoPod { namespace: String },
-    #[error("no pod runs in namespace {namespace}: {status}; --image names the image with this program")]
+    #[error(
+        "the workflow's pod in namespace {namespace} did not start: {status}; set --image to a Seaworthy image that the nodes can pull"
+    )]
     ImageUnavailable { namespace: String, status: String },
-    #[error("no pod runs in namespace {namespace}: {status}")]
+    #[error("the workflow's pod in namespace {namespace} did not start: {status}")]
     PodNotRunning { namespace: String, status: String },
-    #[error("the Secret for its texts could not be made: {0}")]
+    #[error("could not create the Secret with the step's script and environment: {0}")]
     CreateSecret(#[source] Box<RequestError>),
-    #[error("its container could not be added to the pod: {0}")]
+    #[error("could not add the step's ephemeral container to the pod: {0}")]
     AddContainer(#[source] Box<RequestError>),
-    #[error("its pod could not be read: {0}")]
+    #[error("could not get the workflow's pod: {0}")]
     GetPod(#[source] Box<RequestError>),
-    #[error("its output could not be read: {0}")]
+    #[error("could not read the step's log: {0}")]
     ReadLog(#[source] Box<RequestError>),
     #[error(transparent)]
     Exec(Box<RequestError>),
-    #[error("it could not be ended: does it run as another user than its pod?")]
+    #[error("could not stop the step; check whether its runAsUser differs from the pod's")]
     KillFailed,
 }

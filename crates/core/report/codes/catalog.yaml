@@ -1,0 +1,119 @@
+FIXTURE_MISSING:
+  meaning: a workflow has no valid fixtures file
+  example: 'TestWorkflow dns-health: my-catalog/dns-health.fixtures.yaml not found'
+  causes:
+    - There is no file `NAME.fixtures.yaml` next to `NAME.yaml`.
+    - The file is not valid YAML, or a fixture has an unknown field.
+    - The file lacks a fixture whose name starts with `healthy`, `broken` or `lookalike`.
+  fix:
+    - Create `NAME.fixtures.yaml` with a list `fixtures` that has at least one fixture of each of the three kinds.
+
+FIXTURE_DIFFERS:
+  meaning: a workflow did not give the result that its fixture expects
+  example: 'TestWorkflow dns-health: fixture "healthy": expected the workflow to pass, but it exited with code 1'
+  causes:
+    - The workflow fails on a healthy cluster, or passes on a broken one.
+    - The workflow fails, but its output does not contain the text in the fixture's `finds`.
+    - The workflow runs commands other than `seaworthy`, so its RBAC permissions cannot be computed.
+    - The simulated cluster did not start, for example because an object in `objects` is invalid.
+  fix:
+    - Read the workflow's output with `seaworthy catalog verify PATH --only NAME -v`.
+    - Correct the workflow, or the fixture's `objects` or `finds`.
+
+LABEL_MISSING:
+  meaning: a workflow lacks a label or annotation that Testkube's marketplace requires
+  example: 'TestWorkflow dns-health: metadata.labels has no marketplace.testkube.io/category'
+  causes:
+    - The workflow was not written for a catalog, or the value of the label is empty.
+  fix:
+    - Add the labels `category`, `component` and `validation-type`, each with the prefix `marketplace.testkube.io/`.
+    - Add the annotations `display-name` and `description`, with the same prefix.
+
+PARAMETER_UNTOLD:
+  meaning: a workflow parameter has no type or no description
+  example: 'TestWorkflow dns-health: parameter host has no description'
+  causes:
+    - A parameter in `spec.config` lacks the field `type` or `description`.
+  fix:
+    - Set both `type` and `description` for the parameter in `spec.config`.
+
+SECRET_WRITTEN:
+  meaning: a sensitive workflow parameter has a default value
+  example: 'TestWorkflow dns-health: parameter token is sensitive but has a default value; remove the default'
+  causes:
+    - A password or token was written into the file as the `default` of a parameter that has `sensitive` set.
+  fix:
+    - Remove the `default`, and pass the value at run time with `--config-from NAME=env:VARIABLE`.
+    - Rotate the secret if the file was shared or committed.
+
+FETCHES_UNFIXED:
+  meaning: a workflow step downloads content that is not pinned by a digest
+  example: 'TestWorkflow dns-health: spec.steps[0].shell downloads a file without verifying it with sha256sum'
+  causes:
+    - A script saves a file with `curl` or `wget`, and does not run `sha256sum`.
+    - The workflow has a `tarball` in its `content`, which cannot be pinned.
+  fix:
+    - Verify the download with `sha256sum -c` in the same script.
+    - Or put the file in an image that is pinned by a digest, or in `content.files`.
+
+INSTALLS_WHILE_IT_RUNS:
+  meaning: a workflow step installs packages or runs a downloaded script
+  example: 'TestWorkflow dns-health: spec.steps[0].shell: "apk add" installs or runs unpinned code; put the tool in the image instead'
+  causes:
+    - A script runs a package manager, such as `apk add`, `apt-get install` or `pip install`.
+    - A script pipes a download into a shell, or uses `eval`.
+  fix:
+    - Use an image that already contains the tool, and pin the image by its digest.
+
+TEMPLATE_UNKNOWN:
+  meaning: a workflow uses a template that is not in the verified files
+  example: 'TestWorkflow load-test: spec.steps[0].use: unknown template "k6-run"; did you mean "k6-runs"?'
+  causes:
+    - The name of the template is misspelled.
+    - The TestWorkflowTemplate is in another directory or only in a cluster, so its images and scripts cannot be checked.
+  fix:
+    - Correct the name, or add the file of the template to the paths of `seaworthy catalog verify`.
+
+PRIVILEGED:
+  meaning: a workflow has elevated privileges without a stated reason
+  example: 'TestWorkflow dns-health: spec.pod.hostPID grants elevated privileges; remove it, or give the reason in the annotation seaworthy.dev/privileges'
+  causes:
+    - A container sets `privileged` or `allowPrivilegeEscalation`, sets `runAsUser` to 0, or adds capabilities.
+    - The pod uses `hostNetwork`, `hostPID`, `hostIPC` or a `hostPath` volume.
+  fix:
+    - Remove the setting if the workflow does not need it.
+    - Otherwise, give the reason in the annotation `seaworthy.dev/privileges` of the workflow.
+
+IMAGE_OPEN:
+  meaning: the image of a workflow step is chosen by an expression
+  example: 'TestWorkflow dns-health: spec.container.image: image "{{ config.image }}" contains an expression; write the image name in the file'
+  causes:
+    - The `image` field uses a parameter, so a user of the workflow could run any image with the workflow's permissions.
+  fix:
+    - Set `image` to a fixed value of the form `NAME@sha256:DIGEST`.
+
+IMAGE_NOT_FIXED:
+  meaning: the image of a workflow step is not pinned by a digest
+  example: 'TestWorkflow dns-health: spec.container.image: image "alpine:3.22" has no digest; use NAME@sha256:DIGEST'
+  causes:
+    - The image has only a tag, which can later point to different content.
+    - The digest is not `sha256:` followed by 64 hexadecimal digits.
+  fix:
+    - Get the digest with `podman inspect --format '{{.Digest}}' IMAGE`, and set `image` to `NAME@sha256:DIGEST`.
+
+IMAGE_INVALID:
+  meaning: the image of a workflow step has an invalid repository name
+  example: 'TestWorkflow dns-health: spec.container.image: image "Alpine@sha256:d4741bd7…" has an invalid repository name'
+  causes:
+    - The repository name contains uppercase letters, an empty path component or `..`.
+  fix:
+    - Correct `image`. Each path component consists of lowercase letters and digits, separated by `.`, `_` or `-`.
+
+IMAGE_FROM_ELSEWHERE:
+  meaning: the image of a workflow step is not from an allowed repository
+  example: 'TestWorkflow dns-health: spec.container.image: image "example.com/tools@sha256:d4741bd7…" is not from an allowed repository'
+  causes:
+    - The catalog accepts images only from a fixed list of repositories, such as `docker.io/library/` and `gcr.io/distroless/`.
+  fix:
+    - Use an image from one of the repositories that `docs/reference/catalog.md` lists.
+    - The list is not configurable. `seaworthy workflow run` does not apply it, so you can still run the workflow.

@@ -1,0 +1,32 @@
+STEP_FAILED:
+  meaning: a step of a workflow, a steps file or a scenario failed
+  example: 'TestWorkflow smoke: step "front page" failed: the command exited with code 22'
+  causes:
+    - The command of a workflow step exited with a code other than 0. If the step has `optional` set, this is a warning.
+    - A `waitFor`, `drain` or `check` step reached its `timeout` before the cluster was in the expected state.
+    - The API server rejected the request of a step, for example because the object already exists.
+  fix:
+    - Read the error in the title. For a workflow, run again with `-v` to see the last 20 lines of the step's output.
+    - Inspect the object that the step waited for with `kubectl describe`.
+    - If the cluster is only slow, raise the `timeout` of the step, or add `retry` to a workflow step.
+
+STEP_TIMED_OUT:
+  meaning: a workflow step did not finish within its timeout
+  example: 'TestWorkflow smoke: step "load test" failed: the timeout expired'
+  causes:
+    - The command waits for a server that does not respond, or for input.
+    - The `timeout` of the step or of the workflow is too short for this cluster.
+  fix:
+    - Run again with `-v` to see the last 20 lines of the step's output.
+    - Raise `timeout` on the step or in the workflow's `spec`.
+
+WORKFLOW_INVALID:
+  meaning: a workflow file has an error
+  example: 'smoke.yaml:9:5: unknown field "shel" in a step; did you mean "shell"?'
+  causes:
+    - A field is misspelled, has the wrong type, or is at the wrong level of indentation.
+    - An expression has a syntax error, or uses a parameter that is not declared in `spec.config`.
+    - The workflow uses a template that is not in the given files. This is a warning, because the template may be in the cluster.
+  fix:
+    - Correct the file at the line and column in the finding, and run `seaworthy workflow lint FILE` again.
+    - Pass the files of templates with `--with PATH`.

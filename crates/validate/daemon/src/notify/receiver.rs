@@ -1,0 +1,138 @@
+//! Slack and generic webhooks: the request that each gets, and what its response means.
+
+use super::message::Message;
+use crate::task::{ParseContext, read_name};
+use document::{Node, Read};
+use host::http::{Client, HttpError, Method, Request};
+use host::url::Url;
+use object::json;
+use redact::Secret;
+use report::Report;
+use std::time::Duration;
+use tokio::sync::Notify;
+
+/// Slack allows one message per second: <https://docs.slack.dev/apis/web-api/rate-limits>.
+pub(super) const PAUSE_MIN: Duration = Duration::from_secs(1);
+/// How often [`Receiver::send_report`] tries. The server tries without a limit.
+const ATTEMPTS_MAX: u32 = 3;
+
+/// The reason why a receiver did not accept a notification.
+#[derive(Debug, thiserror::Error)]
+pub enum DeliveryError {
+    /// Sending the same message again cannot succeed.
+    #[error("the receiver rejected the message with HTTP status {status}")]
+    Rejected { status: u16 },
+    #[error("the receiver returned HTTP status {status}")]
+    Status { status: u16 },
+    #[error(transparent)]
+    Http(HttpError),
+}
+
+impl DeliveryError {
+    /// Interprets the result of a request.
+    pub(super) fn check(response: Result<u16, HttpError>) -> Result<u16, Self> {
+        match response.map_err(Self::Http)? {
+            status @ 200..300 => Ok(status),
+            status @ (400 | 413 | 422) => Err(Self::Rejected { status }),
+            status => Err(Self::Status { status }),
+        }
+    }
+
+    /// Returns whether the error may go away within seconds.
+    fn is_transient(&self) -> bool {
+        matches!(self, Self::Http(_) | Self::Status { status: 408 | 429 | 500.. })
+    }
+}
+
+/// A receiver's URL is unusable. The error does not repeat it, because it is a secret.
+#[derive(Debug, thiserror::Error)]
+#[error("the value is not a URL that starts with https:// or http://")]
+pub struct InvalidReceiverUrl;
+
+/// The format of a receiver's messages.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ReceiverKind {
+    /// A Slack incoming webhook, which gets text.
+    Slack,
+    /// Any HTTP endpoint, which gets JSON.
+    Webhook,
+}
+
+impl ReceiverKind {
+    /// Returns the name of the flag and of the field in a tasks file.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Slack => "slack",
+            Self::Webhook => "webhook",
+        }
+    }
+}
+
+/// A Slack or generic webhook.
+#[derive(Debug)]
+pub struct Receiver {
+    pub name: String,
+    pub(super) kind: ReceiverKind,
+    /// Never stored or shown.
+    url: Secret,
+    authorization: Option<Secret>,
+    pub(super) wake: Notify,
+}
+
+impl Receiver {
+    /// Creates a receiver that is named after its kind.
+    pub fn new(kind: ReceiverKind, url: Secret) -> Result<Self, InvalidReceiverUrl> {
+        Url::parse(url.expose()).filter(Url::is_http).ok_or(InvalidReceiverUrl)?;
+        Ok(Self { name: kind.as_str().to_owned(), kind, url, authorization: None, wake: Notify::new() })
+    }
+
+    pub(crate) fn read(node: &Node<'_>, context: ParseContext<'_>) -> Read<Self> {
+        let mut fields = node.fields()?;
+        let resolve_secret = |node: &Node<'_>| {
+            (context.resolve_secret)(node.text()?).map_err(|error| node.error(error.to_string()))
+        };
+        let (slack, webhook) = (fields.get("slack"), fields.get("webhook"));
+        let kind = if slack.is_some() { ReceiverKind::Slack } else { ReceiverKind::Webhook };
+        let name = fields.or("name", kind.as_str().to_owned(), read_name)?;
+        let authorization = fields.maybe("authorization", resolve_secret)?;
+        fields.finish()?;
+        let address = slack
+            .xor(webhook)
+            .ok_or_else(|| node.error("set exactly one of the fields slack and webhook"))?;
+        let is_reference = ["env:", "file:"].iter().any(|prefix| address.value.str().starts_with(prefix));
+        let url = if is_reference { resolve_secret(&address)? } else { Secret::new(address.text()?) };
+        let receiver = Self::new(kind, url)
+            .map_err(|error| address.error(format!("{error}; use a URL, env:NAME or file:PATH")))?;
+        Ok(Self { name, authorization, ..receiver })
+    }
+
+    pub(super) fn body(&self, message: &Message<'_>) -> String {
+        json::to_string(&match self.kind {
+            ReceiverKind::Slack => message.for_slack(),
+            ReceiverKind::Webhook => message.for_webhook(),
+        })
+    }
+
+    pub(super) fn request(&self, body: String) -> Request {
+        let request = Request::new(Method::POST, self.url.expose()).body("application/json", body);
+        self.authorization
+            .iter()
+            .fold(request, |request, value| request.header("authorization", value.expose()))
+    }
+
+    /// Sends the result of a single command, and retries after a transient error.
+    pub async fn send_report(&self, report: &Report) -> Result<(), DeliveryError> {
+        let (client, body) = (Client::default(), self.body(&Message::of_report(report, host::clock::now())));
+        let mut attempt = 1;
+        loop {
+            let response = client.open(self.request(body.clone())).await;
+            match DeliveryError::check(response.map(|response| response.status.as_u16())) {
+                Err(error) if error.is_transient() && attempt < ATTEMPTS_MAX => {
+                    tokio::time::sleep(PAUSE_MIN * attempt).await;
+                }
+                result => return result.map(drop),
+            }
+            attempt += 1;
+        }
+    }
+}
