@@ -9,8 +9,8 @@ use view::View;
 use crate::context::CheckContext;
 use crate::indexes::ViewIndexes;
 use crate::{
-    Parameter, Parameters, advice, api, capacity, devices, gateways, manifests, nodes, operators, pods,
-    routes, services, settings, upgrade, volumes, workloads,
+    Parameter, Parameters, advice, api, capacity, devices, gateways, impact, manifests, nodes, operators,
+    pods, routes, services, settings, upgrade, volumes, workloads,
 };
 
 /// The layer of a cluster that a check covers.
@@ -195,6 +195,7 @@ pub fn run_all(
             result.judge();
         }
     }
+    impact::assess_with(view, &facts, &mut results);
     results
 }
 
@@ -222,7 +223,9 @@ fn explain(results: &mut [CheckResult]) {
         let mut notes = Vec::new();
         result.findings.retain(|finding| {
             let why = explains(finding);
-            notes.extend(why.map(|why| format!("{}: {}; {why} says why", finding.object, finding.title)));
+            notes.extend(why.map(|why| {
+                format!("{}: {} (the check {why} reports the cause)", finding.object, finding.title)
+            }));
             why.is_none()
         });
         if !notes.is_empty() {

@@ -51,6 +51,7 @@ mod events;
 pub mod faultless;
 mod format;
 mod gateways;
+pub mod impact;
 mod indexes;
 pub mod manifests;
 mod nodes;

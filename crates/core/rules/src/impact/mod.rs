@@ -1,0 +1,127 @@
+//! Computes what each finding breaks, so that a report can say what to fix first.
+//!
+//! The impact never changes an outcome or an exit code. Where the view does not show that something is down,
+//! the impact is the lower one.
+
+mod effect;
+mod topology;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use report::{CheckResult, Code, Finding, Impact, ObjectRef, Outcome};
+use view::View;
+
+use crate::format::listed;
+use crate::indexes::ViewIndexes;
+use effect::Effect;
+use topology::{Readiness, ServiceName, Topology};
+
+/// A finding lists at most this many consequences and counts the rest.
+const CONSEQUENCES_MAX: usize = 5;
+
+/// Findings with these codes are symptoms if the Service behind them has no ready pods.
+const NEEDS_ENDPOINTS: [Code; 4] =
+    [Code::ROUTE_NO_ENDPOINTS, Code::WEBHOOK_DOWN, Code::WEBHOOK_IDLE, Code::API_UNAVAILABLE];
+
+/// The impacts from the worst to the mildest.
+const WORST_FIRST: [Impact; 4] = [Impact::Outage, Impact::Unavailable, Impact::Degraded, Impact::AtRisk];
+
+/// Sets the impact, the consequences and the cause of every finding.
+pub fn assess(view: &View, results: &mut [CheckResult]) {
+    assess_with(view, &ViewIndexes::of(view), results);
+}
+
+pub(crate) fn assess_with<'a>(view: &'a View, indexes: &ViewIndexes<'a>, results: &mut [CheckResult]) {
+    let topology = Topology::of(view, indexes);
+    let mut findings: Vec<&mut Finding> =
+        results.iter_mut().flat_map(|result| &mut result.findings).collect();
+    // Nodes come first, so that a broken node is the cause of an outage rather than one of its pods.
+    findings.sort_by_key(|finding| finding.object.kind != "Node");
+    let mut service_causes: BTreeMap<ServiceName<'a>, String> = BTreeMap::new();
+    for finding in &mut findings {
+        let code = Code::parse(&finding.code).filter(|_| finding.outcome == Outcome::Fail);
+        let floor = match code.map_or(Effect::Fixed(Impact::AtRisk), effect::of_failure) {
+            Effect::Fixed(impact) => {
+                finding.impact = Some(impact);
+                continue;
+            }
+            Effect::StopsPods(floor) => floor,
+        };
+        let workloads = topology.workloads_stopped_by(finding);
+        let mut damages: Vec<Damage<'a>> =
+            workloads.iter().filter_map(|owner| damage(&topology, owner)).collect();
+        damages.sort_by_key(|damage| (severity(damage.impact), std::cmp::Reverse(damage.sentences.len())));
+        let impacts = damages.iter().map(|damage| damage.impact).chain([floor]);
+        finding.impact = impacts.min_by_key(|impact| severity(*impact));
+        for service in damages.iter().flat_map(|damage| &damage.services) {
+            service_causes.entry(*service).or_insert_with(|| finding.identity.clone());
+        }
+        finding.consequences = shortened(damages.into_iter().flat_map(|damage| damage.sentences).collect());
+    }
+    for finding in findings {
+        if NEEDS_ENDPOINTS.iter().any(|code| finding.code == *code) {
+            let cause =
+                topology.backend_of(finding).and_then(|service| service_causes.get(&service)).cloned();
+            finding.caused_by = cause;
+        }
+    }
+}
+
+/// What the missing pods of one workload break.
+struct Damage<'a> {
+    impact: Impact,
+    /// The most important one first.
+    sentences: Vec<String>,
+    /// The Services that have no ready endpoints as a result.
+    services: Vec<ServiceName<'a>>,
+}
+
+/// Returns `None` if the workload has all the pods that it desires.
+fn damage<'a>(topology: &Topology<'a, '_>, owner: &ObjectRef) -> Option<Damage<'a>> {
+    let contained = |impact, sentences| Some(Damage { impact, sentences, services: Vec::new() });
+    let readiness = topology.readiness(owner);
+    match readiness {
+        Readiness::Reported { ready, desired } if ready >= desired => return None,
+        Readiness::Reported { ready: ready @ 1.., desired } => {
+            return contained(Impact::Degraded, vec![format!("{owner} has {ready} of {desired} pods ready")]);
+        }
+        Readiness::Batch | Readiness::Observed { has_ready_pod: true } => {
+            return contained(Impact::Degraded, Vec::new());
+        }
+        Readiness::Reported { .. } | Readiness::Observed { .. } => {}
+    }
+    let is_reported = matches!(readiness, Readiness::Reported { .. });
+    let state =
+        if is_reported { format!("{owner} has no ready pods") } else { format!("{owner} is not ready") };
+    let services = topology.services_down(owner);
+    if services.is_empty() {
+        return contained(Impact::Unavailable, is_reported.then_some(state).into_iter().collect());
+    }
+    let names: Vec<String> = services.iter().map(|(namespace, name)| format!("{namespace}/{name}")).collect();
+    let no_endpoints = match &names[..] {
+        [one] => format!("Service {one} has no ready endpoints"),
+        many => {
+            let many: Vec<&str> = many.iter().map(String::as_str).collect();
+            format!("Services {} have no ready endpoints", listed(&many))
+        }
+    };
+    let routes: BTreeSet<&str> = services.iter().flat_map(|service| topology.routes_to(*service)).collect();
+    let sentences = match Vec::from_iter(routes)[..] {
+        [] => vec![format!("{state}, so {no_endpoints}")],
+        [route] => vec![format!("{state}, so {route} is down"), no_endpoints],
+        ref routes => vec![format!("{state}, so {} are down", listed(routes)), no_endpoints],
+    };
+    Some(Damage { impact: Impact::Outage, sentences, services })
+}
+
+fn severity(impact: Impact) -> Option<usize> {
+    WORST_FIRST.iter().position(|known| *known == impact)
+}
+
+fn shortened(mut sentences: Vec<String>) -> Vec<String> {
+    if sentences.len() > CONSEQUENCES_MAX + 1 {
+        let omitted = sentences.split_off(CONSEQUENCES_MAX).len();
+        sentences.push(format!("{omitted} more workloads and Services are affected"));
+    }
+    sentences
+}

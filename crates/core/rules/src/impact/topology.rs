@@ -1,0 +1,237 @@
+//! The path from a finding to the workloads that it stops, their Services, and the routes to those.
+
+use std::cell::OnceCell;
+use std::collections::{BTreeMap, BTreeSet};
+
+use object::{ObjectExt, Selector, Value};
+use report::{Finding, ObjectRef};
+use view::View;
+
+use crate::indexes::ViewIndexes;
+use crate::property::{is_live, is_ready};
+use crate::workload;
+
+/// The namespace and name of a Service.
+pub(super) type ServiceName<'a> = (&'a str, &'a str);
+
+/// The pod counts of a workload.
+#[derive(Clone, Copy)]
+pub(super) enum Readiness {
+    /// The counts of the workload's status.
+    Reported { ready: i64, desired: i64 },
+    /// A pod without a controller, or a workload that the view does not contain. Only the pods in the view
+    /// are known.
+    Observed { has_ready_pod: bool },
+    /// A Job or CronJob, whose pods serve no requests.
+    Batch,
+}
+
+pub(super) struct Topology<'a, 'i> {
+    view: &'a View,
+    indexes: &'i ViewIndexes<'a>,
+    with_ready_pods: OnceCell<BTreeSet<ObjectRef>>,
+    services_down: OnceCell<BTreeMap<ObjectRef, BTreeSet<ServiceName<'a>>>>,
+    routes: OnceCell<BTreeMap<ServiceName<'a>, BTreeSet<String>>>,
+}
+
+impl<'a, 'i> Topology<'a, 'i> {
+    pub(super) fn of(view: &'a View, indexes: &'i ViewIndexes<'a>) -> Self {
+        Self {
+            view,
+            indexes,
+            with_ready_pods: OnceCell::new(),
+            services_down: OnceCell::new(),
+            routes: OnceCell::new(),
+        }
+    }
+
+    /// Returns the workloads that lack a pod because of a finding.
+    ///
+    /// A finding that names pods or a node counts only for those pods that are not Ready, so a problem of a
+    /// running pod is not blamed for an outage.
+    pub(super) fn workloads_stopped_by(&self, finding: &Finding) -> BTreeSet<ObjectRef> {
+        let object = &finding.object;
+        let mut pods: Vec<&Value> = finding
+            .affected
+            .iter()
+            .chain([object])
+            .filter(|named| named.kind == "Pod")
+            .filter_map(|pod| self.view.get("pods", &pod.namespace, &pod.name))
+            .collect();
+        if object.kind == "Node" {
+            pods.extend(self.view.pods_on_node(&object.name).filter(|pod| is_live(pod, true)));
+        }
+        let stopped =
+            pods.into_iter().filter(|pod| !is_ready(pod)).map(|pod| workload::of_pod(self.view, pod));
+        stopped.chain(workload::resource_of(&object.kind).map(|_| object.clone())).collect()
+    }
+
+    pub(super) fn readiness(&self, owner: &ObjectRef) -> Readiness {
+        if matches!(owner.kind.as_str(), "Job" | "CronJob") {
+            return Readiness::Batch;
+        }
+        let resource = workload::resource_of(&owner.kind);
+        let found = resource.and_then(|resource| self.view.get(resource, &owner.namespace, &owner.name));
+        // Another API group may have a kind of the same name, and a manifest has no status.
+        let found =
+            found.filter(|found| found.api_version() == owner.api_version && !found["status"].is_null());
+        let Some(found) = found else {
+            let ready_pods = || self.view.list("pods").filter(|pod| is_serving(pod));
+            let all = || ready_pods().map(|pod| workload::of_pod(self.view, pod)).collect();
+            return Readiness::Observed {
+                has_ready_pod: self.with_ready_pods.get_or_init(all).contains(owner),
+            };
+        };
+        let status = &found["status"];
+        if owner.kind == "DaemonSet" {
+            Readiness::Reported {
+                ready: status["numberReady"].int(),
+                desired: status["desiredNumberScheduled"].int(),
+            }
+        } else {
+            let desired = found["spec"]["replicas"].as_i64().unwrap_or(1);
+            Readiness::Reported { ready: status["readyReplicas"].int(), desired }
+        }
+    }
+
+    /// Returns the Services that select a workload and have no ready endpoints.
+    pub(super) fn services_down(&self, owner: &ObjectRef) -> Vec<ServiceName<'a>> {
+        let all = || {
+            let mut down: BTreeMap<ObjectRef, BTreeSet<ServiceName<'a>>> = BTreeMap::new();
+            for service in self.view.list("services") {
+                let (namespace, labels) = (service.namespace(), &service["spec"]["selector"]);
+                if labels.entries().next().is_none() || service["spec"]["type"] == "ExternalName" {
+                    continue;
+                }
+                let selector = Selector::from_map(labels);
+                let pods = self.indexes.pods(namespace, &selector);
+                if self.may_serve(service, &pods) {
+                    continue;
+                }
+                let live = pods.iter().filter(|pod| is_live(pod, true));
+                let templates = self.indexes.templates(namespace, &selector);
+                let owners = live.map(|pod| workload::of_pod(self.view, pod));
+                for owner in owners.chain(templates.iter().map(|template| ObjectRef::of(template.workload))) {
+                    down.entry(owner).or_default().insert((namespace, service.name()));
+                }
+            }
+            down
+        };
+        self.services_down.get_or_init(all).get(owner).into_iter().flatten().copied().collect()
+    }
+
+    /// Returns false only if the view shows that a Service has no ready endpoints.
+    fn may_serve(&self, service: &Value, pods: &[&Value]) -> bool {
+        let namespace = service.namespace();
+        let slices: Vec<&Value> = self
+            .view
+            .with_label("endpointslices.discovery.k8s.io", "kubernetes.io/service-name", service.name())
+            .filter(|slice| slice.namespace() == namespace)
+            .collect();
+        if slices.is_empty() {
+            return self.view.readable_in("pods", namespace).is_err()
+                || pods.iter().any(|pod| is_serving(pod));
+        }
+        // With `publishNotReadyAddresses`, `ready` is always true and only `serving` is meaningful.
+        slices.iter().flat_map(|slice| slice["endpoints"].items()).any(|endpoint| {
+            let conditions = &endpoint["conditions"];
+            conditions["serving"].as_bool().unwrap_or(conditions["ready"] != false)
+        })
+    }
+
+    /// Returns the hosts and paths of Ingresses and HTTPRoutes that have a Service as their only backend.
+    pub(super) fn routes_to(&self, service: ServiceName<'a>) -> Vec<&str> {
+        let all = || {
+            let mut routes: BTreeMap<ServiceName<'a>, BTreeSet<String>> = BTreeMap::new();
+            let ingresses = self.view.list("ingresses.networking.k8s.io").flat_map(ingress_routes);
+            let http_routes = self.view.list("httproutes.gateway.networking.k8s.io").flat_map(http_routes);
+            for (service, route) in ingresses.chain(http_routes) {
+                routes.entry(service).or_default().insert(route);
+            }
+            routes
+        };
+        self.routes.get_or_init(all).get(&service).into_iter().flatten().map(String::as_str).collect()
+    }
+
+    /// Returns the Service that a finding about a route, a webhook or an APIService depends on, if there is
+    /// exactly one.
+    pub(super) fn backend_of<'f>(&self, finding: &'f Finding) -> Option<ServiceName<'f>>
+    where
+        'a: 'f,
+    {
+        let object = &finding.object;
+        let get = |resource| self.view.get(resource, "", &object.name);
+        let reference = |service: &'a Value| (service["namespace"].str(), service["name"].str());
+        let of_webhooks = |resource| {
+            let webhooks =
+                get(resource).into_iter().flat_map(|configuration| configuration["webhooks"].items());
+            webhooks.map(|webhook| reference(&webhook["clientConfig"]["service"])).collect()
+        };
+        let services: BTreeSet<ServiceName<'f>> = match object.kind.as_str() {
+            "ValidatingWebhookConfiguration" => {
+                of_webhooks("validatingwebhookconfigurations.admissionregistration.k8s.io")
+            }
+            "MutatingWebhookConfiguration" => {
+                of_webhooks("mutatingwebhookconfigurations.admissionregistration.k8s.io")
+            }
+            "APIService" => {
+                let api = get("apiservices.apiregistration.k8s.io");
+                api.map(|api| reference(&api["spec"]["service"])).into_iter().collect()
+            }
+            _ => {
+                let named = finding.affected.iter().filter(|named| named.kind == "Service");
+                named.map(|service| (service.namespace.as_str(), service.name.as_str())).collect()
+            }
+        };
+        services.first().copied().filter(|_| services.len() == 1)
+    }
+}
+
+fn is_serving(pod: &Value) -> bool {
+    is_live(pod, false) && is_ready(pod)
+}
+
+/// Names a route as users know it: by host and path, or by its object if it has no host.
+fn route_name(object: &Value, host: Option<&str>, path: &str) -> String {
+    let path = if path == "/" { "" } else { path };
+    match host {
+        Some(host) => format!("{host}{path}"),
+        None if path.is_empty() => ObjectRef::of(object).to_string(),
+        None => format!("{path} of {}", ObjectRef::of(object)),
+    }
+}
+
+fn ingress_routes(ingress: &Value) -> Vec<(ServiceName<'_>, String)> {
+    let (namespace, spec) = (ingress.namespace(), &ingress["spec"]);
+    let mut routes = Vec::new();
+    if let Some(name) = spec["defaultBackend"]["service"]["name"].as_str() {
+        routes.push(((namespace, name), format!("the default backend of {}", ObjectRef::of(ingress))));
+    }
+    for rule in spec["rules"].items() {
+        for path in rule["http"]["paths"].items() {
+            let route = route_name(ingress, rule["host"].as_str(), path["path"].str());
+            routes.push(((namespace, path["backend"]["service"]["name"].str()), route));
+        }
+    }
+    routes
+}
+
+fn http_routes(route: &Value) -> Vec<(ServiceName<'_>, String)> {
+    let host = route["spec"]["hostnames"].items().first().and_then(Value::as_str);
+    let mut routes = Vec::new();
+    for rule in route["spec"]["rules"].items() {
+        let weighted: Vec<&Value> = rule["backendRefs"]
+            .items()
+            .iter()
+            .filter(|backend| backend["weight"].as_i64() != Some(0))
+            .collect();
+        if let [backend] = weighted[..]
+            && backend["kind"].as_str().is_none_or(|kind| kind == "Service")
+        {
+            let namespace = backend["namespace"].as_str().unwrap_or(route.namespace());
+            let path = rule["matches"].items().first().map_or("", |first| first["path"]["value"].str());
+            routes.push(((namespace, backend["name"].str()), route_name(route, host, path)));
+        }
+    }
+    routes
+}
