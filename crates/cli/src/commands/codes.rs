@@ -9,9 +9,16 @@ use serde_json::json;
 
 /// List the finding codes of all commands
 #[derive(Args, Debug)]
+#[command(after_help = "\
+Examples:
+  # List every code with its meaning
+  seaworthy codes
+
+  # Print the list for a script
+  seaworthy codes -o json")]
 pub(crate) struct CodesArgs {
     /// The output format: text, json or markdown
-    #[arg(long, value_name = "FORMAT", default_value = "text", hide_possible_values = true)]
+    #[arg(long, short = 'o', value_name = "FORMAT", default_value = "text", hide_possible_values = true)]
     format: Format,
 }
 
@@ -35,7 +42,7 @@ pub(super) fn run(args: &CodesArgs) -> Result<CommandOutput, Failure> {
             let row = |(code, outcome, commands, meaning)| {
                 format!("| `{code}` | {outcome} | `{commands}` | {meaning} |\n")
             };
-            "| Code | At worst | Reported by | Meaning |\n|---|---|---|---|\n".to_owned()
+            "| Code | Highest severity | Reported by | Meaning |\n|---|---|---|---|\n".to_owned()
                 + &rows.map(row).collect::<String>()
         }
         _ => return Err(Failure::usage("--format must be text, json or markdown")),

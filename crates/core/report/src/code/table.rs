@@ -1,312 +1,312 @@
-//! Every finding code, with its worst outcome and its meaning. Codes are a released interface: add, never rename.
+//! Every finding code, with its worst outcome. Codes are a released interface: add, never rename.
 
 use super::{Family, Outcome};
 
 codes! {
     Check {
-        BINDING_FOR_NOBODY: Warn, "a binding gives a role to accounts of which none exists";
-        CONTAINER_MAY_BE_ROOT: Warn, "a container may run as root";
-        CONTAINER_NO_LIMIT: Warn, "a container may use all memory of its node";
-        CONTAINER_NO_READINESS: Warn, "a container is never asked whether it is ready";
-        CONTAINER_NO_REQUESTS: Warn, "a container does not say what it needs";
-        CONTAINER_PRIVILEGED: Warn, "a container may do on its node what it likes";
-        IMAGE_MAY_CHANGE: Warn, "an image is named by a tag that moves";
-        POD_DEFAULT_ACCOUNT: Warn, "pods carry the token of their namespace's default account";
-        POD_SHARES_HOST: Warn, "pods see the network or the processes of their node";
-        PROBES_ALIKE: Warn, "a container is killed when it should only get no requests";
-        WORKLOAD_NO_BUDGET: Warn, "no disruption budget protects a workload";
-        WORKLOAD_ON_ONE_NODE: Warn, "all pods of a workload run on one node";
-        API_CERTIFICATE_EXPIRES_SOON: Warn, "the certificate by which an extension of the API is trusted expires soon";
-        API_CERTIFICATE_EXPIRED: Fail, "the certificate by which an extension of the API is trusted has expired";
-        API_UNAVAILABLE: Fail, "an aggregated API does not answer";
-        CONTROLLER_SILENT: Fail, "no controller manager or scheduler holds its lease";
-        DEFINITION_REFUSED: Fail, "a custom resource is not served";
-        DEFINITION_VERSION_LOST: Fail, "objects may be stored in a version that is not served any more";
-        NAMESPACE_STUCK: Fail, "a namespace was deleted and is still there";
-        SIGNING_REQUEST_PENDING: Warn, "nobody has approved or denied a request for a certificate";
-        WEBHOOK_DOWN: Fail, "a webhook that must be asked has nobody who answers";
-        WEBHOOK_IDLE: Warn, "a webhook that may fail has nobody who answers";
-        NODE_ADDRESSES_LOW: Warn, "a node has nearly no addresses left for pods";
-        NODE_LOSS_NO_ROOM: Warn, "if a node is lost, the others have no room for its pods";
-        NODE_VOLUMES_FULL: Warn, "a node holds nearly as many volumes as its driver can attach";
-        QUOTA_NEARLY_FULL: Warn, "a namespace has nearly used up its quota";
-        ROLLOUT_NO_ROOM: Warn, "a roll-out would stand still, for no node has room for one pod more";
-        SERVICE_ADDRESSES_LOW: Warn, "nearly no addresses are left for Services";
-        ZONE_LOSS_NO_ROOM: Warn, "if a zone is lost, the others have no room for its pods";
-        DEVICES_LOST: Fail, "a node has devices that cannot be used";
-        DEVICES_NOT_ADVERTISED: Fail, "a node has fewer devices than were discovered on it";
-        DEVICES_SCATTERED: Fail, "enough devices are free for a pod, but not on one node";
-        DEVICE_DRIVERS_DIFFER: Warn, "nodes with the same device have different drivers";
-        DEVICE_LAYOUT_FAILED: Fail, "the layout of a node's GPUs could not be applied";
-        DEVICE_OPERATOR_NOT_READY: Fail, "NVIDIA's operator has not set up all nodes";
-        DEVICE_POOL_INCOMPLETE: Fail, "a driver has told only a part of its devices";
-        DEVICE_UNHEALTHY: Fail, "a pod runs with a device that is unhealthy";
-        RESOURCE_CLAIM_WAITING: Fail, "a pod waits for devices that nobody allocates";
-        GATEWAY_CLASS_MISSING: Fail, "a Gateway's class does not exist";
-        GATEWAY_CLASS_REFUSED: Fail, "no controller accepts a GatewayClass";
-        GATEWAY_GRANT_MISSING: Fail, "a route leads into another namespace, which does not allow it";
-        GATEWAY_LISTENER_BROKEN: Fail, "a listener of a Gateway does not work";
-        GATEWAY_NOT_PROGRAMMED: Fail, "a Gateway is not set up";
-        GATEWAY_PARENT_MISSING: Fail, "a route's Gateway does not exist";
-        GATEWAY_PORT_MISSING: Fail, "the Service behind a route does not have the port";
-        GATEWAY_ROUTE_REFUSED: Fail, "a Gateway does not take a route, or cannot resolve what it names";
-        GATEWAY_SERVICE_MISSING: Fail, "the Service behind a route does not exist";
-        MANIFEST_INVALID: Fail, "the API server would reject a manifest";
-        NODE_CORDONED: Warn, "a node takes no new pods, and has not for long";
-        NODE_DISK_PRESSURE: Fail, "a node is short of disk";
-        NODE_FULL: Warn, "a node runs nearly as many pods as it may";
-        NODE_KUBELET_TOO_NEW: Fail, "a kubelet is newer than its API server";
-        NODE_KUBELET_TOO_OLD: Fail, "a kubelet is more than three minor versions behind";
-        NODE_MEMORY_PRESSURE: Fail, "a node is short of memory";
-        NODE_NETWORK_UNAVAILABLE: Fail, "a node's network for pods is not set up";
-        NODE_NOT_READY: Fail, "a kubelet says that its node is not ready";
-        NODE_PID_PRESSURE: Fail, "a node is short of process ids";
-        NODE_PROBLEM: Fail, "a node's kernel, disk or runtime is broken, as node-problem-detector sees it";
-        NODE_POOL_MIXED: Warn, "nodes of one pool run different systems";
-        NODE_RESTARTS_SERVICES: Warn, "a node's kubelet or runtime is restarted again and again";
-        NODE_SILENT: Fail, "nothing is heard of a node";
-        NODE_UNINITIALIZED: Fail, "no cloud controller has set a node up";
-        ALERTING_NOT_READY: Fail, "Prometheus or Alertmanager does not run as asked for";
-        APPLICATION_DEGRADED: Fail, "Argo CD finds an application degraded";
-        BACKUP_FAILED: Fail, "Velero's newest backup of a schedule failed";
-        BACKUP_LOCATION_UNAVAILABLE: Fail, "Velero cannot reach where it keeps backups";
-        CERTIFICATE_NOT_READY: Fail, "cert-manager cannot issue or renew a certificate";
-        DATABASE_NOT_READY: Fail, "a database that an operator runs is not ready";
-        INFERENCE_NOT_READY: Fail, "a model is not served";
-        ISSUER_NOT_READY: Fail, "cert-manager cannot use an issuer";
-        MACHINE_NOT_READY: Fail, "a machine that was ordered has not joined as a node";
-        OPERATOR_DEGRADED: Fail, "a part of the platform is degraded, as its operator says";
-        RELEASE_NOT_READY: Fail, "Flux cannot bring the cluster to what is declared";
-        SCALER_NOT_READY: Fail, "KEDA cannot scale a workload";
-        SECRET_NOT_SYNCED: Fail, "a secret cannot be read from where it is kept";
-        SNAPSHOT_FAILED: Fail, "a snapshot of a volume failed";
-        POD_CONFIG_MISSING: Fail, "a ConfigMap, a Secret or a key that the pod reads does not exist";
-        POD_CRASH_LOOP: Fail, "a container ends again and again";
-        POD_FAILED: Fail, "a pod failed and nobody replaces it";
-        POD_FAILS_REPEATEDLY: Warn, "a controller's pods fail as soon as they are made";
-        POD_IMAGE_PULL: Fail, "an image cannot be pulled";
-        POD_INIT_STUCK: Fail, "an init container runs on and on";
-        POD_JOB_FAILED: Fail, "a Job gave up";
-        POD_NODE_GONE: Fail, "the pod's node does not exist";
-        POD_NODE_LOST: Fail, "the pod's node is silent or not ready";
-        POD_NOT_READY: Fail, "a container runs and does not become ready, or has ended and is not started again";
-        POD_NOT_SCHEDULED: Fail, "no scheduler has looked at the pod, or the scheduler fails at it";
-        POD_OOM_KILLED: Fail, "a container was killed for want of memory, even if it runs now";
-        POD_READINESS_GATE: Fail, "every container is ready, a readiness gate is not met";
-        POD_REJECTED: Fail, "kubelets refuse the pods that a controller makes: a device or a resource is gone";
-        POD_RESTARTS: Warn, "a container was restarted lately, too seldom to be a loop";
-        POD_START_ERROR: Fail, "the runtime cannot make or start a container";
-        POD_STUCK_CREATING: Fail, "containers are in creation for too long";
-        POD_TERMINATING_STUCK: Fail, "the pod terminates long past its grace period";
-        POD_UNSCHEDULABLE: Fail, "no node fits";
-        POD_WAITING: Fail, "a container waits for a reason that is none of the known ones";
-        ROUTE_CLASS_MISSING: Fail, "the Ingress's class does not exist";
-        ROUTE_NO_CLASS: Warn, "the Ingress names no class and there is no default";
-        ROUTE_NO_ENDPOINTS: Fail, "nobody ready stands behind the Service";
-        ROUTE_PORT_MISSING: Fail, "the Service does not have the port";
-        ROUTE_PORT_UNSERVED: Fail, "pods are ready, but none has the port";
-        ROUTE_RESOURCE_MISSING: Fail, "the resource that is to answer does not exist";
-        ROUTE_SCALED_TO_ZERO: Warn, "the workload behind the route is scaled to zero";
-        ROUTE_SERVICE_MISSING: Fail, "the Service does not exist";
-        ROUTE_TLS_EXPIRED: Fail, "the certificate has expired";
-        ROUTE_TLS_EXPIRES_SOON: Warn, "the certificate expires soon for how long it lives";
-        ROUTE_TLS_HOST_MISMATCH: Fail, "the certificate does not hold for the host";
-        ROUTE_TLS_INVALID: Fail, "the Secret holds no certificate or no key";
-        ROUTE_TLS_NOT_YET_VALID: Fail, "the certificate is not valid yet";
-        ROUTE_TLS_SECRET_MISSING: Fail, "the Secret does not exist";
-        ROUTE_TLS_TYPE: Warn, "the Secret is not of type kubernetes.io/tls";
-        POLICY_BLOCKS_NAMES: Warn, "a network policy keeps pods from asking for names";
-        POLICY_SELECTS_NOTHING: Warn, "a network policy selects no pod and no workload";
-        SERVICE_ENDPOINTS_STALE: Fail, "pods that have long been ready are no endpoints of their Service";
-        SERVICE_NO_ADDRESS: Fail, "a load balancer has no address";
-        SERVICE_NO_ENDPOINTS: Fail, "a Service has ready pods, and no endpoints";
-        SERVICE_PORT_UNSERVED: Fail, "pods are ready, but none has the port that a Service names";
-        SERVICE_SELECTS_NOTHING: Warn, "a Service selects no pod and no workload";
-        ACCOUNT_MISSING: Warn, "a workload's service account does not exist";
-        BINDING_ROLE_MISSING: Warn, "a binding gives a role that does not exist";
-        CONFIG_EDITED: Warn, "a ConfigMap differs from what was last applied";
-        CONFIG_MAP_MISSING: Warn, "a workload reads a ConfigMap that does not exist";
-        LABEL_GONE: Warn, "nodes are selected by a label that Kubernetes does not set any more";
-        PRIORITY_CLASS_MISSING: Warn, "a workload's priority class does not exist";
-        PULL_SECRET_MISSING: Warn, "a workload's pull secret does not exist";
-        RUNTIME_CLASS_MISSING: Warn, "a workload's runtime class does not exist";
-        SECRET_MISSING: Warn, "a workload reads a Secret that does not exist";
-        STATEFULSET_SERVICE_MISSING: Warn, "a StatefulSet's Service does not exist";
-        UPGRADE_API_REMOVED: Fail, "a client speaks a version of an API that the next release does not serve";
-        UPGRADE_GATE_REFUSED: Fail, "a component is told of a feature gate that the next release refuses";
-        UPGRADE_KUBELET_TOO_OLD: Fail, "a kubelet is too old for the next release's API server";
-        UPGRADE_METRIC_GONE: Warn, "an alert or a dashboard asks for a metric that the next release does not export";
-        UPGRADE_OBJECTS_LOST: Fail, "objects are stored in a form that the next release cannot read";
-        UPGRADE_RELEASE_BROKEN: Fail, "a Helm release holds objects of an API that is not served any more";
-        UPGRADE_RIGHTS_SHRINK: Warn, "a role lets its holders do less after the upgrade";
-        UPGRADE_STATIC_POD_REFUSED: Fail, "a static pod refers to objects of the API";
-        UPGRADE_VERSION_STORED: Warn, "custom resources may be stored in more than one version";
-        UPGRADE_WEBHOOK_ALONE: Warn, "a webhook that must be asked runs on one node only";
-        CLAIM_BEYOND_REPLICAS: Fail, "a claim of a StatefulSet's ordinal that is not wanted any more";
-        CLAIM_CLASS_MISSING: Fail, "a pending claim's class does not exist";
-        CLAIM_DELETED_IN_USE: Warn, "a claim was deleted and is kept only while pods use it";
-        CLAIM_DELETION_STUCK: Warn, "a claim was deleted and no pod uses it, yet a finalizer holds it";
-        CLAIM_DRIVER_MISSING: Fail, "a pending claim's class names a driver that is not installed";
-        CLAIM_LOST: Fail, "a claim's volume is gone";
-        CLAIM_MISSING: Fail, "a pod waits for a claim that does not exist";
-        CLAIM_NO_CLASS: Fail, "a pending claim names no class and there is no default";
-        CLAIM_NO_VOLUME: Fail, "a pending claim is not provisioned for and no volume fits";
-        CLAIM_PENDING: Fail, "a claim that should be bound is not";
-        CLAIM_REPLICA_MISSING: Fail, "a StatefulSet wants the replica, but nobody mounts its claim";
-        CLAIM_RESIZE_FAILED: Fail, "a claim's volume cannot grow as asked for";
-        CLAIM_RESIZE_STUCK: Warn, "a claim's volume has long been about to grow";
-        CLAIM_UNUSED: Fail, "a bound claim that nobody uses";
-        CLAIM_VOLUME_MISSING: Fail, "a claim asks for a volume that does not exist";
-        CLAIM_VOLUME_TAKEN: Fail, "a claim asks for a volume that is kept for another";
-        CLAIM_WITHOUT_POD: Warn, "a workload wants pods with this claim and has none";
-        CLASS_DRIVER_MISSING: Warn, "a class names a driver that is not installed";
-        CLASS_MANY_DEFAULTS: Warn, "several storage classes are the default";
-        VOLUME_ATTACH_FAILED: Fail, "a volume cannot be attached to a node";
-        VOLUME_DETACH_FAILED: Warn, "a volume does not leave a node";
-        VOLUME_FAILED: Fail, "a volume could not be reclaimed";
-        VOLUME_MULTI_ATTACH: Fail, "a pod waits for a volume that a pod on another node holds";
-        VOLUME_NODE_GONE: Fail, "a volume is tied to nodes of which none exists";
-        VOLUME_NOT_DELETED: Fail, "volumes outlive their claims although they should be deleted";
-        VOLUME_ON_LOST_NODE: Fail, "a volume is attached to a node that does not exist";
-        VOLUME_POLICY_DRIFTED: Warn, "a volume will be deleted with its claim, and its class says to keep it";
-        VOLUME_RELEASED: Fail, "volumes were kept after their claims and lie about";
-        AUTOSCALER_AT_LIMIT: Warn, "an autoscaler wants more replicas than it may make";
-        AUTOSCALER_NO_METRICS: Fail, "an autoscaler does not learn the load";
-        AUTOSCALER_STUCK: Fail, "an autoscaler cannot scale its workload";
-        AUTOSCALER_TARGET_MISSING: Fail, "an autoscaler's workload does not exist";
-        BUDGETS_OVERLAP: Fail, "two disruption budgets select the same pod";
-        BUDGET_BLOCKS_DRAIN: Warn, "a disruption budget allows no eviction although all pods are well";
-        CRONJOB_FAILS: Fail, "a CronJob runs and does not succeed any more";
-        CRONJOB_LATE: Warn, "a CronJob has not started when its schedule says";
-        DAEMON_MISPLACED: Warn, "a DaemonSet runs on nodes where it should not";
-        DAEMON_PODS_MISSING: Warn, "a DaemonSet does not run on all its nodes";
-        JOB_FAILED: Fail, "a Job gave up";
-        OWNER_MISSING: Warn, "an object outlives its owner";
-        PROBES_CONTRADICT: Warn, "a container may be killed before it is first asked whether it is ready";
-        PROBE_PORT_MISSING: Fail, "a probe asks a port that its container does not have";
-        WORKLOAD_ACCOUNT_MISSING: Fail, "pods are not made, for their service account does not exist";
-        WORKLOAD_MISCOUNTED: Fail, "a workload has more or fewer pods than it asks for, and stays so";
-        WORKLOAD_OUTSIDE_LIMITS: Fail, "pods are not made, for a LimitRange forbids what they ask for";
-        WORKLOAD_OVER_QUOTA: Fail, "pods are not made, for the namespace's quota is used up";
-        WORKLOAD_PODS_REFUSED: Fail, "the API server refuses to make a workload's pods";
-        WORKLOAD_REFUSED_BY_POLICY: Fail, "pods are not made, for a policy or a webhook denies them";
-        WORKLOAD_REFUSED_BY_SECURITY: Fail, "pods are not made, for they violate the namespace's Pod Security";
-        WORKLOAD_ROLLOUT_STUCK: Fail, "a roll-out makes no progress any more";
-        WORKLOAD_UNAVAILABLE: Fail, "a workload has too few pods that are ready";
-        WORKLOAD_WEBHOOK_DOWN: Fail, "pods are not made, for a webhook that must be asked does not answer";
+        BINDING_FOR_NOBODY: Warn,
+        CONTAINER_MAY_BE_ROOT: Warn,
+        CONTAINER_NO_LIMIT: Warn,
+        CONTAINER_NO_READINESS: Warn,
+        CONTAINER_NO_REQUESTS: Warn,
+        CONTAINER_PRIVILEGED: Warn,
+        IMAGE_MAY_CHANGE: Warn,
+        POD_DEFAULT_ACCOUNT: Warn,
+        POD_SHARES_HOST: Warn,
+        PROBES_ALIKE: Warn,
+        WORKLOAD_NO_BUDGET: Warn,
+        WORKLOAD_ON_ONE_NODE: Warn,
+        API_CERTIFICATE_EXPIRES_SOON: Warn,
+        API_CERTIFICATE_EXPIRED: Fail,
+        API_UNAVAILABLE: Fail,
+        CONTROLLER_SILENT: Fail,
+        DEFINITION_REFUSED: Fail,
+        DEFINITION_VERSION_LOST: Fail,
+        NAMESPACE_STUCK: Fail,
+        SIGNING_REQUEST_PENDING: Warn,
+        WEBHOOK_DOWN: Fail,
+        WEBHOOK_IDLE: Warn,
+        NODE_ADDRESSES_LOW: Warn,
+        NODE_LOSS_NO_ROOM: Warn,
+        NODE_VOLUMES_FULL: Warn,
+        QUOTA_NEARLY_FULL: Warn,
+        ROLLOUT_NO_ROOM: Warn,
+        SERVICE_ADDRESSES_LOW: Warn,
+        ZONE_LOSS_NO_ROOM: Warn,
+        DEVICES_LOST: Fail,
+        DEVICES_NOT_ADVERTISED: Fail,
+        DEVICES_SCATTERED: Fail,
+        DEVICE_DRIVERS_DIFFER: Warn,
+        DEVICE_LAYOUT_FAILED: Fail,
+        DEVICE_OPERATOR_NOT_READY: Fail,
+        DEVICE_POOL_INCOMPLETE: Fail,
+        DEVICE_UNHEALTHY: Fail,
+        RESOURCE_CLAIM_WAITING: Fail,
+        GATEWAY_CLASS_MISSING: Fail,
+        GATEWAY_CLASS_REFUSED: Fail,
+        GATEWAY_GRANT_MISSING: Fail,
+        GATEWAY_LISTENER_BROKEN: Fail,
+        GATEWAY_NOT_PROGRAMMED: Fail,
+        GATEWAY_PARENT_MISSING: Fail,
+        GATEWAY_PORT_MISSING: Fail,
+        GATEWAY_ROUTE_REFUSED: Fail,
+        GATEWAY_SERVICE_MISSING: Fail,
+        MANIFEST_INVALID: Fail,
+        NODE_CORDONED: Warn,
+        NODE_DISK_PRESSURE: Fail,
+        NODE_FULL: Warn,
+        NODE_KUBELET_TOO_NEW: Fail,
+        NODE_KUBELET_TOO_OLD: Fail,
+        NODE_MEMORY_PRESSURE: Fail,
+        NODE_NETWORK_UNAVAILABLE: Fail,
+        NODE_NOT_READY: Fail,
+        NODE_PID_PRESSURE: Fail,
+        NODE_PROBLEM: Fail,
+        NODE_POOL_MIXED: Warn,
+        NODE_RESTARTS_SERVICES: Warn,
+        NODE_SILENT: Fail,
+        NODE_UNINITIALIZED: Fail,
+        ALERTING_NOT_READY: Fail,
+        APPLICATION_DEGRADED: Fail,
+        BACKUP_FAILED: Fail,
+        BACKUP_LOCATION_UNAVAILABLE: Fail,
+        CERTIFICATE_NOT_READY: Fail,
+        DATABASE_NOT_READY: Fail,
+        INFERENCE_NOT_READY: Fail,
+        ISSUER_NOT_READY: Fail,
+        MACHINE_NOT_READY: Fail,
+        OPERATOR_DEGRADED: Fail,
+        RELEASE_NOT_READY: Fail,
+        SCALER_NOT_READY: Fail,
+        SECRET_NOT_SYNCED: Fail,
+        SNAPSHOT_FAILED: Fail,
+        POD_CONFIG_MISSING: Fail,
+        POD_CRASH_LOOP: Fail,
+        POD_FAILED: Fail,
+        POD_FAILS_REPEATEDLY: Warn,
+        POD_IMAGE_PULL: Fail,
+        POD_INIT_STUCK: Fail,
+        POD_JOB_FAILED: Fail,
+        POD_NODE_GONE: Fail,
+        POD_NODE_LOST: Fail,
+        POD_NOT_READY: Fail,
+        POD_NOT_SCHEDULED: Fail,
+        POD_OOM_KILLED: Fail,
+        POD_READINESS_GATE: Fail,
+        POD_REJECTED: Fail,
+        POD_RESTARTS: Warn,
+        POD_START_ERROR: Fail,
+        POD_STUCK_CREATING: Fail,
+        POD_TERMINATING_STUCK: Fail,
+        POD_UNSCHEDULABLE: Fail,
+        POD_WAITING: Fail,
+        ROUTE_CLASS_MISSING: Fail,
+        ROUTE_NO_CLASS: Warn,
+        ROUTE_NO_ENDPOINTS: Fail,
+        ROUTE_PORT_MISSING: Fail,
+        ROUTE_PORT_UNSERVED: Fail,
+        ROUTE_RESOURCE_MISSING: Fail,
+        ROUTE_SCALED_TO_ZERO: Warn,
+        ROUTE_SERVICE_MISSING: Fail,
+        ROUTE_TLS_EXPIRED: Fail,
+        ROUTE_TLS_EXPIRES_SOON: Warn,
+        ROUTE_TLS_HOST_MISMATCH: Fail,
+        ROUTE_TLS_INVALID: Fail,
+        ROUTE_TLS_NOT_YET_VALID: Fail,
+        ROUTE_TLS_SECRET_MISSING: Fail,
+        ROUTE_TLS_TYPE: Warn,
+        POLICY_BLOCKS_NAMES: Warn,
+        POLICY_SELECTS_NOTHING: Warn,
+        SERVICE_ENDPOINTS_STALE: Fail,
+        SERVICE_NO_ADDRESS: Fail,
+        SERVICE_NO_ENDPOINTS: Fail,
+        SERVICE_PORT_UNSERVED: Fail,
+        SERVICE_SELECTS_NOTHING: Warn,
+        ACCOUNT_MISSING: Warn,
+        BINDING_ROLE_MISSING: Warn,
+        CONFIG_EDITED: Warn,
+        CONFIG_MAP_MISSING: Warn,
+        LABEL_GONE: Warn,
+        PRIORITY_CLASS_MISSING: Warn,
+        PULL_SECRET_MISSING: Warn,
+        RUNTIME_CLASS_MISSING: Warn,
+        SECRET_MISSING: Warn,
+        STATEFULSET_SERVICE_MISSING: Warn,
+        UPGRADE_API_REMOVED: Fail,
+        UPGRADE_GATE_REFUSED: Fail,
+        UPGRADE_KUBELET_TOO_OLD: Fail,
+        UPGRADE_METRIC_GONE: Warn,
+        UPGRADE_OBJECTS_LOST: Fail,
+        UPGRADE_RELEASE_BROKEN: Fail,
+        UPGRADE_RIGHTS_SHRINK: Warn,
+        UPGRADE_STATIC_POD_REFUSED: Fail,
+        UPGRADE_VERSION_STORED: Warn,
+        UPGRADE_WEBHOOK_ALONE: Warn,
+        CLAIM_BEYOND_REPLICAS: Fail,
+        CLAIM_CLASS_MISSING: Fail,
+        CLAIM_DELETED_IN_USE: Warn,
+        CLAIM_DELETION_STUCK: Warn,
+        CLAIM_DRIVER_MISSING: Fail,
+        CLAIM_LOST: Fail,
+        CLAIM_MISSING: Fail,
+        CLAIM_NO_CLASS: Fail,
+        CLAIM_NO_VOLUME: Fail,
+        CLAIM_PENDING: Fail,
+        CLAIM_REPLICA_MISSING: Fail,
+        CLAIM_RESIZE_FAILED: Fail,
+        CLAIM_RESIZE_STUCK: Warn,
+        CLAIM_UNUSED: Fail,
+        CLAIM_VOLUME_MISSING: Fail,
+        CLAIM_VOLUME_TAKEN: Fail,
+        CLAIM_WITHOUT_POD: Warn,
+        CLASS_DRIVER_MISSING: Warn,
+        CLASS_MANY_DEFAULTS: Warn,
+        VOLUME_ATTACH_FAILED: Fail,
+        VOLUME_DETACH_FAILED: Warn,
+        VOLUME_FAILED: Fail,
+        VOLUME_MULTI_ATTACH: Fail,
+        VOLUME_NODE_GONE: Fail,
+        VOLUME_NOT_DELETED: Fail,
+        VOLUME_ON_LOST_NODE: Fail,
+        VOLUME_POLICY_DRIFTED: Warn,
+        VOLUME_RELEASED: Fail,
+        AUTOSCALER_AT_LIMIT: Warn,
+        AUTOSCALER_NO_METRICS: Fail,
+        AUTOSCALER_STUCK: Fail,
+        AUTOSCALER_TARGET_MISSING: Fail,
+        BUDGETS_OVERLAP: Fail,
+        BUDGET_BLOCKS_DRAIN: Warn,
+        CRONJOB_FAILS: Fail,
+        CRONJOB_LATE: Warn,
+        DAEMON_MISPLACED: Warn,
+        DAEMON_PODS_MISSING: Warn,
+        JOB_FAILED: Fail,
+        OWNER_MISSING: Warn,
+        PROBES_CONTRADICT: Warn,
+        PROBE_PORT_MISSING: Fail,
+        WORKLOAD_ACCOUNT_MISSING: Fail,
+        WORKLOAD_MISCOUNTED: Fail,
+        WORKLOAD_OUTSIDE_LIMITS: Fail,
+        WORKLOAD_OVER_QUOTA: Fail,
+        WORKLOAD_PODS_REFUSED: Fail,
+        WORKLOAD_REFUSED_BY_POLICY: Fail,
+        WORKLOAD_REFUSED_BY_SECURITY: Fail,
+        WORKLOAD_ROLLOUT_STUCK: Fail,
+        WORKLOAD_UNAVAILABLE: Fail,
+        WORKLOAD_WEBHOOK_DOWN: Fail,
     }
     ActiveCheck {
-        ACTIVE_CLAIM_UNREADABLE: Fail, "a claim that is bound and mounted cannot be read";
-        ACTIVE_CLAIM_FULL: Fail, "a claim has hardly any room left";
-        ACTIVE_POD_NOT_STARTED: Fail, "a node does not start a pod";
-        ACTIVE_POD_UNREACHABLE: Fail, "pods on one node do not reach pods on another";
-        ACTIVE_SERVICE_UNREACHABLE: Fail, "pods on a node do not reach a Service";
-        ACTIVE_NAME_UNKNOWN: Fail, "pods on a node do not resolve the name of a Service";
-        ACTIVE_POLICY_NOT_ENFORCED: Fail, "a NetworkPolicy denies a connection, and it comes about";
-        ACTIVE_POLICY_UNKNOWN_HERE: Warn, "NetworkPolicies are not enforced here, and there are none";
-        ACTIVE_POLICY_BLOCKS_ALLOWED: Fail, "a NetworkPolicy allows a connection, and it does not come about";
-        ACTIVE_ROLLOUT_STUCK: Fail, "a Deployment does not get where it must";
-        ACTIVE_VOLUME_NOT_MADE: Fail, "a claim gets no volume, or a pod cannot mount it";
-        ACTIVE_VOLUME_NOT_WRITTEN: Fail, "a new volume takes no data";
-        ACTIVE_VOLUME_LOST: Fail, "the next pod does not find what was written";
+        ACTIVE_CLAIM_UNREADABLE: Fail,
+        ACTIVE_CLAIM_FULL: Fail,
+        ACTIVE_POD_NOT_STARTED: Fail,
+        ACTIVE_POD_UNREACHABLE: Fail,
+        ACTIVE_SERVICE_UNREACHABLE: Fail,
+        ACTIVE_NAME_UNKNOWN: Fail,
+        ACTIVE_POLICY_NOT_ENFORCED: Fail,
+        ACTIVE_POLICY_UNKNOWN_HERE: Warn,
+        ACTIVE_POLICY_BLOCKS_ALLOWED: Fail,
+        ACTIVE_ROLLOUT_STUCK: Fail,
+        ACTIVE_VOLUME_NOT_MADE: Fail,
+        ACTIVE_VOLUME_NOT_WRITTEN: Fail,
+        ACTIVE_VOLUME_LOST: Fail,
     }
     Probe {
-        SERVER_NAME_UNKNOWN: Fail, "its name has no address";
-        SERVER_UNREACHABLE: Fail, "nothing accepts a connection";
-        SERVER_SILENT: Fail, "it accepts connections and then says nothing";
-        SERVER_TLS: Fail, "no encrypted connection comes about";
-        SERVER_CERTIFICATE: Fail, "its certificate does not hold";
-        SERVER_CERTIFICATE_EXPIRES: Fail, "a certificate of its chain expires soon";
-        SERVER_LOGIN: Fail, "it does not let in who asks";
-        SERVER_ANSWER: Fail, "it answers with an error, or otherwise than it must";
-        SERVER_NOT_READY: Fail, "it starts, loads or recovers, and serves nobody yet";
-        SERVER_ADDRESS_DEAD: Warn, "some of its addresses do not answer";
-        SERVER_CONNECTIONS: Fail, "few connections are left, or none";
-        SERVER_READ_ONLY: Fail, "it takes no writes, where a server for writes was asked for";
-        SERVER_REPLICATION: Fail, "a replica is behind, stopped or missing";
-        SERVER_LOG_RETAINED: Warn, "it keeps its log for a consumer that is gone";
-        SERVER_AGE: Fail, "transaction numbers run out";
-        SERVER_MEMORY: Fail, "its memory is full, or nearly";
-        SERVER_DISK: Fail, "it does not get written what it should keep";
-        SERVER_PARTITIONS: Fail, "partitions have no leader, or too few copies";
-        SERVER_MEMBERS: Fail, "members of its cluster are missing, or it has no leader";
-        SERVER_CLOCK: Fail, "its clock and this one differ";
-        SERVER_CONTRACT: Fail, "its interface breaks with what clients were written for";
-        SERVER_SLOWER: Fail, "it answers more slowly than before";
-        SERVER_WRITES_LOST: Fail, "writes that it took are gone";
-        SERVER_WRITES_PAUSED: Fail, "it took no writes for too long";
-        DEVICE_UNUSABLE: Fail, "an accelerator cannot be used";
-        DEVICE_SLOW: Warn, "an accelerator is slower than its neighbours";
-        DEVICE_WRONG: Fail, "an accelerator computes wrong answers";
+        SERVER_NAME_UNKNOWN: Fail,
+        SERVER_UNREACHABLE: Fail,
+        SERVER_SILENT: Fail,
+        SERVER_TLS: Fail,
+        SERVER_CERTIFICATE: Fail,
+        SERVER_CERTIFICATE_EXPIRES: Fail,
+        SERVER_LOGIN: Fail,
+        SERVER_ANSWER: Fail,
+        SERVER_NOT_READY: Fail,
+        SERVER_ADDRESS_DEAD: Warn,
+        SERVER_CONNECTIONS: Fail,
+        SERVER_READ_ONLY: Fail,
+        SERVER_REPLICATION: Fail,
+        SERVER_LOG_RETAINED: Warn,
+        SERVER_AGE: Fail,
+        SERVER_MEMORY: Fail,
+        SERVER_DISK: Fail,
+        SERVER_PARTITIONS: Fail,
+        SERVER_MEMBERS: Fail,
+        SERVER_CLOCK: Fail,
+        SERVER_CONTRACT: Fail,
+        SERVER_SLOWER: Fail,
+        SERVER_WRITES_LOST: Fail,
+        SERVER_WRITES_PAUSED: Fail,
+        DEVICE_UNUSABLE: Fail,
+        DEVICE_SLOW: Warn,
+        DEVICE_WRONG: Fail,
     }
     Drift {
-        RIGHTS_WIDENED: Fail, "a role or a binding grants more permissions than were declared";
-        POLICY_WEAKENED: Fail, "a webhook, quota, policy or Pod Security level was weakened or deleted";
-        DEFAULT_CHANGED: Fail, "the default class or priority differs from the declared one";
-        OBJECT_GONE: Fail, "a declared object does not exist";
-        OBJECT_CHANGED: Warn, "an object differs from its declaration";
-        OBJECT_NEW: Warn, "an object was created after the state given by --since";
+        RIGHTS_WIDENED: Fail,
+        POLICY_WEAKENED: Fail,
+        DEFAULT_CHANGED: Fail,
+        OBJECT_GONE: Fail,
+        OBJECT_CHANGED: Warn,
+        OBJECT_NEW: Warn,
     }
     Trial {
-        ARRIVAL_NOT_READY: Fail, "a workload of the new manifests would not become ready";
-        ARRIVAL_REFUSED: Fail, "the API server would reject an object of the new manifests";
-        LOSS_NOT_SURVIVED: Warn, "a workload does not recover from the loss of a node, a zone or a webhook";
-        REPLICASET_RUNAWAY: Fail, "a ReplicaSet creates more pods than desired while its controller's cache is stale";
-        PLANTED_DEFECT_MISSED: Fail, "no check reported a problem that was injected into the demo cluster";
-        LOOKALIKE_FLAGGED: Fail, "a check reported a healthy object of the demo cluster";
+        ARRIVAL_NOT_READY: Fail,
+        ARRIVAL_REFUSED: Fail,
+        LOSS_NOT_SURVIVED: Warn,
+        REPLICASET_RUNAWAY: Fail,
+        PLANTED_DEFECT_MISSED: Fail,
+        LOOKALIKE_FLAGGED: Fail,
     }
     Rehearse {
-        UPGRADE_RESTARTS_PODS: Fail, "the new controllers restart an unchanged workload";
-        UPGRADE_PROGRAM_FAILS: Fail, "a component of the new version crashes";
-        UPGRADE_BREAKS_RULE: Fail, "a volume is used on two nodes, or a StatefulSet has two pods with one name";
-        UPGRADE_DRAIN_BLOCKED: Fail, "a node cannot be drained in time";
-        UPGRADE_SERVICE_SILENT: Fail, "a Service has no ready endpoints";
-        UPGRADE_TEST_FAILED: Fail, "a smoke test passed before the upgrade and fails after it";
-        UPGRADE_NO_WAY_BACK: Warn, "a rollback loses objects or fields, or leaves add-ons upgraded";
-        UPGRADE_STEP_FAILED: Fail, "a step of the plan failed";
-        UPGRADE_POD_LOST: Warn, "--live evicted a pod that has no controller";
-        UPGRADE_DATA_LOST: Warn, "--live evicted a pod and deleted its emptyDir data";
-        UPGRADE_EVICTION_REFUSED: Fail, "the plan forbids an eviction that loses a pod or data, so the run stopped";
-        UPGRADE_NEW_ERRORS: Warn, "a component logs errors that it did not log before the upgrade";
+        UPGRADE_RESTARTS_PODS: Fail,
+        UPGRADE_PROGRAM_FAILS: Fail,
+        UPGRADE_BREAKS_RULE: Fail,
+        UPGRADE_DRAIN_BLOCKED: Fail,
+        UPGRADE_SERVICE_SILENT: Fail,
+        UPGRADE_TEST_FAILED: Fail,
+        UPGRADE_NO_WAY_BACK: Warn,
+        UPGRADE_STEP_FAILED: Fail,
+        UPGRADE_POD_LOST: Warn,
+        UPGRADE_DATA_LOST: Warn,
+        UPGRADE_EVICTION_REFUSED: Fail,
+        UPGRADE_NEW_ERRORS: Warn,
     }
     Copy {
-        COPY_DIFFERS: Warn, "two clusters differ in a way that affects a rehearsal";
-        COPY_SECRETS_REDACTED: Warn, "Secrets were loaded with placeholder values";
-        COPY_WORKLOAD_NOT_READY: Fail, "a loaded workload did not become ready";
+        COPY_DIFFERS: Warn,
+        COPY_SECRETS_REDACTED: Warn,
+        COPY_WORKLOAD_NOT_READY: Fail,
     }
     Simulation {
-        PROPERTY_VIOLATED: Fail, "a run violated a property";
-        PROPERTY_NEVER_REACHED: Fail, "no run exercised a property";
-        PROPERTY_UNDECIDED: Fail, "a run ended before a property could be decided";
-        FAULT_NEVER_FIRED: Fail, "a fault affected nothing";
-        RUN_BROKEN_OFF: Fail, "a run was aborted";
-        PROGRAM_FAILED: Fail, "a controller crashed";
-        UNEXPECTED_RESULT: Fail, "the result differs from the one that the scenario expects";
-        BUG_FOUND: Fail, "a search found a failing run";
+        PROPERTY_VIOLATED: Fail,
+        PROPERTY_NEVER_REACHED: Fail,
+        PROPERTY_UNDECIDED: Fail,
+        FAULT_NEVER_FIRED: Fail,
+        RUN_BROKEN_OFF: Fail,
+        PROGRAM_FAILED: Fail,
+        UNEXPECTED_RESULT: Fail,
+        BUG_FOUND: Fail,
     }
     Workflow {
-        STEP_FAILED: Fail, "a step of a workflow, a steps file or a scenario failed";
-        STEP_TIMED_OUT: Fail, "a workflow step timed out";
-        WORKFLOW_INVALID: Fail, "a workflow file is invalid";
+        STEP_FAILED: Fail,
+        STEP_TIMED_OUT: Fail,
+        WORKFLOW_INVALID: Fail,
     }
     Catalog {
-        FIXTURE_MISSING: Fail, "an entry has no readable fixtures";
-        FIXTURE_DIFFERS: Fail, "an entry does not give the result that its fixture expects";
-        LABEL_MISSING: Fail, "an entry lacks a required label or annotation";
-        PARAMETER_UNTOLD: Fail, "a parameter has no type or no description";
-        SECRET_WRITTEN: Fail, "a sensitive parameter has a default value";
-        FETCHES_UNFIXED: Fail, "a step downloads content that is not pinned by a digest";
-        INSTALLS_WHILE_IT_RUNS: Fail, "a step installs packages at run time";
-        TEMPLATE_UNKNOWN: Fail, "a step uses a template that does not exist";
-        PRIVILEGED: Fail, "a step is privileged without a stated reason";
-        IMAGE_OPEN: Fail, "an image is chosen by an expression";
-        IMAGE_NOT_FIXED: Fail, "an image is not pinned by a digest";
-        IMAGE_INVALID: Fail, "an image reference is invalid";
-        IMAGE_FROM_ELSEWHERE: Fail, "an image is not from an allowed repository";
+        FIXTURE_MISSING: Fail,
+        FIXTURE_DIFFERS: Fail,
+        LABEL_MISSING: Fail,
+        PARAMETER_UNTOLD: Fail,
+        SECRET_WRITTEN: Fail,
+        FETCHES_UNFIXED: Fail,
+        INSTALLS_WHILE_IT_RUNS: Fail,
+        TEMPLATE_UNKNOWN: Fail,
+        PRIVILEGED: Fail,
+        IMAGE_OPEN: Fail,
+        IMAGE_NOT_FIXED: Fail,
+        IMAGE_INVALID: Fail,
+        IMAGE_FROM_ELSEWHERE: Fail,
     }
     Reporting {
-        WAIVER_EXPIRED: Warn, "a waiver has expired and its finding is still present";
-        COULD_NOT_LOOK: Error, "a scheduled check could not read its input";
-        NOT_JUDGED: Skip, "a check skipped resources that were not read";
+        WAIVER_EXPIRED: Warn,
+        COULD_NOT_LOOK: Error,
+        NOT_JUDGED: Skip,
     }
 }

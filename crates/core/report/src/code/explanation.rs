@@ -1,0 +1,113 @@
+//! The documentation of each finding code, read from the YAML files in `codes/`.
+
+use super::Code;
+use object::Value;
+use std::sync::LazyLock;
+
+/// What `seaworthy explain` and the manual say about a code.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Explanation {
+    /// One lowercase line without a full stop.
+    pub meaning: String,
+    /// The reasons, conditions and statuses that Kubernetes shows for this problem.
+    pub reasons: Vec<String>,
+    /// A finding as a report shows it.
+    pub example: String,
+    /// The usual causes, as sentences with `code` in backticks.
+    pub causes: Vec<String>,
+    /// The steps of the fix, in the same form.
+    pub fix: Vec<String>,
+    /// The names of the check's parameters that affect this code.
+    pub parameters: Vec<String>,
+}
+
+macro_rules! files {
+    ($($name:literal),* $(,)?) => {
+        &[$(include_str!(concat!("../../codes/", $name, ".yaml"))),*]
+    };
+}
+
+const FILES: &[&str] = files![
+    "active-checks",
+    "advice",
+    "capacity",
+    "catalog",
+    "configuration",
+    "control-plane",
+    "copy",
+    "devices",
+    "drift",
+    "gateways",
+    "manifests",
+    "nodes",
+    "operators",
+    "pods",
+    "probe",
+    "rehearse",
+    "reporting",
+    "routes",
+    "services",
+    "simulation",
+    "trial",
+    "upgrade-readiness",
+    "volumes",
+    "workflow",
+    "workloads"
+];
+
+fn parse_files() -> Vec<Value> {
+    FILES.iter().map(|text| object::yaml::parse(text).expect("the files in codes/ are valid YAML")).collect()
+}
+
+/// The explanations in the order of [`Code::ALL`].
+pub(super) static ALL: LazyLock<Vec<Explanation>> = LazyLock::new(|| {
+    let files = parse_files();
+    let explain = |code: &Code| {
+        let entry = files.iter().map(|file| &file[code.as_str()]).find(|entry| !entry.is_null());
+        let entry = entry.unwrap_or_else(|| panic!("no file in codes/ explains {code}"));
+        let list = |key: &str| entry[key].items().iter().map(|item| item.str().trim().to_owned()).collect();
+        Explanation {
+            meaning: entry["meaning"].str().trim().to_owned(),
+            reasons: list("reasons"),
+            example: entry["example"].str().trim().to_owned(),
+            causes: list("causes"),
+            fix: list("fix"),
+            parameters: list("parameters"),
+        }
+    };
+    Code::ALL.iter().map(explain).collect()
+});
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_code_has_one_complete_explanation() {
+        let keys = ["meaning", "reasons", "example", "causes", "fix", "parameters"];
+        let files = parse_files();
+        let entries: Vec<_> = files.iter().flat_map(Value::entries).collect();
+        assert_eq!(entries.len(), Code::ALL.len());
+        for (name, entry) in entries {
+            assert!(entry.entries().all(|(key, _)| keys.contains(&key.as_str())), "{name}: unknown key");
+        }
+        for code in Code::ALL {
+            let Explanation { meaning, reasons, example, causes, fix, .. } = code.explanation();
+            assert!(!causes.is_empty() && !fix.is_empty(), "{code} needs causes and a fix");
+            // An unquoted sentence with a colon is a YAML mapping, which is read as an empty string.
+            let mut texts = [meaning, example].into_iter().chain(reasons).chain(causes).chain(fix);
+            assert!(texts.all(|text| !text.is_empty()), "{code} has an empty text");
+        }
+    }
+
+    #[test]
+    fn reasons_and_misspellings_lead_to_codes() {
+        assert!(Code::for_reason("crashloopbackoff").contains(&Code::POD_CRASH_LOOP));
+        assert_eq!(Code::for_reason("NoSuchReason"), []);
+        assert_eq!(Code::similar("POD_CRASHLOOP")[0], Code::POD_CRASH_LOOP);
+        assert!(Code::similar("OOMKiled").contains(&Code::POD_OOM_KILLED));
+        assert_eq!(Code::similar("zzzzzzzz"), []);
+        assert_eq!(Code::similar(""), []);
+    }
+}
