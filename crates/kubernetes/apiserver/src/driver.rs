@@ -21,7 +21,7 @@ pub enum ReadAt {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ReadError {
     /// The requested revision is in the future and was not reached in time.
-    #[error("revision lies in the future, the present one is {current}")]
+    #[error("the requested revision is in the future; the current one is {current}")]
     Future {
         /// The newest revision known.
         current: u64,

@@ -28,7 +28,7 @@ const RESERVED: [&str; 21] = [
 ];
 
 /// Returns whether a word is reserved.
-pub(crate) fn is_reserved(word: &str) -> bool {
+pub fn is_reserved(word: &str) -> bool {
     RESERVED.contains(&word)
 }
 

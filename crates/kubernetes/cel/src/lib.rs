@@ -48,7 +48,7 @@ mod types;
 mod value;
 
 pub use authorizer::{AccessRequest, Authorizer, Check, Decision};
-pub use escape::escape;
+pub use escape::{escape, is_reserved};
 pub use issue::{Issue, Issues};
 pub use library::cidr::Cidr;
 pub use library::convert::number_text;

@@ -165,10 +165,10 @@ pub enum ClusterError {
     #[error(transparent)]
     Gate(#[from] crate::feature_gates::UnknownGate),
     /// A controller does not exist.
-    #[error("there is no controller {name:?}; known are {}", known.join(", "))]
+    #[error("unknown controller {name:?}; expected one of: {}", known.join(", "))]
     Controller { name: String, known: Vec<&'static str> },
     /// A program has the name of a built-in process.
-    #[error("a process of the cluster itself is called {0}; give the program another name")]
+    #[error("{0} is the name of a cluster process; give the component another name")]
     Taken(String),
     #[error("{object} cannot be loaded: no resource of {api_version} has this kind")]
     UnknownKind { object: String, api_version: String },

@@ -39,7 +39,7 @@ pub fn is_known_gate(name: &str, version: KubernetesVersion) -> bool {
 
 /// A gate that does not exist was set.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("there is no feature gate {name:?}; known are {}", known.join(", "))]
+#[error("unknown feature gate {name:?}; expected one of: {}", known.join(", "))]
 pub struct UnknownGate {
     pub name: String,
     pub known: Vec<&'static str>,

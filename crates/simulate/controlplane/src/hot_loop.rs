@@ -51,8 +51,8 @@ impl fmt::Display for HotLoop {
         let Self { component, resource, object, writes, within } = self;
         write!(
             f,
-            "{component} wrote {resource} {object} {writes} times in {:.1} s though nobody changed its spec: it answers \
-             its own writes",
+            "{component} wrote {resource} {object} {writes} times in {:.1} s although its spec did not change; it \
+             reacts to its own writes",
             within.as_secs_f64()
         )
     }

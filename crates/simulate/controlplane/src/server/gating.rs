@@ -101,7 +101,7 @@ impl ApiServer {
         // Reviews store nothing.
         if self.world.is_recording.get() && info.is_write() && !resource.contains("reviews.auth") {
             return Some(
-                StatusError::new(403, "Forbidden", "this is a recorded run: it can only be read").into(),
+                StatusError::new(403, "Forbidden", "this is a recorded run, so it is read-only").into(),
             );
         }
         let in_flight = self.in_flight.get() + self.cores.borrow_mut().length(self.ctx.now());

@@ -10,29 +10,6 @@ use object::{GroupVersion, ObjectExt, QuantityError, Time, Value, names, value};
 
 const SPEC: PathRef<'static> = PathRef::root("spec");
 const ANNOTATIONS_MAX: usize = 20;
-const RESERVED: [&str; 21] = [
-    "true",
-    "false",
-    "null",
-    "in",
-    "as",
-    "break",
-    "const",
-    "continue",
-    "else",
-    "for",
-    "function",
-    "if",
-    "import",
-    "let",
-    "loop",
-    "package",
-    "namespace",
-    "return",
-    "var",
-    "void",
-    "while",
-];
 
 pub(in crate::kinds) struct ValidatingPolicy;
 
@@ -154,8 +131,7 @@ fn variables(list: &Value, errors: &mut ErrorList) {
         let good = name.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'_');
         if name.trim().is_empty() {
             at.field("name").required(errors, "name is not specified");
-        } else if !good || name.starts_with(|first: char| first.is_ascii_digit()) || RESERVED.contains(&name)
-        {
+        } else if !good || name.starts_with(|first: char| first.is_ascii_digit()) || cel::is_reserved(name) {
             at.field("name").invalid(errors, name, "must be a valid CEL identifier");
         }
         matching::expression(variable, "expression", "expression is not specified", &[], &at, errors);
