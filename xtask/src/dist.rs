@@ -1,9 +1,10 @@
-//! `cargo xtask dist`: builds the release tarball and the container image.
+//! `cargo xtask dist`: builds the release tarball, the container image and the krew manifest.
 //!
 //! The output is reproducible: files are sorted by name, owned by root and dated with the commit time, and
-//! the binary contains no build paths. docs/HACKING.md describes the release process.
+//! the binary contains no build paths. docs/project/releasing.md describes the release process.
 
 mod image;
+mod krew;
 mod libraries;
 mod notices;
 mod tree;
@@ -17,11 +18,12 @@ use tree::{Tree, digest, zipped};
 const USAGE: &str = "\
 usage: cargo xtask dist [OPTION]...
 
-Builds seaworthy for release and packs it for this machine's kind: a tarball with completions and manual, an image for
-containers, and the digest of each.
+Builds seaworthy for this machine's target, and writes a tarball with completions and man pages, a container image,
+the checksum of each, and a krew manifest.
 
-  --binary PATH    pack this program instead of building it
-  --out FOLDER     where to write (target/dist)";
+  --binary PATH    package this binary instead of building one
+  --out DIRECTORY  write to this directory [default: target/dist]
+  --url URL        the directory from which krew downloads the tarballs";
 
 struct Release {
     version: String,
@@ -41,12 +43,13 @@ impl Release {
 }
 
 pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {
-    let (mut binary, mut out) = (None, root().join("target/dist"));
+    let (mut binary, mut url, mut out) = (None, None, root().join("target/dist"));
     let mut rest = arguments.iter();
     while let Some(argument) = rest.next() {
         match (argument.as_str(), rest.next()) {
             ("--binary", Some(path)) => binary = Some(PathBuf::from(path)),
             ("--out", Some(path)) => out = path.into(),
+            ("--url", Some(base)) => url = Some(base.as_str()),
             _ => return Err(Failure::new(USAGE, "")),
         }
     }
@@ -73,6 +76,9 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {
             println!("    {}", path.display());
         }
     }
+    let path = out.join("seaworthy.krew.yaml");
+    std::fs::write(&path, krew::manifest(&release, &out, url)?).map_err(|error| unwritable(&path, &error))?;
+    println!("    {}", path.display());
     Ok(())
 }
 
@@ -81,7 +87,7 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {
 fn build(directory: &Path) -> Result<PathBuf, Failure> {
     let home = std::env::var_os("CARGO_HOME").map(PathBuf::from);
     let home = home.or_else(|| Some(std::env::home_dir()?.join(".cargo")));
-    let home = home.ok_or_else(|| Failure::new("nothing says where cargo's home is", "set CARGO_HOME"))?;
+    let home = home.ok_or_else(|| Failure::new("cannot find cargo's home directory", "set CARGO_HOME"))?;
     let renamed = [(home, "cargo"), (root(), "seaworthy")]
         .map(|(directory, name)| format!("--remap-path-prefix={}={name}", directory.display()));
     let mut command = steps::cargo(&["build", "--profile", "dist", "--locked", "--package", "seaworthy"]);
@@ -116,19 +122,19 @@ fn describe(binary: &Path) -> Result<Release, Failure> {
     };
     let revision = git(&["describe", "--always", "--abbrev=40", "--exclude=*", "--dirty"])?;
     if revision.trim().ends_with("-dirty") {
-        println!("    this is no release: something here is not committed (git status)");
+        println!("    warning: the working tree has uncommitted changes");
     }
     let seconds = match std::env::var("SOURCE_DATE_EPOCH") {
         Ok(seconds) => seconds,
         Err(_) => git(&["log", "-1", "--format=%ct"])?,
     };
     let seconds = seconds.trim().parse().map_err(|_| {
-        Failure::new(format!("{seconds:?} is no number of seconds since 1970"), "unset SOURCE_DATE_EPOCH")
+        Failure::new(format!("{seconds:?} is not a number of seconds since 1970"), "unset SOURCE_DATE_EPOCH")
     })?;
     let word = |text: &str, before: &str| {
         let found =
             text.lines().find_map(|line| line.strip_prefix(before)).map(|rest| rest.trim().to_owned());
-        found.ok_or_else(|| Failure::new(format!("{before:?} does not stand in {text:?}"), ""))
+        found.ok_or_else(|| Failure::new(format!("{before:?} was not found in {text:?}"), ""))
     };
     Ok(Release {
         version: word(&version, "seaworthy ")?,
@@ -183,5 +189,8 @@ fn unreadable(path: &Path, error: &std::io::Error) -> Failure {
 }
 
 fn unwritable(path: &Path, error: &std::io::Error) -> Failure {
-    Failure::new(format!("{} could not be written: {error}", path.display()), "name another folder by --out")
+    Failure::new(
+        format!("{} could not be written: {error}", path.display()),
+        "choose another directory with --out",
+    )
 }

@@ -74,7 +74,11 @@ const COMMANDS: &[Command] = &[
         about: "format, lints, tidy and all tests, as in CI; --quick skips external servers and tools",
         run: test::run,
     },
-    Command { name: "tidy", about: "check the repository rules (docs/HACKING.md)", run: tidy::run },
+    Command {
+        name: "tidy",
+        about: "check the repository rules (docs/project/contributing.md)",
+        run: tidy::run,
+    },
     Command {
         name: "codegen",
         about: "regenerate the Kubernetes tables from upstream (needs Go)",
@@ -85,7 +89,11 @@ const COMMANDS: &[Command] = &[
         about: "build the real controllers for the simulation and run their tests (needs Go)",
         run: guests::run,
     },
-    Command { name: "dist", about: "build the release tarball and container image", run: dist::run },
+    Command {
+        name: "dist",
+        about: "build the release tarball, container image and krew manifest",
+        run: dist::run,
+    },
     Command { name: "bench", about: "run all benchmarks, or those of the named crates", run: bench::run },
     Command {
         name: "bench-sim",
@@ -120,7 +128,7 @@ fn main() -> ExitCode {
         return ExitCode::SUCCESS;
     }
     let Some(command) = COMMANDS.iter().find(|command| command.name == name) else {
-        eprintln!("xtask: there is no command {name:?}");
+        eprintln!("xtask: unknown command {name:?}");
         print_help();
         return ExitCode::from(2);
     };

@@ -71,7 +71,7 @@ pub(crate) fn run(command: &mut Command, help: &str) -> Result<(), Failure> {
     println!("    {shown}");
     match command.status() {
         Ok(status) if status.success() => Ok(()),
-        Ok(status) => Err(Failure::new(format!("`{shown}` ended with {status}"), help)),
+        Ok(status) => Err(Failure::new(format!("`{shown}` failed with {status}"), help)),
         Err(error) => Err(Failure::new(format!("`{shown}` could not be started: {error}"), help)),
     }
 }
@@ -82,10 +82,9 @@ pub(crate) fn capture(command: &mut Command) -> Result<String, Failure> {
     let output = output(command)?;
     if !output.status.success() {
         let stderr = String::from_utf8_lossy(&output.stderr);
-        return Err(Failure::new(format!("`{shown}` ended with {}: {}", output.status, stderr.trim()), ""));
+        return Err(Failure::new(format!("`{shown}` failed with {}: {}", output.status, stderr.trim()), ""));
     }
-    String::from_utf8(output.stdout)
-        .map_err(|_| Failure::new(format!("`{shown}` wrote something that is no UTF-8"), ""))
+    String::from_utf8(output.stdout).map_err(|_| Failure::new(format!("`{shown}` printed invalid UTF-8"), ""))
 }
 
 /// Formats a command for display.

@@ -73,7 +73,7 @@ pub(crate) fn run(_arguments: &[String]) -> Result<(), Failure> {
     if errors > 0 {
         return Err(Failure::new(
             format!("{errors} findings"),
-            "fix the findings above; docs/HACKING.md explains the rules",
+            "fix the findings above; docs/project/contributing.md explains the rules",
         ));
     }
     println!("    {} rules passed on {} files", RULES.len(), repo.files().len());

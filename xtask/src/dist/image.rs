@@ -60,7 +60,7 @@ pub(super) fn archive(
             "WorkingDir": format!("/{}", WORKING_DIRECTORY.trim_end_matches('/')),
             "Labels": {
                 "org.opencontainers.image.title": "seaworthy",
-                "org.opencontainers.image.description": "Proves that a Kubernetes cluster is well",
+                "org.opencontainers.image.description": "Finds what is broken in a Kubernetes cluster and tests its next upgrade",
                 "org.opencontainers.image.version": release.version,
                 "org.opencontainers.image.revision": release.revision,
                 "org.opencontainers.image.created": created,

@@ -29,7 +29,7 @@ pub(super) fn links(repo: &Repo) -> Vec<Finding> {
                 if !exists {
                     findings.push(Finding::error(
                         format!("{path}:{}", number + 1),
-                        format!("links to {target}, which is not there"),
+                        format!("links to {target}, which does not exist"),
                     ));
                 }
             }
@@ -73,7 +73,7 @@ pub(super) fn scenarios(repo: &Repo) -> Vec<Finding> {
                 let after = documents[at + name.len()..].chars().next();
                 !after.is_some_and(|c| c.is_alphanumeric() || c == '-')
             });
-            let message = format!("no document names {name}: say what it shows in scenarios/README.md");
+            let message = format!("no document names {name}: describe it in docs/simulation/");
             (!named).then(|| Finding::error(path, message))
         })
         .collect()

@@ -58,8 +58,22 @@ fn from_the_tarball(test_dir: &TestDir, tarball: &Path) {
     {
         assert!(here.join(file).is_file(), "{file} is missing");
     }
-    let ran = Command::new(here.join("seaworthy")).arg("trial").current_dir(&here).env_clear().output();
-    assert_proven(&ran.expect("it starts"));
+    assert!(tool(&here, &["env", "-i", "./seaworthy", "trial"]).contains("POD_OOM_KILLED"));
+    assert!(tool(&here, &["env", "-i", "./seaworthy", "explain", "OOMKilled"]).contains("How to fix:"));
+
+    let manifest =
+        std::fs::read_to_string(tarball.with_file_name("seaworthy.krew.yaml")).expect("a manifest");
+    let manifest = object::yaml::parse(&manifest).expect("YAML");
+    let platform = &manifest["spec"]["platforms"].items()[0];
+    let release = tarball.parent().expect("a directory");
+    assert!(
+        tool(release, &["sha256sum", platform["uri"].str()])
+            .starts_with(platform["sha256"].as_str().unwrap())
+    );
+    let listing = tool(release, &["tar", "-tzf", platform["uri"].str()]);
+    for file in platform["files"].items() {
+        assert!(listing.lines().any(|path| path == file["from"].str()), "{file:?} is not in the tarball");
+    }
 }
 
 fn from_the_image(test_dir: &TestDir, image: &Path) {
@@ -87,10 +101,4 @@ fn from_the_image(test_dir: &TestDir, image: &Path) {
     tool(&root, &["tar", "-xpzf", &layout.join(blob(&manifest["layers"][0])).display().to_string()]);
     assert!(root.join(entry.trim_start_matches('/')).is_file(), "{entry} is missing");
     assert!(root.join(directory.trim_start_matches('/')).is_dir(), "{directory} is missing");
-}
-
-#[track_caller]
-fn assert_proven(ran: &std::process::Output) {
-    let text = String::from_utf8_lossy(&ran.stdout);
-    assert!(ran.status.success() && text.contains("PROVEN (exit 0)"), "{ran:?}");
 }

@@ -8,11 +8,13 @@
 mod common;
 
 mod access;
+mod action;
 mod clients;
 mod dist;
 mod go_operators;
 mod in_cluster;
 mod kubectl;
+mod manual;
 mod probe;
 mod servers;
 mod tools;

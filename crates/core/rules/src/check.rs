@@ -195,7 +195,7 @@ pub fn run_all(
             result.judge();
         }
     }
-    impact::assess_with(view, &facts, &mut results);
+    impact::assess(view, &facts, &mut results);
     results
 }
 

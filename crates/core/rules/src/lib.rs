@@ -51,7 +51,7 @@ mod events;
 pub mod faultless;
 mod format;
 mod gateways;
-pub mod impact;
+mod impact;
 mod indexes;
 pub mod manifests;
 mod nodes;

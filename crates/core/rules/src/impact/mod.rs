@@ -23,15 +23,8 @@ const CONSEQUENCES_MAX: usize = 5;
 const NEEDS_ENDPOINTS: [Code; 4] =
     [Code::ROUTE_NO_ENDPOINTS, Code::WEBHOOK_DOWN, Code::WEBHOOK_IDLE, Code::API_UNAVAILABLE];
 
-/// The impacts from the worst to the mildest.
-const WORST_FIRST: [Impact; 4] = [Impact::Outage, Impact::Unavailable, Impact::Degraded, Impact::AtRisk];
-
 /// Sets the impact, the consequences and the cause of every finding.
-pub fn assess(view: &View, results: &mut [CheckResult]) {
-    assess_with(view, &ViewIndexes::of(view), results);
-}
-
-pub(crate) fn assess_with<'a>(view: &'a View, indexes: &ViewIndexes<'a>, results: &mut [CheckResult]) {
+pub(crate) fn assess<'a>(view: &'a View, indexes: &ViewIndexes<'a>, results: &mut [CheckResult]) {
     let topology = Topology::of(view, indexes);
     let mut findings: Vec<&mut Finding> =
         results.iter_mut().flat_map(|result| &mut result.findings).collect();
@@ -50,9 +43,10 @@ pub(crate) fn assess_with<'a>(view: &'a View, indexes: &ViewIndexes<'a>, results
         let workloads = topology.workloads_stopped_by(finding);
         let mut damages: Vec<Damage<'a>> =
             workloads.iter().filter_map(|owner| damage(&topology, owner)).collect();
-        damages.sort_by_key(|damage| (severity(damage.impact), std::cmp::Reverse(damage.sentences.len())));
+        // Impacts are ordered from the worst to the mildest.
+        damages.sort_by_key(|damage| (damage.impact, std::cmp::Reverse(damage.sentences.len())));
         let impacts = damages.iter().map(|damage| damage.impact).chain([floor]);
-        finding.impact = impacts.min_by_key(|impact| severity(*impact));
+        finding.impact = impacts.min();
         for service in damages.iter().flat_map(|damage| &damage.services) {
             service_causes.entry(*service).or_insert_with(|| finding.identity.clone());
         }
@@ -112,10 +106,6 @@ fn damage<'a>(topology: &Topology<'a, '_>, owner: &ObjectRef) -> Option<Damage<'
         ref routes => vec![format!("{state}, so {} are down", listed(routes)), no_endpoints],
     };
     Some(Damage { impact: Impact::Outage, sentences, services })
-}
-
-fn severity(impact: Impact) -> Option<usize> {
-    WORST_FIRST.iter().position(|known| *known == impact)
 }
 
 fn shortened(mut sentences: Vec<String>) -> Vec<String> {

@@ -1,0 +1,35 @@
+#!/usr/bin/env bash
+# Runs seaworthy with the inputs of action.yml, and adds the report to the job summary.
+set -euo pipefail
+
+private=$(mktemp -d "$RUNNER_TEMP/seaworthy-run.XXXXXX")
+trap 'rm -rf "$private"' EXIT
+
+# xargs splits words and handles quotes without evaluating anything. It fails on an unmatched quote.
+xargs printf '%s\0' <<<"$INPUT_ARGS" >"$private/args"
+mapfile -d '' args <"$private/args"
+
+if [[ -n $INPUT_KUBECONFIG ]]; then
+  export KUBECONFIG="$private/kubeconfig"
+  printf '%s\n' "$INPUT_KUBECONFIG" >"$KUBECONFIG"
+fi
+if [[ -n $INPUT_SLACK_WEBHOOK ]]; then
+  args+=(--slack env:INPUT_SLACK_WEBHOOK)
+fi
+
+mkdir -p -- "$INPUT_REPORT_DIRECTORY"
+for extension in html json junit.xml md sarif; do
+  report="$INPUT_REPORT_DIRECTORY/report.$extension"
+  # A usage error writes no report, and the report of an earlier step must not stand in for it.
+  rm -f -- "$report"
+  args+=(--output "$report")
+done
+
+status=0
+seaworthy "${args[@]}" || status=$?
+
+if [[ -f $INPUT_REPORT_DIRECTORY/report.md ]]; then
+  cat -- "$INPUT_REPORT_DIRECTORY/report.md" >>"$GITHUB_STEP_SUMMARY"
+fi
+echo "exit-code=$status" >>"$GITHUB_OUTPUT"
+exit "$status"

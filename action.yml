@@ -1,0 +1,43 @@
+name: Seaworthy
+description: Check a Kubernetes cluster, or rehearse its next upgrade, and write reports for CI
+branding:
+  icon: anchor
+  color: blue
+
+inputs:
+  args:
+    description: The command and its options. Quotes group words; variables are not expanded.
+    default: check
+  kubeconfig:
+    description: The contents of a kubeconfig. Leave it empty if an earlier step has configured kubectl.
+    default: ""
+  slack-webhook:
+    description: The URL of a Slack incoming webhook, for check and rehearse. Pass it from a secret.
+    default: ""
+  report-directory:
+    description: The directory for report.html, report.json, report.junit.xml, report.md and report.sarif.
+    default: seaworthy-report
+
+outputs:
+  exit-code:
+    description: 0 no problems, 1 problems found, 2 invalid usage, 3 incomplete checks, 4 internal error.
+    value: ${{ steps.run.outputs.exit-code }}
+
+runs:
+  using: composite
+  steps:
+    - name: Install Seaworthy
+      shell: bash
+      env:
+        ACTION_REPOSITORY: ${{ github.action_repository }}
+        ACTION_REF: ${{ github.action_ref }}
+      run: bash "$GITHUB_ACTION_PATH/.github/action/install.sh"
+    - name: Run Seaworthy
+      id: run
+      shell: bash
+      env:
+        INPUT_ARGS: ${{ inputs.args }}
+        INPUT_KUBECONFIG: ${{ inputs.kubeconfig }}
+        INPUT_SLACK_WEBHOOK: ${{ inputs.slack-webhook }}
+        INPUT_REPORT_DIRECTORY: ${{ inputs.report-directory }}
+      run: bash "$GITHUB_ACTION_PATH/.github/action/run.sh"

@@ -1,0 +1,50 @@
+//! The krew manifest, which installs the binary as `kubectl seaworthy`.
+//!
+//! See <https://krew.sigs.k8s.io/docs/developer-guide/plugin-manifest/>.
+
+use super::tree::digest;
+use super::{Failure, Release, read};
+use object::{Value, value};
+use std::path::Path;
+
+/// The Rust targets that have a tarball, with their Go architecture.
+const TARGETS: [(&str, &str); 2] =
+    [("x86_64-unknown-linux-gnu", "amd64"), ("aarch64-unknown-linux-gnu", "arm64")];
+
+/// Returns a manifest with a platform for each tarball of this version in `out`.
+///
+/// Without a `url`, a platform's `uri` is the file name, and krew needs `--archive`.
+pub(super) fn manifest(release: &Release, out: &Path, url: Option<&str>) -> Result<String, Failure> {
+    let mut platforms: Vec<Value> = Vec::new();
+    for (target, architecture) in TARGETS {
+        let name = format!("seaworthy-{}-{target}", release.version);
+        let tarball = format!("{name}.tar.gz");
+        if !out.join(&tarball).is_file() {
+            continue;
+        }
+        let sha256 = digest(&read(&out.join(&tarball))?)?;
+        let uri =
+            url.map_or_else(|| tarball.clone(), |url| format!("{}/{tarball}", url.trim_end_matches('/')));
+        let file = |file: &str| value!({"from": format!("{name}/{file}"), "to": "."});
+        let files: Vec<Value> = ["seaworthy", "LICENSE", "THIRD-PARTY.txt"].map(file).into();
+        platforms.push(value!({
+            "selector": {"matchLabels": {"os": "linux", "arch": architecture}},
+            "uri": uri,
+            "sha256": sha256,
+            "files": files,
+            "bin": "seaworthy",
+        }));
+    }
+    Ok(object::yaml::to_string(&value!({
+        "apiVersion": "krew.googlecontainertools.github.com/v1alpha2",
+        "kind": "Plugin",
+        "metadata": {"name": "seaworthy"},
+        "spec": {
+            "version": format!("v{}", release.version),
+            "shortDescription": "Find what is broken and rehearse upgrades",
+            "description": "Finds what is broken in a cluster, and tests the next Kubernetes upgrade\n\
+                            on a simulated copy. Both need only read access.\n",
+            "platforms": platforms,
+        },
+    })))
+}
