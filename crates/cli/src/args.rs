@@ -2,78 +2,234 @@
 
 use crate::commands::Command;
 use crate::console::ColorChoice;
-use clap::error::ErrorKind;
+use crate::failure::Failure;
+use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{ArgMatches, CommandFactory, FromArgMatches, Parser};
-use std::ffi::OsString;
+use std::ffi::{OsStr, OsString};
+use std::path::Path;
 use std::process::ExitCode;
 
-/// Appended to the help texts.
+/// Ends the help of the top level and of `check`.
 pub(crate) const EXIT_CODES: &str = "\
 Exit codes:
-  0  proven: everything asked for was looked at and is right; warnings may stand
-     Of files with a part of a cluster: nothing is wrong in what was given
-  1  something is wrong: a finding, or a property that does not hold
-  2  the command line or a file it names was not understood
-  3  something could not be looked at; unknown is never a pass
-  4  a fault of seaworthy itself
-Where several hold, 4 counts before 2, 2 before 1, 1 before 3; everything is printed.";
+  0  No failures. There may be warnings.
+  1  At least one failure was found, or a warning with --strict.
+  2  The command line or a file that it names is invalid.
+  3  Something could not be checked, for example an unreachable cluster.
+  4  Internal error: a bug in Seaworthy.
+If several apply, the first of 4, 2, 1 and 3 is returned.";
 
-/// Proves that a Kubernetes cluster is well, before, during and after every change.
+/// kubectl's flags that may come before the command, and whether each takes a value.
+const LEADING_FLAGS: [(&str, bool); 9] = [
+    ("--context", true),
+    ("--kubeconfig", true),
+    ("--namespace", true),
+    ("-n", true),
+    ("--all-namespaces", false),
+    ("-A", false),
+    ("--as", true),
+    ("--as-group", true),
+    ("--request-timeout", true),
+];
+
+/// These commands ignore [`LEADING_FLAGS`], so that they work in a shell alias that sets a context.
+const OFFLINE_COMMANDS: [&str; 4] = ["version", "completion", "explain", "codes"];
+
+/// Find what is broken in a Kubernetes cluster, and test upgrades in simulation
 #[derive(Debug, Parser)]
-#[command(name = "seaworthy", version, about, after_help = EXIT_CODES)]
-#[command(disable_help_subcommand = true, subcommand_required = true, arg_required_else_help = true)]
+#[command(name = "seaworthy", version, max_term_width = 80)]
+#[command(subcommand_required = true, arg_required_else_help = true)]
 pub(crate) struct Cli {
-    /// When to use colours; NO_COLOR is respected
-    #[arg(
-        long,
-        global = true,
-        value_name = "WHEN",
-        default_value = "auto",
-        hide_default_value = true,
-        help_heading = "Output"
-    )]
+    /// When to use colors. With auto, NO_COLOR turns them off
+    #[arg(long, global = true, value_name = "WHEN", default_value = "auto", help_heading = "Output")]
     pub color: ColorChoice,
 
-    /// Show no progress, and with --output no summary
+    /// Hide progress. If the report goes to a file, print nothing
     #[arg(long, short, global = true, conflicts_with = "verbose", help_heading = "Output")]
     pub quiet: bool,
 
-    /// Show the evidence of every finding, why it matters, and what was judged harmless
+    /// Show more detail, such as the evidence of each finding
     #[arg(long, short, global = true, help_heading = "Output")]
     pub verbose: bool,
 
-    /// What to do.
     #[command(subcommand)]
     pub command: Command,
 }
 
 /// Returns the definition of the command line.
 pub(crate) fn command() -> clap::Command {
-    crate::waivers::add_options(Cli::command())
+    let command = crate::impersonation::add_options(crate::waivers::add_options(Cli::command()));
+    crate::help::with_grouped_commands(command)
+}
+
+/// Returns the arguments of the innermost subcommand.
+pub(crate) fn leaf(matches: &ArgMatches) -> &ArgMatches {
+    matches.subcommand().map_or(matches, |(_, inner)| leaf(inner))
 }
 
 /// Parses the command line. For help, the version and usage errors it prints the text and returns the exit
 /// code.
 pub(crate) fn parse() -> Result<(Cli, ArgMatches), ExitCode> {
     let arguments: Vec<OsString> = std::env::args_os().collect();
-    let color = match ColorChoice::asked_for(&arguments) {
+    let color = ColorChoice::asked_for(&arguments);
+    let mut command = command().color(match color {
         ColorChoice::Auto => clap::ColorChoice::Auto,
         ColorChoice::Always => clap::ColorChoice::Always,
         ColorChoice::Never => clap::ColorChoice::Never,
+    });
+    if arguments.first().and_then(|program| Path::new(program).file_stem())
+        == Some(OsStr::new("kubectl-seaworthy"))
+    {
+        command = command.bin_name("kubectl seaworthy");
+    }
+    let refuse = |failure: Failure| {
+        failure.print(color.colours_errors());
+        ExitCode::from(report::Verdict::Usage.exit_code())
     };
-    let parsed = command().color(color).try_get_matches_from(arguments);
+    let arguments = move_leading_flags(&command, arguments).map_err(refuse)?;
+    let parsed = command.try_get_matches_from(arguments);
     parsed.and_then(|matches| Ok((Cli::from_arg_matches(&matches)?, matches))).map_err(|error| {
-        // A closed pipe is not an error here.
-        let text = error.render().to_string();
-        if error.use_stderr() && redact::text(&text) != text {
-            // clap repeats the argument that it rejects.
-            crate::output::print_stderr(text.trim_end());
-        } else {
-            drop(error.print());
-        }
-        match error.kind() {
+        let code = match error.kind() {
             ErrorKind::DisplayHelp | ErrorKind::DisplayVersion => ExitCode::SUCCESS,
-            _ => ExitCode::from(report::Verdict::Usage.exit_code()),
-        }
+            ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand => report::Verdict::Usage.exit_code().into(),
+            _ => return refuse(usage_error(error)),
+        };
+        // A closed pipe is not an error here.
+        drop(error.print());
+        code
     })
+}
+
+/// Converts an error of clap, so that it is redacted and has the same labels as other errors.
+fn usage_error(mut error: clap::Error) -> Failure {
+    let is_upgrade = matches!(error.get(ContextKind::InvalidSubcommand), Some(ContextValue::String(name)) if name == "upgrade");
+    if is_upgrade {
+        // clap would suggest `up`, which starts a simulated cluster.
+        error.insert(ContextKind::SuggestedSubcommand, ContextValue::String("rehearse".to_owned()));
+    }
+    let usage = error.remove(ContextKind::Usage).map(|usage| usage.to_string());
+    let text = error.render().to_string();
+    let lines = text.trim_start_matches("error: ").lines().filter(|line| !line.is_empty());
+    let (mut message, mut hints) = (Vec::new(), Vec::new());
+    for line in lines.filter(|line| !line.starts_with("For more information")) {
+        match line.strip_prefix("  tip: ") {
+            // clap suggests `--` for every unknown flag of a command that has positional arguments.
+            Some(tip) if tip.starts_with("to pass ") => {}
+            Some(tip) => hints.push(tip.to_owned()),
+            None => message.push(line),
+        }
+    }
+    if is_upgrade {
+        hints.push(
+            "to test an upgrade on a simulated copy, run `seaworthy rehearse --current-cluster --to VERSION`"
+                .to_owned(),
+        );
+    }
+    hints.extend(usage.map(|usage| usage.replacen("Usage:", "usage:", 1)));
+    Failure::usage(message.join("\n")).with_hints(hints).hint("add --help to see all options and examples")
+}
+
+/// Moves [`LEADING_FLAGS`] from before the command to directly after it.
+///
+/// They are not global options of clap, because several commands define them differently or not at all.
+fn move_leading_flags(root: &clap::Command, arguments: Vec<OsString>) -> Result<Vec<OsString>, Failure> {
+    let mut rest = arguments.into_iter();
+    let (mut kept, mut moved): (Vec<OsString>, Vec<OsString>) =
+        (rest.next().into_iter().collect(), Vec::new());
+    let mut command = root;
+    while command.has_subcommands() {
+        let Some(word) = rest.next() else { break };
+        let text = word.to_string_lossy().into_owned();
+        let is_flag = |(flag, takes_value): &&(&str, bool)| {
+            let value = text.strip_prefix(flag);
+            value.is_some_and(|value| {
+                value.is_empty() || *takes_value && (value.starts_with('=') || *flag == "-n")
+            })
+        };
+        if let Some((flag, takes_value)) = LEADING_FLAGS.iter().find(is_flag) {
+            moved.push(word);
+            if *takes_value && text == *flag {
+                moved.extend(rest.next());
+            }
+            continue;
+        }
+        kept.push(word);
+        if let Some(inner) = command.find_subcommand(&text) {
+            command = inner;
+        } else if let Some(name) = text.strip_prefix("--") {
+            let mut options = root.get_arguments().chain(command.get_arguments());
+            if options.any(|option| option.get_long() == Some(name) && option.get_action().takes_values()) {
+                kept.extend(rest.next());
+            }
+        } else if !text.starts_with('-') {
+            break;
+        }
+    }
+    if command.get_name() == "up" && !moved.is_empty() {
+        // `up --kubeconfig FILE` would overwrite the kubeconfig of a real cluster.
+        return Err(Failure::usage(
+            "`up` starts a simulated cluster, and takes no connection flags before the command",
+        )
+        .hint("to choose the kubeconfig file that it writes, run `seaworthy up --kubeconfig FILE`"));
+    }
+    if command.has_subcommands() || OFFLINE_COMMANDS.contains(&command.get_name()) {
+        moved.clear();
+    }
+    Ok(kept.into_iter().chain(moved).chain(rest).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Splits the `seaworthy` command of an example into words, up to a pipe or a redirection.
+    fn words_of(example: &str) -> Vec<OsString> {
+        let mut quote = None;
+        let words = example.split(|character| {
+            if ['\'', '"'].contains(&character) && quote.is_none_or(|open| open == character) {
+                quote = quote.xor(Some(character));
+            }
+            quote.is_none() && character == ' '
+        });
+        let words =
+            words.filter(|word| !word.is_empty()).take_while(|word| !word.starts_with(['|', '>', '<', '&']));
+        words.map(|word| word.trim_end_matches(')').trim_matches(['\'', '"']).into()).collect()
+    }
+
+    #[test]
+    fn every_example_in_the_help_is_a_valid_command_line() {
+        let root = command();
+        let mut pending = vec![&root];
+        while let Some(next) = pending.pop() {
+            pending.extend(next.get_subcommands());
+            let help = next.get_after_help().map(ToString::to_string).unwrap_or_default().replace("\\\n", "");
+            let lines = help.lines().filter(|line| line.starts_with("  ") && !line.starts_with("  #"));
+            for example in lines.filter_map(|line| Some(&line[line.find("seaworthy ")?..])) {
+                let words = move_leading_flags(&root, words_of(example)).unwrap();
+                let error = root.clone().try_get_matches_from(words).err().filter(clap::Error::use_stderr);
+                assert!(error.is_none(), "{example}: {}", error.unwrap());
+            }
+        }
+    }
+
+    #[test]
+    fn leading_flags_move_behind_the_innermost_command() {
+        let root = command();
+        for (typed, expected) in [
+            ("--context a -n shop check deploy/cart", "check --context a -n shop deploy/cart"),
+            ("--context=a -nshop -A -v check", "-v check --context=a -nshop -A"),
+            ("--color never --context check check", "--color never check --context check"),
+            (
+                "--as jane copy --format json --context a take",
+                "copy --format json take --as jane --context a",
+            ),
+            ("--context a version", "version"),
+            ("--context a help check", "help check"),
+            ("--context a chek -n shop", "chek -n shop"),
+            ("check -- -n shop", "check -- -n shop"),
+        ] {
+            let words = ["seaworthy"].into_iter().chain(typed.split(' ')).map(OsString::from).collect();
+            assert_eq!(move_leading_flags(&root, words).unwrap()[1..].join(OsStr::new(" ")), expected);
+        }
+    }
 }

@@ -2,7 +2,7 @@
 
 use crate::args::Cli;
 use clap::ValueEnum;
-use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
+use indicatif::{ProgressBar, ProgressDrawTarget, ProgressState, ProgressStyle};
 use std::ffi::OsString;
 use std::io::IsTerminal;
 use std::time::Duration;
@@ -19,11 +19,8 @@ const WIDTH_MAX: usize = 120;
 /// When to use colours.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum ColorChoice {
-    /// On a terminal, unless the environment says no
     Auto,
-    /// Always
     Always,
-    /// Never
     Never,
 }
 
@@ -38,6 +35,22 @@ impl ColorChoice {
             Some("always") => Self::Always,
             Some("never") => Self::Never,
             _ => Self::Auto,
+        }
+    }
+
+    /// Returns whether stderr is coloured.
+    pub(crate) fn colours_errors(self) -> bool {
+        self.colours(std::io::stderr().is_terminal())
+    }
+
+    fn colours(self, is_terminal: bool) -> bool {
+        match self {
+            Self::Always => true,
+            Self::Never => false,
+            // https://no-color.org: present and not empty means no, whatever its value.
+            Self::Auto => {
+                is_terminal && !is_dumb() && std::env::var_os("NO_COLOR").is_none_or(|value| value.is_empty())
+            }
         }
     }
 }
@@ -59,23 +72,17 @@ impl Console {
 
     /// Returns whether stdout is coloured.
     pub(crate) fn colours_output(&self) -> bool {
-        self.colours(std::io::stdout().is_terminal())
+        self.color.colours(std::io::stdout().is_terminal())
     }
 
     /// Returns whether stderr is coloured.
     pub(crate) fn colours_errors(&self) -> bool {
-        self.colours(std::io::stderr().is_terminal())
+        self.color.colours_errors()
     }
 
-    fn colours(&self, is_terminal: bool) -> bool {
-        match self.color {
-            ColorChoice::Always => true,
-            ColorChoice::Never => false,
-            // https://no-color.org: present and not empty means no, whatever its value.
-            ColorChoice::Auto => {
-                is_terminal && !is_dumb() && std::env::var_os("NO_COLOR").is_none_or(|value| value.is_empty())
-            }
-        }
+    /// Returns the same settings without progress, for work that runs in parallel.
+    pub(crate) fn without_progress(&self) -> Self {
+        Self { quiet: true, shows_progress: false, ..*self }
     }
 
     /// Returns the line width for stdout.
@@ -96,8 +103,12 @@ impl Console {
             return bar;
         }
         let bar = ProgressBar::with_draw_target(None, ProgressDrawTarget::stderr());
-        let style = ProgressStyle::with_template("{spinner} {prefix} {pos}/{len} {wide_msg}");
-        bar.set_style(style.unwrap_or_else(|_| ProgressStyle::default_bar()));
+        let style = ProgressStyle::with_template("{spinner} {prefix}{count} {wide_msg}");
+        let write_count = |state: &ProgressState, out: &mut dyn std::fmt::Write| {
+            // Writing to a string cannot fail.
+            let _ = out.write_str(&count(state.pos(), state.len()));
+        };
+        bar.set_style(style.unwrap_or_else(|_| ProgressStyle::default_bar()).with_key("count", write_count));
         bar.set_prefix(what.to_owned());
         bar.enable_steady_tick(Duration::from_millis(120));
         bar
@@ -111,12 +122,27 @@ fn print_progress(bar: &ProgressBar) {
         loop {
             std::thread::sleep(PROGRESS_INTERVAL);
             let Some(bar) = bar.upgrade().filter(|bar| !bar.is_finished()) else { return };
-            let count = bar.length().map_or(String::new(), |length| format!(" {}/{length}", bar.position()));
+            let count = count(bar.position(), bar.length());
             crate::output::print_stderr(&format!("{}{count} {}", bar.prefix(), bar.message()));
         }
     });
 }
 
+/// Formats ` 3/10`, or nothing while the total is unknown.
+fn count(done: u64, total: Option<u64>) -> String {
+    total.filter(|total| *total > 0).map_or(String::new(), |total| format!(" {done}/{total}"))
+}
+
 fn is_dumb() -> bool {
     std::env::var_os("TERM").is_some_and(|term| term == "dumb")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::count;
+
+    #[test]
+    fn progress_shows_a_count_only_if_the_total_is_known() {
+        assert_eq!([count(3, Some(10)), count(0, Some(0)), count(0, None)], [" 3/10", "", ""]);
+    }
 }

@@ -1,5 +1,6 @@
 //! Errors that end a command. Each becomes a problem kind, a message and hints.
 
+use crate::output::print_stderr_with_label;
 use host::tls::HandshakeError;
 use kubeclient::{ConnectError, OpenError};
 use report::{Problem, ProblemKind};
@@ -21,6 +22,11 @@ impl Failure {
         Self { kind: ProblemKind::Usage, message: message.into(), hints: Vec::new() }
     }
 
+    /// Something that could not be read or checked: exit code 3.
+    pub(crate) fn unchecked(message: impl Into<String>) -> Self {
+        Self { kind: ProblemKind::CouldNotLook, message: message.into(), hints: Vec::new() }
+    }
+
     /// A bug in Seaworthy.
     pub(crate) fn internal(message: impl Into<String>) -> Self {
         Self { kind: ProblemKind::Internal, message: message.into(), hints: Vec::new() }
@@ -30,6 +36,23 @@ impl Failure {
     pub(crate) fn hint(mut self, hint: impl Into<String>) -> Self {
         self.hints.push(hint.into());
         self
+    }
+
+    #[must_use]
+    pub(crate) fn with_hints(mut self, hints: impl IntoIterator<Item = String>) -> Self {
+        self.hints.extend(hints);
+        self
+    }
+
+    /// Prints the message and the hints on stderr.
+    pub(crate) fn print(&self, is_coloured: bool) {
+        let label = |style: &str, text: &str| {
+            if is_coloured { format!("\x1b[{style}m{text}\x1b[0m ") } else { format!("{text} ") }
+        };
+        print_stderr_with_label(&label("1;31", "error:"), &self.message);
+        for hint in &self.hints {
+            print_stderr_with_label(&label("1;36", "help:"), hint);
+        }
     }
 
     /// Converts it to a problem in a report.
@@ -47,8 +70,8 @@ impl From<scenario::RunError> for Failure {
 
 impl From<SourceError> for Failure {
     fn from(error: SourceError) -> Self {
-        let (kind, hint) = classify(&error);
-        Self { kind, message: error.to_string(), hints: hint.into_iter().collect() }
+        let (kind, hints) = classify(&error);
+        Self { kind, message: error.to_string(), hints }
     }
 }
 
@@ -64,78 +87,103 @@ impl From<OpenError> for Failure {
     }
 }
 
-/// Returns whether the command line or the source is at fault, and a hint.
-fn classify(error: &SourceError) -> (ProblemKind, Option<String>) {
+/// Returns whether the command line or the source is at fault, and hints.
+fn classify(error: &SourceError) -> (ProblemKind, Vec<String>) {
     use ProblemKind::{CouldNotLook, Usage};
     let (kind, hint) = match error {
         SourceError::NoSuchPath { .. } | SourceError::Open(OpenError::NoSuchFile { .. }) => {
-            return (Usage, None);
+            return (Usage, Vec::new());
         }
-        SourceError::Unreadable { .. } | SourceError::Open(OpenError::Credentials { .. }) => {
-            return (CouldNotLook, None);
+        // The caller suggests a namespace, because it can list the existing ones.
+        SourceError::Unreadable { .. }
+        | SourceError::NoSuchNamespace { .. }
+        | SourceError::Open(OpenError::Credentials { .. }) => return (CouldNotLook, Vec::new()),
+        SourceError::Open(OpenError::NoSuchContext { known, context, .. }) => {
+            let near = did_you_mean(context, known.iter().map(String::as_str));
+            return (Usage, near.into_iter().chain([contexts(known)]).collect());
         }
-        SourceError::Open(
-            OpenError::NoSuchContext { known, .. } | OpenError::NoCurrentContext { known, .. },
-        ) => {
-            return (Usage, Some(contexts(known)));
+        SourceError::Open(OpenError::NoCurrentContext { known, .. }) => {
+            return (Usage, vec![contexts(known)]);
         }
         SourceError::Open(OpenError::Proxy { context, source, .. }) => {
-            return (CouldNotLook, Some(unreachable(context, Some(&**source))));
+            return (CouldNotLook, unreachable(context, Some(&**source)));
         }
         SourceError::Unreachable { context, source, .. } => {
-            return (CouldNotLook, Some(unreachable(context, source.connect_error())));
+            return (CouldNotLook, unreachable(context, source.connect_error()));
         }
         SourceError::Empty { .. } => (
             CouldNotLook,
-            "give a folder or file with .json, .yaml or .yml manifests, or the output of kubectl get -A -o json",
+            "pass .yaml, .yml or .json manifests, or the output of a command such as `kubectl get pods -A -o json`",
         ),
-        SourceError::TooLarge { .. } => (CouldNotLook, "split it, or give one part of it"),
-        SourceError::Open(OpenError::NoKubeconfig { .. }) => {
-            (Usage, "name one by --kubeconfig or KUBECONFIG, or look at files by --manifests")
+        SourceError::TooLarge { .. } => {
+            (CouldNotLook, "split the input into smaller files, or pass a part of it")
         }
+        SourceError::Open(OpenError::NoKubeconfig { .. }) => (
+            Usage,
+            "set KUBECONFIG or pass --kubeconfig FILE; to read files instead of a cluster, pass -f PATH",
+        ),
         SourceError::Open(OpenError::Kubeconfig { .. }) => {
-            (Usage, "kubectl config view shows what kubectl makes of it")
+            (Usage, "run `kubectl config view` to see how kubectl reads this kubeconfig")
         }
-        SourceError::Discovery { source, .. } if source.code() == Some(401) => {
-            (CouldNotLook, "the credentials are not accepted: log in again, or choose another --context")
-        }
-        SourceError::Discovery { .. } => {
-            (CouldNotLook, "the user needs the role system:discovery, which all users have by default")
-        }
-        SourceError::NoSuchNamespace { .. } => (CouldNotLook, "names of namespaces are case-sensitive"),
+        SourceError::Discovery { source, .. } if source.code() == Some(401) => (
+            CouldNotLook,
+            "the API server rejected the credentials; log in again, or select another --context",
+        ),
+        SourceError::Discovery { .. } if crate::impersonation::selected().user.is_some() => (
+            CouldNotLook,
+            "--as needs the RBAC verb `impersonate`; test it with `kubectl auth can-i impersonate users`",
+        ),
+        SourceError::Discovery { .. } => (
+            CouldNotLook,
+            "API discovery needs the ClusterRole system:discovery, which all authenticated users have by default",
+        ),
     };
-    (kind, Some(hint.to_owned()))
+    (kind, vec![hint.to_owned()])
+}
+
+/// Returns a hint with the known name that is closest to a misspelled one.
+pub(crate) fn did_you_mean<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> Option<String> {
+    let known: Vec<&str> = known.into_iter().collect();
+    document::nearest(name, &known).map(|near| format!("did you mean {near}?"))
 }
 
 fn contexts(known: &[String]) -> String {
     match known {
-        [] => "it has no contexts at all; kubectl config get-contexts shows the same".to_owned(),
-        known => format!("choose one by --context; it has {}", known.join(", ")),
+        [] => "the kubeconfig has no contexts; see `kubectl config get-contexts`".to_owned(),
+        known => format!("pass --context with one of: {}", known.join(", ")),
     }
 }
 
-/// Returns the hint for an API server that does not respond.
-fn unreachable(context: &str, error: Option<&ConnectError>) -> String {
+/// Returns the hints for an API server that does not respond.
+fn unreachable(context: &str, error: Option<&ConnectError>) -> Vec<String> {
     use ConnectError::{Dns, InvalidProxyVariable, InvalidServerName, Proxy, Refused, Tls};
     use HandshakeError::{
         Alert, Expired, InvalidCertificate, NotTls, NotYetValid, UnknownAuthority, WrongName,
     };
     let cause = match error {
         Some(error) if matches!(error.root_cause(), Tls(NotTls)) => {
-            "the kubeconfig's server may have to begin with http://."
+            "if the server does not use TLS, its URL in the kubeconfig must start with http://"
         }
         Some(Proxy { .. }) => {
-            "proxy-url in the kubeconfig, HTTPS_PROXY and NO_PROXY say which proxy is used."
+            "check the proxy settings: proxy-url in the kubeconfig, HTTPS_PROXY and NO_PROXY"
         }
-        Some(InvalidProxyVariable { .. }) => "is the variable meant for this?",
-        Some(Refused) => "nothing listens there: is the cluster up, and a VPN or tunnel it needs?",
-        Some(Dns { .. }) => "its name is not known here: is it spelt right, and is a VPN it needs up?",
-        Some(Tls(UnknownAuthority)) => "does the kubeconfig hold this cluster's certificate authority?",
-        Some(Tls(WrongName { .. })) => "tls-server-name in the kubeconfig says which name to expect.",
+        Some(InvalidProxyVariable { .. }) => "set the variable to the URL of a proxy, or unset it",
+        Some(Refused) => "check that the cluster is running, and that any VPN or tunnel to it is connected",
+        Some(Dns { .. }) => {
+            "check the server's host name in the kubeconfig, and that any VPN to it is connected"
+        }
+        Some(Tls(UnknownAuthority)) => {
+            "check that certificate-authority or certificate-authority-data in the kubeconfig is this cluster's CA"
+        }
+        Some(Tls(WrongName { .. })) => {
+            "set tls-server-name in the kubeconfig to a name in the server's certificate"
+        }
         Some(InvalidServerName | Tls(Alert(_) | Expired(_) | NotYetValid(_) | InvalidCertificate(_))) => {
-            "is this machine's clock right, and was the certificate renewed?"
+            "check this machine's clock, and that the client and server certificates are valid"
         }
-        _ => "is it up, and reachable from here?",
+        _ => "check that the API server is running and reachable from this machine",
     };
-    format!("{cause} kubectl --context {} version asks the same server", redact::shell_word(context))
+    let test =
+        format!("test the connection with `kubectl --context {} version`", redact::shell_word(context));
+    vec![cause.to_owned(), test]
 }

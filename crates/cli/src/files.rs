@@ -21,7 +21,7 @@ pub(crate) fn write_private(path: &Path, text: &str) -> Result<(), Failure> {
 
 fn write_for(readers: Readers, path: &Path, text: &str) -> Result<(), Failure> {
     host::files::write(path, text.as_bytes(), readers)
-        .map_err(|error| Failure::usage(format!("{} could not be written: {error}", path.display())))
+        .map_err(|error| Failure::usage(format!("cannot write {}: {error}", path.display())))
 }
 
 /// Returns `path` relative to a directory.

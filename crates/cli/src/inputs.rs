@@ -1,7 +1,7 @@
 //! Keeps a command from overwriting the files that it reads.
 
 use crate::failure::Failure;
-use crate::output::FILES;
+use crate::output::{FILES, Format};
 use clap::ArgMatches;
 use host::files::is_same_file;
 use std::io::Read;
@@ -12,8 +12,9 @@ const OUTPUTS: [&str; 2] = ["output", "save_baseline"];
 /// The arguments that hold a path or a name. All others that name a file are of the type `PathBuf`.
 const PATHS_OR_NAMES: [&str; 3] = ["scenario", "target", "file"];
 
-/// Refuses a command line whose output would replace one of its inputs.
-pub(crate) fn protect(matches: &ArgMatches) -> Result<(), Failure> {
+/// Refuses a command line whose output would replace one of its inputs. `report_folder` may be a default that is not
+/// among the arguments.
+pub(crate) fn protect(matches: &ArgMatches, report_folder: Option<&Path>) -> Result<(), Failure> {
     let is_copy = matches.subcommand_name() == Some("copy");
     let (mut command, mut matches) = ("", matches);
     while let Some(inner) = matches.subcommand() {
@@ -30,8 +31,11 @@ pub(crate) fn protect(matches: &ArgMatches) -> Result<(), Failure> {
     let files = |output: PathBuf| FILES.map(|(name, _)| output.join(name)).into_iter().chain([output]);
     // A command that writes a copy may replace the archive that it reads.
     let replaces_archive =
-        |output: &Path| is_copy && matches!(command, "take" | "rename" | "anonymise") && is_gzip(output);
-    let mut outputs = OUTPUTS.into_iter().flat_map(paths).flat_map(files).filter(|output| output.is_file());
+        |output: &Path| is_copy && matches!(command, "take" | "rename" | "anonymize") && is_gzip(output);
+    // `-o json` selects a format, and does not touch a file named `json`.
+    let outputs = paths("output").into_iter().filter(|output| Format::named(output).is_none());
+    let outputs = outputs.chain(paths("save_baseline")).chain(report_folder.map(Path::to_owned));
+    let mut outputs = outputs.flat_map(files).filter(|output| output.is_file());
     match outputs
         .find(|output| inputs.iter().any(|input| is_read_from(output, input)) && !replaces_archive(output))
     {
@@ -51,7 +55,7 @@ fn is_read_from(file: &Path, input: &Path) -> bool {
 
 /// Returns whether a file holds manifests, and not the report of an earlier run.
 fn holds_manifests(file: &Path) -> bool {
-    // No report is YAML, so this also protects a manifest that cannot be parsed.
+    // Every YAML file counts, which also protects a manifest that cannot be parsed.
     let is_yaml = file.extension().is_some_and(|extension| extension == "yaml" || extension == "yml");
     is_yaml || source::read_objects(&[file.to_owned()], None).is_ok_and(|read| !read.objects.is_empty())
 }

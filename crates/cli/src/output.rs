@@ -3,86 +3,181 @@
 use crate::console::Console;
 use crate::failure::Failure;
 use crate::files;
-use clap::{Args, ValueEnum};
-use report::write::{TextOptions, html, json, junit, markdown, prometheus, sarif, text};
+use clap::parser::ValueSource;
+use clap::{ArgMatches, Args, ValueEnum};
+use report::write::{TextOptions, compact, html, json, junit, markdown, prometheus, sarif, summary, text};
 use report::{Report, Verdict};
 use std::io::{ErrorKind, Write};
 use std::path::{Path, PathBuf};
+
+/// The formats of `kubectl get -o` that reports do not have. Some of them take `=ARGUMENT`.
+const KUBECTL_FORMATS: [&str; 12] = [
+    "wide",
+    "name",
+    "kyaml",
+    "jsonpath",
+    "jsonpath-as-json",
+    "jsonpath-file",
+    "go-template",
+    "go-template-file",
+    "template",
+    "templatefile",
+    "custom-columns",
+    "custom-columns-file",
+];
 
 /// The options of every command that ends in a report.
 #[derive(Args, Debug)]
 #[command(next_help_heading = "Output")]
 pub(crate) struct OutputArgs {
-    /// How to write the report; by default text, or what the extension of --output says
+    /// The format of the report [default: text, or the format of the -o file's extension]
     #[arg(long, value_name = "FORMAT")]
     format: Option<Format>,
 
-    /// Write the report to this file, and only a summary to the terminal
-    #[arg(long, short, value_name = "FILE")]
-    output: Option<PathBuf>,
+    /// A format to print (-o json), or a file to write (-o report.html). Can be repeated
+    ///
+    /// The extension of a file selects its format: .json, .yaml, .xml (JUnit), .html, .md, .sarif or .prom. Other files
+    /// get text. For a file that is named like a format, write ./json.
+    #[arg(long, short, value_name = "FORMAT|FILE")]
+    output: Vec<PathBuf>,
 }
 
 /// A format of reports.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Format {
-    /// For people
+    /// The full report, for a terminal
     Text,
-    /// For programs: docs/report.schema.json
+    /// One line per finding
+    Compact,
+    /// For scripts
     Json,
-    /// For CI: one case a check
+    /// The same fields as json
+    Yaml,
+    /// JUnit XML, with one test case per check
     Junit,
-    /// For people, one file that needs nothing else
+    /// A self-contained web page
     Html,
-    /// For a pull request or a job's summary
+    /// For a pull request or a CI job summary
     Markdown,
-    /// For code scanning: SARIF 2.1.0
+    /// SARIF 2.1.0, for code scanning
     Sarif,
-    /// For Prometheus: metrics as text
+    /// Metrics in the Prometheus text format
     Prometheus,
 }
 
-impl OutputArgs {
-    /// Returns `--format`, or the format that the extension of `--output` implies.
-    pub(crate) fn format(&self) -> Format {
-        self.format.unwrap_or_else(|| {
-            let extension = self.output.as_deref().and_then(Path::extension).unwrap_or_default();
-            match extension.to_string_lossy().to_ascii_lowercase().as_str() {
-                "json" => Format::Json,
-                "xml" => Format::Junit,
-                "html" | "htm" => Format::Html,
-                "md" => Format::Markdown,
-                "sarif" => Format::Sarif,
-                "prom" => Format::Prometheus,
-                _ => Format::Text,
-            }
-        })
+impl Format {
+    /// Returns the format that a value of `-o` names. `./json` and `json/` are paths.
+    pub(crate) fn named(value: &Path) -> Option<Self> {
+        Self::from_str(value.to_str()?, true).ok()
     }
 
-    /// Returns the file that the report is written to.
-    pub(crate) fn file(&self) -> Option<&Path> {
-        self.output.as_deref()
+    fn of_file(path: &Path) -> Self {
+        match path.extension().unwrap_or_default().to_string_lossy().to_ascii_lowercase().as_str() {
+            "json" => Self::Json,
+            "yaml" | "yml" => Self::Yaml,
+            "xml" => Self::Junit,
+            "html" | "htm" => Self::Html,
+            "md" => Self::Markdown,
+            "sarif" => Self::Sarif,
+            "prom" => Self::Prometheus,
+            _ => Self::Text,
+        }
+    }
+
+    fn is_for_people(self) -> bool {
+        matches!(self, Self::Text | Self::Compact)
+    }
+}
+
+/// Rejects values of `-o` that are ambiguous, or that would write a file although a format was meant.
+pub(crate) fn validate(matches: &ArgMatches) -> Result<(), Failure> {
+    let leaf = crate::args::leaf(matches);
+    let values: Vec<&Path> =
+        leaf.try_get_raw("output").ok().flatten().into_iter().flatten().map(Path::new).collect();
+    let as_file = |value: &Path| {
+        format!("to write to a path with this name, pass -o {}", files::quoted(&Path::new(".").join(value)))
+    };
+    let is_kubectl_format = |value: &&&Path| {
+        KUBECTL_FORMATS.contains(&value.to_string_lossy().split('=').next().unwrap_or_default())
+    };
+    if let Some(value) = values.iter().find(is_kubectl_format) {
+        let names = Format::value_variants().iter().filter_map(ValueEnum::to_possible_value);
+        let names: Vec<String> = names.map(|name| name.get_name().to_owned()).collect();
+        return Err(Failure::usage(format!("unsupported output format {:?}", value.to_string_lossy()))
+            .hint(format!("use one of: {}", names.join(", ")))
+            .hint("to select fields, pipe -o json into jq"));
+    }
+    let printed: Vec<&Path> = values.iter().copied().filter(|value| Format::named(value).is_some()).collect();
+    let is_given = |_: &&Format| leaf.value_source("format") == Some(ValueSource::CommandLine);
+    let format = leaf.try_get_one::<Format>("format").ok().flatten().filter(is_given).copied();
+    match printed[..] {
+        [value] if matches.subcommand_name() == Some("copy") => Err(Failure::usage(format!(
+            "-o {0}: for this command, -o is the archive to write",
+            value.display()
+        ))
+        .hint(format!("to print the report in this format, pass --format {}", value.display()))
+        .hint(as_file(value))),
+        [first, second, ..] => Err(Failure::usage(format!(
+            "-o {} and -o {} both print to stdout",
+            first.display(),
+            second.display()
+        ))
+        .hint("write all formats but one to files, as in -o json -o report.html")),
+        _ if format.is_some() && values.len() > 1 => {
+            Err(Failure::usage("--format cannot be used with more than one -o")
+                .hint("remove --format; the extension of each file selects its format"))
+        }
+        [value] if format.is_some() && format != Format::named(value) => {
+            Err(Failure::usage(format!("--format and -o {} select different formats", value.display()))
+                .hint("remove one of them")
+                .hint(as_file(value)))
+        }
+        _ => Ok(()),
+    }
+}
+
+impl OutputArgs {
+    /// Returns the format that a command with layouts of its own should produce.
+    ///
+    /// For YAML this is JSON, which [`Output::write_text`] converts. If several formats are requested, it is one that
+    /// only a [`Report`] provides, because all of them are written from that report.
+    pub(crate) fn format(&self) -> Format {
+        let output = self.output();
+        let formats = output.stdout.into_iter().chain(output.files.iter().map(|(_, format)| *format));
+        let mut formats: Vec<Format> =
+            formats.map(|format| if format == Format::Yaml { Format::Json } else { format }).collect();
+        formats.dedup();
+        match formats[..] {
+            [only] => only,
+            _ if formats.contains(&Format::Html) => Format::Html,
+            _ => Format::Compact,
+        }
+    }
+
+    /// Returns the files that the report is written to.
+    pub(crate) fn files(&self) -> impl Iterator<Item = &Path> {
+        self.output.iter().map(PathBuf::as_path).filter(|value| Format::named(value).is_none())
     }
 
     pub(crate) fn output(&self) -> Output {
-        let place = self.output.clone().map_or(Destination::Terminal, Destination::File);
-        Output { format: self.format(), place }
+        let with_format =
+            |path: &Path| (path.to_owned(), self.format.unwrap_or_else(|| Format::of_file(path)));
+        let files: Vec<(PathBuf, Format)> = self.files().map(with_format).collect();
+        let named = self.output.iter().find_map(|value| Format::named(value));
+        let stdout = named.or(files.is_empty().then(|| self.format.unwrap_or(Format::Text)));
+        Output { stdout, files, folder: None, is_summarized: false }
     }
 }
 
-/// The format and destination of a command's output.
+/// The formats and destinations of a command's output.
 #[derive(Debug)]
 pub(crate) struct Output {
-    format: Format,
-    place: Destination,
-}
-
-#[derive(Debug)]
-enum Destination {
-    Terminal,
-    /// A file, and a summary on the terminal.
-    File(PathBuf),
-    /// A directory that gets [`FILES`]. The terminal gets the requested format.
-    Folder(PathBuf),
+    /// The requested format of stdout. Without one, stdout gets text unless `--quiet` is given.
+    stdout: Option<Format>,
+    files: Vec<(PathBuf, Format)>,
+    /// A directory that gets [`FILES`].
+    folder: Option<PathBuf>,
+    is_summarized: bool,
 }
 
 /// The files of a report directory.
@@ -92,92 +187,136 @@ pub(crate) const FILES: [(&str, Format); 3] =
 impl Output {
     /// Text on stdout.
     pub(crate) fn terminal() -> Self {
-        Self { format: Format::Text, place: Destination::Terminal }
+        Self::terminal_as(Format::Text)
     }
 
     pub(crate) fn terminal_as(format: Format) -> Self {
-        Self { format, place: Destination::Terminal }
+        Self { stdout: Some(format), files: Vec::new(), folder: None, is_summarized: false }
     }
 
     pub(crate) fn to_folder(format: Format, folder: &Path) -> Self {
-        Self { format, place: Destination::Folder(folder.to_owned()) }
+        let stdout = Some(format).filter(|format| *format != Format::Text);
+        Self { stdout, folder: Some(folder.to_owned()), ..Self::terminal() }
     }
 
-    /// Keeps the format, and writes no file.
+    /// For a command whose `-o` is a directory. If `o` names a format instead, the directory is `default_folder`.
+    pub(crate) fn to_folder_or_format(format: Option<Format>, o: &Path, default_folder: &Path) -> Self {
+        match Format::named(o) {
+            Some(named) => Self::to_folder(named, default_folder),
+            None => Self::to_folder(format.unwrap_or(Format::Text), o),
+        }
+    }
+
+    /// Returns the report directory.
+    pub(crate) fn folder(&self) -> Option<&Path> {
+        self.folder.as_deref()
+    }
+
+    /// Prints a one-screen summary instead of the full text, unless `--verbose` is given.
+    pub(crate) fn summarized(self) -> Self {
+        Self { is_summarized: true, ..self }
+    }
+
+    /// Writes no file. Stdout keeps its format, or else gets that of the first file.
     pub(crate) fn on_terminal(self) -> Self {
-        Self::terminal_as(self.format)
+        Self::terminal_as(
+            self.stdout.or(self.files.first().map(|(_, format)| *format)).unwrap_or(Format::Text),
+        )
     }
 
-    /// Returns whether the report goes to stdout as text.
+    /// Returns whether the report goes to stdout as text, and to no file that `-o` names.
     pub(crate) fn is_for_people(&self) -> bool {
-        self.format == Format::Text && !matches!(self.place, Destination::File(_))
+        self.stdout.is_none_or(Format::is_for_people) && self.files.is_empty()
     }
 
     pub(crate) fn allows_progress(&self) -> bool {
-        self.format != Format::Json
+        !matches!(self.stdout, Some(Format::Json | Format::Yaml))
     }
 
-    /// Writes text that is already in the requested format.
+    /// Writes text that is already in the format of [`OutputArgs::format`].
     pub(crate) fn write_text(&self, text: &str, console: &Console) -> Result<(), Failure> {
-        let text =
-            &if self.format == Format::Json { redact::json(text).into_owned() } else { redact::text(text) };
-        let Destination::File(path) = &self.place else { return print(text) };
-        files::write(path, text)?;
-        if console.quiet { Ok(()) } else { print(&format!("written: {}\n", path.display())) }
+        let converted = |format| match format {
+            Format::Json => Ok(redact::json(text).into_owned()),
+            Format::Yaml => yaml(&redact::json(text)),
+            _ => Ok(redact::text(text)),
+        };
+        for (path, format) in &self.files {
+            files::write(path, &converted(*format)?)?;
+        }
+        let wrote = wrote(self.files.iter().map(|(path, _)| path), console);
+        let Some(format) = self.stdout else { return print(&wrote) };
+        wrote.lines().for_each(print_stderr);
+        print(&converted(format)?)
     }
 
+    /// Writes the report to every destination. A file that cannot be written does not stop the others.
     pub(crate) fn write(&self, report: &Report, console: &Console) -> Result<(), Failure> {
-        match &self.place {
-            Destination::Terminal => print(&render(report, self.format, console, console.colours_output())?),
-            Destination::File(path) => {
-                files::write(path, &render(report, self.format, console, false)?)?;
-                if console.quiet {
-                    return Ok(());
-                }
-                let summary = render(report, Format::Text, console, console.colours_output())?;
-                print(&format!("{summary}\nreport: {}\n", path.display()))
-            }
-            Destination::Folder(folder) => {
-                write_folder(folder, report, console)?;
-                if self.format != Format::Text {
-                    return print(&render(report, self.format, console, false)?);
-                }
-                if console.quiet {
-                    return Ok(());
-                }
-                let summary = render(report, Format::Text, console, console.colours_output())?;
-                print(&format!("{summary}\nreport: {}\n", folder.join(FILES[0].0).display()))
-            }
+        let to_folder = self.folder().map(|folder| write_folder(folder, report, console));
+        let to_files = self.files.iter().map(|(path, format)| {
+            files::write(path, &render(report, *format, console, false)?).map(|()| path.clone())
+        });
+        let results: Vec<Result<PathBuf, Failure>> = to_folder.into_iter().chain(to_files).collect();
+        self.print_report(report, &wrote(results.iter().flatten(), console), console)?;
+        results.into_iter().try_for_each(|result| result.map(drop))
+    }
+
+    /// Prints the report. The lines of `wrote` go before the last line of a text, and to stderr otherwise.
+    fn print_report(&self, report: &Report, wrote: &str, console: &Console) -> Result<(), Failure> {
+        let Some(format) = self.stdout.or((!console.quiet).then_some(Format::Text)) else { return Ok(()) };
+        let colour = console.colours_output();
+        let printed = if format == Format::Text && self.is_summarized && !console.verbose {
+            summary(report, &text_options(console, colour))
+        } else {
+            render(report, format, console, colour)?
+        };
+        if !format.is_for_people() {
+            wrote.lines().for_each(print_stderr);
+            return print(&printed);
         }
+        let (body, last_line) = printed.split_at(printed.trim_end().rfind('\n').map_or(0, |at| at + 1));
+        print(&format!("{body}{wrote}{last_line}"))
     }
 
     /// Writes the report of a failed command into the report directory, so that no stale report remains. A
     /// usage error writes nothing.
     pub(crate) fn keep(&self, report: &Report, console: &Console) -> Result<(), Failure> {
-        match &self.place {
-            Destination::Folder(folder) if report.verdict.result != Verdict::Usage => {
-                write_folder(folder, report, console)
+        match self.folder() {
+            Some(folder) if report.verdict.result != Verdict::Usage => {
+                write_folder(folder, report, console).map(drop)
             }
             _ => Ok(()),
         }
     }
 }
 
-fn write_folder(folder: &Path, report: &Report, console: &Console) -> Result<(), Failure> {
+/// Returns one line for each file that was written, unless `--quiet` is given.
+fn wrote<'a>(paths: impl Iterator<Item = &'a PathBuf>, console: &Console) -> String {
+    let line = |path: &PathBuf| format!("Wrote {}\n", redact::text(&path.to_string_lossy()));
+    paths.filter(|_| !console.quiet).map(line).collect()
+}
+
+/// Writes [`FILES`], and returns the path of the HTML report.
+fn write_folder(folder: &Path, report: &Report, console: &Console) -> Result<PathBuf, Failure> {
     std::fs::create_dir_all(folder)
-        .map_err(|error| Failure::usage(format!("{} could not be made: {error}", folder.display())))
-        .map_err(|failure| failure.hint("name another folder by --output"))?;
+        .map_err(|error| Failure::usage(format!("cannot create the directory {}: {error}", folder.display())))
+        .map_err(|failure| failure.hint("pass another directory with -o DIR"))?;
     for (name, format) in FILES {
         files::write(&folder.join(name), &render(report, format, console, false)?)?;
     }
-    Ok(())
+    Ok(folder.join(FILES[0].0))
+}
+
+fn text_options(console: &Console, colour: bool) -> TextOptions {
+    TextOptions { colour, width: console.width(), verbose: console.verbose }
 }
 
 fn render(report: &Report, format: Format, console: &Console, colour: bool) -> Result<String, Failure> {
-    let options = TextOptions { colour, width: console.width(), verbose: console.verbose };
+    let options = text_options(console, colour);
     let written = match format {
         Format::Text => Ok(text(report, &options)),
+        Format::Compact => Ok(compact(report, &options)),
         Format::Json => json(report),
+        Format::Yaml => return yaml(&render(report, Format::Json, console, false)?),
         Format::Junit => junit(report),
         Format::Html => html(report),
         Format::Markdown => Ok(markdown(report)),
@@ -191,12 +330,19 @@ fn render(report: &Report, format: Format, console: &Console, colour: bool) -> R
     Ok(written)
 }
 
+/// Converts JSON to YAML.
+fn yaml(json: &str) -> Result<String, Failure> {
+    let limits = object::json::Limits { bytes_max: json.len(), ..object::json::Limits::default() };
+    let value = object::json::parse_within(json.as_bytes(), limits);
+    value.map(|value| object::yaml::to_string(&value)).map_err(|error| Failure::internal(error.to_string()))
+}
+
 /// Writes to stdout. A closed pipe, as with `head`, is not an error.
 pub(crate) fn print(text: &str) -> Result<(), Failure> {
     let mut stdout = std::io::stdout().lock();
     match stdout.write_all(text.as_bytes()).and_then(|()| stdout.flush()) {
         Err(error) if error.kind() != ErrorKind::BrokenPipe => {
-            Err(Failure::usage(format!("the standard output could not be written: {error}")))
+            Err(Failure::usage(format!("cannot write to stdout: {error}")))
         }
         _ => Ok(()),
     }

@@ -26,8 +26,8 @@ pub(crate) fn guard<T>(run: impl FnOnce() -> Result<T, Failure>) -> Result<T, Fa
         let kept = std::mem::take(&mut *LAST.lock().unwrap_or_else(PoisonError::into_inner));
         let said = if kept.is_empty() { message(&*payload).to_owned() } else { kept };
         Err(Failure::internal(said).hint(
-            "this is a fault of seaworthy: please report this line, the command, and the output of \
-             `seaworthy --version`; RUST_BACKTRACE=1 shows where it came from",
+            "this is a bug in Seaworthy; please report it with this message, the command line and the output of \
+             `seaworthy version`. Set RUST_BACKTRACE=1 to get a backtrace",
         ))
     })
 }

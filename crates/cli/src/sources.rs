@@ -1,58 +1,75 @@
 //! The source options that all commands share, and the description of the source in a report.
 
 use crate::console::Console;
-use crate::failure::Failure;
-use clap::Args;
+use crate::failure::{Failure, did_you_mean};
+use clap::{ArgAction, Args};
 use kubeclient::{Client, ClientConfig};
-use object::{GoDuration, Time};
+use object::{GoDuration, ObjectExt, Time};
 use report::{CheckResult, Draft, Problem, ProblemKind, Unread};
 use source::{Loaded, NowFrom, Options, Origin, Progress, SourceError};
+use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
+use view::View;
 
 /// The options that say where objects come from.
-#[derive(Args, Debug)]
+///
+/// `--context` and `--namespace` take one value. `check` redefines them so that they can be repeated.
+#[derive(Args, Clone, Debug, Default)]
 #[command(next_help_heading = "Source")]
 pub(crate) struct SourceArgs {
-    /// The kubeconfig context of a live cluster, instead of the current one
-    #[arg(long, value_name = "NAME", conflicts_with = "manifests")]
-    context: Option<String>,
+    /// The kubeconfig context to use
+    #[arg(long, value_name = "NAME", action = ArgAction::Set, conflicts_with = "manifests")]
+    context: Vec<String>,
 
-    /// The kubeconfig, instead of KUBECONFIG and ~/.kube/config
+    /// The kubeconfig file to use [default: $KUBECONFIG, or ~/.kube/config]
     #[arg(long, value_name = "FILE", conflicts_with = "manifests")]
     kubeconfig: Option<PathBuf>,
 
-    /// The cluster that kubectl would talk to, or in a pod its own: for commands that take none unless it is named
+    /// Use the current kubeconfig context, or the in-cluster config when running in a pod
     #[arg(long, conflicts_with_all = ["manifests", "context"])]
     current_cluster: bool,
 
-    /// A file, folder or archive, or - for the standard input, with manifests or what kubectl get -o json|yaml wrote; may
-    /// be given several times
-    #[arg(long, short = 'f', value_name = "PATH")]
+    /// Read manifests or a dump (the output of kubectl get -o yaml or -o json) from a file, a directory, an archive,
+    /// or - for stdin. Can be repeated
+    #[arg(long, short = 'f', visible_alias = "filename", value_name = "PATH")]
     manifests: Vec<PathBuf>,
 
-    /// Judge ages and waits as of this moment (RFC 3339), instead of the source's own
+    /// Compute ages and timeouts at this time (RFC 3339) [default: the API server's time, or the newest timestamp in
+    /// the files]
     #[arg(long, value_name = "TIME", value_parser = parse_time)]
     at: Option<Time>,
 
-    /// Look only at this namespace, and of what lies in none at what its objects use
-    #[arg(long, short, value_name = "NAME")]
-    namespace: Option<String>,
+    /// Use only this namespace and the cluster-scoped objects that it uses [default: all namespaces]
+    #[arg(long, short, value_name = "NAME", action = ArgAction::Set, value_parser = parse_namespace)]
+    namespace: Vec<String>,
 
-    /// How long one request to the API server may take
+    /// Use all namespaces. This is the default; as in kubectl, it overrides --namespace
+    #[arg(long, short = 'A')]
+    all_namespaces: bool,
+
+    /// The timeout of each request to the API server
     #[arg(long, value_name = "DURATION", default_value = "60s", value_parser = parse_duration)]
     request_timeout: Duration,
 }
 
+fn parse_namespace(text: &str) -> Result<String, String> {
+    if text.contains(',') {
+        return Err("this command takes only one namespace; `seaworthy check` takes several".to_owned());
+    }
+    Ok(text.trim().to_owned())
+}
+
 fn parse_time(text: &str) -> Result<Time, String> {
-    Time::parse(text).map_err(|error| format!("{error}; write it as in 2026-01-31T09:30:00Z"))
+    Time::parse(text).map_err(|error| format!("{error}; expected a time such as 2026-01-31T09:30:00Z"))
 }
 
 pub(crate) fn parse_duration(text: &str) -> Result<Duration, String> {
-    let duration = GoDuration::parse(text).map_err(|error| format!("{error}; write it as in 90s or 2m"))?;
+    let duration =
+        GoDuration::parse(text).map_err(|error| format!("{error}; expected a duration such as 90s or 2m"))?;
     let duration = Some(duration).filter(|duration| duration.as_nanos() > 0).map(GoDuration::to_std);
-    duration.ok_or_else(|| "it must be longer than nothing".to_owned())
+    duration.ok_or_else(|| "the duration must be greater than zero".to_owned())
 }
 
 impl SourceArgs {
@@ -71,36 +88,30 @@ impl SourceArgs {
 
     /// Selects a kubeconfig context, by default the current one.
     pub(crate) fn cluster(name: Option<&str>, kubeconfig: Option<&Path>, request_timeout: Duration) -> Self {
-        let (context, kubeconfig) = (name.map(str::to_owned), kubeconfig.map(Path::to_owned));
-        Self {
-            context,
-            kubeconfig,
-            manifests: Vec::new(),
-            current_cluster: false,
-            at: None,
-            namespace: None,
-            request_timeout,
-        }
+        let (context, kubeconfig) =
+            (name.map(str::to_owned).into_iter().collect(), kubeconfig.map(Path::to_owned));
+        Self { context, kubeconfig, request_timeout, ..Self::default() }
     }
 
     /// Selects a file, directory or archive.
     pub(crate) fn files(path: &Path) -> Self {
-        let (manifests, request_timeout) = (vec![path.to_owned()], Duration::ZERO);
-        Self {
-            context: None,
-            kubeconfig: None,
-            manifests,
-            current_cluster: false,
-            at: None,
-            namespace: None,
-            request_timeout,
-        }
+        Self { manifests: vec![path.to_owned()], ..Self::default() }
+    }
+
+    /// Returns the same options for one context.
+    pub(crate) fn in_context(&self, context: &str) -> Self {
+        Self { context: vec![context.to_owned()], ..self.clone() }
+    }
+
+    /// Returns the same options for one namespace, or for all of them.
+    pub(crate) fn in_namespace(&self, namespace: Option<&str>) -> Self {
+        Self { namespace: namespace.map(str::to_owned).into_iter().collect(), ..self.clone() }
     }
 
     /// Returns whether a source was selected explicitly.
     pub(crate) fn is_given(&self) -> bool {
         self.current_cluster
-            || self.context.is_some()
+            || !self.context.is_empty()
             || self.kubeconfig.is_some()
             || !self.manifests.is_empty()
     }
@@ -165,7 +176,24 @@ impl SourceArgs {
             paths => source::read_paths(paths, &options),
         };
         bar.finish_and_clear();
-        Ok(loaded?)
+        loaded.map_err(|error| {
+            let hint = match &error {
+                SourceError::NoSuchNamespace { namespace, .. } => self.suggest_namespace(namespace, console),
+                _ => None,
+            };
+            Failure::from(error).with_hints(hint)
+        })
+    }
+
+    /// Reads the source again without `--namespace`, to find the namespace that was meant.
+    fn suggest_namespace(&self, misspelled: &str, console: &Console) -> Option<String> {
+        // A pipe cannot be read twice.
+        let is_stored = |path: &PathBuf| path.is_file() || path.is_dir();
+        if !self.manifests.iter().all(is_stored) {
+            return None;
+        }
+        let all = self.in_namespace(None).load(console, Some(&["namespaces"])).ok()?;
+        namespace_hint(misspelled, &all.view)
     }
 
     /// Returns the client configuration, unless the source is files.
@@ -181,17 +209,58 @@ impl SourceArgs {
         ClientConfig {
             kubeconfigs,
             all_must_exist: self.kubeconfig.is_some(),
-            context: self.context.clone(),
+            context: self.context.first().cloned(),
             in_cluster: std::env::var_os("KUBERNETES_SERVICE_HOST").is_some(),
             request_timeout: self.request_timeout,
+            impersonate: crate::impersonation::selected(),
         }
     }
 
-    /// Returns the value of `--namespace`.
+    /// Returns the selected namespace, if there is exactly one.
     pub(crate) fn namespace(&self) -> Option<&str> {
-        // An unset workflow parameter yields an empty value.
-        self.namespace.as_deref().filter(|namespace| !namespace.is_empty())
+        match self.namespaces()[..] {
+            [only] => Some(only),
+            _ => None,
+        }
     }
+
+    /// Returns the selected namespaces, or nothing for all namespaces.
+    pub(crate) fn namespaces(&self) -> Vec<&str> {
+        let mut namespaces = distinct(&self.namespace);
+        // An unset workflow parameter yields an empty value.
+        namespaces.retain(|namespace| !namespace.is_empty() && !self.all_namespaces);
+        namespaces
+    }
+
+    /// Returns the values of `--context`.
+    pub(crate) fn contexts(&self) -> Vec<&str> {
+        distinct(&self.context)
+    }
+}
+
+fn distinct(names: &[String]) -> Vec<&str> {
+    let mut seen = BTreeSet::new();
+    names.iter().map(String::as_str).filter(|name| seen.insert(*name)).collect()
+}
+
+/// Returns the namespaces that a view has as objects or in which it has objects.
+pub(crate) fn namespaces_of(view: &View) -> BTreeSet<&str> {
+    let used = view.snapshot().iter().map(|(_, object)| object.namespace()).filter(|name| !name.is_empty());
+    used.chain(view.list("namespaces").map(ObjectExt::name)).collect()
+}
+
+/// Suggests the closest namespace of a view, or lists some of them.
+pub(crate) fn namespace_hint(misspelled: &str, view: &View) -> Option<String> {
+    let known: Vec<&str> = namespaces_of(view).into_iter().collect();
+    let all = || (!known.is_empty()).then(|| format!("existing namespaces: {}", sample(&known)));
+    did_you_mean(misspelled, known.iter().copied()).or_else(all)
+}
+
+/// Joins the first names with commas, and counts the rest.
+pub(crate) fn sample(names: &[&str]) -> String {
+    const SHOWN_MAX: usize = 10;
+    let (shown, rest) = names.split_at(names.len().min(SHOWN_MAX));
+    if rest.is_empty() { shown.join(", ") } else { format!("{} and {} more", shown.join(", "), rest.len()) }
 }
 
 /// Returns the kubeconfigs that kubectl would read.
@@ -213,10 +282,16 @@ pub(crate) fn draft(command: &str, loaded: &Loaded, args: &SourceArgs, reads: &[
     let (now, latest) = (loaded.view.now(), loaded.view.latest());
     let from = loaded.now_from;
     draft.notes.push(match from {
-        _ if now == latest => format!("times are judged as of {now}: {from}"),
-        NowFrom::Renewals => format!("these objects were read between {now} and {latest}: {from}"),
-        _ => format!("it is not said when these objects were read: at {now}, {from}, or later"),
+        _ if now == latest => format!("ages are computed at {now} ({from})"),
+        NowFrom::Renewals => format!(
+            "the input was exported between {now} and {latest}, according to its Leases and node heartbeats"
+        ),
+        _ => format!(
+            "the input was exported at an unknown time, not before {now}; pass --at TIME if you know when"
+        ),
     });
+    let user = crate::impersonation::selected().user.filter(|_| args.manifests.is_empty());
+    draft.notes.extend(user.map(|user| format!("the cluster was read as user {user:?} (--as)")));
     draft.notes.extend(loaded.notes.iter().cloned());
     for unread in loaded.view.unread() {
         let resource = unread.resource.to_string();
@@ -250,8 +325,10 @@ fn describe(loaded: &Loaded, args: &SourceArgs) -> report::Source {
         Origin::Manifests { path, .. } => ("manifests", path.clone()),
         other => ("source", format!("{other:?}")),
     };
-    if let Some(namespace) = args.namespace() {
-        name.push_str(&format!(", namespace {namespace}"));
+    match &args.namespaces()[..] {
+        [] => {}
+        [namespace] => name.push_str(&format!(", namespace {namespace}")),
+        several => name.push_str(&format!(", namespaces {}", several.join(", "))),
     }
     let source = report::Source::new(kind, name).objects(loaded.objects);
     match loaded.view.kubernetes_version() {

@@ -1,9 +1,14 @@
-//! `seaworthy check`: the layer checks on any source.
+//! `seaworthy check`: the health checks on any source.
 
 mod active;
 mod baseline;
+mod clusters;
 mod list;
+mod namespaces;
+mod only;
 mod publish;
+mod scope;
+mod selection;
 mod watch;
 
 pub(super) use list::role;
@@ -12,39 +17,69 @@ use super::CommandOutput;
 use crate::args::EXIT_CODES;
 use crate::console::Console;
 use crate::failure::Failure;
+use crate::notify::NotifyArgs;
 use crate::output::OutputArgs;
 use crate::sources::{SourceArgs, draft, manifests, parse_duration};
 use crate::waivers::{Accepted, WaiverArgs, code_and_value};
-use clap::Args;
-use clap::builder::{PossibleValue, PossibleValuesParser, StringValueParser, TypedValueParser};
+use clap::builder::{PossibleValuesParser, TypedValueParser};
+use clap::{ArgAction, Args};
 use report::{Chapter, Code, Draft, Finding, Outcome, Problem, ProblemKind, Report};
 use rules::baseline::{Baseline, FindingChange};
 use rules::manifests::CHECK as MANIFESTS;
 use rules::{Check, Layer, Parameters, Rule, Stage};
+use selection::{Selection, SelectionArgs};
 use source::{LoadProblem, Loaded, Options};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-/// Look at a cluster, or at files from one, and say what is wrong.
+const EXAMPLES: &str = "\
+Examples:
+  # Check the cluster of the current kubeconfig context
+  seaworthy check
+
+  # Check one Deployment, its pods, and the objects that they use
+  seaworthy check deploy/cart -n shop
+
+  # Check two clusters, and write an HTML report and a JUnit report
+  seaworthy check --context prod --context staging -o report.html -o junit.xml
+
+  # Check a dump, and print one line per finding
+  kubectl get pods,services -A -o json | seaworthy check -f - -o compact";
+
+/// Find what is broken in a cluster, a dump or manifests
 ///
-/// Without a source it looks at the cluster that kubectl would talk to, with list
-/// rights alone. What could not be read is an error of the checks that need it,
-/// never a pass. Files may hold any part of a cluster, down to one pod: they are
-/// judged on what they hold, and what was not given is named.
+/// By default, check reads the cluster of the current kubeconfig context, and needs only the RBAC verb list. If it cannot
+/// read a resource, the checks that need that resource report an error, not a pass.
+///
+/// With -f it reads files instead. They can contain any part of a cluster, down to a single pod. The report names the
+/// kinds that the checks needed and the files did not contain.
 #[derive(Args, Debug)]
-#[command(after_help = EXIT_CODES, verbatim_doc_comment)]
+#[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
+#[command(mut_arg("context", |context| {
+    context.action(ArgAction::Append).help("The kubeconfig context to use. Repeat it to check several clusters in parallel")
+}))]
+#[command(mut_arg("namespace", |namespace| {
+    namespace.action(ArgAction::Append).value_delimiter(',').help(
+        "Check only this namespace and the cluster-scoped objects that it uses. Can be repeated, or separated by commas \
+         [default: all namespaces]",
+    )
+}))]
 pub(crate) struct CheckArgs {
     #[command(flatten)]
     pub source: SourceArgs,
 
-    /// Run only these checks, or look only for these codes, separated by commas: see --list
+    #[command(flatten)]
+    selection: SelectionArgs,
+
+    /// Report only these checks, finding codes or Kubernetes reasons, separated by commas, as in
+    /// pod-health,ROUTE_NO_ENDPOINTS,OOMKilled. --list shows the checks and codes
     #[arg(
         long,
         value_name = "CHECK|CODE",
         value_delimiter = ',',
         help_heading = "Checks",
-        value_parser = Named,
+        value_parser = only::Named,
         hide_possible_values = true
     )]
     only: Vec<String>,
@@ -69,58 +104,59 @@ pub(crate) struct CheckArgs {
     )]
     stage: Vec<Stage>,
 
-    /// Say, too, what is usually done otherwise although nothing is broken
+    /// Also report best-practice warnings (requests, limits, probes, image tags)
     #[arg(long, help_heading = "Checks")]
     advice: bool,
 
-    /// Set what a check goes by, as in pod-health.restarts-fail=5; may be given several times
+    /// Set a threshold or grace period of a check, as in pod-health.restarts-fail=5. Can be repeated
     #[arg(long, value_name = "CHECK.KEY=VALUE", help_heading = "Checks")]
     param: Vec<String>,
 
-    /// Let findings of a code fail or only warn, as in CLAIM_UNUSED=warn; may be given several times
+    /// Change the severity of a finding code, as in CLAIM_UNUSED=warn. Can be repeated
     #[arg(long, value_name = "CODE=fail|warn", help_heading = "Checks")]
     severity: Vec<String>,
 
     #[command(flatten)]
     waivers: WaiverArgs,
 
-    /// Manifests of an earlier moment, between which and now restarts are counted
+    /// An earlier dump of the same cluster. Container restarts are counted since that dump instead of estimated
     #[arg(long, value_name = "PATH", help_heading = "Checks")]
     previous: Option<PathBuf>,
 
-    /// A report of an earlier run: what it found does not count, and what is new, worse or gone is told first
+    /// Compare with the JSON report of an earlier run: only new or worse findings affect the exit code. If the file does
+    /// not exist yet, all findings are new
     #[arg(long, value_name = "FILE", help_heading = "Checks")]
     baseline: Option<PathBuf>,
 
-    /// Keep the report for --baseline of later runs
+    /// Save the report as the --baseline of later runs
     #[arg(long, value_name = "FILE", help_heading = "Checks")]
     save_baseline: Option<PathBuf>,
 
-    /// Look again and again, every 30 s unless another time is given, and say what changed
+    /// Repeat the checks at this interval, and print what changed [default: 30s]
     #[arg(
         long,
         value_name = "DURATION",
         num_args = 0..=1,
         default_missing_value = "30s",
         value_parser = parse_duration,
-        conflicts_with_all = ["save_baseline", "list", "rbac"],
+        conflicts_with_all = ["save_baseline", "list", "rbac", "receivers"],
         help_heading = "Checks"
     )]
     watch: Option<Duration>,
 
-    /// Read no Secrets: certificates and references to Secrets are not judged, and the report says so
+    /// Do not read Secrets. TLS certificates and references to Secrets are then not checked
     #[arg(long, conflicts_with = "manifests", help_heading = "Checks")]
     without_secrets: bool,
 
-    /// Warnings count as findings
+    /// Exit with 1 on warnings, too
     #[arg(long, help_heading = "Checks")]
     strict: bool,
 
-    /// List the checks with what they read and what can be set, and look at nothing
+    /// List the checks with their resources, parameters and finding codes, and exit
     #[arg(long, help_heading = "Checks")]
     list: bool,
 
-    /// Write the least ClusterRole that the checks need, and look at nothing
+    /// Print the minimal ClusterRole that the selected checks need, and exit
     #[arg(long, conflicts_with = "list", help_heading = "Checks")]
     rbac: bool,
 
@@ -131,17 +167,37 @@ pub(crate) struct CheckArgs {
     pub(super) publish: publish::PublishArgs,
 
     #[command(flatten)]
+    pub notify: NotifyArgs,
+
+    #[command(flatten)]
     pub output: OutputArgs,
 }
 
 impl CheckArgs {
     /// Validates the names of checks, codes and parameters.
     pub(super) fn check(&self) -> Result<(), Failure> {
-        wanted(&self.only, &self.layer, |_| true)?;
+        self.refuse_unsupported()?;
+        self.selection.parse()?;
+        only::checks(&only::resolve(&self.only)?, &self.layer, |_| true)?;
         parameters(&self.param)?;
         severities(&self.severity)?;
         self.waivers.codes()?;
         self.active.wanted().map(drop)
+    }
+
+    /// Rejects the flags that work on only one cluster.
+    fn refuse_unsupported(&self) -> Result<(), Failure> {
+        let flags = [
+            self.watch.map(|_| "--watch"),
+            self.previous.as_ref().map(|_| "--previous"),
+            (!self.active.wanted()?.is_empty()).then_some("--active"),
+            self.publish.flag(),
+        ];
+        match flags.into_iter().flatten().next().filter(|_| self.source.contexts().len() > 1) {
+            Some(flag) => Err(Failure::usage(format!("{flag} cannot be used with more than one --context"))
+                .hint("run the command once for each context")),
+            None => Ok(()),
+        }
     }
 }
 
@@ -151,47 +207,31 @@ fn one_of<T: Copy + Send + Sync + 'static>(
     name: fn(T) -> &'static str,
 ) -> impl TypedValueParser<Value = T> {
     let names = PossibleValuesParser::new(all.iter().map(|of| name(*of)));
-    names.map(move |text| *all.iter().find(|of| name(**of) == text).expect("only these are taken"))
-}
-
-/// Accepts any text, and offers check names and codes for shell completion.
-#[derive(Clone)]
-struct Named;
-
-impl TypedValueParser for Named {
-    type Value = String;
-
-    fn parse_ref(
-        &self,
-        command: &clap::Command,
-        argument: Option<&clap::Arg>,
-        value: &std::ffi::OsStr,
-    ) -> Result<String, clap::Error> {
-        StringValueParser::new().parse_ref(command, argument, value)
-    }
-
-    fn possible_values(&self) -> Option<Box<dyn Iterator<Item = PossibleValue> + '_>> {
-        let codes = |check: &'static Check| check.rules.iter().map(|rule| rule.code.as_str());
-        let names = rules::ALL.iter().flat_map(move |check| std::iter::once(check.name).chain(codes(check)));
-        Some(Box::new(names.map(PossibleValue::new)))
-    }
+    names.map(move |text| {
+        *all.iter().find(|of| name(**of) == text).expect("the parser accepts only these names")
+    })
 }
 
 pub(super) fn run(args: &CheckArgs, console: &Console) -> Result<CommandOutput, Failure> {
+    args.refuse_unsupported()?;
+    let only = only::resolve(&args.only)?;
     let is_due = |check: &Check| {
-        let has_files = args.only.is_empty() && args.source.live().is_none();
+        let has_files = only.is_empty() && args.source.live().is_none();
         args.list || args.advice && check.is_advice() || has_files && check.name == MANIFESTS.name
     };
-    let wanted = wanted(&args.only, &args.layer, is_due)?;
-    let names = names(args, &wanted);
+    let wanted = only::checks(&only, &args.layer, is_due)?;
+    let names = names(args, &only, &wanted);
     if names.is_empty() {
-        return Err(Failure::usage("no rule of what was chosen is of this stage")
-            .hint("seaworthy check --list --format json names the stages of each rule"));
+        return Err(Failure::usage("none of the selected rules belongs to this --stage")
+            .hint("`seaworthy check --list -o json` shows the stages of each rule"));
     }
     let parameters = parameters(&args.param)?;
     let severities = severities(&args.severity)?;
     let active = args.active.wanted()?;
     let mut reads: BTreeSet<&str> = wanted.iter().flat_map(|check| check.reads.iter().copied()).collect();
+    let selection = args.selection.parse()?;
+    let to_select = selection.reads();
+    reads.extend(to_select.iter().map(String::as_str));
     reads.retain(|resource| *resource != "secrets" || !args.without_secrets);
     if args.rbac {
         let mut role = role(reads.into_iter());
@@ -199,13 +239,17 @@ pub(super) fn run(args: &CheckArgs, console: &Console) -> Result<CommandOutput, 
         return Ok(CommandOutput::Roles { text: role.to_compact_yaml(), roles: vec![role] });
     }
     if args.list {
-        return Ok(CommandOutput::Text(list::list(&wanted, args.output.format())?));
+        return Ok(CommandOutput::Rendered {
+            text: list::selected(&wanted, &names, args.output.format())?,
+            code: 0,
+        });
     }
     if args.publish.withdraw {
         return args.publish.take_back(&args.source).map(CommandOutput::Text);
     }
     let waivers = args.waivers.read()?;
-    let plan = Plan { active, names, reads: reads.into_iter().collect(), parameters, severities, waivers };
+    let reads = reads.into_iter().map(str::to_owned).collect();
+    let plan = Plan { active, names, reads, parameters, severities, waivers, selection };
     let baseline = args.baseline.as_deref().map(baseline::read).transpose()?;
     if let Some(every) = args.watch {
         return watch::run(args, &plan, baseline, every, console);
@@ -220,9 +264,9 @@ pub(super) fn run(args: &CheckArgs, console: &Console) -> Result<CommandOutput, 
 impl CheckArgs {
     /// Returns whether `--output` names the baseline, and this report must not replace it.
     pub(super) fn must_keep_baseline_at_output(&self, report: &Report) -> bool {
-        let both = self.output.file().zip(self.baseline.as_deref().or(self.save_baseline.as_deref()));
-        both.is_some_and(|(output, old)| {
-            host::files::is_same_file(output, old) && !baseline::may_replace(report, old)
+        self.baseline.as_deref().or(self.save_baseline.as_deref()).is_some_and(|old| {
+            self.output.files().any(|output| host::files::is_same_file(output, old))
+                && !baseline::may_replace(report, old)
         })
     }
 }
@@ -231,10 +275,11 @@ impl CheckArgs {
 struct Plan {
     active: Vec<&'static active_checks::Check>,
     names: Vec<&'static str>,
-    reads: Vec<&'static str>,
+    reads: Vec<String>,
     parameters: Parameters,
     severities: Vec<(Code, Outcome)>,
     waivers: Accepted,
+    selection: Selection,
 }
 
 /// Reads the source and runs the checks once.
@@ -244,17 +289,40 @@ fn run_once(
     baseline: Option<&Baseline>,
     console: &Console,
 ) -> Result<(Report, Vec<FindingChange>), Failure> {
-    let Plan { active, names, reads, parameters, severities, waivers } = plan;
     let began = Instant::now();
-    let needs_releases = names.iter().any(|name| rules::needs_releases(name));
-    let loaded = if needs_releases {
-        args.source.load_with_releases(console, Some(reads))?
-    } else {
-        args.source.load(console, Some(reads))?
+    let (draft, changes) = match &args.source.contexts()[..] {
+        [] | [_] => examine(args, plan, None, baseline, console)?,
+        contexts => {
+            let quiet = console.without_progress();
+            let examine = |context: &str| Ok(examine(args, plan, Some(context), baseline, &quiet)?.0);
+            (clusters::examine_all(contexts, examine, console), Vec::new())
+        }
     };
-    let previous = args.previous.as_deref().map(|path| previous(path, &args.source)).transpose()?;
+    Ok((args.publish.conclude(draft, &args.source, began.elapsed()), changes))
+}
 
-    let mut draft = draft("check", &loaded, &args.source, reads);
+/// Runs the checks on one source. `cluster` is its context, if it is one of several.
+fn examine(
+    args: &CheckArgs,
+    plan: &Plan,
+    cluster: Option<&str>,
+    baseline: Option<&Baseline>,
+    console: &Console,
+) -> Result<(Draft, Vec<FindingChange>), Failure> {
+    let Plan { active, names, reads, parameters, severities, waivers, selection } = plan;
+    let source = cluster.map_or_else(|| args.source.clone(), |context| args.source.in_context(context));
+    let reads: Vec<&str> = reads.iter().map(String::as_str).collect();
+    let needs_releases = names.iter().any(|name| rules::needs_releases(name));
+    let (loaded, views) = namespaces::read(&source, |source| {
+        if needs_releases {
+            source.load_with_releases(console, Some(&reads))
+        } else {
+            source.load(console, Some(&reads))
+        }
+    })?;
+    let previous = args.previous.as_deref().map(|path| previous(path, &source)).transpose()?;
+
+    let mut draft = draft("check", &loaded, &source, &reads);
     draft.strict = args.strict;
     draft.omission = args.without_secrets.then(|| "Secrets were not read".to_owned());
     if let Some(previous) = &previous {
@@ -263,10 +331,12 @@ fn run_once(
     if loaded.objects == 0 && !loaded.troubles.is_empty() {
         // None of the input was usable, so the errors are the whole report.
         draft.unread.clear();
-        return Ok((args.publish.conclude(draft, &args.source, began.elapsed()), Vec::new()));
+        return Ok((draft, Vec::new()));
     }
+    let scope = selection.resolve(&loaded.view, &mut draft)?;
     let earlier = previous.as_ref().map(|loaded| &loaded.view);
-    let mut results = rules::run_all(&loaded.view, earlier, parameters, names);
+    let results = views.iter().map(|view| rules::run_all(view, earlier, parameters, names));
+    let mut results = namespaces::merge(results, &loaded.view);
     if let Some(at) = results.iter().position(|result| result.name == MANIFESTS.name) {
         match manifests(&loaded) {
             Some(validated) => results[at] = validated,
@@ -275,28 +345,46 @@ fn run_once(
             None => {}
         }
     }
+    let hidden = scope.filter(&mut results)?;
     set_severities(results.iter_mut().flat_map(|result| &mut result.findings), severities);
-    let mut chapter = Chapter::of_checks("check", "Layer checks", results);
+    let mut chapter = Chapter::of_checks("check", "Health checks", results);
     waivers.apply(&mut chapter, loaded.view.latest());
+    // A run says nothing about the findings of other clusters, namespaces and objects.
+    let baseline = baseline.map(|baseline| {
+        let (found, namespaces) = (chapter.all_findings(), source.namespaces());
+        let found: BTreeSet<(&str, &str)> =
+            found.iter().map(|finding| (&*finding.code, &*finding.subject)).collect();
+        baseline.filtered(|old| {
+            clusters::local_subject(old, cluster).is_some_and(|subject| {
+                let is_read = namespaces.is_empty() || namespaces.contains(&old.object.namespace.as_str());
+                let is_hidden = hidden.contains(&(old.code.clone(), subject.to_owned()));
+                found.contains(&(old.code.as_str(), subject)) || is_read && scope.covers(old) && !is_hidden
+            })
+        })
+    });
+    if let Some(cluster) = cluster {
+        clusters::qualify(&mut chapter, cluster);
+    }
     let changes = baseline.map(|baseline| baseline.compare(&mut chapter, names, &loaded.view));
     draft.chapters.push(chapter);
-    if let Some(mut chapter) = args.active.run(active, &args.source, console)? {
+    loaded.origins.locate(&mut draft.chapters);
+    if let Some(mut chapter) = args.active.run(active, &source, console)? {
         set_severities(chapter.all_findings_mut(), severities);
         waivers.apply(&mut chapter, loaded.view.latest());
         draft.chapters.push(chapter);
     }
-    if args.watch.is_none() {
+    if args.watch.is_none() && cluster.is_none() {
         // The process is about to exit, and freeing a large cluster takes noticeable time.
-        std::mem::forget((loaded, previous));
+        std::mem::forget((loaded, views, previous));
     }
-    Ok((args.publish.conclude(draft, &args.source, began.elapsed()), changes.unwrap_or_default()))
+    Ok((draft, changes.unwrap_or_default()))
 }
 
 /// Returns the names of the checks that run completely, and the selected codes of the others.
-fn names(args: &CheckArgs, wanted: &[&'static Check]) -> Vec<&'static str> {
-    let is_named = |name: &str| args.only.iter().any(|only| only == name);
+fn names(args: &CheckArgs, only: &[&str], wanted: &[&'static Check]) -> Vec<&'static str> {
+    let is_named = |name: &str| only.contains(&name);
     let is_whole =
-        |check: &Check| args.only.is_empty() || check.is_advice() && args.advice || is_named(check.name);
+        |check: &Check| only.is_empty() || check.is_advice() && args.advice || is_named(check.name);
     let is_due = |check: &Check, rule: &Rule| {
         args.stage.is_empty() || args.stage.iter().any(|stage| check.stages_of(rule).contains(stage))
     };
@@ -315,8 +403,10 @@ fn severities(settings: &[String]) -> Result<Vec<(Code, Outcome)>, Failure> {
     let parse = |setting: &String| match code_and_value("--severity", setting)? {
         (code, "fail") => Ok((code, Outcome::Fail)),
         (code, "warn") => Ok((code, Outcome::Warn)),
-        (code, _) => Err(Failure::usage(format!("--severity {setting}: neither fail nor warn"))
-            .hint(format!("write {code}=warn; to leave findings out of the verdict, --waive {code}=REASON"))),
+        (code, _) => Err(Failure::usage(format!("--severity {setting}: the severity must be fail or warn"))
+            .hint(format!(
+                "use {code}=warn or {code}=fail; to ignore these findings, use --waive {code}=REASON"
+            ))),
     };
     settings.iter().map(parse).collect()
 }
@@ -332,51 +422,26 @@ fn set_severities<'a>(findings: impl Iterator<Item = &'a mut Finding>, severitie
 /// Adds a note about the `--previous` input, and its read errors.
 fn compare(draft: &mut Draft, previous: &Loaded) {
     let (objects, then) = (previous.objects, previous.view.now().rfc3339());
-    draft.notes.push(format!("compared with {objects} objects as of {then}"));
-    let said = |trouble: &LoadProblem| format!("in what was given by --previous: {trouble}");
+    draft.notes.push(format!(
+        "restarts are counted since {then} (--previous has {})",
+        report::plural(objects, "object")
+    ));
+    let said = |trouble: &LoadProblem| format!("--previous: {trouble}");
     let problems =
         previous.troubles.iter().map(|trouble| Problem::new(ProblemKind::CouldNotLook, said(trouble)));
     draft.problems.extend(problems);
-}
-
-/// Selects the checks. An unknown name is an error. `is_due` says whether another option enables an opt-in
-/// check.
-fn wanted(
-    only: &[String],
-    layers: &[Layer],
-    is_due: impl Fn(&Check) -> bool,
-) -> Result<Vec<&'static Check>, Failure> {
-    let names: Vec<&str> = rules::ALL.iter().map(|check| check.name).collect();
-    for name in only {
-        if rules::find(name).is_none() && rules::find_rule(name).is_none() {
-            let known = format!("the checks are {}; --list names their codes, too", names.join(", "));
-            return Err(Failure::usage(format!("there is no check {name}")).hint(known));
-        }
-    }
-    let in_layer = |check: &&Check| layers.is_empty() || layers.contains(&check.layer);
-    let named = |check: &&Check| {
-        let is_named = only.iter().any(|name| name == check.name || check.rule(name).is_some());
-        is_named || if check.waits_to_be_named() { is_due(check) } else { only.is_empty() }
-    };
-    let wanted: Vec<&Check> = rules::ALL.iter().filter(in_layer).filter(named).collect();
-    if wanted.is_empty() {
-        let known = rules::ALL.iter().map(|check| format!("{} is in {}", check.name, check.layer.as_str()));
-        let known: Vec<String> = known.collect();
-        return Err(Failure::usage("no check is of this layer and name").hint(known.join(", ")));
-    }
-    Ok(wanted)
 }
 
 fn parameters(settings: &[String]) -> Result<Parameters, Failure> {
     let mut parameters = Parameters::default();
     for setting in settings {
         let (name, value) = setting.split_once('=').ok_or_else(|| {
-            Failure::usage(format!("--param {setting}: no value"))
-                .hint("write CHECK.KEY=VALUE; seaworthy check --list shows the keys")
+            Failure::usage(format!("--param {setting}: the value is missing"))
+                .hint("expected CHECK.KEY=VALUE; `seaworthy check --list` shows the parameters")
         })?;
         parameters.set(name, value).map_err(|error| {
             Failure::usage(format!("--param {setting}: {error}"))
-                .hint("seaworthy check --list shows what can be set")
+                .hint("`seaworthy check --list` shows the parameters of each check")
         })?;
     }
     Ok(parameters)

@@ -1,4 +1,4 @@
-//! `seaworthy completions` and `seaworthy man`, both generated from the clap definition.
+//! `seaworthy version`, `seaworthy completion` and `seaworthy man`, all generated from the clap definition.
 
 use super::CommandOutput;
 use crate::failure::Failure;
@@ -6,26 +6,53 @@ use clap::Args;
 use clap_complete::Shell;
 use std::path::PathBuf;
 
-/// Write what lets a shell complete commands and options
-///
-/// bash: seaworthy completions bash > ~/.local/share/bash-completion/completions/seaworthy
-/// fish: seaworthy completions fish > ~/.config/fish/completions/seaworthy.fish
-/// zsh:  seaworthy completions zsh > FOLDER/_seaworthy, with a FOLDER of your fpath
-/// PowerShell, in the profile: seaworthy completions powershell | Out-String | Invoke-Expression
+const VERSION_EXAMPLES: &str = "\
+Examples:
+  # Print the version
+  seaworthy version
+
+  # The same, as a flag
+  seaworthy --version";
+
+const COMPLETION_EXAMPLES: &str = "\
+Examples:
+  # bash: add this line to ~/.bashrc
+  source <(seaworthy completion bash)
+
+  # zsh: add this line to ~/.zshrc, after compinit
+  source <(seaworthy completion zsh)
+
+  # fish: run this once
+  seaworthy completion fish > ~/.config/fish/completions/seaworthy.fish
+
+  # PowerShell: add this line to your profile
+  seaworthy completion powershell | Out-String | Invoke-Expression";
+
+/// Print the version of Seaworthy
 #[derive(Args, Debug)]
-#[command(verbatim_doc_comment)]
-pub(crate) struct CompletionsArgs {
+#[command(after_help = VERSION_EXAMPLES)]
+pub(crate) struct VersionArgs;
+
+/// Print a shell completion script
+#[derive(Args, Debug)]
+#[command(after_help = COMPLETION_EXAMPLES)]
+pub(crate) struct CompletionArgs {
+    /// The shell for which to print the script
     shell: Shell,
 }
 
-/// Write the manual, a page for each command, into a folder
+/// Write a man page for each command
 #[derive(Args, Debug)]
 pub(crate) struct ManArgs {
-    /// The folder; it is made if it is not there
-    folder: PathBuf,
+    /// The directory for the man pages. It is created if necessary
+    directory: PathBuf,
 }
 
-pub(super) fn completions(args: &CompletionsArgs) -> Result<CommandOutput, Failure> {
+pub(super) fn version() -> CommandOutput {
+    CommandOutput::Text(crate::args::command().render_version())
+}
+
+pub(super) fn completion(args: &CompletionArgs) -> Result<CommandOutput, Failure> {
     let mut script = Vec::new();
     clap_complete::generate(args.shell, &mut crate::args::command(), "seaworthy", &mut script);
     let script = String::from_utf8(script).map_err(|error| Failure::internal(error.to_string()))?;
@@ -33,9 +60,9 @@ pub(super) fn completions(args: &CompletionsArgs) -> Result<CommandOutput, Failu
 }
 
 pub(super) fn man(args: &ManArgs) -> Result<CommandOutput, Failure> {
-    let folder = &args.folder;
-    std::fs::create_dir_all(folder)
-        .and_then(|()| clap_mangen::generate_to(crate::args::command(), folder))
-        .map_err(|error| Failure::usage(format!("{} could not be written: {error}", folder.display())))?;
-    Ok(CommandOutput::Text(format!("written: {}\n", folder.join("seaworthy.1").display())))
+    let directory = &args.directory;
+    std::fs::create_dir_all(directory)
+        .and_then(|()| clap_mangen::generate_to(crate::args::command(), directory))
+        .map_err(|error| Failure::usage(format!("cannot write to {}: {error}", directory.display())))?;
+    Ok(CommandOutput::Text(format!("Wrote {}\n", directory.join("seaworthy.1").display())))
 }

@@ -1,7 +1,7 @@
 //! The commands. Each module has an argument type and a `run` function that returns the output.
 //!
-//! To add a command, add its module, a variant of [`Command`], and an arm in [`Command::run`] and
-//! [`Command::output`]. This module handles errors, panics, formats, colours and exit codes.
+//! To add a command, add its module, a variant of [`Command`], an arm in [`Command::run`] and [`Command::output`], and
+//! its name to a group in [`crate::help`]. This module handles errors, panics, formats, colours and exit codes.
 
 mod canary;
 mod catalog;
@@ -10,6 +10,7 @@ mod codes;
 mod copy;
 mod corpus;
 mod drift;
+mod explain;
 mod explore;
 #[cfg(feature = "guest")]
 mod guest;
@@ -30,7 +31,8 @@ mod workflow;
 use crate::args::Cli;
 use crate::console::Console;
 use crate::failure::Failure;
-use crate::output::{Output, print, print_stderr_with_label};
+use crate::notify::{Notifier, NotifyArgs};
+use crate::output::{Output, print};
 use crate::panics::guard;
 use api::rbac::Role;
 use clap::{ArgMatches, FromArgMatches, Subcommand};
@@ -41,6 +43,7 @@ use std::process::ExitCode;
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
     Trial(trial::TrialArgs),
+    Demo(trial::DemoArgs),
     Check(check::CheckArgs),
     Drift(drift::DriftArgs),
     Probe(probe::ProbeArgs),
@@ -58,7 +61,10 @@ pub(crate) enum Command {
     #[cfg(feature = "guest")]
     Guest(guest::GuestArgs),
     Codes(codes::CodesArgs),
-    Completions(manual::CompletionsArgs),
+    Explain(explain::ExplainArgs),
+    #[command(alias = "completions")]
+    Completion(manual::CompletionArgs),
+    Version(manual::VersionArgs),
     #[command(hide = true)]
     Man(manual::ManArgs),
     #[command(hide = true)]
@@ -78,35 +84,10 @@ pub(crate) enum CommandOutput {
 }
 
 impl Command {
-    fn name(&self) -> &'static str {
-        match self {
-            Self::Trial(_) => "trial",
-            Self::Check(_) => "check",
-            Self::Drift(_) => "drift",
-            Self::Probe(_) => "probe",
-            Self::Rehearse(_) => "rehearse",
-            Self::Copy(_) => "copy",
-            Self::Simulate(_) => "simulate",
-            Self::Explore(_) => "explore",
-            Self::Corpus(_) => "corpus",
-            Self::Replay(_) => "replay",
-            Self::Up(_) => "up",
-            Self::Workflow(_) => "workflow",
-            Self::Steps(_) => "steps",
-            Self::Catalog(_) => "catalog",
-            Self::Serve(_) => "serve",
-            #[cfg(feature = "guest")]
-            Self::Guest(_) => "guest",
-            Self::Codes(_) => "codes",
-            Self::Completions(_) => "completions",
-            Self::Man(_) => "man",
-            Self::Canary(_) => "canary",
-        }
-    }
-
     fn output(&self) -> Output {
         match self {
             Self::Trial(args) => args.output(),
+            Self::Demo(args) => args.output(),
             Self::Check(args) => args.output.output(),
             Self::Drift(args) => args.output.output(),
             Self::Probe(args) => args.output.output(),
@@ -122,7 +103,9 @@ impl Command {
             | Self::Up(_)
             | Self::Serve(_)
             | Self::Codes(_)
-            | Self::Completions(_)
+            | Self::Explain(_)
+            | Self::Completion(_)
+            | Self::Version(_)
             | Self::Man(_)
             | Self::Canary(_) => Output::terminal(),
             #[cfg(feature = "guest")]
@@ -133,13 +116,23 @@ impl Command {
     fn exit_code(&self, report: &Report) -> u8 {
         match self {
             Self::Check(args) => args.publish.exit_code(report),
+            Self::Rehearse(args) => args.exit_code(report),
             _ => report.verdict.exit_code,
+        }
+    }
+
+    fn notify(&self) -> Option<&NotifyArgs> {
+        match self {
+            Self::Check(args) => Some(&args.notify),
+            Self::Rehearse(args) => Some(&args.notify),
+            _ => None,
         }
     }
 
     fn run(&self, console: &Console) -> Result<CommandOutput, Failure> {
         match self {
             Self::Trial(args) => trial::run(args, console),
+            Self::Demo(args) => trial::demo(args, console),
             Self::Check(args) => check::run(args, console),
             Self::Drift(args) => drift::run(args, console),
             Self::Probe(args) => probe::run(args, console),
@@ -157,7 +150,9 @@ impl Command {
             #[cfg(feature = "guest")]
             Self::Guest(args) => guest::run(args, console),
             Self::Codes(args) => codes::run(args),
-            Self::Completions(args) => manual::completions(args),
+            Self::Explain(args) => explain::run(args),
+            Self::Completion(args) => manual::completion(args),
+            Self::Version(_) => Ok(manual::version()),
             Self::Man(args) => manual::man(args),
             Self::Canary(args) => canary::run(args),
         }
@@ -167,18 +162,38 @@ impl Command {
 /// Runs the command and writes its result. A failure is written as a report in the requested format.
 pub(crate) fn run(cli: &Cli, matches: &ArgMatches) -> ExitCode {
     let (mut console, command) = (Console::new(cli), &cli.command);
-    let may_write = crate::inputs::protect(matches);
+    let name = matches.subcommand_name().unwrap_or_default();
+    crate::impersonation::select(matches);
     let mut output = command.output();
+    let may_write =
+        crate::output::validate(matches).and_then(|()| crate::inputs::protect(matches, output.folder()));
     if may_write.is_err() {
         output = output.on_terminal();
     }
     console.shows_progress &= output.allows_progress();
-    let (answer, said) = match guard(|| may_write.and_then(|()| run_and_waive(command, matches, &console))) {
+    let mut notifier: Option<Notifier> = None;
+    let ran = guard(|| {
+        crate::logging::install(matches!(command, Command::Serve(_)))?;
+        notifier = command.notify().map(NotifyArgs::prepare).transpose()?;
+        may_write.and_then(|()| run_and_waive(command, matches, &console))
+    });
+    let (answer, said) = match ran {
         Ok(answer) => (answer, false),
         Err(failure) => {
-            print_failure(&failure, &console);
-            (CommandOutput::Report(Box::new(failed(command.name(), &failure))), true)
+            failure.print(console.colours_errors());
+            (CommandOutput::Report(Box::new(failed(name, &failure))), true)
         }
+    };
+    // Prints the error of a step after the command, and returns its exit code.
+    let code_of = |step: Result<(), Failure>| {
+        step.err().map(|failure| {
+            failure.print(console.colours_errors());
+            failed(name, &failure).verdict.exit_code
+        })
+    };
+    let undelivered = match (&notifier, &answer) {
+        (Some(notifier), CommandOutput::Report(report)) => code_of(guard(|| notifier.send(report))),
+        _ => None,
     };
     if let (Command::Check(args), CommandOutput::Report(report)) = (command, &answer)
         && args.must_keep_baseline_at_output(report)
@@ -196,10 +211,7 @@ pub(crate) fn run(cli: &Cli, matches: &ArgMatches) -> ExitCode {
             (guard(|| output.write(report, &console)), command.exit_code(report))
         }
     };
-    let Err(failure) = written else { return ExitCode::from(code) };
-    print_failure(&failure, &console);
-    let could_not_write = failed(command.name(), &failure).verdict.exit_code;
-    ExitCode::from(worse(code, could_not_write))
+    ExitCode::from([undelivered, code_of(written)].into_iter().flatten().fold(code, worse))
 }
 
 /// Returns the roles that a command line would print with `--rbac`.
@@ -209,8 +221,7 @@ fn required_roles(argv: &[String]) -> Result<Vec<Role>, Failure> {
     let parsed = matches.and_then(|matches| Ok((Cli::from_arg_matches(&matches)?, matches)));
     let (cli, matches) = parsed.map_err(|error| Failure::usage(error.to_string().trim()))?;
     // After `--`, the flag would be a positional argument, and the command would really run.
-    let leaf = std::iter::successors(Some(&matches), |matches| Some(matches.subcommand()?.1)).last();
-    let has_flag = leaf.is_some_and(|leaf| matches!(leaf.try_get_one::<bool>("rbac"), Ok(Some(true))));
+    let has_flag = matches!(crate::args::leaf(&matches).try_get_one::<bool>("rbac"), Ok(Some(true)));
     match has_flag.then(|| cli.command.run(&Console::new(&cli))).transpose()? {
         Some(CommandOutput::Roles { roles, .. }) => Ok(roles),
         _ => Err(Failure::usage("the command does not report the RBAC permissions that it needs")),
@@ -222,7 +233,6 @@ fn run_and_waive(
     matches: &ArgMatches,
     console: &Console,
 ) -> Result<CommandOutput, Failure> {
-    crate::logging::install(matches!(command, Command::Serve(_)))?;
     let waivers = crate::waivers::for_report(matches)?;
     Ok(match (command.run(console)?, waivers) {
         (CommandOutput::Report(report), Some(waivers)) => {
@@ -236,17 +246,6 @@ fn failed(command: &str, failure: &Failure) -> Report {
     let mut draft = Draft::new(command, Source::default());
     draft.problems.push(failure.problem());
     draft.conclude()
-}
-
-/// Prints a failure and its hints on stderr.
-fn print_failure(failure: &Failure, console: &Console) {
-    let paint = |style: &str, text: &str| {
-        if console.colours_errors() { format!("\x1b[{style}m{text}\x1b[0m") } else { text.to_owned() }
-    };
-    print_stderr_with_label(&(paint("1;31", "error:") + " "), &failure.message);
-    for hint in &failure.hints {
-        print_stderr_with_label(&(paint("1;36", " hint:") + " "), hint);
-    }
 }
 
 /// Returns the exit code that takes precedence.

@@ -14,8 +14,8 @@ const SHOWN_EVERY: Duration = Duration::from_millis(250);
 
 #[derive(Args, Debug)]
 pub(crate) struct TimeLimit {
-    /// Break off a run that takes longer than this on this machine, and say what kept it [default: 5m with a program of
-    /// your own]
+    /// Abort a run that takes longer than this in real time, and report what was running [default: 5m if you
+    /// load your own controller, otherwise no limit]
     #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
     pub(super) time_limit: Option<Duration>,
 }
@@ -32,16 +32,13 @@ impl TimeLimit {
                 if taken > shown + SHOWN_EVERY {
                     shown = taken;
                     bar.set_message(format!(
-                        "seed {seed}: {} of {} virtual seconds",
+                        "seed {seed}: {}s of {}s simulated",
                         at.as_secs(),
                         length.as_secs()
                     ));
                 }
                 let limit = limit.filter(|limit| taken > *limit)?;
-                Some(format!(
-                    "the run took longer than {} s on this machine (--time-limit)",
-                    limit.as_secs_f64()
-                ))
+                Some(format!("the run exceeded the time limit of {}s (--time-limit)", limit.as_secs_f64()))
             })
         });
     }

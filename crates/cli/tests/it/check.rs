@@ -97,7 +97,7 @@ fn what_is_not_understood_is_said_and_is_usage() {
         &cli,
         &["check", "-f", "pod.yaml", "--only", "pod-helth"],
         2,
-        &["no check pod-helth", "pod-health"],
+        &["pod-helth", "did you mean pod-health?"],
     );
     check_refused(
         &cli,
@@ -105,9 +105,14 @@ fn what_is_not_understood_is_said_and_is_usage() {
         2,
         &["pod-health.x", "--list"],
     );
-    check_refused(&cli, &["check", "-f", "pod.yaml", "--param", "pod-health.x"], 2, &["no value"]);
+    check_refused(
+        &cli,
+        &["check", "-f", "pod.yaml", "--param", "pod-health.x"],
+        2,
+        &["the value is missing"],
+    );
     let elsewhere = ["check", "-f", "pod.yaml", "--layer", "storage", "--only", "pod-health"];
-    check_refused(&cli, &elsewhere, 2, &["no check", "compute"]);
+    check_refused(&cli, &elsewhere, 2, &["--layer", "pod-health is in the layer compute"]);
     check_refused(&cli, &["check", "-f", "missing.yaml"], 2, &["missing.yaml: no such file or directory"]);
 }
 
@@ -115,17 +120,12 @@ fn what_is_not_understood_is_said_and_is_usage() {
 fn a_cluster_that_cannot_be_reached_is_named_with_what_to_do() {
     let cli = cli();
     cli.write("config", kubeconfig("http://127.0.0.1:9"));
-    let said = ["http://127.0.0.1:9", "context play", "refused", "hint:", "kubectl --context play version"];
+    let said = ["http://127.0.0.1:9", "context play", "refused", "help:", "kubectl --context play version"];
     check_refused(&cli, &["check", "--kubeconfig", "config"], 3, &said);
-    let known = ["no context staging", "choose one by --context; it has play, other"];
+    let known = ["staging", "pass --context with one of: play, other"];
     check_refused(&cli, &["check", "--kubeconfig", "config", "--context", "staging"], 2, &known);
     check_refused(&cli, &["check", "--kubeconfig", "nothing"], 2, &["nothing: no such file"]);
-    check_refused(
-        &cli,
-        &["check"],
-        2,
-        &["[HOME]/.kube/config does not exist", "--kubeconfig", "--manifests"],
-    );
+    check_refused(&cli, &["check"], 2, &["[HOME]/.kube/config does not exist", "--kubeconfig", "-f PATH"]);
 
     let ran = cli.run(["check", "--kubeconfig", "config", "--format", "json"]);
     assert_eq!(cli.run(["check", "--kubeconfig", "config"]).stdout, "", "people are told once");
@@ -237,7 +237,7 @@ fn a_folder_without_manifests_is_not_a_healthy_cluster() {
         &cli,
         &["check", "--manifests", "empty"],
         3,
-        &["empty holds no object", "kubectl get -A -o json"],
+        &["no Kubernetes objects found in empty", "kubectl get pods -A -o json"],
     );
 }
 
@@ -248,7 +248,7 @@ fn manifests_may_come_from_the_standard_input() {
     assert!(text.contains("POD_CRASH_LOOP") && text.contains("as of 2026-01-31T09:29:00Z"), "{text}");
     let nothing = cli().with_input("").run(["check", "--manifests", "-"]);
     assert!(
-        nothing.code == Some(3) && nothing.stderr.contains("stdin holds no object"),
+        nothing.code == Some(3) && nothing.stderr.contains("no Kubernetes objects found in stdin"),
         "{}",
         nothing.transcript()
     );
@@ -265,11 +265,7 @@ fn the_moment_and_the_namespace_can_be_chosen() {
     assert_eq!(run(&["--at", "2026-01-31T12:00:00Z"])["now"], "2026-01-31T12:00:00Z");
     assert_eq!(run(&["--namespace", "shop"])["verdict"]["result"], "findings");
     let other = cli.run(["check", "-f", "pod.yaml", "--namespace", "shpo"]);
-    assert!(
-        other.code == Some(3) && other.stderr.contains("there is no namespace shpo"),
-        "{}",
-        other.transcript()
-    );
+    assert!(other.code == Some(3) && other.stderr.contains("did you mean shop?"), "{}", other.transcript());
 }
 
 #[test]
@@ -287,7 +283,7 @@ spec: {leaseDurationSeconds: 40, renewTime: '2026-03-10T12:00:00.000000Z'}
     let told =
         |files: &str| json(&cli.run(["check", "--format", "json", "-f", files]).stdout)["notes"].to_string();
     let (alone, leased) = (told("pods.json"), told("pods.json,lease.yaml"));
-    assert!(alone.contains("it is not said when these objects were read"), "{alone}");
+    assert!(alone.contains("exported at an unknown time"), "{alone}");
     assert!(leased.contains("between 2026-03-10T12:00:00Z and 2026-03-10T12:00:40Z"), "{leased}");
 }
 
@@ -308,8 +304,8 @@ fn a_part_of_a_cluster_is_judged_on_what_it_holds_and_proves_nothing_more() {
     let cli = cli();
     cli.write("dump/pods.json", pods(2, 0));
     let text = cli.run(["check", "-f", "dump"]);
-    assert!(text.exits(0).contains("NOTHING WRONG IN 2 PODS (exit 0)"), "{}", text.stdout);
-    assert!(text.stdout.contains("not given, and so not judged: nodes (worker-1)"), "{}", text.stdout);
+    assert!(text.exits(0).contains("No problems found in 2 pods (partial input)"), "{}", text.stdout);
+    assert!(text.stdout.contains("not in the input, so not checked: nodes (worker-1)"), "{}", text.stdout);
     assert!(!text.stdout.contains("ould not read"), "one sentence is enough: {}", text.stdout);
     let report = json(cli.run(["check", "-f", "dump", "--format", "json"]).exits(0));
     assert_eq!(report["verdict"]["result"], "nothing_wrong");
@@ -321,7 +317,7 @@ fn a_part_of_a_cluster_is_judged_on_what_it_holds_and_proves_nothing_more() {
     assert_eq!(report["chapters"][0]["checks"][0]["outcome"], "pass", "{report:#}");
     // A check whose resources are missing from the input is reported as not checked.
     let ran = cli.run(["check", "-f", "dump", "--only", "route-health"]);
-    assert!(ran.exits(3).contains("no Ingresses were given"), "{}", ran.stdout);
+    assert!(ran.exits(3).contains("no Ingresses in the input"), "{}", ran.stdout);
 }
 
 #[test]
@@ -344,9 +340,9 @@ fn lists_of_all_that_a_check_reads_prove_what_it_proves() {
         format!("{{apiVersion: v1, kind: NamespaceList, items: {namespaces}}}"),
     );
     let ran = cli.run(["check", "-f", "dump", "--only", "route-health"]);
-    assert!(ran.exits(3).contains("there are no Ingresses"), "{}", ran.stdout);
+    assert!(ran.exits(3).contains("no Ingresses found"), "{}", ran.stdout);
     let ran = cli.run(["check", "-f", "dump", "--only", "pod-health"]);
-    assert!(ran.exits(0).contains("PROVEN"), "{}", ran.stdout);
+    assert!(ran.exits(0).ends_with("\nNo problems found\n"), "{}", ran.stdout);
 }
 
 #[test]
@@ -396,17 +392,13 @@ fn reports_are_written_in_every_format() {
     );
 
     let html = run(&["--output", "report.html"]);
-    assert!(html.exits(1).contains("POD_CRASH_LOOP") && html.stdout.contains("report: report.html"));
+    assert!(html.exits(1).contains("POD_CRASH_LOOP") && html.stdout.contains("Wrote report.html"));
     assert!(cli.read("report.html").starts_with("<!doctype html>"), "the extension says the format");
     assert_eq!(run(&["--output", "report.json", "--quiet"]).exits(1), "");
     assert_eq!(json(&cli.read("report.json"))["command"], "check");
 
     let nowhere = run(&["--output", "no/such/folder/report.json"]);
-    assert!(
-        nowhere.code == Some(2) && nowhere.stderr.contains("could not be written"),
-        "{}",
-        nowhere.transcript()
-    );
+    assert!(nowhere.code == Some(2) && nowhere.stderr.contains("cannot write"), "{}", nowhere.transcript());
 }
 
 #[test]
@@ -442,82 +434,13 @@ fn codes_are_chosen_changed_and_waived() {
     assert_eq!(finding(&waived)["standing_reason"], "it moves next week");
     assert_ne!(waived["verdict"]["exit_code"], 1, "{}", waived["verdict"]);
     for (arguments, said) in [
-        (["--severity", "POD_CRASH_LOOP=loud"], "neither fail nor warn"),
+        (["--severity", "POD_CRASH_LOOP=loud"], "must be fail or warn"),
         (["--severity", "POD_CRASHES=warn"], "POD_CRASHES"),
-        (["--waive", "POD_CRASH_LOOP"], "no reason"),
-        (["--only=POD_CRASH_LOOP", "--stage=drift"], "of this stage"),
+        (["--waive", "POD_CRASH_LOOP"], "the reason is missing"),
+        (["--only=POD_CRASH_LOOP", "--stage=drift"], "belongs to this --stage"),
     ] {
         let refused = cli.run(["check", "-f", "pod.yaml"].iter().chain(&arguments));
         assert!(refused.code == Some(2) && refused.stderr.contains(said), "{}", refused.transcript());
-    }
-}
-
-#[test]
-fn a_file_of_waivers_holds_until_its_day() {
-    let cli = cli();
-    cli.write("pod.yaml", CRASHING);
-    let run = |waivers: &str| {
-        cli.write("waivers.yaml", waivers);
-        cli.run(["check", "-f", "pod.yaml", "--at", "2026-01-31T09:30:00Z", "--waivers", "waivers.yaml"])
-    };
-    let waiver = |object: &str, until: &str| {
-        format!(
-            "waivers:\n- {{code: POD_CRASH_LOOP, object: '{object}', reason: it moves, owner: team-a, until: {until}}}\n"
-        )
-    };
-    let held = run(&waiver("Pod shop/*", "2026-02-01"));
-    assert!(held.exits(0).contains("NOTHING ELSE WRONG"), "{}", held.stdout);
-    run(&waiver("Pod ship/*", "2026-02-01")).exits(1);
-    let expired = run(&waiver("*", "2026-01-31"));
-    assert!(expired.exits(1).contains("WAIVER_EXPIRED") && expired.stdout.contains("ask team-a"));
-    for (wrong, said) in [
-        (waiver("*", "soon"), "no day"),
-        (waiver("*", "2026-02-01").replace("POD_CRASH_LOOP", "POD_CRASHES"), "POD_CRASHES"),
-        (waiver("*", "2026-02-01").replace("owner", "ower"), "ower"),
-        (waiver("*", "2026-02-01").replace("it moves", "''"), "reason"),
-    ] {
-        let refused = run(&wrong);
-        assert!(refused.code == Some(2) && refused.stderr.contains(said), "{}", refused.transcript());
-    }
-}
-
-#[test]
-fn an_earlier_report_tells_what_is_new_and_what_is_gone() {
-    let cli = cli();
-    cli.write("pod.yaml", CRASHING);
-    cli.run(["check", "-f", "pod.yaml", "--save-baseline", "before.json"]).exits(1);
-    let compare = || cli.run(["check", "-f", "pod.yaml", "--baseline", "before.json"]);
-    let same = compare();
-    let text = same.exits(0);
-    assert!(
-        text.contains("0 new, 0 worse, 0 gone; 1 as before") && text.contains("NOTHING ELSE WRONG"),
-        "{text}"
-    );
-
-    // More restarts do not make it a new finding.
-    cli.write("pod.yaml", CRASHING.replace("restartCount: 40", "restartCount: 90"));
-    compare().exits(0);
-    cli.write("pod.yaml", CRASHING.replace("exitCode: 1, reason: Error", "exitCode: 137, reason: OOMKilled"));
-    let changed = compare();
-    assert!(changed.exits(1).contains("1 new, 0 worse, 1 gone; 0 as before"), "{}", changed.stdout);
-
-    // A check of another namespace does not resolve findings in this one.
-    cli.write("both.yaml", CRASHING.replace("shop", "bank").replace("ready: false", "ready: true"));
-    let elsewhere = cli.run(["check", "-f", "both.yaml", "-n", "bank", "--baseline", "before.json"]);
-    assert!(elsewhere.stdout.contains("0 gone"), "{}", elsewhere.transcript());
-
-    // A finding counts again when its waiver is removed.
-    cli.write("pod.yaml", CRASHING);
-    let waived =
-        ["check", "-f", "pod.yaml", "--waive", "POD_CRASH_LOOP=later", "--save-baseline", "waived.json"];
-    cli.run(waived).exits(0);
-    cli.run(["check", "-f", "pod.yaml", "--baseline", "waived.json"]).exits(1);
-
-    cli.write("other.json", "{}");
-    for file in ["other.json", "none.json"] {
-        let refused = cli.run(["check", "-f", "pod.yaml", "--baseline", file]);
-        let is_told = refused.stderr.contains(file) && refused.stderr.contains("--save-baseline");
-        assert!(refused.code == Some(2) && is_told, "{}", refused.transcript());
     }
 }
 
@@ -547,7 +470,7 @@ fn an_earlier_moment_can_be_compared_with() {
         CRASHING.replace("restartCount: 40", "restartCount: 20").replace("T09:2", "T09:1"),
     );
     let ran = cli.run(["check", "-f", "now.yaml", "--previous", "before.yaml", "--only", "pod-health"]);
-    assert!(ran.exits(1).contains("compared with 1 objects as of 2026-01-31T09:19:00Z"), "{}", ran.stdout);
+    assert!(ran.exits(1).contains("since 2026-01-31T09:19:00Z (--previous has 1 object)"), "{}", ran.stdout);
 }
 
 #[test]

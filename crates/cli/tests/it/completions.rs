@@ -1,10 +1,12 @@
-//! `seaworthy completions`.
+//! `seaworthy completion`.
 
 use testkit::Cli;
 
 #[test]
 fn bash_completes_commands_and_their_options() {
-    let script = Cli::new(env!("CARGO_BIN_EXE_seaworthy")).run(["completions", "bash"]).exits(0).to_owned();
+    let cli = Cli::new(env!("CARGO_BIN_EXE_seaworthy"));
+    let script = cli.run(["completion", "bash"]).exits(0).to_owned();
+    assert_eq!(cli.run(["completions", "bash"]).exits(0), script, "the former name still works");
     let bash = Cli::new("/bin/bash");
     bash.write("seaworthy.bash", script);
     let completes = |words: &[&str]| {

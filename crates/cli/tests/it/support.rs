@@ -58,6 +58,10 @@ impl FakeCluster {
         self.server.url()
     }
 
+    pub fn requests(&self) -> Vec<HttpRequest> {
+        self.server.requests()
+    }
+
     /// Returns how many pages of pods were requested.
     pub fn pages_of_pods(&self) -> usize {
         self.pages.load(Ordering::SeqCst)

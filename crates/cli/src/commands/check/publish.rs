@@ -8,41 +8,48 @@ use api::rbac::PolicyRule;
 use clap::{ArgGroup, Args};
 use daemon::publish;
 use host::url::Url;
-use report::{Draft, ProblemKind, Report};
+use report::{Draft, Report};
 use std::time::Duration;
 
 #[derive(Args, Debug)]
-#[command(next_help_heading = "In a CronJob", group(ArgGroup::new("places").multiple(true).conflicts_with("watch")))]
+#[command(next_help_heading = "Publishing", group(ArgGroup::new("places").multiple(true).conflicts_with("watch")))]
 pub(in crate::commands) struct PublishArgs {
-    /// Keep the findings in the cluster as OpenReports of this name, one for each namespace
+    /// Write the findings to the cluster as OpenReports Reports with this name, one per namespace
     #[arg(long, value_name = "NAME", value_parser = parse_name, group = "places", conflicts_with = "manifests")]
     reports: Option<String>,
 
-    /// Let them be deleted with this ClusterRole
+    /// Set this ClusterRole as the owner of the Reports, so that they are garbage-collected with it
     #[arg(long, value_name = "NAME", requires = "reports")]
     reports_owner: Option<String>,
 
-    /// Send metrics to this Pushgateway; the address may go on with /metrics/job/NAME and labels
+    /// Push metrics to this Prometheus Pushgateway. The URL can end in /metrics/job/NAME and grouping labels
     #[arg(long, value_name = "URL", value_parser = parse_url, group = "places")]
     push: Option<String>,
 
-    /// Delete what --reports and --push have left, and look at nothing
+    /// Delete the Reports of --reports and the metrics of --push, and run no checks
     #[arg(long, requires = "places")]
     pub withdraw: bool,
 
-    /// Exit with 0 although something is wrong in the cluster, so that a Job fails only if the run does; with --withdraw, always
+    /// Exit with 0 even if there are failures, so that a Job fails only if the checks could not run. With --withdraw,
+    /// always exit with 0
     #[arg(long)]
     exit_zero: bool,
 }
 
 fn parse_url(text: &str) -> Result<String, String> {
     let url = Url::parse(text).filter(Url::is_http);
-    url.map(|_| text.to_owned()).ok_or_else(|| "write it as in http://pushgateway.monitoring:9091".to_owned())
+    url.map(|_| text.to_owned())
+        .ok_or_else(|| "expected a URL such as http://pushgateway.monitoring:9091".to_owned())
 }
 
 impl PublishArgs {
     pub(super) fn rbac_rules(&self) -> Vec<PolicyRule> {
         self.reports.as_deref().map(publish::rbac_rules).unwrap_or_default()
+    }
+
+    /// Returns the first flag that publishes the result.
+    pub(super) fn flag(&self) -> Option<&'static str> {
+        self.reports.as_ref().map(|_| "--reports").or(self.push.as_ref().map(|_| "--push"))
     }
 
     /// Returns the exit code, taking `--exit-zero` into account.
@@ -56,10 +63,7 @@ impl PublishArgs {
 
     /// Publishes a run, or withdraws the last one if `run` is `None`. Returns one result per destination.
     fn send(&self, source: &SourceArgs, run: Option<(&Report, Duration)>) -> Vec<Result<String, Failure>> {
-        let failed = |message: String, hint| Failure {
-            kind: ProblemKind::CouldNotLook,
-            ..Failure::usage(message).hint(hint)
-        };
+        let failed = |message: String, hint| Failure::unchecked(message).hint(hint);
         let reports = self.reports.iter().map(|name| {
             let written = block_on(publish::write_reports(
                 &source.access(),
@@ -68,12 +72,17 @@ impl PublishArgs {
                 run.map(|(report, _)| report),
             ));
             written.map_err(|error| {
-                failed(format!("Reports: {error}"), "with --rbac, this command writes the role that it needs")
+                failed(
+                    format!("cannot update the Reports: {error}"),
+                    "add --rbac to this command to print the ClusterRole that it needs",
+                )
             })
         });
         let metrics = self.push.iter().map(|url| match block_on(publish::push(url, run)) {
             Ok(()) => Ok(format!("metrics were {}", if run.is_some() { "pushed" } else { "deleted" })),
-            Err(error) => Err(failed(format!("the Pushgateway: {error}"), "is the address of --push right?")),
+            Err(error) => {
+                Err(failed(format!("cannot update the Pushgateway: {error}"), "check the URL of --push"))
+            }
         });
         reports.chain(metrics).collect()
     }
@@ -89,7 +98,8 @@ impl PublishArgs {
             }
         }
         draft.notes.extend(
-            self.exit_zero.then(|| "with --exit-zero, findings do not count for the exit code".to_owned()),
+            self.exit_zero
+                .then(|| "findings do not affect the exit code, because --exit-zero is set".to_owned()),
         );
         draft.conclude()
     }

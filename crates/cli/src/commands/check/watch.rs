@@ -4,7 +4,7 @@ use super::{CheckArgs, Plan, run_once};
 use crate::commands::CommandOutput;
 use crate::console::Console;
 use crate::failure::Failure;
-use crate::output::{print, print_stderr};
+use crate::output::print;
 use rules::baseline::{Baseline, ChangeKind};
 use std::time::Duration;
 
@@ -21,14 +21,13 @@ pub(super) fn run(
 ) -> Result<CommandOutput, Failure> {
     let output = args.output.output();
     if !output.is_for_people() {
-        let message = "--watch writes text to the terminal, in no other format and to no file";
-        return Err(
-            Failure::usage(message).hint("a job that runs check --baseline tells programs what changed")
-        );
+        let message = "--watch prints only text, and cannot write files or other formats";
+        return Err(Failure::usage(message)
+            .hint("to get changes as JSON, run `seaworthy check --baseline FILE -o json` repeatedly"));
     }
     let (first, _) = run_once(args, plan, baseline.as_ref(), console)?;
     output.write(&first, console)?;
-    let mut before = Baseline::of(&first, "the look before".to_owned());
+    let mut before = Baseline::of(&first, "the previous run".to_owned());
     let every = if args.source.live().is_some() { every.max(LIVE_MIN) } else { every };
     loop {
         std::thread::sleep(every);
@@ -40,7 +39,7 @@ pub(super) fn run(
                 }
                 before = before.renewed(&report, changes);
             }
-            Err(failure) => print_stderr(&format!("could not look: {}", failure.message)),
+            Err(failure) => failure.print(console.colours_errors()),
         }
     }
 }

@@ -72,7 +72,7 @@ fn load_fails_for_a_workload_that_does_not_become_ready() {
     let _staging = up(&cli, super::OTHER_CLUSTER, &["--nodes=1", "--speed=10x"]);
     let loaded = run(&cli, "copy load copy.tgz --context seaworthy --timeout 5s");
     for expected in [
-        "1 of 4 workloads are ready",
+        "1 of 4 workloads ready",
         "FAIL  StatefulSet default/pinned  COPY_WORKLOAD_NOT_READY",
         "matches no node of the target cluster",
         "WARN  Deployment default/broken  COPY_WORKLOAD_NOT_READY",
@@ -81,7 +81,7 @@ fn load_fails_for_a_workload_that_does_not_become_ready() {
     }
     let compared = run(&cli, "copy diff copy.tgz seaworthy --format json").stdout;
     assert!(
-        compared.contains("only in seaworthy: StatefulSet default/pinned (0 of 1 pods ready)"),
+        compared.contains("only in seaworthy: StatefulSet default/pinned (0/1 pods ready)"),
         "{compared}"
     );
 }

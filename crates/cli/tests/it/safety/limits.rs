@@ -11,7 +11,7 @@ fn a_duplicate_key_among_waivers_is_an_error() {
     cli.write("waivers.yaml", format!("waivers:\n- {waiver}\n"));
     let ran = run(&cli, "check -f pod.json --waivers waivers.yaml");
     assert!(
-        ran.code == Some(2) && ran.stderr.contains("waivers.yaml:2:46: field \"object\" comes twice"),
+        ran.code == Some(2) && ran.stderr.contains("waivers.yaml:2:46: duplicate field \"object\""),
         "{}",
         ran.transcript()
     );
@@ -31,12 +31,12 @@ fn the_alias_limit_and_the_number_of_errors_apply_to_a_whole_file() {
     cli.write("aliases.yaml", document.repeat(100));
     let ran = run(&cli, "check -f aliases.yaml");
     assert!(
-        ran.exits(3).contains("(document 3): the aliases") && !ran.stdout.contains("document 4"),
+        ran.exits(3).contains("(document 3): YAML aliases") && !ran.stdout.contains("document 4"),
         "{}",
         ran.stdout
     );
     cli.write("broken.yaml", failing_pod("web", "no") + &"\n---\napiVersion: v1\nkind: [Pod".repeat(3000));
-    assert!(run(&cli, "check -f broken.yaml").stdout.contains("2900 more errors are not shown"));
+    assert!(run(&cli, "check -f broken.yaml").stdout.contains("2900 more errors not shown"));
 }
 
 #[test]
@@ -67,7 +67,7 @@ fn an_upgrade_command_is_killed_with_its_children() {
     let plan = "apiVersion: seaworthy.dev/v1alpha1\nkind: UpgradePlan\nfrom: 1.36.3\nsoak: 1s\ncommandTimeout: 1s\n\
                 steps: [{upgrade: nodes, nodes: [node-1], to: 1.36.9, run: 'sleep 170 & echo $! > pid; wait'}]";
     cli.write("plan.yaml", plan);
-    let announcement = "Pod default/bare on Node node-1: it has no controller";
+    let announcement = "Pod default/bare on node node-1: the pod has no controller";
     let planned = run(&cli, "rehearse --context seaworthy --plan plan.yaml --plan-only");
     assert!(planned.exits(0).contains(&format!("#   {announcement}")), "{}", planned.stdout);
     cli.write("plan.yaml", planned.stdout);

@@ -15,7 +15,7 @@ use testkit::{Cli, HttpReply, HttpServer, free_port};
 const STORED: &str = "Stored1";
 const SHOWN: &str = "Shown1";
 /// These commands read no input.
-const WITHOUT_SECRETS: [&str; 4] = ["codes", "completions", "corpus", "help"];
+const WITHOUT_SECRETS: [&str; 6] = ["codes", "completion", "corpus", "demo", "explain", "version"];
 /// Each runs once in every format.
 const REPORTING: [&str; 16] = [
     "check -v",
@@ -220,10 +220,7 @@ fn no_command_repeats_a_secret() {
         "a copy stays usable: {copy:?}"
     );
     let help = run(&cli, "--help").stdout;
-    let commands = help.split("Commands:\n").nth(1).unwrap().lines().take_while(|line| !line.is_empty());
-    for command in
-        commands.filter_map(|line| line.strip_prefix("  ")?.split(' ').next().filter(|name| !name.is_empty()))
-    {
+    for command in crate::help::commands(&help) {
         assert!(
             covered.contains(command) || WITHOUT_SECRETS.contains(&command),
             "add {command} to this test"
@@ -241,7 +238,7 @@ fn serve(cli: &Cli, receiver: &HttpServer) {
     let address = format!("127.0.0.1:{}", free_port());
     let mut server =
         cli.spawn(["serve", "tasks.yaml", "--listen", &address, "--token=env:READER", "--state=out/state"]);
-    server.wait_for_stdout("notifications wait");
+    server.wait_for_stdout("the notification will be retried");
     let notification =
         receiver.requests().into_iter().find(|request| request.target == "/Stored1Slack").unwrap();
     assert!(notification.body.contains("*****"), "{}", notification.body);

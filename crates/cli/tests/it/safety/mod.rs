@@ -66,4 +66,5 @@ fn failing_pod(name: &str, message: &str) -> String {
 
 /// The manifests of a cluster that a copy can be loaded into.
 const OTHER_CLUSTER: &str = "{apiVersion: v1, kind: Namespace, metadata: {name: kube-system, uid: other}}";
-const FORMATS: [&str; 7] = ["text", "json", "junit", "html", "markdown", "sarif", "prometheus"];
+const FORMATS: [&str; 9] =
+    ["text", "compact", "json", "yaml", "junit", "html", "markdown", "sarif", "prometheus"];

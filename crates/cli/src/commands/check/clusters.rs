@@ -1,0 +1,125 @@
+//! Repeated `--context`: one report with a chapter for each cluster.
+
+use crate::console::Console;
+use crate::failure::Failure;
+use crate::panics::guard;
+use report::{Chapter, Draft, Finding, Outcome, Problem, ProblemKind, Source};
+use std::collections::BTreeMap;
+use std::sync::OnceLock;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+/// Each cluster is in memory while it is checked, so this bounds the memory of a run.
+const CLUSTERS_AT_ONCE: usize = 8;
+
+/// Starts the subject of every finding of a run on several clusters. Baselines store it.
+const SUBJECT_PREFIX: &str = "context \"";
+
+/// Examines the clusters in parallel, and combines their drafts in the order of `contexts`.
+pub(super) fn examine_all(
+    contexts: &[&str],
+    examine: impl Fn(&str) -> Result<Draft, Failure> + Sync,
+    console: &Console,
+) -> Draft {
+    let bar = console.progress("checking clusters");
+    bar.set_length(contexts.len() as u64);
+    let results: Vec<OnceLock<Result<Draft, Failure>>> = contexts.iter().map(|_| OnceLock::new()).collect();
+    let next = AtomicUsize::new(0);
+    let work = || {
+        loop {
+            let at = next.fetch_add(1, Ordering::Relaxed);
+            let Some(result) = results.get(at) else { return };
+            result.get_or_init(|| guard(|| examine(contexts[at])));
+            bar.inc(1);
+        }
+    };
+    std::thread::scope(|scope| {
+        for _ in 0..contexts.len().min(CLUSTERS_AT_ONCE) {
+            scope.spawn(work);
+        }
+    });
+    bar.finish_and_clear();
+
+    let mut all = Draft::new("check", Source::new("contexts", contexts.join(", ")));
+    for (context, result) in contexts.iter().zip(results) {
+        let (mut chapter, summary) = match result.into_inner().expect("every cluster has been examined") {
+            Ok(draft) => absorb(&mut all, context, draft),
+            Err(failure) => {
+                (not_checked(&mut all, context, failure), "not checked because of an error".to_owned())
+            }
+        };
+        (chapter.id, chapter.title) = (format!("check/{context}"), (*context).to_owned());
+        chapter.cluster = Some((*context).to_owned());
+        all.chapters.push(chapter);
+        all.notes.push(format!("cluster {context}: {summary}"));
+    }
+    all
+}
+
+/// Moves the results of one cluster into the combined draft. Returns its chapter and its summary.
+fn absorb(all: &mut Draft, context: &str, draft: Draft) -> (Chapter, String) {
+    let summary = draft.clone().conclude().verdict.words;
+    let mut chapter = draft.chapters.into_iter().next().unwrap_or_else(|| Chapter::new("", ""));
+    let Source { name, kubernetes_version, objects, .. } = draft.source;
+    let version = kubernetes_version.map(|version| format!(", Kubernetes {version}")).unwrap_or_default();
+    let origin =
+        format!("context {name}{version}, {}", report::plural(objects.unwrap_or_default(), "object"));
+    chapter.prose.push([vec![origin], draft.notes].concat().join("; "));
+    chapter.errors.extend(draft.problems.into_iter().map(|problem| problem.message));
+    if chapter.outcome == Outcome::Skip {
+        // Another cluster that passes must not hide this.
+        chapter.errors.push("none of the selected checks applies to this cluster".to_owned());
+    }
+    for mut unread in draft.unread {
+        unread.reason = format!("cluster {context}: {}", unread.reason);
+        all.unread.push(unread);
+    }
+    all.source.objects = Some(all.source.objects.unwrap_or_default() + objects.unwrap_or_default());
+    all.now = all.now.take().max(draft.now);
+    (all.strict, all.omission) = (draft.strict, draft.omission);
+    (chapter, summary)
+}
+
+/// Returns the chapter of a cluster that could not be read. A mistyped context or a bug also keeps its exit code.
+fn not_checked(all: &mut Draft, context: &str, failure: Failure) -> Chapter {
+    let mut chapter = Chapter::new("", "");
+    "This cluster was not checked".clone_into(&mut chapter.headline);
+    if failure.kind != ProblemKind::CouldNotLook {
+        all.problems.push(Problem::new(failure.kind, format!("cluster {context}: {}", failure.message)));
+    }
+    chapter.errors.push([vec![failure.message], failure.hints].concat().join("; "));
+    chapter
+}
+
+fn prefix(context: &str) -> String {
+    format!("{SUBJECT_PREFIX}{}\"", context.replace('\\', "\\\\").replace('"', "\\\""))
+}
+
+/// Adds the cluster to the name, the subject and the identity of each finding, and `--context` to its commands.
+pub(super) fn qualify(chapter: &mut Chapter, context: &str) {
+    let (prefix, kubectl) = (prefix(context), format!("kubectl --context {} ", redact::shell_word(context)));
+    let mut identities = BTreeMap::new();
+    for finding in chapter.all_findings_mut() {
+        let shown = format!("{} in cluster {context}", finding.shown_object());
+        let qualified = finding.clone().about([prefix.as_str(), &finding.subject]).shown_as(shown);
+        let old = std::mem::replace(finding, qualified);
+        identities.insert(old.identity, finding.identity.clone());
+        // Without it, a pasted command would act on the current context.
+        for step in &mut finding.remedy {
+            let quoted = step.replace("`kubectl ", &format!("`{kubectl}"));
+            *step = quoted
+                .strip_prefix("kubectl ")
+                .map_or_else(|| quoted.clone(), |rest| format!("{kubectl}{rest}"));
+        }
+    }
+    for finding in chapter.all_findings_mut() {
+        finding.caused_by = finding.caused_by.take().and_then(|cause| identities.get(&cause).cloned());
+    }
+}
+
+/// Returns a stored finding's subject without its cluster, or `None` if the finding is of another cluster.
+pub(super) fn local_subject<'a>(finding: &'a Finding, context: Option<&str>) -> Option<&'a str> {
+    match context {
+        Some(context) => finding.subject.strip_prefix(&prefix(context))?.strip_prefix(' '),
+        None => Some(finding.subject.as_str()).filter(|subject| !subject.starts_with(SUBJECT_PREFIX)),
+    }
+}

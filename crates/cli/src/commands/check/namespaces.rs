@@ -1,0 +1,131 @@
+//! Repeated `--namespace`. Each namespace is read and checked alone, which needs only namespace-scoped RBAC, and the
+//! results are merged.
+
+use crate::failure::Failure;
+use crate::sources::{SourceArgs, namespace_hint, namespaces_of};
+use object::{GroupResource, GroupVersion, ObjectExt, Value};
+use report::CheckResult;
+use source::Loaded;
+use std::collections::{BTreeMap, BTreeSet};
+use view::{Plurals, Unread, View};
+
+/// Reads the source. Returns everything that was read, and the views on which the rules run.
+pub(super) fn read(
+    source: &SourceArgs,
+    load: impl Fn(&SourceArgs) -> Result<Loaded, Failure>,
+) -> Result<(Loaded, Vec<View>), Failure> {
+    let namespaces = source.namespaces();
+    let (mut loaded, views) = match &namespaces[..] {
+        [] | [_] => {
+            let loaded = load(source)?;
+            let view = loaded.view.clone();
+            return Ok((loaded, vec![view]));
+        }
+        [first, others @ ..] if source.live().is_some() => {
+            let mut loaded = load(&source.in_namespace(Some(first)))?;
+            let mut views = vec![loaded.view.clone()];
+            for namespace in others {
+                let other = load(&source.in_namespace(Some(namespace)))?;
+                append_new(&mut loaded.notes, other.notes);
+                append_new(&mut loaded.troubles, other.troubles);
+                views.push(other.view);
+            }
+            (loaded, views)
+        }
+        // Files are read only once, because they may be a pipe.
+        several => {
+            let mut loaded = load(&source.in_namespace(None))?;
+            let views = several.iter().map(|namespace| restrict(&loaded.view, namespace));
+            let views = views.collect::<Result<Vec<View>, Failure>>()?;
+            let is_selected = |namespace: &str| namespace.is_empty() || several.contains(&namespace);
+            loaded.manifests.retain(|placed| is_selected(placed.object.namespace()));
+            (loaded, views)
+        }
+    };
+    // Cluster-scoped objects are in every view.
+    let mut seen = BTreeSet::new();
+    let objects = views.iter().flat_map(|view| view.snapshot().iter());
+    let objects =
+        objects.filter(|(resource, object)| seen.insert((*resource, object.namespace(), object.name())));
+    let unread: BTreeSet<&Unread> = views.iter().flat_map(View::unread).collect();
+    loaded.view = view_like(&loaded.view, objects, unread);
+    loaded.objects = seen.len();
+    Ok((loaded, views))
+}
+
+/// Returns the view of one namespace and all cluster-scoped objects.
+fn restrict(all: &View, namespace: &str) -> Result<View, Failure> {
+    if !namespaces_of(all).contains(namespace) {
+        let failure = Failure::unchecked(format!("namespace {namespace:?} not found in the input"));
+        return Err(failure.with_hints(namespace_hint(namespace, all)));
+    }
+    let is_within = |(resource, object): &(&GroupResource, &Value)| match object.namespace() {
+        "" if resource.group.is_empty() && &*resource.resource == "namespaces" => object.name() == namespace,
+        own => own.is_empty() || own == namespace,
+    };
+    Ok(view_like(all, all.snapshot().iter().filter(is_within), all.unread()).with_namespace(namespace))
+}
+
+/// Builds a view with the time, source and version of `model`.
+fn view_like<'a>(
+    model: &View,
+    objects: impl Iterator<Item = (&'a GroupResource, &'a Value)>,
+    unread: impl IntoIterator<Item = &'a Unread>,
+) -> View {
+    let (mut plurals, mut values, mut last) = (Plurals::new(), Vec::new(), None);
+    for (resource, object) in objects {
+        if last.replace(resource) != Some(resource)
+            && let Ok(served) = GroupVersion::parse(object.api_version())
+        {
+            plurals = plurals.with(&served.group, object.kind(), &resource.resource);
+        }
+        values.push(object.clone());
+    }
+    let view = View::from_objects_with(values, model.now(), plurals)
+        .up_to(model.latest())
+        .with_source(model.source());
+    let view = model.kubernetes_version().into_iter().fold(view, View::with_kubernetes_version);
+    unread.into_iter().cloned().fold(view, View::with_unread)
+}
+
+/// Merges the results of the same checks on several namespaces. `all` has the objects of all of them.
+pub(super) fn merge(mut results: impl Iterator<Item = Vec<CheckResult>>, all: &View) -> Vec<CheckResult> {
+    let mut merged = results.next().unwrap_or_default();
+    for others in results {
+        merged.iter_mut().zip(others).for_each(|(result, other)| absorb(result, other, all));
+    }
+    merged
+}
+
+fn absorb(result: &mut CheckResult, other: CheckResult, all: &View) {
+    let known: BTreeMap<String, usize> =
+        result.findings.iter().enumerate().map(|(at, finding)| (finding.identity.clone(), at)).collect();
+    for finding in other.findings {
+        // A node or a StorageClass can be reported for each namespace that uses it.
+        let Some(same) = known.get(&finding.identity).map(|at| &mut result.findings[*at]) else {
+            result.findings.push(finding);
+            continue;
+        };
+        same.outcome = same.outcome.max(finding.outcome);
+        same.impact = same.impact.into_iter().chain(finding.impact).min();
+        append_new(&mut same.affected, finding.affected);
+        append_new(&mut same.consequences, finding.consequences);
+    }
+    for read in other.looked_at {
+        match result.looked_at.iter_mut().find(|known| known.resource == read.resource) {
+            Some(known) => known.count = (known.count + read.count).min(all.count(read.resource.as_str())),
+            None => result.looked_at.push(read),
+        }
+    }
+    append_new(&mut result.errors, other.errors);
+    append_new(&mut result.notes, other.notes);
+    append_new(&mut result.not_given, other.not_given);
+    result.partial |= other.partial;
+    result.skipped = result.skipped.take().and(other.skipped);
+    result.judge();
+}
+
+fn append_new<T: PartialEq>(list: &mut Vec<T>, mut more: Vec<T>) {
+    more.retain(|item| !list.contains(item));
+    list.append(&mut more);
+}

@@ -1,0 +1,209 @@
+//! Limits a report to selected objects.
+//!
+//! The rules always see the whole view, and their findings are filtered afterwards. Removing objects from the view
+//! instead would make everything that refers to them look broken.
+
+use crate::failure::Failure;
+use object::{ObjectExt, Selector, Value};
+use report::{CheckResult, Finding, ObjectRef};
+use std::collections::{BTreeMap, BTreeSet};
+use view::View;
+
+/// A kind, a namespace and a name.
+type Key = (String, String, String);
+
+fn key(kind: &str, namespace: &str, name: &str) -> Key {
+    (kind.to_owned(), namespace.to_owned(), name.to_owned())
+}
+
+fn key_of(object: &Value) -> Key {
+    key(object.kind(), object.namespace(), object.name())
+}
+
+fn key_of_reference(object: &ObjectRef) -> Key {
+    key(&object.kind, &object.namespace, &object.name)
+}
+
+/// The objects that a report covers.
+pub(super) struct Scope<'a> {
+    view: &'a View,
+    /// `None` covers all objects.
+    objects: Option<BTreeSet<Key>>,
+    excluded_namespaces: &'a BTreeSet<String>,
+}
+
+impl<'a> Scope<'a> {
+    pub(super) fn everything(view: &'a View, excluded_namespaces: &'a BTreeSet<String>) -> Self {
+        Self { view, objects: None, excluded_namespaces }
+    }
+
+    /// Covers `roots`, and recursively the objects that they own or use.
+    pub(super) fn around(
+        view: &'a View,
+        roots: Vec<&Value>,
+        excluded_namespaces: &'a BTreeSet<String>,
+    ) -> Self {
+        let all = || view.snapshot().iter().map(|(_, object)| object);
+        let by_key: BTreeMap<Key, &Value> = all().map(|object| (key_of(object), object)).collect();
+        let mut children: BTreeMap<Key, Vec<Key>> = BTreeMap::new();
+        for object in all() {
+            let namespace = object.namespace();
+            // An owner is in the same namespace or cluster-scoped. A pod's ReplicaSet may be missing from a dump.
+            let owners =
+                object.owners().flat_map(|it| [key(it.kind, namespace, it.name), key(it.kind, "", it.name)]);
+            let workload =
+                (object.kind() == "Pod").then(|| key_of_reference(&rules::workload_of(view, object)));
+            for parent in owners.chain(workload).chain([key("Namespace", "", namespace)]) {
+                children.entry(parent).or_default().push(key_of(object));
+            }
+        }
+        let (mut objects, mut pending) = (BTreeSet::new(), roots.into_iter().map(key_of).collect::<Vec<_>>());
+        while let Some(next) = pending.pop() {
+            if !objects.insert(next.clone()) {
+                continue;
+            }
+            pending.extend(by_key.get(&next).into_iter().flat_map(|object| used_by(object, view)));
+            pending.extend(children.remove(&next).unwrap_or_default());
+        }
+        Self { view, objects: Some(objects), excluded_namespaces }
+    }
+
+    fn contains(&self, object: &Key) -> bool {
+        !self.excluded_namespaces.contains(&object.1)
+            && self.objects.as_ref().is_none_or(|all| all.contains(object))
+    }
+
+    fn is_excluded(&self, finding: &Finding) -> bool {
+        self.excluded_namespaces.contains(&finding.object.namespace)
+    }
+
+    /// Returns whether a finding is about a covered object.
+    pub(super) fn covers(&self, finding: &Finding) -> bool {
+        let mut concerned = [&finding.object].into_iter().chain(&finding.owner).chain(&finding.affected);
+        !self.is_excluded(finding) && concerned.any(|object| self.contains(&key_of_reference(object)))
+    }
+
+    /// Keeps the covered findings and their causes. Returns the code and the subject of each removed finding.
+    ///
+    /// # Errors
+    /// If no check applies to the selected objects, because the result would look like a pass.
+    pub(super) fn filter(&self, results: &mut [CheckResult]) -> Result<BTreeSet<(String, String)>, Failure> {
+        let mut hidden = BTreeSet::new();
+        if self.objects.is_none() && self.excluded_namespaces.is_empty() {
+            return Ok(hidden);
+        }
+        let kept = self.kept_identities(results);
+        let covered = self.view.snapshot().iter().filter(|(_, object)| self.contains(&key_of(object)));
+        let (mut counts, mut names) = (BTreeMap::<String, usize>::new(), BTreeSet::new());
+        for (resource, object) in covered {
+            *counts.entry(resource.to_string()).or_default() += 1;
+            names.insert(object.full_name());
+        }
+        for result in results.iter_mut() {
+            let removed = result.findings.extract_if(.., |finding| !kept.contains(&finding.identity));
+            hidden.extend(removed.map(|finding| (finding.code, finding.subject)));
+            for finding in &mut result.findings {
+                finding.caused_by.take_if(|cause| !kept.contains(cause));
+            }
+            for read in &mut result.looked_at {
+                read.count = read.count.min(counts.get(&read.resource).copied().unwrap_or_default());
+            }
+            // A note names its objects only in its text.
+            result.notes.retain(|note| {
+                let mut words = note.split([' ', ',', ':', ';', '"']);
+                let is_in_excluded = |word: &str| {
+                    word.split_once('/').is_some_and(|(it, _)| self.excluded_namespaces.contains(it))
+                };
+                if self.objects.is_some() {
+                    words.any(|word| names.contains(word))
+                } else {
+                    !words.any(is_in_excluded)
+                }
+            });
+            if self.objects.is_some() && !applies(result, &counts) {
+                result.skipped = Some("this check does not apply to the selected objects".to_owned());
+            }
+            result.judge();
+        }
+        if self.objects.is_some() && results.iter().all(|result| result.skipped.is_some()) {
+            return Err(Failure::unchecked("none of the checks applies to the selected objects")
+                .hint("`seaworthy check --list` shows the resources that each check reads"));
+        }
+        Ok(hidden)
+    }
+
+    fn kept_identities(&self, results: &[CheckResult]) -> BTreeSet<String> {
+        let findings = || results.iter().flat_map(|result| &result.findings);
+        let by_identity: BTreeMap<&str, &Finding> =
+            findings().map(|finding| (&*finding.identity, finding)).collect();
+        let mut kept = BTreeSet::new();
+        let mut pending: Vec<&Finding> = findings().filter(|finding| self.covers(finding)).collect();
+        while let Some(finding) = pending.pop() {
+            if !self.is_excluded(finding) && kept.insert(finding.identity.clone()) {
+                pending
+                    .extend(finding.caused_by.as_deref().and_then(|cause| by_identity.get(cause).copied()));
+            }
+        }
+        kept
+    }
+}
+
+/// Returns whether a check has evaluated one of the covered resources, whose objects `counts` counts.
+fn applies(result: &CheckResult, counts: &BTreeMap<String, usize>) -> bool {
+    let reads = rules::find(&result.name).map_or(&[][..], |check| check.reads);
+    let is_custom = |resource: &String| super::selection::built_in(resource).is_none();
+    !result.findings.is_empty()
+        || !result.errors.is_empty()
+        || result.name == rules::manifests::CHECK.name
+        || result.looked_at.iter().any(|read| read.judged && read.count > 0)
+        || reads.contains(&source::CUSTOM) && counts.keys().any(is_custom)
+}
+
+/// Returns the pod template of a workload, or null.
+pub(super) fn template(object: &Value) -> &Value {
+    let spec =
+        if object.kind() == "CronJob" { &object["spec"]["jobTemplate"]["spec"] } else { &object["spec"] };
+    &spec["template"]
+}
+
+/// The fields that name another object: the last field of the path to a map, the field in that map, and the kind.
+///
+/// Nodes are not among them. Most findings on a node do not concern its pods, and the others are causes.
+const REFERENCES: [(&str, &str, &str); 15] = [
+    ("spec", "serviceAccountName", "ServiceAccount"),
+    ("spec", "volumeName", "PersistentVolume"),
+    ("spec", "storageClassName", "StorageClass"),
+    ("persistentVolumeClaim", "claimName", "PersistentVolumeClaim"),
+    ("configMap", "name", "ConfigMap"),
+    ("configMapRef", "name", "ConfigMap"),
+    ("configMapKeyRef", "name", "ConfigMap"),
+    ("secret", "name", "Secret"),
+    ("secret", "secretName", "Secret"),
+    ("secretRef", "name", "Secret"),
+    ("secretKeyRef", "name", "Secret"),
+    ("imagePullSecrets", "name", "Secret"),
+    ("tls", "secretName", "Secret"),
+    ("service", "name", "Service"),
+    ("backendRefs", "name", "Service"),
+];
+
+const CLUSTER_SCOPED: [&str; 2] = ["PersistentVolume", "StorageClass"];
+
+/// Returns the objects that an object's spec refers to, and for a Service its pods.
+fn used_by(object: &Value, view: &View) -> Vec<Key> {
+    let (mut used, mut pending) = (Vec::new(), vec![("spec", &object["spec"])]);
+    while let Some((field, value)) = pending.pop() {
+        for (_, name, kind) in REFERENCES.iter().filter(|(parent, ..)| *parent == field) {
+            let namespace = value["namespace"].as_str().unwrap_or(object.namespace());
+            let namespace = if CLUSTER_SCOPED.contains(kind) { "" } else { namespace };
+            used.extend(value[*name].as_str().map(|name| key(kind, namespace, name)));
+        }
+        pending.extend(value.items().iter().map(|item| (field, item)));
+        pending.extend(value.entries().map(|(field, inner)| (field.as_str(), inner)));
+    }
+    if object.kind() == "Service" && !object["spec"]["selector"].is_empty() {
+        let selector = Selector::from_map(&object["spec"]["selector"]);
+        used.extend(view.pods_matching(object.namespace(), &selector).map(key_of));
+    }
+    used
+}
