@@ -1,7 +1,6 @@
 //! `seaworthy drift`: compares declared objects with those in a cluster.
 
 use super::CommandOutput;
-use crate::args::EXIT_CODES;
 use crate::console::Console;
 use crate::failure::Failure;
 use crate::output::OutputArgs;
@@ -13,25 +12,50 @@ use ::drift::{
 };
 use clap::Args;
 use kubeclient::{Client, ClientConfig};
-use report::{Chapter, Draft, Problem, ProblemKind};
+use report::{Chapter, Draft, Headline, Problem, ProblemKind};
 use source::{Loaded, Options};
 use std::path::{Path, PathBuf};
 
-/// Say which fields are not as they were declared, and who changed them.
+const EXAMPLES: &str = "\
+Examples:
+  # Compare the current cluster with a directory of manifests
+  seaworthy drift manifests/
+
+  # Compare one namespace with a rendered Helm chart
+  helm template web ./chart | seaworthy drift -n shop -
+
+  # Compare with the cluster's Helm releases and last applied configurations
+  seaworthy drift
+
+  # Show what changed since an earlier copy of the cluster
+  seaworthy drift --since prod.tar.gz";
+
+/// Differs from the other commands, because warnings count.
+const EXIT_CODES: &str = "\
+Exit codes:
+  0  No drift was found.
+  1  Drift was found, even if all findings are warnings.
+  2  The command line or a file that it names is invalid.
+  3  Something could not be compared, for example an unreachable cluster.
+  4  Internal error: a bug in Seaworthy.
+If several apply, the first of 4, 2, 1 and 3 is returned.";
+
+/// Find objects that differ from their manifests
 ///
-/// Declared is what the files hold that are named; without any, what the cluster
-/// itself knows: the manifests of its Helm releases, and what kubectl apply sent
-/// last. What controllers own is no drift: replicas that are scaled automatically,
-/// certificate authorities that are filled in, what is added when an object is
-/// admitted. Rights that were widened and policies that were weakened come first.
+/// Reports each field that differs, and the tool that changed it. Without DECLARED, the cluster is compared with its own
+/// Helm releases and the last-applied-configuration annotations of kubectl apply.
+///
+/// Defaults, replicas that an HPA manages, injected CA bundles and fields that admission adds are not drift.
+///
+/// Any drift exits with code 1, even if all findings are warnings.
 #[derive(Args, Debug)]
-#[command(after_help = EXIT_CODES, verbatim_doc_comment)]
+#[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
 pub(crate) struct DriftArgs {
-    /// What was declared: files, folders or archives, or - for the standard input, as in helm template … | seaworthy drift -
+    /// The manifests to compare with: files, directories, archives, or - for stdin
     #[arg(value_name = "DECLARED")]
     declared: Vec<PathBuf>,
 
-    /// Compare with the cluster as it was: files that kubectl get -o yaml --show-managed-fields wrote
+    /// Compare with an earlier snapshot of the cluster, from seaworthy copy take or kubectl get -o yaml --show-managed-fields
     #[arg(long, value_name = "PATH", conflicts_with = "declared")]
     since: Option<PathBuf>,
 
@@ -43,12 +67,13 @@ pub(crate) struct DriftArgs {
 }
 
 pub(super) fn run(args: &DriftArgs, console: &Console) -> Result<CommandOutput, Failure> {
-    let declared = read(&args.declared)?;
+    let (declared, origins) = read(&args.declared)?;
     let earlier = args.since.as_deref().map(|path| earlier(path, &args.source)).transpose()?;
     let running = args.source.load_with_releases(console, None)?;
     let mut draft = draft("drift", &running, &args.source, &[]);
     // Finding drift is the purpose of this command, so warnings fail it too.
     draft.strict = true;
+    draft.headline = Headline::default().passed("No drift found").failed("Drift found");
     let mut declared = match &earlier {
         Some(earlier) => declared_by_snapshot(&earlier.view),
         None if args.declared.is_empty() => {
@@ -60,9 +85,9 @@ pub(super) fn run(args: &DriftArgs, console: &Console) -> Result<CommandOutput, 
         None => declared,
     };
     if declared.is_empty() && draft.problems.is_empty() {
-        let hint = "name the files that declare them, as in: seaworthy drift manifests/";
+        let hint = "pass the manifests to compare with, such as: seaworthy drift manifests/";
         let what =
-            "the objects do not say how they were declared: no Helm release, nothing applied by kubectl";
+            "nothing to compare with: found no Helm release and no last-applied-configuration annotation";
         return Err(Failure::usage(what).hint(hint));
     }
     if let Some(access) = args.source.live() {
@@ -72,26 +97,27 @@ pub(super) fn run(args: &DriftArgs, console: &Console) -> Result<CommandOutput, 
     if let Some(earlier) = &earlier {
         result = result.with_findings(added_since(&earlier.view, &running.view));
     }
-    draft.chapters.push(Chapter::of_checks("drift", "Declared and running", [result]));
+    draft.chapters.push(Chapter::of_checks("drift", "Drift", [result]));
+    earlier.as_ref().map_or(&origins, |earlier| &earlier.origins).locate(&mut draft.chapters);
     Ok(CommandOutput::Report(Box::new(draft.conclude())))
 }
 
 /// Reads the declared manifests. An unreadable file is an error, because skipping it would hide drift.
-fn read(paths: &[PathBuf]) -> Result<Vec<Declaration>, Failure> {
+fn read(paths: &[PathBuf]) -> Result<(Vec<Declaration>, source::Origins), Failure> {
     if paths.is_empty() {
-        return Ok(Vec::new());
+        return Ok((Vec::new(), source::Origins::default()));
     }
     let given = source::read_objects(paths, None)?;
     if let Some(trouble) = given.troubles.first() {
         return Err(Failure::usage(trouble.to_string()).hint(
-            "templates are no manifests yet: helm template … | seaworthy drift -, or kubectl kustomize",
+            "if these are templates, render them first, such as: helm template ./chart | seaworthy drift -",
         ));
     }
     let declare = |mut placed: source::PlacedObject| {
         source::redact::redact(&mut placed.object);
         Declaration::new(placed.object, placed.place)
     };
-    Ok(given.objects.into_iter().map(declare).collect())
+    Ok((given.objects.into_iter().map(declare).collect(), given.origins))
 }
 
 fn earlier(path: &Path, source: &SourceArgs) -> Result<Loaded, Failure> {

@@ -12,8 +12,8 @@ use crate::output::OutputArgs;
 use crate::runtime::block_on;
 use crate::sources::{SourceArgs, parse_duration};
 use clap::Args;
-use probe::{PROTOCOLS, ProbeResult, ProbeSpec, Protocol, ResolveError, SecretRef, SpecError, Target};
-use report::{Draft, Source};
+use probe::{PROTOCOLS, ProbeResult, ProbeSpec, Protocol, ResolveError, SecretRef, SpecError, Target, gpu};
+use report::{Draft, Headline, Source, plural};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -21,84 +21,95 @@ use std::time::Duration;
 /// The largest file that an option may name.
 const FILE_BYTES_MAX: u64 = 16 << 20;
 
-/// Ask databases, caches, queues, stores and interfaces how they are.
+const EXAMPLES: &str = "\
+Examples:
+  # Check a PostgreSQL server, with the password from an environment variable
+  seaworthy probe postgres://app@db.shop/orders --password env:DB_PASSWORD
+
+  # Run a read-only query and check the response
+  seaworthy probe redis://cache.shop --query 'EXISTS cart:7' --expect 1
+
+  # Check several targets at once
+  seaworthy probe env:DATABASE_URL kafka://bus.shop 'dns:db.shop?type=AAAA'
+
+  # Compare the latency of two versions at 200 requests per second
+  seaworthy probe http://shop-v2.shop/ --load 200 --against http://shop-v1.shop/";
+
+/// Check databases, caches, queues, APIs and GPUs
 ///
-/// Each is spoken to in its own protocol, as its clients do. Told are the phase that
-/// failed, how long each took, and what the server says of itself: connections and
-/// memory left, replication, certificates. Nothing is written unless an option says so.
+/// Connects to each server with its own protocol, as a client does. The report shows which phase failed (DNS, connect, TLS,
+/// login or query) and how long each phase took. It also covers free connections, memory, replication and certificate expiry.
 ///
-///   seaworthy probe postgres://app@db.shop/orders --password env:DB_PASSWORD
-///   seaworthy probe redis://cache.shop --query 'EXISTS cart:7' --expect 1
-///   seaworthy probe env:DATABASE_URL kafka://bus.shop 'dns:db.shop?type=AAAA'
+/// Probes do not change data, except for S3 with write=true.
 #[derive(Args, Debug)]
-#[command(after_help = EXIT_CODES, verbatim_doc_comment)]
+#[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
 pub(crate) struct ProbeArgs {
-    /// Addresses, as connection strings write them, or where they are kept: env:NAME, file:PATH, secret:NAMESPACE/NAME/KEY;
-    /// gpu, or gpu?devices=8, for the accelerators here
+    /// A connection URL, or a reference to one: env:NAME, file:PATH or secret:NAMESPACE/NAME/KEY. Use gpu, or gpu?devices=8,
+    /// to test the GPUs of this machine
     #[arg(value_name = "TARGET")]
     targets: Vec<String>,
 
-    /// A file of targets: kind: Probes, with probes: [{url: …, password: env:NAME}, …]
+    /// Read the targets from a YAML file of kind Probes
     #[arg(long, value_name = "FILE", help_heading = "Targets")]
     targets_from: Vec<PathBuf>,
 
-    /// Ask what Services of the cluster name by their annotation probe.seaworthy.dev/url
+    /// Probe every Service that has the annotation probe.seaworthy.dev/url
     #[arg(long, help_heading = "Targets")]
     services: bool,
 
-    /// Ask the routes of all Ingresses, at the addresses that these have got, or at --connect-to
+    /// Probe every Ingress route, at the Ingress's load balancer address or at --connect-to
     #[arg(long, help_heading = "Targets")]
     ingresses: bool,
 
-    /// Keep in this file which addresses have answered: those must go on, and what never did is only told
-    #[arg(long, value_name = "FILE", help_heading = "Questions")]
+    /// Record the targets that pass in this file. Failures of targets that have never passed are only warnings
+    #[arg(long, value_name = "FILE", help_heading = "Queries")]
     remember: Option<PathBuf>,
 
-    /// Write the least ClusterRole that --services and --ingresses need, and ask nothing
+    /// Print the minimal ClusterRole for --services and --ingresses, and exit
     #[arg(long, help_heading = "Source")]
     rbac: bool,
 
-    /// List the protocols, with what they prove and their options, and ask nothing
+    /// List the supported protocols and their URL options, and exit
     #[arg(long, help_heading = "Targets")]
     list: bool,
 
-    /// Where the password is kept: env:NAME, file:PATH or secret:NAMESPACE/NAME/KEY
-    #[arg(long, value_name = "PLACE", help_heading = "Questions")]
+    /// Where to read the password: env:NAME, file:PATH or secret:NAMESPACE/NAME/KEY
+    #[arg(long, value_name = "REFERENCE", help_heading = "Queries")]
     password: Option<String>,
 
-    /// What to ask, in the server's own language: see --list
-    #[arg(long, value_name = "QUESTION", help_heading = "Questions")]
+    /// A read-only query to run; --list shows the syntax for each protocol
+    #[arg(long, value_name = "QUERY", help_heading = "Queries")]
     query: Option<String>,
 
-    /// What it must answer; after a ~, what must stand in the answer
-    #[arg(long, value_name = "ANSWER", help_heading = "Questions")]
+    /// The expected response. With a leading ~, the response must contain the text
+    #[arg(long, value_name = "RESPONSE", help_heading = "Queries")]
     expect: Option<String>,
 
-    /// An OpenAPI document that the one at openapi:URL must not break with
-    #[arg(long, value_name = "FILE", help_heading = "Questions")]
+    /// An earlier OpenAPI document; report breaking changes between it and the document at openapi:URL
+    #[arg(long, value_name = "FILE", help_heading = "Queries")]
     contract: Option<String>,
 
-    /// How long one target may take
-    #[arg(long, value_name = "DURATION", default_value = "10s", value_parser = parse_duration, help_heading = "Questions")]
+    /// Timeout for each target
+    #[arg(long, value_name = "DURATION", default_value = "10s", value_parser = parse_duration, help_heading = "Queries")]
     timeout: Duration,
 
-    /// Connect there, and ask for the host that the address names
+    /// Connect to this address, but keep the URL's host name for TLS and the Host header
     #[arg(long, value_name = "HOST[:PORT]", help_heading = "Connection")]
     connect_to: Option<String>,
 
-    /// The authorities that vouch for servers, in PEM, instead of those that this system trusts
+    /// Verify servers with these CA certificates (PEM) instead of the system's
     #[arg(long, value_name = "FILE", help_heading = "Connection")]
     ca: Option<String>,
 
-    /// A certificate that proves who asks, in PEM
+    /// Client certificate for mutual TLS (PEM)
     #[arg(long, value_name = "FILE", requires = "key", help_heading = "Connection")]
     cert: Option<String>,
 
-    /// Its key, in PEM
+    /// Private key of the client certificate (PEM)
     #[arg(long, value_name = "FILE", requires = "cert", help_heading = "Connection")]
     key: Option<String>,
 
-    /// Take any certificate for a good one
+    /// Do not verify server certificates
     #[arg(long, help_heading = "Connection")]
     insecure: bool,
 
@@ -117,7 +128,9 @@ pub(crate) struct ProbeArgs {
 
 pub(super) fn run(args: &ProbeArgs, console: &Console) -> Result<CommandOutput, Failure> {
     if args.list {
-        return Ok(CommandOutput::Text(PROTOCOLS.iter().map(|protocol| listed(protocol)).collect()));
+        let protocols: String = PROTOCOLS.iter().map(|protocol| listed(protocol)).collect();
+        let gpu = format!("gpu\n  checks that {}\n{}", gpu::PROVES, listed_options(gpu::OPTIONS));
+        return Ok(CommandOutput::Text(protocols + &gpu));
     }
     if args.rbac {
         let reads = [("services", args.services), ("ingresses.networking.k8s.io", args.ingresses)];
@@ -131,7 +144,8 @@ pub(super) fn run(args: &ProbeArgs, console: &Console) -> Result<CommandOutput, 
         return if servers.is_empty() {
             probe_devices(devices, args.timeout)
         } else {
-            Err(Failure::usage("gpu is asked alone, in a pod that was given a device"))
+            Err(Failure::usage("the target gpu cannot be combined with other targets")
+                .hint("run seaworthy probe gpu separately, in a pod that has a GPU"))
         };
     }
     let specs = specs(args, console)?;
@@ -140,6 +154,7 @@ pub(super) fn run(args: &ProbeArgs, console: &Console) -> Result<CommandOutput, 
     let targets: Vec<Target> = made.collect::<Result<_, _>>()?;
     let names: Vec<String> = targets.iter().map(Target::to_string).collect();
     let mut draft = Draft::new("probe", Source::new("servers", names.join(", ")));
+    draft.headline = Headline::default().passed(format!("No failures on {}", plural(names.len(), "server")));
     if let Some(namespace) = args.remote.namespace() {
         let options =
             [vec!["--timeout".to_owned(), format!("{}ms", args.timeout.as_millis())], args.load.arguments()];
@@ -187,12 +202,17 @@ fn probe_devices(target: &str, limit: Duration) -> Result<CommandOutput, Failure
     let wanted = match target.split_once('?') {
         Some((_, option)) => {
             let count = option.strip_prefix("devices=").and_then(|count| count.parse().ok());
-            Some(count.ok_or_else(|| Failure::usage(format!("{target}: write gpu?devices=8")))?)
+            Some(count.ok_or_else(|| {
+                Failure::usage(format!("invalid target {target:?}")).hint("use gpu, or gpu?devices=COUNT")
+            })?)
         }
         None => None,
     };
     let mut draft = Draft::new("probe", Source::new("devices", "of this machine"));
-    draft.chapters.push(probe::gpu::chapter(wanted, limit));
+    let chapter = gpu::chapter(wanted, limit);
+    draft.headline =
+        Headline::default().passed(format!("No failures on {}", plural(chapter.checks.len(), "GPU")));
+    draft.chapters.push(chapter);
     Ok(CommandOutput::Report(Box::new(draft.conclude())))
 }
 
@@ -200,7 +220,7 @@ fn spec_failure(error: SpecError) -> Failure {
     let failure = Failure::usage(error.to_string());
     if matches!(error, SpecError::PasswordInUrl { .. }) {
         return failure.hint(
-            "leave it out, and say where it is kept: --password env:NAME, or the whole address: env:NAME",
+            "remove the password and use --password env:NAME, file:PATH or secret:NAMESPACE/NAME/KEY, or pass the whole URL as env:NAME",
         );
     }
     failure
@@ -229,8 +249,8 @@ fn specs(args: &ProbeArgs, console: &Console) -> Result<Vec<ProbeSpec>, Failure>
         let named: Vec<ProbeSpec> = named.collect::<Result<_, _>>().map_err(spec_failure)?;
         if named.is_empty() {
             let what = format!(
-                "none of {} Services has the annotation probe.seaworthy.dev/url",
-                loaded.view.count("services")
+                "no Service has the annotation probe.seaworthy.dev/url (checked {})",
+                plural(loaded.view.count("services"), "Service")
             );
             return Err(Failure::usage(what));
         }
@@ -244,12 +264,12 @@ fn specs(args: &ProbeArgs, console: &Console) -> Result<Vec<ProbeSpec>, Failure>
             specs.push(spec.with_connection_defaults(&own));
         }
         if specs.is_empty() {
-            return Err(Failure::usage("no Ingress has a route with a host or an address"));
+            return Err(Failure::usage("no Ingress has a route with a host name or a load balancer address"));
         }
     }
     if specs.is_empty() {
-        return Err(Failure::usage("nothing to ask")
-            .hint("name a server, as in postgres://app@db.shop/orders; --list has all protocols"));
+        return Err(Failure::usage("no target to probe")
+            .hint("pass a URL, such as postgres://app@db.shop/orders; --list shows all protocols"));
     }
     Ok(specs)
 }
@@ -259,7 +279,7 @@ pub(super) fn fetch(reference: &SecretRef, source: &SourceArgs) -> Result<Vec<u8
     match reference {
         SecretRef::Variable(name) => {
             let text = std::env::var(name)
-                .map_err(|_| format!("the variable {name} is not set, or holds no text"))?;
+                .map_err(|_| format!("environment variable {name} is not set, or is not valid UTF-8"))?;
             Ok(text.into_bytes())
         }
         SecretRef::File(path) => files::read(Path::new(path), FILE_BYTES_MAX)
@@ -273,7 +293,15 @@ pub(super) fn fetch(reference: &SecretRef, source: &SourceArgs) -> Result<Vec<u8
 
 fn listed(protocol: &Protocol) -> String {
     let names: Vec<&str> = protocol.names().collect();
-    let options = protocol.options.iter().map(|(name, meaning)| format!("  ?{name}= {meaning}\n"));
-    let options: String = options.collect();
-    format!("{}\n  {}\n  --query {}\n{options}\n", names.join(", "), protocol.proves, protocol.query)
+    let options = listed_options(protocol.options);
+    format!(
+        "{}\n  checks that {}\n  --query: {}\n{options}\n",
+        names.join(", "),
+        protocol.proves,
+        protocol.query
+    )
+}
+
+fn listed_options(options: &[(&str, &str)]) -> String {
+    options.iter().map(|(name, meaning)| format!("  URL option {name}: {meaning}\n")).collect()
 }

@@ -44,7 +44,7 @@ impl ProbeLog {
             lines.extend(errors.iter().map(|error| format!("error {}", text(error))));
             if found.is_empty() && errors.is_empty() {
                 let tables = list(&report["chapters"][0]["tables"]);
-                let said = tables.iter().filter(|table| table["title"] == "What they say of themselves");
+                let said = tables.iter().filter(|table| table["title"] == "Details");
                 let mut rows = said.flat_map(|table| list(&table["rows"]));
                 let row = rows.find(|row| row[0] == check["name"]).unwrap_or_default();
                 lines.push(format!("{}: {}", text(&check["outcome"]), text(&row[1])));
@@ -55,7 +55,7 @@ impl ProbeLog {
         );
         let version = Regex::new(r"\b\d+(\.\d+)+([-+~][^\s,]+)?( \([^)]*\))?").expect("it is right");
         let date = Regex::new(r"\d{4}-\d\d-\d\dT[\d:]+Z").expect("it is right");
-        let share = Regex::new(r"\d+ % (longer|of)").expect("it is right");
+        let share = Regex::new(r"\d+% (longer|of)").expect("it is right");
         let node = Regex::new(r"\bn\d+@localhost").expect("it is right");
         let port = Regex::new(r"127\.0\.0\.1:\d+").expect("it is right");
         self.text.push_str(&format!("{state}\n"));
@@ -63,7 +63,7 @@ impl ProbeLog {
             let line = port.replace_all(&line, "HOST");
             let line = date.replace_all(&line, "DATE");
             let line = node.replace_all(&line, "NODE");
-            let line = share.replace_all(&line, "N % $1");
+            let line = share.replace_all(&line, "N% $1");
             self.text.push_str(&format!("  {}\n", version.replace_all(&line, "N")));
         }
     }

@@ -311,7 +311,7 @@ fn kafka_says_how_it_is() {
     // The controller notices when the broker's session expires.
     poll(
         || log.cli.run(["probe", "--format", "json", &bus]).stdout,
-        |report| report.contains("SERVER_MEMBERS") && report.contains("2 partitions take no"),
+        |report| report.contains("SERVER_MEMBERS") && report.contains("2 partitions below"),
     );
     log.record("a broker is gone", &[&bus]);
     drop(brokers);
@@ -413,7 +413,7 @@ fn writes_survive_a_failover_or_are_missed() {
     };
     let ran = run("failover.yaml");
     assert_eq!(ran.code, Some(0), "{}", ran.transcript());
-    assert!(ran.stdout.contains("writes taken, and all of them looked for"), "{}", ran.stdout);
+    assert!(ran.stdout.contains("writes acknowledged and then looked up"), "{}", ran.stdout);
 
     let tables = "select string_agg('delete from ' || relname || ' where n < 5', ';') from pg_class where relname like 'seaworthy_writes%' and relkind = 'r'";
     let lose = format!("{} | {}", sql(tables), sql("").replace("-tc \"\"", ""));

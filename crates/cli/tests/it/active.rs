@@ -30,14 +30,10 @@ fn a_simulated_cluster_does_what_it_must_and_keeps_nothing_of_it() {
     assert_eq!(ran.code, Some(0), "{}", ran.transcript());
     let works = ["PASS  active-network", "PASS  active-rollout", "PASS  active-volumes"];
     // The simulation does not enforce NetworkPolicies, and the report says so.
-    for said in works.iter().chain(&["ACTIVE_POLICY_UNKNOWN_HERE", "none of them is"]) {
+    for said in works.iter().chain(&["ACTIVE_POLICY_UNKNOWN_HERE", "Created and deleted"]) {
         assert!(ran.stdout.contains(said), "{said}: {}", ran.transcript());
     }
-    assert!(
-        ran.stderr.contains("network: two pods on each node"),
-        "what it makes is said before: {}",
-        ran.stderr
-    );
+    assert!(ran.stderr.contains("network: 2 pods on each"), "what it makes is said before: {}", ran.stderr);
     is_gone(&cluster, &ran.stderr, "in namespace ");
     let policies = ["check", "--active=policies", "--kubeconfig", "ship.yaml"];
     let severe = [&policies[..], &["--severity", "ACTIVE_POLICY_UNKNOWN_HERE=fail"]].concat();
@@ -65,7 +61,7 @@ fn what_a_killed_run_left_behind_is_gone_after_the_next() {
     let running = up(&cluster, &["--manifests", "left.yaml"]);
     let ran = cluster.run(["check", "--active=rollout", "--kubeconfig", "ship.yaml"]);
     assert_eq!(ran.code, Some(0), "{}", ran.transcript());
-    is_gone(&cluster, &ran.stderr, "removing what an earlier run left behind in ");
+    is_gone(&cluster, &ran.stderr, "test objects of an earlier run in namespace ");
     let ran = cluster.run(["check", "--kubeconfig", "ship.yaml", "--only", "pod-health", "--format", "json"]);
     assert!(!ran.stdout.contains("0bad") && ran.stdout.contains("\"count\": 0"), "{}", ran.stdout);
     running.terminate().exits(0);

@@ -68,8 +68,8 @@ fn a_live_cluster_and_files_give_the_same_answer() {
     let same = cli.run(["drift", "running.yaml", "--kubeconfig", "ship.yaml"]);
     up.terminate();
     let live = json(live.exits(1));
-    assert!(same.exits(0).contains("PROVEN"), "{}", same.transcript());
-    assert!(!live["notes"].to_string().contains("does not say"), "the server was asked: {}", live["notes"]);
+    assert!(same.exits(0).trim_end().ends_with("No drift found"), "{}", same.transcript());
+    assert!(!live["notes"].to_string().contains("dry run failed"), "the server was asked: {}", live["notes"]);
 
     // A List of ServiceAccounts is taken as complete.
     let accounts = "---\nkind: ServiceAccountList\napiVersion: v1\nitems: []\n";
@@ -86,12 +86,38 @@ fn a_live_cluster_and_files_give_the_same_answer() {
 }
 
 #[test]
+fn a_warning_exits_with_1_and_points_at_its_manifest() {
+    let cli = cli();
+    let config = |level: &str| {
+        format!(
+            "kind: ConfigMap\napiVersion: v1\nmetadata: {{name: a, namespace: b}}\ndata: {{level: {level}}}\n"
+        )
+    };
+    cli.write("declared.yaml", config("info"));
+    cli.write("running.yaml", config("debug"));
+    let drift = ["drift", "declared.yaml", "-f", "running.yaml"];
+    let ran = cli.run(drift);
+    assert_eq!(ran.exits(1).lines().last(), Some("Drift found"), "{}", ran.transcript());
+    assert!(!ran.transcript().contains("strict"), "{}", ran.transcript());
+
+    let report = json(cli.run([&drift[..], &["--format", "json"]].concat()).exits(1));
+    assert_eq!(report["chapters"][0]["checks"][0]["findings"][0]["location"]["file"], "declared.yaml");
+
+    let waived = cli.run([&drift[..], &["--waive", "OBJECT_CHANGED=debugging"]].concat());
+    assert!(
+        waived.exits(0).contains("No drift found, apart from 1 waived finding"),
+        "{}",
+        waived.transcript()
+    );
+}
+
+#[test]
 fn what_is_missing_is_said() {
     let cli = cli();
     cli.write("a.yaml", "kind: ConfigMap\napiVersion: v1\nmetadata: {name: a, namespace: b}\n");
     cli.write("chart/deployment.yaml", "kind: Deployment\nspec: {{ .Values.spec }}\n");
     for (arguments, code, said) in [
-        (&["drift", "--manifests", "a.yaml"][..], 2, "name the files that declare them"),
+        (&["drift", "--manifests", "a.yaml"][..], 2, "pass the manifests to compare with"),
         (&["drift", "none", "--manifests", "a.yaml"], 2, "none: no such file"),
         (&["drift", "chart", "--manifests", "a.yaml"], 2, "helm template"),
         (&["drift", "a.yaml", "--since", "a.yaml"], 2, "cannot be used with"),

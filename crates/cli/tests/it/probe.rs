@@ -74,14 +74,14 @@ fn mistakes_are_refused_before_anything_is_asked() {
         let said = said(&cli, words);
         assert!(said.contains(expected), "{words:?}: {said}");
     };
-    check(&[], "nothing to ask");
+    check(&[], "no target to probe");
     check(&["postgras://db"], "did you mean \"postgres\"?");
-    check(&["postgres://app:wrong-horse@db"], "postgres://app@db: a password in an address is seen by all");
+    check(&["postgres://app:wrong-horse@db"], "postgres://app@db: the URL contains a password");
     check(
         &["redis://cache", "--password", "wrong-horse"],
         "env:NAME, file:PATH or secret:NAMESPACE/NAME/KEY",
     );
-    check(&["redis://cache", "--password", "env:NOWHERE"], "the variable NOWHERE is not set");
+    check(&["redis://cache", "--password", "env:NOWHERE"], "environment variable NOWHERE is not set");
     check(&["tcp://db"], "db needs a port, as in tcp://db:PORT");
     check(&["http://a", "--contract", "x"], "x could not be read");
     cli.write(
@@ -92,7 +92,7 @@ fn mistakes_are_refused_before_anything_is_asked() {
         &["--targets-from", "probes.yaml"],
         "probes.yaml:5:3: unknown field \"pasword\" in probes; did you mean \"password\"?",
     );
-    check(&["http://a", "--load", "0"], "requests a second");
+    check(&["http://a", "--load", "0"], "requests per second");
     check(&["http://a", "--against", "http://b"], "--load");
 }
 
@@ -110,7 +110,14 @@ fn services_name_what_is_asked_of_them() {
     let ran = cli.run(["probe", "--services", "-f", "services.yaml", "--connect-to", "127.0.0.1"]);
     assert_eq!(ran.code, Some(0), "{}", ran.transcript());
     assert!(ran.stdout.contains(&format!("http://web.shop.svc:{port}/health")), "{}", ran.stdout);
+    assert_eq!(ran.stdout.lines().last(), Some("No failures on 1 server"));
     assert_eq!(server.requests()[0].header("host"), Some(format!("web.shop.svc:{port}").as_str()));
+}
+
+#[test]
+fn the_list_of_protocols_includes_gpu() {
+    let ran = Cli::new(env!("CARGO_BIN_EXE_seaworthy")).run(["probe", "--list"]);
+    assert!(ran.exits(0).contains("\ngpu\n") && ran.stdout.contains("URL option devices"), "{}", ran.stdout);
 }
 
 #[test]
@@ -134,7 +141,7 @@ fn a_load_is_compared_with_an_earlier_one() {
     assert_eq!(ran.code, Some(1), "{}", ran.transcript());
     assert!(ran.stdout.contains("SERVER_SLOWER"), "{}", ran.stdout);
     let ran = cli.run(["probe", &url, "--load", "200", "--for", "1s", "--against", "before.json"]);
-    assert!(ran.stdout.contains("that cannot be compared"), "{}", ran.transcript());
+    assert!(ran.stdout.contains("cannot compare load tests"), "{}", ran.transcript());
 }
 
 #[test]

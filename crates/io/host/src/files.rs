@@ -16,7 +16,7 @@ const LINKS_MAX: usize = 40;
 pub enum ReadError {
     #[error("{path} could not be read: {source}")]
     Io { path: PathBuf, source: io::Error },
-    #[error("{path} could not be read: it has more than {bytes_max} bytes")]
+    #[error("{path} could not be read: the file is larger than {bytes_max} bytes")]
     TooLarge { path: PathBuf, bytes_max: u64 },
     #[error("{path} could not be read: {source}")]
     Encoding { path: PathBuf, source: EncodingError },

@@ -10,9 +10,9 @@ const FILE_BYTES_MAX: u64 = 4 << 20;
 #[derive(Debug, thiserror::Error)]
 pub enum SecretError {
     /// The text is not repeated, because it may be the secret itself.
-    #[error("a secret is given by the place where it is kept: write env:NAME or file:PATH")]
+    #[error("a secret must be given as a reference: env:NAME or file:PATH")]
     NotAReference,
-    #[error("the variable {name} is not set")]
+    #[error("environment variable {name} is not set")]
     UnsetVariable { name: String },
     #[error(transparent)]
     File(#[from] ReadError),

@@ -15,7 +15,7 @@ pub struct DecodedText {
 
 /// A text is not in a Unicode encoding.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
-#[error("line {line} has bytes that are no character in UTF-8: save it as UTF-8")]
+#[error("line {line} is not valid UTF-8; save the file as UTF-8")]
 pub struct EncodingError {
     pub line: usize,
 }

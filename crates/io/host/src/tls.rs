@@ -37,15 +37,15 @@ pub struct ClientCertificate {
 pub enum TlsConfigError {
     #[error(transparent)]
     ProtocolVersions(Error),
-    #[error("what was given as the certificate authority holds no certificate")]
+    #[error("the CA bundle contains no certificate")]
     EmptyCaBundle,
-    #[error("this system's list of authorities holds no certificate")]
+    #[error("the system trust store contains no CA certificate")]
     NoSystemRoots,
-    #[error("the client certificate is none: it needs a PEM block CERTIFICATE")]
+    #[error("the client certificate is invalid: expected a PEM block CERTIFICATE")]
     InvalidCertificate,
-    #[error("the client key is none: it needs a PEM block PRIVATE KEY")]
+    #[error("the client key is invalid: expected a PEM block PRIVATE KEY")]
     InvalidKey,
-    #[error("the client key does not belong to the client certificate")]
+    #[error("the client key does not match the client certificate")]
     KeyMismatch,
     #[error("the client certificate and key cannot be used: {0}")]
     UnusableCertificate(#[source] Error),
@@ -189,20 +189,22 @@ impl ServerCertVerifier for Verifier {
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum HandshakeError {
     /// The server responded in plain text.
-    #[error("it does not speak TLS: is it http, not https?")]
+    #[error(
+        "the server did not respond with TLS; the port may use plain text, such as http instead of https"
+    )]
     NotTls,
     /// The server sent an alert, usually because it rejects the client certificate.
-    #[error("it ended the TLS handshake ({0:?}), as it does with a client certificate it does not accept")]
+    #[error("the server sent TLS alert {0:?}; it may have rejected the client certificate")]
     Alert(AlertDescription),
-    #[error("its certificate is signed by an authority that is not trusted")]
+    #[error("the server certificate is signed by an unknown authority (CA)")]
     UnknownAuthority,
-    #[error("its certificate expired at {}", .0.rfc3339())]
+    #[error("the server certificate expired at {}", .0.rfc3339())]
     Expired(Time),
-    #[error("its certificate is not valid before {}", .0.rfc3339())]
+    #[error("the server certificate is not valid before {}", .0.rfc3339())]
     NotYetValid(Time),
-    #[error("its certificate is for {}, not for {expected}", name_list(.presented))]
+    #[error("the server certificate is valid for {}, not {expected}", name_list(.presented))]
     WrongName { expected: String, presented: Vec<String> },
-    #[error("its certificate cannot be used: {0}")]
+    #[error("the server certificate is invalid: {0}")]
     InvalidCertificate(CertificateError),
     #[error("TLS failed: {0}")]
     Protocol(#[source] Error),
@@ -235,5 +237,5 @@ impl From<&Error> for HandshakeError {
 }
 
 fn name_list(names: &[String]) -> String {
-    if names.is_empty() { "no name at all".to_owned() } else { names.join(", ") }
+    if names.is_empty() { "no names".to_owned() } else { names.join(", ") }
 }

@@ -48,8 +48,9 @@ pub struct Client {
 impl Client {
     /// Reads the kubeconfig and obtains credentials, which may run a credential plugin. No request is sent.
     pub async fn open(config: &ClientConfig) -> Result<Self, OpenError> {
-        let ResolvedContext { name: context, server: url, proxy, server_name, trust, compresses, user } =
+        let ResolvedContext { name: context, server: url, proxy, server_name, trust, compresses, mut user } =
             kubeconfig::resolve(config)?;
+        config.impersonate.apply(&mut user.impersonation);
         let no_credentials =
             |source| OpenError::Credentials { server: url.to_string(), source: Box::new(source) };
         let headers = header_map(&user.impersonation);

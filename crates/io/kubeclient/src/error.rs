@@ -30,16 +30,16 @@ pub enum RequestError {
     #[error(transparent)]
     Credentials(#[from] CredentialError),
     /// A successful response is not JSON, so it probably comes from a proxy. `message` is the parser's.
-    #[error("the answer is no JSON: {message}")]
+    #[error("the response is not valid JSON: {message}")]
     NotJson { message: String },
-    #[error("it redirects to {url}: if that is the API server, write its address into the kubeconfig")]
+    #[error("the server redirects to {url}; if that is the API server, set it as server in the kubeconfig")]
     RedirectToOtherScheme { url: String },
     #[error(transparent)]
     WebSocketHandshake(Arc<tokio_tungstenite::tungstenite::Error>),
     /// The WebSocket, or the local input or output, failed during `exec`.
     #[error("the connection was lost: {0}")]
     ExecInterrupted(#[source] Arc<dyn std::error::Error + Send + Sync>),
-    #[error("the connection was closed before the command had ended")]
+    #[error("the connection was closed before the command exited")]
     ExecClosed,
     /// The command of `exec` failed. `message` is its stderr, or else the kubelet's message.
     #[error("{message}")]
@@ -109,7 +109,7 @@ fn describe_status(code: u16, message: &str, problem: Option<&CredentialProblem>
 /// A known reason why the server may have rejected the credentials.
 #[derive(Clone, Copy, Debug, thiserror::Error)]
 pub enum CredentialProblem {
-    #[error("over plain http no credentials are sent: the kubeconfig's server should begin with https://")]
+    #[error("credentials are not sent over plain HTTP; use an https:// server URL in the kubeconfig")]
     PlainHttp,
     #[error("the client certificate expired at {}", .0.rfc3339())]
     CertificateExpired(Time),
@@ -133,33 +133,33 @@ pub enum OpenError {
     NoSuchContext { paths: String, context: String, known: Vec<String> },
     #[error("kubeconfig {paths} sets no current context")]
     NoCurrentContext { paths: String, known: Vec<String> },
-    #[error("no credentials for {server}: {source}")]
+    #[error("cannot get credentials for {server}: {source}")]
     Credentials { server: String, source: Box<CredentialError> },
     /// A proxy variable is invalid.
-    #[error("the API server {server} of context {context} does not answer: {source}")]
+    #[error("cannot connect to the API server {server} of context {context}: {source}")]
     Proxy { server: String, context: String, source: Box<ConnectError> },
 }
 
 fn path_list(paths: &[PathBuf]) -> String {
     let paths: Vec<String> = paths.iter().map(|path| path.display().to_string()).collect();
-    if paths.is_empty() { "its path".to_owned() } else { paths.join(", ") }
+    if paths.is_empty() { "the default file".to_owned() } else { paths.join(", ") }
 }
 
 /// What is wrong with a kubeconfig file. `kind` is `cluster`, `user` or `context`.
 #[derive(Debug, thiserror::Error)]
 pub enum KubeconfigError {
-    #[error("it cannot be read: {0}")]
+    #[error("cannot read the file: {0}")]
     Unreadable(#[source] io::Error),
-    #[error("it is no text")]
+    #[error("not a text file")]
     NotText,
     /// The parser's message is omitted, because it may quote a secret.
-    #[error("line {line} column {column}: this is no YAML")]
+    #[error("line {line} column {column}: invalid YAML")]
     NotYaml { line: usize, column: usize },
-    #[error("it is no kubeconfig: it should hold clusters, users and contexts")]
+    #[error("not a kubeconfig; expected a map with clusters, users and contexts")]
     NotAMap,
-    #[error("it has the {kind} {name} twice")]
+    #[error("{kind} {name} is defined twice")]
     Duplicate { kind: &'static str, name: String },
-    #[error("KUBERNETES_SERVICE_HOST and _PORT are no address")]
+    #[error("KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT do not form a valid address")]
     InvalidServiceAddress,
     #[error("the {kind} {name} {source}")]
     Entry { kind: &'static str, name: String, source: KubeconfigEntryError },
@@ -168,39 +168,39 @@ pub enum KubeconfigError {
 /// What is wrong with one cluster, user or context of a kubeconfig.
 #[derive(Debug, thiserror::Error)]
 pub enum KubeconfigEntryError {
-    #[error("names the {kind} {name:?}, and there is none")]
+    #[error("refers to {kind} {name:?}, which does not exist")]
     DanglingReference { kind: &'static str, name: String },
-    #[error("has a server that is no address: write it as in https://10.0.0.1:6443")]
+    #[error("has an invalid server URL; expected a URL such as https://10.0.0.1:6443")]
     InvalidServer,
-    #[error("has a proxy-url that does not begin with http://, https:// or socks5://")]
+    #[error("has a proxy-url that does not start with http://, https:// or socks5://")]
     InvalidProxyUrl,
-    #[error("has a certificate authority and insecure-skip-tls-verify: only one is possible")]
+    #[error("sets both certificate-authority and insecure-skip-tls-verify; remove one of them")]
     CaWithSkipVerify,
-    #[error("has a {field} that is no text: put it in quotes")]
+    #[error("has a value for {field} that is not a string; put it in quotes")]
     NotAString { field: String },
-    #[error("has a {field} that is neither true nor false")]
+    #[error("has a value for {field} that is not true or false")]
     NotABoolean { field: &'static str },
-    #[error("has {field} that are no list of texts")]
+    #[error("has a value for {field} that is not a list of strings")]
     NotAStringList { field: &'static str },
-    #[error("has a {field}-data that is no base64")]
+    #[error("has a {field}-data that is not valid base64")]
     NotBase64 { field: &'static str },
-    #[error("names the {field} {path}: {source}")]
+    #[error("has a {field} file that cannot be read: {path}: {source}")]
     UnreadableFile { field: &'static str, path: PathBuf, source: io::Error },
-    #[error("has a client-certificate without its client-key")]
+    #[error("has a client-certificate but no client-key")]
     MissingClientKey,
-    #[error("has a token and a password: only one is possible")]
+    #[error("sets both a token and a password; remove one of them")]
     TokenWithPassword,
-    #[error("has a credential plugin: {0}")]
+    #[error("has an invalid credential plugin: {0}")]
     Plugin(#[source] PluginConfigError),
-    #[error("has no id-token of its auth-provider yet: kubectl gets one, run any command of it")]
+    #[error("has an auth-provider without an id-token; run any kubectl command to get one")]
     MissingIdToken,
     #[error(
-        "has the auth-provider {name}, which Kubernetes 1.26 removed: the credential plugin {plugin} took its place"
+        "uses auth-provider {name}, which was removed in Kubernetes 1.26; use the credential plugin {plugin} instead"
     )]
     RemovedProvider { name: &'static str, plugin: &'static str },
-    #[error("has the auth-provider {name:?}, which does not exist")]
+    #[error("uses the unknown auth-provider {name:?}")]
     UnknownProvider { name: String },
-    #[error("has as-groups, as-uid or as-user-extra, but not as")]
+    #[error("sets as-groups, as-uid or as-user-extra without a user in the field \"as\"")]
     ImpersonationWithoutUser,
 }
 
@@ -209,7 +209,7 @@ pub enum KubeconfigEntryError {
 pub enum PluginConfigError {
     #[error("exec.command is missing")]
     MissingCommand,
-    #[error("exec.apiVersion is {version:?} and must be {}: a newer plugin writes it so", API_VERSIONS.join(" or "))]
+    #[error("exec.apiVersion is {version:?} but must be {}; update the plugin and regenerate the kubeconfig", API_VERSIONS.join(" or "))]
     UnsupportedVersion { version: String },
     #[error("exec.interactiveMode must be Never, IfAvailable or Always")]
     InvalidInteractiveMode,
@@ -220,9 +220,9 @@ pub enum PluginConfigError {
 pub enum CredentialError {
     #[error("the tokenFile {path} is empty")]
     EmptyTokenFile { path: PathBuf },
-    #[error("the tokenFile {path}: {source}")]
+    #[error("cannot read tokenFile {path}: {source}")]
     UnreadableTokenFile { path: PathBuf, source: Arc<io::Error> },
-    #[error("the token holds characters that no token has, such as a line break")]
+    #[error("the token contains invalid characters, such as a line break")]
     InvalidToken,
     #[error(transparent)]
     InvalidImpersonation(HttpError),
@@ -235,31 +235,31 @@ pub enum CredentialError {
     PluginTask { command: String, source: Arc<tokio::task::JoinError> },
 }
 
-const STDERR_HINT: &str = "what it says is shown by kubectl, and here on a terminal";
+const STDERR_HINT: &str = "to see the plugin's error output, run kubectl, or run this command in a terminal";
 
 /// Why a credential plugin returned no credential.
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum PluginError {
-    #[error("wants to ask something, and there is no terminal")]
+    #[error("needs interactive input, but there is no terminal")]
     NoTerminal,
     /// `hint` is the kubeconfig's `installHint`.
-    #[error("is not installed: {}", if .hint.is_empty() { "install it, or add its folder to PATH" } else { .hint.as_str() })]
+    #[error("is not installed: {}", if .hint.is_empty() { "install it, or add its directory to PATH" } else { .hint.as_str() })]
     NotInstalled { hint: String },
     #[error("could not be started: {0}")]
     Spawn(#[source] Arc<io::Error>),
-    #[error("failed with exit code {code}: {}", STDERR_HINT)]
+    #[error("failed with exit code {code}; {}", STDERR_HINT)]
     ExitCode { code: i32 },
-    #[error("was ended by a signal: {}", STDERR_HINT)]
+    #[error("was terminated by a signal; {}", STDERR_HINT)]
     Signal,
     /// Waiting for it failed or timed out.
-    #[error("{source}: {}", STDERR_HINT)]
+    #[error("{source}; {}", STDERR_HINT)]
     Wait { source: Arc<io::Error> },
-    #[error("printed something else than an ExecCredential")]
+    #[error("did not print an ExecCredential")]
     NotAnExecCredential,
-    #[error("does not answer in the version {expected} that the kubeconfig says")]
+    #[error("did not return apiVersion {expected}, which the kubeconfig specifies")]
     WrongVersion { expected: String },
-    #[error("gave a certificate or a key, but not both")]
+    #[error("returned a certificate or a key, but not both")]
     IncompleteCertificate,
-    #[error("gave neither a token nor a certificate")]
+    #[error("returned neither a token nor a certificate")]
     NoCredential,
 }

@@ -57,6 +57,28 @@ pub struct ClientConfig {
     /// Whether to fall back to the pod's service account if no context is selected.
     pub in_cluster: bool,
     pub request_timeout: Duration,
+    pub impersonate: Impersonation,
+}
+
+/// Overrides `as` and `as-groups` of the kubeconfig's user, like kubectl's `--as` and `--as-group`.
+#[derive(Clone, Debug, Default)]
+pub struct Impersonation {
+    pub user: Option<String>,
+    pub groups: Vec<String>,
+}
+
+impl Impersonation {
+    /// Replaces the `Impersonate-*` headers for which it has values, and keeps the others.
+    pub(super) fn apply(&self, headers: &mut Vec<(String, String)>) {
+        for (name, values) in
+            [("Impersonate-User", self.user.as_slice()), ("Impersonate-Group", &self.groups)]
+        {
+            if !values.is_empty() {
+                headers.retain(|(known, _)| known != name);
+                headers.extend(values.iter().map(|value| (name.to_owned(), value.clone())));
+            }
+        }
+    }
 }
 
 /// A context with its cluster and user.

@@ -28,7 +28,7 @@ pub use error::{
 };
 pub use host::http::{ConnectError, HttpError, Method};
 pub use host::url::escape;
-pub use kubeconfig::ClientConfig;
+pub use kubeconfig::{ClientConfig, Impersonation};
 pub use request::{APPLY_PATCH, JSON, JSON_PATCH, MERGE_PATCH, Request, STRATEGIC_MERGE_PATCH, path_of};
 pub use retry::{Retry, wait};
 pub use streams::{BodyStream, Container};

@@ -26,15 +26,16 @@ const PAUSE: Duration = Duration::from_millis(500);
 /// The reason why a canary command cannot run.
 #[derive(Debug, thiserror::Error)]
 pub enum CanaryError {
-    #[error("this is what pods of seaworthy check --active run, and of no use elsewhere")]
+    #[error("canary is an internal command that runs only in the test pods of seaworthy check --active")]
     UnknownCommand,
     #[error(transparent)]
     Listen(io::Error),
 }
 
-/// Returns whether the result of a `reach=` query names `phase` as the one that failed. Its format is `PHASE: REASON`.
-pub(crate) fn failed_in(result: &str, phase: Phase) -> bool {
-    result.split_once(": ").is_some_and(|(name, _)| name == phase.as_str())
+/// Returns whether the result of a `reach=` query is a failed DNS lookup. Its format is `PHASE: REASON`, and older images
+/// call that phase `name`.
+pub(crate) fn is_dns_failure(result: &str) -> bool {
+    result.split_once(": ").is_some_and(|(phase, _)| phase == Phase::Resolve.failure() || phase == "name")
 }
 
 /// Runs a canary command and returns its output. `serve` blocks forever.
@@ -101,7 +102,7 @@ async fn probe_until_expected(query: &str) -> String {
     });
     match waited.await {
         Ok(()) => OK.to_owned(),
-        Err(failure) => failure.unwrap_or_else(|| "it answers".to_owned()),
+        Err(failure) => failure.unwrap_or_else(|| "the connection succeeded".to_owned()),
     }
 }
 
@@ -138,4 +139,16 @@ fn disk_space(directory: &Path) -> io::Result<(u64, u64)> {
 #[cfg(not(unix))]
 fn disk_space(_: &Path) -> io::Result<(u64, u64)> {
     Ok((0, 0))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::is_dns_failure;
+
+    #[test]
+    fn dns_failures_are_recognized_from_current_and_older_images() {
+        assert!(is_dns_failure("DNS lookup failed: no IP address found for network.test.svc"));
+        assert!(is_dns_failure("name: no address is known for network.test.svc"));
+        assert!(!is_dns_failure("TCP connection failed: connection refused"));
+    }
 }

@@ -10,48 +10,50 @@ use std::time::Duration;
 pub enum ActiveCheckError {
     #[error(transparent)]
     Open(#[from] OpenError),
-    #[error("{resource} could not be listed: {source}")]
+    #[error("cannot list {resource}: {source}")]
     List { resource: &'static str, source: Box<RequestError> },
-    #[error("{kind} {name} could not be made: {source}")]
+    #[error("cannot create {kind} {name}: {source}")]
     Create { kind: String, name: String, source: Box<RequestError> },
-    #[error("{name} could not be changed: {source}")]
+    #[error("cannot patch {name}: {source}")]
     Patch { name: String, source: Box<RequestError> },
-    #[error("what the pod wrote could not be read: {0}")]
+    #[error("cannot read the log of the test pod: {0}")]
     ReadLog(#[source] Box<RequestError>),
 
     /// A pod did not become ready, or did not finish, within the step timeout.
     #[error("{}", status_summary(.pod))]
     PodTimeout { pod: Value },
-    #[error("no pod starts: {}", status_summary(.pod))]
+    #[error("the first test pod did not complete: {}", status_summary(.pod))]
     FirstPodTimeout { pod: Value },
-    #[error("the image {image} does not run: {}", status_summary(.pod))]
+    #[error("the test pod with image {image} failed: {}", status_summary(.pod))]
     ImageFails { image: String, pod: Value },
     #[error(
-        "the image {image} cannot be had on the cluster's nodes: push it to a registry that they reach, and name it by --image ({})",
+        "the nodes cannot pull image {image} ({}); push it to a registry that they can reach, and pass it with --image",
         status_summary(.pod)
     )]
     ImagePull { image: String, pod: Value },
-    #[error("a pod did not start: {0}")]
+    #[error("a test pod did not start: {0}")]
     ServerPod(#[source] Box<Self>),
-    #[error("a pod said nothing")]
+    #[error("a test pod printed no result")]
     EmptyLog,
     /// `reason` is the output of a canary pod.
-    #[error("pods do not reach each other without any policy: {reason}")]
+    #[error(
+        "cannot test NetworkPolicies, because the test pods cannot reach each other even without a policy: {reason}"
+    )]
     NoConnectivity { reason: String },
 
-    #[error("no pod runs in namespace {namespace}: its Job makes no pod: is there a quota or a policy?")]
+    #[error("the Job in namespace {namespace} created no pod; check ResourceQuotas and admission policies")]
     JobWithoutPod { namespace: String },
-    #[error("no pod runs in namespace {namespace}: {}", status_summary(.pod))]
+    #[error("the Job's pod in namespace {namespace} did not complete: {}", status_summary(.pod))]
     JobPodStuck { namespace: String, pod: Value },
-    #[error("Job {job} could not be deleted, and will be in a minute: {source}")]
+    #[error("cannot delete Job {job} (Kubernetes deletes it 1 minute after it finishes): {source}")]
     DeleteJob { job: String, source: Box<RequestError> },
 
-    #[error("volume {name} would be kept: {source}")]
+    #[error("cannot set the reclaim policy of test PersistentVolume {name} to Delete: {source}")]
     VolumeRetained { name: String, source: Box<RequestError> },
-    #[error("what is left could not be listed: {0}")]
+    #[error("cannot list leftover test objects: {0}")]
     ListLeftovers(#[source] Box<RequestError>),
-    #[error("{name} could not be removed: {source}")]
+    #[error("cannot delete test object {name}: {source}")]
     Remove { name: String, source: Box<RequestError> },
-    #[error("still there after {} s, to be deleted by hand: {}", .timeout.as_secs(), .remaining.join(", "))]
+    #[error("cleanup timed out after {}s; delete these objects manually: {}", .timeout.as_secs(), .remaining.join(", "))]
     CleanupTimeout { timeout: Duration, remaining: Vec<String> },
 }

@@ -74,7 +74,10 @@ pub async fn run(
     let client = Client::open(config).await?;
     let resources = TestResources::new(&client, options);
     resources.remove_abandoned_runs(progress).await?;
-    progress(&format!("in namespace {}, gone at the end:", resources.namespace));
+    progress(&format!(
+        "creating temporary test objects in namespace {}, which is deleted afterwards:",
+        resources.namespace
+    ));
     for check in checks {
         progress(&format!("  {}: {}", check.name, check.makes));
     }
@@ -94,7 +97,7 @@ pub async fn run(
     let mut chapter = match select(pin!(work), pin!(interrupted)).await {
         Either::Left((Ok(results), _)) => Chapter::of_checks("active", "Active checks", results),
         Either::Left((Err(error), _)) => failed(error.to_string()),
-        Either::Right(_) => failed("it was broken off".to_owned()),
+        Either::Right(_) => failed("the active checks were interrupted".to_owned()),
     };
     progress("cleaning up");
     match resources.clean_up().await {

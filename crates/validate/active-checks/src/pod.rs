@@ -79,8 +79,10 @@ impl<'a> CanaryPod<'a> {
 
 /// Describes why a pod is stuck: the reason from its status, or else its phase.
 pub fn status_summary(pod: &Value) -> String {
-    let phase = pod["status"]["phase"].as_str().unwrap_or("not looked at by any scheduler");
-    status_reason(pod).unwrap_or_else(|| format!("it is {phase}"))
+    status_reason(pod).unwrap_or_else(|| match pod["status"]["phase"].as_str() {
+        Some(phase) => format!("the pod is in phase {phase}"),
+        None => "the pod has no status".to_owned(),
+    })
 }
 
 /// Returns whether a pod is running and its status reports no problem.

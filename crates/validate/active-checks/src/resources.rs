@@ -262,17 +262,17 @@ impl<'a> TestResources<'a> {
         let is_recent =
             |last: &String| clock::now().since(Time::parse(last).unwrap_or_default()) < HEARTBEAT_TIMEOUT;
         if earlier.values().any(is_recent) {
-            progress("waiting whether an earlier run goes on");
+            progress("found test objects of another run; waiting to see whether that run is still active");
             sleep(HEARTBEAT_TIMEOUT).await;
         }
         for (run_id, last) in earlier {
             let name = namespace_of(&run_id);
             let current = self.client.get(&path(NAMESPACES, "", Some(&name))).await;
             if current.is_ok_and(|current| heartbeat(&current) != last) {
-                progress(&format!("another run goes on in {name}, and is left alone"));
+                progress(&format!("skipping namespace {name}, because another run is still using it"));
                 continue;
             }
-            progress(&format!("removing what an earlier run left behind in {name}"));
+            progress(&format!("deleting leftover test objects of an earlier run in namespace {name}"));
             self.remove(&run_id, &name).await?;
         }
         Ok(())
@@ -281,11 +281,8 @@ impl<'a> TestResources<'a> {
     /// Removes all objects of this run, and returns a summary for the report.
     pub(crate) async fn clean_up(&self) -> Result<String, ActiveCheckError> {
         self.remove(&self.run_id, &self.namespace).await?;
-        let created = self.created.get();
-        Ok(format!(
-            "{created} objects were made with the label {LABEL}={}, and none of them is left.",
-            self.run_id
-        ))
+        let created = report::plural(self.created.get(), "test object");
+        Ok(format!("Created and deleted {created} with the label {LABEL}={}.", self.run_id))
     }
 
     /// Sets a PersistentVolume's reclaim policy to `Delete`. Deleting the object directly would leak the disk.

@@ -51,11 +51,11 @@ pub fn added_since(earlier: &View, running: &View) -> Vec<Finding> {
         if !is_new || !is_declarable(&resource.to_string(), object) {
             continue;
         }
-        let by = creator(object).map_or(String::new(), |by| format!("; by {by}"));
+        let by = creator(object).map_or(String::new(), |by| format!(" (created by {by})"));
         let right = rbac::widened(&Value::Null, object).filter(|_| rbac::KINDS.contains(&object.kind()));
         found.push(match right {
-            Some(right) => finding(&RIGHTS_WIDENED, object, format!("is new: {right}{by}")),
-            None => finding(&OBJECT_NEW, object, format!("was not there before{by}")),
+            Some(right) => finding(&RIGHTS_WIDENED, object, format!("new object: {right}{by}")),
+            None => finding(&OBJECT_NEW, object, format!("the object is not in the earlier snapshot{by}")),
         });
     }
     found

@@ -11,29 +11,34 @@ use crate::fields::{Difference, differences};
 use crate::normalizer::{NormalizeError, Normalizer, ResourceInfo, resource_of};
 use crate::{Declaration, policies, rbac};
 
-// The rules, most severe first. docs/cli.md describes them.
+// The rules, most severe first. docs/guides/drift.md describes them.
 pub(crate) const RIGHTS_WIDENED: Rule = Rule::new(Code::RIGHTS_WIDENED).matters(
-    "rights that were given in passing stay, and nobody looks at them again",
-    &["take them back, or declare them"],
+    "RBAC permissions that are granted outside the manifests skip review and are easily forgotten",
+    &["remove the extra permissions, or add them to the source manifest"],
 );
 const POLICY_WEAKENED: Rule = Rule::new(Code::POLICY_WEAKENED).matters(
-    "what it kept out comes in, and nothing fails that would tell",
-    &["apply the declaration again, or declare what is to hold"],
+    "requests or traffic that this policy blocked may now be allowed, and no error shows it",
+    &["apply the source manifest again, or update it if the change is intended"],
 );
 const DEFAULT_CHANGED: Rule = Rule::new(Code::DEFAULT_CHANGED).matters(
-    "new objects behave in another way although nobody changed them",
-    &["apply the declaration again, or declare the new default"],
+    "new objects that do not name a class get a different default",
+    &["apply the source manifest again, or update it with the new default"],
 );
 const OBJECT_GONE: Rule = Rule::new(Code::OBJECT_GONE).matters(
-    "what needs it fails when it is next asked for",
-    &["apply the declaration again; only the audit log says who deleted it"],
+    "workloads that depend on this object fail the next time they need it",
+    &[
+        "apply the source manifest again, or remove the object from it",
+        "to find out who deleted the object, search the audit log",
+    ],
 );
 const OBJECT_CHANGED: Rule = Rule::new(Code::OBJECT_CHANGED).matters(
-    "the next roll-out undoes it, or what was tested is not what runs",
-    &["declare the change, or apply the declaration again"],
+    "the cluster runs a configuration that is not in the manifests, and the next deployment may revert it",
+    &["add the change to the source manifest, or apply the manifest again to revert it"],
 );
-pub(crate) const OBJECT_NEW: Rule = Rule::new(Code::OBJECT_NEW)
-    .matters("what nobody declared is lost with the cluster", &["declare it, or delete it"]);
+pub(crate) const OBJECT_NEW: Rule = Rule::new(Code::OBJECT_NEW).matters(
+    "an object without a manifest is lost when the cluster is rebuilt",
+    &["add the object to your manifests, or delete it"],
+);
 
 /// The maximum number of fields in a title.
 const NAMED_MAX: usize = 3;
@@ -48,7 +53,8 @@ pub fn compare(declared: &[Declaration], running: &View) -> CheckResult {
     for declaration in declared {
         let object = &declaration.object;
         let Some(kind) = resource_of(running, object) else {
-            let why = format!("the cluster has no kind {} of {}", object.kind(), object.api_version());
+            let why =
+                format!("the cluster does not serve kind {} in {}", object.kind(), object.api_version());
             unknown.entry(why).or_default().push(object.full_name());
             continue;
         };
@@ -76,9 +82,10 @@ pub fn compare(declared: &[Declaration], running: &View) -> CheckResult {
         let differences = differences(declaration, &stored, found, running);
         findings.extend(changed(declaration, &stored, found, &differences));
     }
-    let notes = summarize(&as_written)
-        .map(|(who, why)| format!("{who}: compared as written, for an API server would refuse it: {why}"));
-    CheckResult::new("drift", "drift", "what runs is what was declared")
+    let notes = summarize(&as_written).map(|(who, why)| {
+        format!("{who}: compared without defaults, because the API server would reject the manifest: {why}")
+    });
+    CheckResult::new("drift", "drift", "live objects match their manifests")
         .with_errors(summarize(&unknown).map(|(who, why)| format!("{who}: {why}")))
         .with_notes(notes)
         .with_looked_at(
@@ -131,8 +138,8 @@ fn gone(declaration: &Declaration, object: &Value) -> Option<Finding> {
         return None;
     }
     let rule = if policies::is_guard(object.kind()) { &POLICY_WEAKENED } else { &OBJECT_GONE };
-    let whole = if declaration.is_snapshot { " any more: it is in" } else { ", declared by" };
-    let title = format!("does not exist{whole} {}", declaration.location);
+    let verb = if declaration.is_snapshot { "exists in" } else { "is declared in" };
+    let title = format!("not found in the cluster, but {verb} {}", declaration.location);
     Some(finding(rule, object, title))
 }
 
@@ -157,7 +164,7 @@ fn changed(
     let mut parts: Vec<String> =
         differences.iter().take(NAMED_MAX).map(|of| of.sentence(declaration.is_snapshot)).collect();
     if differences.len() > NAMED_MAX {
-        parts.push(format!("{} more fields", differences.len() - NAMED_MAX));
+        parts.push(report::plural(differences.len() - NAMED_MAX, "more field"));
     }
     // A new permission is clearer than the list of changed fields.
     let mut title = right.unwrap_or_else(|| parts.join("; "));
@@ -165,7 +172,7 @@ fn changed(
     writers.sort_unstable();
     writers.dedup();
     if !writers.is_empty() {
-        title.push_str(&format!("; by {}", writers.join(", ")));
+        title.push_str(&format!("; changed by {}", writers.join(", ")));
     }
     let found = finding(rule, running, title).remedy(format!("compare with {}", declaration.location));
     Some(differences.iter().fold(found, |found, of| found.evidence(of.evidence.clone())))

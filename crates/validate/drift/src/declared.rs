@@ -61,9 +61,11 @@ pub fn declared_in_cluster(view: &View) -> (Vec<Declaration>, Vec<String>) {
         match json::parse(text.as_bytes()) {
             // Controllers copy annotations to the objects that they create.
             Ok(applied) if applied.kind() != object.kind() || applied.name() != object.name() => {}
-            Ok(applied) => declared.push(Declaration::new(applied, "what was last applied")),
+            Ok(applied) => {
+                declared.push(Declaration::new(applied, "the last-applied-configuration annotation"))
+            }
             Err(error) => unreadable.push(format!(
-                "{} {}: what was last applied cannot be read: {error}",
+                "{} {}: cannot parse the last-applied-configuration annotation: {error}",
                 object.kind(),
                 object.full_name()
             )),
@@ -74,7 +76,7 @@ pub fn declared_in_cluster(view: &View) -> (Vec<Declaration>, Vec<String>) {
 
 /// Returns the user-created objects of an earlier snapshot as declarations.
 pub fn declared_by_snapshot(view: &View) -> Vec<Declaration> {
-    let location = format!("the cluster as it was at {}", view.now());
+    let location = format!("the snapshot of {}", view.now());
     let wanted =
         view.snapshot().iter().filter(|(resource, object)| is_declarable(&resource.to_string(), object));
     let whole = |(_, object): (_, &Value)| Declaration {
@@ -114,8 +116,8 @@ pub fn record_dry_runs<E: Display>(
     }
     let (first, failed) = (errors.keys().next()?, errors.values().sum::<usize>());
     Some(format!(
-        "of {failed} of {total} declared objects the API server does not say what they would be, so Seaworthy's own rules \
-         do: {first}"
+        "the server-side dry run failed for {failed} of {}, so Seaworthy computed the defaults itself: {first}",
+        report::plural(total, "object")
     ))
 }
 

@@ -69,16 +69,16 @@ impl Difference {
         }
     }
 
-    /// Describes the difference: `spec.replicas is 0, declared 3`.
+    /// Describes the difference: `spec.replicas is 0 (declared as 3)`.
     pub(crate) fn sentence(&self, is_snapshot: bool) -> String {
-        let (location, declared) = (&self.location, if is_snapshot { "before" } else { "declared" });
+        let (location, declared) = (&self.location, if is_snapshot { "was" } else { "declared as" });
         match (&self.declared, &self.runs) {
             (Some(wanted), Some(runs)) if wanted == runs => format!("{location} differs in a secret value"),
             (Some(wanted), Some(runs)) => {
                 let (runs, wanted) = short_both(runs, wanted);
-                format!("{location} is {runs}, {declared} {wanted}")
+                format!("{location} is {runs} ({declared} {wanted})")
             }
-            (Some(wanted), None) => format!("{location} is gone, {declared} {}", short(wanted)),
+            (Some(wanted), None) => format!("{location} is missing ({declared} {})", short(wanted)),
             (None, runs) => format!("{location} was added: {}", runs.as_ref().map_or(String::new(), short)),
         }
     }

@@ -18,7 +18,7 @@
 //! let running = View::from_objects([config("debug")], Time::parse("2026-01-31T09:30:00Z").unwrap());
 //! let declared = Declaration::new(config("info"), "web.yaml");
 //! let found = compare(&[declared], &running);
-//! assert_eq!(found.findings[0].title, "data.level is \"debug\", declared \"info\"");
+//! assert_eq!(found.findings[0].title, "data.level is \"debug\" (declared as \"info\")");
 //! ```
 //!
 //! # Invariants

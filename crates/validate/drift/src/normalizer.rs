@@ -29,7 +29,7 @@ pub(crate) enum NormalizeError {
     /// The API server rejected it with this message.
     #[error("{message}")]
     Rejected { message: String },
-    #[error("it cannot be read as {api_version}")]
+    #[error("the object cannot be converted to {api_version}")]
     NotConvertible { api_version: String },
 }
 

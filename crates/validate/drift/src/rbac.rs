@@ -18,7 +18,7 @@ pub(crate) fn widened(declared: &Value, running: &Value) -> Option<String> {
             let role = &running["roleRef"];
             let subject = running["subjects"].items().iter().find(is_new)?;
             Some(format!(
-                "{} {} now has the rights of {} {}",
+                "{} {} now has the permissions of {} {}",
                 subject["kind"].str(),
                 subject["name"].str(),
                 role["kind"].str(),
@@ -46,7 +46,7 @@ fn first_extra_permission(declared: &Value, rule: &Value) -> Option<String> {
     for verb in all("verbs") {
         for url in all("nonResourceURLs") {
             if !rules.iter().any(|other| has(other, "verbs", &verb) && has(other, "nonResourceURLs", &url)) {
-                return Some(format!("it now allows {verb} of {url}"));
+                return Some(format!("the role now allows {verb} on {url}"));
             }
         }
         for group in all("apiGroups") {
@@ -59,7 +59,7 @@ fn first_extra_permission(declared: &Value, rule: &Value) -> Option<String> {
                 });
                 if !is_allowed {
                     let dot = if group.is_empty() { "" } else { "." };
-                    return Some(format!("it now allows {verb} of {resource}{dot}{group}"));
+                    return Some(format!("the role now allows {verb} on {resource}{dot}{group}"));
                 }
             }
         }
@@ -92,12 +92,12 @@ mod tests {
         check(
             value!([read()]),
             value!([rule(&["get"], &["pods", "secrets"], &[])]),
-            Some("it now allows get of secrets"),
+            Some("the role now allows get on secrets"),
         );
         check(
             value!([rule(&["get"], &["pods"], &["a"])]),
             value!([read()]),
-            Some("it now allows get of pods"),
+            Some("the role now allows get on pods"),
         );
     }
 }

@@ -30,9 +30,9 @@ pub(crate) fn examine(chain: &[CertificateDer<'_>], now: Time, is_verified: bool
     });
     let Some((until, from, subject)) = ends.min() else { return };
     let what = if subject.is_empty() {
-        "its certificate".to_owned()
+        "the server certificate".to_owned()
     } else {
-        format!("the certificate of {subject}")
+        format!("certificate {subject}")
     };
     if until <= now {
         let title = format!("{what} expired {} ago", largest_unit(now.since(until)));
@@ -47,7 +47,7 @@ pub(crate) fn examine(chain: &[CertificateDer<'_>], now: Time, is_verified: bool
             let outcome = if is_verified { *outcome } else { Outcome::Warn };
             result.add_finding_as(Code::SERVER_CERTIFICATE_EXPIRES, outcome, title);
         }
-        None => result.add_fact(format!("its certificates hold for {}", largest_unit(left))),
+        None => result.add_fact(format!("certificates valid for {}", largest_unit(left))),
     }
 }
 
@@ -71,7 +71,7 @@ mod tests {
 
     #[test]
     fn a_certificate_is_told_of_before_it_ends_by_its_days_and_by_its_share() {
-        let title = |text: &str| format!("the certificate of CN=rcgen self signed cert {text}");
+        let title = |text: &str| format!("certificate CN=rcgen self signed cert {text}");
         assert_eq!(found(90, 60), None);
         let warns = title("expires in 20 days, at 2027-02-04T08:00:00Z");
         assert_eq!(found(90, 20), Some((Outcome::Warn, warns)));

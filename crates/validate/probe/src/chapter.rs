@@ -11,13 +11,13 @@ use report::{Chapter, CheckResult, Finding, ObjectRef, Table};
 pub(crate) const LAYER: &str = "dependencies";
 
 /// The title of the table of facts that servers and devices report.
-pub(crate) const FACTS_TABLE: &str = "What they say of themselves";
+pub(crate) const FACTS_TABLE: &str = "Details";
 
 /// Builds the chapter. `results` has one entry per target, in the same order.
 pub fn chapter(targets: &[Target], results: &[ProbeResult]) -> Chapter {
     let columns = ["server"].into_iter().chain(Phase::ALL.map(Phase::as_str));
-    let mut phases = Table::new("How long each phase took", columns);
-    let mut facts = Table::new(FACTS_TABLE, ["server", "says"]);
+    let mut phases = Table::new("Duration of each phase", columns);
+    let mut facts = Table::new(FACTS_TABLE, ["server", "details"]);
     let mut checks = Vec::new();
     for (target, result) in targets.iter().zip(results) {
         let name = target.to_string();
@@ -30,17 +30,18 @@ pub fn chapter(targets: &[Target], results: &[ProbeResult]) -> Chapter {
         phases.rows.push([name.clone()].into_iter().chain(times).collect());
         let asked = result.response.iter().filter(|_| !target.query.is_empty() || target.expected.is_some());
         let says =
-            asked.map(|answer| format!("answered {:?}", short(answer))).chain(result.facts.iter().cloned());
+            asked.map(|answer| format!("response {:?}", short(answer))).chain(result.facts.iter().cloned());
         let says: Vec<String> = says.collect();
         if !says.is_empty() {
             facts.rows.push(vec![name.clone(), says.join(", ")]);
         }
         checks.push(check(&name, target, result));
     }
-    let mut chapter = Chapter::of_checks("probe", "What was asked", checks);
-    let well =
+    let mut chapter = Chapter::of_checks("probe", "Probes", checks);
+    let healthy =
         results.iter().filter(|result| result.findings.is_empty() && result.unknown.is_empty()).count();
-    chapter.headline = format!("{well} of {} well", crate::format::counted(results.len() as u64, "server"));
+    chapter.headline =
+        format!("{healthy} of {} healthy", crate::format::counted(results.len() as u64, "server"));
     chapter.tables.extend([phases, facts].into_iter().filter(|table| !table.rows.is_empty()));
     chapter
 }

@@ -30,7 +30,7 @@ pub enum Verdict {
 impl Verdict {
     pub const fn as_str(self) -> &'static str {
         match self {
-            Self::Fine => "fine",
+            Self::Fine => "no regression",
             Self::Inconclusive => "inconclusive",
             Self::Regressed => "regressed",
         }

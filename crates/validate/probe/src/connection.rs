@@ -115,7 +115,7 @@ pub(crate) async fn dead(addresses: &[SocketAddr], reached: SocketAddr) -> Vec<(
             Ok(outcome) => {
                 outcome.err().map(|error| (*address, ConnectError::from_error(&error).to_string()))
             }
-            Err(_) => Some((*address, format!("no answer within {} s", OTHER_ADDRESSES_TIMEOUT.as_secs()))),
+            Err(_) => Some((*address, format!("timed out after {}s", OTHER_ADDRESSES_TIMEOUT.as_secs()))),
         }
     });
     join_all(attempts).await.into_iter().flatten().collect()

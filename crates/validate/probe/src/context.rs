@@ -62,7 +62,7 @@ impl ProbeContext {
         let phase = self.result.failed.or_else(by_code).unwrap_or(Phase::Query);
         self.result.failed = Some(phase);
         let code = error.code().unwrap_or(phase.code());
-        self.result.add_finding(code, format!("{phase}: {error}"));
+        self.result.add_finding(code, format!("{}: {error}", phase.failure()));
     }
 
     /// Connects to the first of the target's hosts that accepts a connection.
@@ -75,7 +75,7 @@ impl ProbeContext {
                     self.host = address.host.clone();
                     self.result.failed = None;
                     if let Some(error) = last_error {
-                        let title = format!("a host that is named does not answer: {error}");
+                        let title = format!("one of the hosts in the URL is unreachable: {error}");
                         self.result.add_finding(Code::SERVER_ADDRESS_DEAD, title);
                     }
                     return Ok(connection);
@@ -100,7 +100,7 @@ impl ProbeContext {
                 let count = format!("{} of {} addresses", dead.len(), addresses.len());
                 self.result.add_finding(
                     Code::SERVER_ADDRESS_DEAD,
-                    format!("{count} do not answer: {address}: {reason}"),
+                    format!("cannot connect to {count} of the host, such as {address}: {reason}"),
                 );
             }
         }

@@ -19,55 +19,55 @@ pub(crate) enum ProbeError {
     /// Records the phase in which another error occurred.
     #[error("{source}")]
     InPhase { phase: Phase, source: Box<Self> },
-    #[error("no answer within {} s", .limit.as_secs_f64())]
+    #[error("timed out after {}s", .limit.as_secs_f64())]
     Timeout { phase: Phase, limit: Duration },
     /// An error response, in the server's own words.
     #[error("{message}")]
     Server { code: Option<Code>, message: String },
 
-    #[error("no address is known for {host}")]
+    #[error("no IP address found for {host}")]
     UnknownHost { host: String },
     #[error("{}", ConnectError::from_error(.0))]
     Io(#[from] io::Error),
-    #[error("the connection was closed before the answer had come")]
+    #[error("the server closed the connection before the response was complete")]
     ConnectionClosed,
 
     #[error("{}", document::unknown(.option, .value, &crate::target::TLS_MODES.map(|(name, _)| name)))]
     UnknownTlsMode { option: &'static str, value: String },
     #[error(transparent)]
     TlsConfig(host::tls::TlsConfigError),
-    #[error("its name is none that a certificate could have")]
+    #[error("the host name is not a valid TLS server name")]
     InvalidServerName,
-    #[error("it offers no encryption")]
+    #[error("the server does not support TLS")]
     TlsNotOffered,
-    #[error("it speaks before it is asked")]
+    #[error("the server sent unexpected data before the handshake")]
     UnexpectedData,
     #[error("{}", ConnectError::from_error(.0))]
     InvalidCertificate(#[source] io::Error),
 
-    #[error("it does not speak {protocol}")]
+    #[error("the server does not use the {protocol} protocol")]
     WrongProtocol { protocol: &'static str },
-    #[error("its answer ends in the middle")]
+    #[error("the response is truncated")]
     Truncated,
-    #[error("its answer is longer than {} MiB, or in another protocol", RESPONSE_BYTES_MAX >> 20)]
+    #[error("the response is larger than {} MiB, or the server uses a different protocol", RESPONSE_BYTES_MAX >> 20)]
     ResponseTooLarge,
-    #[error("the question is too long")]
+    #[error("the query is too long")]
     QueryTooLong,
-    #[error("it answers otherwise than {expected} to: {query}")]
+    #[error("unexpected response to {query:?} (expected {expected})")]
     WrongResponse { query: &'static str, expected: &'static str },
-    #[error("it answers something else")]
+    #[error("the response does not match --expect")]
     ExpectationNotMet,
 
-    #[error("the option {option}={value} is no number")]
+    #[error("URL option {option}={value} is not a number")]
     InvalidNumberOption { option: &'static str, value: String },
-    #[error("the option {option}={value} is no port")]
+    #[error("URL option {option}={value} is not a valid port")]
     InvalidPortOption { option: &'static str, value: u64 },
 
-    #[error("writes are tried with PostgreSQL and MySQL alone")]
+    #[error("the write test supports only PostgreSQL and MySQL")]
     WritesUnsupported,
-    #[error("it has taken hardly any write")]
+    #[error("the write test stopped because too many writes failed")]
     TooManyFailedWrites,
-    #[error("it does not say how many writes are there")]
+    #[error("the database returned an invalid row count for the test table")]
     InvalidRowCount,
 
     #[error(transparent)]

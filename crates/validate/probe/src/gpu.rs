@@ -15,6 +15,12 @@ use std::sync::Arc;
 use std::sync::mpsc::channel;
 use std::time::{Duration, Instant};
 
+/// What a successful probe proves, for `--list` and the documentation.
+pub const PROVES: &str = "each NVIDIA GPU computes correct results and is as fast as the others of its model";
+
+/// The options of the target `gpu`, each with its description.
+pub const OPTIONS: &[(&str, &str)] = &[("devices", "the minimum number of GPUs (default: 1)")];
+
 /// The number of GPU threads. Each computes one result.
 const THREADS: u32 = 1 << 19;
 /// The number of iterations per thread.
@@ -52,7 +58,7 @@ pub fn chapter(wanted: Option<u64>, limit: Duration) -> Chapter {
     let driver = match Driver::load() {
         Ok(driver) => Arc::new(driver),
         Err(error) => {
-            let mut chapter = Chapter::new("gpu", "Accelerators");
+            let mut chapter = Chapter::new("gpu", "GPUs");
             chapter.errors.push(error.to_string());
             return chapter;
         }
@@ -65,14 +71,14 @@ pub fn chapter(wanted: Option<u64>, limit: Duration) -> Chapter {
         devices.iter().enumerate().map(|(number, device)| check(number, device)).collect();
     let count = devices.len() as u64;
     if count < wanted.unwrap_or(1) {
-        let title = format!("{} of {} can be seen here", count, counted(wanted.unwrap_or(1), "device"));
+        let title = format!("found {}, expected {}", counted(count, "GPU"), wanted.unwrap_or(1));
         let mut result = ProbeResult::default();
         result.add_finding(Code::DEVICE_UNUSABLE, title);
         checks.push(check(devices.len(), &Device { name: "missing".to_owned(), result, time: None }));
     }
-    let mut chapter = Chapter::of_checks("gpu", "Accelerators", checks);
-    chapter.headline = format!("{}, driver for CUDA {}", counted(count, "device"), driver.version());
-    let mut facts = Table::new(FACTS_TABLE, ["device", "says"]);
+    let mut chapter = Chapter::of_checks("gpu", "GPUs", checks);
+    chapter.headline = format!("{}; the driver supports CUDA {}", counted(count, "GPU"), driver.version());
+    let mut facts = Table::new(FACTS_TABLE, ["device", "details"]);
     for (number, device) in devices.iter().enumerate() {
         if !device.result.facts.is_empty() {
             facts.row([name(number), device.result.facts.join(", ")]);
@@ -99,21 +105,25 @@ fn probe_device(driver: &Arc<Driver>, number: i32, known: &Arc<Vec<u32>>, limit:
     let mut device = Device { name, result: ProbeResult::default(), time: None };
     match answer.recv_timeout(limit) {
         Ok(Ok((free, total, time, wrong))) => {
-            device.result.add_fact(format!("{} of {} free", bytes(free), bytes(total)));
+            device.result.add_fact(format!("{} of {} memory free", bytes(free), bytes(total)));
             device.time = Some(time);
             if wrong > 0 {
                 let all = u64::from(THREADS) * ROUNDS as u64;
-                device.result.add_finding(Code::DEVICE_WRONG, format!("{wrong} of {all} answers are wrong"));
+                device.result.add_finding(
+                    Code::DEVICE_WRONG,
+                    format!("the GPU computed {wrong} of {all} test results incorrectly"),
+                );
             } else {
-                device
-                    .result
-                    .add_fact(format!("{} right", counted(u64::from(THREADS) * ROUNDS as u64, "answer")));
+                device.result.add_fact(format!(
+                    "{} correct",
+                    counted(u64::from(THREADS) * ROUNDS as u64, "test result")
+                ));
             }
         }
         Ok(Err(error)) => device.result.add_finding(Code::DEVICE_UNUSABLE, error.to_string()),
         Err(_) => device.result.add_finding(
             Code::DEVICE_UNUSABLE,
-            format!("it has not answered within {} s", limit.as_secs_f64()),
+            format!("the GPU test timed out after {}s", limit.as_secs_f64()),
         ),
     }
     device
@@ -149,7 +159,7 @@ fn compare(devices: &mut [Device]) {
             device.result.add_finding_as(
                 Code::DEVICE_SLOW,
                 Outcome::Warn,
-                format!("it takes {share:.0} % longer than the others here"),
+                format!("the GPU test took {share:.0}% longer than the median of this GPU model"),
             );
         }
     }
@@ -158,6 +168,5 @@ fn compare(devices: &mut [Device]) {
 fn check(number: usize, device: &Device) -> CheckResult {
     let object = ObjectRef::new("", "Device", "", &format!("{number} ({})", device.name));
     let found = device.result.findings.iter().map(|found: &ProbeFinding| finding_on(object.clone(), found));
-    CheckResult::new(&name(number), "accelerators", "an accelerator computes what it must")
-        .with_findings(found)
+    CheckResult::new(&name(number), "accelerators", "the GPU computes correct results").with_findings(found)
 }

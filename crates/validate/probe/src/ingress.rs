@@ -60,7 +60,7 @@ pub fn remember(
         let has_answered = before.contains(name);
         for found in result.findings.iter_mut().filter(|found| found.outcome == Outcome::Fail) {
             if has_answered {
-                found.title = format!("it answered before, and now: {}", found.title);
+                found.title = format!("{} (this target passed in an earlier run)", found.title);
             } else {
                 found.outcome = Outcome::Warn;
             }

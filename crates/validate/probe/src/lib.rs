@@ -78,8 +78,10 @@ async fn probe_one(target: Arc<Target>, limit: Duration) -> ProbeResult {
     let mut result = context.result;
     for (name, meant) in target.unknown_options() {
         match meant {
-            Some(meant) => result.add_unknown(format!("what {name}= asks for: did you mean {meant}=?")),
-            None => result.add_fact(format!("{name}= is not used")),
+            Some(meant) => {
+                result.add_unknown(format!("unknown URL option {name:?}; did you mean {meant:?}?"))
+            }
+            None => result.add_fact(format!("URL option {name:?} ignored")),
         }
     }
     // A server may echo credentials or send terminal control sequences.
@@ -100,7 +102,7 @@ async fn run_session(target: &Target, context: &mut ProbeContext) -> Result<(), 
             if let Some(expected) = target.expected.as_ref().filter(|expected| !expected.is_met_by(&answer)) {
                 context.result.add_finding(
                     Code::SERVER_ANSWER,
-                    format!("it answers {:?}, not {expected}", format::short(&answer)),
+                    format!("the response is {:?}, expected {expected}", format::short(&answer)),
                 );
                 context.result.failed = Some(Phase::Query);
             }
@@ -112,8 +114,10 @@ async fn run_session(target: &Target, context: &mut ProbeContext) -> Result<(), 
     let deadline = context.deadline();
     let examined = tokio::time::timeout_at(deadline, session.examine(context)).await;
     match examined {
-        Ok(Err(error)) if works => context.result.add_unknown(format!("how it is: {error}")),
-        Err(_) if works => context.result.add_unknown("how it is: it did not say so in time"),
+        Ok(Err(error)) if works => {
+            context.result.add_unknown(format!("cannot read the server's health status: {error}"))
+        }
+        Err(_) if works => context.result.add_unknown("timed out while reading the server's health status"),
         _ => {}
     }
     Ok(())

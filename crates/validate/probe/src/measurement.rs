@@ -51,13 +51,13 @@ impl Measurement {
 
     /// Builds the chapter, with a comparison if there is an earlier or interleaved measurement.
     pub fn chapter(&self, target: &Target, before: Option<&Self>, interleaved: bool) -> Chapter {
-        let mut chapter = Chapter::new(LOAD, &format!("{target} under load"));
+        let mut chapter = Chapter::new(LOAD, &format!("Load test of {target}"));
         let sum = |count: fn(&Block) -> usize| self.blocks.iter().map(count).sum::<usize>();
         let (answered, failed) = (sum(|block| block.answered), sum(|block| block.failed));
         let requests = counted((answered + failed) as u64, "request");
-        chapter.headline = format!("{requests}, each timed from the moment when it was due");
+        chapter.headline = format!("{requests}; latency is measured from each request's scheduled start");
         chapter.figures.push(Figure::new(RATE, self.rate, ""));
-        let mut times = Chart::new("Time of answers", ChartKind::Line, "block", "milliseconds");
+        let mut times = Chart::new("Latency", ChartKind::Line, "block", "milliseconds");
         for (nth, (name, _)) in QUANTILES.into_iter().enumerate() {
             let of_blocks =
                 (1..).zip(&self.blocks).filter_map(|(at, block)| Some((f64::from(at), block.times[nth]?)));
@@ -76,7 +76,7 @@ impl Measurement {
             .series(FAILED, series(|block| block.failed));
         chapter.charts.extend([times, counts]);
         if let Some(reason) = self.blocks.iter().find_map(|block| block.reason.as_ref()) {
-            let title = format!("{failed} of {requests} failed, the first because {reason}");
+            let title = format!("{failed} of {requests} failed; first error: {reason}");
             chapter.findings.push(finding(
                 target,
                 &ProbeFinding { code: Code::SERVER_ANSWER, outcome: Outcome::Fail, title },
@@ -91,23 +91,23 @@ impl Measurement {
     fn compare(&self, target: &Target, before: &Self, interleaved: bool, chapter: &mut Chapter) {
         if before.rate != self.rate {
             chapter.errors.push(format!(
-                "before, {} requests a second were sent, and now {}: that cannot be compared",
+                "cannot compare load tests with different rates: the baseline used --load {}, and this run used --load {}",
                 before.rate, self.rate
             ));
             return;
         }
         let compared = compare(&before.blocks, &self.blocks, interleaved);
-        let columns = ["figure", "before", "now", "change", "at least", "at most", "verdict"];
-        let mut table = Table::new("Against what was measured before", columns);
+        let columns = ["metric", "baseline", "now", "change", "lower bound", "upper bound", "result"];
+        let mut table = Table::new("Comparison with the baseline", columns);
         for one in &compared {
             let MetricComparison { means: [before, now], interval: [least, most], change, .. } = one;
             let is_share = one.name == FAILED;
             let written = |value: &f64| {
-                if is_share { format!("{:.2} %", value * 100.0) } else { format!("{value:.2} ms") }
+                if is_share { format!("{:.2}%", value * 100.0) } else { format!("{value:.2} ms") }
             };
             let changed = |value: f64| {
                 let percent = if is_share { value * 100.0 } else { (value - 1.0) * 100.0 };
-                format!("{percent:+.1} %")
+                format!("{percent:+.1}%")
             };
             let mean = if is_share { now - before } else { now / before };
             table.row([
@@ -129,11 +129,11 @@ impl Measurement {
         match worst {
             Verdict::Fine => {}
             Verdict::Regressed => {
-                let title = format!("it is slower, or fails more often, than before: {}", named(worst));
+                let title = format!("latency or error rate is higher than in the baseline ({})", named(worst));
                 chapter.findings.push(finding(target, &ProbeFinding { code: Code::SERVER_SLOWER, outcome: Outcome::Fail, title }));
             }
             Verdict::Inconclusive => chapter.errors.push(format!(
-                "whether it is slower than before: the noise is larger than what is looked for ({}); measure for longer, or with nothing beside it",
+                "the measurements ({}) vary too much to compare them with the baseline; increase --for, or stop other load on the client and the server",
                 named(worst)
             )),
         }

@@ -27,11 +27,22 @@ impl Phase {
 
     pub const fn as_str(self) -> &'static str {
         match self {
-            Self::Resolve => "name",
+            Self::Resolve => "DNS",
             Self::Connect => "connect",
             Self::Tls => "TLS",
             Self::Login => "login",
             Self::Query => "query",
+        }
+    }
+
+    /// Returns the words that start the title of a failure in this phase.
+    pub const fn failure(self) -> &'static str {
+        match self {
+            Self::Resolve => "DNS lookup failed",
+            Self::Connect => "TCP connection failed",
+            Self::Tls => "TLS handshake failed",
+            Self::Login => "login failed",
+            Self::Query => "query failed",
         }
     }
 
@@ -105,7 +116,7 @@ impl ProbeResult {
     /// Fails if less than 5 % of a connection limit is left, and warns below 20 %.
     pub(crate) fn check_connections(&mut self, used: u64, limit: u64, whose: &str) {
         let left = limit.saturating_sub(used);
-        let text = format!("{left} of {} left{whose}", counted(limit, "connection"));
+        let text = format!("{left} of {} available{whose}", counted(limit, "connection"));
         match left * 100 {
             few if few < limit * 5 => self.add_finding(Code::SERVER_CONNECTIONS, text),
             few if few < limit * 20 => self.add_finding_as(Code::SERVER_CONNECTIONS, Outcome::Warn, text),

@@ -29,27 +29,29 @@ pub enum SpecError {
     Resolve(#[from] ResolveError),
     #[error(transparent)]
     InvalidUrl(#[from] TargetError),
-    #[error("a password is named by where it is kept: env:NAME, file:PATH or secret:NAMESPACE/NAME/KEY")]
+    #[error("a password must be given as a reference: env:NAME, file:PATH or secret:NAMESPACE/NAME/KEY")]
     LiteralPassword,
-    #[error("{server}: a password in an address is seen by all who see the address")]
+    #[error("{server}: the URL contains a password, which would be visible in process lists and logs")]
     PasswordInUrl { server: String },
-    #[error("{text}: write secret:NAMESPACE/NAME/KEY")]
+    #[error("invalid Secret reference {text:?}; expected secret:NAMESPACE/NAME/KEY")]
     InvalidSecretRef { text: String },
-    #[error("{reference} holds no text")]
+    #[error("{reference} is not valid UTF-8")]
     NotUtf8 { reference: SecretRef },
     /// Has no source, because any part of an invalid URL may be the password.
     #[error(
-        "{reference} does not hold a valid address: expected PROTOCOL://USER:PASSWORD@HOST:PORT/PATH with a protocol of \
+        "{reference} does not contain a valid URL: expected PROTOCOL://USER:PASSWORD@HOST:PORT/PATH with a protocol from \
          seaworthy probe --list, and with / and @ percent-encoded in the password"
     )]
     InvalidSecretUrl { reference: SecretRef },
-    #[error("{server}: a certificate and its key come together")]
+    #[error("{server}: a client certificate needs both cert and key")]
     IncompleteKeyPair { server: String },
     #[error("{server}: {source}")]
     InvalidConnectTo { server: String, source: TargetError },
     #[error("{reference}: {source}")]
     InvalidContract { reference: SecretRef, source: Box<ContractError> },
-    #[error("Service {service}: it names only Secrets beside it: secret:NAME/KEY")]
+    #[error(
+        "Service {service}: a probe annotation can only refer to a Secret in the same namespace, as secret:NAME/KEY"
+    )]
     NonLocalSecret { service: String },
     #[error("Service {service}: {}", document::unknown("annotation", .key, &ANNOTATION_KEYS))]
     UnknownAnnotation { service: String, key: String },
@@ -374,7 +376,7 @@ mod tests {
             let error = service(&password).expect_err(reference);
             assert_eq!(
                 error.to_string(),
-                "Service shop/db: it names only Secrets beside it: secret:NAME/KEY"
+                "Service shop/db: a probe annotation can only refer to a Secret in the same namespace, as secret:NAME/KEY"
             );
             assert!(service(&value!({url: reference})).is_err(), "{reference} is no address there");
         }

@@ -89,7 +89,7 @@ impl fmt::Display for Expected {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Text(text) => write!(out, "{text:?}"),
-            Self::Part(part) => write!(out, "a text with {part:?}"),
+            Self::Part(part) => write!(out, "text that contains {part:?}"),
         }
     }
 }
@@ -381,21 +381,21 @@ impl fmt::Debug for Target {
 /// The reason why a URL is not a valid target.
 #[derive(Debug, thiserror::Error)]
 pub enum TargetError {
-    #[error("it begins with no protocol; known are {}", protocol_names().join(", "))]
+    #[error("invalid URL: expected PROTOCOL://HOST, where PROTOCOL is one of {}", protocol_names().join(", "))]
     MissingProtocol,
     #[error("{}", document::unknown("protocol", .name, &protocol_names()))]
     UnknownProtocol { name: String },
-    #[error("{scheme}: is followed by two slashes and a host")]
+    #[error("invalid URL: expected {scheme}://HOST")]
     MissingSlashes { scheme: String },
-    #[error("{scheme}:// names no host")]
+    #[error("invalid URL: the host is missing after {scheme}://")]
     MissingHost { scheme: String },
-    #[error("{host:?} is no host")]
+    #[error("invalid host {host:?}")]
     InvalidHost { host: String },
     #[error("{host} needs a port, as in {scheme}://{host}:PORT")]
     MissingPort { scheme: &'static str, host: String },
-    #[error("the address has an @ after a slash; write / in a password as %2F, and @ in a path as %40")]
+    #[error("the URL has an @ after a slash; write / in a password as %2F, and @ in a path as %40")]
     SlashInPassword,
-    #[error("the user and the path of an address cannot contain %00")]
+    #[error("the user and the path of a URL cannot contain %00")]
     NulByte,
 }
 
@@ -457,8 +457,8 @@ mod tests {
             ("dns://10.96.0.10/kubernetes.default", "dns://10.96.0.10/kubernetes.default"),
             ("openapi:https://api.shop/openapi.json", "openapi:https://api.shop/openapi.json"),
             ("tcp://db.shop", "error: db.shop needs a port, as in tcp://db.shop:PORT"),
-            ("postgres:db.shop", "error: postgres: is followed by two slashes and a host"),
-            ("postgres://app@/shop", "error: postgres:// names no host"),
+            ("postgres:db.shop", "error: invalid URL: expected postgres://HOST"),
+            ("postgres://app@/shop", "error: invalid URL: the host is missing after postgres://"),
             ("postgres://app:p#a?s@s@db/shop", "postgres://app@db/shop"),
             ("postgres://db:6432?user=a@b", "postgres://db:6432"),
             ("postgres://app:pa/ss@db", &format!("error: {}", TargetError::SlashInPassword)),

@@ -37,7 +37,8 @@ struct WriteLedger {
 pub async fn check_writes(target: &Target, pause_max: Duration, is_over: &AtomicBool) -> Chapter {
     let target = Arc::new(target.clone());
     let ledger = write_until(&target, is_over).await;
-    let mut check = CheckResult::new(&target.to_string(), LAYER, "what it takes, it keeps");
+    let mut check =
+        CheckResult::new(&target.to_string(), LAYER, "the database keeps every write that it acknowledges");
     match ledger {
         Err(error) => {
             check = check.with_errors([error.to_string()]);
@@ -46,13 +47,16 @@ pub async fn check_writes(target: &Target, pause_max: Duration, is_over: &Atomic
         Ok(ledger) => {
             let found = |code, title| ProbeFinding { code, outcome: Outcome::Fail, title };
             let lost = (ledger.missing > 0).then(|| {
-                let title =
-                    format!("{} of {} that it took are gone", ledger.missing, counted(ledger.taken, "write"));
+                let title = format!(
+                    "the database lost {} of {}",
+                    ledger.missing,
+                    counted(ledger.taken, "acknowledged write")
+                );
                 found(Code::SERVER_WRITES_LOST, title)
             });
             let late = (ledger.longest_pause > pause_max).then(|| {
                 let title = format!(
-                    "it took no write for {}, and may for {}",
+                    "the database accepted no writes for {} (--pause-max is {})",
                     largest_unit(ledger.longest_pause),
                     largest_unit(pause_max)
                 );
@@ -60,8 +64,7 @@ pub async fn check_writes(target: &Target, pause_max: Duration, is_over: &Atomic
             });
             check = check.with_findings(lost.into_iter().chain(late).map(|found| finding(&target, &found)));
             let mut chapter = Chapter::of_checks("writes", "Writes", vec![check]);
-            chapter.headline =
-                format!("{} taken, and all of them looked for", counted(ledger.taken, "write"));
+            chapter.headline = format!("{} acknowledged and then looked up", counted(ledger.taken, "write"));
             chapter.figures.push(Figure::new("longest pause", ledger.longest_pause.as_secs_f64(), "s"));
             chapter
         }

@@ -14,8 +14,8 @@ use std::time::Duration;
 #[derive(Args, Debug)]
 #[command(next_help_heading = "Active checks")]
 pub(super) struct ActiveArgs {
-    /// Act, too: start pods, write volumes, set policies, and take all of it away again; all of the active checks, or those
-    /// that are named after a =, separated by commas
+    /// Also run active checks, which create and then delete test pods, volumes and NetworkPolicies. Runs all of them, or
+    /// those in a list: network, policies, rollout, volumes, claims
     #[arg(
         long,
         value_name = "CHECK",
@@ -27,11 +27,11 @@ pub(super) struct ActiveArgs {
     )]
     active: Vec<String>,
 
-    /// The image with this program, from a registry that the cluster's nodes reach
+    /// The Seaworthy image for the test pods; the cluster's nodes must be able to pull it
     #[arg(long, value_name = "NAME", default_value = concat!("seaworthy:", env!("CARGO_PKG_VERSION")))]
     image: String,
 
-    /// How long one step of an active check may take, such as the start of a pod
+    /// Timeout for each step of an active check, such as starting a pod
     #[arg(long, value_name = "DURATION", default_value = "2m", value_parser = parse_duration)]
     step_timeout: Duration,
 }
@@ -60,7 +60,7 @@ impl ActiveArgs {
         let options = Options { image: &self.image, step_timeout: self.step_timeout };
         let chapter = block_on(active_checks::run(&source.access(), checks, options, &progress));
         chapter.map(Some).map_err(|error| {
-            let failure = Failure::usage(format!("the active checks could not begin: {error}"));
+            let failure = Failure::usage(format!("cannot start the active checks: {error}"));
             Failure { kind: report::ProblemKind::CouldNotLook, ..failure }
         })
     }
@@ -72,7 +72,7 @@ impl ActiveArgs {
             self.active.iter().find(|name| *name != "all" && !names.contains(&name.as_str()))
         {
             let known = format!("the active checks are {}", names.join(", "));
-            return Err(Failure::usage(format!("there is no active check {unknown}")).hint(known));
+            return Err(Failure::usage(format!("unknown active check {unknown:?}")).hint(known));
         }
         let is_wanted =
             |check: &&&'static Check| self.active.iter().any(|name| name == "all" || name == check.name);

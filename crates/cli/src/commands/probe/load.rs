@@ -15,17 +15,17 @@ use std::time::Duration;
 const REPORT_BYTES_MAX: u64 = 64 << 20;
 
 #[derive(Args, Debug)]
-#[command(next_help_heading = "Load")]
+#[command(next_help_heading = "Load test")]
 pub(super) struct LoadArgs {
-    /// Ask so often a second, whether earlier requests were answered or not
+    /// Send this many requests per second, without waiting for earlier responses
     #[arg(long, value_name = "RATE", value_parser = parse_rate)]
     load: Option<f64>,
 
-    /// How long to do so
+    /// Duration of the load test for each server
     #[arg(long = "for", value_name = "DURATION", default_value = "2m", value_parser = parse_duration, requires = "load")]
     lasts: Duration,
 
-    /// Say whether it is slower than in an earlier report (--format json), or than another server, which is asked in turns
+    /// Compare latency and error rate with an earlier JSON report, or with another server that is tested in alternating blocks
     #[arg(long, value_name = "FILE|URL", requires = "load")]
     against: Option<String>,
 }
@@ -33,7 +33,9 @@ pub(super) struct LoadArgs {
 fn parse_rate(text: &str) -> Result<f64, String> {
     let rate = text.strip_suffix("/s").unwrap_or(text).parse::<f64>().ok();
     let rate = rate.filter(|rate| *rate > 0.0 && *rate <= RATE_MAX);
-    rate.ok_or_else(|| format!("write requests a second, up to {RATE_MAX}, as in 50 or 50/s"))
+    rate.ok_or_else(|| {
+        format!("expected requests per second, above 0 and up to {RATE_MAX}, such as 50 or 50/s")
+    })
 }
 
 impl LoadArgs {
@@ -60,8 +62,8 @@ impl LoadArgs {
     ) -> Result<Vec<Chapter>, Failure> {
         let Some(rate) = self.load else { return Ok(Vec::new()) };
         if let Some((target, _)) = targets.iter().zip(results).find(|(_, results)| results.failed.is_some()) {
-            let mut chapter = Chapter::new("load", "Under load");
-            chapter.skipped = Some(format!("{target} does not answer as it is"));
+            let mut chapter = Chapter::new("load", "Load test");
+            chapter.skipped = Some(format!("the probe of {target} failed even without load"));
             return Ok(vec![chapter]);
         }
         let load = LoadOptions { rate, lasts: self.lasts, limit };
@@ -69,7 +71,7 @@ impl LoadArgs {
         match self.against.as_deref() {
             Some(url) if url.contains("://") => {
                 if targets.len() > 1 {
-                    return Err(Failure::usage("--against URL compares one server with one other"));
+                    return Err(Failure::usage("--against URL requires exactly one target"));
                 }
                 asked.push(target(url)?);
             }
@@ -80,7 +82,7 @@ impl LoadArgs {
         let measured = block_on(probe::run_load(&asked, &load, &|block| bar.set_position(block as u64)));
         bar.finish_and_clear();
         let measured =
-            measured.map_err(|error| Failure::internal(format!("no load can be made: {error}")))?;
+            measured.map_err(|error| Failure::internal(format!("cannot start the load test: {error}")))?;
         let measured: Vec<Measurement> =
             measured.into_iter().map(|blocks| Measurement::new(&load, blocks)).collect();
         let (own, other) = measured.split_at(targets.len());
@@ -103,12 +105,12 @@ fn read(path: &Path, wanted: usize) -> Result<Vec<Measurement>, Failure> {
     let shown = path.display();
     let text = files::read(path, REPORT_BYTES_MAX)?;
     let report = report::write::from_json(&text);
-    let report = report.map_err(|error| Failure::usage(format!("{shown} is no report: {error}")))?;
+    let report = report.map_err(|error| Failure::usage(format!("{shown} is not a JSON report: {error}")))?;
     let measured = Measurement::read_all(&report);
     if measured.len() == wanted {
         return Ok(measured);
     }
-    let found = measured.len();
-    Err(Failure::usage(format!("{shown} has measurements of {found} servers, and {wanted} are asked now"))
-        .hint("make it by the same command with --format json, without --against"))
+    let (found, wanted) = (report::plural(measured.len(), "load test"), report::plural(wanted, "target"));
+    Err(Failure::usage(format!("{shown} contains {found}, but this run has {wanted}"))
+        .hint("create the baseline with the same command and -o FILE.json, without --against"))
 }

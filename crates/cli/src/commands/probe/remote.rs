@@ -15,21 +15,21 @@ const START_MAX: Duration = Duration::from_mins(2);
 #[derive(Args, Debug)]
 #[command(next_help_heading = "From inside the cluster")]
 pub(super) struct RemoteArgs {
-    /// Ask from a pod in this namespace, where a policy may forbid it
+    /// Run the probes from a temporary pod in this namespace, so that cluster DNS and NetworkPolicies apply
     #[arg(long, value_name = "NAMESPACE", conflicts_with_all = ["manifests", "against"])]
     from: Option<String>,
 
-    /// Labels by which policies know the pod, as in app=checkout; no Service sends it requests
+    /// Labels for that pod, such as app=checkout, so that NetworkPolicies select it. The pod receives no Service traffic
     #[arg(long, value_name = "KEY=VALUE", value_delimiter = ',', value_parser = parse_label, requires = "from")]
     labels: Vec<(String, String)>,
 
-    /// The image with this program, from a registry that the cluster's nodes reach
+    /// The Seaworthy image for that pod; the cluster's nodes must be able to pull it
     #[arg(long, value_name = "NAME", default_value = concat!("seaworthy:", env!("CARGO_PKG_VERSION")))]
     image: String,
 }
 
 fn parse_label(text: &str) -> Result<(String, String), String> {
-    let (key, value) = text.split_once('=').ok_or("write a label as KEY=VALUE")?;
+    let (key, value) = text.split_once('=').ok_or("expected KEY=VALUE")?;
     Ok((key.to_owned(), value.to_owned()))
 }
 
@@ -59,7 +59,7 @@ impl RemoteArgs {
         let text = block_on(job).map_err(|error| could_not(error.to_string()))?;
         report::write::from_json(&text).map_err(|error| {
             let begin: String = text.chars().take(200).collect();
-            could_not(format!("the pod in namespace {namespace} wrote no report ({error}): {begin}"))
+            could_not(format!("the probe pod in namespace {namespace} did not print a report ({error}); its log starts with: {begin}"))
         })
     }
 }

@@ -8,59 +8,59 @@ use std::time::Duration;
 /// Why an HTTP request failed. A response with an error status is not a failure.
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum HttpError {
-    #[error("its address must begin with http:// or https://")]
+    #[error("the URL must start with http:// or https://")]
     InvalidUrl,
-    #[error("the path is none")]
+    #[error("invalid URL path")]
     InvalidPath,
-    #[error("the host is none")]
+    #[error("invalid host name")]
     InvalidHost,
-    #[error("{name} cannot be sent: it holds a character that no header has")]
+    #[error("{name} contains a character that is not allowed in an HTTP header")]
     InvalidHeader { name: String },
     /// `server` is the scheme, host and port.
-    #[error("no credentials for {server}: {source}")]
+    #[error("cannot set up TLS for {server}: {source}")]
     TlsConfig { server: String, source: TlsConfigError },
     #[error(transparent)]
     Connect(#[from] ConnectError),
-    #[error("no answer within {} s", .0.as_secs())]
+    #[error("no response within {}s", .0.as_secs())]
     Timeout(Duration),
-    #[error("the answer is larger than {bytes_max} bytes")]
+    #[error("the response is larger than {bytes_max} bytes")]
     TooLarge { bytes_max: usize },
-    #[error("the answer is packed, and cannot be unpacked")]
+    #[error("the response contains invalid gzip data")]
     InvalidGzip,
-    #[error("it redirects to what is no address")]
+    #[error("the server redirects to an invalid URL")]
     InvalidRedirect,
-    #[error("it redirects more than {limit} times, lastly to {last}")]
+    #[error("stopped after {limit} redirects; the last one was to {last}")]
     TooManyRedirects { limit: u32, last: String },
 }
 
 /// Why a connection could not be opened, or broke before the response was complete.
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum ConnectError {
-    #[error("dns lookup found no address for {host}")]
+    #[error("DNS lookup found no address for {host}")]
     Dns { host: String },
     #[error("connection refused")]
     Refused,
-    #[error("no way leads there")]
+    #[error("no route to host")]
     NoRoute,
     /// The operating system gave up.
-    #[error("connecting took too long")]
+    #[error("connection timed out")]
     TimedOut,
     /// Our own connect timeout expired.
-    #[error("no connection within {} s", .0.as_secs())]
+    #[error("connection timed out after {}s", .0.as_secs())]
     Deadline(Duration),
     /// The peer closed or reset the connection.
-    #[error("the connection was closed before the answer had come")]
+    #[error("the connection was closed before the response was complete")]
     Closed,
     #[error(transparent)]
     Tls(HandshakeError),
-    #[error("TLS was not made ready")]
+    #[error("TLS is not configured for this connection")]
     TlsNotConfigured,
-    #[error("its name is none that a certificate could have")]
+    #[error("the host name is not a valid TLS server name")]
     InvalidServerName,
     /// The variable's value is not repeated, because it may contain a password.
-    #[error("{name} names no proxy: write it as in http://proxy.example.com:3128")]
+    #[error("{name} is not a valid proxy URL; expected a URL such as http://proxy.example.com:3128")]
     InvalidProxyVariable { name: &'static str },
-    #[error("the proxy {proxy}: {source}")]
+    #[error("proxy {proxy}: {source}")]
     Proxy { proxy: String, source: Box<ProxyError> },
     /// Any other I/O or protocol error, in the words of the operating system or of hyper.
     #[error("{message}")]
@@ -73,22 +73,22 @@ pub enum ProxyError {
     /// The connection to the proxy itself failed.
     #[error(transparent)]
     Connect(#[from] ConnectError),
-    #[error("it does not answer as a proxy does")]
+    #[error("the response to CONNECT is too long, so this may not be an HTTP proxy")]
     ResponseTooLong,
-    #[error("it wants a name and a password: write them into its address")]
+    #[error("authentication required; add USER:PASSWORD@ to the proxy URL")]
     AuthenticationRequired,
-    #[error("it answers {status:?} when asked for {target}")]
+    #[error("CONNECT {target} was rejected with {status:?}")]
     TunnelRejected { status: String, target: String },
-    #[error("it does not speak SOCKS 5")]
+    #[error("not a SOCKS5 proxy")]
     NotSocks5,
-    #[error("SOCKS has no room for names and passwords of more than 255 bytes")]
+    #[error("SOCKS5 limits host names, user names and passwords to 255 bytes")]
     SocksFieldTooLong,
-    #[error("it wants a login that its address does not hold")]
+    #[error("SOCKS5 authentication required; add USER:PASSWORD@ to the proxy URL")]
     SocksAuthenticationRequired,
-    #[error("it does not accept the name and the password in its address")]
+    #[error("the user name and password in the proxy URL were rejected")]
     SocksAuthenticationFailed,
     /// `reply` is the `REP` field of RFC 1928, §6.
-    #[error("it cannot reach {target}: {}", socks_reply(*.reply))]
+    #[error("cannot reach {target}: {}", socks_reply(*.reply))]
     SocksRejected { target: String, reply: u8 },
 }
 
@@ -100,11 +100,11 @@ impl From<io::Error> for ProxyError {
 
 fn socks_reply(reply: u8) -> &'static str {
     match reply {
-        2 => "its rules do not allow it",
-        3 | 4 => "no way leads there",
+        2 => "the proxy's rules do not allow the connection",
+        3 | 4 => "no route to host",
         5 => "connection refused",
-        6 => "connecting took too long",
-        _ => "it did not say why",
+        6 => "connection timed out",
+        _ => "the proxy gave no reason",
     }
 }
 

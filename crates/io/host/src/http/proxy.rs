@@ -113,7 +113,10 @@ mod tests {
         let socks = [("https_proxy", "socks5://127.0.0.1:1080")];
         assert_eq!(proxy("https://a.io", &socks).unwrap(), "socks5://127.0.0.1:1080");
         let wrong = proxy("https://a.io", &[("HTTPS_PROXY", "ftp://me:hunter2@proxy")]).unwrap_err();
-        assert!(wrong.starts_with("HTTPS_PROXY names no proxy") && !wrong.contains("hunter2"), "{wrong}");
+        assert!(
+            wrong.starts_with("HTTPS_PROXY is not a valid proxy URL") && !wrong.contains("hunter2"),
+            "{wrong}"
+        );
     }
 
     #[test]

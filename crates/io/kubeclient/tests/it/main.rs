@@ -22,6 +22,7 @@ fn send(code: u16, request: Request) -> (Result<Value, RequestError>, usize) {
         all_must_exist: true,
         context: Some("c".to_owned()),
         in_cluster: false,
+        impersonate: kubeclient::Impersonation::default(),
         request_timeout: Duration::from_secs(30),
     };
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");

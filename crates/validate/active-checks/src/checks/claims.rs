@@ -12,16 +12,16 @@ use std::collections::BTreeMap;
 pub(super) static CHECK: Check = Check {
     name: "claims",
     layer: "storage",
-    proves: "every claim that a pod uses, and another may mount beside it, can be read on its node and has room left",
-    makes: "a pod beside those that use claims, for each node and namespace, which only reads",
+    proves: "every PVC in use can be read on its node and has free space",
+    makes: "pods that mount the PVCs in use read-only, on the same nodes and in the same namespaces",
     rules: &[
-        Rule::new(Code::ACTIVE_CLAIM_UNREADABLE).matters("the pod runs, and its data are out of reach", &["look at the storage behind it and at the driver on the node; the pod may need a new mount, by a restart"]),
-        Rule::new(Code::ACTIVE_CLAIM_FULL).matters("the next write fails, and databases stop there", &["enlarge the claim, if its class allows that (allowVolumeExpansion), or delete what is not needed"]),
+        Rule::new(Code::ACTIVE_CLAIM_UNREADABLE).matters("the pod is Running, but it cannot access its data", &["check the storage backend and the CSI driver on the node", "restart the pod to mount the volume again"]),
+        Rule::new(Code::ACTIVE_CLAIM_FULL).matters("writes fail when the volume is full, which stops most databases", &["raise spec.resources.requests.storage (the StorageClass needs allowVolumeExpansion), or delete unneeded files", "kubectl edit pvc -n {namespace} {name}"]),
     ],
     run: |resources, results| Box::pin(run(resources, results)),
 };
 
-const CLAIMS_MAX: usize = 200;
+const PODS_MAX: usize = 200;
 const CLAIMS_PER_POD_MAX: usize = 10;
 /// The threshold of `KubePersistentVolumeFillingUp` in kubernetes-mixin.
 const FREE_PERCENT_MIN: u64 = 3;
@@ -41,16 +41,17 @@ async fn run(resources: &TestResources<'_>, mut results: CheckResults) -> CheckR
     results.notes.extend(left_out);
     let count: usize = mounts.values().map(Vec::len).sum();
     if count == 0 {
-        return results.skip("no pod uses a claim that another may mount beside it");
-    }
-    if count > CLAIMS_MAX {
-        results.errors.push(format!("of {count} claims in use, {} were not read", count - CLAIMS_MAX));
+        return results.skip("no running pod uses a PVC that a second pod can mount");
     }
     let mut groups: Vec<(&MountGroup, &[String])> = Vec::new();
     for (mount, claims) in &mounts {
         groups.extend(claims.chunks(CLAIMS_PER_POD_MAX).map(|claims| (mount, claims)));
     }
-    groups.truncate(CLAIMS_MAX);
+    groups.truncate(PODS_MAX);
+    let read: usize = groups.iter().map(|(_, claims)| claims.len()).sum();
+    if read < count {
+        results.errors.push(format!("checked only {read} of {count} PVCs in use"));
+    }
     let asked = (0..).zip(groups).map(async |(nth, (mount, claims))| {
         let (namespace, node, user) = mount;
         let directories: Vec<String> = claims.iter().map(|claim| format!("/volumes/{claim}")).collect();
@@ -65,14 +66,14 @@ async fn run(resources: &TestResources<'_>, mut results: CheckResults) -> CheckR
             // The pod has mounted all of its PVCs, and hangs while reading one.
             Err(ActiveCheckError::PodTimeout { pod }) if is_running_normally(&pod) => {
                 for directory in &directories {
-                    evaluate(&mut results, namespace, directory, "reading does not end");
+                    evaluate(&mut results, namespace, directory, "the read timed out");
                 }
             }
             Ok(text) => parse_lines(&text)
                 .for_each(|(directory, output)| evaluate(&mut results, namespace, directory, output)),
-            Err(error) => results
-                .errors
-                .push(format!("claims of namespace {namespace}: no pod beside them runs: {error}")),
+            Err(error) => results.errors.push(format!(
+                "cannot check the PVCs in namespace {namespace}, because the test pod did not run: {error}"
+            )),
         }
     }
     results
@@ -87,7 +88,7 @@ fn evaluate(results: &mut CheckResults, namespace: &str, directory: &str, output
     match numbers {
         // A file system that reports no size is not considered full.
         Some((free, all)) if all > 0 && free.saturating_mul(100) < all.saturating_mul(FREE_PERCENT_MIN) => {
-            let title = format!("{} of {} MiB are free", free >> 20, all >> 20);
+            let title = format!("the volume is almost full ({} of {} MiB free)", free >> 20, all >> 20);
             results.add_finding(Code::ACTIVE_CLAIM_FULL, claim, title);
         }
         Some(_) => {}
@@ -96,7 +97,7 @@ fn evaluate(results: &mut CheckResults, namespace: &str, directory: &str, output
         None => results.add_finding(
             Code::ACTIVE_CLAIM_UNREADABLE,
             claim,
-            format!("it is mounted and cannot be read: {output}"),
+            format!("the volume is mounted but cannot be read: {output}"),
         ),
     }
 }
@@ -122,7 +123,7 @@ fn mounted(pods: &[Value], claims: &[Value]) -> (BTreeMap<MountGroup, Vec<String
             };
             let modes = claim["spec"]["accessModes"].items();
             if claim["spec"]["volumeMode"] == "Block" || modes.iter().any(|mode| mode == "ReadWriteOncePod") {
-                left_out.push(format!("{namespace}/{name} is a disk or for one pod alone, and was not read"));
+                left_out.push(format!("skipped PVC {namespace}/{name}, because it has volumeMode Block or access mode ReadWriteOncePod"));
             } else if !seen.contains(&(namespace, name.clone())) {
                 seen.push((namespace, name.clone()));
                 let user = pod["spec"]["securityContext"]["runAsUser"].as_i64();

@@ -1,36 +1,38 @@
 //! Checks that each node starts pods, and that they reach each other, a Service and cluster DNS.
 
 use super::{Check, CheckResults, node, nodes, parse_lines};
-use crate::canary::{OK, PORT, failed_in};
+use crate::canary::{OK, PORT, is_dns_failure};
 use crate::pod::CanaryPod;
 use crate::resources::{SERVICES, TestResources};
 use futures_util::future::join_all;
 use object::{Value, value};
-use probe::Phase;
 use report::{Code, ObjectRef, Rule};
 use std::collections::BTreeMap;
 
 pub(super) static CHECK: Check = Check {
     name: "network",
     layer: "networking",
-    proves: "each node starts a pod; pods reach each other across nodes, a Service and the names of the cluster",
-    makes: "two pods on each node, of at most 12 nodes, and a Service",
+    proves: "each node can start a pod, and pods can reach other nodes' pods, a Service and cluster DNS",
+    makes: "2 pods on each of up to 12 nodes, and 1 Service",
     rules: &[
         Rule::new(Code::ACTIVE_POD_NOT_STARTED).matters(
-            "whatever is scheduled there waits, though the node says that it is ready",
-            &["kubectl describe node, and the log of its kubelet, say more"],
+            "the node is Ready, but pods that are scheduled to it may not start",
+            &["check the node's events and the kubelet log", "kubectl describe node {name}"],
         ),
         Rule::new(Code::ACTIVE_POD_UNREACHABLE).matters(
             "some requests to a Service fail, depending on where both pods run",
-            &["look at the network plugin on both nodes, at firewalls and routes between them"],
+            &["check the CNI plugin on both nodes, and the firewalls and routes between them"],
         ),
         Rule::new(Code::ACTIVE_SERVICE_UNREACHABLE).matters(
-            "pods are well, and whoever calls them by their Service fails",
-            &["look at kube-proxy, or what stands in its place, on that node"],
+            "requests to Services fail, although the pods behind them are healthy",
+            &["check kube-proxy, or the CNI plugin that replaces it, on the affected nodes"],
         ),
         Rule::new(Code::ACTIVE_NAME_UNKNOWN).matters(
-            "nearly every program calls others by their names",
-            &["look at the pods of the cluster's DNS, and at the way to them"],
+            "most applications find Services through cluster DNS",
+            &[
+                "check the CoreDNS pods, and that the affected nodes can reach them on port 53",
+                "kubectl get pods -n kube-system -l k8s-app=kube-dns -o wide",
+            ],
         ),
     ],
     run: |resources, results| Box::pin(run(resources, results)),
@@ -42,7 +44,7 @@ const ROLE: &str = "network";
 
 async fn run(resources: &TestResources<'_>, mut results: CheckResults) -> CheckResults {
     let nodes = match nodes(resources, NODES_MAX).await {
-        Ok(nodes) if nodes.is_empty() => return results.skip("no node takes pods that tolerate no taint"),
+        Ok(nodes) if nodes.is_empty() => return results.skip("every node is NotReady, cordoned or tainted"),
         Ok(nodes) => nodes,
         Err(error) => return results.fail(&error),
     };
@@ -68,7 +70,7 @@ async fn run(resources: &TestResources<'_>, mut results: CheckResults) -> CheckR
             Err(error) => results.add_finding(
                 Code::ACTIVE_POD_NOT_STARTED,
                 node(name),
-                format!("no pod becomes ready there: {error}"),
+                format!("the test pod did not become Ready on this node: {error}"),
             ),
         }
     }
@@ -95,7 +97,7 @@ async fn run(resources: &TestResources<'_>, mut results: CheckResults) -> CheckR
                 results.add_finding(
                     Code::ACTIVE_POD_NOT_STARTED,
                     node(from),
-                    format!("a second pod does not end there: {error}"),
+                    format!("the client test pod did not complete on this node: {error}"),
                 );
                 continue;
             }
@@ -106,7 +108,7 @@ async fn run(resources: &TestResources<'_>, mut results: CheckResults) -> CheckR
                 Some(to) => pods.entry(to).or_default(),
                 None if asked == by_address => &mut services,
                 // If the name resolves, an unreachable Service is not a DNS problem.
-                None if failed_in(reason, Phase::Resolve) => &mut names,
+                None if is_dns_failure(reason) => &mut names,
                 None => continue,
             };
             failures.insert(from, reason.to_owned());
@@ -122,13 +124,27 @@ async fn run(resources: &TestResources<'_>, mut results: CheckResults) -> CheckR
             failures.keys().copied().collect::<Vec<_>>().join(", ")
         };
         let reason = failures.into_values().next().unwrap_or_default();
-        let title = format!("pods there are not reached from {from}: {reason}");
+        let title = format!("pods on this node are unreachable from {from}: {reason}");
         results.add_finding(Code::ACTIVE_POD_UNREACHABLE, node(to), title);
     }
     let of_cluster = ObjectRef::new("v1", "Service", "kube-system", "kube-dns");
-    report_failures(&mut results, Code::ACTIVE_NAME_UNKNOWN, names, &all, of_cluster);
+    report_failures(
+        &mut results,
+        Code::ACTIVE_NAME_UNKNOWN,
+        "resolve the name of the test Service",
+        names,
+        &all,
+        of_cluster,
+    );
     let own = ObjectRef::new("v1", "Service", "", "*");
-    report_failures(&mut results, Code::ACTIVE_SERVICE_UNREACHABLE, services, &all, own);
+    report_failures(
+        &mut results,
+        Code::ACTIVE_SERVICE_UNREACHABLE,
+        "reach the ClusterIP of the test Service",
+        services,
+        &all,
+        own,
+    );
     results
 }
 
@@ -139,16 +155,21 @@ type Failures<'a> = BTreeMap<&'a str, String>;
 fn report_failures(
     results: &mut CheckResults,
     code: Code,
+    action: &str,
     failures: Failures<'_>,
     all: &[&str],
     needed: ObjectRef,
 ) {
     if failures.len() == all.len() && all.len() > 1 {
         let reason = failures.into_values().next().unwrap_or_default();
-        return results.add_finding(code, needed, format!("on every node: {reason}"));
+        return results.add_finding(
+            code,
+            needed,
+            format!("pods on all tested nodes cannot {action}: {reason}"),
+        );
     }
     for (name, reason) in failures {
-        results.add_finding(code, node(name), reason);
+        results.add_finding(code, node(name), format!("pods on this node cannot {action}: {reason}"));
     }
 }
 

@@ -12,20 +12,20 @@ use report::{Code, ObjectRef, Rule};
 pub(super) static CHECK: Check = Check {
     name: "policies",
     layer: "networking",
-    proves: "NetworkPolicies deny what they must, in both directions, and nothing else",
-    makes: "seven pods and two NetworkPolicies",
+    proves: "NetworkPolicies block denied ingress and egress traffic, and let allowed traffic through",
+    makes: "7 pods and 2 NetworkPolicies",
     rules: &[
         Rule::new(Code::ACTIVE_POLICY_NOT_ENFORCED).matters(
-            "policies of this cluster are only written down: every pod reaches every other",
-            &["the network plugin must know policies: Calico, Cilium and others do; flannel alone does not"],
+            "the cluster has NetworkPolicies, but they do not block traffic",
+            &["use a CNI plugin that enforces NetworkPolicies, such as Calico or Cilium; Flannel alone does not"],
         ),
         Rule::new(Code::ACTIVE_POLICY_UNKNOWN_HERE).matters(
-            "who adds one will believe to be protected",
-            &["choose a network plugin that knows policies before you rely on them"],
+            "the cluster has no NetworkPolicies now, but any that you add will have no effect",
+            &["before you rely on NetworkPolicies, install a CNI plugin that enforces them, such as Calico or Cilium"],
         ),
         Rule::new(Code::ACTIVE_POLICY_BLOCKS_ALLOWED).matters(
-            "applications with policies lose connections that they need",
-            &["look at the network plugin's agents on the nodes of both pods"],
+            "applications that use NetworkPolicies lose connections that they need",
+            &["check the logs of the CNI plugin's agents"],
         ),
     ],
     run: |resources, results| Box::pin(run(resources, results)),
@@ -92,7 +92,7 @@ async fn evaluate(resources: &TestResources<'_>, results: &mut CheckResults) -> 
         match (role, answer) {
             (_, Ok(reason)) if reason == OK => {}
             ("friend", Ok(reason)) => {
-                let title = format!("who is allowed in is kept out: {reason}");
+                let title = format!("a connection that the test NetworkPolicy allows was blocked: {reason}");
                 results.add_finding(Code::ACTIVE_POLICY_BLOCKS_ALLOWED, object("guarded"), title);
             }
             ("stranger", Ok(_)) => passed.push("ingress"),
@@ -103,7 +103,7 @@ async fn evaluate(resources: &TestResources<'_>, results: &mut CheckResults) -> 
     if !passed.is_empty() {
         let code = if are_used { Code::ACTIVE_POLICY_NOT_ENFORCED } else { Code::ACTIVE_POLICY_UNKNOWN_HERE };
         let title = format!(
-            "not enforced here: connections that policies deny come about ({})",
+            "NetworkPolicies are not enforced: denied {} connections succeeded",
             passed.join(" and ")
         );
         results.add_finding(code, object("*"), title);

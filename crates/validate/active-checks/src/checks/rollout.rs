@@ -9,11 +9,11 @@ use report::{Code, ObjectRef, Rule};
 pub(super) static CHECK: Check = Check {
     name: "rollout",
     layer: "compute",
-    proves: "a Deployment becomes available, is rolled out again and scaled",
-    makes: "a Deployment of two pods, later three",
+    proves: "a Deployment becomes available, completes a rollout, and scales up and down",
+    makes: "1 Deployment with 2 to 3 replicas",
     rules: &[Rule::new(Code::ACTIVE_ROLLOUT_STUCK).matters(
-        "releases, repairs and autoscaling all wait in the same place",
-        &["look at the controller manager and the scheduler, and at quotas and webhooks that refuse pods"],
+        "rollouts, pod replacement and autoscaling of other Deployments may be stuck too",
+        &["check kube-controller-manager and kube-scheduler, and any quotas or admission webhooks that reject pods"],
     )],
     run: |resources, results| Box::pin(run(resources, results)),
 };
@@ -32,9 +32,9 @@ async fn run(resources: &TestResources<'_>, mut results: CheckResults) -> CheckR
     let again = value!({"spec": {"template": {"metadata": {"annotations": {"again": "yes"}}}}});
     let steps = [
         ("become available", Value::map(), 2),
-        ("be rolled out again", again, 2),
-        ("be scaled up", value!({"spec": {"replicas": 3}}), 3),
-        ("be scaled down", value!({"spec": {"replicas": 0}}), 0),
+        ("complete a rollout", again, 2),
+        ("scale up", value!({"spec": {"replicas": 3}}), 3),
+        ("scale down", value!({"spec": {"replicas": 0}}), 0),
     ];
     for (step, patch, wanted) in steps {
         if let Err(error) = resources.patch(DEPLOYMENTS, &resources.namespace, NAME, &patch).await {
@@ -49,7 +49,7 @@ async fn run(resources: &TestResources<'_>, mut results: CheckResults) -> CheckR
         if let Err(last) = resources.wait_for((DEPLOYMENTS, &resources.namespace, NAME), is_there).await {
             let conditions = last["status"]["conditions"].items().iter();
             let output: Vec<&str> = conditions.map(|condition| condition["message"].str()).collect();
-            let title = format!("a Deployment does not {step}: {}", output.join(" "));
+            let title = format!("the test Deployment did not {step} in time: {}", output.join(" "));
             results.add_finding(
                 Code::ACTIVE_ROLLOUT_STUCK,
                 ObjectRef::new("apps/v1", "Deployment", "", NAME),

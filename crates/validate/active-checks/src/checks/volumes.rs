@@ -12,12 +12,12 @@ use report::{Code, ObjectRef, Rule};
 pub(super) static CHECK: Check = Check {
     name: "volumes",
     layer: "storage",
-    proves: "a volume of each class is made, takes what a pod writes, and gives it to the next one",
-    makes: "a claim of 1 GiB and two pods for each StorageClass, of at most 5",
+    proves: "each StorageClass provisions a volume that keeps its data from one pod to the next",
+    makes: "1 PVC of 1 GiB and 2 pods for each of up to 5 StorageClasses",
     rules: &[
-        Rule::new(Code::ACTIVE_VOLUME_NOT_MADE).matters("the next pod with a new claim waits for ever", &["look at the class's provisioner and at the driver on the node; kubectl get csinodes shows which drivers are there"]),
-        Rule::new(Code::ACTIVE_VOLUME_NOT_WRITTEN).matters("databases stop when their disk does", &["free or enlarge the disk behind the class"]),
-        Rule::new(Code::ACTIVE_VOLUME_LOST).matters("a restart loses data", &["do not use the class for anything that must last, and look at how its driver mounts"]),
+        Rule::new(Code::ACTIVE_VOLUME_NOT_MADE).matters("pods with a new PVC of this StorageClass stay Pending", &["check the provisioner's log, and that its CSI driver is registered on the nodes", "kubectl describe csinodes"]),
+        Rule::new(Code::ACTIVE_VOLUME_NOT_WRITTEN).matters("applications cannot store data on new volumes of this StorageClass", &["check the free space of the storage backend, and that the driver applies fsGroup"]),
+        Rule::new(Code::ACTIVE_VOLUME_LOST).matters("applications can lose their data when a pod is replaced", &["check how the CSI driver mounts volumes, and do not use this StorageClass for persistent data until it is fixed"]),
     ],
     run: |resources, results| Box::pin(run(resources, results)),
 };
@@ -33,14 +33,10 @@ async fn run(resources: &TestResources<'_>, mut results: CheckResults) -> CheckR
     let is_made = |class: &&Value| class["provisioner"] != "kubernetes.io/no-provisioner";
     let classes: Vec<&str> = classes.iter().filter(is_made).map(ObjectExt::name).collect();
     if classes.is_empty() {
-        return results.skip("no StorageClass makes volumes");
+        return results.skip("no StorageClass has a dynamic provisioner");
     }
     if classes.len() > CLASSES_MAX {
-        results.errors.push(format!(
-            "{} of {} classes were not tried",
-            classes.len() - CLASSES_MAX,
-            classes.len()
-        ));
+        results.errors.push(format!("tested only {CLASSES_MAX} of {} StorageClasses", classes.len()));
     }
     let tried = (0..)
         .zip(classes.into_iter().take(CLASSES_MAX))
@@ -99,23 +95,25 @@ async fn write_and_read(
         Ok(output) => {
             return Ok(Some((
                 Code::ACTIVE_VOLUME_NOT_WRITTEN,
-                format!("a new volume takes no data: {output}"),
+                format!("the test pod cannot write to a new volume: {output}"),
             )));
         }
         Err(error) => {
             return Ok(Some((
                 Code::ACTIVE_VOLUME_NOT_MADE,
-                format!("a pod with a new claim does not run: {error}"),
+                format!("the test pod with a new PVC did not run: {error}"),
             )));
         }
     }
     match ran("reads", &["read", &directory]).await.as_deref().map(str::trim) {
         Ok(output) if output == text => Ok(None),
-        Ok(output) => {
-            Ok(Some((Code::ACTIVE_VOLUME_LOST, format!("the next pod reads {output:?}, not {text:?}"))))
-        }
-        Err(error) => {
-            Ok(Some((Code::ACTIVE_VOLUME_LOST, format!("the next pod does not run with the claim: {error}"))))
-        }
+        Ok(output) => Ok(Some((
+            Code::ACTIVE_VOLUME_LOST,
+            format!("the first test pod wrote {text:?} to the volume, but the second pod read {output:?}"),
+        ))),
+        Err(error) => Ok(Some((
+            Code::ACTIVE_VOLUME_LOST,
+            format!("the second test pod did not run with the same PVC: {error}"),
+        ))),
     }
 }

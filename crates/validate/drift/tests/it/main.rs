@@ -85,7 +85,7 @@ fn defaults_amounts_and_restarts_are_no_drift() {
 
 #[test]
 fn who_changed_a_field_is_told() {
-    let scaled = "OBJECT_CHANGED Deployment shop/web: spec.replicas is 0, declared 3; by kubectl-edit at 2026-02-01T11:00:00Z\n";
+    let scaled = "OBJECT_CHANGED Deployment shop/web: spec.replicas is 0 (declared as 3); changed by kubectl-edit at 2026-02-01T11:00:00Z\n";
     check(DEPLOYMENT, &stored(0, "", "{'f:spec': {'f:replicas': {}}}"), scaled);
 }
 
@@ -106,7 +106,7 @@ fn what_people_add_is_drift_and_what_controllers_add_is_not() {
     let variable = ", env: [{name: DEBUG, value: 'true'}]";
     let owned = "{'f:spec': {'f:template': {'f:spec': {'f:containers': {'k:{\"name\":\"web\"}': {'f:env': {'.': {}}}}}}}}";
     let added = "OBJECT_CHANGED Deployment shop/web: spec.template.spec.containers[name=web].env was added: \
-                 [{\"name\":\"DEBUG\",\"value\":\"true\"}]; by kubectl-edit at 2026-02-01T11:00:00Z\n";
+                 [{\"name\":\"DEBUG\",\"value\":\"true\"}]; changed by kubectl-edit at 2026-02-01T11:00:00Z\n";
     check(DEPLOYMENT, &stored(3, variable, owned), added);
     check(DEPLOYMENT, &stored(3, variable, owned).replace("kubectl-edit", "mesh-injector"), "");
 }
@@ -132,7 +132,7 @@ metadata:
         f:labels: {f:app.kubernetes.io/instance: {}, f:kustomize.toolkit.fluxcd.io/name: {}, f:owner: {}}
 data: {c: d}
 ";
-    let found = "OBJECT_CHANGED ConfigMap b/a: metadata.labels.owner was added: \"me\"; by kustomize-controller at \
+    let found = "OBJECT_CHANGED ConfigMap b/a: metadata.labels.owner was added: \"me\"; changed by kustomize-controller at \
                  2026-02-01T10:00:00Z\n";
     check(config, marked, found);
 }
@@ -141,7 +141,7 @@ data: {c: d}
 fn who_scales_to_nothing_leaves_no_name() {
     let undeclared = DEPLOYMENT.replace("  replicas: 3\n", "");
     check(&undeclared, &stored(1, "", "{}"), "");
-    let scaled = "OBJECT_CHANGED Deployment shop/web: spec.replicas is 0, declared 1\n";
+    let scaled = "OBJECT_CHANGED Deployment shop/web: spec.replicas is 0 (declared as 1)\n";
     check(&undeclared, &stored(0, "", "{}").replace("'f:replicas'", "'f:paused'"), scaled);
 }
 
@@ -213,11 +213,11 @@ volumeBindingMode: Immediate
         declared,
         running,
         "\
-RIGHTS_WIDENED ClusterRole reader: it now allows get of secrets
-POLICY_WEAKENED Namespace shop: metadata.labels[\"pod-security.kubernetes.io/enforce\"] is \"privileged\", declared \"restricted\"
-DEFAULT_CHANGED StorageClass fast: metadata.annotations[\"storageclass.kubernetes.io/is-default-class\"] is \"false\", declared \"true\"
-POLICY_WEAKENED NetworkPolicy shop/deny: does not exist, declared by a file
-POLICY_WEAKENED ResourceQuota shop/quota: spec.hard.pods is \"50\", declared \"10\"
+RIGHTS_WIDENED ClusterRole reader: the role now allows get on secrets
+POLICY_WEAKENED Namespace shop: metadata.labels[\"pod-security.kubernetes.io/enforce\"] is \"privileged\" (declared as \"restricted\")
+DEFAULT_CHANGED StorageClass fast: metadata.annotations[\"storageclass.kubernetes.io/is-default-class\"] is \"false\" (declared as \"true\")
+POLICY_WEAKENED NetworkPolicy shop/deny: not found in the cluster, but is declared in a file
+POLICY_WEAKENED ResourceQuota shop/quota: spec.hard.pods is \"50\" (declared as \"10\")
 ",
     );
 }
@@ -244,8 +244,8 @@ fn a_cluster_knows_what_was_applied_and_what_helm_installed() {
     assert_eq!(
         summarize(&compare(&declared, &view)),
         "\
-OBJECT_GONE ConfigMap shop/b: does not exist, declared by Helm release shop/web, revision 4
-OBJECT_CHANGED ConfigMap shop/a: data.level is \"debug\", declared \"info\"
+OBJECT_GONE ConfigMap shop/b: not found in the cluster, but is declared in Helm release shop/web, revision 4
+OBJECT_CHANGED ConfigMap shop/a: data.level is \"debug\" (declared as \"info\")
 "
     );
 }
@@ -270,10 +270,10 @@ subjects: [{kind: User, name: eve}]
     assert_eq!(
         summarize(&result),
         "\
-RIGHTS_WIDENED ClusterRoleBinding all: is new: User eve now has the rights of ClusterRole cluster-admin
-OBJECT_GONE ConfigMap shop/b: does not exist any more: it is in the cluster as it was at 2026-02-01T12:00:00Z
-OBJECT_CHANGED ConfigMap shop/a: data.level is \"debug\", before \"info\"
-OBJECT_NEW ConfigMap shop/c: was not there before
+RIGHTS_WIDENED ClusterRoleBinding all: new object: User eve now has the permissions of ClusterRole cluster-admin
+OBJECT_GONE ConfigMap shop/b: not found in the cluster, but exists in the snapshot of 2026-02-01T12:00:00Z
+OBJECT_CHANGED ConfigMap shop/a: data.level is \"debug\" (was \"info\")
+OBJECT_NEW ConfigMap shop/c: the object is not in the earlier snapshot
 "
     );
 }
@@ -289,7 +289,7 @@ fn what_cannot_be_looked_for_is_never_well() {
         result.errors,
         [
             "default/a: configmaps could not be read: forbidden",
-            "a: the cluster has no kind Widget of example.com/v1"
+            "a: the cluster does not serve kind Widget in example.com/v1"
         ]
     );
     assert_eq!(result.findings, Vec::new());

@@ -19,14 +19,14 @@ type Status = c_int;
 #[derive(Debug, thiserror::Error)]
 pub(super) enum DriverError {
     #[error(
-        "{} is not here: ask in a pod that was given a device, as by limits with nvidia.com/gpu",
+        "NVIDIA driver library {} not found; run this command in a pod that has nvidia.com/gpu in resources.limits",
         LIBRARY
     )]
     NotInstalled,
     /// `message` comes from the dynamic linker.
-    #[error("{} cannot be loaded: {message}", LIBRARY)]
+    #[error("cannot load {}: {message}", LIBRARY)]
     Load { message: String },
-    #[error("{} has no function {name}: it is older than CUDA 8", LIBRARY)]
+    #[error("{} has no function {name}; the driver must support CUDA 8 or later", LIBRARY)]
     MissingSymbol { name: &'static str },
     /// `status` is the driver's name for the error, or its number.
     #[error("{context}: {status}")]
@@ -118,10 +118,10 @@ impl Driver {
             error: symbol(&library, "cuGetErrorName")?,
             _library: library,
         };
-        driver.check("the driver does not begin", begin(0))?;
+        driver.check("cannot initialize the NVIDIA driver", begin(0))?;
         let (mut number, mut devices) = (0, 0);
-        driver.check("the driver does not tell its version", version(&raw mut number))?;
-        driver.check("the driver does not count its devices", count(&raw mut devices))?;
+        driver.check("cannot read the version of the NVIDIA driver", version(&raw mut number))?;
+        driver.check("cannot count the GPUs", count(&raw mut devices))?;
         (driver.version, driver.count) = (number, devices);
         Ok(driver)
     }
@@ -147,17 +147,17 @@ impl Driver {
     /// Loads a PTX program that defines the kernel `answer` onto a device.
     pub(super) fn open(&self, number: i32, program: &str, threads: u32) -> Result<Session<'_>, DriverError> {
         let (mut device, mut context, mut module) = (0, null_mut(), null_mut());
-        self.check("it cannot be found", (self.get)(&raw mut device, number))?;
-        self.check("it takes no program", (self.retain)(&raw mut context, device))?;
+        self.check("cannot find the GPU", (self.get)(&raw mut device, number))?;
+        self.check("cannot create a CUDA context", (self.retain)(&raw mut context, device))?;
         // From here on, dropping the session releases the device's context.
         let mut session = Session { driver: self, device, function: null_mut(), answers: 0, threads };
-        self.check("it takes no program", (self.enter)(context))?;
+        self.check("cannot create a CUDA context", (self.enter)(context))?;
         let program = CString::new(program).expect("the program has no zero in it");
-        self.check("it does not load the program", (self.load)(&raw mut module, program.as_ptr().cast()))?;
+        self.check("cannot load the test kernel", (self.load)(&raw mut module, program.as_ptr().cast()))?;
         let found = (self.function)(&raw mut session.function, module, c"answer".as_ptr());
-        self.check("it does not find the program", found)?;
+        self.check("cannot find the test kernel", found)?;
         let bytes = threads as usize * size_of::<u32>();
-        self.check("it has no memory left", (self.allocate)(&raw mut session.answers, bytes))?;
+        self.check("cannot allocate GPU memory", (self.allocate)(&raw mut session.answers, bytes))?;
         Ok(session)
     }
 
@@ -181,7 +181,7 @@ impl Session<'_> {
     pub(super) fn memory(&self) -> Result<(u64, u64), DriverError> {
         let (mut free, mut total) = (0, 0);
         self.driver
-            .check("it does not tell its memory", (self.driver.memory)(&raw mut free, &raw mut total))?;
+            .check("cannot read the GPU memory usage", (self.driver.memory)(&raw mut free, &raw mut total))?;
         Ok((free as u64, total as u64))
     }
 
@@ -203,15 +203,15 @@ impl Session<'_> {
             parameters.as_mut_ptr(),
             null_mut(),
         );
-        self.driver.check("it does not start the program", launched)?;
-        self.driver.check("the program failed", (self.driver.wait)())
+        self.driver.check("cannot launch the test kernel", launched)?;
+        self.driver.check("the test kernel failed", (self.driver.wait)())
     }
 
     /// Copies the results from the device.
     pub(super) fn read(&self) -> Result<Vec<u32>, DriverError> {
         let mut answers = vec![0_u32; self.threads as usize];
         let copied = (self.driver.copy)(answers.as_mut_ptr().cast(), self.answers, size_of_val(&*answers));
-        self.driver.check("its memory cannot be read", copied)?;
+        self.driver.check("cannot copy the results from the GPU", copied)?;
         Ok(answers)
     }
 }

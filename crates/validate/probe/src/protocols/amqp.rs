@@ -17,11 +17,11 @@ use std::sync::Arc;
 pub(super) static PROTOCOL: Protocol = Protocol {
     prefix: "",
     schemes: &[scheme("amqp", 5672, TlsMode::Disabled), scheme("amqps", 5671, TlsMode::Verified)],
-    proves: "RabbitMQ lets in and takes messages; by its management API, that no node has an alarm",
-    query: "a queue, of which the waiting messages are counted",
+    proves: "RabbitMQ accepts the login and published messages; with management=PORT, no node has an alarm",
+    query: "a queue name; returns the number of ready messages",
     options: &[(
         "management",
-        "the port of its management API, usually 15672, or 15671 with TLS: nodes and alarms are asked for there",
+        "the port of the management API (usually 15672, or 15671 with TLS), to check nodes and alarms",
     )],
     password_variable: "",
     needs_host: true,
@@ -66,9 +66,9 @@ struct Amqp {
 
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum AmqpError {
-    #[error("it speaks another version of AMQP")]
+    #[error("the server does not support AMQP 0-9-1")]
     UnsupportedVersion,
-    #[error("it takes no messages: {reason}")]
+    #[error("the server blocks publishers: {reason}")]
     Blocked { reason: String },
 }
 
@@ -201,11 +201,17 @@ impl Amqp {
             let message = json::parse(&answer.body).unwrap_or_default();
             match answer.status {
                 200 => {}
-                503 => context.result.add_finding_as(code, outcome, format!("{name}: {}", reason(&message))),
-                401 | 403 => context
-                    .result
-                    .add_unknown(format!("{name}: its management API does not let this user in")),
-                status => context.result.add_unknown(format!("{name}: its management API answers {status}")),
+                503 => context.result.add_finding_as(
+                    code,
+                    outcome,
+                    format!("health check {name:?} failed: {}", reason(&message)),
+                ),
+                401 | 403 => context.result.add_unknown(format!(
+                    "cannot run health check {name:?}: the management API denied access"
+                )),
+                status => context.result.add_unknown(format!(
+                    "cannot run health check {name:?}: the management API returned HTTP {status}"
+                )),
             }
         }
         Ok(())
@@ -230,7 +236,7 @@ fn reason(message: &Value) -> String {
     let alarms = message["alarms"]
         .items()
         .iter()
-        .map(|alarm| format!("{} of {}", alarm["resource"].str(), alarm["node"].str()));
+        .map(|alarm| format!("{} alarm on node {}", alarm["resource"].str(), alarm["node"].str()));
     let alarms: Vec<String> = alarms.collect();
     if alarms.is_empty() { message["reason"].str().to_owned() } else { alarms.join(", ") }
 }

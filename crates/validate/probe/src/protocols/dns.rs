@@ -18,9 +18,9 @@ use tokio::time::timeout;
 pub(super) static PROTOCOL: Protocol = Protocol {
     prefix: "",
     schemes: &[scheme("dns", 53, TlsMode::Disabled)],
-    proves: "a name has the records that it must, by UDP and by TCP",
-    query: "a type of records, such as AAAA; A unless type= in the address says otherwise",
-    options: &[("type", "A, AAAA, CNAME, MX, NS, PTR, SRV or TXT")],
+    proves: "the DNS name has records of the requested type, over both UDP and TCP",
+    query: "a record type, such as AAAA; overrides the option type",
+    options: &[("type", "the record type: A (default), AAAA, CNAME, MX, NS, PTR, SRV or TXT")],
     password_variable: "",
     needs_host: false,
     open: |context| Box::pin(open(context)),
@@ -45,29 +45,29 @@ struct DnsSession {
 
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum DnsError {
-    #[error("the address has no name to ask for: dns:NAME")]
+    #[error("the URL has no name to look up; expected dns:NAME")]
     MissingName,
-    #[error("/etc/resolv.conf names no server: write dns://SERVER/NAME")]
+    #[error("/etc/resolv.conf has no nameserver; use dns://SERVER/NAME")]
     NoNameserver,
-    #[error("{}", document::unknown("type of records", .kind, &TYPES.map(|(name, _)| name)))]
+    #[error("{}", document::unknown("record type", .kind, &TYPES.map(|(name, _)| name)))]
     UnknownType { kind: String },
-    #[error("{name} is no name")]
+    #[error("{name:?} is not a valid DNS name")]
     InvalidName { name: String },
-    #[error("the name exists and has no record of type {kind}")]
+    #[error("the name exists but has no {kind} record")]
     NoRecords { kind: String },
-    #[error("its address of IPv6 is none")]
+    #[error("the response contains an invalid AAAA record")]
     InvalidAaaaRecord,
-    #[error("a name in its answer does not end")]
+    #[error("the response contains a name with a compression loop")]
     CompressionLoop,
-    #[error("it does not understand the question (FORMERR)")]
+    #[error("the DNS server could not parse the query (FORMERR)")]
     FormErr,
-    #[error("it fails to find out (SERVFAIL)")]
+    #[error("the DNS server could not resolve the name (SERVFAIL)")]
     ServFail,
     #[error("the name does not exist (NXDOMAIN)")]
     NxDomain,
-    #[error("it knows no such question (NOTIMP)")]
+    #[error("the DNS server does not support this query (NOTIMP)")]
     NotImp,
-    #[error("it does not answer who asks (REFUSED)")]
+    #[error("the DNS server refused the query (REFUSED)")]
     Refused,
 }
 
@@ -161,11 +161,12 @@ impl DnsSession {
     }
 
     async fn inspect(&self, context: &mut ProbeContext) -> Result<(), ProbeError> {
-        context.result.add_fact(format!("answered by {}", self.server.ip()));
+        context.result.add_fact(format!("DNS server {}", self.server.ip()));
         if self.has_answered
             && let Err(error) = self.lookup(&self.kind, false).await
         {
-            let title = format!("it answers by UDP and not by TCP, which long answers need: {error}");
+            let title =
+                format!("the query works over UDP but fails over TCP, which large responses need: {error}");
             context.result.add_finding_as(Code::SERVER_ANSWER, report::Outcome::Warn, title);
         }
         Ok(())
@@ -279,7 +280,10 @@ mod tests {
         let answer = [&head[..], &query, &record].concat();
         assert_eq!(records(&answer, 1).unwrap(), ["10.0.0.7"]);
         let circle = [&head[..], &[0xc0, 12]].concat();
-        assert_eq!(records(&circle, 1).unwrap_err().to_string(), "a name in its answer does not end");
+        assert_eq!(
+            records(&circle, 1).unwrap_err().to_string(),
+            "the response contains a name with a compression loop"
+        );
         assert!(records(&answer[..30], 1).is_err());
         let unknown = [&[0, 7, 0x81, 0x83][..], &head[4..]].concat();
         assert_eq!(records(&unknown, 1).unwrap_err().code(), Some(Code::SERVER_NAME_UNKNOWN));

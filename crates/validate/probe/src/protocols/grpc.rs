@@ -14,8 +14,8 @@ use report::Code;
 pub(super) static PROTOCOL: Protocol = Protocol {
     prefix: "",
     schemes: &[scheme("grpc", 80, TlsMode::Disabled), scheme("grpcs", 443, TlsMode::Verified)],
-    proves: "a gRPC server says by grpc.health.v1 that it serves",
-    query: "the name of one of its services, such as shop.v1.Orders; all of them if there is none",
+    proves: "the gRPC health service (grpc.health.v1) reports SERVING",
+    query: "a service name, such as shop.v1.Orders (default: the whole server)",
     options: &[],
     password_variable: "",
     needs_host: true,
@@ -36,17 +36,17 @@ struct Grpc {
 
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum GrpcError {
-    #[error("the service's name is too long")]
+    #[error("the service name is longer than 127 bytes")]
     ServiceNameTooLong,
-    #[error("it does not know the service {service:?}")]
+    #[error("the server has no service {service:?} (NOT_FOUND)")]
     UnknownService { service: String },
-    #[error("it does not say how it is: it lacks the service grpc.health.v1.Health")]
+    #[error("the server does not implement grpc.health.v1.Health (UNIMPLEMENTED)")]
     HealthUnimplemented,
-    #[error("status {code}: {message}")]
+    #[error("gRPC status {code}: {message}")]
     Status { code: String, message: String },
-    #[error("it answers {status} and does not speak gRPC")]
+    #[error("the server returned HTTP {status} without a gRPC status")]
     NotGrpc { status: StatusCode },
-    #[error("it says that it is {state}")]
+    #[error("the health status is {state}")]
     NotServing { state: String },
 }
 
@@ -123,7 +123,7 @@ impl Session for Grpc {
     }
 
     fn examine<'a>(&'a mut self, context: &'a mut ProbeContext) -> ProbeFuture<'a, ()> {
-        context.result.add_fact("it serves");
+        context.result.add_fact("gRPC health service");
         Box::pin(async { Ok(()) })
     }
 }

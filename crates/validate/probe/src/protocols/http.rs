@@ -25,8 +25,8 @@ use std::time::Duration;
 pub(super) static PROTOCOL: Protocol = Protocol {
     prefix: "",
     schemes: &[scheme("http", 80, TlsMode::Disabled), scheme("https", 443, TlsMode::Verified)],
-    proves: "an HTTP server answers, and not with an error",
-    query: "status, header NAME, or a place in the JSON of its answer such as /status/ready; else the answer is its text",
+    proves: "a GET request returns a status below 400, or 401 or 403 if no password is given",
+    query: "the word status, header NAME, or a JSON pointer such as /status/ready (default: the response body)",
     options: &[],
     password_variable: "",
     needs_host: true,
@@ -44,21 +44,21 @@ pub(crate) enum HttpError {
     Protocol(#[source] hyper::Error),
     #[error("{}", ConnectError::from_error(.0.as_ref()))]
     Body(#[source] Box<dyn std::error::Error + Send + Sync>),
-    #[error("the host is none that HTTP can name")]
+    #[error("the host name is not valid in an HTTP request")]
     InvalidHost,
-    #[error("the password is none that HTTP can send")]
+    #[error("the password contains characters that are not allowed in an HTTP header")]
     InvalidPassword,
-    #[error("{path:?} is no path that HTTP can ask for")]
+    #[error("{path:?} is not a valid URL path")]
     InvalidPath { path: String },
-    #[error("it answers {status}")]
+    #[error("the server returned HTTP {status}")]
     Unauthorized { status: String },
-    #[error("it answers {status}{}{excerpt}", if .excerpt.is_empty() { "" } else { ": " })]
+    #[error("the server returned HTTP {status}{}{excerpt}", if .excerpt.is_empty() { "" } else { ": " })]
     Status { status: String, excerpt: String },
-    #[error("{query:?} is neither status, a header nor a place in JSON: {source}")]
+    #[error("invalid query {query:?}; expected \"status\", \"header NAME\" or a JSON pointer: {source}")]
     InvalidQuery { query: String, source: object::PointerError },
-    #[error("its answer is no JSON: {0}")]
+    #[error("the response is not valid JSON: {0}")]
     InvalidJson(#[source] json::JsonError),
-    #[error("its answer has nothing at {pointer}")]
+    #[error("the response has no value at {pointer}")]
     PointerNotFound { pointer: String },
 }
 
@@ -253,12 +253,12 @@ impl Session for HttpSession {
 
 fn describe(reply: &HttpResponse, result: &mut ProbeResult) {
     let server = reply.header(SERVER.as_str());
-    let by = if server.is_empty() { String::new() } else { format!(" by {server}") };
-    result.add_fact(format!("answered {}{by}", reply.status));
+    let by = if server.is_empty() { String::new() } else { format!(" from {server}") };
+    result.add_fact(format!("HTTP {}{by}", reply.status));
     if (300..400).contains(&reply.status) {
         // The query string may contain a secret.
         let address = reply.header(LOCATION.as_str()).split('?').next().unwrap_or_default();
-        result.add_fact(format!("it leads to {address}, which was not asked"));
+        result.add_fact(format!("redirect to {address} not followed"));
     }
     // nginx's stub_status: <https://nginx.org/en/docs/http/ngx_http_stub_status_module.html>
     let text = String::from_utf8_lossy(&reply.body);
@@ -267,7 +267,7 @@ fn describe(reply: &HttpResponse, result: &mut ProbeResult) {
         counts.next().map(|line| line.split_whitespace().filter_map(|word| word.parse::<u64>().ok()));
     if let Some([accepted, handled, _]) = counts.map(Iterator::collect::<Vec<_>>).as_deref() {
         let dropped = accepted.saturating_sub(*handled);
-        let text = format!("{} of {accepted} dropped", counted(dropped, "connection"));
+        let text = format!("nginx dropped {dropped} of {}", counted(*accepted, "connection"));
         if dropped > 0 {
             result.add_finding_as(Code::SERVER_CONNECTIONS, report::Outcome::Warn, text);
         } else {

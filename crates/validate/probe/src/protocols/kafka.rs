@@ -21,12 +21,12 @@ use tokio::time::timeout;
 pub(super) static PROTOCOL: Protocol = Protocol {
     prefix: "",
     schemes: &[scheme("kafka", 9092, TlsMode::Disabled)],
-    proves: "Kafka's brokers can all be reached, and every partition has a leader and its copies",
-    query: "a topic, of which the partitions are counted",
+    proves: "all Kafka brokers are reachable, and every partition has a leader and all replicas in sync",
+    query: "a topic name; returns the number of partitions",
     options: &[
-        ("tls", "true: encrypted"),
-        ("sasl", "PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512; the best that the broker knows unless it is given"),
-        ("brokers", "how many brokers there must be"),
+        ("tls", "true to use TLS"),
+        ("sasl", "PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512 (default: the strongest that the broker offers)"),
+        ("brokers", "the minimum number of brokers"),
     ],
     password_variable: "",
     needs_host: true,
@@ -68,15 +68,15 @@ struct Partition {
 
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum KafkaError {
-    #[error("it knows no login by {mechanism}, but {}", .offered.join(", "))]
+    #[error("the broker does not support SASL mechanism {mechanism}; it offers {}", .offered.join(", "))]
     UnsupportedMechanism { mechanism: String, offered: Vec<String> },
-    #[error("it refuses the login by {mechanism} that it offered")]
+    #[error("the broker offered SASL mechanism {mechanism} and then rejected it")]
     MechanismRejected { mechanism: String },
     #[error("the password is too long")]
     PasswordTooLong,
-    #[error("it has no topic {topic}")]
+    #[error("topic {topic:?} not found")]
     UnknownTopic { topic: String },
-    #[error("its answer lists more than {} things", ITEMS_MAX)]
+    #[error("the response contains a list with more than {} items", ITEMS_MAX)]
     TooManyItems,
 }
 
@@ -101,7 +101,7 @@ impl Kafka {
         let length = self.connection.bytes(4).await?.as_slice().get_u32();
         let mut answer = self.connection.bytes(length as usize).await?;
         if !answer.starts_with(&1_i32.to_be_bytes()) {
-            return Err(ProbeError::WrongProtocol { protocol: "Kafka's protocol" });
+            return Err(ProbeError::WrongProtocol { protocol: "Kafka" });
         }
         answer.drain(..4);
         Ok(answer)
@@ -223,10 +223,16 @@ impl Kafka {
         let count = self.metadata.partitions.len() as u64;
         result.add_fact(format!("{}, {}", counted(brokers, "broker"), counted(count, "partition")));
         if let Some(wanted) = target.number("brokers")?.filter(|wanted| brokers < *wanted) {
-            result.add_finding(Code::SERVER_MEMBERS, format!("{brokers} of {wanted} brokers are there"));
+            result.add_finding(
+                Code::SERVER_MEMBERS,
+                format!("the Kafka cluster has {}, expected {wanted}", counted(brokers, "broker")),
+            );
         }
         if self.metadata.controller < 0 {
-            result.add_finding(Code::SERVER_MEMBERS, "it has no controller: no partition gets a new leader");
+            result.add_finding(
+                Code::SERVER_MEMBERS,
+                "the Kafka cluster has no active controller, so it cannot elect partition leaders",
+            );
         }
         let (offline, rest): (Vec<&Partition>, Vec<&Partition>) =
             self.metadata.partitions.iter().partition(|partition| partition.leader < 0);
@@ -260,11 +266,9 @@ async fn reach(brokers: &BTreeMap<i32, HostPort>, target: &Target, result: &mut 
         let dialled = timeout(BROKER_TIMEOUT, dial).await;
         let reason = match dialled {
             Ok(dialled) => dialled.err()?.to_string(),
-            Err(_) => format!("no answer within {} s", BROKER_TIMEOUT.as_secs()),
+            Err(_) => format!("timed out after {}s", BROKER_TIMEOUT.as_secs()),
         };
-        Some(format!(
-            "clients are sent to broker {id} at {address}, which cannot be reached from here: {reason}"
-        ))
+        Some(format!("broker {id} is unreachable at its advertised address {address}: {reason}"))
     });
     for title in join_all(attempts).await.into_iter().flatten() {
         result.add_finding(Code::SERVER_UNREACHABLE, title);
@@ -278,7 +282,7 @@ fn inspect_replication(
     result: &mut ProbeResult,
 ) {
     let needed = needed.unwrap_or_else(|error| {
-        result.add_unknown(format!("how many copies its partitions need (min.insync.replicas): {error}"));
+        result.add_unknown(format!("cannot read min.insync.replicas: {error}"));
         BTreeMap::new()
     });
     let is_blocked = |(topic, _, in_sync): &&(String, i32, usize)| {
@@ -289,17 +293,13 @@ fn inspect_replication(
     let first = format!("such as {topic}-{number}");
     if blocked > 0 {
         let title = format!(
-            "{} take no confirmed writes, with fewer copies than min.insync.replicas",
+            "{} below min.insync.replicas, so writes with acks=all fail",
             counted(blocked, "partition")
         );
         result.add_finding(Code::SERVER_PARTITIONS, title);
     } else {
-        let count = counted(lacking.len() as u64, "partition");
-        result.add_finding_as(
-            Code::SERVER_PARTITIONS,
-            Outcome::Warn,
-            format!("{count} lack copies, {first}"),
-        );
+        let count = counted(lacking.len() as u64, "under-replicated partition");
+        result.add_finding_as(Code::SERVER_PARTITIONS, Outcome::Warn, format!("{count}, {first}"));
     }
 }
 

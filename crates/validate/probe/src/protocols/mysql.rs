@@ -21,11 +21,11 @@ pub(super) static PROTOCOL: Protocol = Protocol {
         scheme("mariadb", 3306, TlsMode::Preferred),
         scheme("mysql2", 3306, TlsMode::Preferred),
     ],
-    proves: "MySQL or MariaDB lets in, answers, has connections left, and follows its source",
+    proves: "MySQL or MariaDB accepts the login and a query, has free connections, and replication is running",
     query: "one SQL query, run in a read-only session",
     options: &[
-        ("ssl-mode", "as the client has it; preferred unless it is given"),
-        ("target_session_attrs", "read-write: the server must take writes"),
+        ("ssl-mode", "the same values as in the mysql client (default: preferred)"),
+        ("target_session_attrs", "read-write to require a server that accepts writes"),
     ],
     password_variable: "MYSQL_PWD",
     needs_host: true,
@@ -56,11 +56,13 @@ struct MySql {
 
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum MySqlError {
-    #[error("it wants a login by {plugin}, which is not spoken here")]
+    #[error("the server requires authentication plugin {plugin}, which Seaworthy does not support")]
     UnsupportedAuthPlugin { plugin: String },
-    #[error("it wants the password itself, which is sent only on an encrypted connection: ssl-mode=required")]
+    #[error(
+        "the server requires the cleartext password, which is only sent over TLS; add ?ssl-mode=required to the URL"
+    )]
     PasswordNeedsTls,
-    #[error("it answers the login with something else")]
+    #[error("the server sent an unexpected response")]
     UnexpectedLoginResponse,
 }
 
@@ -119,7 +121,7 @@ impl MySql {
         let packet = self.packet().await?;
         let mut rest = &*packet;
         if rest.try_get_u8()? != 10 {
-            return Err(ProbeError::WrongProtocol { protocol: "MySQL's protocol" });
+            return Err(ProbeError::WrongProtocol { protocol: "MySQL" });
         }
         text(&mut rest)?;
         take(&mut rest, 4)?;
@@ -225,9 +227,12 @@ impl MySql {
         let is_reading = text(&state, "only_reads") != "0";
         let version = text(&state, "version");
         let name = if version.contains("MariaDB") { "" } else { "MySQL " };
-        result.add_fact(format!("{name}{version}{}", if is_reading { ", only reads" } else { "" }));
+        result.add_fact(format!("{name}{version}{}", if is_reading { ", read-only" } else { "" }));
         if wants_writes && is_reading {
-            result.add_finding(Code::SERVER_READ_ONLY, "it only reads, and one for writes is asked for");
+            result.add_finding(
+                Code::SERVER_READ_ONLY,
+                "the server is read-only, but target_session_attrs requires a writable server",
+            );
         }
         let used = self.facts("show global status like 'Threads_connected'").await?;
         let number = |text: String| text.parse::<u64>().unwrap_or_default();
@@ -252,7 +257,7 @@ impl MySql {
             // A missing privilege matters only on a read-only server, which is probably a replica.
             Err(_) if !is_reading => return Ok(()),
             Err(error) => {
-                result.add_unknown(format!("whether it follows its source: {error}"));
+                result.add_unknown(format!("cannot read the replication status: {error}"));
                 return Ok(());
             }
         };
@@ -268,15 +273,15 @@ impl MySql {
             either("seconds_behind_source", "seconds_behind_master").parse().map(Duration::from_secs);
         if stopped {
             let error = [either("last_io_error", ""), either("last_sql_error", "")].concat();
-            let why = if error.is_empty() { "somebody stopped it" } else { &error };
-            result.add_finding(Code::SERVER_REPLICATION, format!("it does not follow its source: {why}"));
+            let why = if error.is_empty() { "the I/O or SQL thread is not running" } else { &error };
+            result.add_finding(Code::SERVER_REPLICATION, format!("replication is stopped: {why}"));
         } else if let Ok(behind) = behind
             && behind > LAG_MAX
         {
             result.add_finding_as(
                 Code::SERVER_REPLICATION,
                 Outcome::Warn,
-                format!("it is {} behind its source", largest_unit(behind)),
+                format!("the replica is {} behind its source", largest_unit(behind)),
             );
         }
         Ok(())

@@ -14,14 +14,11 @@ use report::Code;
 pub(super) static PROTOCOL: Protocol = Protocol {
     prefix: "",
     schemes: &[scheme("nats", 4222, TlsMode::Disabled)],
-    proves: "NATS lets in and answers, and its JetStream, if it has one, takes requests",
-    query: "a subject and a message, such as greet me: the answer is the first reply",
+    proves: "NATS accepts the login and responds to PING, and JetStream, if enabled, accepts requests",
+    query: "a subject, a space and a message; sends a request and returns the first reply",
     options: &[
-        ("tls", "true: encrypted, even if the server does not insist"),
-        (
-            "monitoring",
-            "the port of its monitoring, usually 8222: connections and health are asked for there",
-        ),
+        ("tls", "true to use TLS even if the server does not require it"),
+        ("monitoring", "the monitoring port (usually 8222), to check health and free connections"),
     ],
     password_variable: "",
     needs_host: true,
@@ -35,11 +32,11 @@ struct Nats {
 
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum NatsError {
-    #[error("its answer has no length")]
+    #[error("the reply has no length field")]
     MissingLength,
-    #[error("its answer is cut")]
+    #[error("the reply is truncated")]
     TruncatedHeaders,
-    #[error("nobody answers on the subject {subject}")]
+    #[error("no responders on subject {subject:?}")]
     NoResponders { subject: String },
 }
 
@@ -63,7 +60,7 @@ async fn info(connection: &mut Connection) -> Result<Value, ProbeError> {
     let message = line.strip_prefix("INFO ").and_then(|message| json::parse(message.as_bytes()).ok());
     message.ok_or_else(|| match line.strip_prefix("-ERR") {
         Some(error) => server_error(error),
-        None => ProbeError::WrongProtocol { protocol: "NATS's protocol" },
+        None => ProbeError::WrongProtocol { protocol: "NATS" },
     })
 }
 
@@ -135,9 +132,10 @@ impl Nats {
                     &json::parse(message.as_bytes()).unwrap_or_default(),
                     &mut context.result,
                 ),
-                None => context
-                    .result
-                    .add_finding(Code::SERVER_MEMBERS, "its JetStream answers nobody: it has no leader"),
+                None => context.result.add_finding(
+                    Code::SERVER_MEMBERS,
+                    "the JetStream API has no responders, which usually means that it has no leader",
+                ),
             }
         }
         let Some(port) = context.target.number("monitoring")? else { return Ok(()) };
@@ -147,7 +145,9 @@ impl Nats {
         let health = json::parse(&api.get("/healthz").await?.body).unwrap_or_default();
         if health["status"] != "ok" {
             let why = [health["status"].str(), health["error"].str()].join(" ");
-            context.result.add_finding(Code::SERVER_ANSWER, format!("it says of its health: {}", why.trim()));
+            context
+                .result
+                .add_finding(Code::SERVER_ANSWER, format!("/healthz reports a problem: {}", why.trim()));
         }
         let state = json::parse(&api.get("/varz").await?.body).unwrap_or_default();
         if let (Some(used), Some(limit)) = (state["connections"].as_i64(), state["max_connections"].as_i64())
@@ -169,7 +169,7 @@ fn inspect_jetstream(message: &Value, result: &mut ProbeResult) {
     if !error.is_null() {
         return result.add_finding(
             Code::SERVER_MEMBERS,
-            format!("its JetStream refuses requests: {}", error["description"].str()),
+            format!("JetStream rejects requests: {}", error["description"].str()),
         );
     }
     for (kind, code) in [("memory", Code::SERVER_MEMORY), ("storage", Code::SERVER_DISK)] {

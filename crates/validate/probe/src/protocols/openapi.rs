@@ -18,8 +18,8 @@ use std::sync::Arc;
 pub(super) static PROTOCOL: Protocol = Protocol {
     prefix: "openapi:",
     schemes: &[],
-    proves: "an interface answers as its OpenAPI document says, and that breaks with no earlier one (--contract)",
-    query: "a place in the document, such as /info/version",
+    proves: "the API's responses match its OpenAPI document; with --contract, the document has no breaking changes",
+    query: "a JSON pointer into the document (default: /info/version)",
     options: &[],
     password_variable: "",
     needs_host: true,
@@ -45,9 +45,9 @@ pub enum ContractError {
     NotUtf8(#[from] std::str::Utf8Error),
     #[error(transparent)]
     Syntax(#[from] yaml::YamlError),
-    #[error("it is no OpenAPI document of version 3")]
+    #[error("not an OpenAPI 3 document")]
     UnsupportedVersion,
-    #[error("only openapi: has a contract")]
+    #[error("a contract requires a target of the form openapi:URL")]
     WrongProtocol,
 }
 
@@ -55,7 +55,7 @@ pub enum ContractError {
 pub(crate) enum OpenApiError {
     #[error(transparent)]
     InvalidDocument(ContractError),
-    #[error("the document has nothing at {pointer}")]
+    #[error("the OpenAPI document has no value at {pointer}")]
     PointerNotFound { pointer: String },
 }
 
@@ -98,10 +98,11 @@ impl OpenApiSession {
                 result.add_finding(Code::SERVER_CONTRACT, broken.clone());
             }
             match breaks.len().saturating_sub(BREAKS_MAX) {
-                0 if breaks.is_empty() => result.add_fact("it breaks with nothing of the contract"),
+                0 if breaks.is_empty() => result.add_fact("no breaking changes"),
                 0 => {}
-                more => result
-                    .add_finding(Code::SERVER_CONTRACT, format!("{} more", counted(more as u64, "break"))),
+                more => {
+                    result.add_finding(Code::SERVER_CONTRACT, counted(more as u64, "more breaking change"))
+                }
             }
         }
         let mut tried = 0;
@@ -109,7 +110,7 @@ impl OpenApiSession {
             tried += 1;
             self.check_operation(&url, &operation, result).await?;
         }
-        result.add_fact(format!("{} tried out", counted(tried, "request")));
+        result.add_fact(format!("{} tested", counted(tried, "GET operation")));
         Ok(())
     }
 
@@ -134,7 +135,7 @@ impl OpenApiSession {
             if !matches!(reply.status, 401 | 403) {
                 result.add_finding(
                     Code::SERVER_CONTRACT,
-                    format!("GET {url} answers {status}, of which its document knows nothing"),
+                    format!("GET {url} returned HTTP {status}, which the OpenAPI document does not list"),
                 );
             }
             return Ok(());
@@ -146,17 +147,17 @@ impl OpenApiSession {
             return Ok(());
         }
         if !kinds.iter().any(|kind| kind.eq_ignore_ascii_case(&media) || kind.contains('*')) {
-            let title = format!("GET {url} answers in {media:?}, and must in {}", kinds.join(" or "));
+            let title = format!("GET {url} returned content type {media:?}, expected {}", kinds.join(" or "));
             result.add_finding(Code::SERVER_CONTRACT, title);
         } else if media.ends_with("json") {
             let body = json::parse(&reply.body);
             let schema = &content[&*media]["schema"];
             let wrong = body.map_or_else(
-                |error| Some(format!("is no JSON: {error}")),
+                |error| Some(format!("is not valid JSON: {error}")),
                 |body| schema::first_violation(&self.document, schema, &body),
             );
             if let Some(wrong) = wrong {
-                result.add_finding(Code::SERVER_CONTRACT, format!("GET {url}: the answer {wrong}"));
+                result.add_finding(Code::SERVER_CONTRACT, format!("GET {url}: the response {wrong}"));
             }
         }
         Ok(())

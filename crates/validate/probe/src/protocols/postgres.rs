@@ -6,7 +6,7 @@ use super::{ProbeFuture, Protocol, Session, scheme};
 use crate::connection::Connection;
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
-use crate::format::bytes;
+use crate::format::{bytes, counted};
 use crate::result::{Phase, ProbeResult};
 use crate::target::{Target, TlsMode};
 use ::bytes::Buf;
@@ -19,12 +19,12 @@ use std::time::Duration;
 pub(super) static PROTOCOL: Protocol = Protocol {
     prefix: "",
     schemes: &[scheme("postgres", 5432, TlsMode::Preferred), scheme("postgresql", 5432, TlsMode::Preferred)],
-    proves: "PostgreSQL lets in, answers, has connections left, and its replicas follow",
+    proves: "PostgreSQL accepts the login and a query, has free connections, and replication is running",
     query: "one SQL query, run in a read-only transaction",
     options: &[
-        ("sslmode", "as libpq has it; prefer unless it is given"),
-        ("target_session_attrs", "read-write: the server must take writes"),
-        ("replicas", "how many replicas must follow"),
+        ("sslmode", "the same values as in libpq (default: prefer)"),
+        ("target_session_attrs", "read-write to require a server that accepts writes"),
+        ("replicas", "the minimum number of streaming replicas"),
     ],
     password_variable: "PGPASSWORD",
     needs_host: true,
@@ -35,7 +35,7 @@ pub(super) static PROTOCOL: Protocol = Protocol {
 const WANTS_TLS: [u8; 8] = [0, 0, 0, 8, 4, 210, 22, 47];
 const VERSION_3: [u8; 4] = [0, 3, 0, 0];
 
-/// Replication lag above this causes a warning (`docs/cli.md` lists all limits).
+/// Replication lag above this causes a warning (`docs/guides/probes.md` lists all limits).
 const LAG_MAX: Duration = Duration::from_secs(30);
 /// An inactive replication slot that retains more WAL than this causes a warning.
 const RETAINED_BYTES_MAX: i64 = 1 << 30;
@@ -48,17 +48,17 @@ struct Postgres {
 
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum PostgresError {
-    #[error("it wants a password, and none was given")]
+    #[error("the server requires a password; pass --password or set PGPASSWORD")]
     PasswordRequired,
-    #[error("it wants a way to log in that is not spoken here")]
+    #[error("the server does not offer SCRAM-SHA-256, the only SASL mechanism that Seaworthy supports")]
     UnsupportedSaslMechanism,
-    #[error("it wants Kerberos or another login that is not spoken here")]
+    #[error("the server requires an authentication method that Seaworthy does not support, such as Kerberos")]
     UnsupportedAuthentication,
-    #[error("it goes on with no login")]
+    #[error("the server sent a SASL message before authentication started")]
     UnexpectedSaslMessage,
     #[error("the server ended SCRAM authentication without proving that it knows the password")]
     MissingScramProof,
-    #[error("it does not speak PostgreSQL's protocol")]
+    #[error("the server does not use the PostgreSQL protocol")]
     InvalidMessageLength,
 }
 
@@ -75,7 +75,7 @@ async fn open(context: &mut ProbeContext) -> Result<Box<dyn Session>, ProbeError
             b'S' => connection = context.start_tls(connection, tls_mode, &[b"postgresql"]).await?,
             b'N' if tls_mode == TlsMode::Preferred => context.result.add_fact("not encrypted"),
             b'N' => return Err(ProbeError::TlsNotOffered),
-            _ => return Err(ProbeError::WrongProtocol { protocol: "PostgreSQL's protocol" }),
+            _ => return Err(ProbeError::WrongProtocol { protocol: "PostgreSQL" }),
         }
     }
     let mut session = Postgres { connection };
@@ -201,7 +201,7 @@ impl Postgres {
         result.add_fact(format!(
             "PostgreSQL {}, {}",
             text(0),
-            if is_replica { "a replica" } else { "primary" }
+            if is_replica { "replica" } else { "primary" }
         ));
         let wants_writes = target
             .option("target_session_attrs")
@@ -209,7 +209,7 @@ impl Postgres {
         if wants_writes && (is_replica || text(2) == "on") {
             result.add_finding(
                 Code::SERVER_READ_ONLY,
-                "it is a replica or only reads, and one for writes is asked for",
+                "the server is a replica or read-only, but target_session_attrs requires a writable server",
             );
         }
         result.check_connections(number(4).unsigned_abs(), number(3).unsigned_abs(), "");
@@ -221,7 +221,7 @@ impl Postgres {
         }
         if number(9) > AGE_MAX {
             let title = format!(
-                "its oldest transaction is {} million numbers old; at 2,000 it stops",
+                "the oldest transaction ID has an age of {} million; writes stop at about 2,100 million (wraparound)",
                 number(9) / 1_000_000
             );
             result.add_finding(Code::SERVER_AGE, title);
@@ -239,12 +239,9 @@ impl Postgres {
         // On an idle primary, the last replayed transaction is old although there is no lag.
         let behind = Duration::try_from_secs_f64(text(2).parse().unwrap_or_default()).unwrap_or_default();
         if text(0) != "streaming" {
-            result.add_finding(
-                Code::SERVER_REPLICATION,
-                "it is a replica that receives nothing from its primary",
-            );
+            result.add_finding(Code::SERVER_REPLICATION, "the replica is not streaming WAL from its primary");
         } else if text(1) == "f" && behind > LAG_MAX {
-            let title = format!("it has not applied what it received for {}", largest_unit(behind));
+            let title = format!("the replica is {} behind in replaying WAL", largest_unit(behind));
             result.add_finding_as(Code::SERVER_REPLICATION, Outcome::Warn, title);
         }
         Ok(())
@@ -256,30 +253,35 @@ impl Postgres {
         let streaming = followers.iter().filter(|row| text(row, 1) == "streaming").count();
         let wanted = target.number("replicas")?.unwrap_or_default();
         if (streaming as u64) < wanted {
-            result
-                .add_finding(Code::SERVER_REPLICATION, format!("{streaming} of {wanted} replicas follow it"));
+            result.add_finding(
+                Code::SERVER_REPLICATION,
+                format!(
+                    "the primary has {}, expected {wanted}",
+                    counted(streaming as u64, "streaming replica")
+                ),
+            );
         } else if streaming > 0 {
-            result.add_fact(format!("followed by {}", crate::format::counted(streaming as u64, "replica")));
+            result.add_fact(counted(streaming as u64, "streaming replica"));
         }
         for row in &followers {
             let behind =
                 Duration::try_from_secs_f64(text(row, 2).parse().unwrap_or_default()).unwrap_or_default();
             if behind > LAG_MAX {
-                let title = format!("replica {} is {} behind", text(row, 0), largest_unit(behind));
+                let title =
+                    format!("replica {} is {} behind the primary", text(row, 0), largest_unit(behind));
                 result.add_finding_as(Code::SERVER_REPLICATION, Outcome::Warn, title);
             }
         }
         let waits = self.facts(SYNCHRONOUS).await?;
         if text(&waits, 0) == "t" {
-            let title = "it waits for a synchronous replica at each commit, and none follows";
+            let title = "commits hang because synchronous_standby_names is set and no synchronous replica is connected";
             result.add_finding(Code::SERVER_REPLICATION, title);
         }
         for row in self.run(SLOTS).await? {
             let retained = text(&row, 1).parse::<f64>().unwrap_or_default() as i64;
             if retained > RETAINED_BYTES_MAX {
                 let size = bytes(retained.unsigned_abs());
-                let title =
-                    format!("it keeps {size} of its log for slot {}, which nobody reads", text(&row, 0));
+                let title = format!("inactive replication slot {:?} retains {size} of WAL", text(&row, 0));
                 result.add_finding(Code::SERVER_LOG_RETAINED, title);
             }
         }

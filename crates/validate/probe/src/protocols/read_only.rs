@@ -3,7 +3,7 @@
 //! A read-only transaction stops writes to tables. It does not stop `COPY … TO PROGRAM`, `SET GLOBAL`, `KILL`, or MariaDB's
 //! `SET STATEMENT tx_read_only=0 FOR INSERT …`, so only queries are sent at all.
 
-const REFUSED: &str = "the query was not sent, because a probe only reads";
+const REFUSED: &str = "the statement was not sent, because probes are read-only";
 
 const QUERIES: [&str; 8] = ["select", "with", "values", "table", "show", "explain", "describe", "desc"];
 /// Built-in ways for a query to change something outside of its transaction. A word that starts with one of these is refused.

@@ -4,7 +4,7 @@ use super::{ProbeFuture, Protocol, Session, scheme};
 use crate::connection::Connection;
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
-use crate::format::bytes;
+use crate::format::{bytes, counted};
 use crate::result::{Phase, ProbeResult};
 use crate::target::{Target, TlsMode};
 use report::{Code, Outcome};
@@ -18,9 +18,9 @@ pub(super) static PROTOCOL: Protocol = Protocol {
         scheme("valkey", 6379, TlsMode::Disabled),
         scheme("valkeys", 6379, TlsMode::Verified),
     ],
-    proves: "Redis or Valkey lets in, answers, has connections and memory left, and follows its master",
-    query: "a command that only reads, such as GET greeting",
-    options: &[("tls", "true: encrypted"), ("replicas", "how many replicas must follow")],
+    proves: "Redis or Valkey accepts the login and PING, has free connections and memory, and replication is running",
+    query: "a read-only command, such as GET greeting",
+    options: &[("tls", "true to use TLS"), ("replicas", "the minimum number of connected replicas")],
     password_variable: "REDISCLI_AUTH",
     needs_host: true,
     open: |context| Box::pin(open(context)),
@@ -59,9 +59,9 @@ impl Reply {
 
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum RedisError {
-    #[error("its answer is too large")]
+    #[error("the response is too large")]
     ReplyTooLarge,
-    #[error("{command} is no command that only reads, so it was not sent")]
+    #[error("{command} was not sent, because it is not a read-only command")]
     NotReadOnly { command: String },
 }
 
@@ -144,7 +144,7 @@ impl Redis {
         let info = match self.run(&["INFO"]).await {
             Ok(info) => info.text(),
             Err(ProbeError::Server { message, .. }) if message.starts_with("NOPERM") => {
-                result.add_unknown(format!("its memory, connections and replication: {message}"));
+                result.add_unknown(format!("cannot check memory, connections and replication: {message}"));
                 return Ok(());
             }
             Err(error) => return Err(error),
@@ -160,7 +160,7 @@ impl Redis {
             if !state.contains("cluster_state:ok") {
                 result.add_finding(
                     Code::SERVER_MEMBERS,
-                    "its cluster does not serve all keys (cluster_state is not ok)",
+                    "the Redis cluster does not serve all hash slots (cluster_state is not ok)",
                 );
             }
         }
@@ -195,7 +195,8 @@ fn inspect_info<'a>(text: &dyn Fn(&str) -> &'a str, replicas_wanted: u64, result
     let (used, limit, policy) = (number("used_memory"), number("maxmemory"), text("maxmemory_policy"));
     // A limit of 0 means unlimited.
     let share = (used * 100).checked_div(limit);
-    let memory = share.map(|share| format!("{share} % of {} in use, {policy}", bytes(limit)));
+    let memory = share
+        .map(|share| format!("memory usage is {share}% of maxmemory ({}, policy {policy})", bytes(limit)));
     match (share, memory) {
         (Some(100..), Some(memory)) if policy == "noeviction" => {
             result.add_finding(Code::SERVER_MEMORY, memory)
@@ -204,22 +205,25 @@ fn inspect_info<'a>(text: &dyn Fn(&str) -> &'a str, replicas_wanted: u64, result
             result.add_finding_as(Code::SERVER_MEMORY, Outcome::Warn, memory);
         }
         (_, Some(memory)) => result.add_fact(memory),
-        _ => result.add_fact(format!("{} in use, no limit", bytes(used))),
+        _ => result.add_fact(format!("{} of memory used (no maxmemory)", bytes(used))),
     }
     if text("role") == "slave" && text("master_link_status") != "up" {
-        let title = format!("it is a replica without a link to its master {}", text("master_host"));
+        let title = format!(
+            "the replica is not connected to its master {} (master_link_status is down)",
+            text("master_host")
+        );
         result.add_finding(Code::SERVER_REPLICATION, title);
     }
     if number("connected_slaves") < replicas_wanted {
-        let title = format!("{} of {replicas_wanted} replicas follow it", number("connected_slaves"));
+        let title = format!(
+            "the master has {}, expected {replicas_wanted}",
+            counted(number("connected_slaves"), "connected replica")
+        );
         result.add_finding(Code::SERVER_REPLICATION, title);
     }
     let written = ["rdb_last_bgsave_status", "aof_last_write_status", "aof_last_bgrewrite_status"];
     for name in written.into_iter().filter(|name| text(name) == "err") {
-        result.add_finding(
-            Code::SERVER_DISK,
-            format!("the last time, it could not write what it keeps ({name} is err)"),
-        );
+        result.add_finding(Code::SERVER_DISK, format!("the last write to disk failed ({name} is err)"));
     }
 }
 
@@ -244,7 +248,7 @@ impl Session for Redis {
 }
 
 fn wrong_protocol() -> ProbeError {
-    ProbeError::WrongProtocol { protocol: "Redis's protocol" }
+    ProbeError::WrongProtocol { protocol: "Redis" }
 }
 
 /// Maps an error reply to a finding code by its prefix.

@@ -25,16 +25,16 @@ use std::time::{Duration, UNIX_EPOCH};
 pub(super) static PROTOCOL: Protocol = Protocol {
     prefix: "",
     schemes: &[scheme("s3", 443, TlsMode::Disabled)],
-    proves: "a bucket can be read; with write=true, that an object comes back as it was written",
-    query: "an object, whose text is the answer",
+    proves: "the bucket can be listed; with write=true, a test object can be written and read back",
+    query: "an object key; returns the object's content",
     options: &[
         (
             "endpoint",
-            "the server, such as http://minio.shop:9000; without it the host is one if it has a port, else a bucket of AWS",
+            "the server's URL, such as http://minio.shop:9000; without it, use s3://HOST:PORT/BUCKET, or s3://BUCKET for AWS",
         ),
-        ("region", "us-east-1 unless it is given"),
-        ("tls", "true: the host with a port is spoken to over TLS"),
-        ("write", "true: an object is written, read and deleted"),
+        ("region", "the region for request signing (default: us-east-1)"),
+        ("tls", "true to use TLS with s3://HOST:PORT/BUCKET"),
+        ("write", "true to write, read and delete a test object"),
     ],
     password_variable: "AWS_SECRET_ACCESS_KEY",
     needs_host: true,
@@ -57,15 +57,15 @@ struct S3Session {
 
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum S3Error {
-    #[error("the endpoint {endpoint:?} does not begin with http:// or https://")]
+    #[error("the endpoint {endpoint:?} must start with http:// or https://")]
     InvalidEndpoint { endpoint: String },
-    #[error("the address names no bucket: s3://HOST:PORT/BUCKET")]
+    #[error("the URL has no bucket; expected s3://HOST:PORT/BUCKET")]
     MissingBucket,
-    #[error("the key's name is none that HTTP can send")]
+    #[error("the access key ID contains characters that are not allowed in an HTTP header")]
     InvalidAccessKey,
-    #[error("it answers {status}")]
+    #[error("the server returned HTTP {status}")]
     Status { status: u16 },
-    #[error("the object {key} could not be deleted: {source}")]
+    #[error("cannot delete the test object {key}: {source}")]
     CleanupFailed { key: String, source: Box<ProbeError> },
 }
 
@@ -169,9 +169,12 @@ impl S3Session {
         let read = self.send(Method::GET, &key, "", &[]).await;
         let gone = self.send(Method::DELETE, &key, "", &[]).await;
         if read?.body == text.as_bytes() {
-            result.add_fact("an object came back as it was written");
+            result.add_fact("test object written and read back");
         } else {
-            result.add_finding(Code::SERVER_DISK, "an object came back otherwise than it was written");
+            result.add_finding(
+                Code::SERVER_DISK,
+                "the test object had different content when it was read back",
+            );
         }
         gone.map(drop).map_err(|error| S3Error::CleanupFailed { key, source: Box::new(error) }.into())
     }
@@ -188,7 +191,7 @@ impl S3Session {
                 context.result.add_finding_as(
                     Code::SERVER_CLOCK,
                     outcome,
-                    format!("both clocks are {} apart", largest_unit(apart)),
+                    format!("the server's clock differs from the local clock by {}", largest_unit(apart)),
                 );
             }
         }
@@ -199,7 +202,7 @@ impl S3Session {
             // <https://min.io/docs/minio/linux/operations/monitoring/healthcheck-probe.html>
             let health = self.http.get("/minio/health/cluster").await?;
             if health.status == 503 {
-                context.result.add_finding(Code::SERVER_MEMBERS, "it has no quorum for writes");
+                context.result.add_finding(Code::SERVER_MEMBERS, "the MinIO cluster has no write quorum");
             }
         }
         Ok(())

@@ -45,15 +45,15 @@ pub(super) struct Scram {
 
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ScramError {
-    #[error("its answer is none of {mechanism}")]
+    #[error("the server sent an invalid {mechanism} challenge")]
     InvalidChallenge { mechanism: &'static str },
-    #[error("it answers another client's login")]
+    #[error("the server's SCRAM nonce does not match the client's")]
     NonceMismatch,
-    #[error("it wants a login of more rounds than are computed")]
+    #[error("the server's SCRAM iteration count is not between 1 and {}", ROUNDS_MAX)]
     TooManyIterations,
-    #[error("it refuses the login: {message}")]
+    #[error("the server rejected the credentials: {message}")]
     Rejected { message: String },
-    #[error("it does not know the password itself: is it another server?")]
+    #[error("the server's SCRAM signature is invalid, so it may not be the intended server")]
     InvalidServerProof,
 }
 

@@ -9,8 +9,8 @@ use crate::target::TlsMode;
 pub(super) static TCP: Protocol = Protocol {
     prefix: "",
     schemes: &[scheme("tcp", 0, TlsMode::Disabled)],
-    proves: "a port accepts connections; whether its server works, another protocol tells",
-    query: "a line that is sent, of which the first line that comes back is the answer",
+    proves: "the port accepts TCP connections; this does not show that the server works",
+    query: "a line of text to send; returns the first line of the response",
     options: &[],
     password_variable: "",
     needs_host: true,
@@ -19,7 +19,7 @@ pub(super) static TCP: Protocol = Protocol {
 
 pub(super) static TLS: Protocol = Protocol {
     schemes: &[scheme("tls", 443, TlsMode::Verified)],
-    proves: "a port speaks TLS, under certificates that hold and do not expire soon",
+    proves: "the TLS handshake succeeds, and the certificates are valid and do not expire soon",
     ..TCP
 };
 

@@ -57,7 +57,7 @@ impl<'a> Comparison<'a> {
         let (old_item, new_item) = (&self.old["paths"][path], &self.new["paths"][path]);
         let (old, new) = (&old_item[method], &new_item[method]);
         if new.is_null() {
-            return self.breaks.push(format!("{name} is gone"));
+            return self.breaks.push(format!("{name} was removed"));
         }
         let parameters = |document: &'a Value, item: &'a Value, operation: &'a Value| {
             let all = item["parameters"].items().iter().chain(operation["parameters"].items());
@@ -70,7 +70,7 @@ impl<'a> Comparison<'a> {
             let before = known.iter().find(is_same);
             let place = format!("{name}: parameter {}", parameter["name"].str());
             if parameter["required"] == true && before.is_none_or(|before| before["required"] != true) {
-                self.breaks.push(format!("{place} must be given now"));
+                self.breaks.push(format!("{place} is now required"));
             }
             if let Some(before) = before {
                 self.schema(&place, (&before["schema"], &parameter["schema"]), Writer::Client, 0);
@@ -79,15 +79,15 @@ impl<'a> Comparison<'a> {
         let (old_body, new_body) =
             (resolve(self.old, &old["requestBody"]), resolve(self.new, &new["requestBody"]));
         if new_body["required"] == true && old_body["required"] != true {
-            self.breaks.push(format!("{name}: a body must be given now"));
+            self.breaks.push(format!("{name}: the request body is now required"));
         }
-        self.content(&format!("{name}: body"), (old_body, new_body), Writer::Client);
+        self.content(&format!("{name}: request body"), (old_body, new_body), Writer::Client);
         for (status, response) in entries(&old["responses"]) {
             let now = &new["responses"][status];
             if now.is_null() && status.starts_with('2') {
-                self.breaks.push(format!("{name}: the answer {status} is gone"));
+                self.breaks.push(format!("{name}: response {status} was removed"));
             } else if !now.is_null() {
-                let place = format!("{name}: answer {status}");
+                let place = format!("{name}: response {status}");
                 self.content(&place, (resolve(self.old, response), resolve(self.new, now)), Writer::Server);
             }
         }
@@ -97,7 +97,7 @@ impl<'a> Comparison<'a> {
         for (media, before) in entries(&old["content"]) {
             let now = &new["content"][media];
             if now.is_null() {
-                self.breaks.push(format!("{place}: {media} is gone"));
+                self.breaks.push(format!("{place}: {media} was removed"));
             } else {
                 self.schema(place, (&before["schema"], &now["schema"]), writer, 0);
             }
@@ -117,15 +117,15 @@ impl<'a> Comparison<'a> {
         {
             let words = |types: &BTreeSet<&str>| {
                 let words: Vec<&str> = types.iter().copied().collect();
-                if words.is_empty() { "anything".to_owned() } else { words.join(" or ") }
+                if words.is_empty() { "any type".to_owned() } else { words.join(" or ") }
             };
-            return self.breaks.push(format!("{place} was {}, and is {}", words(&before), words(&now)));
+            return self.breaks.push(format!("{place} changed from {} to {}", words(&before), words(&now)));
         }
         let (written, read) = if writer == Writer::Client { (old, new) } else { (new, old) };
         let unread = written["enum"].items().iter().find(|value| !read["enum"].items().contains(value));
         if let Some(value) = unread.filter(|_| !read["enum"].is_null()) {
-            let verb = if writer == Writer::Client { "is taken no more" } else { "is new" };
-            self.breaks.push(format!("{place}: the value {value} {verb}"));
+            let verb = if writer == Writer::Client { "is no longer accepted" } else { "was added" };
+            self.breaks.push(format!("{place}: enum value {value} {verb}"));
         }
         let is_required =
             |schema: &Value, name: &str| schema["required"].items().iter().any(|known| known == name);
@@ -134,9 +134,9 @@ impl<'a> Comparison<'a> {
             let inner = format!("{place}.{name}");
             let was_sure = is_required(old, name);
             match writer {
-                Writer::Server if now.is_null() => self.breaks.push(format!("{inner} is gone")),
+                Writer::Server if now.is_null() => self.breaks.push(format!("{inner} was removed")),
                 Writer::Server if was_sure && !is_required(new, name) => {
-                    self.breaks.push(format!("{inner} may be missing now"));
+                    self.breaks.push(format!("{inner} is now optional"));
                 }
                 _ => {}
             }
@@ -147,7 +147,7 @@ impl<'a> Comparison<'a> {
         if writer == Writer::Client {
             for name in new["required"].items().iter().map(Value::str).filter(|name| !is_required(old, name))
             {
-                self.breaks.push(format!("{place}.{name} must be given now"));
+                self.breaks.push(format!("{place}.{name} is now required"));
             }
         }
         if !old["items"].is_null() && !new["items"].is_null() {

@@ -5,7 +5,7 @@ use object::Value;
 
 const DEPTH_MAX: usize = 64;
 
-/// Returns the first violation, worded to follow "the answer".
+/// Returns the first violation, worded to follow "the response".
 pub(super) fn first_violation(document: &Value, schema: &Value, value: &Value) -> Option<String> {
     look(document, schema, value, "", 0)
 }
@@ -15,7 +15,7 @@ fn look(document: &Value, schema: &Value, value: &Value, place: &str, depth: usi
     if depth > DEPTH_MAX {
         return None;
     }
-    let at = if place.is_empty() { String::new() } else { format!("has at {place} something that ") };
+    let at = if place.is_empty() { String::new() } else { format!("field {place} ") };
     let inner = |schema: &Value| look(document, schema, value, place, depth + 1);
     if let Some(first_violation) = schema["allOf"].items().iter().find_map(inner) {
         return Some(first_violation);
@@ -23,17 +23,20 @@ fn look(document: &Value, schema: &Value, value: &Value, place: &str, depth: usi
     for choice in ["oneOf", "anyOf"] {
         let choices = schema[choice].items();
         if !choices.is_empty() && choices.iter().all(|schema| inner(schema).is_some()) {
-            return Some(format!("{at}fits none of the schemas of {choice}"));
+            return Some(format!("{at}matches none of the {choice} schemas"));
         }
     }
     let (wanted, kind) = (types(schema), kind(value));
     let fits = wanted.contains(kind) || kind == "integer" && wanted.contains("number");
     if !wanted.is_empty() && !fits {
-        return Some(format!("{at}is {kind}, not {}", wanted.into_iter().collect::<Vec<_>>().join(" or ")));
+        return Some(format!(
+            "{at}has type {kind}, expected {}",
+            wanted.into_iter().collect::<Vec<_>>().join(" or ")
+        ));
     }
     let choices = schema["enum"].items();
     if !choices.is_empty() && !choices.contains(value) && !value.is_null() {
-        return Some(format!("{at}is none of the values that it may have"));
+        return Some(format!("{at}is not one of the enum values"));
     }
     if kind == "object" {
         let missing = schema["required"]
@@ -42,7 +45,7 @@ fn look(document: &Value, schema: &Value, value: &Value, place: &str, depth: usi
             .map(Value::str)
             .find(|name| !value.as_map().is_some_and(|map| map.contains(name)));
         if let Some(name) = missing {
-            return Some(format!("{at}lacks {name}"));
+            return Some(format!("{at}is missing the required property {name:?}"));
         }
         return entries(&schema["properties"]).find_map(|(name, schema)| {
             let found = value.as_map()?.get(name)?;
@@ -86,13 +89,10 @@ mod tests {
         let schema = value!({"$ref": "#/components/schemas/Order"});
         for (answer, flaw_expected) in [
             (value!({"id": 7, "state": "paid", "more": true}), None),
-            (value!({"id": "7"}), Some("has at /id something that is string, not integer")),
-            (value!({"state": "paid"}), Some("lacks id")),
-            (
-                value!({"id": 7, "state": "lost"}),
-                Some("has at /state something that is none of the values that it may have"),
-            ),
-            (value!([]), Some("is array, not object")),
+            (value!({"id": "7"}), Some("field /id has type string, expected integer")),
+            (value!({"state": "paid"}), Some("is missing the required property \"id\"")),
+            (value!({"id": 7, "state": "lost"}), Some("field /state is not one of the enum values")),
+            (value!([]), Some("has type array, expected object")),
         ] {
             assert_eq!(first_violation(&document, &schema, &answer).as_deref(), flaw_expected, "{answer}");
         }
@@ -107,14 +107,14 @@ mod tests {
         assert_eq!(
             breaks(&old, &document(&changed)),
             [
-                "GET /orders: answer 200.id may be missing now",
-                "GET /orders: answer 200.state: the value \"lost\" is new"
+                "GET /orders: response 200.id is now optional",
+                "GET /orders: response 200.state: enum value \"lost\" was added"
             ]
         );
         assert_eq!(
             breaks(&old, &document(&ORDER.replace("integer", "string"))),
-            ["GET /orders: answer 200.id was integer, and is string"]
+            ["GET /orders: response 200.id changed from integer to string"]
         );
-        assert_eq!(breaks(&old, &value!({"openapi": "3.0.0", "paths": {}})), ["GET /orders is gone"]);
+        assert_eq!(breaks(&old, &value!({"openapi": "3.0.0", "paths": {}})), ["GET /orders was removed"]);
     }
 }

@@ -1,0 +1,57 @@
+RIGHTS_WIDENED:
+  meaning: an RBAC role or binding grants more permissions than its manifest
+  example: 'ClusterRole reader: the role now allows get on secrets'
+  causes:
+    - Permissions were added by hand, for example during an incident, and were not removed.
+    - With `--since`, a role or binding was created after the snapshot.
+  fix:
+    - Inspect the object with `kubectl get KIND NAME -o yaml --show-managed-fields`.
+    - Remove the extra rules or subjects, or add them to the source manifest.
+
+POLICY_WEAKENED:
+  meaning: a webhook, quota, policy, PDB or Pod Security level was weakened or deleted
+  example: 'Namespace shop: metadata.labels["pod-security.kubernetes.io/enforce"] is "privileged" (declared as "restricted")'
+  causes:
+    - A policy was relaxed or deleted to unblock a deployment, and was not restored.
+    - A webhook's `failurePolicy` was set to `Ignore` during an outage.
+  fix:
+    - Restore the policy with `kubectl apply -f FILE`, or update the manifest if the change is intended.
+    - Check what was admitted while the policy was weaker.
+
+DEFAULT_CHANGED:
+  meaning: the default StorageClass, IngressClass, PriorityClass or VolumeSnapshotClass has changed
+  example: 'StorageClass fast: metadata.annotations["storageclass.kubernetes.io/is-default-class"] is "false" (declared as "true")'
+  causes:
+    - Another class was made the default by hand, or by an add-on.
+  fix:
+    - Restore the default with `kubectl apply -f FILE`, or update the manifest.
+    - Check which class the objects that were created since then have received.
+
+OBJECT_GONE:
+  meaning: an object in the manifests or the earlier snapshot does not exist in the cluster
+  example: 'ConfigMap shop/settings: not found in the cluster, but is declared in Helm release shop/web, revision 4'
+  causes:
+    - The object was deleted, or was never applied.
+    - The manifest has no namespace, and `-n` was not given.
+  fix:
+    - Create the object with `kubectl apply -f FILE`, or remove it from the manifests.
+    - To find out who deleted it, search the API server's audit log.
+
+OBJECT_CHANGED:
+  meaning: an object differs from its manifest or from the earlier snapshot
+  example: 'Deployment shop/web: spec.replicas is 0 (declared as 3); changed by kubectl-edit at 2026-02-01T11:00:00Z'
+  causes:
+    - The object was changed with `kubectl edit`, `kubectl scale` or `kubectl patch`.
+    - The manifest was changed, but has not been applied.
+  fix:
+    - To keep the change, add it to the source manifest.
+    - To revert it, run `kubectl apply -f FILE`. A field that was added by hand may have to be removed with `kubectl edit`.
+
+OBJECT_NEW:
+  meaning: an object was created after the snapshot given by --since
+  example: 'ConfigMap shop/debug: the object is not in the earlier snapshot'
+  causes:
+    - The object was created by hand, or by a deployment after the snapshot.
+  fix:
+    - Add the object to your manifests, or delete it with `kubectl delete KIND -n NAMESPACE NAME`.
+    - Take a new snapshot with `seaworthy copy take -o FILE.tar.gz`.
