@@ -8,7 +8,7 @@ use view::View;
 
 use crate::check::{Check, Layer, Stage};
 use crate::context::CheckContext;
-use crate::format::listed;
+use crate::format::{agreeing, kubectl, listed, quoted_names};
 use crate::settings::BINDINGS;
 use crate::workload::{self, DesiredState, Template, with_templates};
 
@@ -17,7 +17,7 @@ pub(crate) const CHECK: Check = Check {
     source: "concepts/security/application-security-checklist",
     layer: Layer::Compute,
     stages: &[Stage::Provisioning],
-    description: "workloads are set up as is usually advised",
+    description: "workloads follow best practices for resources, probes, images, security and availability",
     parameters: &[],
     reads: &with_templates![
         "poddisruptionbudgets.policy",
@@ -29,59 +29,67 @@ pub(crate) const CHECK: Check = Check {
     ],
     explains: &[],
     rules: &[
-        Rule::new(Code::BINDING_FOR_NOBODY)
-            .see("reference/access-authn-authz/rbac")
-            .drift()
-            .matters("whoever creates such an account gets its rights", &["delete the binding"]),
+        Rule::new(Code::BINDING_FOR_NOBODY).see("reference/access-authn-authz/rbac").drift().matters(
+            "anyone who can create a ServiceAccount with this name gains the role's permissions",
+            &["correct subjects, or delete the binding:"],
+        ),
         Rule::new(Code::CONTAINER_MAY_BE_ROOT).see("concepts/security/pod-security-standards").matters(
-            "who breaks out of it is root on the node",
-            &["set runAsNonRoot: true in its securityContext"],
+            "an attacker who escapes from a root container is root on the node",
+            &["set securityContext.runAsNonRoot: true"],
         ),
         Rule::new(Code::CONTAINER_NO_LIMIT)
             .see("concepts/configuration/manage-resources-containers")
             .matters(
-                "a leak in it takes other pods of the node down",
-                &["set resources.limits.memory to what it needs at most"],
+                "a memory leak in the container can use up the node's memory and get other pods evicted",
+                &["set resources.limits.memory above the container's peak memory use"],
             ),
         Rule::new(Code::CONTAINER_NO_READINESS).see("concepts/workloads/pods/probes").matters(
-            "it gets requests before it can answer them, at every roll-out",
-            &["give it a readinessProbe"],
+            "during every rollout, the pod receives traffic before it can serve requests",
+            &["add a readinessProbe to the container"],
         ),
         Rule::new(Code::CONTAINER_NO_REQUESTS)
             .see("concepts/configuration/manage-resources-containers")
             .matters(
-                "the scheduler may put it where there is no room, and it is the first to be evicted",
-                &["set resources.requests for cpu and memory"],
+                "the scheduler may place the pod on an overloaded node, and the pod is among the first \
+                 to be evicted",
+                &["set resources.requests.cpu and resources.requests.memory"],
             ),
         Rule::new(Code::CONTAINER_PRIVILEGED).see("concepts/security/pod-security-standards").matters(
-            "who breaks into it owns the node",
-            &["take privileged away, and add the capabilities it needs"],
+            "an attacker who compromises a privileged container has full control of the node",
+            &["remove securityContext.privileged, and list what the container needs in \
+             securityContext.capabilities.add"],
         ),
         Rule::new(Code::IMAGE_MAY_CHANGE).see("concepts/containers/images").matters(
-            "two pods of the same workload may run different programs, and nobody can go back",
-            &["name a version, or a digest"],
+            "pods of the same workload may run different builds, and a rollback does not restore \
+             the previous image",
+            &["pin image to a version tag or a digest"],
         ),
         Rule::new(Code::POD_DEFAULT_ACCOUNT).see("concepts/security/service-accounts").matters(
-            "whatever that account may do, all of them may",
-            &["give them an account of their own, or set automountServiceAccountToken: false"],
+            "every pod that uses the default ServiceAccount gets all permissions that are granted \
+             to it",
+            &["set serviceAccountName to a dedicated ServiceAccount, or set \
+             automountServiceAccountToken: false"],
         ),
         Rule::new(Code::POD_SHARES_HOST).see("concepts/security/pod-security-standards").matters(
-            "network policies do not hold for them, and they can reach what only the node should",
-            &["take hostNetwork, hostPID and hostIPC away"],
+            "the pods can access the node's network, processes or shared memory, and \
+             NetworkPolicies usually do not apply with hostNetwork",
+            &["remove hostNetwork, hostPID and hostIPC from the pod template"],
         ),
         Rule::new(Code::PROBES_ALIKE).see("concepts/workloads/pods/probes").matters(
-            "under load all pods are restarted one after another",
-            &["let the livenessProbe ask something that only a restart can mend, or take it away"],
+            "an overloaded container is restarted instead of only being removed from its Service, \
+             which overloads the other pods",
+            &["make the livenessProbe test only for problems that a restart fixes, or remove it"],
         ),
         Rule::new(Code::WORKLOAD_NO_BUDGET).see("concepts/workloads/pods/disruptions").matters(
-            "a drain of several nodes may take all its pods at once",
-            &["create a PodDisruptionBudget with maxUnavailable: 1"],
+            "a drain of several nodes may evict all pods of the workload at once",
+            &["create a PodDisruptionBudget with maxUnavailable: 1 and the workload's selector"],
         ),
         Rule::new(Code::WORKLOAD_ON_ONE_NODE)
             .see("concepts/scheduling-eviction/topology-spread-constraints")
             .matters(
-                "the loss of this node is the loss of all",
-                &["add topologySpreadConstraints, or an anti-affinity"],
+                "if this node fails, all replicas go down together",
+                &["add topologySpreadConstraints with topologyKey: kubernetes.io/hostname, or a \
+                 podAntiAffinity"],
             ),
     ],
     evaluate,
@@ -90,34 +98,49 @@ pub(crate) const CHECK: Check = Check {
 /// Returns whether the advice applies to a container of a pod spec.
 type Predicate = fn(container: &Value, pod: &Value) -> bool;
 
-/// Per-container advice: the code, the field, the condition and the message.
+/// Per-container advice: the code, the field, the condition and the start of the title.
 const OF_CONTAINERS: &[(Code, &str, Predicate, &str)] = &[
-    (Code::CONTAINER_MAY_BE_ROOT, "securityContext/runAsNonRoot", may_be_root, "may run as root"),
+    (
+        Code::CONTAINER_MAY_BE_ROOT,
+        "securityContext/runAsNonRoot",
+        may_be_root,
+        "runAsNonRoot is not set to true for",
+    ),
     (
         Code::CONTAINER_NO_LIMIT,
         "resources/limits/memory",
         |c, _| c["resources"]["limits"]["memory"].is_null(),
-        "may use all memory of the node",
+        "no memory limit is set for",
     ),
     (
         Code::CONTAINER_NO_READINESS,
         "readinessProbe",
         |c, _| c["readinessProbe"].is_null(),
-        "no readinessProbe",
+        "no readinessProbe is set for",
     ),
-    (Code::CONTAINER_NO_REQUESTS, "resources/requests", asks_for_nothing, "no requests for cpu and memory"),
+    (
+        Code::CONTAINER_NO_REQUESTS,
+        "resources/requests",
+        asks_for_nothing,
+        "a CPU or memory request is missing for",
+    ),
     (
         Code::CONTAINER_PRIVILEGED,
         "securityContext/privileged",
         |c, _| c["securityContext"]["privileged"].bool(),
-        "privileged",
+        "privileged mode is enabled for",
     ),
-    (Code::IMAGE_MAY_CHANGE, "image", |c, _| may_change(c["image"].str()), "the image's tag moves"),
+    (
+        Code::IMAGE_MAY_CHANGE,
+        "image",
+        |c, _| may_change(c["image"].str()),
+        "an unpinned image (no tag, or :latest) is used by",
+    ),
     (
         Code::PROBES_ALIKE,
         "livenessProbe",
         has_probes_alike,
-        "the livenessProbe asks what the readinessProbe asks",
+        "livenessProbe and readinessProbe run the same test in",
     ),
 ];
 
@@ -190,8 +213,7 @@ fn containers(context: &mut CheckContext<'_>, template: &Template<'_>) {
         let pointer = format!("{}/spec/containers/{first}/{place}", template.pointer());
         let at = place.split('/').fold(&containers[*first], |value, field| &value[field]);
         let observed = if at.is_null() { "absent".to_owned() } else { object::json::to_string(at) };
-        let noun = if names.len() == 1 { "container" } else { "containers" };
-        let title = format!("{says}: {noun} {}", listed(&names));
+        let title = format!("{says} {}", quoted_names("container", &names));
         let finding =
             context.finding(*code, template.workload, title).evidence(Evidence::new(pointer, observed));
         context.report(finding);
@@ -205,13 +227,13 @@ fn pods(context: &mut CheckContext<'_>, template: &Template<'_>) {
     if let Some(first) = shared.first() {
         let evidence =
             Evidence::new(format!("{}/spec/{first}", template.pointer()), "true").expected("absent");
-        let title = format!("its pods have {}", listed(&shared));
+        let title = format!("pods use a host namespace: {}", listed(&shared));
         context.report(context.finding(Code::POD_SHARES_HOST, template.workload, title).evidence(evidence));
     }
     let is_default = matches!(spec["serviceAccountName"].str(), "" | "default");
     if is_default && spec["automountServiceAccountToken"].as_bool() != Some(false) {
         let evidence = Evidence::new(format!("{}/spec/serviceAccountName", template.pointer()), "default");
-        let title = "its pods carry the token of the account default";
+        let title = "pods mount the token of the default ServiceAccount";
         context
             .report(context.finding(Code::POD_DEFAULT_ACCOUNT, template.workload, title).evidence(evidence));
     }
@@ -235,7 +257,7 @@ fn together(context: &mut CheckContext<'_>, template: &Template<'_>, has_budget:
         return;
     }
     if context.has_all_in("poddisruptionbudgets.policy", workload.namespace()) && !has_budget {
-        let title = format!("no disruption budget selects its {replicas} pods");
+        let title = format!("workload has {replicas} replicas but no PodDisruptionBudget (PDB)");
         let evidence = Evidence::new("/spec/replicas", replicas.to_string());
         context.report(context.finding(Code::WORKLOAD_NO_BUDGET, workload, title).evidence(evidence));
     }
@@ -246,7 +268,7 @@ fn together(context: &mut CheckContext<'_>, template: &Template<'_>, has_budget:
     let is_alone =
         pods.len() < 2 || node.is_empty() || pods.iter().any(|pod| pod["spec"]["nodeName"] != node);
     if !is_alone && view.count("nodes") > 1 {
-        let title = format!("all its {} pods run on node {node}", pods.len());
+        let title = format!("all {} pods run on the same node, {node}", pods.len());
         let evidence = Evidence::new("/spec/nodeName", node).on(ObjectRef::of(pods[0]));
         context.report(context.finding(Code::WORKLOAD_ON_ONE_NODE, workload, title).evidence(evidence));
     }
@@ -267,8 +289,13 @@ fn binding(context: &mut CheckContext<'_>, binding: &Value) {
         return;
     }
     let names: Vec<&str> = subjects.iter().map(|subject| subject["name"].str()).collect();
-    let title =
-        format!("gives {} to {}, which do not exist", binding["roleRef"]["name"].str(), listed(&names));
-    let evidence = Evidence::new("/subjects", listed(&names)).expected("accounts that exist");
-    context.report(context.finding(Code::BINDING_FOR_NOBODY, binding, title).evidence(evidence));
+    let title = format!(
+        "binding grants role {:?} to {}, which {} not exist",
+        binding["roleRef"]["name"].str(),
+        quoted_names("ServiceAccount", &names),
+        agreeing(names.len(), "does", "do")
+    );
+    let evidence = Evidence::new("/subjects", listed(&names)).expected("an existing ServiceAccount");
+    let finding = context.finding(Code::BINDING_FOR_NOBODY, binding, title).evidence(evidence);
+    context.report(finding.remedy(kubectl("delete", &ObjectRef::of(binding))));
 }

@@ -44,7 +44,7 @@ impl Age {
         self.least >= limit
     }
 
-    /// Formats `for 4 minutes`, or `since 2026-03-10T06:00:00Z` if the age is uncertain.
+    /// Formats `for 4m`, or `since 2026-03-10T06:00:00Z` if the age is uncertain.
     pub(crate) fn lasted(self) -> String {
         match (self.is_known(), self.since) {
             (true, _) => format!("for {}", span(self.least)),
@@ -53,7 +53,7 @@ impl Age {
         }
     }
 
-    /// Formats `4 minutes ago`, or `at 2026-03-10T06:00:00Z` if the age is uncertain.
+    /// Formats `4m ago`, or `at 2026-03-10T06:00:00Z` if the age is uncertain.
     pub(crate) fn ago(self) -> String {
         match (self.is_known(), self.since) {
             (true, _) => format!("{} ago", span(self.least)),
@@ -80,7 +80,7 @@ mod tests {
         assert!(
             exact.is_within(5 * minute) && exact.has_reached(4 * minute) && !exact.has_reached(5 * minute)
         );
-        assert_eq!((exact.lasted(), exact.ago()), ("for 4 minutes".to_owned(), "4 minutes ago".to_owned()));
+        assert_eq!((exact.lasted(), exact.ago()), ("for 4m".to_owned(), "4m ago".to_owned()));
 
         let view = view.up_to(time("2026-03-11T10:00:00Z"));
         let told = Age::of(&view, Some(time("2026-03-10T09:56:00Z")));

@@ -21,7 +21,8 @@ pub(crate) const CHECK: Check = Check {
     source: "concepts/configuration/manage-resources-containers",
     layer: Layer::Compute,
     stages: &[Stage::Provisioning, Stage::PostUpgrade],
-    description: "there is room for what runs when a node or a zone is lost, and no limit is nearly reached",
+    description: "the cluster has spare capacity for the loss of a node or a zone, and no quota or \
+     limit is almost reached",
     parameters: &[NEARLY],
     reads: &[
         "nodes",
@@ -36,45 +37,60 @@ pub(crate) const CHECK: Check = Check {
     ],
     explains: &[],
     rules: &[
-        Rule::new(Code::NODE_ADDRESSES_LOW).drift().matters(
-            "pods that are scheduled there do not start",
-            &["give nodes larger ranges, or let fewer pods run on each"],
-        ),
-        Rule::new(Code::NODE_LOSS_NO_ROOM).matters("some of what runs there does not come back", ADD),
-        Rule::new(Code::NODE_VOLUMES_FULL).see("concepts/storage/storage-limits").matters(
-            "pods with volumes find no place there, whatever room there is",
-            &["add a node, or choose a kind of machine that can hold more"],
-        ),
-        Rule::new(Code::QUOTA_NEARLY_FULL).see("concepts/policy/resource-quotas").drift().matters(
-            "the next roll-out or scaling finds no room, and no pod tells of it",
-            &["kubectl -n {namespace} describe quota {name}", "raise the quota, or scale something down"],
-        ),
-        Rule::new(Code::ROLLOUT_NO_ROOM).matters(
-            "the new pod must run before an old one goes, and it will wait for ever",
-            &["add a node", "or let maxUnavailable be 1, so that an old pod goes first"],
-        ),
-        Rule::new(Code::SERVICE_ADDRESSES_LOW)
-            .see("concepts/services-networking/cluster-ip-allocation")
+        Rule::new(Code::NODE_ADDRESSES_LOW)
+            .see("concepts/cluster-administration/networking")
             .drift()
             .matters(
-                "no new Service can be created then",
-                &["add a ServiceCIDR with another range: \
-                 https://kubernetes.io/docs/tasks/network/extend-service-ip-ranges/"],
+                "when the node runs out of pod IP addresses, new pods on it get stuck in \
+                 ContainerCreating",
+                &["lower maxPods in the kubelet configuration, or give new nodes a larger spec.podCIDR \
+                 with kube-controller-manager's --node-cidr-mask-size"],
             ),
+        Rule::new(Code::NODE_LOSS_NO_ROOM)
+            .matters("if the node fails or is drained, some of its pods stay Pending", ADD),
+        Rule::new(Code::NODE_VOLUMES_FULL).see("concepts/storage/storage-limits").matters(
+            "at the attach limit, pods with these volumes cannot be scheduled on the node, even if \
+             it has free CPU and memory",
+            &[
+                "add a node, or use an instance type with a higher volume attach limit",
+                "kubectl describe csinode {name}",
+            ],
+        ),
+        Rule::new(Code::QUOTA_NEARLY_FULL).see("concepts/policy/resource-quotas").drift().matters(
+            "the next rollout or scale-up may fail with \"exceeded quota\", which kubectl get pods \
+             does not show",
+            &[
+                "raise spec.hard in the ResourceQuota, or scale down a workload in the namespace",
+                "kubectl -n {namespace} describe quota {name}",
+            ],
+        ),
+        Rule::new(Code::ROLLOUT_NO_ROOM).see("concepts/workloads/controllers/deployment").matters(
+            "a rolling update starts a new pod before it stops an old one, and the new pod would \
+             stay Pending",
+            &["add a node, or set spec.strategy.rollingUpdate.maxUnavailable: 1 so that an old pod \
+             stops first"],
+        ),
+        Rule::new(Code::SERVICE_ADDRESSES_LOW).see("tasks/network/extend-service-ip-ranges").drift().matters(
+            "when the range is full, no Service that needs a ClusterIP can be created",
+            &["create another ServiceCIDR with a new range in spec.cidrs", "kubectl get servicecidrs"],
+        ),
         Rule::new(Code::ZONE_LOSS_NO_ROOM)
-            .see("concepts/scheduling-eviction/topology-spread-constraints")
-            .matters("some of what runs there does not come back", ADD),
+            .see("setup/best-practices/multiple-zones")
+            .matters("if the zone fails, some of its pods stay Pending", ADD),
     ],
     evaluate,
 };
 
-const ADD: &[&str] = &["add a node", "or let pods ask for no more than they use"];
+const ADD: &[&str] = &[
+    "add a node, or lower resources.requests of pods that request more than they use",
+    "kubectl describe nodes",
+];
 
 const NEARLY: Parameter = Parameter {
     name: "nearly",
     of: crate::ParameterType::Int { min: 1, max: 100 },
     default: "90",
-    meaning: "from how many percent on a limit is nearly reached",
+    meaning: "the percentage of a quota, IP range or volume limit at which the check warns",
 };
 
 const ZONE: &str = "topology.kubernetes.io/zone";
@@ -98,7 +114,7 @@ fn evaluate(context: &mut CheckContext<'_>) {
         self::quota(context, quota);
     }
     let is_known = context.view().namespace().is_none()
-        && context.knows("pods", "", || "how much room the nodes have left is unknown".to_owned());
+        && context.knows("pods", "", || "could not compute the free capacity of the nodes".to_owned());
     if is_known {
         let facts = context.indexes();
         let rooms: Vec<NodeCapacity<'_>> = nodes
@@ -107,7 +123,7 @@ fn evaluate(context: &mut CheckContext<'_>) {
             .map(|node| NodeCapacity::of(&facts, node))
             .collect();
         if let Some(who) = grows(context.view(), &nodes) {
-            context.note(format!("{who} adds nodes when they are needed: room was not judged"));
+            context.note(format!("spare capacity was not checked, because {who} adds nodes on demand"));
         } else {
             // If not even a rollout fits, a finding about node loss adds nothing.
             if !rollouts(context, &rooms) {
@@ -172,18 +188,22 @@ fn losses(context: &mut CheckContext<'_>, rooms: &[NodeCapacity<'_>]) {
         zones.entry(room.node.label(ZONE).unwrap_or_default()).or_default().push(room);
     }
     if let Some((worst, what)) = worst_loss(rooms, &by_node) {
-        let title = format!("if it is lost, {what}");
-        let evidence = Evidence::new("/status/allocatable", "too little on the other nodes");
+        let title = format!("not enough spare capacity if this node fails: {what}");
+        let evidence = Evidence::new("/status/allocatable", "not enough on the other nodes");
         let finding = context.finding(Code::NODE_LOSS_NO_ROOM, worst[0].node, title).about(["nodes"]);
         return context.report(finding.evidence(evidence));
     }
     let by_zone: Vec<Vec<&NodeCapacity<'_>>> = zones.into_values().collect();
     if let Some((worst, what)) = worst_loss(rooms, &by_zone) {
         let zone = worst[0].node.label(ZONE).unwrap_or_default();
-        let title = format!("if zone {zone} is lost with its {}, {what}", plural(worst.len() as u64, "node"));
+        let title = format!(
+            "not enough spare capacity if zone {zone} ({}) fails: {what}",
+            plural(worst.len() as u64, "node")
+        );
         let finding = context
             .finding(Code::ZONE_LOSS_NO_ROOM, worst[0].node, title)
             .about(["zones"])
+            .shown_as(format!("Zone {zone}"))
             .affecting(worst.iter().map(|room| ObjectRef::of(room.node)))
             .evidence(Evidence::new(format!("/metadata/labels/{}", ZONE.replace('/', "~1")), zone));
         context.report(finding);
@@ -208,7 +228,7 @@ fn worst_loss<'g, 'a>(
             let share = missing as f64 / moves.max(1) as f64;
             if missing > 0 && worst.as_ref().is_none_or(|(most, _, _)| share > *most) {
                 let (moves, left) = (amount(name, moves), amount(name, free - own));
-                let what = format!("its pods need {moves}, and the others have {left} left");
+                let what = format!("its pods request {moves}, but the other nodes have only {left} free");
                 worst = Some((share, group, what));
             }
         }
@@ -239,8 +259,8 @@ fn rollouts(context: &mut CheckContext<'_>, rooms: &[NodeCapacity<'_>]) -> bool 
         let replicas = spec["replicas"].as_i64().unwrap_or(1);
         // Other rules cover Deployments that are unhealthy or rolling out.
         let counts = ["availableReplicas", "replicas", "updatedReplicas"];
-        let is_well = replicas > 0 && counts.iter().all(|count| status[*count].int() == replicas);
-        if !is_well || !needs_room(spec, replicas) {
+        let is_healthy = replicas > 0 && counts.iter().all(|count| status[*count].int() == replicas);
+        if !is_healthy || !needs_room(spec, replicas) {
             continue;
         }
         let pod = &spec["template"];
@@ -264,9 +284,13 @@ fn rollouts(context: &mut CheckContext<'_>, rooms: &[NodeCapacity<'_>]) -> bool 
     let asked: Vec<String> = asked.collect();
     let more = match stuck.len() {
         1 => String::new(),
-        count => format!("; likewise {}", plural(count as u64 - 1, "other Deployment")),
+        count => format!("; also affects {}", plural(count as u64 - 1, "other Deployment")),
     };
-    let title = format!("no node has room for one pod more, which asks for {}{more}", listed(&asked));
+    let title = format!(
+        "the next rollout will stall: no node has capacity for one extra pod, which requests \
+         {}{more}",
+        listed(&asked)
+    );
     let finding = context
         .finding(Code::ROLLOUT_NO_ROOM, largest, title)
         .about(["roll-outs"])
@@ -299,15 +323,19 @@ fn quota(context: &mut CheckContext<'_>, quota: &Value) {
         let read = |value: &Value| Quantity::of(value).map_or(0.0, Quantity::approximate);
         let (most, now) = (read(hard), read(&used[name.as_str()]));
         let is_full = is_amount(name.as_str()) && most > 0.0 && now * 100.0 >= most * nearly;
-        is_full.then(|| format!("{name} {} of {}", used[name.as_str()].str(), hard.str()))
+        is_full.then(|| format!("{name} {}/{}", used[name.as_str()].str(), hard.str()))
     });
     let full: Vec<String> = full.collect();
     if full.is_empty() {
         return;
     }
     let finding = context
-        .finding(Code::QUOTA_NEARLY_FULL, quota, format!("nearly used up: {}", listed(&full)))
-        .evidence(Evidence::new("/status/used", full[0].clone()).expected("less"));
+        .finding(
+            Code::QUOTA_NEARLY_FULL,
+            quota,
+            format!("ResourceQuota is almost used up: {}", listed(&full)),
+        )
+        .evidence(Evidence::new("/status/used", full[0].clone()).expected("well below status.hard"));
     context.report(finding);
 }
 
@@ -334,7 +362,7 @@ fn addresses(context: &mut CheckContext<'_>, node: &Value) {
     if usable == 0 || used * 100 < usable * context.count(&NEARLY) {
         return;
     }
-    let title = format!("{used} of {usable} addresses for its pods are taken");
+    let title = format!("node uses {used}/{usable} pod IP addresses in {cidr}");
     let finding = context
         .finding(Code::NODE_ADDRESSES_LOW, node, title)
         .evidence(Evidence::new("/spec/podCIDR", cidr).expected("a larger range"));
@@ -355,10 +383,10 @@ fn service_addresses(context: &mut CheckContext<'_>) {
     if used * 100 < size * context.count(&NEARLY) {
         return;
     }
-    let title = format!("{used} of {size} addresses for Services are taken");
+    let title = format!("Services use {used}/{size} ClusterIP addresses");
     let finding = context
         .finding(Code::SERVICE_ADDRESSES_LOW, last, title)
-        .evidence(Evidence::new("/spec/cidrs", size.to_string()).expected("more"));
+        .evidence(Evidence::new("/spec/cidrs", size.to_string()).expected("a larger range"));
     context.report(finding);
 }
 
@@ -378,7 +406,7 @@ fn volumes(context: &mut CheckContext<'_>) {
                 continue;
             }
             let on = ObjectRef::new("v1", "Node", "", node.name());
-            let title = format!("{held} of at most {most} volumes of {name} are attached to it");
+            let title = format!("node uses {held}/{most} volume attachments of CSI driver {name}");
             let evidence = Evidence::new(format!("/spec/drivers/{at}/allocatable/count"), most.to_string());
             let finding = context
                 .finding_on(Code::NODE_VOLUMES_FULL, on, title)

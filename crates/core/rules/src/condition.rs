@@ -9,7 +9,7 @@ use crate::format::cause;
 pub(crate) fn evidence(object: &Value, kind: &str, field: &str, expected: &str) -> Evidence {
     let conditions = object.conditions();
     let Some(index) = conditions.iter().position(|condition| condition["type"] == kind) else {
-        return Evidence::new("/status/conditions", format!("no condition {kind}")).expected(expected);
+        return Evidence::new("/status/conditions", format!("no {kind} condition")).expected(expected);
     };
     let observed = conditions[index][field].str();
     Evidence::new(format!("/status/conditions/{index}/{field}"), observed).expected(expected)

@@ -9,7 +9,7 @@ use view::placement::{matches_node, requests};
 use crate::Parameter;
 use crate::check::{Check, Layer, Stage};
 use crate::context::CheckContext;
-use crate::format::listed;
+use crate::format::{listed, plural};
 use crate::workload;
 
 pub(crate) const CHECK: Check = Check {
@@ -17,7 +17,7 @@ pub(crate) const CHECK: Check = Check {
     source: "concepts/extend-kubernetes/compute-storage-net/device-plugins",
     layer: Layer::Accelerators,
     stages: &[Stage::Provisioning, Stage::Dependency, Stage::PostUpgrade],
-    description: "every GPU or other device of a node works and can be used",
+    description: "every GPU or other device on a node is healthy and can be allocated to pods",
     parameters: &[GRACE],
     reads: &[
         "nodes",
@@ -29,54 +29,77 @@ pub(crate) const CHECK: Check = Check {
     explains: &[],
     rules: &[
         Rule::new(Code::DEVICES_LOST).matters(
-            "pods that need them wait, and what is paid for stands idle",
+            "pods that request these devices may stay Pending while the hardware is unused",
             &[
                 "kubectl describe node {name}",
-                "look into the device plugin's log and the driver on this node",
+                "read the device plugin's log on the node, and check the driver (for NVIDIA GPUs, with \
+                 nvidia-smi)",
             ],
         ),
-        Rule::new(Code::DEVICES_NOT_ADVERTISED).matters(
-            "pods that need them wait, and what is paid for stands idle",
-            &["kubectl describe node {name}", "see that the device plugin runs on this node"],
+        Rule::new(Code::DEVICES_NOT_ADVERTISED).see("tasks/manage-gpus/scheduling-gpus").matters(
+            "pods that request these devices may stay Pending while the hardware is unused",
+            &["kubectl describe node {name}", "check that the NVIDIA device plugin is running on the node"],
         ),
         Rule::new(Code::DEVICES_SCATTERED)
             .matters(
-                "the pod waits although what it needs stands idle",
-                &["move pods that hold few devices together, so that one node becomes free"],
+                "the pod stays Pending although the cluster has enough free devices in total",
+                &[
+                    "move pods that use few devices onto the same nodes, so that one node has enough free \
+                     devices",
+                    "kubectl -n {namespace} describe pod {name}",
+                ],
             )
             .explains(&[Code::POD_UNSCHEDULABLE]),
-        Rule::new(Code::DEVICE_DRIVERS_DIFFER).drift().matters(
-            "a job that runs on several of them fails or is slowed down",
+        Rule::new(Code::DEVICE_DRIVERS_DIFFER).see("tasks/manage-gpus/scheduling-gpus").drift().matters(
+            "a job that runs on several of these nodes may fail or run slowly",
             &[
                 "kubectl get nodes -L nvidia.com/cuda.driver-version.full",
-                "finish the upgrade of the drivers",
+                "upgrade the remaining nodes to the same driver version",
             ],
         ),
-        Rule::new(Code::DEVICE_LAYOUT_FAILED).matters(
-            "its GPUs are not shared as asked for",
-            &["kubectl describe node {name}", "read the log of mig-manager there"],
+        Rule::new(Code::DEVICE_LAYOUT_FAILED)
+            .see("https://docs.nvidia.com/datacenter/cloud-native/gpu-operator/latest/gpu-operator-mig.html")
+            .matters(
+                "the node's GPUs are not partitioned as configured, so pods that request MIG devices \
+                 may stay Pending",
+                &[
+                    "kubectl describe node {name}",
+                    "read the log of the nvidia-mig-manager pod on the node, and check the label \
+                     nvidia.com/mig.config",
+                ],
+            ),
+        Rule::new(Code::DEVICE_OPERATOR_NOT_READY).see("tasks/manage-gpus/scheduling-gpus").matters(
+            "GPUs on some nodes cannot be used",
+            &["kubectl describe clusterpolicies.nvidia.com {name}"],
         ),
-        Rule::new(Code::DEVICE_OPERATOR_NOT_READY)
-            .matters("GPUs of some nodes cannot be used", &["kubectl describe clusterpolicy {name}"]),
         Rule::new(Code::DEVICE_POOL_INCOMPLETE)
             .see("concepts/scheduling-eviction/dynamic-resource-allocation")
-            .matters("no claim is given any of them", &["read the log of the driver on that node"]),
+            .matters(
+                "the scheduler allocates no devices from an incomplete pool to ResourceClaims",
+                &["read the log of the DRA driver that publishes the pool", "kubectl get resourceslices"],
+            ),
         Rule::new(Code::DEVICE_UNHEALTHY).matters(
-            "its work may be wrong or hang",
-            &["kubectl -n {namespace} describe pod {name}", "move it to another node and repair the device"],
+            "the container may hang or compute wrong results",
+            &[
+                "kubectl -n {namespace} describe pod {name}",
+                "move the pod to another node, then reset or replace the device",
+            ],
         ),
         Rule::new(Code::RESOURCE_CLAIM_WAITING)
             .see("concepts/scheduling-eviction/dynamic-resource-allocation")
             .matters(
-                "the pod does not start",
+                "the pod stays Pending until its ResourceClaim is allocated",
                 &["kubectl -n {namespace} describe resourceclaim {name}", "kubectl get resourceslices"],
             ),
     ],
     evaluate,
 };
 
-const GRACE: Parameter =
-    Parameter::duration("grace", "10m", "how long devices may be missing before it fails");
+const GRACE: Parameter = Parameter::duration(
+    "grace",
+    "10m",
+    "how long devices may be missing or unallocated before the check fails",
+);
 
 /// GPU feature discovery labels: the count label, the resource, and the label with the sharing factor.
 const COUNTED: &[(&str, &str, &str)] =
@@ -97,7 +120,7 @@ fn evaluate(context: &mut CheckContext<'_>) {
         layout(context, node);
     }
     drivers(context, &with_devices);
-    context.knows("pods", "", || "whether pods have unhealthy devices is unknown".to_owned());
+    context.knows("pods", "", || "could not check whether pods use unhealthy devices".to_owned());
     for pod in view.list("pods") {
         unhealthy(context, pod);
     }
@@ -112,7 +135,11 @@ fn evaluate(context: &mut CheckContext<'_>) {
             let evidence = Evidence::new("/status/state", state).expected("ready");
             context.report(
                 context
-                    .finding(Code::DEVICE_OPERATOR_NOT_READY, policy, "its state is notReady")
+                    .finding(
+                        Code::DEVICE_OPERATOR_NOT_READY,
+                        policy,
+                        "the NVIDIA GPU Operator reports state notReady",
+                    )
                     .evidence(evidence),
             );
         }
@@ -144,7 +171,10 @@ fn lost(context: &mut CheckContext<'_>, node: &Value) {
     for (name, there) in devices(node) {
         let usable = count(&node["status"]["allocatable"][name]);
         if usable < there {
-            let title = format!("{} of {there} {name} cannot be used", there.saturating_sub(usable));
+            let title = format!(
+                "node has {} ({name}: capacity {there}, allocatable {usable})",
+                plural(there.saturating_sub(usable).unsigned_abs(), "unusable device")
+            );
             let pointer = format!("/status/allocatable/{}", name.replace('/', "~1"));
             let finding = context
                 .finding(Code::DEVICES_LOST, node, title)
@@ -169,7 +199,10 @@ fn not_advertised(context: &mut CheckContext<'_>, node: &Value) {
         {
             continue;
         }
-        let title = format!("{found} GPUs were found on it, and {there} {name} are there for pods");
+        let title = format!(
+            "node has {}, but advertises {there} {name} to pods",
+            plural(found.unsigned_abs(), "GPU")
+        );
         let evidence =
             Evidence::new(format!("/metadata/labels/{}", label.replace('/', "~1")), found.to_string());
         context.report(context.finding(Code::DEVICES_NOT_ADVERTISED, node, title).evidence(evidence));
@@ -178,10 +211,10 @@ fn not_advertised(context: &mut CheckContext<'_>, node: &Value) {
 
 fn layout(context: &mut CheckContext<'_>, node: &Value) {
     if node.label("nvidia.com/mig.config.state") == Some("failed") {
-        let wanted = node.label("nvidia.com/mig.config").unwrap_or("asked for");
+        let wanted = node.label("nvidia.com/mig.config").unwrap_or("unknown");
         let evidence =
             Evidence::new("/metadata/labels/nvidia.com~1mig.config.state", "failed").expected("success");
-        let title = format!("the layout {wanted} of its GPUs could not be applied");
+        let title = format!("MIG configuration {wanted:?} could not be applied to the GPUs");
         context.report(context.finding(Code::DEVICE_LAYOUT_FAILED, node, title).evidence(evidence));
     }
 }
@@ -197,9 +230,11 @@ fn drivers(context: &mut CheckContext<'_>, nodes: &[&Value]) {
     for (product, drivers) in by_product.into_iter().filter(|(_, drivers)| drivers.len() > 1) {
         // Report the least common driver version.
         let Some((_, fewest)) = drivers.iter().min_by_key(|(_, nodes)| nodes.len()) else { continue };
-        let told: Vec<String> =
-            drivers.iter().map(|(driver, nodes)| format!("{driver} on {}", nodes.len())).collect();
-        let title = format!("nodes with {product} have different drivers: {}", listed(&told));
+        let told: Vec<String> = drivers
+            .iter()
+            .map(|(driver, nodes)| format!("{driver} on {}", plural(nodes.len() as u64, "node")))
+            .collect();
+        let title = format!("nodes with {product} GPUs run different driver versions: {}", listed(&told));
         let finding = context
             .finding(Code::DEVICE_DRIVERS_DIFFER, fewest[0], title)
             .about(["nodes with", product])
@@ -216,7 +251,7 @@ fn unhealthy(context: &mut CheckContext<'_>, pod: &Value) {
             let Some(device) = ill else { continue };
             let (container, name) = (status["name"].str(), resource["name"].str());
             let title = format!(
-                "container {container} has {name} {}, which is unhealthy",
+                "container {container:?} uses the Unhealthy device {} ({name})",
                 device["resourceID"].str()
             );
             let evidence =
@@ -255,8 +290,10 @@ fn scattered(context: &mut CheckContext<'_>, nodes: &[&Value]) {
             if most >= *wanted || all < *wanted || !could {
                 continue;
             }
-            let title =
-                format!("waits for {wanted} {name}: {all} are free, but no more than {most} on one node");
+            let title = format!(
+                "pod is Pending and requests {wanted} {name}; the cluster has {all} free, but no \
+                 single node has more than {most}"
+            );
             let finding = context
                 .finding(Code::DEVICES_SCATTERED, pod, title)
                 .owned_by(workload::of_pod(view, pod))
@@ -279,7 +316,7 @@ fn waiting(context: &mut CheckContext<'_>, claim: &Value) {
         .finding(
             Code::RESOURCE_CLAIM_WAITING,
             claim,
-            format!("has waited for its devices {}", waited.lasted()),
+            format!("ResourceClaim has been pending (no devices allocated) {}", waited.lasted()),
         )
         .affecting(pod.map(ObjectRef::of))
         .evidence(Evidence::new("/spec/devices", "not allocated").expected("allocated"));
@@ -301,7 +338,8 @@ fn pools(context: &mut CheckContext<'_>) {
         if there >= wanted || context.age(newest).is_within(context.duration(&GRACE)) {
             continue;
         }
-        let title = format!("{driver} has told {there} of {wanted} slices of pool {pool}");
+        let title =
+            format!("driver {driver} has published only {there} of {wanted} ResourceSlices of pool {pool:?}");
         let evidence = Evidence::new("/spec/pool/resourceSliceCount", wanted.to_string());
         let finding =
             context.finding(Code::DEVICE_POOL_INCOMPLETE, newest, title).about(["pool", driver, pool]);

@@ -18,7 +18,7 @@ const DROPPED: &[&str] = &[
     "observedGeneration",
 ];
 /// Fields with arbitrary values: a pod's node and addresses, and template hashes.
-const CHANCE: &[&str] = &[
+const ARBITRARY: &[&str] = &[
     "pod-template-hash",
     "controller-revision-hash",
     "controller-uid",
@@ -175,7 +175,7 @@ impl GeneratedNames {
     /// Returns a value without its arbitrary parts.
     pub(crate) fn reduce(&self, value: &Value, key: &str) -> Value {
         match value {
-            _ if CHANCE.contains(&key) && !value.is_null() && value.str() != "None" => "<chance>".into(),
+            _ if ARBITRARY.contains(&key) && !value.is_null() && value.str() != "None" => "<varies>".into(),
             Value::Map(map) => {
                 let kept = map.iter().filter(|(key, _)| !DROPPED.contains(&key.as_str()));
                 kept.map(|(key, value)| (key.clone(), self.reduce(value, key.as_str()))).collect()
@@ -188,8 +188,8 @@ impl GeneratedNames {
                 items.into()
             }
             Value::Str(text) if is_time(text) => "<time>".into(),
-            Value::Str(text) if text.starts_with("kube-api-access-") => "kube-api-access-<chance>".into(),
-            Value::Str(_) if matches!(key, "clusterIPs" | "addresses") => "<chance>".into(),
+            Value::Str(text) if text.starts_with("kube-api-access-") => "kube-api-access-<varies>".into(),
+            Value::Str(_) if matches!(key, "clusterIPs" | "addresses") => "<varies>".into(),
             Value::Str(text) => self.text(text).into(),
             other => other.clone(),
         }

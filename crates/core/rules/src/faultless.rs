@@ -3,6 +3,7 @@
 //! Cluster Management Controllers", OSDI 2022).
 
 use crate::equivalence::{GeneratedNames, is_sign_of_life};
+use crate::format::plural;
 use crate::property::{KindName, Outcome, Subject, Verdict, Violation};
 use object::{FieldPath, ObjectExt, Text, Value, json, name_fits};
 use std::collections::{BTreeMap, BTreeSet};
@@ -97,7 +98,7 @@ pub struct Difference {
     pub mask: Mask,
     /// The value in the run with faults.
     pub observed: String,
-    /// A description that applies to any object of the kind.
+    /// A description that applies to any object of the kind. It is part of the key by which a search identifies a bug.
     pub how: String,
     /// The value in the run without faults.
     pub faultless: String,
@@ -257,8 +258,8 @@ impl Tally {
                 revision,
                 object: Subject { kind, namespace, name, uid, part },
                 observed: first.observed.clone(),
-                allowed: format!("{}, as without faults", first.faultless),
-                evidence: listed.chain((more > 0).then(|| format!("{more} more differences"))).collect(),
+                allowed: format!("{} (as in the run without faults)", first.faultless),
+                evidence: listed.chain((more > 0).then(|| plural(more as u64, "more difference"))).collect(),
             }
         });
         Verdict::of_run(property, Some(violation))

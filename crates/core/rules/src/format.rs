@@ -1,9 +1,26 @@
 //! Formatting of causes, counts and lists for messages.
 
-pub(crate) use report::duration::approximate as span;
+use std::time::Duration;
+
+use report::ObjectRef;
 
 /// A longer cause is shortened in the middle, which keeps the component and the root error.
 const CAUSE_MAX: usize = 260;
+
+/// Formats a duration as kubectl does: `60s`, `4m30s`, `25d`.
+pub(crate) fn span(duration: Duration) -> String {
+    api_formats::human_duration(i64::try_from(duration.as_secs()).unwrap_or(i64::MAX))
+}
+
+/// Formats a kubectl command on an object, with its names quoted for a shell: `kubectl -n shop describe pod cart`.
+pub(crate) fn kubectl(verb: &str, object: &ObjectRef) -> String {
+    let namespace = match object.namespace.as_str() {
+        "" => String::new(),
+        namespace => format!(" -n {}", redact::shell_word(namespace)),
+    };
+    let kind = redact::name_argument(&object.kind.to_lowercase());
+    format!("kubectl{namespace} {verb} {kind} {}", redact::name_argument(&object.name))
+}
 
 /// Formats a component's message as one line of limited length.
 pub(crate) fn cause(text: &str) -> String {
@@ -27,6 +44,17 @@ pub(crate) fn cause(text: &str) -> String {
 /// Formats a count with its noun: `1 pod`, `2 pods`.
 pub(crate) fn plural(count: u64, noun: &str) -> String {
     format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
+}
+
+/// Returns the form of a word that agrees with a count.
+pub(crate) fn agreeing<'w>(count: usize, one: &'w str, many: &'w str) -> &'w str {
+    if count == 1 { one } else { many }
+}
+
+/// Formats names in quotes, after their noun: `key "a"`, `keys "a" and "b"`.
+pub(crate) fn quoted_names(noun: &str, names: &[&str]) -> String {
+    let quoted: Vec<String> = names.iter().map(|name| format!("{name:?}")).collect();
+    format!("{noun}{} {}", agreeing(names.len(), "", "s"), listed(&quoted))
 }
 
 /// Formats `a, b and c`. A long list is truncated.
@@ -53,6 +81,14 @@ mod tests {
         let long = cause(&format!("who complains: {} is not a directory", "x ".repeat(400)));
         assert!(long.starts_with("who complains: ") && long.ends_with("is not a directory"), "{long}");
         assert!(long.chars().count() < CAUSE_MAX + 10);
+    }
+
+    #[test]
+    fn commands_quote_their_names() {
+        let command = |namespace, name| kubectl("edit", &ObjectRef::new("batch/v1", "Job", namespace, name));
+        assert_eq!(command("shop", "report"), "kubectl -n shop edit job report");
+        assert_eq!(command("", "a; b"), "kubectl edit job 'a; b'");
+        assert_eq!(command("", "--all"), "kubectl edit job -- --all");
     }
 
     #[test]

@@ -7,7 +7,7 @@ use report::{Code, Evidence, ObjectRef, Rule};
 
 use crate::check::{Check, Layer, Stage};
 use crate::context::CheckContext;
-use crate::format::listed;
+use crate::format::{listed, plural};
 use crate::{Parameter, condition};
 
 pub(crate) const CHECK: Check = Check {
@@ -15,111 +15,163 @@ pub(crate) const CHECK: Check = Check {
     source: "reference/node/node-status",
     layer: Layer::Compute,
     stages: &[Stage::Provisioning, Stage::PostUpgrade],
-    description: "every node is ready, has room left, and runs a kubelet that its API server supports",
+    description: "every node is Ready, can accept more pods, and runs a kubelet version that the API \
+     server supports",
     parameters: &[READY_GRACE, SILENT_GRACE, CORDON_WARN],
     reads: &["nodes", "pods", "leases.coordination.k8s.io"],
     explains: &[],
     rules: &[
-        Rule::new(Code::NODE_CORDONED).drift().matters(
-            "its room is paid for and missing when another node fails",
+        Rule::new(Code::NODE_CORDONED).see("tasks/administer-cluster/safely-drain-node").drift().matters(
+            "no new pods are scheduled on the node, so its capacity is not available when another \
+             node fails",
             &["kubectl uncordon {name}"],
         ),
         Rule::new(Code::NODE_DISK_PRESSURE)
             .see("concepts/scheduling-eviction/node-pressure-eviction")
             .matters(
-                "its kubelet evicts pods and takes no new ones",
-                &["kubectl describe node {name}", "free space on the node, or give it a larger disk"],
+                "the kubelet evicts pods, and no new pods are scheduled on the node",
+                &[
+                    "kubectl describe node {name}",
+                    "free disk space on the node (unused images, logs, emptyDir volumes), or give it a \
+                     larger disk",
+                ],
             ),
-        Rule::new(Code::NODE_FULL).matters(
-            "no more fit there, whatever room they need",
-            &["raise maxPods of its kubelet and the addresses of its pods, or add a node"],
+        Rule::new(Code::NODE_FULL).see("setup/best-practices/cluster-large").matters(
+            "at its pod limit, the node accepts no more pods, even if it has free CPU and memory",
+            &["add a node, or raise maxPods in the kubelet configuration if the node's pod CIDR has \
+             enough addresses"],
         ),
         Rule::new(Code::NODE_KUBELET_TOO_NEW)
             .see("https://kubernetes.io/releases/version-skew-policy/")
             .matters(
-                "Kubernetes does not support it: the kubelet may use what the server does not know",
-                &["upgrade the API server first: https://kubernetes.io/releases/version-skew-policy/"],
+                "the version skew policy forbids this, because the kubelet may use features that the \
+                 API server lacks",
+                &[
+                    "upgrade the control plane, or replace the node with one that runs the API server's \
+                     version",
+                    "kubectl get nodes",
+                ],
             ),
         Rule::new(Code::NODE_KUBELET_TOO_OLD)
             .see("https://kubernetes.io/releases/version-skew-policy/")
             .matters(
-                "Kubernetes does not support it, and the next upgrade of the API server may lose the node",
-                &["upgrade the node: https://kubernetes.io/releases/version-skew-policy/"],
+                "the version skew policy does not support this kubelet, and the node may become \
+                 NotReady at the next control plane upgrade",
+                &[
+                    "drain the node, then upgrade its kubelet or replace the node:",
+                    "kubectl drain --ignore-daemonsets {name}",
+                ],
             ),
         Rule::new(Code::NODE_MEMORY_PRESSURE)
             .see("concepts/scheduling-eviction/node-pressure-eviction")
             .matters(
-                "its kubelet evicts pods that use more than they asked for",
-                &["kubectl describe node {name}", "find what uses the memory, or add a node"],
+                "the kubelet evicts pods, starting with those that use more memory than they request",
+                &[
+                    "kubectl describe node {name}",
+                    "raise resources.requests.memory of the pods that use more than they request, or add a \
+                     node",
+                ],
             ),
         Rule::new(Code::NODE_NETWORK_UNAVAILABLE).matters(
-            "pods on it reach nobody, and no new ones come",
-            &["kubectl describe node {name}", "look at the network plugin's pod on this node"],
+            "pods on the node have no network connectivity, and no new pods are scheduled on it",
+            &[
+                "kubectl describe node {name}",
+                "check the CNI plugin's pod on the node, and the cloud provider's routes to the node",
+            ],
         ),
         Rule::new(Code::NODE_NOT_READY).matters(
-            "its pods are taken away, and no new ones come",
-            &["kubectl describe node {name}", "look into the kubelet and the runtime of the node"],
+            "the node's pods are evicted, and no new pods are scheduled on it",
+            &[
+                "kubectl describe node {name}",
+                "check the kubelet and the container runtime on the node, for example with journalctl \
+                 -u kubelet",
+            ],
         ),
         Rule::new(Code::NODE_PID_PRESSURE)
             .see("concepts/scheduling-eviction/node-pressure-eviction")
             .matters(
-                "processes on it fail to start others, the node's own included",
-                &["kubectl describe node {name}", "find the pod that starts so many"],
+                "new processes cannot start on the node, including those of the kubelet and the \
+                 container runtime",
+                &[
+                    "kubectl describe node {name}",
+                    "find the pod that creates too many processes, and set podPidsLimit in the kubelet \
+                     configuration",
+                ],
             ),
         Rule::new(Code::NODE_PROBLEM).see("tasks/debug/debug-cluster/monitor-node-health").matters(
-            "what runs there may hang or lose data",
-            &["kubectl describe node {name}", "repair or replace the node"],
+            "pods on the node may hang or lose data",
+            &["kubectl describe node {name}", "drain the node, then repair or replace it"],
         ),
-        Rule::new(Code::NODE_POOL_MIXED).drift().matters(
-            "what works on one of them may fail on the next",
-            &["finish the upgrade of the pool, or replace the nodes that were left out"],
+        Rule::new(Code::NODE_POOL_MIXED).see("tasks/administer-cluster/cluster-upgrade").drift().matters(
+            "a pod that works on one node of the pool may fail on another",
+            &[
+                "finish the upgrade of the node pool, or replace the outdated nodes",
+                "kubectl get nodes -o wide",
+            ],
         ),
-        Rule::new(Code::NODE_RESTARTS_SERVICES)
-            .see("tasks/debug/debug-cluster/monitor-node-health")
-            .matters("each time its pods are unwatched for a while", &["kubectl describe node {name}"]),
-        Rule::new(Code::NODE_SILENT).matters(
-            "nobody knows what runs there, and its volumes stay held",
+        Rule::new(Code::NODE_RESTARTS_SERVICES).see("tasks/debug/debug-cluster/monitor-node-health").matters(
+            "during each restart, the node's pods are not started, probed or restarted",
             &[
                 "kubectl describe node {name}",
-                "bring the machine back, or delete the Node if it is surely off",
+                "read the log of the service on the node, for example with journalctl -u kubelet",
+            ],
+        ),
+        Rule::new(Code::NODE_SILENT).matters(
+            "the state of the node's pods is unknown, and their volumes stay attached to the node",
+            &[
+                "kubectl describe node {name}",
+                "restore the machine and its kubelet; delete the Node only if the machine is powered off",
             ],
         ),
         Rule::new(Code::NODE_UNINITIALIZED).see("concepts/architecture/cloud-controller").matters(
-            "no ordinary pod is scheduled there",
-            &["see that the cloud-controller-manager runs and may read the node's instance"],
+            "the taint node.cloudprovider.kubernetes.io/uninitialized keeps ordinary pods off the \
+             node",
+            &[
+                "check that cloud-controller-manager is running and has permission to read the node's \
+                 cloud instance",
+                "kubectl describe node {name}",
+            ],
         ),
     ],
     evaluate,
 };
 
-const READY_GRACE: Parameter =
-    Parameter::duration("ready-grace", "5m", "how long a node may be in trouble before it fails");
+const READY_GRACE: Parameter = Parameter::duration(
+    "ready-grace",
+    "5m",
+    "how long a node may be NotReady, uninitialized or have a problem condition before it \
+     is reported",
+);
 const SILENT_GRACE: Parameter = Parameter::duration(
     "silent-grace",
     "15m",
-    "how much older than others the lease of a node may be that is called ready",
+    "how far the Lease of a Ready node may lag behind the newest node Lease",
 );
-const CORDON_WARN: Parameter =
-    Parameter::duration("cordon-warn", "1d", "how long a node may take no new pods before it warns");
+const CORDON_WARN: Parameter = Parameter::duration(
+    "cordon-warn",
+    "1d",
+    "how long a node may be cordoned, or a pool may have mixed nodes after a node joins, \
+     before the check warns",
+);
 
 /// Conditions for which `True` is a problem, from the kubelet, cloud providers and node-problem-detector.
 ///
 /// Other types are ignored, because `True` is healthy for some.
 const TROUBLES: &[(&str, Code, &str)] = &[
-    ("DiskPressure", Code::NODE_DISK_PRESSURE, "disk pressure"),
-    ("MemoryPressure", Code::NODE_MEMORY_PRESSURE, "memory pressure"),
-    ("PIDPressure", Code::NODE_PID_PRESSURE, "too many processes"),
-    ("NetworkUnavailable", Code::NODE_NETWORK_UNAVAILABLE, "no network for pods"),
-    ("ContainerRuntimeUnhealthy", Code::NODE_PROBLEM, "its container runtime is unhealthy"),
-    ("CorruptDockerOverlay2", Code::NODE_PROBLEM, "Docker's overlay2 is corrupt"),
-    ("KernelDeadlock", Code::NODE_PROBLEM, "its kernel hangs"),
-    ("KubeletUnhealthy", Code::NODE_PROBLEM, "its kubelet is unhealthy"),
-    ("NTPProblem", Code::NODE_PROBLEM, "its clock is not kept"),
-    ("ReadonlyFilesystem", Code::NODE_PROBLEM, "a filesystem has become read-only"),
-    ("XfsShutdown", Code::NODE_PROBLEM, "an XFS filesystem has shut down"),
-    ("FrequentContainerdRestart", Code::NODE_RESTARTS_SERVICES, "containerd is restarted again and again"),
-    ("FrequentDockerRestart", Code::NODE_RESTARTS_SERVICES, "Docker is restarted again and again"),
-    ("FrequentKubeletRestart", Code::NODE_RESTARTS_SERVICES, "its kubelet is restarted again and again"),
+    ("DiskPressure", Code::NODE_DISK_PRESSURE, "node has had DiskPressure"),
+    ("MemoryPressure", Code::NODE_MEMORY_PRESSURE, "node has had MemoryPressure"),
+    ("PIDPressure", Code::NODE_PID_PRESSURE, "node has had PIDPressure"),
+    ("NetworkUnavailable", Code::NODE_NETWORK_UNAVAILABLE, "node has been NetworkUnavailable"),
+    ("ContainerRuntimeUnhealthy", Code::NODE_PROBLEM, "the container runtime has been unhealthy"),
+    ("CorruptDockerOverlay2", Code::NODE_PROBLEM, "Docker's overlay2 storage has been corrupt"),
+    ("KernelDeadlock", Code::NODE_PROBLEM, "the kernel has been deadlocked"),
+    ("KubeletUnhealthy", Code::NODE_PROBLEM, "the kubelet has been unhealthy"),
+    ("NTPProblem", Code::NODE_PROBLEM, "NTP time synchronization has been failing"),
+    ("ReadonlyFilesystem", Code::NODE_PROBLEM, "a filesystem has been read-only"),
+    ("XfsShutdown", Code::NODE_PROBLEM, "an XFS filesystem has been shut down"),
+    ("FrequentContainerdRestart", Code::NODE_RESTARTS_SERVICES, "containerd has been restarting frequently"),
+    ("FrequentDockerRestart", Code::NODE_RESTARTS_SERVICES, "Docker has been restarting frequently"),
+    ("FrequentKubeletRestart", Code::NODE_RESTARTS_SERVICES, "the kubelet has been restarting frequently"),
 ];
 
 /// Taints of a node that is being removed on purpose.
@@ -140,7 +192,7 @@ fn evaluate(context: &mut CheckContext<'_>) {
         return context.skip_without("nodes", "nodes");
     }
     context.list_related(LEASES);
-    context.knows("pods", "", || "how many pods each node runs is unknown".to_owned());
+    context.knows("pods", "", || "could not count the pods on each node".to_owned());
     // A kubelet is never newer than the API server, so the newest kubelet is a lower bound.
     let server = view.kubernetes_version().and_then(minor);
     let newest = nodes.iter().filter_map(|node| minor(kubelet(node))).chain(server).max();
@@ -148,7 +200,10 @@ fn evaluate(context: &mut CheckContext<'_>) {
     pools(context, &nodes);
     for node in nodes {
         if let Some(taint) = LEAVING.iter().find(|taint| taint_of(node, taint).is_some()) {
-            context.note(format!("Node {}: about to go, as its taint {taint} says", node.name()));
+            context.note(format!(
+                "Node {} was skipped because an autoscaler is removing it (taint {taint})",
+                node.name()
+            ));
             continue;
         }
         readiness(context, node, heard);
@@ -175,10 +230,10 @@ const POOLS: [&str; 9] = [
 
 /// Fields of `status.nodeInfo` that should be equal within a pool.
 const SYSTEM: [(&str, &str); 4] = [
-    ("osImage", "systems"),
-    ("kernelVersion", "kernels"),
-    ("containerRuntimeVersion", "runtimes"),
-    ("kubeletVersion", "kubelets"),
+    ("osImage", "OS images"),
+    ("kernelVersion", "kernel versions"),
+    ("containerRuntimeVersion", "container runtime versions"),
+    ("kubeletVersion", "kubelet versions"),
 ];
 
 /// Reports pools with differing nodes, unless a recent join or cordon suggests an upgrade in progress.
@@ -206,13 +261,15 @@ fn pools(context: &mut CheckContext<'_>, nodes: &[&Value]) {
         });
         let Some((field, what, values)) = differing else { continue };
         let Some((value, fewest)) = values.iter().min_by_key(|(_, nodes)| nodes.len()) else { continue };
-        let told: Vec<String> =
-            values.iter().map(|(value, nodes)| format!("{value} on {}", nodes.len())).collect();
+        let told: Vec<String> = values
+            .iter()
+            .map(|(value, nodes)| format!("{value} on {}", plural(nodes.len() as u64, "node")))
+            .collect();
         let finding = context
             .finding(
                 Code::NODE_POOL_MIXED,
                 fewest[0],
-                format!("pool {pool} has different {what}: {}", listed(&told)),
+                format!("node pool {pool:?} has mixed {what}: {}", listed(&told)),
             )
             .about(["pool", label, pool])
             .affecting(fewest.iter().map(|node| ObjectRef::of(node)))
@@ -232,12 +289,16 @@ fn readiness(context: &mut CheckContext<'_>, node: &Value, heard: Option<Time>) 
         return lease(context, node, heard);
     }
     if lasted.is_within(context.duration(&READY_GRACE)) {
-        return context.note(format!("Node {}: not ready only {}", node.name(), lasted.lasted()));
+        return context.note(format!(
+            "Node {} has been NotReady {}, which is within the grace period",
+            node.name(),
+            lasted.lasted()
+        ));
     }
     let (code, what) = match ready["status"].str() {
-        "False" => (Code::NODE_NOT_READY, "not ready"),
-        "" => (Code::NODE_SILENT, "its kubelet has never said that it is ready"),
-        _ => (Code::NODE_SILENT, "silent"),
+        "False" => (Code::NODE_NOT_READY, "node has been NotReady"),
+        "" => (Code::NODE_SILENT, "node has had no Ready condition"),
+        _ => (Code::NODE_SILENT, "node has been NotReady (no heartbeat)"),
     };
     let why = condition::said(ready);
     let why = if why.is_empty() { why } else { format!(": {why}") };
@@ -260,12 +321,15 @@ fn lease(context: &mut CheckContext<'_>, node: &Value, heard: Option<Time>) {
         return;
     }
     let title = format!(
-        "called ready, but its kubelet renewed its lease {} for the last time",
+        "node is shown as Ready, but its kubelet last renewed its Lease {}",
         context.since(renewed).ago()
     );
     let evidence = Evidence::new("/spec/renewTime", renewed.rfc3339()).expected(format!("about {last}"));
     let finding = context.finding(Code::NODE_SILENT, node, title).evidence(evidence.on(ObjectRef::of(lease)));
-    context.report(finding.remedy("see that the controller manager runs: it should have noticed"));
+    context.report(finding.remedy(
+        "check that kube-controller-manager is running, because it should have marked the node \
+         NotReady",
+    ));
 }
 
 fn troubles(context: &mut CheckContext<'_>, node: &Value) {
@@ -276,7 +340,11 @@ fn troubles(context: &mut CheckContext<'_>, node: &Value) {
         }
         let lasted = context.since(condition::since(node, kind));
         if lasted.is_within(context.duration(&READY_GRACE)) {
-            context.note(format!("Node {}: {what} only {}", node.name(), lasted.lasted()));
+            context.note(format!(
+                "Node {}: {what} {}, which is within the grace period",
+                node.name(),
+                lasted.lasted()
+            ));
             continue;
         }
         let said = condition::said(condition);
@@ -296,10 +364,14 @@ fn cordoned(context: &mut CheckContext<'_>, node: &Value) {
     let taint = taint_of(node, "node.kubernetes.io/unschedulable");
     let lasted = context.since(taint.and_then(|taint| taint["timeAdded"].as_time()));
     if !lasted.has_reached(context.duration(&CORDON_WARN)) {
-        return context.note(format!("Node {}: cordoned {}", node.name(), lasted.lasted()));
+        return context.note(format!("Node {} has been cordoned {}", node.name(), lasted.lasted()));
     }
     let finding = context
-        .finding(Code::NODE_CORDONED, node, format!("has been cordoned {}", lasted.lasted()))
+        .finding(
+            Code::NODE_CORDONED,
+            node,
+            format!("node has been cordoned (SchedulingDisabled) {}", lasted.lasted()),
+        )
         .evidence(Evidence::new("/spec/unschedulable", "true").expected("absent"));
     context.report(finding);
 }
@@ -310,7 +382,7 @@ fn uninitialized(context: &mut CheckContext<'_>, node: &Value) {
     if taint_of(node, TAINT).is_none() || age.is_within(context.duration(&READY_GRACE)) {
         return;
     }
-    let title = format!("joined {} and no cloud controller has set it up", age.ago());
+    let title = format!("node joined {}, but cloud-controller-manager has not initialized it", age.ago());
     let finding = context
         .finding(Code::NODE_UNINITIALIZED, node, title)
         .evidence(Evidence::new("/spec/taints", TAINT).expected("absent"));
@@ -326,7 +398,7 @@ fn full(context: &mut CheckContext<'_>, node: &Value) {
         return;
     }
     let finding = context
-        .finding(Code::NODE_FULL, node, format!("runs {pods} pods, and {room} are the most"))
+        .finding(Code::NODE_FULL, node, format!("node runs {pods} pods, and its limit (maxPods) is {room}"))
         .evidence(Evidence::new("/status/allocatable/pods", room.to_string()));
     context.report(finding);
 }
@@ -345,14 +417,13 @@ fn version(context: &mut CheckContext<'_>, node: &Value, server: Option<u64>, ne
     let (Some(own), Some(newest)) = (minor(kubelet(node)), newest) else { return };
     let runs = kubelet(node).trim_start_matches('v');
     let (code, title, expected) = if server.is_some_and(|server| own > server) {
-        let title =
-            format!("its kubelet {runs} is newer than the API server, 1.{}", server.unwrap_or_default());
+        let title = format!("kubelet {runs} is newer than the API server (1.{})", server.unwrap_or_default());
         (Code::NODE_KUBELET_TOO_NEW, title, format!("1.{newest} or older"))
     } else if newest.saturating_sub(own) > BEHIND_MAX {
         let behind = newest - own;
         let title = format!(
-            "its kubelet {runs} is {behind} minor versions behind the API server, which is at least 1.{newest}; \
-             {BEHIND_MAX} are supported"
+            "kubelet {runs} is {behind} minor versions behind the API server (1.{newest} or \
+             later); the maximum supported skew is {BEHIND_MAX}"
         );
         (Code::NODE_KUBELET_TOO_OLD, title, format!("1.{} or later", newest - BEHIND_MAX))
     } else {

@@ -68,11 +68,11 @@ impl DesiredState {
     /// Returns a phrase that follows the workload's name.
     pub(crate) fn words(self) -> &'static str {
         match self {
-            Self::Pods => "wants pods",
+            Self::Pods => "should have running pods",
             Self::Nothing => "is scaled to zero",
-            Self::NoNode => "fits no node",
+            Self::NoNode => "matches no node",
             Self::Suspended => "is suspended",
-            Self::Ended => "has ended",
+            Self::Ended => "has finished",
             Self::Sometimes => "runs on a schedule",
         }
     }

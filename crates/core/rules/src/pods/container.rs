@@ -26,14 +26,17 @@ pub(super) struct ContainerRef<'p, 'a> {
 }
 
 impl<'a> ContainerRef<'_, 'a> {
-    /// Creates a symptom for this container.
+    /// Creates a symptom for this container. Its subject is part of the finding's identity, and must not change.
     pub(super) fn symptom(&self, code: Code, outcome: Outcome, title: String) -> Symptom<'a> {
-        Symptom::new(self.pod, code, outcome, self.owner, title).subject(self.subject())
+        let subject = format!("{} {}", self.container.noun(), self.container.name);
+        let mut symptom = Symptom::new(self.pod, code, outcome, self.owner, title).subject(subject);
+        symptom.is_of_container = true;
+        symptom
     }
 
-    /// Returns the subject of a finding, which is stable between runs.
-    pub(super) fn subject(&self) -> String {
-        self.container.subject()
+    /// Names the container in a message: `init container "migrate"`.
+    pub(super) fn named(&self) -> String {
+        format!("{} {:?}", self.container.noun(), self.container.name)
     }
 }
 
@@ -62,11 +65,11 @@ impl<'a> Container<'a> {
         format!("/spec/{}/{}/{field}", self.spec_list, self.spec_index)
     }
 
-    fn subject(&self) -> String {
+    fn noun(&self) -> &'static str {
         match self.role {
-            ContainerRole::Init => format!("init container {}", self.name),
-            ContainerRole::Sidecar => format!("sidecar {}", self.name),
-            ContainerRole::Main => format!("container {}", self.name),
+            ContainerRole::Init => "init container",
+            ContainerRole::Sidecar => "sidecar",
+            ContainerRole::Main => "container",
         }
     }
 
@@ -151,6 +154,11 @@ pub(super) fn unready_since(pod: &Value) -> Option<Time> {
 /// Returns how long the pod has not been Ready, or `None` if it is Ready.
 pub(super) fn unready(context: &CheckContext<'_>, pod: &Value) -> Option<Age> {
     (pod.condition("Ready")["status"] != "True").then(|| context.since(unready_since(pod)))
+}
+
+/// Formats the exit code and the reason of a `terminated` state: `code 1 (Error)`.
+pub(super) fn exit_status(terminated: &Value) -> String {
+    format!("code {} ({})", terminated["exitCode"].int(), terminated["reason"].as_str().unwrap_or("Error"))
 }
 
 pub(super) fn created(pod: &Value) -> Option<Time> {

@@ -3,13 +3,15 @@
 use object::{ObjectExt, Value};
 use report::{Code, Evidence, ObjectRef, Outcome};
 
-use super::container::{Container, ContainerRef, ContainerRole, containers, unready, unready_since};
+use super::container::{
+    Container, ContainerRef, ContainerRole, containers, exit_status, unready, unready_since,
+};
 use super::restarts;
 use super::symptom::Symptom;
 use super::{CREATING_GRACE, NOT_READY_GRACE, START_GRACE, WAITING_GRACE, condition_evidence, is_of_job};
 use crate::context::CheckContext;
 use crate::events;
-use crate::format::{cause, listed};
+use crate::format::{cause, quoted_names};
 
 pub(crate) const STUCK_CREATING: Code = Code::POD_STUCK_CREATING;
 
@@ -90,8 +92,11 @@ fn waiting<'a>(context: &mut CheckContext<'a>, place: ContainerRef<'_, 'a>) -> O
         _ => context.duration(&NOT_READY_GRACE),
     };
     if waited.is_within(grace) {
-        let (pod, what) = (pod.full_name(), place.subject());
-        context.note(format!("Pod {pod}: {what} shows {reason} only {}", waited.lasted()));
+        let (pod, what) = (pod.full_name(), place.named());
+        context.note(format!(
+            "Pod {pod}: {what} has been in {reason} {}, which is within the grace period",
+            waited.lasted()
+        ));
         return None;
     }
     let code = match reason {
@@ -101,16 +106,17 @@ fn waiting<'a>(context: &mut CheckContext<'a>, place: ContainerRef<'_, 'a>) -> O
     };
     let message = container.waiting()["message"].str();
     let image = container.spec["image"].str();
-    let what = if is_image { format!(" of image {image}") } else { String::new() };
+    let what = if is_image { format!(" (image {image:?})") } else { String::new() };
     // During back-off only the kubelet's Events still have the cause.
     let event = events::telling(context, pod, events::is_warning);
     let event =
         event.filter(|event| !events::names_a_cause(message) && events::names_a_cause(events::said(event)));
     let said = event.map_or(message, events::said);
     let why = if events::names_a_cause(said) { format!(": {}", cause(said)) } else { String::new() };
-    let title = format!("{} does not start: {reason}{what}, {}{why}", place.subject(), waited.lasted());
+    let title = format!("{} has been in {reason} {}", place.named(), waited.lasted());
     let mut symptom = place
         .symptom(code, Outcome::Fail, title)
+        .detail(format!("{what}{why}"))
         .since(unready_since(pod))
         .evidence(Evidence::new(container.pointer("state/waiting/reason"), reason).expected("running"));
     if !message.is_empty() {
@@ -119,14 +125,21 @@ fn waiting<'a>(context: &mut CheckContext<'a>, place: ContainerRef<'_, 'a>) -> O
     symptom.evidence.extend(event.map(events::evidence));
     Some(if is_image {
         symptom
-            .because("the pod runs nothing; if an old pod still serves, the roll-out hangs behind it")
+            .because(
+                "the container cannot start without its image, and a rollout that includes this pod \
+                 stalls",
+            )
             .command("describe pod", "")
             .remedy(format!(
-                "see that {image} exists, for this architecture, and that the pull secret may read it"
+                "check that image {image:?} exists for the node's architecture, and that \
+                 imagePullSecrets gives access to it"
             ))
     } else {
         symptom
-            .because("the container cannot be made as its spec says, and trying again gives the same answer")
+            .because(
+                "the kubelet cannot start the container as specified, and each retry fails in the same \
+                 way",
+            )
             .command("describe pod", "")
     })
 }
@@ -149,18 +162,19 @@ fn not_ready<'a>(context: &mut CheckContext<'a>, place: ContainerRef<'_, 'a>) ->
     let failing = events::telling(context, pod, |event| event["reason"] == "Unhealthy");
     let why = failing.map_or(String::new(), |event| format!(": {}", cause(events::said(event))));
     let title = if unready_since(pod) <= container.running_since() {
-        format!("{} has run {} without becoming ready{why}", place.subject(), waited.lasted())
+        format!("{} has been running {} without becoming Ready", place.named(), waited.lasted())
     } else {
-        format!("{} has not been ready {}{why}", place.subject(), waited.lasted())
+        format!("{} has not been Ready {}", place.named(), waited.lasted())
     };
     let probe = if container.status["started"] == false { "startupProbe" } else { "readinessProbe" };
     let observed = &container.spec[probe];
     let mut symptom = place
         .symptom(Code::POD_NOT_READY, Outcome::Fail, title)
+        .detail(why)
         .since(since)
-        .because("Services send it nothing, and a roll-out or a drain waits for it")
+        .because("the pod receives no traffic from Services, and it can block a rollout or a drain")
         .evidence(Evidence::new(container.pointer("ready"), "false").expected("true"))
-        .evidence(condition_evidence(pod, "Ready", "lastTransitionTime", "True since"));
+        .evidence(condition_evidence(pod, "Ready", "lastTransitionTime", "Ready=True"));
     if !observed.is_null() {
         let pointer = container.spec_pointer(probe);
         symptom = symptom.evidence(Evidence::new(pointer, object::json::to_string(observed)));
@@ -187,21 +201,17 @@ fn not_restarted<'a>(context: &mut CheckContext<'a>, place: ContainerRef<'_, 'a>
     }
     let never = container.restart_policy(pod) == "Never" && container.role == ContainerRole::Main;
     let (why_not, remedy) = if never {
-        (
-            "its restart policy is Never",
-            "delete the pod if the rest of it is of no use without this container",
-        )
+        ("restartPolicy is Never", "recreate the pod if it cannot work without this container")
     } else {
-        ("its kubelet does not do so", "look into the kubelet and the runtime of its node")
+        ("the kubelet has not restarted it", "check the kubelet and container runtime logs on the pod's node")
     };
-    let how = format!("{}, exit code {}", end["reason"].as_str().unwrap_or("Error"), end["exitCode"].int());
-    let title =
-        format!("{} ended {} ({how}) and is not started again: {why_not}", place.subject(), ended.ago());
+    let title = format!("{} exited with {} {}", place.named(), exit_status(end), ended.ago());
     Some(
         place
             .symptom(Code::POD_NOT_READY, Outcome::Fail, title)
+            .detail(format!(", and {why_not}"))
             .since(since)
-            .because("the pod counts as running, and a part of it does nothing")
+            .because("the pod is in phase Running, but one of its containers has stopped")
             .evidence(
                 Evidence::new(container.pointer("state/terminated/reason"), end["reason"].str())
                     .expected("running"),
@@ -226,13 +236,19 @@ fn stuck_init<'a>(context: &mut CheckContext<'a>, place: ContainerRef<'_, 'a>) -
     if ran.is_within(context.duration(&NOT_READY_GRACE)) || is_of_job(pod) {
         return None;
     }
-    let title = format!("{} has run {} and the pod waits for it", place.subject(), ran.lasted());
+    let title = format!("{} has been running {}", place.named(), ran.lasted());
     Some(
-        place.symptom(Code::POD_INIT_STUCK, Outcome::Fail, title)
+        place
+            .symptom(Code::POD_INIT_STUCK, Outcome::Fail, title)
+            .detail(", so the pod is stuck in Init")
             .since(started)
-            .because("the pod's own containers start only after it; it likely waits for something that does not come")
+            .because(
+                "the app containers cannot start yet; the init container may be waiting for a \
+                 dependency that is down",
+            )
             .evidence(
-                Evidence::new(container.pointer("state/running"), "present").expected("ended, or started"),
+                Evidence::new(container.pointer("state/running"), "present")
+                    .expected("terminated, or started for a sidecar"),
             )
             .command("logs", &format!(" -c {}", redact::shell_word(container.name))),
     )
@@ -268,17 +284,21 @@ fn stuck_creating<'a>(
     let why = event.map_or(String::new(), |event| format!(": {}", cause(events::said(event))));
     let title = if containers(pod).is_empty() {
         let node = pod.node_name();
-        format!("bound to node {node}, whose kubelet has said nothing of it {}{why}", waited.lasted())
+        format!("the kubelet on node {node} has not reported any container of this pod {}", waited.lasted())
     } else {
-        format!("its containers have been in creation {}{why}", waited.lasted())
+        format!("pod has been in ContainerCreating {}", waited.lasted())
     };
     if event.is_none() {
         context.misses("events", "", "");
     }
     let mut symptom = Symptom::new(pod, STUCK_CREATING, outcome, owner, title)
+        .detail(why)
         .since(unready_since(pod))
-        .because("the pod has a node and runs nothing; a volume, a network or a runtime does not answer")
-        .evidence(condition_evidence(pod, "Ready", "lastTransitionTime", "True since"));
+        .because(
+            "the pod is scheduled but cannot start, usually because of a volume mount, the CNI \
+             plugin or the container runtime",
+        )
+        .evidence(condition_evidence(pod, "Ready", "lastTransitionTime", "Ready=True"));
     if let Some(container) = containers(pod).iter().find(|container| !container.waiting_reason().is_empty()) {
         let pointer = container.pointer("state/waiting/reason");
         symptom = symptom.evidence(Evidence::new(pointer, container.waiting_reason()).expected("running"));
@@ -307,24 +327,30 @@ fn gates<'a>(
     let is_open = |gate: &&str| pod.condition(gate)["status"] != "True";
     let gates = pod["spec"]["readinessGates"].items().iter().map(|gate| gate["conditionType"].str());
     let open: Vec<&str> = gates.filter(is_open).collect();
-    let lasted = waited.lasted();
-    let (code, title) = if open.is_empty() {
-        (Code::POD_NOT_READY, format!("not ready {lasted} although every container is"))
+    let title = format!("pod has not been Ready {}", waited.lasted());
+    let (code, detail, why, remedy) = if open.is_empty() {
+        (
+            Code::POD_NOT_READY,
+            ", although all its containers are ready".to_owned(),
+            "the pod receives no traffic from Services until the kubelet updates its Ready condition",
+            "check the kubelet logs on the pod's node, or recreate the pod",
+        )
     } else {
-        (Code::POD_READINESS_GATE, format!("not ready {lasted}: gate {} is not met", listed(&open)))
+        (
+            Code::POD_READINESS_GATE,
+            format!(": waiting for {}", quoted_names("readiness gate", &open)),
+            "the pod receives no traffic from Services until every readiness gate is True",
+            "check the controller that sets the conditions in spec.readinessGates, which is often \
+             a load balancer controller",
+        )
     };
     let evidence = open.iter().map(|gate| condition_evidence(pod, gate, "status", "True"));
     let mut symptom = Symptom::new(pod, code, Outcome::Fail, owner, title)
+        .detail(detail)
         .subject(open.join(" "))
         .since(unready_since(pod))
-        .because(
-            "Services send it nothing; whoever answers for the gate (often a load balancer) has not said yes",
-        )
+        .because(why)
         .evidence(condition_evidence(pod, "Ready", "status", "True"));
     symptom.evidence.extend(evidence);
-    Some(
-        symptom
-            .command("describe pod", "")
-            .remedy("see that the controller which sets these conditions runs"),
-    )
+    Some(symptom.command("describe pod", "").remedy(remedy))
 }

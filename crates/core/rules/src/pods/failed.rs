@@ -8,7 +8,7 @@ use report::{Code, Evidence, ObjectRef, Outcome};
 use super::symptom::Symptom;
 use super::{ENDED_WINDOW, RESTARTS_FAIL, RESTARTS_WINDOW, condition_evidence, container};
 use crate::context::{CheckContext, Lookup};
-use crate::format::{cause, plural};
+use crate::format::{cause, kubectl, plural};
 use crate::workload::{self, DesiredState};
 
 /// Controllers that replace a pod that failed.
@@ -74,29 +74,31 @@ fn of_job<'a>(
     pods: &[&'a Value],
 ) -> Vec<Symptom<'a>> {
     let count = plural(pods.len() as u64, "failed pod");
-    let so = || format!("whether the failed pods of Job {namespace}/{name} matter is unknown");
+    let so = || format!("could not check whether Job {namespace}/{name}, which has failed pods, succeeded");
     let job = match context.get("jobs.batch", namespace, name, so) {
         Lookup::Unknown => {
             let is_alone = context.view().readable("jobs.batch").is_err_and(|unread| unread.is_not_given);
             return pods.iter().filter(|_| is_alone).map(|pod| alone(context, pod)).collect();
         }
         Lookup::Absent => {
-            context.note(format!("{count} of Job {namespace}/{name}, which is gone"));
+            context.note(format!("Job {namespace}/{name} was deleted and left {count}"));
             return Vec::new();
         }
         Lookup::Found(job) => job,
     };
     if job.condition("Failed")["status"] != "True" {
         let state = match workload::job_wants(job) {
-            DesiredState::Ended => "which succeeded in the end",
-            DesiredState::Suspended => "which is suspended",
-            _ => "which still tries",
+            DesiredState::Ended => "completed successfully",
+            DesiredState::Suspended => "is suspended",
+            _ => "is still retrying",
         };
-        context.note(format!("{count} of Job {namespace}/{name}, {state}"));
+        context.note(format!("Job {namespace}/{name} has {count}, but {state}"));
         return Vec::new();
     }
     if let Some(later) = workload::later_success(context, job) {
-        context.note(format!("{count} of Job {namespace}/{name}; its CronJob's later run {later} succeeded"));
+        context.note(format!(
+            "Job {namespace}/{name} has {count}, but the later Job {later} of its CronJob succeeded"
+        ));
         return Vec::new();
     }
     let failed = job.condition("Failed");
@@ -107,17 +109,15 @@ fn of_job<'a>(
     let outcome = if is_paused { Outcome::Warn } else { severity(context, since) };
     let paused = if is_paused { "; its CronJob is suspended" } else { "" };
     let symptom = |pod: &&'a Value| {
-        let title = format!("Job {name} failed, {}: {}{paused}", failed["reason"].str(), ending(pod));
+        let title =
+            format!("Job {name:?} failed with {}", failed["reason"].as_str().unwrap_or("an unknown reason"));
         Symptom::new(pod, Code::POD_JOB_FAILED, outcome, &owner, title)
+            .detail(format!(": {}{paused}", ending(pod)))
             .since(since)
-            .because("the work was not done, and the Job does not try again")
+            .because("the Job did not complete its work and will not retry")
             .evidence(condition_evidence(job, "Failed", "message", "Complete").on(ObjectRef::of(job)))
             .command("logs", "")
-            .remedy(format!(
-                "kubectl -n {} describe job {}",
-                redact::shell_word(namespace),
-                redact::name_argument(name)
-            ))
+            .remedy(kubectl("describe", &ObjectRef::of(job)))
     };
     pods.iter().map(symptom).collect()
 }
@@ -144,15 +144,19 @@ fn leftovers<'a>(context: &mut CheckContext<'a>, owner: &ObjectRef, pods: &[&'a 
         let reasons: BTreeSet<&str> = pods.iter().map(|pod| pod["status"]["reason"].str()).collect();
         let reasons: Vec<&str> = reasons.into_iter().filter(|reason| !reason.is_empty()).collect();
         let reasons = if reasons.is_empty() { "Failed".to_owned() } else { reasons.join(", ") };
-        let count = plural(pods.len() as u64, "leftover pod");
-        context.note(format!("{count} of {owner} ({reasons}): its controller replaces them"));
+        let count = plural(pods.len() as u64, "failed pod");
+        context.note(format!("{owner} has {count} ({reasons}), but its controller creates replacements"));
         return Vec::new();
     }
     let symptom = |pod: &&'a Value| {
-        let title = format!("fails again and again, replaced each time: {}", ending(pod));
+        let title = "pods keep failing and being replaced".to_owned();
         let mut symptom = Symptom::new(pod, Code::POD_FAILS_REPEATEDLY, Outcome::Warn, &owner, title)
+            .detail(format!(": {}", ending(pod)))
             .since(ended_at(pod))
-            .because("each replacement meets the same end; the workload is short of replicas and the API is kept busy")
+            .because(
+                "each replacement pod fails too, so the workload has too few replicas and failed pods \
+                 accumulate",
+            )
             .command("describe pod", "");
         for field in ["reason", "message"] {
             if let Some(said) = pod["status"][field].as_str() {
@@ -191,24 +195,30 @@ fn rejected<'a>(
     let is_chance = pods.len() == 1 && view.readable_in("pods", &controller.namespace).is_ok();
     if is_over || is_chance {
         let count = plural(pods.len() as u64, "pod");
-        let since = if is_over { "another runs since" } else { "its controller makes another" };
-        context.note(format!("{count} of {controller} refused by a kubelet; {since}"));
+        let since =
+            if is_over { "a newer pod has not failed" } else { "the controller creates a replacement" };
+        context.note(format!("a kubelet rejected {count} of {controller}, but {since}"));
         return Vec::new();
     }
     let owner = workload::of_pod(view, first);
     let symptom = |pod: &&'a Value| {
         let node = pod.node_name();
-        let title = format!("refused by the kubelet of node {node}: {}", ending(pod));
+        let title = format!("the kubelet on node {node} rejected the pod");
         Symptom::new(pod, Code::POD_REJECTED, Outcome::Fail, &owner, title)
+            .detail(format!(": {}", ending(pod)))
             .since(ended_at(pod))
-            .because("the scheduler counts on what the node has no more; each new pod meets the same end")
+            .because(
+                "the scheduler counts on a resource that the node no longer has, so each new pod is \
+                 rejected too",
+            )
             .evidence(Evidence::new("/status/reason", pod["status"]["reason"].str()).expected("absent"))
             .evidence(Evidence::new("/status/message", pod["status"]["message"].str()))
             .command("describe pod", "")
-            .remedy(format!(
-                "compare capacity and allocatable of node {node} with what the pod asks for; of a device, look at its \
-                 plugin and its driver there"
-            ))
+            .remedy(kubectl("describe", &ObjectRef::new("v1", "Node", "", node)))
+            .remedy(
+                "compare the node's status.allocatable with the pod's resources.requests; for a \
+                 device, check the device plugin and the driver on the node",
+            )
     };
     pods.iter().map(symptom).collect()
 }
@@ -219,22 +229,29 @@ fn alone<'a>(context: &mut CheckContext<'a>, pod: &'a Value) -> Symptom<'a> {
     let since = ended_at(pod);
     let symptom = match pod.controller_of() {
         Some(controller) => {
-            let (kind, name) = (controller.kind, controller.name);
-            let title = format!("failed: {}; whether its {kind} replaces it is not known", ending(pod));
+            let controller =
+                ObjectRef::new(controller.api_version, controller.kind, pod.namespace(), controller.name);
+            let title = "pod is in phase Failed".to_owned();
+            let detail = format!(": {}; its {} may or may not replace it", ending(pod), controller.kind);
             // A pod that was given on its own is the subject of the user's question.
             let is_alone = context.view().readable_in("pods", pod.namespace()).is_err();
             let outcome = if is_alone { severity(context, since) } else { Outcome::Warn };
             Symptom::new(pod, Code::POD_FAILED, outcome, &owner, title)
-                .because("what it did may not be done any more: what its controller does about it shows only there")
+                .detail(detail)
+                .because(
+                    "the pod no longer does its work, and only its controller's status shows whether it \
+                     was replaced",
+                )
                 .command("describe pod", "")
-                .remedy(format!("look at what {kind} {name} says of it"))
+                .remedy(kubectl("describe", &controller))
         }
         None => {
-            let title = format!("failed and nobody replaces it: {}", ending(pod));
+            let title = "pod is in phase Failed and has no controller to replace it".to_owned();
             Symptom::new(pod, Code::POD_FAILED, severity(context, since), &owner, title)
-                .because("it has no controller that would start another, so what it did is not done any more")
+                .detail(format!(": {}", ending(pod)))
+                .because("the pod no longer does its work, and no controller will replace it")
                 .command("describe pod", "")
-                .remedy("delete it if it is of no use, or let a controller run it")
+                .remedy("delete the pod if it is not needed, or run it from a Deployment or a Job")
         }
     };
     let symptom = symptom
@@ -262,7 +279,7 @@ fn ended_at(pod: &Value) -> Option<Time> {
         .or_else(|| container::created(pod))
 }
 
-/// Describes how a pod ended: `Evicted`, or `container app ended with Error, exit code 3`.
+/// Describes how a pod ended: `Evicted`, or `container "app" exited with code 3 (Error)`.
 fn ending(pod: &Value) -> String {
     let (reason, message) = (pod["status"]["reason"].str(), pod["status"]["message"].str());
     if !reason.is_empty() {
@@ -271,13 +288,8 @@ fn ending(pod: &Value) -> String {
     for container in container::containers(pod) {
         let end = &container.status["state"]["terminated"];
         if end["exitCode"].int() != 0 {
-            return format!(
-                "container {} ended with {}, exit code {}",
-                container.name,
-                end["reason"].as_str().unwrap_or("Error"),
-                end["exitCode"].int()
-            );
+            return format!("container {:?} exited with {}", container.name, container::exit_status(end));
         }
     }
-    "no container says why".to_owned()
+    "no container status has a reason".to_owned()
 }

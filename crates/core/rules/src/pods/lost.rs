@@ -6,6 +6,7 @@ use report::{Code, Evidence, ObjectRef, Outcome};
 use super::symptom::Symptom;
 use super::{NODE_GRACE, TERMINATING_FAIL, TERMINATING_WARN, condition_evidence, container};
 use crate::context::CheckContext;
+use crate::format::{kubectl, quoted_names};
 use crate::workload;
 
 /// Checks whether the pod's node still reports its status. All pods of a node become one finding.
@@ -28,22 +29,22 @@ pub(super) fn judge<'a>(context: &mut CheckContext<'a>, pod: &'a Value) -> Optio
     let (code, title, since, evidence) = match node {
         None if context.lacks_node(node_name) => {
             let since = container::unready_since(pod).max(last_seen(context, node_name));
-            let title = format!("bound to node {node_name}, which does not exist");
-            let evidence = Evidence::new("/spec/nodeName", node_name).expected("a node that exists");
+            let title = format!("pod is bound to node {node_name}, which does not exist");
+            let evidence = Evidence::new("/spec/nodeName", node_name).expected("an existing node");
             (Code::POD_NODE_GONE, title, since, evidence)
         }
         Some(node) if is_silent(node) || is_unready(node) && pod.condition("Ready")["status"] == "False" => {
             let since = node.condition("Ready")["lastTransitionTime"].as_time();
             let title = if is_silent(node) {
-                format!("its node {node_name} is silent: what the pod shows may be long untrue")
+                format!("node {node_name} is NotReady (no heartbeat), so the pod's status may be stale")
             } else {
-                format!("its node {node_name} is not ready, and takes the pod with it")
+                format!("pod is not Ready because node {node_name} is NotReady")
             };
             let evidence = condition_evidence(node, "Ready", "status", "True").on(node_ref());
             (Code::POD_NODE_LOST, title, since, evidence)
         }
         _ if is_lost_by_itself => {
-            let title = format!("in an unknown state: its node {node_name} has been silent");
+            let title = format!("the pod's state is Unknown because node {node_name} stopped reporting");
             let evidence = if phase == "Unknown" {
                 Evidence::new("/status/phase", phase).expected("Running")
             } else {
@@ -60,14 +61,15 @@ pub(super) fn judge<'a>(context: &mut CheckContext<'a>, pod: &'a Value) -> Optio
         Symptom::new(pod, code, Outcome::Fail, &node_ref(), title)
             .since(since)
             .because(
-                "nobody watches its containers; it counts as running or terminating, its volumes stay held, and a \
-                 StatefulSet does not replace it",
+                "no kubelet manages the pod's containers, its volumes stay attached, and a StatefulSet \
+                 does not replace it",
             )
             .evidence(evidence)
-            .remedy(format!("kubectl get node {} -o wide", redact::name_argument(node_name)))
+            .remedy(kubectl("describe", &node_ref()))
             .remedy(
-                "bring the node back; only if the machine is surely off, taint it node.kubernetes.io/out-of-service \
-                 or delete the Node, so that pods and volumes are released",
+                "restore the node; only if the machine is powered off, release its pods and volumes by \
+                 deleting the Node or with the taint \
+                 node.kubernetes.io/out-of-service=nodeshutdown:NoExecute",
             ),
     )
 }
@@ -98,24 +100,29 @@ pub(super) fn terminating<'a>(context: &mut CheckContext<'a>, pod: &'a Value) ->
     let outcome = if is_long { Outcome::Fail } else { Outcome::Warn };
     let finalizers: Vec<&str> = pod["metadata"]["finalizers"].items().iter().map(Value::str).collect();
     let held = if finalizers.is_empty() {
-        "its kubelet has not confirmed the end of its containers".to_owned()
+        ": the kubelet has not confirmed that the containers stopped".to_owned()
     } else {
-        format!("held by {}", crate::format::listed(&finalizers))
+        format!(": blocked by {}", quoted_names("finalizer", &finalizers))
     };
-    let title = format!("terminating past its grace period {}, {held}", late.lasted());
+    let title = format!("pod is stuck in Terminating; its grace period ended {}", late.ago());
     let owner = workload::of_pod(context.view(), pod);
     let symptom = Symptom::new(pod, Code::POD_TERMINATING_STUCK, outcome, &owner, title)
+        .detail(held)
         .since(Some(due))
-        .because("its name, volumes and devices are not free; a StatefulSet or a drain waits for it")
-        .evidence(Evidence::new("/metadata/deletionTimestamp", due.rfc3339()).expected("gone by then"));
+        .because("the pod keeps its name, volumes and devices, which blocks a StatefulSet or a drain")
+        .evidence(
+            Evidence::new("/metadata/deletionTimestamp", due.rfc3339()).expected("deleted by this time"),
+        );
     Some(if finalizers.is_empty() {
         let node = pod.node_name();
         symptom.command("describe pod", "").remedy(format!(
-            "look into the kubelet and the runtime of node {node}: unmounts and kills that hang"
+            "check the kubelet and container runtime logs on node {node} for a hanging unmount or \
+             kill"
         ))
     } else {
         symptom
             .evidence(Evidence::new("/metadata/finalizers", finalizers.join(", ")).expected("none"))
-            .remedy("see that the controllers that own these finalizers run")
+            .command("describe pod", "")
+            .remedy("check that the controller for each entry in metadata.finalizers is running")
     })
 }

@@ -19,7 +19,7 @@ use report::{Code, ObjectRef, Rule};
 use crate::check::{Check, Layer, Stage};
 use crate::condition::evidence as condition_evidence;
 use crate::context::CheckContext;
-use crate::format::plural;
+use crate::format::{kubectl, plural};
 use crate::{Parameter, workload};
 use symptom::Symptom;
 
@@ -28,7 +28,7 @@ pub(crate) const CHECK: Check = Check {
     source: "tasks/debug/debug-application/debug-pods",
     layer: Layer::Compute,
     stages: &[Stage::Provisioning, Stage::Dependency, Stage::PostUpgrade],
-    description: "every pod that should run runs, is ready, and is not restarted again and again",
+    description: "every pod that should run is Running and Ready, and does not keep restarting",
     parameters: &[
         NOT_READY_GRACE,
         START_GRACE,
@@ -68,21 +68,22 @@ pub(crate) const CHECK: Check = Check {
         Code::WORKLOAD_UNAVAILABLE,
     ],
     rules: &[
-        Rule::new(Code::POD_CONFIG_MISSING),
+        Rule::new(Code::POD_CONFIG_MISSING).see("tasks/configure-pod-container/configure-pod-configmap"),
         Rule::new(Code::POD_CRASH_LOOP).see("concepts/workloads/pods/pod-lifecycle"),
         Rule::new(Code::POD_FAILED).see("tasks/debug/debug-application/determine-reason-pod-failure"),
-        Rule::new(Code::POD_FAILS_REPEATEDLY),
+        Rule::new(Code::POD_FAILS_REPEATEDLY)
+            .see("tasks/debug/debug-application/determine-reason-pod-failure"),
         Rule::new(Code::POD_IMAGE_PULL).see("concepts/containers/images"),
         Rule::new(Code::POD_INIT_STUCK).see("tasks/debug/debug-application/debug-init-containers"),
         Rule::new(Code::POD_JOB_FAILED).see("concepts/workloads/controllers/job"),
         Rule::new(Code::POD_NODE_GONE).see("concepts/architecture/nodes"),
         Rule::new(Code::POD_NODE_LOST).see("concepts/architecture/nodes"),
         Rule::new(Code::POD_NOT_READY).see("concepts/workloads/pods/probes"),
-        Rule::new(Code::POD_NOT_SCHEDULED),
+        Rule::new(Code::POD_NOT_SCHEDULED).see("concepts/scheduling-eviction/kube-scheduler"),
         Rule::new(Code::POD_OOM_KILLED).see("concepts/configuration/manage-resources-containers"),
         Rule::new(Code::POD_READINESS_GATE).see("concepts/workloads/pods/pod-lifecycle"),
         Rule::new(Code::POD_REJECTED),
-        Rule::new(Code::POD_RESTARTS),
+        Rule::new(Code::POD_RESTARTS).see("concepts/workloads/pods/pod-lifecycle"),
         Rule::new(Code::POD_START_ERROR),
         Rule::new(Code::POD_STUCK_CREATING),
         Rule::new(Code::POD_TERMINATING_STUCK).see("concepts/workloads/pods/pod-lifecycle"),
@@ -95,43 +96,65 @@ pub(crate) const CHECK: Check = Check {
 const NOT_READY_GRACE: Parameter = Parameter::duration(
     "not-ready-grace",
     "15m",
-    "how long a pod may be unready or not started before it fails",
+    "how long a pod may be not Ready or not started before the check fails",
 );
-const START_GRACE: Parameter =
-    Parameter::duration("start-grace", "1m", "how young a pod is left alone whatever it shows");
-const WAITING_GRACE: Parameter =
-    Parameter::duration("waiting-grace", "2m", "how long a pod may be in back-off before it fails");
+const START_GRACE: Parameter = Parameter::duration(
+    "start-grace",
+    "1m",
+    "how long after its creation a pod may crash or fail to start without a finding",
+);
+const WAITING_GRACE: Parameter = Parameter::duration(
+    "waiting-grace",
+    "2m",
+    "how long a pod may be in CrashLoopBackOff or ImagePullBackOff before the check fails",
+);
 const CREATING_GRACE: Parameter = Parameter::duration(
     "creating-grace",
     "10m",
-    "how long a pod's containers may be in creation before it warns",
+    "how long a pod may be in ContainerCreating before the check warns",
 );
 const SCHEDULING_GRACE: Parameter =
-    Parameter::duration("scheduling-grace", "5m", "how long a pod may be unschedulable before it fails");
-const NODE_GRACE: Parameter =
-    Parameter::duration("node-grace", "5m", "how long a pod's node may be gone or not ready before it fails");
+    Parameter::duration("scheduling-grace", "5m", "how long a pod may be unscheduled before the check fails");
+const NODE_GRACE: Parameter = Parameter::duration(
+    "node-grace",
+    "5m",
+    "how long a pod's node may be deleted or NotReady before the check fails",
+);
 const TERMINATING_WARN: Parameter = Parameter::duration(
     "terminating-warn",
     "5m",
-    "how long past its grace period a pod may terminate before it warns",
+    "how long a pod may be Terminating after its grace period before the check warns",
 );
 const TERMINATING_FAIL: Parameter = Parameter::duration(
     "terminating-fail",
     "1h",
-    "how long past its grace period a pod may terminate before it fails",
+    "how long a pod may be Terminating after its grace period before the check fails",
 );
-const RESTARTS_WINDOW: Parameter =
-    Parameter::duration("restarts-window", "1h", "the window in which restarts are counted");
+const RESTARTS_WINDOW: Parameter = Parameter::duration(
+    "restarts-window",
+    "1h",
+    "the time window in which restarts and failed pods are counted",
+);
 const RESTARTS_WARN: Parameter =
-    Parameter::count("restarts-warn", "2", "restarts from which a container warns");
-const RESTARTS_FAIL: Parameter =
-    Parameter::count("restarts-fail", "5", "restarts in the window from which a container fails");
+    Parameter::count("restarts-warn", "2", "the number of container restarts at which the check warns");
+const RESTARTS_FAIL: Parameter = Parameter::count(
+    "restarts-fail",
+    "5",
+    "the number of restarts within restarts-window that counts as a crash loop",
+);
 const OOM_WINDOW: Parameter =
-    Parameter::duration("oom-window", "1d", "how long ago an OOM kill still counts");
-const OOM_FAIL: Parameter =
-    Parameter::count("oom-fail", "3", "restarts from which repeated OOM kills fail instead of warn");
-const ENDED_WINDOW: Parameter =
-    Parameter::duration("ended-window", "1d", "how long ago a pod or Job that failed still fails, not warns");
+    Parameter::duration("oom-window", "1d", "how long an OOMKilled container is reported after the kill");
+const OOM_FAIL: Parameter = Parameter::count(
+    "oom-fail",
+    "3",
+    "the number of restarts at which a repeatedly OOMKilled container is a failure, not a \
+     warning",
+);
+const ENDED_WINDOW: Parameter = Parameter::duration(
+    "ended-window",
+    "1d",
+    "how long a failed pod or Job is reported as a failure before it becomes a warning",
+);
 
 /// Findings that a volume may explain.
 pub(crate) const WAITS_FOR_VOLUME: &[Code] =
@@ -145,11 +168,11 @@ fn evaluate(context: &mut CheckContext<'_>) {
     let with_status: Vec<&Value> =
         pods.iter().copied().filter(|pod| !pod["status"]["phase"].is_null()).collect();
     if with_status.is_empty() {
-        return context.skip("no pod has a status: these are manifests, not a cluster");
+        return context.skip("no pod has a status, because the input contains only manifests");
     }
     if with_status.len() < pods.len() {
         let count = (pods.len() - with_status.len()) as u64;
-        context.note(format!("{} without a status: not judged", plural(count, "pod")));
+        context.note(format!("skipped {} without a status", plural(count, "pod")));
     }
     let mut symptoms = Vec::new();
     let mut ended = failed::FailedPods::default();
@@ -200,15 +223,10 @@ fn judge<'a>(
     symptoms.extend(containers::judge(context, pod, owner));
     if is_held_back(context, pod) {
         for symptom in &mut symptoms[told..] {
-            symptom.title.push_str("; its StatefulSet has another template by now, and waits for this pod");
-            symptom.remedy.insert(
-                0,
-                format!(
-                    "kubectl -n {} delete pod {}",
-                    redact::shell_word(pod.namespace()),
-                    redact::name_argument(pod.name())
-                ),
-            );
+            symptom
+                .detail
+                .push_str("; the StatefulSet has a newer template, but this pod blocks the rollout");
+            symptom.remedy.insert(0, kubectl("delete", &ObjectRef::of(pod)));
         }
     }
 }
@@ -232,7 +250,11 @@ fn is_suspended(context: &mut CheckContext<'_>, pod: &Value) -> bool {
     let job = context.view().get("jobs.batch", pod.namespace(), owner.name);
     let suspended = job.is_some_and(|job| workload::job_wants(job) == workload::DesiredState::Suspended);
     if suspended {
-        context.note(format!("Pod {}: its Job {} is suspended", pod.full_name(), owner.name));
+        context.note(format!(
+            "Pod {} was skipped because its Job {} is suspended",
+            pod.full_name(),
+            owner.name
+        ));
     }
     suspended
 }

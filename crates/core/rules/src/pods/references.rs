@@ -7,7 +7,7 @@ use super::START_GRACE;
 use super::container;
 use super::symptom::Symptom;
 use crate::context::{CheckContext, Lookup};
-use crate::format::listed;
+use crate::format::{kubectl, quoted_names};
 
 /// A required ConfigMap or Secret.
 struct Reference<'a> {
@@ -39,7 +39,7 @@ pub(super) fn judge<'a>(
     }
     let mut symptoms: Vec<Symptom<'a>> = Vec::new();
     for reference in references(pod) {
-        let so = || format!("whether what Pod {} reads exists is unknown", pod.full_name());
+        let so = || format!("could not check the ConfigMaps and Secrets that Pod {} uses", pod.full_name());
         let absent = match context.get(reference.resource(), pod.namespace(), reference.name, so) {
             Lookup::Unknown => continue,
             Lookup::Absent => Vec::new(),
@@ -70,25 +70,33 @@ fn symptom<'a>(
     reference: &Reference<'_>,
     absent_keys: &[&str],
 ) -> Symptom<'a> {
-    let missing = match absent_keys {
-        [] => "which does not exist".to_owned(),
-        keys => format!("which has no key {}", listed(keys)),
-    };
     let pointer = absent_keys.first().map_or(String::new(), |key| format!("/data/{key}"));
     let object = ObjectRef::new("v1", reference.kind(), pod.namespace(), reference.name);
     let is_up = container::containers(pod).iter().all(container::Container::is_running);
-    let consequence = if is_up { "; it runs only until it must start again" } else { "" };
-    let what = match reference.keys.as_slice() {
-        [] => object.kind.clone(),
-        keys => format!("key {} of {}", listed(keys), object.kind),
+    let named = format!("{} {:?}", object.kind, reference.name);
+    let title = match (absent_keys, reference.keys.as_slice()) {
+        ([], []) => format!("{named} not found"),
+        ([], keys) => format!("{named} not found (the pod reads its {})", quoted_names("key", keys)),
+        (keys, _) => format!("{} not found in {named}", quoted_names("key", keys)),
     };
-    let title = format!("reads {what} {}, {missing}{consequence}", reference.name);
-    let why = if is_up {
-        "a restart, a drain or a roll-out brings it down, at a moment nobody connects with the cause"
+    let (detail, why) = if is_up {
+        (
+            "; the pod is running now, but will fail to start after its next restart",
+            "the next restart, drain or rollout stops the pod, possibly long after the change that \
+             caused the problem",
+        )
     } else {
-        "its containers cannot be created without it"
+        ("", "the kubelet cannot create the containers until the object and its keys exist")
+    };
+    let (create, inspect) = match absent_keys {
+        [] => (
+            format!("create {named} in the pod's namespace"),
+            format!("kubectl -n {} get {}", redact::shell_word(pod.namespace()), reference.resource()),
+        ),
+        keys => (format!("add {} to {named}", quoted_names("key", keys)), kubectl("describe", &object)),
     };
     let mut symptom = Symptom::new(pod, Code::POD_CONFIG_MISSING, Outcome::Fail, owner, title)
+        .detail(detail)
         .subject(format!("{} {}", reference.kind(), reference.name))
         .because(why)
         .evidence(Evidence::new(reference.pointer.clone(), reference.name))
@@ -99,17 +107,7 @@ fn symptom<'a>(
             symptom = symptom.evidence(Evidence::new(container.pointer("state/waiting/reason"), reason));
         }
     }
-    let (namespace, name) = (pod.namespace(), reference.name);
-    symptom
-        .remedy(format!(
-            "kubectl -n {} get {} {} -o yaml",
-            redact::shell_word(namespace),
-            redact::shell_word(&reference.kind().to_lowercase()),
-            redact::name_argument(name)
-        ))
-        .remedy(
-            "create it with the keys the pod reads, or mark the reference optional if the pod can do without",
-        )
+    symptom.remedy(format!("{create}, or set optional: true on the reference")).remedy(inspect)
 }
 
 fn references(pod: &Value) -> Vec<Reference<'_>> {

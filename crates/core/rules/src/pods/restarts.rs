@@ -8,7 +8,9 @@ use std::time::Duration;
 use object::{ObjectExt, Time, Value};
 use report::{Code, Evidence, Outcome};
 
-use super::container::{Container, ContainerRef, ContainerRole, containers, unready, unready_since};
+use super::container::{
+    Container, ContainerRef, ContainerRole, containers, exit_status, unready, unready_since,
+};
 use super::probes;
 use super::symptom::Symptom;
 use super::{
@@ -61,11 +63,6 @@ impl<'a> RestartHistory<'a> {
 
     fn ran(&self) -> Option<Duration> {
         Some(self.finished?.since(self.started?))
-    }
-
-    fn how(&self) -> String {
-        let reason = self.end["reason"].as_str().unwrap_or("Error");
-        format!("{reason}, exit code {}", self.end["exitCode"].int())
     }
 
     fn ago(&self, context: &CheckContext<'_>) -> String {
@@ -136,28 +133,35 @@ fn out_of_memory<'a>(
     let is_bad = is_loop || again && history.total >= context.count(&OOM_FAIL);
     let outcome = if is_bad { Outcome::Fail } else { Outcome::Warn };
     let limit = &container.spec["resources"]["limits"]["memory"];
-    let now = if container.is_running() && container.is_ready() { "; it runs and is ready now" } else { "" };
-    let title = format!(
-        "{} was killed for want of memory {}, {} so far{now}",
-        place.subject(),
-        history.ago(context),
-        plural(history.total, "restart")
-    );
+    let now = match container.waiting_reason() {
+        "CrashLoopBackOff" => "; it is in CrashLoopBackOff now",
+        _ if container.is_running() && container.is_ready() => "; it is Running and Ready now",
+        _ => "",
+    };
+    let title = format!("{} was OOMKilled {}", place.named(), history.ago(context));
     let mut symptom = place
         .symptom(Code::POD_OOM_KILLED, outcome, title)
+        .detail(format!(" ({}){now}", plural(history.total, "restart")))
         .since(history.finished)
-        .because("each kill drops the requests in flight; between kills the pod looks healthy");
+        .because(
+            "each OOM kill drops the requests in progress, although the pod looks healthy between \
+             kills",
+        );
     symptom.evidence = history.evidence(container);
     if let Some(limit) = limit.as_str() {
         let pointer = container.spec_pointer("resources/limits/memory");
         symptom = symptom.evidence(Evidence::new(pointer, limit));
     }
     let logs = format!(" -c {} --previous", redact::shell_word(container.name));
-    Some(
-        symptom
-            .command("logs", &logs)
-            .remedy("raise the memory limit, or find what grows; a higher limit only delays a leak"),
-    )
+    let remedy = match limit.as_str() {
+        Some(limit) => {
+            format!("raise resources.limits.memory (now {limit}); if memory use keeps growing, fix the leak")
+        }
+        None => "the container has no memory limit, so the node may have run out of memory: set \
+         resources.requests.memory to what the container uses"
+            .to_owned(),
+    };
+    Some(symptom.command("logs", &logs).remedy(remedy))
 }
 
 fn crash_loop<'a>(
@@ -178,23 +182,17 @@ fn crash_loop<'a>(
     if !is_loop {
         if is_backing_off {
             context.note(format!(
-                "Pod {}: {} ended {} and is about to be restarted",
+                "Pod {}: {} exited {} and is waiting to restart",
                 pod.full_name(),
-                place.subject(),
+                place.named(),
                 history.ago(context)
             ));
         }
         return None;
     }
-    let ran = history.ran().map_or(String::new(), |ran| format!(" after running {}", span(ran)));
-    let title = format!(
-        "{} ends again and again: {}{ran}, {}, {} so far",
-        place.subject(),
-        history.how(),
-        history.ago(context),
-        plural(history.total, "restart")
-    );
-    let mut symptom = loop_symptom(context, place, title).since(history.finished);
+    let ran = history.ran().map_or(String::new(), |ran| format!(", after running for {}", span(ran)));
+    let last_exit = format!("; last exit: {}, {}{ran}", exit_status(history.end), history.ago(context));
+    let mut symptom = loop_symptom(context, place, &last_exit).since(history.finished);
     symptom.evidence.extend(history.evidence(container));
     Some(symptom)
 }
@@ -210,14 +208,20 @@ fn has_recovered(
     container.is_ready() && context.since(container.running_since()).has_reached(enough)
 }
 
-fn loop_symptom<'a>(context: &CheckContext<'a>, place: ContainerRef<'_, 'a>, title: String) -> Symptom<'a> {
+fn loop_symptom<'a>(context: &CheckContext<'a>, place: ContainerRef<'_, 'a>, last_exit: &str) -> Symptom<'a> {
     let ContainerRef { container, .. } = place;
     let probe = probes::killed_by(context, place);
     let killed = probe
-        .map_or(String::new(), |event| format!("; killed by its kubelet: {}", cause(events::said(event))));
+        .map_or(String::new(), |event| format!("; the kubelet killed it: {}", cause(events::said(event))));
+    let is_backing_off = container.waiting_reason() == "CrashLoopBackOff";
+    let state = if is_backing_off { "is in CrashLoopBackOff" } else { "is in a crash loop" };
     let mut symptom = place
-        .symptom(Code::POD_CRASH_LOOP, Outcome::Fail, format!("{title}{killed}"))
-        .because("it does its work only in the moments between two crashes, if at all");
+        .symptom(Code::POD_CRASH_LOOP, Outcome::Fail, format!("{} {state}", place.named()))
+        .detail(format!(" ({}){last_exit}{killed}", plural(container.restarts(), "restart")))
+        .because(
+            "the container runs only briefly between crashes, and the kubelet delays each restart \
+             longer",
+        );
     if !container.waiting_reason().is_empty() {
         let pointer = container.pointer("state/waiting/reason");
         symptom = symptom.evidence(Evidence::new(pointer, container.waiting_reason()).expected("running"));
@@ -247,12 +251,7 @@ fn unrecorded<'a>(context: &mut CheckContext<'a>, place: ContainerRef<'_, 'a>) -
     {
         return None;
     }
-    let title = format!(
-        "{} is in back-off after crashing, {} so far",
-        place.subject(),
-        plural(container.restarts(), "restart")
-    );
-    Some(loop_symptom(context, place, title).since(unready_since(pod)))
+    Some(loop_symptom(context, place, "").since(unready_since(pod)))
 }
 
 /// Checks restarts that are frequent, but not a crash loop.
@@ -267,31 +266,39 @@ pub(super) fn judge_rate<'a>(
         return None;
     }
     if is_nodes_doing(&history) {
-        context.note(format!("Pod {}: {} was restarted with its node", pod.full_name(), place.subject()));
+        context.note(format!(
+            "Pod {}: {} restarted because its node rebooted",
+            pod.full_name(),
+            place.named()
+        ));
         return None;
     }
     let enough = if history.is_counted { warn } else { 1 };
     if history.in_window < enough {
-        let told = format!("{}, the last {}", plural(history.total, "restart"), history.ago(context));
-        context.note(format!("Pod {}: {}: {told}", pod.full_name(), place.subject()));
+        let (restarts, last) = (plural(history.total, "restart"), history.ago(context));
+        context.note(format!(
+            "Pod {}: {} has {restarts}, most recently {last}",
+            pod.full_name(),
+            place.named()
+        ));
         return None;
     }
     let window = span(context.duration(&RESTARTS_WINDOW));
     let counted = if history.is_counted { "" } else { "at least " };
-    let title = format!(
-        "{} was restarted {counted}{} in the last {window} ({}), {} in all",
-        place.subject(),
-        plural(history.in_window, "time"),
-        history.how(),
-        history.total
+    let detail = format!(
+        ": {counted}{} in the last {window} ({} in total); last exit: {}",
+        plural(history.in_window, "restart"),
+        history.total,
+        exit_status(history.end)
     );
     let mut symptom = place
-        .symptom(Code::POD_RESTARTS, Outcome::Warn, title)
+        .symptom(Code::POD_RESTARTS, Outcome::Warn, format!("{} restarted recently", place.named()))
+        .detail(detail)
         .since(history.finished)
         .because(if container.role == ContainerRole::Init {
-            "the pod's own containers start only after it has succeeded"
+            "the app containers start only after the init container succeeds"
         } else {
-            "what ends now and then today may end all the time under load"
+            "a container that crashes occasionally may go into CrashLoopBackOff under load"
         })
         .command("logs", &format!(" -c {} --previous", redact::shell_word(container.name)));
     symptom.evidence = history.evidence(container);

@@ -19,7 +19,7 @@ pub(super) fn judge<'a>(
     let condition = pod.condition("PodScheduled");
     let reason = condition["reason"].str();
     if reason == "SchedulingGated" || !pod["spec"]["schedulingGates"].is_empty() {
-        context.note(format!("Pod {}: held back by a scheduling gate", pod.full_name()));
+        context.note(format!("Pod {} is SchedulingGated", pod.full_name()));
         return None;
     }
     let since = condition["lastTransitionTime"].as_time().or_else(|| container::created(pod));
@@ -28,52 +28,67 @@ pub(super) fn judge<'a>(
         return None;
     }
     if pod["spec"]["priority"].int() < 0 {
-        context
-            .note(format!("Pod {}: a placeholder of negative priority that waits for room", pod.full_name()));
+        context.note(format!(
+            "Pod {} is Pending, but its negative priority suggests a placeholder for spare capacity",
+            pod.full_name()
+        ));
         return None;
     }
     let scaling = events::telling(context, pod, |event| event["reason"] == "TriggeredScaleUp");
     let nominated = pod["status"]["nominatedNodeName"].str();
     if (scaling.is_some() || !nominated.is_empty()) && waited.is_within(context.duration(&NOT_READY_GRACE)) {
-        context.note(format!("Pod {}: room is being made for it", pod.full_name()));
+        context.note(format!(
+            "Pod {} is Pending while a scale-up or preemption frees capacity for it",
+            pod.full_name()
+        ));
         return None;
     }
-    let why =
-        "it does not run at all, and nothing changes until room, a node or the pod's own demands change";
+    let why = "the pod stays Pending until a node has capacity for it or its scheduling constraints \
+     change";
     if reason == "Unschedulable" {
-        let title = format!("no node fits, {}: {}", waited.lasted(), condition["message"].str());
+        let title = format!("pod has been Pending (Unschedulable) {}", waited.lasted());
         let mut symptom = Symptom::new(pod, UNSCHEDULABLE, Outcome::Fail, owner, title)
+            .detail(format!(": {}", condition["message"].str()))
             .since(since)
             .because(why)
-            .evidence(condition_evidence(pod, "PodScheduled", "reason", "a node"));
+            .evidence(condition_evidence(pod, "PodScheduled", "reason", "absent"));
         let failed = events::telling(context, pod, |event| event["reason"] == "FailedScheduling");
         symptom.evidence.extend(failed.map(events::evidence));
         return Some(symptom.command("describe pod", "").remedy(
-            "compare its requests, node selector, affinity and tolerations with what the nodes offer",
+            "compare the pod's resources.requests, nodeSelector, affinity and tolerations with the \
+             nodes, or add a node",
         ));
     }
     let scheduler = pod["spec"]["schedulerName"].as_str().unwrap_or("default-scheduler");
     if !reason.is_empty() {
         // `SchedulerError`: scheduling failed for a reason other than capacity.
-        let title =
-            format!("{scheduler} has failed at it {}: {}", waited.lasted(), condition["message"].str());
+        let title = format!("pod has been Pending ({reason}) {}", waited.lasted());
         return Some(
             Symptom::new(pod, NOT_SCHEDULED, Outcome::Fail, owner, title)
+                .detail(format!(": {scheduler} failed: {}", condition["message"].str()))
                 .since(since)
-                .because("it does not run at all; the scheduler tries again and meets the same")
-                .evidence(condition_evidence(pod, "PodScheduled", "reason", "a node"))
+                .because(
+                    "the pod stays Pending, because every retry of the scheduler fails with the same error",
+                )
+                .evidence(condition_evidence(pod, "PodScheduled", "reason", "absent"))
                 .command("describe pod", "")
-                .remedy(format!("look into the log of {scheduler} and of the plugin or extender it names")),
+                .remedy(format!(
+                    "read the logs of {scheduler} and of the plugin or extender that the error names"
+                )),
         );
     }
-    let title = format!("no scheduler has looked at it {}; it asks for {scheduler}", waited.lasted());
+    let title = format!("pod has been Pending {}", waited.lasted());
     Some(
         Symptom::new(pod, NOT_SCHEDULED, Outcome::Fail, owner, title)
+            .detail(format!(": scheduler {scheduler:?} has not tried to schedule it"))
             .since(since)
-            .because("it does not run at all; the scheduler it names is not there or does not keep up")
+            .because("the pod stays Pending, because its scheduler is not running or is overloaded")
             .evidence(Evidence::new("/spec/schedulerName", scheduler))
             .evidence(condition_evidence(pod, "PodScheduled", "status", "True"))
-            .remedy(format!("see that a scheduler named {scheduler} runs and holds its lease"))
+            .remedy(format!(
+                "check that the scheduler {scheduler:?} is running and is the leader, or correct \
+                 spec.schedulerName"
+            ))
             .command("describe pod", ""),
     )
 }

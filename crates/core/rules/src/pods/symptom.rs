@@ -6,8 +6,6 @@ use std::collections::BTreeMap;
 use object::{ObjectExt, Time, Value};
 use report::{Code, Evidence, Finding, ObjectRef, Outcome};
 
-use crate::format::plural;
-
 pub(super) struct Symptom<'a> {
     pub(super) pod: &'a Value,
     pub(super) code: Code,
@@ -16,7 +14,12 @@ pub(super) struct Symptom<'a> {
     pub(super) owner: ObjectRef,
     /// The part of the owner, such as `container app`; empty for the whole pod.
     pub(super) subject: String,
-    pub(super) title: String,
+    /// The first part of the title. The number of affected pods follows it.
+    title: String,
+    /// The rest of the title, with its leading punctuation.
+    pub(super) detail: String,
+    /// Whether the subject of the title is a container rather than the pod.
+    pub(super) is_of_container: bool,
     pub(super) since: Option<Time>,
     pub(super) evidence: Vec<Evidence>,
     pub(super) why: String,
@@ -38,6 +41,8 @@ impl<'a> Symptom<'a> {
             owner: owner.clone(),
             subject: String::new(),
             title,
+            detail: String::new(),
+            is_of_container: false,
             since: None,
             evidence: Vec::new(),
             why: String::new(),
@@ -47,6 +52,11 @@ impl<'a> Symptom<'a> {
 
     pub(super) fn subject(mut self, subject: String) -> Self {
         self.subject = subject;
+        self
+    }
+
+    pub(super) fn detail(mut self, detail: impl Into<String>) -> Self {
+        self.detail = detail.into();
         self
     }
 
@@ -111,25 +121,29 @@ fn join_phases(groups: &mut BTreeMap<Key, Vec<Symptom<'_>>>) {
 
 fn finding(code: Code, mut group: Vec<Symptom<'_>>) -> Option<Finding> {
     group.sort_by_key(|symptom| (symptom.code != code, Reverse(symptom.outcome), symptom.pod.name()));
-    let count = group.len() as u64;
+    let count = group.len();
     let mut pods: Vec<ObjectRef> = group.iter().map(|symptom| ObjectRef::of(symptom.pod)).collect();
     pods.sort();
     let since = group.iter().filter_map(|symptom| symptom.since).min();
-    let spokesman = group.into_iter().next()?;
-    let alike = if count > 1 { format!(" ({} alike)", plural(count, "pod")) } else { String::new() };
-    let title = format!("{}{alike}", spokesman.title);
-    let object = ObjectRef::of(spokesman.pod);
-    let owner = spokesman.owner;
-    let parts = [owner.kind.as_str(), &owner.namespace, &owner.name, &spokesman.subject];
-    let mut finding = Finding::new(spokesman.code, spokesman.outcome, object, title)
+    let first = group.into_iter().next()?;
+    let how_many = match count {
+        1 => String::new(),
+        _ if first.is_of_container => format!(" in {count} pods"),
+        _ => format!(" ({count} pods affected)"),
+    };
+    let title = format!("{}{how_many}{}", first.title, first.detail);
+    let object = ObjectRef::of(first.pod);
+    let owner = first.owner;
+    let parts = [owner.kind.as_str(), &owner.namespace, &owner.name, &first.subject];
+    let mut finding = Finding::new(first.code, first.outcome, object, title)
         .about(parts)
-        .because(spokesman.why)
+        .because(first.why)
         .affecting(pods)
         .owned_by(owner.clone());
     if let Some(since) = since {
         finding = finding.since(since.rfc3339());
     }
-    finding.evidence = spokesman.evidence;
-    finding.remedy = spokesman.remedy;
+    finding.evidence = first.evidence;
+    finding.remedy = first.remedy;
     Some(finding)
 }

@@ -36,7 +36,7 @@ pub(super) fn judge(context: &mut CheckContext<'_>, upgrade: Upgrade) {
         }
         let applied = object.annotation("kubectl.kubernetes.io/last-applied-configuration");
         if let Some(applied) = applied.and_then(|text| json::parse(text.as_bytes()).ok()) {
-            note(applied.api_version(), "the manifest that was applied last");
+            note(applied.api_version(), "the last applied manifest");
         }
         if is_unreadable(object.api_version(), object.kind(), upgrade) {
             let key = (object.api_version().to_owned(), object.kind().to_owned());
@@ -46,9 +46,9 @@ pub(super) fn judge(context: &mut CheckContext<'_>, upgrade: Upgrade) {
     for ((api_version, kind), clients) in used {
         let named: Vec<&str> = clients.keys().map(String::as_str).collect();
         let title = format!(
-            "{api_version} {kind} is not served by {}, and is used by {}",
-            upgrade.to,
-            listed(&named)
+            "{kind} {api_version} is used by {}, but Kubernetes {} no longer serves this API version",
+            listed(&named),
+            upgrade.to
         );
         let Some(object) = clients.values().next().cloned() else { continue };
         let finding = context.finding_on(Code::UPGRADE_API_REMOVED, object, title);
@@ -57,7 +57,7 @@ pub(super) fn judge(context: &mut CheckContext<'_>, upgrade: Upgrade) {
     }
     for ((api_version, kind), objects) in lost {
         let count = plural(objects.len() as u64, "object");
-        let title = format!("{count} of {api_version} {kind} cannot be read by {}", upgrade.to);
+        let title = format!("Kubernetes {} cannot read {count} stored as {kind} {api_version}", upgrade.to);
         let evidence = Evidence::new("/apiVersion", api_version.as_str());
         let finding =
             context.finding_on(Code::UPGRADE_OBJECTS_LOST, objects[0].clone(), title).evidence(evidence);

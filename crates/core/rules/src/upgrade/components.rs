@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use object::{Value, yaml};
+use object::{ObjectExt, Value, yaml};
 use report::{Code, Evidence};
 use schema::{feature_gate, is_feature_gate};
 
@@ -39,7 +39,7 @@ pub(super) fn judge(context: &mut CheckContext<'_>, upgrade: Upgrade) {
     for (name, key, component) in CONFIGURATIONS {
         let Some(config) = view.get("configmaps", "kube-system", name) else { continue };
         let Ok(text) = yaml::parse(config["data"][key].str()) else {
-            context.error(format!("ConfigMap kube-system/{name}: {key} is no YAML"));
+            context.error(format!("ConfigMap kube-system/{name}: key {key:?} is not valid YAML"));
             continue;
         };
         let gates = text["featureGates"].entries().map(|(name, on)| (name.to_string(), on.bool()));
@@ -51,13 +51,33 @@ pub(super) fn judge(context: &mut CheckContext<'_>, upgrade: Upgrade) {
     for node in view.list("nodes") {
         let version = node["status"]["nodeInfo"]["kubeletVersion"].str();
         let Some(own) = minor(version).filter(|own| *own < oldest) else { continue };
-        let title =
-            format!("its kubelet 1.{own} is too old for {}, which takes 1.{oldest} and later", upgrade.to);
+        let title = format!(
+            "kubelet 1.{own} is too old for Kubernetes {}, which requires kubelet 1.{oldest} or later",
+            upgrade.to
+        );
         let evidence = Evidence::new("/status/nodeInfo/kubeletVersion", version)
             .expected(format!("1.{oldest} or later"));
         let finding = context.finding(Code::UPGRADE_KUBELET_TOO_OLD, node, title).evidence(evidence);
-        context.report(finding);
+        context.report(finding.remedy(kubelet_remedy(node.name(), oldest, upgrade)));
     }
+}
+
+/// A kubelet must not be newer than the current API server, nor too old for the next one.
+fn kubelet_remedy(node: &str, oldest: u64, upgrade: Upgrade) -> String {
+    let current = u64::from(upgrade.from.minor);
+    if oldest > current {
+        return format!(
+            "upgrade the control plane one minor version at a time, and upgrade the kubelet on \
+             {node} to 1.{oldest} or later before the control plane reaches {}",
+            upgrade.to
+        );
+    }
+    let versions = if oldest == current {
+        format!("1.{current}")
+    } else {
+        format!("a version from 1.{oldest} to 1.{current}")
+    };
+    format!("upgrade the kubelet on {node} to {versions} before you upgrade the control plane")
 }
 
 /// Reports feature gates that the next version has removed or locked to another value.
@@ -72,9 +92,15 @@ fn refused(
     for (name, on) in gates.iter().filter(|(name, _)| is_feature_gate(name)) {
         let constant = LISTED_AS.iter().find(|(gate, _)| gate == name);
         let title = match feature_gate(name, to).or_else(|| feature_gate(constant?.1, to)) {
-            None => format!("{component} is told of feature gate {name}, which {} does not have", upgrade.to),
+            None => format!(
+                "{component} sets feature gate {name}, which does not exist in Kubernetes {}",
+                upgrade.to
+            ),
             Some(gate) if gate.locked && gate.on != *on => {
-                format!("{component} sets feature gate {name} to {on}, which {} does not allow", upgrade.to)
+                format!(
+                    "{component} sets feature gate {name}={on}, but Kubernetes {} locks the gate to {}",
+                    upgrade.to, gate.on
+                )
             }
             Some(_) => continue,
         };

@@ -16,12 +16,15 @@ use crate::format::listed;
 /// The only built-in group that no supported version has any more.
 const GONE_GROUP: &str = "extensions";
 
-pub(super) fn judge(context: &mut CheckContext<'_>, upgrade: Upgrade) {
+/// Returns whether every release could be decoded.
+pub(super) fn judge(context: &mut CheckContext<'_>, upgrade: Upgrade) -> bool {
+    let mut has_read_all = true;
     for secret in context.view().list("secrets").filter(|secret| !secret["release"].is_null()) {
         let release = &secret["release"];
         let name = release["name"].str();
         if let Some(why) = release["error"].as_str() {
             context.error(format!("Helm release {}/{name} could not be read: {why}", secret.namespace()));
+            has_read_all = false;
             continue;
         }
         let mut gone: BTreeMap<String, Vec<&str>> = BTreeMap::new();
@@ -36,7 +39,11 @@ pub(super) fn judge(context: &mut CheckContext<'_>, upgrade: Upgrade) {
             continue;
         }
         let kinds: Vec<&str> = gone.keys().map(String::as_str).collect();
-        let title = format!("holds {}, which {} does not serve", listed(&kinds), upgrade.to);
+        let title = format!(
+            "Helm release contains {}, which Kubernetes {} does not serve",
+            listed(&kinds),
+            upgrade.to
+        );
         let release = ObjectRef::new("helm.sh/v3", "Release", secret.namespace(), name);
         let mut finding = context.finding_on(Code::UPGRADE_RELEASE_BROKEN, release, title);
         for (kind, names) in &gone {
@@ -44,6 +51,7 @@ pub(super) fn judge(context: &mut CheckContext<'_>, upgrade: Upgrade) {
         }
         context.report(finding);
     }
+    has_read_all
 }
 
 /// Returns whether a version serves a built-in kind. Custom resources count as served.
@@ -62,7 +70,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn custom_resources_are_somebody_elses() {
+    fn custom_resources_count_as_served() {
         let is_served =
             |api_version, kind| is_served(api_version, kind, schema::KubernetesVersion::V1_36.into());
         assert!(is_served("cert-manager.io/v1alpha2", "Issuer"));

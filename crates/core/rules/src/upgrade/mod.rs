@@ -19,6 +19,7 @@ use view::View;
 
 use crate::check::{Check, Layer, Stage};
 use crate::context::CheckContext;
+use crate::format::listed;
 use crate::parameters::{Parameter, ParameterType};
 use report::Rule;
 
@@ -27,7 +28,8 @@ pub(crate) const CHECK: Check = Check {
     source: "https://kubernetes.io/docs/tasks/administer-cluster/cluster-upgrade/",
     layer: Layer::Dependencies,
     stages: &[Stage::PostUpgrade],
-    description: "the next release of Kubernetes serves what clients use, knows what components are told, and reads what is stored",
+    description: "the next Kubernetes version supports the APIs, feature gates, metrics and kubelets \
+     that the cluster uses",
     parameters: &[TARGET],
     reads: &[
         "clusterroles.rbac.authorization.k8s.io",
@@ -62,69 +64,77 @@ pub(crate) const CHECK: Check = Check {
     ],
     explains: &[],
     rules: &[
-        Rule::new(Code::UPGRADE_API_REMOVED)
-            .see("reference/using-api/deprecation-guide")
-            .matters(
-                "the object stays, and whoever writes it this way is refused after the upgrade",
-                &["write it in a version that both releases serve, before the upgrade"],
-            ),
+        Rule::new(Code::UPGRADE_API_REMOVED).see("reference/using-api/deprecation-guide").matters(
+            "existing objects remain, but after the upgrade the API server rejects requests that \
+             use this API version",
+            &[
+                "before the upgrade, change apiVersion in your manifests and clients to a version that \
+                 both Kubernetes versions serve",
+                "kubectl api-versions",
+            ],
+        ),
         Rule::new(Code::UPGRADE_GATE_REFUSED)
             .see("reference/command-line-tools-reference/feature-gates")
-            .matters("it does not start with it", &["take the gate out of its configuration, before the upgrade"]),
+            .matters(
+                "the upgraded component does not start with this feature gate setting",
+                &["before the upgrade, remove the gate from the component's --feature-gates flag or \
+                 featureGates field"],
+            ),
         Rule::new(Code::UPGRADE_KUBELET_TOO_OLD)
             .see("https://kubernetes.io/releases/version-skew-policy/")
             .matters(
-                "Kubernetes does not support it: the node may be lost",
-                &["upgrade the node first, to a release that today's API server has or is newer than"],
+                "the version skew policy does not support this kubelet with the new API server, so the \
+                 node may become NotReady",
+                &[],
             ),
-        Rule::new(Code::UPGRADE_METRIC_GONE)
-            .see("reference/instrumentation/metrics")
-            .matters(
-                "the alert never fires again, and nobody is told",
-                &["ask for the metric that took its place: see the release's notes"],
-            ),
-        Rule::new(Code::UPGRADE_OBJECTS_LOST)
-            .see("reference/using-api/deprecation-guide")
-            .matters(
-                "nobody can read or delete them after the upgrade",
-                &["delete them before the upgrade, and make them anew in a version that stays"],
-            ),
-        Rule::new(Code::UPGRADE_RELEASE_BROKEN)
-            .see("https://helm.sh/docs/topics/kubernetes_apis/")
-            .matters(
-                "the cluster is fine, and the next helm upgrade of the release fails, even one that removes the object",
-                &["helm mapkubeapis {name} --namespace {namespace}, before the upgrade"],
-            ),
-        Rule::new(Code::UPGRADE_RIGHTS_SHRINK)
-            .see("reference/access-authn-authz/authorization")
-            .matters(
-                "since 1.35 kubectl exec, attach and port-forward need the right to create, where get was enough \
-                 (kubernetes#134577)",
-                &["add the verb create for these sub-resources"],
-            ),
-        Rule::new(Code::UPGRADE_STATIC_POD_REFUSED)
-            .see("tasks/configure-pod-container/static-pod")
-            .matters(
-                "kubelets refuse it since 1.34, and without a way out since 1.37 (kubernetes#131837, #140226)",
-                &["put what it reads into files of its node"],
-            ),
+        Rule::new(Code::UPGRADE_METRIC_GONE).see("reference/instrumentation/metrics").matters(
+            "after the upgrade, alerts on this metric never fire and dashboards show no data",
+            &["change the query to the replacement metric that the Kubernetes release notes name"],
+        ),
+        Rule::new(Code::UPGRADE_OBJECTS_LOST).see("reference/using-api/deprecation-guide").matters(
+            "after the upgrade, the API server can neither read nor delete these objects",
+            &["save and delete the objects before the upgrade, then recreate them with the new \
+             apiVersion"],
+        ),
+        Rule::new(Code::UPGRADE_RELEASE_BROKEN).see("https://helm.sh/docs/topics/kubernetes_apis/").matters(
+            "the running objects are not affected, but the next helm upgrade of the release fails, \
+             even if it removes them",
+            &[
+                "before the upgrade, update the stored release with the Helm plugin mapkubeapis:",
+                "helm mapkubeapis --namespace {namespace} {name}",
+            ],
+        ),
+        Rule::new(Code::UPGRADE_RIGHTS_SHRINK).see("reference/access-authn-authz/rbac").matters(
+            "from 1.35, kubectl exec, attach and port-forward require the RBAC verb create; \
+             before, get was enough (kubernetes#134577)",
+            &["add create to rules[].verbs for these subresources"],
+        ),
+        Rule::new(Code::UPGRADE_STATIC_POD_REFUSED).see("tasks/configure-pod-container/static-pod").matters(
+            "from 1.34, the kubelet rejects static pods that reference API objects; from 1.37, \
+             this cannot be turned off (kubernetes#131837, #140226)",
+            &["move the data to files on the node, and mount them with a hostPath volume in the \
+             static pod's manifest"],
+        ),
         Rule::new(Code::UPGRADE_VERSION_STORED)
             .see("tasks/extend-kubernetes/custom-resources/custom-resource-definition-versioning")
             .matters(
-                "an add-on whose new release drops the old version cannot be upgraded: its definition is refused",
+                "the API server rejects a CRD update that drops a stored version, which can block the \
+                 upgrade of an add-on",
                 &[
-                    "write every object anew: kubectl get {name} -A -o json | kubectl replace -f -",
-                    "take the old version out of status.storedVersions",
+                    "rewrite every object in the current storage version:",
+                    "kubectl get -A -o json {name} | kubectl replace -f -",
+                    "then remove the old version from status.storedVersions:",
+                    "kubectl edit crd --subresource=status {name}",
                 ],
             ),
         Rule::new(Code::UPGRADE_WEBHOOK_ALONE)
             .see("reference/access-authn-authz/extensible-admission-controllers")
             .matters(
-                "while that node is emptied nobody answers, and no pod can be made; if its own are among them, it does not \
-                 come back",
+                "while that node is drained, the webhook is down and pod creation fails; if this \
+                 includes the webhook's own pods, it cannot recover",
                 &[
-                    "run two replicas on different nodes, with a disruption budget",
-                    "leave its own namespace out by a namespaceSelector",
+                    "run at least 2 replicas of the webhook on different nodes, with a PodDisruptionBudget",
+                    "exclude the webhook's own namespace with webhooks[].namespaceSelector",
                 ],
             ),
     ],
@@ -135,7 +145,7 @@ const TARGET: Parameter = Parameter {
     name: "target",
     of: ParameterType::Text,
     default: "",
-    meaning: "the release to upgrade to, such as 1.37; by default the one after the cluster's",
+    meaning: "the Kubernetes version to upgrade to, such as 1.37; by default the next minor version",
 };
 
 /// The source and target versions. Either may be older than the simulated versions.
@@ -175,15 +185,18 @@ pub fn needs_releases(name: &str) -> bool {
 fn evaluate(context: &mut CheckContext<'_>) {
     let Some(from) = cluster_version(context.view()) else {
         return context
-            .skip("the cluster's version is not known: neither the API server nor a Node reports it");
+            .skip("the cluster's version is unknown, because neither the API server nor a Node reports it");
     };
     let latest = ClusterVersion::from(KubernetesVersion::LATEST);
     let to = match context.text(&TARGET).as_str() {
         "" if from.minor == latest.minor => {
-            return context.skip(&format!("no release after {from} is known"));
+            return context
+                .skip(&format!("the cluster runs {from}, the newest version that Seaworthy knows"));
         }
         "" if from.minor > latest.minor => {
-            return context.skip(&format!("the cluster runs {from}, and no release after {latest} is known"));
+            return context.skip(&format!(
+                "the cluster runs {from}, but the newest version that Seaworthy knows is {latest}"
+            ));
         }
         "" => ClusterVersion { minor: from.minor + 1, from_kubelets: false },
         target => match KubernetesVersion::parse(target) {
@@ -191,25 +204,45 @@ fn evaluate(context: &mut CheckContext<'_>) {
             Err(VersionError::Unknown(minor)) if minor < latest.minor => {
                 ClusterVersion { minor, from_kubelets: false }
             }
-            Err(error) => return context.error(format!("the target: {error}")),
+            Err(error) => return context.error(format!("invalid upgrade-readiness.target: {error}")),
         },
     };
     if to.minor < from.minor {
         return context
-            .error(format!("the cluster runs {from}, which is newer than {to}: an upgrade leads forward"));
+            .error(format!("cannot upgrade to {to}: the cluster already runs the newer version {from}"));
     }
     if from.supported().is_none() {
         let oldest = KubernetesVersion::OLDEST_SUPPORTED;
         context.note(format!(
-            "upgrade from {from} to {to}: feature gates, metrics and alpha APIs that were removed in {oldest} or earlier were not checked"
+            "upgrade from {from} to {to}: feature gates, metrics and alpha APIs that were removed \
+             in {oldest} or earlier were not checked"
         ));
     }
     let upgrade = Upgrade { from, to };
     context.subjects("pods");
     apis::judge(context, upgrade);
-    helm::judge(context, upgrade);
+    let has_read_releases = helm::judge(context, upgrade);
+    if has_read_releases && !context.has_found() {
+        context.note(no_removed_apis(context, to));
+    }
     components::judge(context, upgrade);
     objects::judge(context, upgrade);
+}
+
+/// Says that no removed API is in use, and which resources that statement does not cover.
+fn no_removed_apis(context: &CheckContext<'_>, to: ClusterVersion) -> String {
+    let unread: Vec<&str> = CHECK
+        .reads
+        .iter()
+        .copied()
+        .filter(|resource| *resource != "*.*" && !context.has_all(resource))
+        .collect();
+    let except =
+        if unread.is_empty() { String::new() } else { format!("; not checked: {}", listed(&unread)) };
+    format!(
+        "no removed APIs found: none of the checked objects and Helm releases uses an API version \
+         that {to} removes{except}"
+    )
 }
 
 fn is_static(pod: &Value) -> bool {

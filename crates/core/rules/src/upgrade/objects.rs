@@ -8,7 +8,7 @@ use schema::metrics_gone;
 
 use super::{Upgrade, is_static};
 use crate::context::CheckContext;
-use crate::format::listed;
+use crate::format::{kubectl, listed, quoted_names};
 use crate::property::is_ready;
 
 const CLUSTER_ROLES: &str = "clusterroles.rbac.authorization.k8s.io";
@@ -19,7 +19,7 @@ const SUFFIXES: [&str; 3] = ["_bucket", "_count", "_sum"];
 
 pub(super) fn judge(context: &mut CheckContext<'_>, upgrade: Upgrade) {
     if upgrade.reaches(35) {
-        rights(context);
+        permissions(context);
     }
     if upgrade.reaches(34) || upgrade.reaches(37) {
         static_pods(context);
@@ -35,7 +35,7 @@ fn has(list: &Value, wanted: &str) -> bool {
 }
 
 /// Reports roles that allow `get` but not `create` on a pod's streaming subresources.
-fn rights(context: &mut CheckContext<'_>) {
+fn permissions(context: &mut CheckContext<'_>) {
     let view = context.view();
     const STREAMS: [&str; 3] = ["pods/attach", "pods/exec", "pods/portforward"];
     for role in view.list(CLUSTER_ROLES).chain(view.list(ROLES)) {
@@ -50,11 +50,14 @@ fn rights(context: &mut CheckContext<'_>) {
         if less.is_empty() || role.label("kubernetes.io/bootstrapping").is_some() {
             continue;
         }
-        let title = format!("its holders may get {} and not create them", listed(&less));
+        let title = format!(
+            "role allows get but not create on {}; Kubernetes 1.35 and later require create",
+            listed(&less)
+        );
         let finding = context
             .finding(Code::UPGRADE_RIGHTS_SHRINK, role, title)
             .evidence(Evidence::new("/rules", "get").expected("create"));
-        context.report(finding);
+        context.report(finding.remedy(kubectl("edit", &ObjectRef::of(role))));
     }
 }
 
@@ -76,7 +79,7 @@ fn static_pods(context: &mut CheckContext<'_>) {
         let refers = |of: &Value| REFERENCES.into_iter().find(|field| !of[*field].is_null());
         let Some(reference) = volumes.chain(variables).find_map(|of| refers(&of)) else { continue };
         let title = format!(
-            "a static pod reads a {}",
+            "static pod references a {}, which the kubelet rejects from Kubernetes 1.34",
             if reference.starts_with("secret") { "Secret" } else { "ConfigMap" }
         );
         let finding = context
@@ -102,9 +105,10 @@ fn metrics(context: &mut CheckContext<'_>, upgrade: Upgrade) {
             continue;
         }
         let found: Vec<&str> = found.into_iter().copied().collect();
-        let title = format!("asks for {}, which {} does not export", listed(&found), upgrade.to);
+        let title =
+            format!("a query uses {}, which Kubernetes {} no longer exports", listed(&found), upgrade.to);
         let finding = context.finding(Code::UPGRADE_METRIC_GONE, object, title);
-        context.report(finding);
+        context.report(finding.remedy(kubectl("edit", &ObjectRef::of(object))));
     }
 }
 
@@ -137,8 +141,12 @@ fn stored_versions(context: &mut CheckContext<'_>) {
         if old.is_empty() || !old.iter().all(|old| versions.iter().any(|version| version["name"] == *old)) {
             continue;
         }
-        let title =
-            format!("objects may be stored as {} still, not as {}", listed(&old), current["name"].str());
+        let title = format!(
+            "custom resources may still be stored as {}, although the storage version of the CRD \
+             is {}",
+            listed(&old),
+            current["name"].str()
+        );
         let evidence = Evidence::new("/status/storedVersions", listed(&old)).expected(current["name"].str());
         let finding = context.finding(Code::UPGRADE_VERSION_STORED, definition, title).evidence(evidence);
         context.report(finding);
@@ -161,8 +169,11 @@ fn webhooks(context: &mut CheckContext<'_>) {
                 .collect();
             let Some(&(first, _, node)) = alone.first() else { continue };
             let names: Vec<&str> = alone.iter().map(|(_, name, _)| *name).collect();
-            let title =
-                format!("{} must answer before a pod is made, and runs on node {node} only", listed(&names));
+            let title = format!(
+                "pod creation depends on {} (failurePolicy: Fail), whose ready pods are all on node \
+                 {node}",
+                quoted_names("webhook", &names)
+            );
             let evidence = Evidence::new(format!("/webhooks/{first}/failurePolicy"), "Fail");
             let finding =
                 context.finding(Code::UPGRADE_WEBHOOK_ALONE, configuration, title).evidence(evidence);

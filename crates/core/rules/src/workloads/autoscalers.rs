@@ -7,11 +7,11 @@ use super::{AUTOSCALER_GRACE, LIMIT_WARN};
 use crate::context::{CheckContext, Lookup};
 use crate::{condition, workload};
 
-/// Unhealthy conditions: type, status and code.
-const CONDITIONS: &[(&str, &str, Code)] = &[
-    ("AbleToScale", "False", Code::AUTOSCALER_STUCK),
-    ("ScalingActive", "False", Code::AUTOSCALER_NO_METRICS),
-    ("ScalingLimited", "True", Code::AUTOSCALER_AT_LIMIT),
+/// Unhealthy conditions: type, status, code, and what the condition means.
+const CONDITIONS: &[(&str, &str, Code, &str)] = &[
+    ("AbleToScale", "False", Code::AUTOSCALER_STUCK, "has been unable to scale"),
+    ("ScalingActive", "False", Code::AUTOSCALER_NO_METRICS, "has had no metrics"),
+    ("ScalingLimited", "True", Code::AUTOSCALER_AT_LIMIT, "has been at its scaling limit"),
 ];
 
 pub(super) fn judge(context: &mut CheckContext<'_>) {
@@ -26,17 +26,13 @@ fn target_is_missing(context: &mut CheckContext<'_>, autoscaler: &Value) -> bool
     let target = &autoscaler["spec"]["scaleTargetRef"];
     let (kind, name, namespace) = (target["kind"].str(), target["name"].str(), autoscaler.namespace());
     let Some(resource) = workload::resource_of(kind) else { return false };
-    let so = || format!("whether {kind} {namespace}/{name}, which an autoscaler names, exists is unknown");
+    let so = || format!("could not check whether {kind} {namespace}/{name}, the target of an HPA, exists");
     if !matches!(context.get(resource, namespace, name, so), Lookup::Absent) {
         return false;
     }
     let missing = ObjectRef::new(target["apiVersion"].str(), kind, namespace, name);
     let finding = context
-        .finding(
-            Code::AUTOSCALER_TARGET_MISSING,
-            autoscaler,
-            format!("scales {kind} {name}, which does not exist"),
-        )
+        .finding(Code::AUTOSCALER_TARGET_MISSING, autoscaler, format!("HPA target {kind} {name:?} not found"))
         .evidence(Evidence::new("/spec/scaleTargetRef/name", name))
         .evidence(Evidence::new("", "absent").expected("present").on(missing));
     context.report(finding);
@@ -44,7 +40,7 @@ fn target_is_missing(context: &mut CheckContext<'_>, autoscaler: &Value) -> bool
 }
 
 fn conditions(context: &mut CheckContext<'_>, autoscaler: &Value) {
-    for (kind, wrong, code) in CONDITIONS {
+    for (kind, wrong, code, problem) in CONDITIONS {
         let condition = autoscaler.condition(kind);
         let reason = condition["reason"].str();
         // An HPA is disabled at zero replicas, and reaching `minReplicas` is normal.
@@ -59,7 +55,7 @@ fn conditions(context: &mut CheckContext<'_>, autoscaler: &Value) {
         if lasted.is_within(context.duration(if is_limit { &LIMIT_WARN } else { &AUTOSCALER_GRACE })) {
             continue;
         }
-        let title = format!("{reason} {}: {}", lasted.lasted(), condition::said(condition));
+        let title = format!("HPA {problem} {} ({reason}): {}", lasted.lasted(), condition::said(condition));
         let expected = if *wrong == "True" { "False" } else { "True" };
         let finding = context
             .finding(*code, autoscaler, title)

@@ -7,7 +7,7 @@ use report::{Code, Evidence, ObjectRef};
 use view::externally_managed::{OnCordon, on_cordon};
 
 use crate::context::CheckContext;
-use crate::format::listed;
+use crate::format::{plural, quoted_names};
 
 pub(super) fn judge(context: &mut CheckContext<'_>) {
     let mut by_namespace: BTreeMap<&str, Vec<(&Value, Selector)>> = BTreeMap::new();
@@ -33,18 +33,22 @@ fn blocks(context: &mut CheckContext<'_>, budget: &Value) {
     if healthy < pods || healthy < desired {
         // The PDB is protecting an unhealthy workload, as intended.
         return context.note(format!(
-            "PodDisruptionBudget {}: allows no eviction while {healthy} of {pods} pods are well",
+            "PodDisruptionBudget {} allows 0 disruptions because it has too few healthy pods \
+             ({healthy} of {pods})",
             budget.full_name()
         ));
     }
     if is_unblocked_by_operator(context, budget) {
         let name = budget.full_name();
         return context.note(format!(
-            "PodDisruptionBudget {name}: allows 0 disruptions until its operator sees a cordon"
+            "PodDisruptionBudget {name} allows 0 disruptions, but its operator unblocks the drain \
+             when the node is cordoned"
         ));
     }
-    let all = if pods == 1 { "its one pod is".to_owned() } else { format!("all its {pods} pods are") };
-    let title = format!("allows no eviction although {all} well: {desired} must stay");
+    let title = format!(
+        "PDB allows 0 disruptions ({}, {desired} required), so a node drain will hang",
+        plural(healthy.unsigned_abs(), "healthy pod")
+    );
     let finding = context
         .finding(Code::BUDGET_BLOCKS_DRAIN, budget, title)
         .evidence(Evidence::new("/status/disruptionsAllowed", "0").expected("1 or more"))
@@ -70,7 +74,7 @@ fn is_unblocked_by_operator(context: &CheckContext<'_>, budget: &Value) -> bool 
 
 /// The API server refuses to evict a pod that two PDBs select (`pkg/registry/core/pod/storage/eviction.go`).
 fn overlap(context: &mut CheckContext<'_>, namespace: &str, budgets: &[(&Value, Selector)]) {
-    let so = || format!("whether two budgets of namespace {namespace} select the same pod is unknown");
+    let so = || format!("could not check whether two PDBs in namespace {namespace} select the same pod");
     context.knows("pods", namespace, so);
     let mut selecting: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
     for (budget, selector) in budgets {
@@ -88,7 +92,8 @@ fn overlap(context: &mut CheckContext<'_>, namespace: &str, budgets: &[(&Value, 
         };
         let all =
             names.iter().map(|name| ObjectRef::new("policy/v1", "PodDisruptionBudget", namespace, name));
-        let title = format!("{} all select Pod {pod}", listed(&names));
+        let title =
+            format!("{} select the same pod, {pod}, so it cannot be evicted", quoted_names("PDB", &names));
         let finding = context
             .finding(Code::BUDGETS_OVERLAP, budget, title)
             .affecting(all)

@@ -7,7 +7,7 @@ use report::{Code, Evidence, ObjectRef};
 
 use super::PROGRESS_GRACE;
 use crate::context::CheckContext;
-use crate::format::listed;
+use crate::format::{kubectl, listed};
 use crate::property::{Property, judge_all};
 use crate::workload;
 
@@ -50,9 +50,11 @@ fn miscounted(context: &mut CheckContext<'_>) {
             continue;
         }
         let top = workload::top(workload).unwrap_or_else(|| ObjectRef::of(workload));
-        let title = format!("{}, and it asks for {}", broken.observed, broken.allowed);
+        let title =
+            format!("workload does not match its spec ({}; expected {})", broken.observed, broken.allowed);
         let finding = context
             .finding_on(Code::WORKLOAD_MISCOUNTED, top, title)
+            .remedy(kubectl("describe", &ObjectRef::of(workload)))
             .evidence(Evidence::new("/spec", broken.allowed).on(ObjectRef::of(workload)));
         context.report(finding);
     }
@@ -88,12 +90,13 @@ fn orphans(context: &mut CheckContext<'_>) {
     }
     for ((_, kind, name), objects) in missing {
         let names: Vec<&str> = objects.iter().map(|object| object.name()).collect();
-        let title = format!("its owner, {kind} {name}, does not exist; left behind: {}", listed(&names));
+        let title = format!("owner {kind} {name:?} not found; orphaned: {}", listed(&names));
         let finding = context
             .finding(Code::OWNER_MISSING, objects[0], title)
             .about([kind, objects[0].namespace(), name])
             .affecting(objects.iter().map(|object| ObjectRef::of(object)))
-            .evidence(Evidence::new("/metadata/ownerReferences", name).expected("an owner that exists"));
+            .evidence(Evidence::new("/metadata/ownerReferences", name).expected("an existing owner"))
+            .remedy(kubectl("delete", &ObjectRef::of(objects[0])));
         context.report(finding);
     }
 }

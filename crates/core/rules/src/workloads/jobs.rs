@@ -28,11 +28,14 @@ pub(super) fn judge(context: &mut CheckContext<'_>) {
 
 fn failed(context: &mut CheckContext<'_>, job: &Value) {
     if let Some(later) = workload::later_success(context, job) {
-        return context.note(format!("Job {}: failed, and the later run {later} succeeded", job.full_name()));
+        return context.note(format!(
+            "Job {} failed, but the later Job {later} of its CronJob succeeded",
+            job.full_name()
+        ));
     }
     let failed = job.condition("Failed");
     let ago = context.since(condition::since(job, "Failed"));
-    let title = format!("gave up {}, {}: {}", ago.ago(), failed["reason"].str(), condition::said(failed));
+    let title = format!("Job failed {} ({}): {}", ago.ago(), failed["reason"].str(), condition::said(failed));
     // The Job's pods have more detail, if they exist.
     let mut finding = context
         .finding(Code::JOB_FAILED, job, title)
@@ -79,7 +82,7 @@ fn cron_job(context: &mut CheckContext<'_>, cron_job: &Value) {
     // A CronJob that has never run may be new, or scheduled for a future date.
     if started.is_some() && idle.has_reached(period + LATE) && status["active"].is_empty() {
         let title = format!(
-            "has not started {}, though its schedule is {}",
+            "CronJob has not started a Job {}, although its schedule is {:?}",
             idle.lasted(),
             cron_job["spec"]["schedule"].str()
         );
@@ -93,13 +96,13 @@ fn cron_job(context: &mut CheckContext<'_>, cron_job: &Value) {
     let without = context.since(succeeded.max(created));
     if started > succeeded && status["active"].is_empty() && without.has_reached(2 * period + LATE) {
         let title = match succeeded {
-            Some(_) => format!("runs, and last succeeded {}", without.ago()),
-            None => "runs, and has never succeeded".to_owned(),
+            Some(_) => format!("CronJob starts Jobs, but the last success was {}", without.ago()),
+            None => "CronJob starts Jobs, but none has ever succeeded".to_owned(),
         };
         let last = status["lastSuccessfulTime"].as_str().unwrap_or("absent");
-        let finding = context
-            .finding(Code::CRONJOB_FAILS, cron_job, title)
-            .evidence(Evidence::new("/status/lastSuccessfulTime", last).expected("after the last start"));
+        let finding = context.finding(Code::CRONJOB_FAILS, cron_job, title).evidence(
+            Evidence::new("/status/lastSuccessfulTime", last).expected("later than lastScheduleTime"),
+        );
         context.report(finding);
     }
 }

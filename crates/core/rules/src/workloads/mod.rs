@@ -22,7 +22,7 @@ pub(crate) const CHECK: Check = Check {
     source: "concepts/workloads/controllers/deployment",
     layer: Layer::Compute,
     stages: &[Stage::Provisioning, Stage::PostUpgrade],
-    description: "every workload has the pods it wants, can be scaled, and lets its nodes be drained",
+    description: "every workload has its desired replicas, can be scaled, and does not block node drains",
     parameters: &[PROGRESS_GRACE, AUTOSCALER_GRACE, LIMIT_WARN, FAILED_WINDOW],
     reads: &with_templates![
         "horizontalpodautoscalers.autoscaling",
@@ -36,132 +36,183 @@ pub(crate) const CHECK: Check = Check {
         Rule::new(Code::AUTOSCALER_AT_LIMIT)
             .see("concepts/workloads/autoscaling/horizontal-pod-autoscale")
             .matters(
-                "the load is higher than the workload is allowed to grow",
+                "the load needs more replicas than the HPA is allowed to create",
                 &[
+                    "raise spec.maxReplicas, or give each pod more resources",
                     "kubectl -n {namespace} describe hpa {name}",
-                    "raise maxReplicas, or make the pods do more",
                 ],
             ),
         Rule::new(Code::AUTOSCALER_NO_METRICS)
             .see("concepts/workloads/autoscaling/horizontal-pod-autoscale")
             .matters(
-                "the number of replicas stays as it is, whatever the load",
+                "the HPA cannot compute a replica count, so the workload does not scale with the load",
                 &[
+                    "check that metrics-server or your metrics adapter is running, and that every \
+                     container sets resources.requests for the resource that the HPA uses",
                     "kubectl -n {namespace} describe hpa {name}",
-                    "see that metrics-server, or the adapter of its metrics, runs; and that the \
-                 containers ask for the resource it goes by",
                 ],
             ),
         Rule::new(Code::AUTOSCALER_STUCK)
             .see("concepts/workloads/autoscaling/horizontal-pod-autoscale")
             .matters(
-                "the number of replicas stays as it is, whatever the load",
-                &["kubectl -n {namespace} describe hpa {name}"],
+                "the HPA cannot read or update the replica count, so the workload does not scale \
+                 with the load",
+                &[
+                    "check that the workload in spec.scaleTargetRef exists and has a scale subresource",
+                    "kubectl -n {namespace} describe hpa {name}",
+                ],
             ),
         Rule::new(Code::AUTOSCALER_TARGET_MISSING)
             .see("concepts/workloads/autoscaling/horizontal-pod-autoscale")
             .drift()
             .matters(
-                "it does nothing, and whatever replaced the workload is not scaled",
-                &["correct spec.scaleTargetRef, or delete the autoscaler"],
+                "the HPA has no effect; if the workload was renamed, the new workload is not \
+                 autoscaled",
+                &["correct spec.scaleTargetRef, or delete the HPA", "kubectl -n {namespace} edit hpa {name}"],
             ),
         Rule::new(Code::BUDGETS_OVERLAP).see("concepts/workloads/pods/disruptions").matters(
-            "the API refuses every eviction of it, so no drain of its node ever ends",
-            &["let one of them select other pods, or delete it"],
+            "the API server rejects every eviction of a pod that has several PDBs, so a drain \
+             of its node cannot finish",
+            &[
+                "change spec.selector so that each pod matches only one PDB, or delete the extra PDBs",
+                "kubectl -n {namespace} get pdb",
+            ],
         ),
         Rule::new(Code::BUDGET_BLOCKS_DRAIN).see("concepts/workloads/pods/disruptions").matters(
-            "a drain of their nodes never ends, so neither does an upgrade",
-            &["run one replica more, or let the budget allow one disruption"],
+            "kubectl drain cannot evict these pods, which blocks node upgrades and scale-downs",
+            &[
+                "add a replica, or set spec.maxUnavailable: 1 in place of spec.minAvailable",
+                "kubectl -n {namespace} edit pdb {name}",
+            ],
         ),
         Rule::new(Code::CRONJOB_FAILS).see("concepts/workloads/controllers/cron-jobs").matters(
-            "its work has not been done since",
+            "the CronJob creates Jobs, but its scheduled work is not completed",
             &["kubectl -n {namespace} describe cronjob {name}", "kubectl -n {namespace} get jobs"],
         ),
         Rule::new(Code::CRONJOB_LATE).see("concepts/workloads/controllers/cron-jobs").matters(
-            "its work is not done, and nothing fails",
+            "the scheduled work is not done, and there is no failed Job to alert on",
             &[
                 "kubectl -n {namespace} describe cronjob {name}",
-                "see that the controller manager runs, and that a run before has ended if \
-                 concurrencyPolicy is Forbid",
+                "check that kube-controller-manager is running, and that \
+                 spec.startingDeadlineSeconds is not too short",
             ],
         ),
         Rule::new(Code::DAEMON_MISPLACED).see("concepts/workloads/controllers/daemonset").matters(
-            "its pods stay there until somebody deletes them",
-            &["kubectl -n {namespace} describe daemonset {name}"],
+            "the pods use resources on nodes that no longer match the DaemonSet, and may stay \
+             until you delete them",
+            &[
+                "kubectl -n {namespace} describe daemonset {name}",
+                "compare the pod template's nodeSelector, affinity and tolerations with the labels \
+                 and taints of the nodes",
+            ],
         ),
         Rule::new(Code::DAEMON_PODS_MISSING).see("concepts/workloads/controllers/daemonset").matters(
-            "what it gives to nodes (network, volumes, logs) is missing on some",
+            "some nodes lack what this DaemonSet provides, such as networking, storage or log \
+             collection",
             &["kubectl -n {namespace} describe daemonset {name}"],
         ),
         Rule::new(Code::JOB_FAILED).see("concepts/workloads/controllers/job").matters(
-            "the work was not done, and the Job does not try again",
+            "the Job did not complete its work and will not retry",
             &["kubectl -n {namespace} describe job {name}"],
         ),
         Rule::new(Code::OWNER_MISSING).see("concepts/architecture/garbage-collection").drift().matters(
-            "nobody looks after it, and nobody deletes it",
-            &["see that the garbage collector of the controller manager runs", "delete what is left behind"],
+            "no controller manages these objects, and the garbage collector has not deleted them",
+            &[
+                "check that kube-controller-manager is running, and read its log for garbage \
+                 collector errors",
+                "delete the orphaned objects that you no longer need, for example:",
+            ],
         ),
         Rule::new(Code::PROBES_CONTRADICT).see("concepts/workloads/pods/probes").matters(
-            "a start that takes longer than usual never ends",
-            &["give it a startupProbe, or its livenessProbe a longer initialDelaySeconds"],
+            "if the container is slow to start, the kubelet kills it, and it ends up in \
+             CrashLoopBackOff",
+            &["add a startupProbe, or raise livenessProbe.initialDelaySeconds"],
         ),
         Rule::new(Code::PROBE_PORT_MISSING)
             .see("concepts/workloads/pods/probes")
             .matters(
-                "the probe fails always: the container never becomes ready, or is killed again \
-                 and again",
-                &["name the port in the container, or correct the probe"],
+                "the probe cannot succeed, so the container never becomes Ready or keeps restarting",
+                &["add a port with this name to the container's ports, or correct the port of the probe"],
             )
             .explains(&[Code::POD_CRASH_LOOP, Code::POD_NOT_READY, Code::POD_RESTARTS]),
         Rule::new(Code::WORKLOAD_ACCOUNT_MISSING)
             .see("concepts/security/service-accounts")
-            .matters(MISSING, &["create the account, or correct serviceAccountName in the template"])
+            .matters(
+                MISSING,
+                &[
+                    "create the ServiceAccount, or correct serviceAccountName in the pod template",
+                    "kubectl -n {namespace} get serviceaccounts",
+                ],
+            )
             .explains(SHORT),
-        Rule::new(Code::WORKLOAD_MISCOUNTED).matters(
-            "its controller does not see what is there, or does not act on it",
-            &["see that the controller manager runs and keeps up, and read its log"],
+        Rule::new(Code::WORKLOAD_MISCOUNTED).see("concepts/architecture/controller").matters(
+            "the controller has a stale cache or is not running, so the workload keeps the \
+             wrong number of pods",
+            &["check that kube-controller-manager is running, and read its log"],
         ),
         Rule::new(Code::WORKLOAD_OUTSIDE_LIMITS)
             .see("concepts/policy/limit-range")
             .matters(
                 MISSING,
-                &["kubectl -n {namespace} get limitrange -o yaml", "correct the resources in the template"],
+                &[
+                    "change resources.requests and resources.limits in the pod template to fit the \
+                     LimitRange",
+                    "kubectl -n {namespace} describe limitrange",
+                ],
             )
             .explains(SHORT),
         Rule::new(Code::WORKLOAD_OVER_QUOTA)
             .see("concepts/policy/resource-quotas")
             .matters(
                 MISSING,
-                &["kubectl -n {namespace} describe quota", "raise the quota, or scale something down"],
+                &[
+                    "raise spec.hard in the ResourceQuota, or scale down a workload in the namespace",
+                    "kubectl -n {namespace} describe quota",
+                ],
             )
             .explains(SHORT),
         Rule::new(Code::WORKLOAD_PODS_REFUSED)
-            .matters(MISSING, &["correct what the message names"])
+            .see("reference/access-authn-authz/admission-controllers")
+            .matters(
+                MISSING,
+                &[
+                    "correct the field of the pod template that the API server's error names",
+                    "kubectl -n {namespace} get events --field-selector reason=FailedCreate",
+                ],
+            )
             .explains(SHORT),
         Rule::new(Code::WORKLOAD_REFUSED_BY_POLICY)
             .see("reference/access-authn-authz/extensible-admission-controllers")
-            .matters(MISSING, &["correct the template as the message says, or the policy"])
+            .matters(
+                MISSING,
+                &[
+                    "change the pod template to satisfy the admission policy, or change the policy",
+                    "kubectl -n {namespace} get events --field-selector reason=FailedCreate",
+                ],
+            )
             .explains(SHORT),
         Rule::new(Code::WORKLOAD_REFUSED_BY_SECURITY)
             .see("concepts/security/pod-security-admission")
             .matters(
                 MISSING,
-                &["correct securityContext in the template, or the namespace's label \
+                &["correct securityContext in the pod template, or change the namespace's label \
                  pod-security.kubernetes.io/enforce"],
             )
             .explains(SHORT),
         Rule::new(Code::WORKLOAD_ROLLOUT_STUCK)
             .matters(
-                "the old pods go on with the old version, if there are any",
+                "the new version is not fully deployed, and any remaining old pods still run the \
+                 old version",
                 &[
                     "kubectl -n {namespace} describe deployment {name}",
-                    "mend the template, or kubectl rollout undo",
+                    "fix the pod template, or roll back:",
+                    "kubectl -n {namespace} rollout undo deployment {name}",
                 ],
             )
             .explains(COUNT),
         Rule::new(Code::WORKLOAD_UNAVAILABLE)
             .matters(
-                "what is left has to do the work of all, if there is anything left",
+                "the remaining replicas, if there are any, must handle all of the load",
                 &["kubectl -n {namespace} get pods"],
             )
             .explains(COUNT),
@@ -169,7 +220,11 @@ pub(crate) const CHECK: Check = Check {
             .see("reference/access-authn-authz/extensible-admission-controllers")
             .matters(
                 MISSING,
-                &["bring the webhook's Service back, or take its configuration away until it runs"],
+                &[
+                    "restore the pods behind the webhook's Service, or set the webhook's failurePolicy \
+                     to Ignore until they run",
+                    "kubectl get validatingwebhookconfigurations,mutatingwebhookconfigurations",
+                ],
             )
             .explains(SHORT),
     ],
@@ -189,16 +244,26 @@ const SHORT: &[Code] = &[
 ];
 /// The symptom of missing pods whose cause is already reported.
 const COUNT: &[Code] = &[Code::WORKLOAD_MISCOUNTED];
-const MISSING: &str = "the workload is short of pods, and no pod tells of it";
+const MISSING: &str = "the workload has too few replicas, and kubectl get pods shows no error because the \
+ pods were never created";
 
-const PROGRESS_GRACE: Parameter =
-    Parameter::duration("progress-grace", "15m", "how long a workload may be short of pods before it fails");
-const AUTOSCALER_GRACE: Parameter =
-    Parameter::duration("autoscaler-grace", "10m", "how long an autoscaler may be unable to do its work");
+const PROGRESS_GRACE: Parameter = Parameter::duration(
+    "progress-grace",
+    "15m",
+    "how long a workload may have too few replicas before it is reported",
+);
+const AUTOSCALER_GRACE: Parameter = Parameter::duration(
+    "autoscaler-grace",
+    "10m",
+    "how long an HPA may be unable to scale before the check fails",
+);
 const LIMIT_WARN: Parameter =
-    Parameter::duration("limit-warn", "15m", "how long an autoscaler may be at its limit before it warns");
-const FAILED_WINDOW: Parameter =
-    Parameter::duration("failed-window", "1d", "how long ago a Job that gave up still fails, not warns");
+    Parameter::duration("limit-warn", "15m", "how long an HPA may be at maxReplicas before the check warns");
+const FAILED_WINDOW: Parameter = Parameter::duration(
+    "failed-window",
+    "1d",
+    "how long a failed Job is reported as a failure before it becomes a warning",
+);
 
 fn evaluate(context: &mut CheckContext<'_>) {
     let kinds = [

@@ -4,6 +4,7 @@ use object::{ObjectExt, Selector, Value};
 use report::{Code, Evidence, ObjectRef};
 
 use crate::context::CheckContext;
+use crate::format::kubectl;
 use crate::workload::{DesiredState, Template};
 
 const PROBES: [&str; 3] = ["livenessProbe", "readinessProbe", "startupProbe"];
@@ -29,7 +30,10 @@ fn ports(context: &mut CheckContext<'_>, template: &Template<'_>, container: &Va
             if is_there || port.parse::<u16>().is_ok() {
                 continue;
             }
-            let title = format!("the {probe} of container {name} asks port {port}, which it does not have");
+            let title = format!(
+                "the {probe} of container {name:?} uses port {port:?}, which the container does not \
+                 define"
+            );
             let labels = Selector::from_map(template.labels);
             let mut pods = context.indexes().pods(workload.namespace(), &labels);
             pods.retain(|pod| crate::workload::of_pod(context.view(), pod) == ObjectRef::of(workload));
@@ -38,9 +42,10 @@ fn ports(context: &mut CheckContext<'_>, template: &Template<'_>, container: &Va
                 .about([workload.kind(), workload.namespace(), workload.name(), name, probe])
                 .affecting(pods.into_iter().map(ObjectRef::of))
                 .evidence(
-                    Evidence::new(format!("{place}/{probe}/{kind}/port"), port).expected("a named port"),
+                    Evidence::new(format!("{place}/{probe}/{kind}/port"), port)
+                        .expected("a name in the container's ports"),
                 );
-            context.report(finding);
+            context.report(finding.remedy(kubectl("edit", &ObjectRef::of(workload))));
         }
     }
 }
@@ -65,12 +70,15 @@ fn patience(context: &mut CheckContext<'_>, template: &Template<'_>, container: 
     }
     let (workload, name) = (template.workload, container["name"].str());
     let title = format!(
-        "container {name} is first asked whether it is ready after {asked} s, and killed after {killed} s if it does \
-         not answer its livenessProbe"
+        "the livenessProbe can kill container {name:?} after {killed}s, before its \
+         readinessProbe starts at {asked}s"
     );
     let finding = context
         .finding(Code::PROBES_CONTRADICT, workload, title)
         .about([workload.kind(), workload.namespace(), workload.name(), name])
-        .evidence(Evidence::new(format!("{place}/livenessProbe"), format!("gives up after {killed} s")));
-    context.report(finding);
+        .evidence(Evidence::new(
+            format!("{place}/livenessProbe"),
+            format!("reaches failureThreshold after {killed}s"),
+        ));
+    context.report(finding.remedy(kubectl("edit", &ObjectRef::of(workload))));
 }

@@ -6,7 +6,7 @@ use object::{ObjectExt, Value};
 use report::{Code, Evidence, ObjectRef};
 
 use crate::context::CheckContext;
-use crate::format::cause;
+use crate::format::{cause, plural};
 use crate::{condition, events, workload};
 
 /// Rejection messages, which `pkg/controller/controller_utils.go` copies into `FailedCreate`, and their
@@ -108,12 +108,8 @@ pub(super) fn judge(context: &mut CheckContext<'_>) {
         let reason = REASONS.iter().find(|(said, _)| refused.message.contains(said));
         let code = reason.map_or(Code::WORKLOAD_PODS_REFUSED, |(_, code)| *code);
         let missing = refused.object.map(lacks).filter(|missing| *missing > 0);
-        let what = match missing {
-            Some(1) => "1 pod that it wants is not made".to_owned(),
-            Some(count) => format!("{count} pods that it wants are not made"),
-            None => "pods that it wants are not made".to_owned(),
-        };
-        let title = format!("{what}: {}", cause(&refused.message));
+        let pods = missing.map_or("pods".to_owned(), |count| plural(count.unsigned_abs(), "pod"));
+        let title = format!("cannot create {pods} (FailedCreate): {}", cause(&refused.message));
         let quota =
             refused.message.split_once("exceeded quota: ").and_then(|(_, rest)| rest.split(',').next());
         let quota =

@@ -1,12 +1,12 @@
 //! Stalled rollouts, and workloads with too few Ready pods.
 
 use object::{ObjectExt, Value};
-use report::{Code, Evidence};
+use report::{Code, Evidence, ObjectRef};
 
 use super::PROGRESS_GRACE;
 use crate::condition;
 use crate::context::CheckContext;
-use crate::format::plural;
+use crate::format::{kubectl, plural};
 
 pub(super) fn judge(context: &mut CheckContext<'_>) {
     let view = context.view();
@@ -37,7 +37,8 @@ fn deployment(context: &mut CheckContext<'_>, deployment: &Value) {
         let lasted = context.since(condition::since(deployment, "Progressing"));
         let (updated, available) = (status["updatedReplicas"].int(), status["availableReplicas"].int());
         let title = format!(
-            "its roll-out stands still, {}: {updated} of {wanted} replicas are of the new template, {available} available",
+            "rollout has been stalled (ProgressDeadlineExceeded) {}: {updated}/{wanted} replicas \
+             updated, {available} available",
             lasted.lasted()
         );
         let finding = context
@@ -51,17 +52,18 @@ fn deployment(context: &mut CheckContext<'_>, deployment: &Value) {
     let lasted = context.since(condition::since(deployment, "Available"));
     if lasted.is_within(context.duration(&PROGRESS_GRACE)) {
         return context.note(format!(
-            "Deployment {}: unavailable only {}",
+            "Deployment {} has had too few available replicas {}, which is within the grace period",
             deployment.full_name(),
             lasted.lasted()
         ));
     }
     let available = status["availableReplicas"].int();
-    let title = format!("{available} of {wanted} replicas available, {}", lasted.lasted());
+    let title =
+        format!("Deployment has had too few available replicas ({available}/{wanted}) {}", lasted.lasted());
     let finding = context
         .finding(Code::WORKLOAD_UNAVAILABLE, deployment, title)
         .evidence(condition::evidence(deployment, "Available", "status", "True"));
-    context.report(finding);
+    context.report(finding.remedy(kubectl("describe", &ObjectRef::of(deployment))));
 }
 
 /// A StatefulSet's status has no timestamps, so it is reported only if it is unchanged and has no Ready pod.
@@ -81,11 +83,14 @@ fn stateful_set(context: &mut CheckContext<'_>, set: &Value) {
         return;
     }
     let there = status["replicas"].int();
-    let title = format!("none of {wanted} replicas is ready; {there} are there");
+    let title = format!(
+        "StatefulSet has 0/{wanted} replicas ready ({} created)",
+        plural(there.unsigned_abs(), "pod")
+    );
     let finding = context
         .finding(Code::WORKLOAD_UNAVAILABLE, set, title)
         .evidence(Evidence::new("/status/readyReplicas", "0").expected(wanted.to_string()));
-    context.report(finding);
+    context.report(finding.remedy(kubectl("describe", &ObjectRef::of(set))));
 }
 
 fn daemon_set(context: &mut CheckContext<'_>, set: &Value) {
@@ -102,7 +107,10 @@ fn daemon_set(context: &mut CheckContext<'_>, set: &Value) {
             .finding(
                 Code::DAEMON_MISPLACED,
                 set,
-                format!("runs on {} not meant for it", plural(misplaced.unsigned_abs(), "node")),
+                format!(
+                    "DaemonSet has misscheduled pods on {} where it should not run",
+                    plural(misplaced.unsigned_abs(), "node")
+                ),
             )
             .evidence(
                 Evidence::new("/status/numberMisscheduled", status["numberMisscheduled"].int().to_string())
@@ -119,7 +127,11 @@ fn daemon_set(context: &mut CheckContext<'_>, set: &Value) {
         return;
     }
     let finding = context
-        .finding(Code::DAEMON_PODS_MISSING, set, format!("runs on {there} of {wanted} nodes"))
+        .finding(
+            Code::DAEMON_PODS_MISSING,
+            set,
+            format!("DaemonSet has pods on only {there}/{wanted} eligible nodes"),
+        )
         .evidence(
             Evidence::new("/status/currentNumberScheduled", there.to_string()).expected(wanted.to_string()),
         );

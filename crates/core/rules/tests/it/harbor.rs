@@ -67,6 +67,33 @@ fn lists_every_pod_of_a_workload_in_one_finding() {
 }
 
 #[test]
+fn titles_have_the_reasons_that_kubectl_prints() {
+    let results = run(&harbor());
+    for (code, reason) in [
+        ("POD_CRASH_LOOP", "CrashLoopBackOff"),
+        ("POD_OOM_KILLED", "OOMKilled"),
+        ("POD_IMAGE_PULL", "ImagePullBackOff"),
+        ("POD_UNSCHEDULABLE", "Pending"),
+        ("NODE_DISK_PRESSURE", "DiskPressure"),
+        ("WORKLOAD_OVER_QUOTA", "FailedCreate"),
+    ] {
+        let finding = results.iter().flat_map(|result| &result.findings).find(|it| it.code == code).unwrap();
+        assert!(finding.title.contains(reason), "{code}: {}", finding.title);
+    }
+}
+
+#[test]
+fn the_remedy_for_an_old_kubelet_names_the_versions_to_install() {
+    let view = harbor().with_kubernetes_version("v1.36.3");
+    let results = rules::run_all(&view, None, &Parameters::default(), &["UPGRADE_KUBELET_TOO_OLD"]);
+    assert_eq!(
+        results[0].findings[0].remedy,
+        ["upgrade the kubelet on worker-6 to a version from 1.34 to 1.36 before you upgrade the \
+         control plane"]
+    );
+}
+
+#[test]
 fn every_finding_can_be_acted_on() {
     for finding in run(&harbor()).iter().flat_map(|result| &result.findings) {
         assert!(

@@ -1,0 +1,152 @@
+NODE_CORDONED:
+  meaning: a node has been cordoned (SchedulingDisabled) for a long time
+  reasons: [SchedulingDisabled, NodeNotSchedulable]
+  example: 'Node worker-3: node has been cordoned (SchedulingDisabled) for 5d'
+  causes:
+    - The node was not uncordoned after maintenance.
+    - A drain or a node upgrade did not finish, for example because a PodDisruptionBudget blocked it.
+  fix:
+    - If the node is healthy, run `kubectl uncordon NODE`.
+    - Otherwise, finish the drain with `kubectl drain --ignore-daemonsets NODE`, and remove the node.
+  parameters: [cordon-warn]
+
+NODE_DISK_PRESSURE:
+  meaning: a node has the condition DiskPressure
+  reasons: [DiskPressure, KubeletHasDiskPressure]
+  example: 'Node worker-5: node has had DiskPressure for 60m: kubelet has disk pressure'
+  causes:
+    - Container images, logs or `emptyDir` volumes have filled the node's disk, or it has run out of inodes.
+  fix:
+    - Check the node's disks with `df -h` and `df -i`, and remove unused images with `crictl rmi --prune`.
+    - Set `resources.limits.ephemeral-storage` on pods that write a lot of data, or give the node a larger disk.
+  parameters: [ready-grace]
+
+NODE_FULL:
+  meaning: a node runs at least 95% of the pods that its maxPods limit allows
+  example: 'Node worker-1: node runs 108 pods, and its limit (maxPods) is 110'
+  causes:
+    - Many small pods run on the node.
+    - The limit is low, because the instance type has few IP addresses for pods.
+  fix:
+    - Add a node, or raise `maxPods` in the kubelet configuration if the node has enough pod IP addresses.
+
+NODE_KUBELET_TOO_NEW:
+  meaning: a kubelet has a newer minor version than the API server
+  example: 'Node worker-1: kubelet 1.36.3 is newer than the API server (1.35)'
+  causes:
+    - The node was upgraded before the control plane, or was created from a newer image.
+  fix:
+    - Compare the versions with `kubectl version` and `kubectl get nodes`.
+    - Upgrade the control plane, or replace the node with one that runs the API server's version.
+
+NODE_KUBELET_TOO_OLD:
+  meaning: a kubelet is more than 3 minor versions behind the API server
+  example: 'Node worker-6: kubelet 1.32.9 is 4 minor versions behind the API server (1.36 or later); the maximum supported skew is 3'
+  causes:
+    - The control plane was upgraded several times, but this node or its node pool was not.
+  fix:
+    - Run `kubectl drain --ignore-daemonsets NODE`, then upgrade the kubelet or replace the node.
+
+NODE_MEMORY_PRESSURE:
+  meaning: a node has the condition MemoryPressure
+  reasons: [MemoryPressure, KubeletHasInsufficientMemory]
+  example: 'Node worker-2: node has had MemoryPressure for 60m: kubelet has insufficient memory available'
+  causes:
+    - Pods use much more memory than they request, so the scheduler placed too many on the node.
+    - The kubelet reserves too little memory for system daemons.
+  fix:
+    - Find the largest pods with `kubectl top pods -A --sort-by=memory`.
+    - Raise their `resources.requests.memory` and set `resources.limits.memory`, or add a node.
+  parameters: [ready-grace]
+
+NODE_NETWORK_UNAVAILABLE:
+  meaning: a node has the condition NetworkUnavailable
+  reasons: [NetworkUnavailable, NoRouteCreated]
+  example: 'Node worker-2: node has been NetworkUnavailable for 60m: RouteController failed to create a route'
+  causes:
+    - The CNI plugin is not running on the node.
+    - The cloud provider could not create a route to the node, for example because the route table is full.
+  fix:
+    - Read the condition's message with `kubectl describe node NODE`.
+    - Find the CNI pod with `kubectl get pods -A --field-selector spec.nodeName=NODE`, and read its log and that of cloud-controller-manager.
+  parameters: [ready-grace]
+
+NODE_NOT_READY:
+  meaning: a kubelet reports that its node is NotReady
+  reasons: [NotReady, KubeletNotReady, NodeNotReady]
+  example: 'Node worker-2: node has been NotReady for 60m: container runtime network not ready: cni plugin not initialized'
+  causes:
+    - The container runtime is down or does not respond (`PLEG is not healthy`).
+    - The CNI plugin is not installed or has not started.
+  fix:
+    - Read the message of the `Ready` condition with `kubectl describe node NODE`.
+    - On the node, read `journalctl -u kubelet` and check the container runtime with `crictl info`.
+  parameters: [ready-grace]
+
+NODE_PID_PRESSURE:
+  meaning: a node has the condition PIDPressure
+  reasons: [PIDPressure, KubeletHasInsufficientPID]
+  example: 'Node worker-2: node has had PIDPressure for 60m: kubelet has insufficient PID available'
+  causes:
+    - A container leaks processes or threads, or does not reap zombie processes.
+  fix:
+    - On the node, find the process with the most threads with `ps -eo nlwp,pid,cmd --sort=-nlwp`, and restart its pod.
+    - Set `podPidsLimit` in the kubelet configuration.
+  parameters: [ready-grace]
+
+NODE_PROBLEM:
+  meaning: node-problem-detector reports a broken kernel, filesystem, clock, kubelet or runtime
+  reasons: [KernelDeadlock, ReadonlyFilesystem, ContainerRuntimeUnhealthy, KubeletUnhealthy, CorruptDockerOverlay2, NTPProblem, XfsShutdown]
+  example: 'Node worker-2: a filesystem has been read-only for 60m: Remounting filesystem read-only'
+  causes:
+    - The node has a disk error, a kernel bug or a failed system service.
+  fix:
+    - Read the condition's message with `kubectl describe node NODE`.
+    - Run `kubectl drain --ignore-daemonsets NODE`, then reboot, repair or replace the node.
+  parameters: [ready-grace]
+
+NODE_POOL_MIXED:
+  meaning: nodes in one pool run different OS, kernel, container runtime or kubelet versions
+  example: 'Node worker-3: node pool "general" has mixed kernel versions: 6.1.0 on 1 node and 6.8.0 on 2 nodes'
+  causes:
+    - An upgrade of the node pool stopped before it reached every node.
+    - The pool's image was updated, and only newer nodes use it.
+  fix:
+    - Compare the versions with `kubectl get nodes -o wide`.
+    - Finish the upgrade of the pool, or drain and replace the outdated nodes.
+  parameters: [cordon-warn]
+
+NODE_RESTARTS_SERVICES:
+  meaning: the kubelet or the container runtime of a node restarts frequently
+  reasons: [FrequentKubeletRestart, FrequentContainerdRestart, FrequentDockerRestart]
+  example: 'Node worker-2: the kubelet has been restarting frequently for 60m: FrequentKubeletRestart'
+  causes:
+    - The service crashes, runs out of memory, or is restarted by a health checker.
+  fix:
+    - On the node, read `journalctl -u kubelet` or `journalctl -u containerd`.
+    - If the service runs out of memory, raise `kubeReserved` in the kubelet configuration.
+  parameters: [ready-grace]
+
+NODE_SILENT:
+  meaning: a node is unreachable, because its kubelet has stopped sending heartbeats
+  reasons: [NodeStatusUnknown, NodeStatusNeverUpdated, NotReady]
+  example: 'Node worker-2: node has been NotReady (no heartbeat) for 60m: Kubelet stopped posting node status'
+  causes:
+    - The machine is powered off, was deleted, or cannot reach the API server.
+    - The kubelet has stopped, or its client certificate has expired.
+  fix:
+    - Check the machine, then run `systemctl status kubelet` on it.
+    - Only if the machine is powered off, run `kubectl delete node NODE` to release its pods and volumes.
+    - If the node is still shown as Ready, also check that kube-controller-manager is running.
+  parameters: [ready-grace, silent-grace]
+
+NODE_UNINITIALIZED:
+  meaning: cloud-controller-manager has not initialized a node
+  example: 'Node worker-4: node joined 24h ago, but cloud-controller-manager has not initialized it'
+  causes:
+    - The kubelet runs with `--cloud-provider=external`, but cloud-controller-manager is not running.
+    - cloud-controller-manager cannot find the node's instance, or lacks permission to read it.
+  fix:
+    - Look for the taint `node.cloudprovider.kubernetes.io/uninitialized` with `kubectl describe node NODE`.
+    - Read the log of cloud-controller-manager, and check its cloud credentials.
+  parameters: [ready-grace]

@@ -1,0 +1,256 @@
+POD_CONFIG_MISSING:
+  meaning: a ConfigMap, Secret or key that a pod requires does not exist
+  reasons: [CreateContainerConfigError, FailedMount]
+  example: 'Pod shop/reader-dd96549f6-7pkbm: ConfigMap "settings" not found (the pod reads its key "mode")'
+  causes:
+    - The ConfigMap or Secret was not applied, was deleted, or is in another namespace.
+    - A key was renamed, but the pod template still uses the old name.
+    - The controller that creates the Secret, such as cert-manager or External Secrets, has failed.
+  fix:
+    - List what exists with `kubectl get configmaps,secrets -n NAMESPACE`.
+    - Create the object or add the key. Do this even if the pod is Running, because it cannot start after its next restart.
+    - 'If the pod can run without the value, set `optional: true` on the reference.'
+  parameters: [start-grace]
+
+POD_CRASH_LOOP:
+  meaning: a container is in CrashLoopBackOff, or keeps crashing and restarting
+  reasons: [CrashLoopBackOff, BackOff]
+  example: 'Pod shop/search-596c57fc44-fpgjf: container "app" is in CrashLoopBackOff in 2 pods (9 restarts); last exit: code 1 (Error), 2m4s ago, after running for 60s'
+  causes:
+    - The application exits at startup because of a wrong setting or a missing dependency.
+    - The `livenessProbe` or `startupProbe` fails, so the kubelet kills the container.
+    - The container's command finishes, but `restartPolicy` is `Always`.
+  fix:
+    - Read the log of the last run with `kubectl logs --previous -n NAMESPACE POD -c CONTAINER`.
+    - Look for `Unhealthy` events with `kubectl describe pod -n NAMESPACE POD`. If a probe kills the container, fix the probe or add a `startupProbe`.
+    - If the crashes began with a rollout, roll back with `kubectl rollout undo -n NAMESPACE deployment/NAME`.
+  parameters: [start-grace, waiting-grace, restarts-window, restarts-fail]
+
+POD_FAILED:
+  meaning: a pod is in phase Failed, and no controller is known to replace it
+  reasons: [Failed, Evicted, Error]
+  example: 'Pod shop/migrate: pod is in phase Failed and has no controller to replace it: container "app" exited with code 3 (Error)'
+  causes:
+    - A container exited with an error, and the pod's `restartPolicy` is `Never`.
+    - The kubelet evicted the pod because the node was low on memory or disk.
+    - The pod belongs to a custom controller, or its controller is not in the input, so Seaworthy cannot tell whether it was replaced.
+  fix:
+    - Read the reason with `kubectl describe pod -n NAMESPACE POD` and `kubectl logs -n NAMESPACE POD`.
+    - Delete the pod if it is not needed. If it must keep running, run it from a Deployment or a Job.
+  parameters: [ended-window]
+
+POD_FAILS_REPEATEDLY:
+  meaning: the pods of a workload keep failing and being replaced
+  reasons: [Evicted]
+  example: 'Pod shop/web-5d8f-x2x: pods keep failing and being replaced (5 pods affected): Evicted: The node was low on resource: ephemeral-storage'
+  causes:
+    - The pods exceed their `ephemeral-storage` limit or the `sizeLimit` of an `emptyDir` volume, and are evicted.
+    - The pods keep landing on a node that has `DiskPressure` or `MemoryPressure`.
+  fix:
+    - Read `status.reason` and `status.message` with `kubectl describe pod -n NAMESPACE POD`.
+    - Raise the request and limit of the resource that the message names, or fix the node.
+    - Remove the failed pods with `kubectl delete pods -n NAMESPACE --field-selector status.phase=Failed`.
+  parameters: [restarts-window, restarts-fail]
+
+POD_IMAGE_PULL:
+  meaning: a container is in ImagePullBackOff or ErrImagePull, so its image cannot be pulled
+  reasons: [ImagePullBackOff, ErrImagePull, InvalidImageName, ErrImageNeverPull, ImageInspectError, RegistryUnavailable, SignatureValidationFailed]
+  example: 'Pod shop/promo-7db4c46968-hdlh4: container "app" has been in ImagePullBackOff for 38m (image "promo:typo")'
+  causes:
+    - The image name or tag is misspelled, or the image was never pushed.
+    - The registry is private, and `imagePullSecrets` is missing or has expired credentials.
+    - The node cannot reach the registry, or the registry limits its rate of pulls.
+    - The image was not built for the node's CPU architecture.
+  fix:
+    - Read the registry's error in the events of `kubectl describe pod -n NAMESPACE POD`.
+    - Correct the image with `kubectl set image -n NAMESPACE deployment/NAME CONTAINER=IMAGE`.
+    - For a private registry, create a Secret with `kubectl create secret docker-registry` and list it in `spec.imagePullSecrets`.
+  parameters: [start-grace, waiting-grace]
+
+POD_INIT_STUCK:
+  meaning: a pod is stuck in Init, because an init container or sidecar does not finish starting
+  reasons: [PodInitializing, ContainersNotInitialized]
+  example: 'Pod shop/invoices-657b777fb-wn8tf: init container "wait-for-ledger" has been running for 38m, so the pod is stuck in Init'
+  causes:
+    - The init container waits for a database or a Service that is down.
+    - 'A long-running process is declared as an init container without `restartPolicy: Always`.'
+    - The `startupProbe` of a sidecar never succeeds.
+  fix:
+    - Find out what the container waits for with `kubectl logs -n NAMESPACE POD -c CONTAINER`, and restore that dependency.
+    - 'If the container is meant to keep running, set `restartPolicy: Always` on it to make it a sidecar.'
+  parameters: [not-ready-grace]
+
+POD_JOB_FAILED:
+  meaning: a Job has failed, and its failed pods show why
+  reasons: [BackoffLimitExceeded, DeadlineExceeded, PodFailurePolicy]
+  example: 'Pod batch/nightly-report-nzt7v: Job "nightly-report" failed with BackoffLimitExceeded (2 pods affected): container "report" exited with code 3 (Error)'
+  causes:
+    - The container exited with an error more often than `spec.backoffLimit` allows.
+    - The Job ran longer than `spec.activeDeadlineSeconds`.
+  fix:
+    - Read the error with `kubectl logs -n NAMESPACE POD`.
+    - Fix the cause, then delete and recreate the Job. For a CronJob, run `kubectl create job -n NAMESPACE NAME --from=cronjob/CRONJOB`.
+  parameters: [ended-window]
+
+POD_NODE_GONE:
+  meaning: a pod is bound to a node that does not exist
+  example: 'Pod shop/db-0: pod is bound to node worker-9, which does not exist'
+  causes:
+    - The node was deleted, and the pod garbage collector in kube-controller-manager is not running.
+    - A finalizer keeps the pod from being deleted.
+    - The manifest sets `spec.nodeName` to a node that does not exist.
+  fix:
+    - Check that kube-controller-manager is running, and look at the pod's `metadata.finalizers`.
+    - If the machine is powered off, delete the pod with `kubectl delete pod --force -n NAMESPACE POD`.
+  parameters: [node-grace]
+
+POD_NODE_LOST:
+  meaning: a pod runs on a node that is NotReady or unreachable
+  reasons: [NodeLost, NodeNotReady, Unknown]
+  example: 'Pod shop/db-0: node general-2 is NotReady (no heartbeat), so the pod''s status may be stale (5 pods affected)'
+  causes:
+    - The machine is powered off, or cannot reach the API server.
+    - The kubelet or the container runtime on the node has stopped.
+  fix:
+    - Read the node's conditions with `kubectl describe node NODE`, and restore the machine or its kubelet.
+    - Only if the machine is powered off, release its pods and volumes with `kubectl taint node NODE node.kubernetes.io/out-of-service=nodeshutdown:NoExecute`, or delete the Node.
+  parameters: [node-grace]
+
+POD_NOT_READY:
+  meaning: a container is running but not Ready, or has exited and was not restarted
+  reasons: [Unhealthy, ContainersNotReady, NotReady]
+  example: 'Pod shop/checkout-7565cbd76c-2qqg2: container "app" has been running for 38m without becoming Ready in 2 pods: Readiness probe failed: HTTP probe failed with statuscode: 503'
+  causes:
+    - The application is waiting for a dependency, so its `readinessProbe` or `startupProbe` fails.
+    - The probe has the wrong port or path, or its `timeoutSeconds` is too short.
+    - One container of the pod has exited, and `restartPolicy` is `Never`.
+  fix:
+    - Read the probe's error in the `Unhealthy` events of `kubectl describe pod -n NAMESPACE POD`.
+    - Read the application's log with `kubectl logs -n NAMESPACE POD -c CONTAINER`.
+    - Restore the dependency, or correct `readinessProbe` in the pod template.
+  parameters: [not-ready-grace]
+
+POD_NOT_SCHEDULED:
+  meaning: a pod is Pending, because its scheduler has not processed it or fails with an error
+  reasons: [Pending, SchedulerError]
+  example: 'Pod ml/train-0: pod has been Pending for 30m: scheduler "volcano" has not tried to schedule it'
+  causes:
+    - '`spec.schedulerName` names a scheduler that is not installed.'
+    - The scheduler is down, or none of its replicas is the leader.
+    - A scheduler plugin or extender returns an error.
+  fix:
+    - Check `spec.schedulerName` with `kubectl get pod -n NAMESPACE POD -o yaml`.
+    - Check that the scheduler is running and read its log. `kubectl get leases -n kube-system` shows the leader of the default scheduler.
+  parameters: [scheduling-grace, not-ready-grace]
+
+POD_OOM_KILLED:
+  meaning: a container was OOMKilled recently, even if it is running now
+  reasons: [OOMKilled]
+  example: 'Pod shop/cart-dc7cc7d56-ntztp: container "app" was OOMKilled 4m ago (23 restarts); it is Running and Ready now'
+  causes:
+    - '`resources.limits.memory` is lower than the application''s peak memory use.'
+    - The application leaks memory.
+    - The runtime's heap limit, such as `-Xmx` for Java, is too close to the container's limit.
+  fix:
+    - 'Compare the limit with the real use: `kubectl top pod -n NAMESPACE POD --containers`.'
+    - Raise the limit with `kubectl set resources -n NAMESPACE deployment/NAME -c CONTAINER --limits=memory=SIZE`.
+    - If memory use keeps growing, fix the leak. A higher limit only delays the next kill.
+  parameters: [oom-window, oom-fail, restarts-window]
+
+POD_READINESS_GATE:
+  meaning: all containers of a pod are ready, but a readiness gate is not True
+  reasons: [ReadinessGatesNotReady]
+  example: 'Pod shop/web-5d8f-x2x: pod has not been Ready for 30m: waiting for readiness gate "target-health.elbv2.k8s.aws/web"'
+  causes:
+    - The controller that sets the condition, often a load balancer controller, is not running.
+    - The load balancer's own health check of the pod fails.
+  fix:
+    - Find the condition that is not `True` with `kubectl describe pod -n NAMESPACE POD`.
+    - Read the log of the controller that sets this condition. If you removed that controller, remove the entry from `spec.readinessGates`.
+  parameters: [not-ready-grace]
+
+POD_REJECTED:
+  meaning: the kubelet rejects the pods of a workload, because a device or resource is missing
+  reasons: [UnexpectedAdmissionError, OutOfcpu, OutOfmemory, OutOfpods]
+  example: 'Pod ml/train-5d8f-x2x: the kubelet on node gpu-1 rejected the pod (3 pods affected): UnexpectedAdmissionError: no healthy devices present'
+  causes:
+    - A device plugin lost its devices, for example after a reboot, but the node still advertises them.
+    - The pod sets `spec.nodeName`, so it bypasses the scheduler and lands on a full node.
+  fix:
+    - Read `status.message` with `kubectl describe pod -n NAMESPACE POD`.
+    - Compare the pod's `resources.requests` with `Allocatable` in `kubectl describe node NODE`.
+    - For a device, check the driver and restart the device plugin on that node.
+
+POD_RESTARTS:
+  meaning: a container restarted recently, but not often enough to be a crash loop
+  example: 'Pod shop/api-5d8f-x2x: container "app" restarted recently: at least 1 restart in the last 60m (3 in total); last exit: code 1 (Error)'
+  causes:
+    - The application crashes on some requests, or when a dependency is briefly unavailable.
+    - The `livenessProbe` times out under load.
+  fix:
+    - Read the log of the last run with `kubectl logs --previous -n NAMESPACE POD -c CONTAINER`.
+    - If `kubectl describe pod -n NAMESPACE POD` shows failed liveness probes, raise the probe's `timeoutSeconds` or `failureThreshold`.
+  parameters: [restarts-window, restarts-warn]
+
+POD_START_ERROR:
+  meaning: the kubelet or the container runtime cannot create or start a container
+  reasons: [CreateContainerConfigError, CreateContainerError, RunContainerError, StartError, PostStartHookError, PreStartHookError, PreCreateHookError, CreatePodSandboxError]
+  example: 'Pod shop/web-5d8f-x2x: container "app" has been in CreateContainerConfigError for 30m: container has runAsNonRoot and image will run as root'
+  causes:
+    - The `command` does not exist in the image or is not executable.
+    - '`runAsNonRoot` is true, but the image runs as root.'
+    - A volume mount is invalid, or a `postStart` hook fails.
+  fix:
+    - Read the full error with `kubectl describe pod -n NAMESPACE POD`.
+    - Correct the field that the error names, such as `command`, `securityContext` or `volumeMounts`, in the pod template.
+  parameters: [start-grace]
+
+POD_STUCK_CREATING:
+  meaning: a pod is stuck in ContainerCreating
+  reasons: [ContainerCreating, FailedCreatePodSandBox, FailedMount]
+  example: 'Pod shop/newcomer-5d8f-x2x: pod has been in ContainerCreating for 60m'
+  causes:
+    - A volume cannot be attached or mounted.
+    - The CNI plugin cannot set up the pod's network, for example because no IP address is free.
+    - The image is very large, or the kubelet or the container runtime hangs.
+  fix:
+    - Read the `Warning` events with `kubectl describe pod -n NAMESPACE POD`.
+    - Check the CSI and CNI pods on the pod's node with `kubectl get pods -A --field-selector spec.nodeName=NODE`.
+    - If there are no events, read the kubelet's log on the node with `journalctl -u kubelet`.
+  parameters: [creating-grace, not-ready-grace]
+
+POD_TERMINATING_STUCK:
+  meaning: a pod is stuck in Terminating long after its grace period
+  reasons: [Terminating, FailedKillPod]
+  example: 'Pod shop/db-0: pod is stuck in Terminating; its grace period ended 120m ago: blocked by finalizer "example.com/backup"'
+  causes:
+    - The controller that should remove a finalizer is not running.
+    - The kubelet cannot stop a container or unmount a volume.
+  fix:
+    - Look at `metadata.finalizers` with `kubectl get pod -n NAMESPACE POD -o yaml`, and restore the controller that owns each entry.
+    - If there is no finalizer, read the kubelet's log on the node with `journalctl -u kubelet`.
+    - Use `kubectl delete pod --force -n NAMESPACE POD` only if you know that the containers have stopped.
+  parameters: [terminating-warn, terminating-fail]
+
+POD_UNSCHEDULABLE:
+  meaning: a pod is Pending, because the scheduler finds no node for it
+  reasons: [Unschedulable, FailedScheduling, Pending]
+  example: 'Pod ml/infer: pod has been Pending (Unschedulable) for 38m: 0/3 nodes are available: 3 Insufficient cpu.'
+  causes:
+    - No node has enough free CPU, memory or GPUs for the pod's `resources.requests`.
+    - The pod's `nodeSelector`, `affinity` or `topologySpreadConstraints` match no node.
+    - The matching nodes are cordoned, or have a taint that the pod does not tolerate.
+  fix:
+    - Read the scheduler's reasons in the `FailedScheduling` event of `kubectl describe pod -n NAMESPACE POD`.
+    - Lower `resources.requests`, relax the constraint or add a toleration in the pod template, or add a matching node.
+  parameters: [scheduling-grace, not-ready-grace]
+
+POD_WAITING:
+  meaning: a container is stuck in the Waiting state for a reason that no other rule covers
+  example: 'Pod shop/web-5d8f-x2x: container "app" has been in ContainerStatusUnknown for 30m'
+  causes:
+    - The kubelet, the container runtime or a virtual node provider reports a less common waiting reason.
+  fix:
+    - Read the reason, its message and the events with `kubectl describe pod -n NAMESPACE POD`.
+    - 'Search the kubelet''s log on the node for the pod''s name: `journalctl -u kubelet`.'
+  parameters: [not-ready-grace]
