@@ -36,8 +36,10 @@ pub(crate) enum RunError {
 pub(crate) enum TestError<'a> {
     #[error("{passed} seeds passed, then {run}")]
     SeedFailed { passed: usize, run: &'a Run },
-    #[error("property {property} was not tested: nothing that it applies to occurred in any of {runs} runs")]
+    #[error(
+        "property {property} was not tested: nothing that it applies to occurred in any run ({runs} in total)"
+    )]
     NeverApplied { property: &'a str, runs: usize },
-    #[error("{property} did not happen in any of {runs} runs")]
+    #[error("property {property} must be true at least once, but was not true in any run ({runs} in total)")]
     NeverHappened { property: &'a str, runs: usize },
 }

@@ -148,7 +148,7 @@ fn clients_look_at_the_past_and_at_what_a_process_believed() {
             format!("{{apiVersion: seaworthy.dev/v1alpha1, kind: Steps, steps: {steps}}}"),
         );
         let refused = cli.run("steps write.yaml --kubeconfig past.yaml".split(' '));
-        assert!(refused.stdout.contains("can only be read"), "{}", refused.transcript());
+        assert!(refused.stdout.contains("read-only"), "{}", refused.transcript());
         up.terminate().exits(0);
     }
 }

@@ -83,11 +83,11 @@ fn a_run_that_takes_too_long_is_a_finding_and_the_last_one() {
     let cli = cli();
     let ran = cli.run(["simulate", "rolling-update", "--seeds", "50", "--jobs", "1", "--time-limit", "1ms"]);
     let said = ran.exits(1);
-    assert!(said.contains("\n1 run, ") && said.contains("took longer than 0.001"), "{said}");
+    assert!(said.contains("\n1 run, ") && said.contains("exceeded the time limit of 0.001s"), "{said}");
     let key = said
         .lines()
         .find_map(|line| line.trim().strip_prefix("seaworthy replay "))
         .unwrap()
         .trim_matches('\'');
-    assert!(cli.run(["replay", key, "--time-limit", "1ms"]).exits(1).contains("took longer than"));
+    assert!(cli.run(["replay", key, "--time-limit", "1ms"]).exits(1).contains("exceeded the time limit"));
 }

@@ -59,8 +59,8 @@ fn a_plan_is_carried_out_on_a_cluster_that_runs() {
     let upgraded = cli.run(command);
     let said = upgraded.exits(1);
     for expected in [
-        "it was stopped at step 2 of 3",
-        "was not upgraded to 1.36.9: its kubelet is to run 1.36.9, and is v1.36.3",
+        "stopped at step 2 of 3",
+        "expected kubelet version 1.36.9, found v1.36.3",
         "--plan plan.yaml --context seaworthy --kubeconfig ship.yaml --start-at 2",
         "--back-from 2",
     ] {
@@ -75,7 +75,7 @@ fn a_plan_is_carried_out_on_a_cluster_that_runs() {
     assert_eq!(done, "controllers 1.36.9\nnode-1\n");
     let beyond = cli.run([&command[..], &["--start-at", "7"]].concat());
     beyond.exits(2);
-    assert!(beyond.stderr.contains("the plan has 3 steps, and none with the number 7"), "{}", beyond.stderr);
+    assert!(beyond.stderr.contains("the plan has no step 7; its last step is 3"), "{}", beyond.stderr);
     running.terminate().exits(0);
 }
 

@@ -1,6 +1,6 @@
 PROPERTY_VIOLATED:
   meaning: a simulated run violated a property of its scenario
-  example: 'ReplicaSet default/web: property replicaset-pods-bounded was violated in all 20 runs, first with seed 1 after 5 min 10 s: 101 live pods (allowed: at most 100)'
+  example: 'ReplicaSet default/web: property replicaset-pods-bounded was violated in all 20 runs (seed 1 at 5m10.009s): 101 live pods (allowed: at most 100)'
   causes:
     - A controller has a bug that the scenario's faults expose, such as acting on a stale informer cache.
     - The scenario reproduces a known Kubernetes bug and was run without `--fixed`.

@@ -43,7 +43,7 @@ fn an_interrupted_write_is_found_without_any_rule() {
 }
 
 #[test]
-#[should_panic(expected = "same-as-faultless never applied")]
+#[should_panic(expected = "same-as-faultless was not tested")]
 fn a_fault_that_never_struck_is_no_pass() {
     Setup::new().same_as_faultless(SECOND, []).run(|sim| crash_after(sim, "other", true));
 }

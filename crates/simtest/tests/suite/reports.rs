@@ -61,7 +61,7 @@ fn an_operator_that_answers_its_own_writes_is_named_with_the_object() {
     };
     let text = report(|| run(true));
     assert!(text.contains("toucher wrote configmaps default/tides"), "{text}");
-    assert!(text.contains("it answers its own writes"), "{text}");
+    assert!(text.contains("reacts to its own writes"), "{text}");
     // The test's own writes are not a hot loop.
     run(false);
 }

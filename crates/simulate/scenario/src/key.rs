@@ -296,14 +296,14 @@ mod tests {
     fn what_is_no_key_is_told_why() {
         refuse("k8s-129795", "expected SCENARIO@SEED");
         refuse("@1", "the scenario name is missing");
-        refuse("a@x", "\"x\" is no seed");
-        refuse("a@1:12", "\"12\" is no hexadecimal number of 16 digits");
-        refuse("a@1+gate.A=maybe", "gate A is true or false, not \"maybe\"");
+        refuse("a@x", "seed \"x\" is not a number");
+        refuse("a@1:12", "\"12\" is not a hexadecimal number of 16 digits");
+        refuse("a@1+gate.A=maybe", "feature gate A must be true or false, not \"maybe\"");
         refuse(
             "a@1+swap.A=1",
-            "\"swap\" is none of gate, set, component, with, without, choice, mutant, past",
+            "unknown setting \"swap\"; expected gate, set, component, with, without, choice, mutant or past",
         );
-        refuse("a@1+choice.site=1", "\"site=1\" is no choice: site/entity/occurrence=value");
-        refuse("a@1+set.a=%zz", "\"%zz\" is not escaped properly");
+        refuse("a@1+choice.site=1", "invalid choice \"site=1\": expected SITE/ENTITY/OCCURRENCE=VALUE");
+        refuse("a@1+set.a=%zz", "\"%zz\" has an invalid percent escape");
     }
 }

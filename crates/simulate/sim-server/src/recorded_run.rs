@@ -42,8 +42,7 @@ pub enum NavigationError {
 
 /// Parses a time within a run, such as `12m30s`.
 pub fn parse_run_time(text: &str) -> Result<Duration, NavigationError> {
-    let time = GoDuration::parse(text).ok().filter(|time| time.as_nanos() >= 0);
-    time.map(GoDuration::to_std).ok_or_else(|| NavigationError::InvalidTime(text.to_owned()))
+    GoDuration::parse_non_negative(text).map_err(|_| NavigationError::InvalidTime(text.to_owned()))
 }
 
 /// An index into the history, and the time there.

@@ -129,11 +129,11 @@ mod tests {
     #[test]
     fn a_wrong_line_is_named() {
         let said = |text: &str| parse_tokens(text).expect_err(text).to_string();
-        assert_eq!(said("a,b,c\nd,e\n"), "line 2: 2 fields, and token, user and uid are needed");
-        assert_eq!(said("a"), "line 1: 1 field, and token, user and uid are needed");
+        assert_eq!(said("a,b,c\nd,e\n"), "line 2: expected token,user,uid but found 2 fields");
+        assert_eq!(said("a"), "line 1: expected token,user,uid but found 1 field");
         assert_eq!(said(",b,c"), "line 1: the token is empty");
         assert_eq!(said("a,b,c,\"devs"), "line 1: missing or misplaced quotation mark");
         assert_eq!(said("a,b\"x,c"), "line 1: missing or misplaced quotation mark");
-        assert!(said("\n").starts_with("it holds no token"));
+        assert!(said("\n").starts_with("the file contains no tokens"));
     }
 }

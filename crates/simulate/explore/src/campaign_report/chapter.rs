@@ -1,8 +1,7 @@
 //! The chapter of a campaign: a check for each property and fault, its figures, and the failing seeds.
 
 use super::phrases::{
-    describe_gates, describe_property, describe_settings, format_duration, format_figure, share_of_runs,
-    unit_of,
+    describe_gates, describe_property, describe_settings, format_figure, share_of_runs, unit_of,
 };
 use super::replay_command;
 use report::{Chapter, CheckResult, Code, Evidence, Figure, Finding, ObjectRef, ResourceCount, Table};
@@ -157,11 +156,11 @@ impl ChapterBuilder<'_> {
             .collect();
         let (run, first) = *failing.first()?;
         let title = format!(
-            "property {} was violated in {}, first with seed {} after {}: {} (allowed: {})",
+            "property {} was violated in {} (seed {} at {}): {} (allowed: {})",
             property.name,
             share_of_runs(failing.len(), self.result.runs.len()),
             run.seed,
-            format_duration(first.at),
+            report::duration::timestamp(first.at),
             first.observed,
             first.allowed
         );

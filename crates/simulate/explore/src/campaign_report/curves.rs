@@ -27,6 +27,10 @@ pub fn chapter(
         let scenario = file.resolve(settings)?;
         let mut chapter = ChapterBuilder { scenario: &scenario, settings, file: path, result }.chapter();
         chapter.checks.iter_mut().for_each(|check| check.name = format!("{} at {text}", check.name));
+        let of_checks = chapter.checks.iter_mut().flat_map(|check| &mut check.findings);
+        for finding in of_checks.chain(&mut chapter.findings) {
+            finding.title = format!("at {axis} = {text}, {}", finding.title);
+        }
         curves.checks.append(&mut chapter.checks);
         curves.findings.append(&mut chapter.findings);
     }

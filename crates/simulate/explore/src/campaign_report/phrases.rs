@@ -106,16 +106,7 @@ pub(super) fn unit_of(scenario: &Scenario, figure: &str) -> &'static str {
 
 /// Formats the value of a figure with its unit: `9.7s`, `0.025s`, `300`, `1.33`.
 pub fn format_figure(scenario: &Scenario, figure: &str, value: f64) -> String {
-    let unit = unit_of(scenario, figure);
-    let decimals = if value.abs() < 1.0 {
-        3
-    } else if unit.is_empty() {
-        2
-    } else {
-        1
-    };
-    let text = format!("{value:.decimals$}");
-    format!("{}{unit}", text.trim_end_matches('0').trim_end_matches('.'))
+    report::quantity(value, unit_of(scenario, figure))
 }
 
 /// Formats a duration, with tenths of a second below one minute: `4.2 s`, `12 min 5 s`.

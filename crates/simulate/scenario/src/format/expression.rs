@@ -315,13 +315,13 @@ mod tests {
 
     #[test]
     fn nonsense_is_refused() {
-        check("n + lag", Err("a number + a duration makes no sense"));
+        check("n + lag", Err("cannot apply + to a number and a duration"));
         check("n / 0", Err("division by zero, or a number is out of range"));
         check("(n", Err("missing closing parenthesis"));
         check("n n", Err("unexpected \"n\" in ${n n}"));
         check("log", Err("unknown parameter \"log\"; did you mean \"lag\"?"));
         check("flor(n)", Err("unknown function \"flor\"; did you mean \"floor\"?"));
-        check("12parsecs", Err("\"12parsecs\" is no number and no duration"));
+        check("12parsecs", Err("\"12parsecs\" is not a number or a duration"));
         check("", Err("expected a number, a duration or a parameter at the end of the expression"));
         check(&"(".repeat(40), Err("the expression is nested too deeply"));
     }

@@ -32,7 +32,7 @@ pub(super) fn check_kinds(root: &Node<'_>, context: &StepContext<'_>) -> Read<()
         };
         let hint = match document::nearest(kind, &kinds) {
             Some(meant) => format!("did you mean {meant:?}?"),
-            None => "for a custom resource, add its CRD under `crds` or `objects`".to_owned(),
+            None => "for a custom resource, add its CRD under crds or objects".to_owned(),
         };
         return Err(root.document.error(&pointer, format!("unknown kind {kind:?}; {hint}")));
     }

@@ -284,6 +284,8 @@ pub(crate) fn compare(
         for (name, (least, most)) in &expectation.figures {
             let wanted = match (least, most) {
                 (least, most) if least == most => format!("{least}"),
+                (least, most) if most.is_infinite() => format!("at least {least}"),
+                (least, most) if least.is_infinite() => format!("at most {most}"),
                 (least, most) => format!("{least} to {most}"),
             };
             match result.figure(name) {

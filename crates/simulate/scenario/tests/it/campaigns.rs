@@ -72,7 +72,10 @@ fn only_what_no_run_reached_is_a_finding() {
             FindingKind::NeverReached,
             "property one-daemon-pod-per-node was not tested: nothing that it applies to occurred in 16 runs",
         ),
-        (FindingKind::NeverReached, "pod-count did not happen in any of 16 runs"),
+        (
+            FindingKind::NeverReached,
+            "property pod-count must be true at least once, but was never true in 16 runs",
+        ),
         (FindingKind::NeverFired, "fault idle had no effect in 16 runs"),
     ];
     assert_eq!(findings, expected);
@@ -85,6 +88,6 @@ fn what_several_runs_say_is_told_once() {
     ));
     let (result, _) = campaign(&file, 2, false);
     let [finding] = &result.findings[..] else { panic!("{:?}", result.findings) };
-    let expected = "grow: replicasets default/x: replicasets.apps \"x\" not found (in 16 of 16 runs, first with seed 10)";
+    let expected = "step \"grow\" failed: replicasets default/x: replicasets.apps \"x\" not found (in 16 of 16 runs, first with seed 10)";
     assert_eq!(finding.message, expected);
 }

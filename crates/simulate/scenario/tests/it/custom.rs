@@ -77,23 +77,20 @@ fn what_is_wrong_about_custom_kinds_is_told_with_what_to_do() {
     };
     check(
         "steps: [{create: {apiVersion: sea.example/v1, kind: Ship, metadata: {name: a}}}]",
-        "has no kind Ship in sea.example/v1; a custom one needs its definition, under crds or objects",
+        "has no kind Ship in sea.example/v1; for a custom resource, add its CRD under crds or objects",
     );
-    check("crds: crds", "crds takes definitions of custom resources, and here is ConfigMap");
+    check("crds: crds", "`crds` accepts only CRDs, but found ConfigMap");
     check("crds: [nowhere]", "nowhere could not be read");
     let holds = |parameters: &str| format!("properties: [{{rule: holds, parameters: {parameters}}}]");
-    check(&holds("{kind: Pot, expression: 'true'}"), "there is no kind \"Pot\"; did you mean \"Pod\"?");
-    check(
-        "figures: [{name: a, value: {kind: Frigate, expression: '1'}}]",
-        "a custom one needs its definition",
-    );
+    check(&holds("{kind: Pot, expression: 'true'}"), "unknown kind \"Pot\"; did you mean \"Pod\"?");
+    check("figures: [{name: a, value: {kind: Frigate, expression: '1'}}]", "add its CRD");
     let program =
         |more: &str| format!("topology: {{components: {{a: {{program: 'guest:a.wasm', {more}}}}}}}");
-    check(&program("account: a/b"), "a runs as a/b, and there is no such ServiceAccount");
-    check(&program("env: {A=B: c}"), "\"A=B\" is no name of a variable");
-    check(&holds("{kind: Ship}"), "holds needs the parameter expression");
+    check(&program("account: a/b"), "ServiceAccount a/b of a not found");
+    check(&program("env: {A=B: c}"), "invalid environment variable name \"A=B\"");
+    check(&holds("{kind: Ship}"), "holds requires the parameter \"expression\"");
     check(&holds("{kind: Ship, expression: object.spec.}"), "Syntax error");
-    check(&holds("{kind: Ship, expression: 1 + 1}"), "it is neither true nor false");
+    check(&holds("{kind: Ship, expression: 1 + 1}"), "must return true or false");
 }
 
 #[test]

@@ -122,15 +122,15 @@ fn keeping_the_history_does_not_change_the_run() {
 fn what_cannot_happen_is_refused() {
     for (fault, says) in [
         ("when: {kind: Pood}, stallEtcd: {}", "did you mean \"Pod\""),
-        ("when: {kind: Pod}, at: 1s, stallEtcd: {}", "either at or when"),
-        ("when: {kind: Pod, to: 1}, stallEtcd: {}", "add field"),
-        ("when: {kind: Pod, answered: true}, stallEtcd: {}", "it needs by"),
-        ("when: {kind: Pod, after: x}, stallEtcd: {}", "no fault above"),
+        ("when: {kind: Pod}, at: 1s, stallEtcd: {}", "either `at` or `when`"),
+        ("when: {kind: Pod, to: 1}, stallEtcd: {}", "require `field`"),
+        ("when: {kind: Pod, answered: true}, stallEtcd: {}", "requires `by`"),
+        ("when: {kind: Pod, after: x}, stallEtcd: {}", "no earlier fault"),
         ("when: {kind: Pod, seenBy: nobody}, stallEtcd: {}", "nobody"),
         ("when: {kind: Pod, field: 'spec.containers[0]'}, stallEtcd: {}", "spec.containers.0.image"),
-        ("changeField: {kind: Pod, name: a, field: metadata.name, to: b}", "where the object is stored"),
+        ("changeField: {kind: Pod, name: a, field: metadata.name, to: b}", "storage key"),
         ("holdObject: {client: KCM, resource: pod}", "did you mean \"pods\""),
-        ("crash: {process: KCM, apiserver: etcd}", "no API server"),
+        ("crash: {process: KCM, apiserver: etcd}", "not an API server"),
         ("load: {perSecond: 99999999}", "20000"),
     ] {
         let text = format!(

@@ -18,7 +18,7 @@ fn only_without_force_does_one_node_write_at_a_time() {
             let outcome = if is_forced { Outcome::Violated } else { Outcome::Held };
             assert_eq!(verdict.outcome, outcome, "{settings:?}, seed {seed}: {verdict:?}");
             if let Some(violation) = &verdict.violation {
-                assert_eq!(violation.observed, "2 nodes may write");
+                assert_eq!(violation.observed, "2 nodes may write to the volume");
                 assert!(
                     (660..680).contains(&violation.at.as_secs()),
                     "six minutes after five: {violation:?}"

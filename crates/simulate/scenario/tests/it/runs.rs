@@ -76,8 +76,11 @@ steps:
 ";
     let run = run(&format!("{}{steps}", calm()), 1);
     let [grow, wait, impossible] = &messages(&run)[..] else { panic!("{:?}", messages(&run)) };
-    assert_eq!(grow.1, "grow: replicasets default/nowhere: replicasets.apps \"nowhere\" not found");
-    assert!(wait.1.starts_with("wait: replicasets default/web: not "), "{}", wait.1);
+    assert_eq!(
+        grow.1,
+        "step \"grow\" failed: replicasets default/nowhere: replicasets.apps \"nowhere\" not found"
+    );
+    assert!(wait.1.starts_with("step \"wait\" failed: timed out after "), "{}", wait.1);
     assert_eq!(impossible.1, "step \"impossible\" had not finished when the run ended");
 }
 
@@ -120,7 +123,11 @@ steps:
 ";
     let run = run(&format!("topology: {{nodes: 1}}\ndeadlines: {{runLength: 2m}}\n{steps}"), 1);
     let [refused] = &messages(&run)[..] else { panic!("{:?}", messages(&run)) };
-    assert!(refused.1.starts_with("evict the other: pods default/kept: Cannot evict pod"), "{}", refused.1);
+    assert!(
+        refused.1.starts_with("step \"evict the other\" failed: pods default/kept: Cannot evict pod"),
+        "{}",
+        refused.1
+    );
 }
 
 #[test]
@@ -145,9 +152,9 @@ steps:
     let told = messages(&run);
     let told: Vec<&str> = told.iter().map(|(_, message)| *message).collect();
     let [idle, missed, again, late] = &told[..] else { panic!("{told:?}") };
-    assert!(missed.starts_with("it is missed: Node node-2 "), "{missed}");
-    assert_eq!(*again, "a second time: fault \"it dies\" has begun before");
-    assert_eq!(*late, "too late: fault \"never\" would begin after all faults have stopped");
+    assert!(missed.starts_with("step \"it is missed\" failed: Node node-2"), "{missed}");
+    assert_eq!(*again, "step \"a second time\" failed: fault \"it dies\" has already started");
+    assert_eq!(*late, "step \"too late\" failed: fault \"never\" would start after deadlines.faultsStop");
     assert!(idle.contains("never"), "{idle}");
     let dies = &run.result.faults[0];
     assert_eq!(dies.until.as_secs() - dies.at.as_secs(), 480);
@@ -184,8 +191,11 @@ fn what_comes_out_otherwise_than_expected_is_a_finding() {
     let expect = "expect: [{figures: {pods: {atLeast: 4}}, properties: {replicas-converge: violated}}]\n";
     let run = run(&format!("{}{expect}", calm()), 1);
     let expected = [
-        (FindingKind::Unexpected, "figure pods is 3, not 4 to inf"),
-        (FindingKind::Unexpected, "property replicas-converge came out as Held, not Violated"),
+        (FindingKind::Unexpected, "measurement pods is 3, but the scenario expects at least 4"),
+        (
+            FindingKind::Unexpected,
+            "the result of property replicas-converge is \"held\", but the scenario expects \"violated\"",
+        ),
     ];
     assert_eq!(messages(&run), expected);
 }
@@ -278,7 +288,7 @@ fn what_does_not_exist_is_refused_by_name() {
         Ok(_) => panic!("not refused: {expected}"),
     };
     let file = scenario(&format!("{CALM}faults: [{{name: a, for: 5s, pause: {{process: kubelet-1}}}}]\n"));
-    let message = "test.yaml: fault \"a\": unknown process \"kubelet-1\"; known are etcd, kube-apiserver-0, \
+    let message = "test.yaml: fault \"a\": unknown process \"kubelet-1\"; expected one of: etcd, kube-apiserver-0, \
                    kube-controller-manager-0";
     refuse(&file, Settings::default(), message);
     let file = scenario(&format!(
@@ -293,7 +303,7 @@ fn what_does_not_exist_is_refused_by_name() {
         ..Settings::default()
     };
     refuse(&file, parameter("cuont", "1"), "test.yaml: unknown parameter \"cuont\"; did you mean \"count\"?");
-    refuse(&file, parameter("count", "many"), "test.yaml: parameter count is a number, not \"many\"");
+    refuse(&file, parameter("count", "many"), "test.yaml: parameter count must be a number, not \"many\"");
     assert!(matches!(
         scenario::run(&file, &parameter("count", "-1"), 1, &RecordOptions::default()),
         Err(RunError::Scenario(_))
