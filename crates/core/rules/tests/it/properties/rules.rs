@@ -444,7 +444,7 @@ fn parameters_are_typed() {
         value!({"slack": -1}),
         "parameter \"slack\" of replicaset-pods-bounded must be an integer from 0 to 1000000, not -1",
     );
-    refuse("no-orphans", value!([]), "parameters of no-orphans are a map of names to values");
+    refuse("no-orphans", value!([]), "the parameters of no-orphans must be a map of names to values");
     let must_be_given = |parameter: &rules::Parameter| {
         matches!(parameter.of, rules::ParameterType::Required | rules::ParameterType::Expression)
     };
@@ -474,7 +474,7 @@ fn with_a_lost_node(kind: Option<Kind>, is_found: bool) -> Run {
 
 #[test]
 fn what_a_check_finds_can_be_forbidden_awaited_and_asked_to_go() {
-    let told = "not ready for 9 minutes";
+    let told = "node has been NotReady for 9m";
     check(with_a_lost_node(None, true), Outcome::Violated, told);
     check(with_a_lost_node(None, false), Outcome::Held, "");
     check(with_a_lost_node(Some(Kind::Always), true), Outcome::Violated, told);
