@@ -81,8 +81,8 @@ fn what_was_exported_is_there_as_it_was_and_stays_so() {
     );
     let ended = running.terminate();
     assert!(ended.exits(0).contains("2 nodes"), "{}", ended.transcript());
-    let note = "note: 2 objects were left out, for no API server would store them here: 1 ComponentStatus (v1), \
-                1 NodeMetrics (metrics.k8s.io/v1beta1)\n";
+    let note = "note: 2 objects were skipped because the simulated API server does not store these kinds: \
+                1 ComponentStatus (v1), 1 NodeMetrics (metrics.k8s.io/v1beta1)\n";
     assert_eq!(ended.stderr, note);
 
     let held = held(&cli, "state");
@@ -158,5 +158,5 @@ fn the_clock_may_begin_when_the_dump_was_made() {
     running.terminate().exits(0);
     let refused = cli.run(["up", "--clock", "dump"]);
     assert_eq!(refused.code, Some(2));
-    assert!(refused.stderr.contains("no object says when it was read"), "{}", refused.stderr);
+    assert!(refused.stderr.contains("no object has a timestamp"), "{}", refused.stderr);
 }

@@ -57,18 +57,11 @@ pub(crate) fn rank(chapters: &[Chapter]) -> Vec<Ranked<'_>> {
     ranked
 }
 
-/// Resolves each `caused_by`. Chapters may be different clusters with the same identities, so a finding's own
-/// chapter is searched first.
+/// Resolves each `caused_by` to an index.
 fn causes(all: &[(usize, &Finding)]) -> Vec<Option<usize>> {
-    let mut by_identity: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
-    for (at, (_, finding)) in all.iter().enumerate() {
-        by_identity.entry(&finding.identity).or_default().push(at);
-    }
-    let cause = |(chapter, finding): &(usize, &Finding)| {
-        let candidates = by_identity.get(finding.caused_by.as_deref()?)?;
-        candidates.iter().find(|at| all[**at].0 == *chapter).or(candidates.first()).copied()
-    };
-    all.iter().map(cause).collect()
+    let by_identity: BTreeMap<&str, usize> =
+        all.iter().enumerate().rev().map(|(at, (_, finding))| (finding.identity.as_str(), at)).collect();
+    all.iter().map(|(_, finding)| by_identity.get(finding.caused_by.as_deref()?).copied()).collect()
 }
 
 fn root(parents: &[Option<usize>], mut at: usize) -> usize {

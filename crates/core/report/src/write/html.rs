@@ -9,7 +9,7 @@ use askama::Template;
 use base64ct::{Base64, Encoding};
 
 use super::chart::{Drawing, draw};
-use super::outline::{Outline, TOP_MAX, cause_text, is_open};
+use super::outline::{Outline, TOP_MAX, affected, cause_text, is_open};
 use super::{WriteError, errors, is_command, remarks, sentence, source_facts, unread_by_reason};
 use crate::chapter::plural;
 use crate::figure::number;
@@ -64,6 +64,8 @@ pub fn html(report: &Report) -> Result<String, WriteError> {
         unread: unread_by_reason(report),
         top: top.map(card).collect(),
         total: outline.ranked.len(),
+        expected: findings().filter(|finding| finding.standing == Standing::Expected).count(),
+        accepted: outline.ranked.len() - open,
         cards,
         alike,
         namespaces: findings().flat_map(namespaces).collect(),
@@ -87,6 +89,9 @@ struct Page<'a> {
     top: Vec<Card<'a>>,
     /// The number of findings.
     total: usize,
+    expected: usize,
+    /// The number of findings that are waived or in the baseline.
+    accepted: usize,
     cards: Vec<Card<'a>>,
     /// The collapsed findings, by code.
     alike: BTreeMap<&'a str, Vec<Card<'a>>>,

@@ -1,7 +1,7 @@
 //! The ranked findings of a report, as the writers present them.
 
 use crate::rank::{Ranked, rank};
-use crate::{Finding, Report, Standing};
+use crate::{Finding, ObjectRef, Report, Standing};
 
 /// The length of the "Fix first" list.
 pub(super) const TOP_MAX: usize = 5;
@@ -9,18 +9,22 @@ pub(super) const TOP_MAX: usize = 5;
 pub(super) struct Outline<'a> {
     report: &'a Report,
     pub(super) ranked: Vec<Ranked<'a>>,
+    /// Whether more than one chapter has findings.
+    is_mixed: bool,
 }
 
 impl<'a> Outline<'a> {
     pub(super) fn of(report: &'a Report) -> Self {
-        Self { report, ranked: rank(&report.chapters) }
+        let ranked = rank(&report.chapters);
+        let is_mixed = ranked.iter().any(|entry| entry.chapter != ranked[0].chapter);
+        Self { report, ranked, is_mixed }
     }
 
-    /// Returns the title of a finding's chapter, if the report has several. A finding of one of several clusters
+    /// Returns the title of a finding's chapter, if several have findings. A finding of one of several clusters
     /// already names its cluster.
     pub(super) fn chapter_of(&self, entry: &Ranked<'_>) -> Option<&'a str> {
         let chapter = &self.report.chapters[entry.chapter];
-        (self.report.chapters.len() > 1 && chapter.cluster.is_none()).then_some(chapter.title.as_str())
+        (self.is_mixed && chapter.cluster.is_none()).then_some(chapter.title.as_str())
     }
 
     /// Returns the findings that are not listed under a cause, the most urgent first.
@@ -39,6 +43,15 @@ impl<'a> Outline<'a> {
 /// Returns whether the user has not accepted a finding with a waiver or a baseline.
 pub(super) fn is_open(finding: &Finding) -> bool {
     matches!(finding.standing, Standing::Counted | Standing::Expected)
+}
+
+/// Returns the objects that a finding affects, unless its heading already names the only one.
+pub(super) fn affected(finding: &Finding) -> &[ObjectRef] {
+    match &finding.affected[..] {
+        [] if finding.owner.is_some() => std::slice::from_ref(&finding.object),
+        [only] if finding.owner.is_none() && *only == finding.object => &[],
+        all => all,
+    }
 }
 
 /// Names the cause of a finding: `Deployment shop/checkout (POD_NOT_READY)`.

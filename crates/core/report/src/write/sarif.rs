@@ -108,8 +108,8 @@ fn result(outline: &Outline<'_>, entry: &Ranked<'_>) -> Value {
             "logicalLocations": [{"kind": "resource", "name": object.name, "fullyQualifiedName": object.to_string()}],
         }],
         "partialFingerprints": {
-            // GitHub reads only this key. The chapter tells the same finding on two clusters apart.
-            "primaryLocationLineHash": format!("{}:{}", finding.identity, entry.chapter + 1),
+            // GitHub reads only this key.
+            "primaryLocationLineHash": format!("{}:1", finding.identity),
             "seaworthy/v1": finding.identity,
         },
     });

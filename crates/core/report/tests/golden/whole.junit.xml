@@ -1,23 +1,26 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<testsuites name="seaworthy" tests="5" skipped="1" failures="2" errors="2">
-    <testsuite name="validate" tests="3" skipped="1" errors="1" failures="1">
+<testsuites name="seaworthy" tests="5" skipped="1" failures="3" errors="1">
+    <testsuite name="validate" tests="3" skipped="1" errors="0" failures="2">
         <testcase name="pod-health" classname="validate.compute">
             <properties>
                 <property name="outcome" value="fail"/>
             </properties>
-            <failure message="container app ends again and again, exit code 1" type="fail">fail POD_CRASH_LOOP Pod shop/search-6f-a: container app ends again and again, exit code 1 [61aa880e8011e8aa]
-    read: /status/containerStatuses/0/state/waiting/reason = CrashLoopBackOff (expected running)
-    read: Node worker-1 /status/conditions/0 = False, by kubelet at 10:00
-    do: kubectl logs --previous -n shop search-6f-a -c app
+            <failure message="Deployment shop/search: container app is in CrashLoopBackOff (9 restarts)" type="fail">fail POD_CRASH_LOOP Pod shop/search-6f-a: container app is in CrashLoopBackOff (9 restarts) [61aa880e8011e8aa]
+    impact: Deployment shop/search has no ready pods, so shop.example.com/search is down
+    evidence: /status/containerStatuses/0/state/waiting/reason = CrashLoopBackOff (expected running)
+    evidence: Node worker-1 /status/conditions/0 = False, set by kubelet at 10:00
+    help: kubectl logs --previous -n shop search-6f-a -c app
 warn CLAIM_UNUSED PersistentVolumeClaim data/old: no pod uses it [66f0327a1cc5886b] expected
 </failure>
         </testcase>
         <testcase name="route-health" classname="validate.networking">
             <properties>
-                <property name="outcome" value="error"/>
+                <property name="outcome" value="fail"/>
             </properties>
-            <error message="secrets: forbidden" type="error">error: secrets: forbidden
-</error>
+            <failure message="Route shop.example.com/search: has no ready endpoints" type="fail">error: secrets: forbidden
+fail NO_ENDPOINTS Route shop.example.com/search: has no ready endpoints [05cedb03c76443ed]
+    caused by: Deployment shop/search (POD_CRASH_LOOP)
+</failure>
         </testcase>
         <testcase name="volume-attachment" classname="validate.storage">
             <properties>
@@ -31,7 +34,7 @@ warn CLAIM_UNUSED PersistentVolumeClaim data/old: no pod uses it [66f0327a1cc588
             <properties>
                 <property name="outcome" value="fail"/>
             </properties>
-            <failure message="live pods exceed replicas" type="fail">error: seed 9 ran out of its time
+            <failure message="ReplicaSet shop/web-5d: live pods exceed replicas" type="fail">error: seed 9 ran out of time
 fail PROPERTY_VIOLATED ReplicaSet shop/web-5d: live pods exceed replicas [f51793931b9d7a0c]
 </failure>
         </testcase>

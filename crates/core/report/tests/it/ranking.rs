@@ -4,7 +4,6 @@ use report::write::{TextOptions, compact, html, junit, markdown, prometheus, sar
 use report::{
     Chapter, CheckResult, Code, Draft, Finding, Impact, ObjectRef, Outcome, Report, Source, Standing,
 };
-use serde_json::Value;
 
 fn failure(name: &str, impact: Option<Impact>) -> Finding {
     let object = ObjectRef::new("apps/v1", "Deployment", "shop", name);
@@ -137,22 +136,15 @@ fn the_short_forms_of_a_whole_report() {
 }
 
 #[test]
-fn the_same_finding_on_two_clusters_is_told_apart() {
+fn the_metrics_of_several_clusters_have_a_cluster_label() {
     let mut draft = Draft::new("check", Source::new("contexts", "prod, staging"));
     for cluster in ["prod", "staging"] {
-        let findings = [caused(failure("a", None), "b"), failure("b", None)];
-        let mut chapter =
-            Chapter::of_checks(cluster, cluster, [CheckResult::new("pods", "", "").with_findings(findings)]);
+        let mut chapter = Chapter::of_checks(cluster, cluster, [CheckResult::new("pods", "", "")]);
         chapter.cluster = Some(cluster.to_owned());
         draft.chapters.push(chapter);
     }
-    let report = draft.conclude();
-    assert_eq!(names(&report), ["b", "a", "b", "a"]);
-    assert!(prometheus(&report).contains("seaworthy_check_errors{cluster=\"staging\",check=\"pods\"} 0"));
-    let log: Value = serde_json::from_str(&sarif(&report).unwrap()).unwrap();
-    let fingerprint =
-        |at: usize| &log["runs"][0]["results"][at]["partialFingerprints"]["primaryLocationLineHash"];
-    assert_ne!(fingerprint(0), fingerprint(2));
+    let metrics = prometheus(&draft.conclude());
+    assert!(metrics.contains("seaworthy_check_errors{cluster=\"staging\",check=\"pods\"} 0"), "{metrics}");
 }
 
 #[test]

@@ -67,11 +67,7 @@ fn archives_are_read_in_every_order() {
         let loaded = read(&bytes);
         assert_eq!(troubles(&loaded), "");
         assert_eq!((loaded.view.count("pods"), loaded.view.count("nodes"), loaded.objects), (1, 1, 2));
-        assert!(
-            loaded.notes.iter().any(|note| note.starts_with("one file was skipped")),
-            "{:?}",
-            loaded.notes
-        );
+        assert!(loaded.notes.iter().any(|note| note.starts_with("skipped 1 file")), "{:?}", loaded.notes);
     }
     let two = [gzip(POD.as_bytes()), gzip(NODE.as_bytes())].concat();
     assert_eq!(read(&two).objects, 2, "parts of one stream");

@@ -8,8 +8,8 @@ use crate::write::outline::{Outline, TOP_MAX, is_open};
 use crate::write::{errors, remarks, source_facts};
 use crate::{Outcome, Report, Standing};
 
-/// The rows of the summary.
-const SUMMARY_ROWS: usize = 40;
+/// The rows of the summary. With a line that names a report file, it fills 40.
+const SUMMARY_ROWS: usize = 39;
 
 /// The number of errors that the summary shows.
 const SUMMARY_ERRORS_MAX: usize = 2;

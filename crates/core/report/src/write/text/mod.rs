@@ -3,7 +3,7 @@
 mod brief;
 mod page;
 
-use super::outline::{Outline, cause_text};
+use super::outline::{Outline, affected, cause_text};
 use super::{evidence_line, remarks, unread_by_reason};
 use crate::chapter::plural;
 use crate::rank::Ranked;
@@ -121,7 +121,8 @@ impl Page {
             return;
         }
         if let Some(location) = &finding.location {
-            self.line(&format!("    --> {}", self.paint(DIM, &location.to_string())));
+            let line = format!("--> {}", self.paint(DIM, &location.to_string()));
+            self.line(&format!("{}{line}", if columns(&line) + 4 > self.width() { "" } else { "    " }));
         }
         for consequence in shortened(&finding.consequences, verbose) {
             self.wrapped("    impact: ", PLAIN, &consequence);
@@ -129,10 +130,9 @@ impl Page {
         if let Some(cause) = cause_text(entry) {
             self.wrapped("    caused by: ", PLAIN, &cause);
         }
-        if !finding.affected.is_empty() {
-            self.wrapped("    affects: ", DIM, &shortened(&finding.affected, verbose).join(", "));
-        } else if finding.owner.is_some() && finding.shown_as.is_none() {
-            self.wrapped("    affects: ", DIM, &finding.object.to_string());
+        let affected = affected(finding);
+        if !affected.is_empty() {
+            self.wrapped("    affects: ", DIM, &shortened(affected, verbose).join(", "));
         }
         if verbose {
             for evidence in &finding.evidence {

@@ -83,8 +83,9 @@ impl Page {
                 *last = format!("{} …", wrap(last, room - 2).swap_remove(0));
             }
         }
-        if lines.is_empty() && !lead.trim().is_empty() {
-            lines.push(String::new());
+        let fits_below = |word: &String| (room + 1..=self.width()).contains(&columns(word));
+        if !lead.trim().is_empty() && lines.first().is_none_or(fits_below) {
+            lines.insert(0, String::new());
         }
         for (at, part) in lines.iter().enumerate() {
             let margin = if at == 0 {
