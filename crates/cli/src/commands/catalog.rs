@@ -164,7 +164,7 @@ fn list() -> CommandOutput {
     }
     let mut chapter = Chapter::new("catalogue", "Catalog");
     chapter.tables.push(table);
-    let mut draft = Draft::new("catalog list", Source::new("catalogue", "built-in workflows"));
+    let mut draft = Draft::new("catalog list", Source::new("catalogue", "of built-in workflows"));
     draft.headline = Headline::default().passed(format!("The catalog has {} workflows", ENTRIES.len()));
     draft.next.push("seaworthy catalog run pod-health".to_owned());
     draft.chapters.push(chapter);

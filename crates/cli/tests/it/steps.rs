@@ -15,6 +15,16 @@ fn up(cluster: &Cli) -> RunningProcess<'_> {
 const HEAD: &str = "apiVersion: seaworthy.dev/v1alpha1\nkind: Steps\nsteps:\n";
 
 #[test]
+fn a_file_of_objects_may_be_the_list_that_kubectl_writes() {
+    let cli = seaworthy();
+    let items = "[{apiVersion: v1, kind: ConfigMap, metadata: {name: a}}, {apiVersion: v1, kind: Secret, metadata: {name: b}}]";
+    cli.write("list.yaml", format!("{{apiVersion: v1, kind: List, items: {items}}}"));
+    cli.write("steps.yaml", HEAD.to_owned() + "- create: {file: list.yaml}\n");
+    let roles = cli.run(["steps", "steps.yaml", "--rbac"]);
+    assert!(["- configmaps\n", "- secrets\n"].iter().all(|resource| roles.exits(0).contains(resource)));
+}
+
+#[test]
 fn the_first_step_that_fails_ends_it_and_roles_name_what_is_needed() {
     let cluster = seaworthy();
     let running = up(&cluster);

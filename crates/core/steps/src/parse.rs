@@ -413,7 +413,7 @@ pub fn read_objects<'s>(node: &Node<'_>, context: &StepContext<'s>) -> Read<Vec<
                 let documents = object::yaml::parse_all(&text);
                 let documents =
                     documents.map_err(|error| file.error(format!("{}: {error}", file.value.str())))?;
-                for object in documents {
+                for object in documents.into_iter().flat_map(without_list) {
                     objects.push(resolve_object(&file, object, context)?);
                 }
             }
@@ -424,6 +424,12 @@ pub fn read_objects<'s>(node: &Node<'_>, context: &StepContext<'s>) -> Read<Vec<
         }
     }
     Ok(objects)
+}
+
+/// Returns the items of a `List`, as `kubectl get -o yaml` writes it, or else the document itself.
+fn without_list(document: Value) -> Vec<Value> {
+    let is_list = document.api_version() == "v1" && document.kind() == "List";
+    if is_list { document["items"].items().to_vec() } else { vec![document] }
 }
 
 /// Finds the resource of an object. A namespaced object without a namespace is put into `default`.

@@ -135,7 +135,7 @@ fn reports_follow_the_findings_and_nothing_is_left_after_upgrade_and_uninstall()
         );
         assert!(cluster.names(older).is_empty() && check().contains("0 written, 0 deleted"));
         cluster.request("DELETE", INGRESS);
-        assert!(check().contains("; Secrets were not read"));
+        assert!(check().contains("(Secrets were not read)"));
         assert!(cluster.names(newer).is_empty());
         cluster.apply(INGRESS, &BROKEN.replace("spec: {", "spec: {tls: [{secretName: unread}], "));
         check();

@@ -13,7 +13,7 @@ fn plan_error(spec: &str) -> PlanError {
 #[test]
 fn an_unknown_template_is_found_below_nested_steps() {
     let error = plan_error("{steps: [{name: outer, steps: [{name: inner, use: [{name: k6}]}]}]}");
-    assert_eq!(error.to_string(), r#"step "inner": unknown template "k6"; there is none"#);
+    assert_eq!(error.to_string(), r#"step "inner": unknown template "k6"; none are available"#);
     assert!(matches!(error.root_cause(), PlanError::Lookup(LookupError::UnknownTemplate { .. })));
 }
 
