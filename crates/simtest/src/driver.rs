@@ -260,7 +260,7 @@ impl Driver {
             self.world.faults.borrow_mut().remove(id);
             return id;
         }
-        self.act(&format!("fault starts: {description}"), |_| {});
+        self.act(&format!("from now on {description}"), |_| {});
         self.faults.borrow_mut().insert(id, description);
         id
     }
@@ -271,14 +271,14 @@ impl Driver {
         let fired = self.world.faults.borrow().fired(id);
         // A fault that is ended twice is logged once.
         if let Some(description) = self.faults.borrow_mut().remove(&id) {
-            self.act(&format!("fault ends (effects: {fired}): {description}"), |_| {});
+            self.act(&format!("no longer, after {fired} times: {description}"), |_| {});
         }
         self.fault_fired.set(self.fault_fired.get() || fired > 0);
         fired
     }
 
     pub(crate) fn hold(&self, target: Target, hold: Hold) -> Rc<Holding> {
-        let note = format!("fault starts: {} of {} are held back: {hold:?}", target.resource, target.client);
+        let note = format!("from now on {} of {} are held: {hold:?}", target.resource, target.client);
         let holding = self.world.holds.add(target, hold, self.world.snapshot().revision());
         if self.is_faultless {
             holding.end()

@@ -11,27 +11,23 @@ pub(crate) fn describe(fault: &Fault) -> String {
         resource => format!("{what} of {client} for {resource}"),
     };
     let watches = of("watches");
-    let share = |ppm: u64| format!("{}%", ppm / 10_000);
+    let share = |ppm: u64| format!("{} %", ppm / 10_000);
     match fault {
-        Fault::PauseWatch { relist: Relist::Fresh, .. } => format!("{watches} stall"),
-        Fault::PauseWatch { relist: Relist::Frozen, .. } => {
-            format!("{watches} stall, and relists return stale data")
-        }
+        Fault::PauseWatch { relist: Relist::Fresh, .. } => format!("{watches} stand still"),
+        Fault::PauseWatch { relist: Relist::Frozen, .. } => format!("{watches} stand still, and so do lists"),
         Fault::DelayWatch { delay, .. } => {
-            format!("{watches} are delayed by {:.3} s", Duration::as_secs_f64(delay))
+            format!("{watches} are late by {:.3} s", Duration::as_secs_f64(delay))
         }
         Fault::DropBookmarks { .. } => format!("{watches} get no bookmarks"),
         Fault::CloseWatch { .. } => format!("{watches} are closed"),
-        Fault::ExpireWatch { .. } => format!("{watches} expire with 410 Gone"),
-        Fault::LagCache { lag, .. } => {
-            format!("{} lags by {:.3} s", of("the watch cache"), lag.as_secs_f64())
-        }
+        Fault::ExpireWatch { .. } => format!("{watches} are answered 410"),
+        Fault::LagCache { lag, .. } => format!("{} lags by {:.3} s", of("the cache"), lag.as_secs_f64()),
         Fault::LoseResponse { ppm, .. } => {
-            format!("{} of the responses to {} are lost", share(*ppm), of("writes"))
+            format!("{} of the answers to {} are lost", share(*ppm), of("writes"))
         }
         Fault::Refuse { verb, code, ppm, .. } => {
-            let requests = if &**verb == "*" { "requests".to_owned() } else { format!("{verb} requests") };
-            format!("{} of {} are rejected with {code}", share(*ppm), of(&requests))
+            let requests = if &**verb == "*" { "requests".to_owned() } else { format!("requests to {verb}") };
+            format!("{} of {} are refused with {code}", share(*ppm), of(&requests))
         }
     }
 }
@@ -48,15 +44,15 @@ mod tests {
         let cases = [
             (
                 Fault::DelayWatch { target: jobs(), delay },
-                "watches of ship for jobs.batch are delayed by 1.500 s",
+                "watches of ship for jobs.batch are late by 1.500 s",
             ),
             (
                 Fault::LoseResponse { target: all(), ppm: 300_000 },
-                "30% of the responses to all writes of ship are lost",
+                "30 % of the answers to all writes of ship are lost",
             ),
             (
                 Fault::Refuse { target: jobs(), verb: "create".into(), code: 429, ppm: 1_000_000 },
-                "100% of create requests of ship for jobs.batch are rejected with 429",
+                "100 % of requests to create of ship for jobs.batch are refused with 429",
             ),
         ];
         for (fault, told) in cases {

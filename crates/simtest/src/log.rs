@@ -96,7 +96,7 @@ impl Log {
         self.notes.iter().map(|(at, note)| (*at, note.as_str()))
     }
 
-    /// Records a note.
+    /// Records a note. Its text is part of the hash that users may have pinned, so it must not be reworded.
     pub(crate) fn note(&mut self, at: Duration, note: String) {
         self.fold("note", 0, at, note.as_bytes());
         if self.notes.len() == NOTES_KEPT_MAX {

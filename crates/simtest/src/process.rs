@@ -121,7 +121,7 @@ impl Program {
     pub fn crash(&self, down: Duration) {
         if self.driver.admit_program_fault() && self.incarnations.borrow().set_state(State::Dead(down)) {
             let process_id = self.driver.process_id(&self.name);
-            let note = format!("{} crashes and is down for {down:?}", self.name);
+            let note = format!("{} crashes, and is down for {down:?}", self.name);
             self.driver.act(&note, |control| control.restart(process_id, down));
         }
     }
@@ -157,7 +157,7 @@ impl Program {
     pub fn resume(&self) {
         self.incarnations.borrow().set_state(State::Running);
         let process_id = self.driver.process_id(&self.name);
-        self.driver.act(&format!("{} is resumed", self.name), |control| control.resume(process_id));
+        self.driver.act(&format!("{} goes on", self.name), |control| control.resume(process_id));
     }
 
     /// Partitions the program from the API servers, without notifying either side.
@@ -166,9 +166,7 @@ impl Program {
             return;
         }
         let process_id = self.driver.process_id(&self.name);
-        self.driver.act(&format!("{} is disconnected from the network", self.name), |control| {
-            control.isolate(process_id)
-        });
+        self.driver.act(&format!("{} is cut off", self.name), |control| control.isolate(process_id));
     }
 
     /// Heals the partition that [`Program::isolate`] created.
@@ -223,7 +221,7 @@ async fn supervise(
             }
             ended = &mut task => {
                 let why = ended.ok().flatten().map_or(String::new(), |why| format!(": {why}"));
-                commands.send(Command::Note(format!("{name} exited and is restarted{why}")));
+                commands.send(Command::Note(format!("{name} ended by itself, and is started again{why}")));
                 incarnation.set_state(State::Dead(RESTART_PAUSE));
                 RESTART_PAUSE
             }

@@ -13,6 +13,19 @@ const REQUESTS_SHOWN_MAX: usize = 30;
 /// The number of recent notes in the report of a failed run.
 const NOTES_SHOWN_MAX: usize = 12;
 
+/// Phrases of notes, and the clearer ones that a report shows. The notes themselves are part of the log's hash.
+const NOTE_PHRASES: [(&str, &str); 9] = [
+    ("from now on ", "fault starts: "),
+    ("no longer, after ", "fault ends after firing "),
+    (" stand still", " stall"),
+    (" are late by ", " are delayed by "),
+    (" are answered 410", " expire with 410 Gone"),
+    (" of the answers to ", " of the responses to "),
+    (" are refused with ", " are rejected with "),
+    (" goes on", " is resumed"),
+    (" ended by itself, and is started again", " exited and is restarted"),
+];
+
 /// The result of one run.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Run {
@@ -76,6 +89,8 @@ impl fmt::Display for Run {
             writeln!(out, "faults and restarts:")?;
         }
         for (at, note) in notes {
+            let note =
+                NOTE_PHRASES.iter().fold(note.to_owned(), |note, (old, new)| note.replacen(old, new, 1));
             writeln!(out, "{:>10.3} s  {note}", at.as_secs_f64())?;
         }
         // When a single seed is selected, show every request that was kept.
