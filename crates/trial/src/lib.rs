@@ -42,4 +42,4 @@ pub use manifests::validate_manifests;
 pub use new_manifests::try_manifests;
 pub use resilience::{ClusterOrigin, test_resilience};
 pub use upgrade::{merge_repeats, rehearse_demo, rehearse_next};
-pub use validate::{validate, validate_demo};
+pub use validate::{self_test_summary, validate, validate_demo};

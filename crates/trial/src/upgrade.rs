@@ -37,19 +37,19 @@ pub fn rehearse_next(
         (chapter.id, chapter.title) = (id.to_owned(), title);
     }
     if let Some(upgrade) = chapters.first_mut() {
-        remove_health_checks(upgrade, to);
+        remove_health_checks(upgrade);
     }
     chapters
 }
 
 /// Removes the preflight checks whose findings the health chapter has too, and names their codes in the headline.
-fn remove_health_checks(chapter: &mut Chapter, to: KubernetesVersion) {
+fn remove_health_checks(chapter: &mut Chapter) {
     let repeated =
         chapter.checks.extract_if(.., |check| check.name != "upgrade-readiness" && check.name != NODE_DRAIN);
     let codes: BTreeSet<String> =
         repeated.flat_map(|check| check.findings).map(|finding| finding.code).collect();
     chapter.judge();
-    chapter.headline = upgrade_headline(chapter, to.into());
+    chapter.headline = upgrade_headline(chapter);
     if !codes.is_empty() {
         let codes = codes.into_iter().collect::<Vec<_>>().join(", ");
         chapter.headline += &format!("; before the upgrade, also fix {codes} (listed under Health)");

@@ -24,9 +24,6 @@ pub fn validate_demo(demo: &DemoCluster) -> Chapter {
     let flagged: Vec<Vec<String>> =
         demo.lookalikes.iter().map(|lookalike| flags(&chapter, &lookalike.object)).collect();
     let missed: Vec<Finding> = demo.defects.iter().flat_map(|defect| expect(&mut chapter, defect)).collect();
-    let planned: usize = demo.defects.iter().map(|defect| defect.expected.len()).sum();
-    let found = planned - missed.len();
-    let false_positives = chapter.all_findings().iter().filter(|finding| finding.counts()).count();
     chapter.findings.extend(missed);
     for (lookalike, codes) in demo.lookalikes.iter().zip(&flagged).filter(|(_, codes)| !codes.is_empty()) {
         chapter.findings.push(wrongly_flagged(lookalike, codes));
@@ -38,9 +35,12 @@ pub fn validate_demo(demo: &DemoCluster) -> Chapter {
     let table = routes(&demo.responses, &mut chapter);
     chapter.tables.push(table);
     chapter.judge();
+    let (unexpected, expected): (Vec<&Finding>, Vec<&Finding>) =
+        chapter.all_findings().into_iter().partition(|finding| finding.counts());
     chapter.headline = format!(
-        "found {found} of {planned} injected problems; {}",
-        plural(false_positives, "false positive")
+        "{} caused by injected faults; {} unexpected",
+        plural(expected.len(), "finding"),
+        unexpected.len()
     );
     chapter.prose.push(format!(
         "The demo cluster is a simulated online shop that ran for {:.0} simulated minutes while faults were injected. It also has \
@@ -49,6 +49,16 @@ pub fn validate_demo(demo: &DemoCluster) -> Chapter {
         demo.lookalikes.len()
     ));
     chapter
+}
+
+/// Summarizes the self-test, given the chapter of [`validate_demo`].
+pub fn self_test_summary(demo: &DemoCluster, chapter: &Chapter) -> String {
+    let injected: usize = demo.defects.iter().map(|defect| defect.expected.len()).sum();
+    let of_checks = chapter.checks.iter().flat_map(|check| &check.findings);
+    let (false_positives, found): (Vec<&Finding>, Vec<&Finding>) =
+        of_checks.partition(|finding| finding.counts());
+    let false_positives = plural(false_positives.len(), "false positive");
+    format!("Demo cluster: found {} of {injected} injected problems; {false_positives}", found.len())
 }
 
 /// Marks the findings of a fault as expected. Returns a finding for each one that is missing.

@@ -218,7 +218,7 @@ fn of_demo(command: &str, args: &RunArgs, console: &Console) -> Result<CommandOu
     draft.now = Some(demo.view.now().rfc3339());
     let health = trial::validate_demo(&demo);
     draft.headline = Headline::default()
-        .passed(format!("Demo cluster: {}", health.headline))
+        .passed(trial::self_test_summary(&demo, &health))
         .failed("Demo self-test failed: this is a bug in Seaworthy");
     draft.chapters.push(health);
     bar.inc(1);

@@ -310,7 +310,12 @@ pub(crate) fn silent(silences: Vec<ServiceOutage>, end: &View) -> Vec<Finding> {
         .about([outcome.as_str()])
         .because("requests to a Service fail while it has no ready endpoints")
         .affecting(silent.into_iter().map(|(service, _)| service))
-        .remedy("run at least 2 replicas on different nodes, and add a PDB with maxUnavailable: 1");
+        .remedy(match outcome {
+            Outcome::Fail => {
+                "check that evicted pods can start on another node (capacity, volumes, webhooks)"
+            }
+            _ => "run at least 2 replicas on different nodes, and add a PDB with maxUnavailable: 1",
+        });
         finding.impact = Some(impact);
         Some(finding)
     };

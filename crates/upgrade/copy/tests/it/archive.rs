@@ -189,14 +189,14 @@ fn a_copy_of_a_later_format_is_refused_and_one_that_breaks_off_is_said_to() {
     let later = Record { format: source::RECORD_FORMAT + 1, ..record() };
     write(&path, cluster().snapshot().iter(), &later).expect("it is written");
     let loaded = read(&path);
-    assert!(loaded.troubles[0].message.contains("a newer one reads it"), "{:?}", loaded.troubles);
+    assert!(loaded.troubles[0].message.contains("upgrade Seaworthy"), "{:?}", loaded.troubles);
 
     write(&path, cluster().snapshot().iter(), &record()).expect("it is written");
     let whole = std::fs::read(&path).expect("bytes");
     std::fs::write(&path, &whole[..whole.len() * 2 / 3]).expect("cut off");
     let loaded = read(&path);
     assert!(
-        loaded.troubles.iter().any(|trouble| trouble.message.contains("breaks off")),
+        loaded.troubles.iter().any(|trouble| trouble.message.contains("truncated")),
         "{:?}",
         loaded.troubles
     );

@@ -112,7 +112,7 @@ impl<'a> Rehearsal<'a> {
             forward.headline = if is_idle && forward.outcome == Outcome::Pass {
                 "the version does not change, and no problems were found".to_owned()
             } else {
-                upgrade_headline(&forward, to)
+                upgrade_headline(&forward)
             };
             chapters.push(forward);
             let Ok(after) = went else { break };
@@ -120,7 +120,7 @@ impl<'a> Rehearsal<'a> {
             if !back.tables.is_empty() {
                 back.prose.extend(new_kinds_note(self.view, to.minor, from.minor));
                 back.judge();
-                back.headline = rollback_headline(&back, from.minor, is_drain_blocked);
+                back.headline = rollback_headline(&back, is_drain_blocked);
                 chapters.push(back);
             }
         }
@@ -475,10 +475,10 @@ fn new_kinds_note(view: &View, new: KubernetesVersion, old: KubernetesVersion) -
 }
 
 /// Summarizes the findings of an upgrade chapter, and says if no node was upgraded.
-pub fn upgrade_headline(chapter: &Chapter, to: Release) -> String {
+pub fn upgrade_headline(chapter: &Chapter) -> String {
     let result = match format::findings(chapter) {
         _ if !chapter.errors.is_empty() => return "the rehearsal could not be completed".to_owned(),
-        None => format!("upgrade to {to} succeeded in simulation"),
+        None => "succeeded in simulation".to_owned(),
         Some(found) => format!("found {found}"),
     };
     let drain = chapter.checks.iter().find(|check| check.name == NODE_DRAIN);
@@ -488,14 +488,12 @@ pub fn upgrade_headline(chapter: &Chapter, to: Release) -> String {
     }
 }
 
-fn rollback_headline(chapter: &Chapter, to: KubernetesVersion, is_drain_blocked: bool) -> String {
+fn rollback_headline(chapter: &Chapter, is_drain_blocked: bool) -> String {
     match format::findings(chapter) {
-        Some(found) => format!("found {found} in the rollback to {to}"),
+        Some(found) => format!("found {found}"),
         None if is_drain_blocked => {
-            format!(
-                "rollback to {to} loses no objects or fields, but the blocked drains of the upgrade also block the rollback of nodes"
-            )
+            "no objects or fields were lost, but the blocked drains of the upgrade also block the rollback of nodes".to_owned()
         }
-        None => format!("rollback to {to} succeeded in simulation; no objects or fields were lost"),
+        None => "succeeded in simulation; no objects or fields were lost".to_owned(),
     }
 }

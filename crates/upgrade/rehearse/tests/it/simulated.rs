@@ -233,7 +233,7 @@ fn an_upgrade_leads_forward_one_minor_at_a_time() {
     let error = play(cluster(), "1.36", "1.35").unwrap_err();
     assert_eq!(
         error.to_string(),
-        "the cluster runs 1.36, which is newer than 1.35: an upgrade leads forward"
+        "cannot upgrade from 1.36 to 1.35: the target version is older than the cluster"
     );
 }
 
