@@ -19,7 +19,7 @@ fn is_gone(cluster: &Cli, said: &str, before: &str) {
     let name =
         said.split_once(before).and_then(|(_, rest)| rest.split([',', '\n']).next()).expect("it names one");
     let ran = cluster.run(["check", "--kubeconfig", "ship.yaml", "--namespace", name]);
-    assert!(ran.stderr.contains(&format!("there is no namespace {name}")), "{}", ran.transcript());
+    assert!(ran.stderr.contains(&format!("namespace {name:?} not found")), "{}", ran.transcript());
 }
 
 #[test]

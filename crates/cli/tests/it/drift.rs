@@ -149,7 +149,7 @@ status: {{phase: Running, containerStatuses: [{{name: app, ready: true, restartC
     cli.write("pod.yaml", pod("running: {}"));
     let watching = ["check", "--watch", "50ms", "--at", "2026-01-31T09:30:00Z", "-f", "pod.yaml"];
     let mut watching = cli.spawn(watching);
-    watching.wait_for_stdout("NOTHING WRONG IN 1 POD");
+    watching.wait_for_stdout("No problems found in 1 pod");
     cli.write("pod.yaml", pod("waiting: {reason: CrashLoopBackOff}"));
     watching.wait_for_stdout("new  POD_CRASH_LOOP  Pod shop web");
     cli.write("pod.yaml", pod("running: {}"));
@@ -157,5 +157,5 @@ status: {{phase: Running, containerStatuses: [{{name: app, ready: true, restartC
     let ended = watching.terminate();
     assert_eq!(ended.stdout.matches("POD_CRASH_LOOP").count(), 2, "{}", ended.transcript());
     let refused = cli.run(["check", "--watch", "-f", "pod.yaml", "--output", "report.json"]);
-    assert!(refused.stderr.contains("--watch writes text to the terminal"), "{}", refused.transcript());
+    assert!(refused.stderr.contains("--watch prints only text"), "{}", refused.transcript());
 }

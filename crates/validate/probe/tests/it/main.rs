@@ -11,7 +11,7 @@ The targets that `seaworthy probe` supports. `seaworthy probe --list` prints the
 [Probe dependencies](../guides/probes.md) has examples.
 
 Options go in the URL's query string, as in `'kafka://bus.shop?brokers=3&tls=true'`. A leading `jdbc:` and a driver suffix
-such as `postgresql+asyncpg:` are accepted, so you can use an application's connection string unchanged.
+such as `postgresql+asyncpg:` are accepted, so you can pass an application's connection string as `env:NAME`.
 ";
 
 fn section(names: &[&str], proves: &str, query: Option<&str>, options: &[(&str, &str)]) -> String {
