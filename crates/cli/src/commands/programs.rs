@@ -141,12 +141,14 @@ pub(crate) fn manager(
     }
     let newest = schema::Schema::for_version(release.minor).patch_version().trim_start_matches('v');
     let wanted = if release.patch.is_some() { release.to_string() } else { newest.to_owned() };
-    bar.suspend(|| {
+    if guest::kubernetes::can_build() {
+        bar.suspend(|| {
         crate::output::print_stderr(&format!(
             "note: building the controllers of Kubernetes {wanted} with Go; this takes about 10 minutes per version, once\n\
              help: to skip the build, press Ctrl-C and add --controllers model"
         ));
     });
+    }
     let progress = |what: &str| bar.set_message(format!("building the real controllers: {what}"));
     progress("starting");
     let built = guest::kubernetes::build(&library, &wanted, &progress);

@@ -10,7 +10,7 @@ fn check(path: &str, objects: &[Value]) -> Report {
     let cli = cli();
     cli.write("objects.json", json!({"apiVersion": "v1", "kind": "List", "items": objects}).to_string());
     let at: &[&str] = if objects.is_empty() { &[] } else { &["--at", "2026-01-31T10:00:00Z"] };
-    let output = cli.run([&["check", "-f", path, "--format", "json"], at].concat());
+    let output = cli.run([&["check", "-f", path, "--strict", "--format", "json"], at].concat());
     report::write::from_json(output.exits(1)).unwrap()
 }
 
@@ -93,6 +93,21 @@ fn a_route_is_down_only_if_no_pod_is_ready() {
         finding.consequences[0],
         "Deployment shop/web has no ready pods, so web.example.com/app is down"
     );
+}
+
+#[test]
+fn a_warning_says_what_is_down_already() {
+    let exited =
+        json!({"terminated": {"exitCode": 1, "reason": "Error", "finishedAt": "2026-01-31T09:59:50Z"}});
+    let mut objects = web(&[(false, running()), (false, running())]);
+    for pod in objects.iter_mut().filter(|object| object["kind"] == "Pod") {
+        pod["status"]["conditions"][0]["lastTransitionTime"] = "2026-01-31T09:59:50Z".into();
+        pod["status"]["containerStatuses"][0] = json!({"name": "app", "ready": false, "restartCount": 1,
+            "state": {"running": {"startedAt": "2026-01-31T09:59:55Z"}}, "lastState": exited});
+    }
+    let report = check("objects.json", &objects);
+    let finding = find(&report, "POD_RESTARTS");
+    assert_eq!((finding.outcome, finding.impact), (report::Outcome::Warn, Some(Impact::Outage)));
 }
 
 #[test]

@@ -31,6 +31,11 @@ pub fn build(library: &Library, release: &str, progress: &dyn Fn(&str)) -> Resul
     build_in(library.scratch()?.path(), library, release, progress)
 }
 
+/// Returns whether Go, which [`build`] needs, is installed.
+pub fn can_build() -> bool {
+    !matches!(go(Path::new("."), &["env", "GOROOT"]), Err(crate::go::BuildError::NoGo))
+}
+
 fn build_in(
     scratch: &Path,
     library: &Library,

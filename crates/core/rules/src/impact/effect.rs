@@ -1,18 +1,27 @@
-//! What a failure with each code does to the cluster.
+//! What a finding with each code does to the cluster.
 
-use report::{Code, Impact};
+use report::{Code, Impact, Outcome};
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Effect {
     /// The code alone determines the impact.
     Fixed(Impact),
-    /// The failure can keep pods from being created or from becoming Ready. The impact follows from the
+    /// The problem can keep pods from being created or from becoming Ready. The impact follows from the
     /// state of their workloads, and is at least the given one.
     StopsPods(Impact),
 }
 
-/// Returns the effect of a finding that fails. A code that is not listed puts something at risk.
-pub(super) fn of_failure(code: Code) -> Effect {
+/// Returns the effect of a finding. A warning breaks only what the state of its pods shows.
+pub(super) fn of(code: Code, outcome: Outcome) -> Effect {
+    match of_failure(code) {
+        effect if outcome == Outcome::Fail => effect,
+        Effect::StopsPods(_) => Effect::StopsPods(Impact::AtRisk),
+        Effect::Fixed(_) => Effect::Fixed(Impact::AtRisk),
+    }
+}
+
+/// A code that is not listed puts something at risk.
+fn of_failure(code: Code) -> Effect {
     use Code as C;
     match code {
         C::API_CERTIFICATE_EXPIRED
@@ -77,6 +86,7 @@ pub(super) fn of_failure(code: Code) -> Effect {
         | C::POD_OOM_KILLED
         | C::POD_READINESS_GATE
         | C::POD_REJECTED
+        | C::POD_RESTARTS
         | C::POD_START_ERROR
         | C::POD_STUCK_CREATING
         | C::POD_UNSCHEDULABLE

@@ -8,7 +8,7 @@ mod topology;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use report::{CheckResult, Code, Finding, Impact, ObjectRef, Outcome};
+use report::{CheckResult, Code, Finding, Impact, ObjectRef};
 use view::View;
 
 use crate::format::listed;
@@ -32,8 +32,8 @@ pub(crate) fn assess<'a>(view: &'a View, indexes: &ViewIndexes<'a>, results: &mu
     findings.sort_by_key(|finding| finding.object.kind != "Node");
     let mut service_causes: BTreeMap<ServiceName<'a>, String> = BTreeMap::new();
     for finding in &mut findings {
-        let code = Code::parse(&finding.code).filter(|_| finding.outcome == Outcome::Fail);
-        let floor = match code.map_or(Effect::Fixed(Impact::AtRisk), effect::of_failure) {
+        let effect = Code::parse(&finding.code).map(|code| effect::of(code, finding.outcome));
+        let floor = match effect.unwrap_or(Effect::Fixed(Impact::AtRisk)) {
             Effect::Fixed(impact) => {
                 finding.impact = Some(impact);
                 continue;
@@ -56,6 +56,10 @@ pub(crate) fn assess<'a>(view: &'a View, indexes: &ViewIndexes<'a>, results: &mu
         if NEEDS_ENDPOINTS.iter().any(|code| finding.code == *code) {
             let cause =
                 topology.backend_of(finding).and_then(|service| service_causes.get(&service)).cloned();
+            if cause.is_some() && finding.code == Code::ROUTE_NO_ENDPOINTS {
+                // The route is down even while a grace period keeps the finding a warning.
+                finding.impact = Some(Impact::Outage);
+            }
             finding.caused_by = cause;
         }
     }
