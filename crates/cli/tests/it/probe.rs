@@ -77,10 +77,7 @@ fn mistakes_are_refused_before_anything_is_asked() {
     check(&[], "no target to probe");
     check(&["postgras://db"], "did you mean \"postgres\"?");
     check(&["postgres://app:wrong-horse@db"], "postgres://app@db: the URL contains a password");
-    check(
-        &["redis://cache", "--password", "wrong-horse"],
-        "env:NAME, file:PATH or secret:NAMESPACE/NAME/KEY",
-    );
+    check(&["redis://cache", "--password", "wrong-horse"], "secret:NAMESPACE/NAME/KEY");
     check(&["redis://cache", "--password", "env:NOWHERE"], "environment variable NOWHERE is not set");
     check(&["tcp://db"], "db needs a port, as in tcp://db:PORT");
     check(&["http://a", "--contract", "x"], "x could not be read");

@@ -10,7 +10,7 @@ const FILE_BYTES_MAX: u64 = 4 << 20;
 #[derive(Debug, thiserror::Error)]
 pub enum SecretError {
     /// The text is not repeated, because it may be the secret itself.
-    #[error("a secret must be given as a reference: env:NAME or file:PATH")]
+    #[error("a secret must be passed as env:NAME (an environment variable) or file:PATH (a file)")]
     NotAReference,
     #[error("environment variable {name} is not set")]
     UnsetVariable { name: String },

@@ -41,9 +41,9 @@ pub enum TlsConfigError {
     EmptyCaBundle,
     #[error("the system trust store contains no CA certificate")]
     NoSystemRoots,
-    #[error("the client certificate is invalid: expected a PEM block CERTIFICATE")]
+    #[error("the client certificate is invalid: expected a PEM block of type CERTIFICATE")]
     InvalidCertificate,
-    #[error("the client key is invalid: expected a PEM block PRIVATE KEY")]
+    #[error("the client key is invalid: expected a PEM block of type PRIVATE KEY")]
     InvalidKey,
     #[error("the client key does not match the client certificate")]
     KeyMismatch,
@@ -194,7 +194,7 @@ pub enum HandshakeError {
     )]
     NotTls,
     /// The server sent an alert, usually because it rejects the client certificate.
-    #[error("the server sent TLS alert {0:?}; it may have rejected the client certificate")]
+    #[error("the server sent TLS alert {0:?}; the server may have rejected the client certificate")]
     Alert(AlertDescription),
     #[error("the server certificate is signed by an unknown authority (CA)")]
     UnknownAuthority,

@@ -32,7 +32,9 @@ pub enum RequestError {
     /// A successful response is not JSON, so it probably comes from a proxy. `message` is the parser's.
     #[error("the response is not valid JSON: {message}")]
     NotJson { message: String },
-    #[error("the server redirects to {url}; if that is the API server, set it as server in the kubeconfig")]
+    #[error(
+        "the server redirects to {url}; if that URL is the API server, put the URL in the field `server` of the kubeconfig"
+    )]
     RedirectToOtherScheme { url: String },
     #[error(transparent)]
     WebSocketHandshake(Arc<tokio_tungstenite::tungstenite::Error>),
@@ -150,12 +152,12 @@ fn path_list(paths: &[PathBuf]) -> String {
 pub enum KubeconfigError {
     #[error("cannot read the file: {0}")]
     Unreadable(#[source] io::Error),
-    #[error("not a text file")]
+    #[error("the file is not a text file")]
     NotText,
     /// The parser's message is omitted, because it may quote a secret.
     #[error("line {line} column {column}: invalid YAML")]
     NotYaml { line: usize, column: usize },
-    #[error("not a kubeconfig; expected a map with clusters, users and contexts")]
+    #[error("the file is not a kubeconfig; expected a map with clusters, users and contexts")]
     NotAMap,
     #[error("{kind} {name} is defined twice")]
     Duplicate { kind: &'static str, name: String },
@@ -172,27 +174,27 @@ pub enum KubeconfigEntryError {
     DanglingReference { kind: &'static str, name: String },
     #[error("has an invalid server URL; expected a URL such as https://10.0.0.1:6443")]
     InvalidServer,
-    #[error("has a proxy-url that does not start with http://, https:// or socks5://")]
+    #[error("has a `proxy-url` that does not start with http://, https:// or socks5://")]
     InvalidProxyUrl,
-    #[error("sets both certificate-authority and insecure-skip-tls-verify; remove one of them")]
+    #[error("sets both `certificate-authority` and `insecure-skip-tls-verify`; remove one of them")]
     CaWithSkipVerify,
-    #[error("has a value for {field} that is not a string; put it in quotes")]
+    #[error("has a value for `{field}` that is not a string; put the value in quotes")]
     NotAString { field: String },
-    #[error("has a value for {field} that is not true or false")]
+    #[error("has a value for `{field}` that is not true or false")]
     NotABoolean { field: &'static str },
-    #[error("has a value for {field} that is not a list of strings")]
+    #[error("has a value for `{field}` that is not a list of strings")]
     NotAStringList { field: &'static str },
-    #[error("has a {field}-data that is not valid base64")]
+    #[error("has a value for `{field}-data` that is not valid base64")]
     NotBase64 { field: &'static str },
     #[error("has a {field} file that cannot be read: {path}: {source}")]
     UnreadableFile { field: &'static str, path: PathBuf, source: io::Error },
-    #[error("has a client-certificate but no client-key")]
+    #[error("sets `client-certificate` but not `client-key`")]
     MissingClientKey,
     #[error("sets both a token and a password; remove one of them")]
     TokenWithPassword,
     #[error("has an invalid credential plugin: {0}")]
     Plugin(#[source] PluginConfigError),
-    #[error("has an auth-provider without an id-token; run any kubectl command to get one")]
+    #[error("has an `auth-provider` without an `id-token`; run any kubectl command to get the token")]
     MissingIdToken,
     #[error(
         "uses auth-provider {name}, which was removed in Kubernetes 1.26; use the credential plugin {plugin} instead"
@@ -200,27 +202,29 @@ pub enum KubeconfigEntryError {
     RemovedProvider { name: &'static str, plugin: &'static str },
     #[error("uses the unknown auth-provider {name:?}")]
     UnknownProvider { name: String },
-    #[error("sets as-groups, as-uid or as-user-extra without a user in the field \"as\"")]
+    #[error(
+        "sets impersonation fields (`as-groups`, `as-uid` or `as-user-extra`) but no user to impersonate (`as`)"
+    )]
     ImpersonationWithoutUser,
 }
 
 /// What is wrong with the `exec` section of a user.
 #[derive(Debug, thiserror::Error)]
 pub enum PluginConfigError {
-    #[error("exec.command is missing")]
+    #[error("the field `exec.command` is missing")]
     MissingCommand,
     #[error("exec.apiVersion is {version:?} but must be {}; update the plugin and regenerate the kubeconfig", API_VERSIONS.join(" or "))]
     UnsupportedVersion { version: String },
-    #[error("exec.interactiveMode must be Never, IfAvailable or Always")]
+    #[error("the field `exec.interactiveMode` must be Never, IfAvailable or Always")]
     InvalidInteractiveMode,
 }
 
 /// Why credentials could not be obtained.
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum CredentialError {
-    #[error("the tokenFile {path} is empty")]
+    #[error("the token file {path} (`tokenFile` in the kubeconfig) is empty")]
     EmptyTokenFile { path: PathBuf },
-    #[error("cannot read tokenFile {path}: {source}")]
+    #[error("cannot read the token file {path} (`tokenFile` in the kubeconfig): {source}")]
     UnreadableTokenFile { path: PathBuf, source: Arc<io::Error> },
     #[error("the token contains invalid characters, such as a line break")]
     InvalidToken,
@@ -254,7 +258,7 @@ pub enum PluginError {
     /// Waiting for it failed or timed out.
     #[error("{source}; {}", STDERR_HINT)]
     Wait { source: Arc<io::Error> },
-    #[error("did not print an ExecCredential")]
+    #[error("did not print credentials in the expected format (an ExecCredential object)")]
     NotAnExecCredential,
     #[error("did not return apiVersion {expected}, which the kubeconfig specifies")]
     WrongVersion { expected: String },

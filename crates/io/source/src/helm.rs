@@ -17,13 +17,15 @@ const RELEASE_BYTES_MAX: usize = 64 << 20;
 /// Why a release cannot be read.
 #[derive(Debug, thiserror::Error)]
 enum ReleaseError {
-    #[error("the release Secret is redacted; take a new copy, which keeps Helm's manifests")]
+    #[error(
+        "the data of the Helm release Secret was redacted; make a new copy of the cluster, because new copies keep Helm's manifests"
+    )]
     Redacted,
-    #[error("the release data is not valid base64")]
+    #[error("the data of the Helm release is not valid base64")]
     NotBase64,
-    #[error("the release data is not valid gzip")]
+    #[error("the data of the Helm release is not valid gzip")]
     InvalidGzip(#[source] std::io::Error),
-    #[error("the release data expands to more than {} bytes", RELEASE_BYTES_MAX)]
+    #[error("the data of the Helm release is larger than {} bytes after decompression", RELEASE_BYTES_MAX)]
     TooLarge,
     #[error(transparent)]
     InvalidJson(#[from] json::JsonError),

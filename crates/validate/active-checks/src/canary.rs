@@ -26,7 +26,9 @@ const PAUSE: Duration = Duration::from_millis(500);
 /// The reason why a canary command cannot run.
 #[derive(Debug, thiserror::Error)]
 pub enum CanaryError {
-    #[error("canary is an internal command that runs only in the test pods of seaworthy check --active")]
+    #[error(
+        "`canary` is an internal command that runs only in the test pods that `seaworthy check --active` creates"
+    )]
     UnknownCommand,
     #[error(transparent)]
     Listen(io::Error),

@@ -27,7 +27,7 @@ pub enum ActiveCheckError {
     #[error("the test pod with image {image} failed: {}", status_summary(.pod))]
     ImageFails { image: String, pod: Value },
     #[error(
-        "the nodes cannot pull image {image} ({}); push it to a registry that they can reach, and pass it with --image",
+        "the nodes cannot pull image {image} ({}); push the image to a registry that the nodes can reach, and pass the new image name with --image",
         status_summary(.pod)
     )]
     ImagePull { image: String, pod: Value },
@@ -54,6 +54,6 @@ pub enum ActiveCheckError {
     ListLeftovers(#[source] Box<RequestError>),
     #[error("cannot delete test object {name}: {source}")]
     Remove { name: String, source: Box<RequestError> },
-    #[error("cleanup timed out after {}s; delete these objects manually: {}", .timeout.as_secs(), .remaining.join(", "))]
+    #[error("the cleanup of test objects timed out after {}s; delete these objects manually: {}", .timeout.as_secs(), .remaining.join(", "))]
     CleanupTimeout { timeout: Duration, remaining: Vec<String> },
 }

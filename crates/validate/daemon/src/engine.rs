@@ -32,14 +32,14 @@ const DATABASE: &str = "database";
 /// A resource limit or storage failure, shown as a problem of the server.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum EngineError {
-    #[error("the state directory has no free space; runs are paused until it has")]
+    #[error("the state directory has no free space; runs are paused until space is available")]
     DiskFull,
     #[error("{0}; runs are paused until the database is writable again")]
     Database(#[source] rusqlite::Error),
-    #[error("too many TestTriggers and scheduled TestWorkflows; only the first {limit} are used")]
+    #[error("there are too many TestTriggers and scheduled TestWorkflows; only the first {limit} are used")]
     TooManyTasks { limit: usize },
     #[error(
-        "the metric has too many series, and only {limit} are exported; split the tasks among several servers"
+        "the Prometheus metric has too many time series, so only {limit} are exported; split the tasks among several `seaworthy serve` instances"
     )]
     TooManySeries { limit: usize },
 }

@@ -21,7 +21,9 @@ pub enum ClusterError {
     NoKubeconfig,
     #[error("the request to the API server timed out")]
     Timeout,
-    #[error("the API server does not serve this kind; the watch starts when its CRD is installed")]
+    #[error(
+        "the API server does not serve this kind; Seaworthy will start to watch the kind when its CRD is installed"
+    )]
     KindNotServed,
     #[error("the response of the API server is not a list")]
     NotAList,
@@ -31,7 +33,7 @@ pub enum ClusterError {
     #[error("{}", .message.as_deref().unwrap_or("a watch event could not be parsed"))]
     WatchEvent { code: u16, message: Option<String> },
     /// `/version` has no `gitVersion`.
-    #[error("the response of /version has no gitVersion")]
+    #[error("the API server's response to /version has no field `gitVersion`")]
     MissingVersion,
 }
 

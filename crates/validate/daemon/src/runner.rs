@@ -47,17 +47,24 @@ pub enum RunError {
     Stopped { reason: String },
     #[error("the run exceeded the task's timeout of {}", GoDuration::from(*.timeout))]
     Timeout { timeout: Duration },
-    #[error("the value {value:?} would be parsed as a flag; use the form --FLAG={template} in the task")]
+    #[error(
+        "the value {value:?} starts with a hyphen and would be parsed as a flag; in the task's arguments, join the flag and its value as --FLAG={template}"
+    )]
     ValueLooksLikeOption { value: String, template: String },
     #[error("the run could not be started: {0}")]
     Start(#[from] io::Error),
-    #[error("the server crashed {} times during this run; check whether it was OOMKilled", STARTS_MAX)]
+    #[error(
+        "the Seaworthy server crashed {} times during this run; check whether its container was OOMKilled",
+        STARTS_MAX
+    )]
     TooManyStarts,
     #[error("the run wrote more than {} MiB of output", OUTPUT_BYTES_MAX >> 20)]
     OutputTooLarge,
-    #[error("the report is larger than {} MiB; narrow the task, for example with --namespace", REPORT_BYTES_MAX >> 20)]
+    #[error("the report is larger than {} MiB; make the task check fewer objects, for example with --namespace", REPORT_BYTES_MAX >> 20)]
     ReportTooLarge,
-    #[error("the run exited without a report; check its output, the memory limit and the free disk space")]
+    #[error(
+        "the run exited without a report; check the run's output, the memory limit and the free disk space"
+    )]
     NoReport,
     #[error("{source} ({status})")]
     Exited { status: ExitStatus, source: Box<Self> },

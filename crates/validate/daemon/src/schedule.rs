@@ -23,9 +23,9 @@ const COUNTED_MAX: i64 = 1_000;
 pub(crate) enum ScheduleError {
     #[error("unknown time zone {name:?}; expected a name such as Europe/Berlin")]
     UnknownZone { name: String },
-    #[error("TZ= is not allowed in the schedule; set the field timeZone instead")]
+    #[error("the prefix `TZ=` is not allowed in the schedule; set the field `timeZone` instead")]
     InlineZone,
-    #[error("the interval must be at least 1s")]
+    #[error("the interval of a schedule must be at least 1s")]
     IntervalTooShort,
     #[error("{0}; expected a schedule such as \"30 2 * * *\" or \"@every 10m\"")]
     Syntax(#[source] Box<dyn std::error::Error>),

@@ -45,9 +45,9 @@ pub struct ServeOptions {
 pub enum ServeError {
     #[error("{0}; select a cluster with --kubeconfig and --context")]
     Cluster(#[from] OpenError),
-    #[error("cannot use {}: {source}; fix this, or choose another directory with --state", .path.display())]
+    #[error("cannot use {}: {source}; fix this error, or choose another directory with --state", .path.display())]
     State { path: PathBuf, source: StateError },
-    #[error("the state directory belongs to context {stored}, not {current}; use --context {stored} or another --state directory, or delete {} if both contexts are the same cluster", .path.display())]
+    #[error("the state directory belongs to kubeconfig context {stored}, not {current}; use --context {stored} or another --state directory, or delete {} if both contexts are the same cluster", .path.display())]
     ContextChanged { stored: String, current: String, path: PathBuf },
     #[error("could not generate a token: the operating system returned no random bytes")]
     NoRandomness,
@@ -64,7 +64,7 @@ pub enum StateError {
     Io(#[from] io::Error),
     #[error(transparent)]
     Store(#[from] StoreError),
-    #[error("the directory is locked by another seaworthy serve process")]
+    #[error("the state directory is locked by another `seaworthy serve` process")]
     Locked,
 }
 

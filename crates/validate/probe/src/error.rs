@@ -40,7 +40,7 @@ pub(crate) enum ProbeError {
     InvalidServerName,
     #[error("the server does not support TLS")]
     TlsNotOffered,
-    #[error("the server sent unexpected data before the handshake")]
+    #[error("the server sent unexpected data before the TLS handshake")]
     UnexpectedData,
     #[error("{}", ConnectError::from_error(.0))]
     InvalidCertificate(#[source] io::Error),
@@ -55,7 +55,7 @@ pub(crate) enum ProbeError {
     QueryTooLong,
     #[error("unexpected response to {query:?} (expected {expected})")]
     WrongResponse { query: &'static str, expected: &'static str },
-    #[error("the response does not match --expect")]
+    #[error("the server's response does not match the value of --expect")]
     ExpectationNotMet,
 
     #[error("URL option {option}={value} is not a number")]

@@ -29,7 +29,9 @@ pub enum SpecError {
     Resolve(#[from] ResolveError),
     #[error(transparent)]
     InvalidUrl(#[from] TargetError),
-    #[error("a password must be given as a reference: env:NAME, file:PATH or secret:NAMESPACE/NAME/KEY")]
+    #[error(
+        "a password must be passed as env:NAME (an environment variable), file:PATH (a file) or secret:NAMESPACE/NAME/KEY (a Secret)"
+    )]
     LiteralPassword,
     #[error("{server}: the URL contains a password, which would be visible in process lists and logs")]
     PasswordInUrl { server: String },
@@ -43,7 +45,7 @@ pub enum SpecError {
          seaworthy probe --list, and with / and @ percent-encoded in the password"
     )]
     InvalidSecretUrl { reference: SecretRef },
-    #[error("{server}: a client certificate needs both cert and key")]
+    #[error("{server}: a client certificate needs both the certificate (`cert`) and the private key (`key`)")]
     IncompleteKeyPair { server: String },
     #[error("{server}: {source}")]
     InvalidConnectTo { server: String, source: TargetError },

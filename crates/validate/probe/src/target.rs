@@ -393,9 +393,11 @@ pub enum TargetError {
     InvalidHost { host: String },
     #[error("{host} needs a port, as in {scheme}://{host}:PORT")]
     MissingPort { scheme: &'static str, host: String },
-    #[error("the URL has an @ after a slash; write / in a password as %2F, and @ in a path as %40")]
+    #[error(
+        "the URL is ambiguous, because it has `@` after `/`; write `/` in a password as %2F, and `@` in a path as %40"
+    )]
     SlashInPassword,
-    #[error("the user and the path of a URL cannot contain %00")]
+    #[error("the user name and the path of a URL cannot contain a null byte (%00)")]
     NulByte,
 }
 

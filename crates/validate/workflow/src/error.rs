@@ -125,9 +125,11 @@ pub enum PlanError {
     Expression(#[from] FieldError),
     #[error(transparent)]
     Lookup(#[from] LookupError),
-    #[error("a service cannot use a template that has {field}")]
+    #[error("a workflow service cannot use a template that sets the field `{field}`")]
     UnsuitableServiceTemplate { field: &'static str },
-    #[error("testCases is not supported; it is a feature of Testkube's commercial edition")]
+    #[error(
+        "the field `testCases` is not supported, because it is a feature of Testkube's commercial edition"
+    )]
     TestCasesUnsupported,
     #[error("template {name}: {source}")]
     InTemplate { name: String, source: Box<Self> },

@@ -126,7 +126,7 @@ fn only_a_token_reads_and_only_the_admins_starts_runs() {
         assert_eq!(daemon.get(path).0, 404, "{path}");
     }
     let second = cli.run(["serve", "tasks.yaml", "--listen=127.0.0.1:0"]);
-    assert!(second.stderr.contains("locked by another seaworthy serve"), "{}", second.transcript());
+    assert!(second.stderr.contains("locked by another `seaworthy serve`"), "{}", second.transcript());
 }
 
 #[test]

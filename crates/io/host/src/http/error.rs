@@ -10,9 +10,9 @@ use std::time::Duration;
 pub enum HttpError {
     #[error("the URL must start with http:// or https://")]
     InvalidUrl,
-    #[error("invalid URL path")]
+    #[error("the path of the URL is invalid")]
     InvalidPath,
-    #[error("invalid host name")]
+    #[error("the host name is invalid")]
     InvalidHost,
     #[error("{name} contains a character that is not allowed in an HTTP header")]
     InvalidHeader { name: String },
@@ -21,7 +21,7 @@ pub enum HttpError {
     TlsConfig { server: String, source: TlsConfigError },
     #[error(transparent)]
     Connect(#[from] ConnectError),
-    #[error("no response within {}s", .0.as_secs())]
+    #[error("the server did not respond within {}s", .0.as_secs())]
     Timeout(Duration),
     #[error("the response is larger than {bytes_max} bytes")]
     TooLarge { bytes_max: usize },
@@ -29,7 +29,7 @@ pub enum HttpError {
     InvalidGzip,
     #[error("the server redirects to an invalid URL")]
     InvalidRedirect,
-    #[error("stopped after {limit} redirects; the last one was to {last}")]
+    #[error("the request was stopped after {limit} redirects; the last redirect was to {last}")]
     TooManyRedirects { limit: u32, last: String },
 }
 
@@ -73,17 +73,17 @@ pub enum ProxyError {
     /// The connection to the proxy itself failed.
     #[error(transparent)]
     Connect(#[from] ConnectError),
-    #[error("the response to CONNECT is too long, so this may not be an HTTP proxy")]
+    #[error("the response to the CONNECT request is too long, so the server may not be an HTTP proxy")]
     ResponseTooLong,
-    #[error("authentication required; add USER:PASSWORD@ to the proxy URL")]
+    #[error("the proxy requires authentication; add USER:PASSWORD@ to the proxy URL")]
     AuthenticationRequired,
-    #[error("CONNECT {target} was rejected with {status:?}")]
+    #[error("the proxy rejected the request CONNECT {target} with {status:?}")]
     TunnelRejected { status: String, target: String },
-    #[error("not a SOCKS5 proxy")]
+    #[error("the server is not a SOCKS5 proxy")]
     NotSocks5,
     #[error("SOCKS5 limits host names, user names and passwords to 255 bytes")]
     SocksFieldTooLong,
-    #[error("SOCKS5 authentication required; add USER:PASSWORD@ to the proxy URL")]
+    #[error("the SOCKS5 proxy requires authentication; add USER:PASSWORD@ to the proxy URL")]
     SocksAuthenticationRequired,
     #[error("the user name and password in the proxy URL were rejected")]
     SocksAuthenticationFailed,

@@ -40,13 +40,13 @@ const SAMPLE_OBJECTS_MAX: usize = 100;
 enum ListError {
     #[error(transparent)]
     Request(#[from] RequestError),
-    #[error("not requested, because the API server had stopped responding")]
+    #[error("the objects were not requested, because the API server had stopped responding")]
     Skipped,
-    #[error("the response is not a list")]
+    #[error("the response of the API server is not a list of objects")]
     NotAList,
-    #[error("more than {} objects in total", OBJECTS_MAX)]
+    #[error("the total number of objects exceeds the limit of {}", OBJECTS_MAX)]
     TooManyObjects,
-    #[error("the API server returned the same page twice")]
+    #[error("the API server returned the same page of a list twice")]
     RepeatedPage,
 }
 

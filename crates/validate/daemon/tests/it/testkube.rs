@@ -100,10 +100,10 @@ fn a_trigger_that_could_never_fire_is_a_problem() {
     check(async |world| {
         for (spec, said) in [
             ("resource: content, event: git-push", "the event \"git-push\" is not supported"),
-            ("resource: pod, event: deployment-image-update", "no built-in kind matches"),
+            ("resource: pod, event: deployment-image-update", "no built-in Kubernetes kind matches"),
             (
                 "resource: pod, event: created, match: [{path: .a, operator: changed}]",
-                "requires event: modified",
+                "that sets `event: modified`",
             ),
             (
                 "resource: pod, event: created, resourceSelector: {nameRegex: '('}",

@@ -47,17 +47,17 @@ struct DnsSession {
 pub(crate) enum DnsError {
     #[error("the URL has no name to look up; expected dns:NAME")]
     MissingName,
-    #[error("/etc/resolv.conf has no nameserver; use dns://SERVER/NAME")]
+    #[error("/etc/resolv.conf has no nameserver; put the DNS server in the URL, as in dns://SERVER/NAME")]
     NoNameserver,
     #[error("{}", document::unknown("record type", .kind, &TYPES.map(|(name, _)| name)))]
     UnknownType { kind: String },
     #[error("{name:?} is not a valid DNS name")]
     InvalidName { name: String },
-    #[error("the name exists but has no {kind} record")]
+    #[error("the DNS name exists but has no {kind} record")]
     NoRecords { kind: String },
     #[error("the response contains an invalid AAAA record")]
     InvalidAaaaRecord,
-    #[error("the response contains a name with a compression loop")]
+    #[error("the DNS response is invalid: the compression pointers in a name form a loop")]
     CompressionLoop,
     #[error("the DNS server could not parse the query (FORMERR)")]
     FormErr,
@@ -282,7 +282,7 @@ mod tests {
         let circle = [&head[..], &[0xc0, 12]].concat();
         assert_eq!(
             records(&circle, 1).unwrap_err().to_string(),
-            "the response contains a name with a compression loop"
+            "the DNS response is invalid: the compression pointers in a name form a loop"
         );
         assert!(records(&answer[..30], 1).is_err());
         let unknown = [&[0, 7, 0x81, 0x83][..], &head[4..]].concat();

@@ -36,7 +36,7 @@ struct Grpc {
 
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum GrpcError {
-    #[error("the service name is longer than 127 bytes")]
+    #[error("the gRPC service name is longer than 127 bytes")]
     ServiceNameTooLong,
     #[error("the server has no service {service:?} (NOT_FOUND)")]
     UnknownService { service: String },

@@ -58,7 +58,7 @@ pub(crate) enum HttpError {
     InvalidQuery { query: String, source: object::PointerError },
     #[error("the response is not valid JSON: {0}")]
     InvalidJson(#[source] json::JsonError),
-    #[error("the response has no value at {pointer}")]
+    #[error("the JSON response has no value at {pointer}")]
     PointerNotFound { pointer: String },
 }
 

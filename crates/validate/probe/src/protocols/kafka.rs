@@ -70,7 +70,7 @@ struct Partition {
 pub(crate) enum KafkaError {
     #[error("the broker does not support SASL mechanism {mechanism}; it offers {}", .offered.join(", "))]
     UnsupportedMechanism { mechanism: String, offered: Vec<String> },
-    #[error("the broker offered SASL mechanism {mechanism} and then rejected it")]
+    #[error("the broker offered SASL mechanism {mechanism} but rejected the request to use that mechanism")]
     MechanismRejected { mechanism: String },
     #[error("the password is too long")]
     PasswordTooLong,

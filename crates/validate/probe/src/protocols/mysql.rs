@@ -59,10 +59,10 @@ pub(crate) enum MySqlError {
     #[error("the server requires authentication plugin {plugin}, which Seaworthy does not support")]
     UnsupportedAuthPlugin { plugin: String },
     #[error(
-        "the server requires the cleartext password, which is only sent over TLS; add ?ssl-mode=required to the URL"
+        "the server requires the password in cleartext, which Seaworthy sends only over TLS; add ?ssl-mode=required to the URL"
     )]
     PasswordNeedsTls,
-    #[error("the server sent an unexpected response")]
+    #[error("the MySQL server sent an unexpected response during login")]
     UnexpectedLoginResponse,
 }
 

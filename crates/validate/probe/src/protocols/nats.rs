@@ -32,11 +32,11 @@ struct Nats {
 
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum NatsError {
-    #[error("the reply has no length field")]
+    #[error("the reply of the NATS server has no length field")]
     MissingLength,
-    #[error("the reply is truncated")]
+    #[error("the reply of the NATS server is truncated")]
     TruncatedHeaders,
-    #[error("no responders on subject {subject:?}")]
+    #[error("no client is subscribed to the NATS subject {subject:?} (no responders)")]
     NoResponders { subject: String },
 }
 

@@ -45,9 +45,9 @@ pub enum ContractError {
     NotUtf8(#[from] std::str::Utf8Error),
     #[error(transparent)]
     Syntax(#[from] yaml::YamlError),
-    #[error("not an OpenAPI 3 document")]
+    #[error("the document is not an OpenAPI 3 document")]
     UnsupportedVersion,
-    #[error("a contract requires a target of the form openapi:URL")]
+    #[error("to check an API contract, the address of the probe must have the form `openapi:URL`")]
     WrongProtocol,
 }
 

@@ -36,9 +36,9 @@ const DISGUISES: [&str; 3] = ["/*!", "/*m!", "u&\""];
 
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ReadOnlyError {
-    #[error("{}: it must start with one of {}", REFUSED, QUERIES.join(", ").to_uppercase())]
+    #[error("{}: a statement must start with one of {}", REFUSED, QUERIES.join(", ").to_uppercase())]
     NotAQuery,
-    #[error("{}: it contains {word}", REFUSED)]
+    #[error("{}: the statement contains {word}", REFUSED)]
     SideEffect { word: String },
 }
 

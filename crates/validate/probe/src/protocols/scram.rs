@@ -47,13 +47,13 @@ pub(super) struct Scram {
 pub(crate) enum ScramError {
     #[error("the server sent an invalid {mechanism} challenge")]
     InvalidChallenge { mechanism: &'static str },
-    #[error("the server's SCRAM nonce does not match the client's")]
+    #[error("the server's SCRAM nonce does not match the nonce that Seaworthy sent")]
     NonceMismatch,
     #[error("the server's SCRAM iteration count is not between 1 and {}", ROUNDS_MAX)]
     TooManyIterations,
     #[error("the server rejected the credentials: {message}")]
     Rejected { message: String },
-    #[error("the server's SCRAM signature is invalid, so it may not be the intended server")]
+    #[error("the server's SCRAM signature is invalid, so the server's identity could not be verified")]
     InvalidServerProof,
 }
 

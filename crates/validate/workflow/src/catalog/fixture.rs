@@ -47,7 +47,7 @@ pub enum FixturesFileError {
     Yaml { file: String, source: YamlError },
     #[error("{file}: unknown field {field:?} in a fixture; expected one of {}", FIELDS.join(", "))]
     UnknownField { file: String, field: String },
-    #[error("{file}: no fixture has a name that starts with {kind:?}")]
+    #[error("{file}: the file needs a test case (fixture) with a name that starts with {kind:?}")]
     MissingFixture { file: String, kind: &'static str },
 }
 

@@ -23,7 +23,9 @@ pub enum RolesError {
     Plan(#[from] PlanError),
     #[error(transparent)]
     Expression(#[from] EvalError),
-    #[error("cannot compute the RBAC permissions, because the workflow runs commands other than seaworthy")]
+    #[error(
+        "cannot compute the RBAC permissions that the workflow needs, because the workflow runs programs other than `seaworthy`"
+    )]
     ForeignProgram,
     #[error("{}: {source}", argv.join(" "))]
     Command { argv: Vec<String>, source: Box<dyn Error + Send + Sync> },

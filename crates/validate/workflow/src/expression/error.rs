@@ -18,34 +18,34 @@ pub struct ParseError {
 /// The cause of a [`ParseError`].
 #[derive(Debug, thiserror::Error)]
 pub enum SyntaxError {
-    #[error("a brace closes that was never opened")]
+    #[error("the expression has a closing brace without an opening brace")]
     UnopenedBrace,
-    #[error("{{{{ is not closed by }}}}")]
+    #[error("the opening braces {{{{ have no closing braces }}}}")]
     UnclosedBraces,
     /// The text is probably meant for Helm or `kubectl -o go-template`.
     #[error(
-        "this is a template of Go, of which workflows know nothing: use an expression, or write {{{{\"{{{{\"}}}} for the braces themselves"
+        "workflows do not support Go templates; use a workflow expression, or write {{{{\"{{{{\"}}}} to get literal braces"
     )]
     GoTemplate,
-    #[error("{token} is not expected here")]
+    #[error("unexpected {token} in the expression")]
     UnexpectedToken { token: String },
-    #[error("{0:?} has no meaning here")]
+    #[error("unexpected character {0:?} in the expression")]
     UnexpectedCharacter(char),
-    #[error("it ends too early")]
+    #[error("the expression is incomplete")]
     UnexpectedEnd,
-    #[error("{expected:?} is missing")]
+    #[error("{expected:?} is missing from the expression")]
     MissingToken { expected: &'static str },
-    #[error("a name is missing after the dot")]
+    #[error("a field name is missing after a dot in the expression")]
     MissingMember,
-    #[error("it is nested too deeply")]
+    #[error("the expression is nested too deeply")]
     TooDeep,
-    #[error("\\{0} is no escape")]
+    #[error("\\{0} is not a valid escape sequence")]
     InvalidEscape(char),
-    #[error("the text after ' has no end")]
+    #[error("a string in single quotes has no closing quote")]
     UnterminatedString,
-    #[error("the value has no end")]
+    #[error("a string, list or map has no closing quote, bracket or brace")]
     UnterminatedLiteral,
-    #[error("{literal} is no JSON: {source}")]
+    #[error("{literal} is not valid JSON: {source}")]
     InvalidJson { literal: String, source: JsonError },
 }
 
@@ -55,32 +55,32 @@ pub enum EvalError {
     #[error(transparent)]
     Parse(#[from] ParseError),
     /// An operand still refers to an undefined variable.
-    #[error("{0} is not known")]
+    #[error("{0} uses a variable or function that is not defined")]
     UnresolvedOperand(Expression),
     /// A condition or template still refers to an undefined variable when its step runs.
-    #[error("{0} is not known here")]
+    #[error("{0} uses a variable or function that is not defined for this step")]
     Unresolved(Expression),
-    #[error("{} is no number", json::to_string(.0))]
+    #[error("{} is not a number", json::to_string(.0))]
     NotANumber(Value),
-    #[error("{} is no count", super::text(.0))]
+    #[error("{} is not an integer from 0 to 1000000", super::text(.0))]
     NotACount(Value),
-    #[error("{} is no list", json::to_string(.0))]
+    #[error("{} is not a list", json::to_string(.0))]
     NotAList(Value),
     #[error("{function}: {source}")]
     Call { function: String, source: Box<Self> },
-    #[error("an argument is missing")]
+    #[error("an argument of the function is missing")]
     MissingArgument,
-    #[error("it takes one argument, not {0}")]
+    #[error("the function takes one argument, but was called with {0}")]
     TooManyArguments(usize),
-    #[error("chunks have at least one item")]
+    #[error("the chunk size must be at least 1")]
     EmptyChunk,
-    #[error("there is no item {index}, only {length}")]
+    #[error("index {index} is out of range for a list of length {length}")]
     NoSuchItem { index: String, length: usize },
-    #[error("there is no letter {index}")]
+    #[error("the string has no character at index {index}")]
     NoSuchCharacter { index: String },
-    #[error("more than {RANGE_MAX} numbers")]
+    #[error("a range cannot contain more than {RANGE_MAX} numbers")]
     RangeTooLong,
-    #[error("a quote has no end")]
+    #[error("the text has an opening quote without a closing quote")]
     UnterminatedQuote,
     #[error(transparent)]
     Json(#[from] JsonError),
@@ -93,13 +93,15 @@ pub enum EvalError {
     /// Without its `std` feature, jiff's error cannot be a `source`.
     #[error("{0}")]
     Date(jiff::Error),
-    #[error("there is no file {path}")]
+    #[error("the file {path} does not exist")]
     NoSuchFile { path: String },
     /// `file()` or `glob()` could not read from the sandbox, whose error type this module does not know.
     #[error(transparent)]
     ReadFiles(Box<dyn std::error::Error + Send + Sync>),
     #[error("Secret {name} with key {key:?} cannot be read")]
     SecretUnreadable { name: String, key: String },
-    #[error("{name} is kept by Testkube's control plane; keep it in a Secret instead")]
+    #[error(
+        "the credential {name} cannot be read, because `credential()` needs Testkube's control plane; store the value in a Secret instead"
+    )]
     CredentialUnsupported { name: String },
 }

@@ -25,7 +25,7 @@ pub enum AgentError {
     Files(#[from] SandboxError),
     #[error("{url} did not respond")]
     Unreachable { url: String },
-    #[error("this internal command is only for the pods of --runner cluster")]
+    #[error("this internal command runs only in the pods that a workflow creates with `--runner cluster`")]
     UnknownCommand,
 }
 

@@ -39,7 +39,7 @@ pub enum SandboxError {
     NotShared { path: String },
     #[error("invalid glob pattern {pattern:?}: {}", source.kind())]
     InvalidGlob { pattern: String, source: globset::Error },
-    #[error("more than {FILES_MAX} files match")]
+    #[error("the file patterns match more than {FILES_MAX} files")]
     TooManyFiles,
     #[error(transparent)]
     InvalidTimeout(#[from] InvalidDuration),
@@ -67,7 +67,7 @@ pub enum ResumeError {
     NoTerminal,
     #[error(transparent)]
     Input(#[from] io::Error),
-    #[error("the step was canceled while it waited for the other workers")]
+    #[error("the step was canceled while it waited for the other parallel workers")]
     Canceled,
 }
 
@@ -93,16 +93,16 @@ pub(crate) enum StepError {
     #[error(transparent)]
     Tool(#[from] ToolError),
     #[error(
-        "execute steps are nested more than {DEPTH_MAX} levels deep; check whether a workflow executes itself"
+        "`execute` steps are nested more than {DEPTH_MAX} levels deep; check whether a workflow executes itself"
     )]
     TooDeep,
     #[error("could not read {kind} {name} for an environment variable")]
     EnvSourceUnreadable { kind: &'static str, name: String },
     #[error("could not read {kind} {name} for a volume")]
     VolumeSourceUnreadable { kind: &'static str, name: String },
-    #[error("a container mounts volume {name}, which is not in pod.volumes")]
+    #[error("a container mounts volume {name}, which is not defined in `pod.volumes`")]
     UnknownVolume { name: Value },
-    #[error("could not read the Secret or ConfigMap in contentFrom of file {path}")]
+    #[error("could not read the Secret or ConfigMap that `contentFrom` names for the file {path}")]
     FileSourceUnreadable { path: String },
     #[error("could not read the git {field} from {}", json::to_string(reference))]
     GitCredentialUnreadable { field: String, reference: Value },
@@ -113,17 +113,17 @@ pub(crate) enum StepError {
     Staging(io::Error),
     #[error("could not save artifacts in {}: {source}", directory.display())]
     SaveArtifacts { directory: PathBuf, source: io::Error },
-    #[error("invalid file name {name:?} in artifacts.compress")]
+    #[error("invalid file name {name:?} in the field `artifacts.compress`")]
     InvalidArchiveName { name: String },
     #[error(
-        "execute.tests is not supported; Testkube has replaced Tests with TestWorkflows, so use execute.workflows"
+        "the field `execute.tests` is not supported, because Testkube has replaced Tests with TestWorkflows; use `execute.workflows` instead"
     )]
     TestsUnsupported,
     #[error(
-        "tarball in execute needs Testkube's control plane and is not supported; use parallel.transfer instead"
+        "the field `tarball` in an `execute` step is not supported, because it needs Testkube's control plane; use `parallel.transfer` instead"
     )]
     TarballUnsupported,
-    #[error("the selector in execute matches no workflow")]
+    #[error("the selector of the `execute` step matches no workflow")]
     EmptySelection,
     #[error("service {name}: {source}")]
     InService { name: String, source: Box<Self> },
@@ -136,11 +136,13 @@ pub(crate) enum MatrixError {
     Expression { field: String, source: EvalError },
     /// `count` saturates at `usize::MAX`.
     #[error(
-        "the matrix and the shards expand to {} instances; the limit is {INSTANCES_MAX}",
+        "the fields `matrix` and `shards` would create {} instances of the step; the limit is {INSTANCES_MAX}",
         if *count == usize::MAX { "too many".to_owned() } else { count.to_string() }
     )]
     TooLarge { count: usize },
-    #[error("{field}.{name} is empty, so nothing would run; use a condition to skip the step")]
+    #[error(
+        "the list `{field}.{name}` is empty, so the step would run nothing; to skip the step, use the field `condition`"
+    )]
     EmptyList { field: &'static str, name: String },
 }
 
@@ -151,7 +153,7 @@ pub(crate) enum ConcurrencyError {
     Directory { group: String, source: io::Error },
     #[error("{}: {source}", directory.display())]
     Lock { directory: PathBuf, source: io::Error },
-    #[error("timeouts.queue expired before concurrency group {group} had a free slot")]
+    #[error("the workflow waited longer than `timeouts.queue` for a free slot in concurrency group {group}")]
     QueueTimeout { group: String },
     #[error("the workflow timed out while it waited for concurrency group {group}")]
     DeadlineExceeded { group: String },

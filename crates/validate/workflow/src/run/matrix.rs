@@ -137,7 +137,7 @@ mod tests {
         assert_eq!(instances(&strategy, &Scope::default()).unwrap().len(), 2);
         assert_eq!(
             instances(&value!({"count": "-1"}), &Scope::default()).unwrap_err().to_string(),
-            "count: -1 is no count"
+            "count: -1 is not an integer from 0 to 1000000"
         );
     }
 }

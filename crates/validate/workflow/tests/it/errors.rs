@@ -20,7 +20,7 @@ fn an_unknown_template_is_found_below_nested_steps() {
 #[test]
 fn a_failed_expression_names_its_field() {
     let error = plan_error(r#"{steps: [{shell: '{{ int("x") }}'}]}"#);
-    assert_eq!(error.to_string(), r#"spec.steps[0].shell: int: "x" is no number"#);
+    assert_eq!(error.to_string(), r#"spec.steps[0].shell: int: "x" is not a number"#);
 }
 
 #[test]

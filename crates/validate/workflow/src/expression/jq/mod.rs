@@ -28,30 +28,30 @@ const STACK_BYTES: usize = 256 << 20;
 /// Why a jq filter returned no result.
 #[derive(Debug, thiserror::Error)]
 pub enum JqError {
-    #[error("syntax error in the filter: expected {expected}")]
+    #[error("syntax error in the jq filter: expected {expected}")]
     Syntax { expected: String },
-    #[error("the filter cannot load modules")]
+    #[error("a jq filter in a workflow cannot load modules")]
     Modules,
-    #[error("{kind} {name} is not defined")]
+    #[error("{kind} {name} is not defined in jq")]
     Undefined { kind: &'static str, name: String },
     /// An error that the filter raised, in jaq's words.
     #[error("{message}")]
     Raised { message: String },
-    #[error("the filter halted with exit code {0}")]
+    #[error("the jq filter halted with exit code {0}")]
     Halted(i32),
-    #[error("the filter took more than {STEPS_MAX} steps")]
+    #[error("the jq filter exceeded the limit of {STEPS_MAX} evaluation steps")]
     TooManySteps,
-    #[error("the filter timed out after {} s", TIMEOUT.as_secs())]
+    #[error("the jq filter timed out after {} s", TIMEOUT.as_secs())]
     TimedOut,
-    #[error("the filter recurses too deeply")]
+    #[error("the jq filter recurses too deeply")]
     TooDeep,
-    #[error("the output has more than {OUTPUT_BYTES_MAX} bytes")]
+    #[error("the output of the jq filter has more than {OUTPUT_BYTES_MAX} bytes")]
     OutputTooLarge,
-    #[error("the output is not JSON: {0}")]
+    #[error("the output of the jq filter is not JSON: {0}")]
     InvalidOutput(#[from] JsonError),
-    #[error("the filter could not be started: {0}")]
+    #[error("the jq filter could not be started: {0}")]
     Thread(#[from] std::io::Error),
-    #[error("the filter crashed the interpreter")]
+    #[error("the jq interpreter crashed while it ran the filter")]
     Panicked,
 }
 

@@ -5,7 +5,9 @@ use kubeclient::{OpenError, RequestError};
 /// Why a Job or one of its steps could not run. `status` describes the state of the pod.
 #[derive(Debug, thiserror::Error)]
 pub enum ClusterError {
-    #[error("--runner cluster cannot put files in the system directory {directory}; use /data")]
+    #[error(
+        "with `--runner cluster`, a workflow cannot put files in the system directory {directory}; put the files under /data"
+    )]
     SystemDirectory { directory: &'static str },
     #[error(transparent)]
     Open(Box<OpenError>),
@@ -33,6 +35,8 @@ pub enum ClusterError {
     ReadLog(#[source] Box<RequestError>),
     #[error(transparent)]
     Exec(Box<RequestError>),
-    #[error("could not stop the step; check whether its runAsUser differs from the pod's")]
+    #[error(
+        "could not stop the step; check whether the step's `runAsUser` differs from the pod's `runAsUser`"
+    )]
     KillFailed,
 }
