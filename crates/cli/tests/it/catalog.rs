@@ -11,7 +11,7 @@ const PAGE_HEAD: &str = "\
 # Catalog
 
 The catalog is the set of [Test Workflows](../guides/workflows.md#run-a-built-in-workflow) that come with Seaworthy.
-`catalog show` prints a workflow with its parameters, and `catalog run` runs it:
+`seaworthy catalog show` prints a workflow with its parameters, and `seaworthy catalog run` runs a workflow:
 
 ```sh
 seaworthy catalog show pod-health
@@ -19,7 +19,7 @@ seaworthy catalog run pod-health --config namespace=shop
 ```
 
 The workflows `rollout`, `volume-data`, `backup-restore`, `certificate-renewal`, `database-failover` and `secret-rotation`
-change the cluster. The source files are `catalog/LAYER/NAME.yaml`.
+change the cluster. The source of each workflow is the file `catalog/LAYER/NAME.yaml` in Seaworthy's repository.
 
 | Workflow | Layer | Stage | Passes if |
 |---|---|---|---|

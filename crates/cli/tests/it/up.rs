@@ -75,7 +75,11 @@ fn a_plan_is_carried_out_on_a_cluster_that_runs() {
     assert_eq!(done, "controllers 1.36.9\nnode-1\n");
     let beyond = cli.run([&command[..], &["--start-at", "7"]].concat());
     beyond.exits(2);
-    assert!(beyond.stderr.contains("the plan has no step 7; its last step is 3"), "{}", beyond.stderr);
+    assert!(
+        beyond.stderr.contains("the upgrade plan has no step 7; its last step is 3"),
+        "{}",
+        beyond.stderr
+    );
     running.terminate().exits(0);
 }
 
@@ -124,7 +128,7 @@ fn what_is_wrong_with_a_file_is_said_with_its_place() {
     let cases: [(&[&str], &str); 14] = [
         (
             &["--token-auth-file", "bad-tokens"],
-            "bad-tokens: line 2: expected token,user,uid but found 1 field",
+            "bad-tokens: line 2: expected the fields `token,user,uid` but found 1 field",
         ),
         (&["--token-auth-file", "nowhere"], "nowhere: No such file"),
         (
@@ -146,7 +150,7 @@ fn what_is_wrong_with_a_file_is_said_with_its_place() {
         ),
         (
             &["--speed", "fast"],
-            "invalid speed \"fast\": expected a factor such as 1x or 10x, or max, or step",
+            "invalid speed \"fast\": expected `max`, `step`, or a multiple of real time such as `1x` or `10x`",
         ),
     ];
     for (arguments, expected) in cases {

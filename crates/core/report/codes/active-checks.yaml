@@ -60,7 +60,7 @@ ACTIVE_NAME_UNKNOWN:
     - Read its log with `kubectl logs -n kube-system -l k8s-app=kube-dns`.
 
 ACTIVE_POLICY_NOT_ENFORCED:
-  meaning: the cluster has NetworkPolicies, but denied connections succeed
+  meaning: the cluster has NetworkPolicies, but a test shows that they are not enforced
   example: 'NetworkPolicy *: NetworkPolicies are not enforced: denied ingress and egress connections succeeded'
   causes:
     - The CNI plugin does not support NetworkPolicies. Flannel alone does not.
@@ -70,7 +70,7 @@ ACTIVE_POLICY_NOT_ENFORCED:
     - Verify the change with `seaworthy check --active=policies`.
 
 ACTIVE_POLICY_UNKNOWN_HERE:
-  meaning: the cluster does not enforce NetworkPolicies, and has none yet
+  meaning: the cluster has no NetworkPolicies yet, and a test shows that they would not be enforced
   example: 'NetworkPolicy *: NetworkPolicies are not enforced: denied ingress and egress connections succeeded'
   causes:
     - The CNI plugin does not support NetworkPolicies, or enforcement is turned off.

@@ -8,7 +8,7 @@ BINDING_FOR_NOBODY:
     - Correct `subjects`, or run `kubectl delete rolebinding -n NAMESPACE NAME` or `kubectl delete clusterrolebinding NAME`.
 
 CONTAINER_MAY_BE_ROOT:
-  meaning: a container may run as root
+  meaning: a container can run as root, because its securityContext does not require a non-root user
   example: 'Deployment shop/web: runAsNonRoot is not set to true for container "app"'
   causes:
     - 'Neither the container nor the pod sets `runAsNonRoot: true` or a nonzero `runAsUser`, so the image decides the user.'

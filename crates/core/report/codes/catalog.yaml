@@ -1,5 +1,5 @@
 FIXTURE_MISSING:
-  meaning: a workflow has no valid fixtures file
+  meaning: a Test Workflow has no valid file of test cases (NAME.fixtures.yaml)
   example: 'TestWorkflow dns-health: my-catalog/dns-health.fixtures.yaml not found'
   causes:
     - There is no file `NAME.fixtures.yaml` next to `NAME.yaml`.
@@ -9,7 +9,7 @@ FIXTURE_MISSING:
     - Create `NAME.fixtures.yaml` with a list `fixtures` that has at least one fixture of each of the three kinds.
 
 FIXTURE_DIFFERS:
-  meaning: a workflow did not give the result that its fixture expects
+  meaning: a Test Workflow did not give the result that one of its test cases (fixtures) expects
   example: 'TestWorkflow dns-health: fixture "healthy": expected the workflow to pass, but it exited with code 1'
   causes:
     - The workflow fails on a healthy cluster, or passes on a broken one.
@@ -21,7 +21,7 @@ FIXTURE_DIFFERS:
     - Correct the workflow, or the fixture's `objects` or `finds`.
 
 LABEL_MISSING:
-  meaning: a workflow lacks a label or annotation that Testkube's marketplace requires
+  meaning: a Test Workflow lacks a label or annotation that Testkube's marketplace requires
   example: 'TestWorkflow dns-health: metadata.labels has no marketplace.testkube.io/category'
   causes:
     - The workflow was not written for a catalog, or the value of the label is empty.
@@ -30,7 +30,7 @@ LABEL_MISSING:
     - Add the annotations `display-name` and `description`, with the same prefix.
 
 PARAMETER_UNTOLD:
-  meaning: a workflow parameter has no type or no description
+  meaning: a parameter of a Test Workflow has no type or no description
   example: 'TestWorkflow dns-health: parameter host has no description'
   causes:
     - A parameter in `spec.config` lacks the field `type` or `description`.
@@ -38,7 +38,7 @@ PARAMETER_UNTOLD:
     - Set both `type` and `description` for the parameter in `spec.config`.
 
 SECRET_WRITTEN:
-  meaning: a sensitive workflow parameter has a default value
+  meaning: a sensitive parameter of a Test Workflow, such as a password, has a default value in the file
   example: 'TestWorkflow dns-health: parameter token is sensitive but has a default value; remove the default'
   causes:
     - A password or token was written into the file as the `default` of a parameter that has `sensitive` set.
@@ -47,7 +47,7 @@ SECRET_WRITTEN:
     - Rotate the secret if the file was shared or committed.
 
 FETCHES_UNFIXED:
-  meaning: a workflow step downloads content that is not pinned by a digest
+  meaning: a Test Workflow step downloads a file without verifying its checksum
   example: 'TestWorkflow dns-health: spec.steps[0].shell downloads a file without verifying it with sha256sum'
   causes:
     - A script saves a file with `curl` or `wget`, and does not run `sha256sum`.
@@ -57,7 +57,7 @@ FETCHES_UNFIXED:
     - Or put the file in an image that is pinned by a digest, or in `content.files`.
 
 INSTALLS_WHILE_IT_RUNS:
-  meaning: a workflow step installs packages or runs a downloaded script
+  meaning: a Test Workflow step installs packages or runs a downloaded script
   example: 'TestWorkflow dns-health: spec.steps[0].shell: "apk add" installs or runs unpinned code; put the tool in the image instead'
   causes:
     - A script runs a package manager, such as `apk add`, `apt-get install` or `pip install`.
@@ -66,7 +66,7 @@ INSTALLS_WHILE_IT_RUNS:
     - Use an image that already contains the tool, and pin the image by its digest.
 
 TEMPLATE_UNKNOWN:
-  meaning: a workflow uses a template that is not in the verified files
+  meaning: a Test Workflow uses a template that is not in the files given to seaworthy catalog verify
   example: 'TestWorkflow load-test: spec.steps[0].use: unknown template "k6-run"; did you mean "k6-runs"?'
   causes:
     - The name of the template is misspelled.
@@ -75,7 +75,7 @@ TEMPLATE_UNKNOWN:
     - Correct the name, or add the file of the template to the paths of `seaworthy catalog verify`.
 
 PRIVILEGED:
-  meaning: a workflow has elevated privileges without a stated reason
+  meaning: a Test Workflow has elevated privileges, and no annotation gives the reason
   example: 'TestWorkflow dns-health: spec.pod.hostPID grants elevated privileges; remove it, or give the reason in the annotation seaworthy.dev/privileges'
   causes:
     - A container sets `privileged` or `allowPrivilegeEscalation`, sets `runAsUser` to 0, or adds capabilities.
@@ -85,7 +85,7 @@ PRIVILEGED:
     - Otherwise, give the reason in the annotation `seaworthy.dev/privileges` of the workflow.
 
 IMAGE_OPEN:
-  meaning: the image of a workflow step is chosen by an expression
+  meaning: the image of a Test Workflow step is set by an expression instead of a fixed name
   example: 'TestWorkflow dns-health: spec.container.image: image "{{ config.image }}" contains an expression; write the image name in the file'
   causes:
     - The `image` field uses a parameter, so a user of the workflow could run any image with the workflow's permissions.
@@ -93,7 +93,7 @@ IMAGE_OPEN:
     - Set `image` to a fixed value of the form `NAME@sha256:DIGEST`.
 
 IMAGE_NOT_FIXED:
-  meaning: the image of a workflow step is not pinned by a digest
+  meaning: the image of a Test Workflow step is not pinned by a digest
   example: 'TestWorkflow dns-health: spec.container.image: image "alpine:3.22" has no digest; use NAME@sha256:DIGEST'
   causes:
     - The image has only a tag, which can later point to different content.
@@ -102,7 +102,7 @@ IMAGE_NOT_FIXED:
     - Get the digest with `podman inspect --format '{{.Digest}}' IMAGE`, and set `image` to `NAME@sha256:DIGEST`.
 
 IMAGE_INVALID:
-  meaning: the image of a workflow step has an invalid repository name
+  meaning: the image of a Test Workflow step has an invalid repository name
   example: 'TestWorkflow dns-health: spec.container.image: image "Alpine@sha256:d4741bd7…" has an invalid repository name'
   causes:
     - The repository name contains uppercase letters, an empty path component or `..`.
@@ -110,7 +110,7 @@ IMAGE_INVALID:
     - Correct `image`. Each path component consists of lowercase letters and digits, separated by `.`, `_` or `-`.
 
 IMAGE_FROM_ELSEWHERE:
-  meaning: the image of a workflow step is not from an allowed repository
+  meaning: the image of a Test Workflow step is not from one of the repositories that Seaworthy allows
   example: 'TestWorkflow dns-health: spec.container.image: image "example.com/tools@sha256:d4741bd7…" is not from an allowed repository'
   causes:
     - The catalog accepts images only from a fixed list of repositories, such as `docker.io/library/` and `gcr.io/distroless/`.

@@ -17,7 +17,7 @@ BINDING_ROLE_MISSING:
     - To use another role, recreate the binding. `roleRef` cannot be changed.
 
 CONFIG_EDITED:
-  meaning: a ConfigMap differs from its last applied configuration
+  meaning: a ConfigMap was changed after the last kubectl apply
   example: 'ConfigMap shop/settings: data.FEATURES differs from the last applied configuration'
   causes:
     - The ConfigMap was changed with `kubectl edit` or `kubectl patch`, or by a controller, after the last `kubectl apply`.

@@ -58,7 +58,7 @@ DEFINITION_REFUSED:
   parameters: [grace]
 
 DEFINITION_VERSION_LOST:
-  meaning: status.storedVersions of a CRD lists a version that is no longer served
+  meaning: a CRD no longer serves a version that is listed in its status.storedVersions
   example: 'CustomResourceDefinition widgets.example.com: status.storedVersions lists v1alpha1, but the CRD does not serve that version'
   causes:
     - An operator upgrade stopped serving an old API version before the stored objects were migrated.

@@ -1,5 +1,5 @@
 COPY_DIFFERS:
-  meaning: two clusters differ in a way that affects an upgrade rehearsal
+  meaning: two clusters differ, so an upgrade test on one may not predict the result on the other
   example: 'PDBs: only in prod: shop/billing'
   causes:
     - The clusters have different versions, node images, webhooks, CRDs, classes, PDBs or workloads.
@@ -9,7 +9,7 @@ COPY_DIFFERS:
     - Or rehearse on a simulated copy of production with `seaworthy rehearse --to VERSION --context prod --controllers model`.
 
 COPY_SECRETS_REDACTED:
-  meaning: Secrets were loaded with placeholder values, because the copy does not contain their values
+  meaning: Secrets were created with placeholder values, because the cluster archive lacks the real values
   example: 'Secret shop/login: the copy has no secret values, so 3 Secrets got the placeholder "redacted"'
   causes:
     - The copy was taken without `--secrets`, or it was anonymized.
@@ -18,7 +18,7 @@ COPY_SECRETS_REDACTED:
     - Or take the copy with `seaworthy copy take --secrets`, and delete the placeholder Secrets before you load it, because existing objects are not changed.
 
 COPY_WORKLOAD_NOT_READY:
-  meaning: a workload did not become ready after the copy was loaded
+  meaning: a workload did not become ready after a cluster archive was loaded into another cluster
   example: 'Deployment shop/cart: 0/2 pods are ready; Pod cart-7d9f-x2x: ImagePullBackOff'
   causes:
     - The pods need the real value of a Secret, such as an image pull secret, and got a placeholder.

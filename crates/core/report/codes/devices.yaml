@@ -9,7 +9,7 @@ DEVICES_LOST:
     - Check the driver on the node, for example with `nvidia-smi`. Drain the node before you reset or replace the device.
 
 DEVICES_NOT_ADVERTISED:
-  meaning: a node advertises fewer GPUs than GPU feature discovery found on it
+  meaning: a node offers fewer GPUs to pods than NVIDIA GPU Feature Discovery found on the node
   example: 'Node gpu-2: node has 8 GPUs, but advertises 0 nvidia.com/gpu to pods'
   causes:
     - The NVIDIA device plugin is not running on the node, for example because it does not tolerate a taint.
@@ -38,7 +38,7 @@ DEVICE_DRIVERS_DIFFER:
     - Upgrade or replace the outdated nodes.
 
 DEVICE_LAYOUT_FAILED:
-  meaning: the NVIDIA MIG configuration of a node could not be applied
+  meaning: the NVIDIA Multi-Instance GPU (MIG) configuration of a node could not be applied
   example: 'Node gpu-1: MIG configuration "all-1g.18gb" could not be applied to the GPUs'
   causes:
     - The profile in the label `nvidia.com/mig.config` does not exist or does not fit this GPU model.
@@ -58,7 +58,7 @@ DEVICE_OPERATOR_NOT_READY:
   parameters: [grace]
 
 DEVICE_POOL_INCOMPLETE:
-  meaning: a DRA driver has published only some of the ResourceSlices of a device pool
+  meaning: a Dynamic Resource Allocation (DRA) driver has published only some ResourceSlices of a pool
   example: 'ResourceSlice slice-1: driver gpu.nvidia.com has published only 1 of 2 ResourceSlices of pool "gpu-3"'
   causes:
     - The Dynamic Resource Allocation (DRA) driver crashed while it updated the pool, or the API server rejects one of its slices.

@@ -28,7 +28,7 @@ DEFAULT_CHANGED:
     - Check which class the objects that were created since then have received.
 
 OBJECT_GONE:
-  meaning: an object in the manifests or the earlier snapshot does not exist in the cluster
+  meaning: an object exists in the manifests or in an earlier snapshot, but not in the cluster
   example: 'ConfigMap shop/settings: not found in the cluster, but is declared in Helm release shop/web, revision 4'
   causes:
     - The object was deleted, or was never applied.
@@ -38,7 +38,7 @@ OBJECT_GONE:
     - To find out who deleted it, search the API server's audit log.
 
 OBJECT_CHANGED:
-  meaning: an object differs from its manifest or from the earlier snapshot
+  meaning: an object in the cluster differs from its manifest or from an earlier snapshot
   example: 'Deployment shop/web: spec.replicas is 0 (declared as 3); changed by kubectl-edit at 2026-02-01T11:00:00Z'
   causes:
     - The object was changed with `kubectl edit`, `kubectl scale` or `kubectl patch`.
@@ -48,7 +48,7 @@ OBJECT_CHANGED:
     - To revert it, run `kubectl apply -f FILE`. A field that was added by hand may have to be removed with `kubectl edit`.
 
 OBJECT_NEW:
-  meaning: an object was created after the snapshot given by --since
+  meaning: an object exists in the cluster, but not in the earlier snapshot that was passed to --since
   example: 'ConfigMap shop/debug: the object is not in the earlier snapshot'
   causes:
     - The object was created by hand, or by a deployment after the snapshot.

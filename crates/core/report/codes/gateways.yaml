@@ -8,7 +8,7 @@ GATEWAY_CLASS_MISSING:
     - Correct `spec.gatewayClassName`, or install the controller and create its GatewayClass.
 
 GATEWAY_CLASS_REFUSED:
-  meaning: the controller of a GatewayClass has not accepted it
+  meaning: a GatewayClass has not been accepted by its controller
   reasons: [InvalidParameters, UnsupportedVersion]
   example: 'GatewayClass envoy: condition Accepted has been False for 60m (InvalidParameters): parametersRef not found'
   causes:
@@ -20,7 +20,7 @@ GATEWAY_CLASS_REFUSED:
   parameters: [grace]
 
 GATEWAY_GRANT_MISSING:
-  meaning: a route uses a Service in another namespace, and no ReferenceGrant allows that
+  meaning: a Gateway API route uses a Service in another namespace without the required ReferenceGrant
   reasons: [RefNotPermitted]
   example: 'HTTPRoute shop/front: no ReferenceGrant in namespace data allows this route to use Service "search"'
   causes:
@@ -29,7 +29,7 @@ GATEWAY_GRANT_MISSING:
     - Create a ReferenceGrant in the Service's namespace. List the route's kind and namespace in `spec.from`, and the Service in `spec.to`.
 
 GATEWAY_LISTENER_BROKEN:
-  meaning: a Gateway listener is not accepted or programmed, has a conflict, or has an invalid reference
+  meaning: a Gateway listener is not Accepted, is not Programmed, or has a conflict or an invalid reference
   reasons: [InvalidCertificateRef, HostnameConflict, ProtocolConflict, PortUnavailable]
   example: 'Gateway edge/public: listener "https": condition ResolvedRefs has been False for 60m (InvalidCertificateRef): Secret edge/tls not found'
   causes:
@@ -41,7 +41,7 @@ GATEWAY_LISTENER_BROKEN:
   parameters: [grace]
 
 GATEWAY_NOT_PROGRAMMED:
-  meaning: a Gateway is not Accepted or not Programmed
+  meaning: the condition Accepted or Programmed of a Gateway is not True
   reasons: [AddressNotAssigned, AddressNotUsable, NoResources, ListenersNotValid]
   example: 'Gateway edge/public: condition Programmed has been False for 60m (AddressNotAssigned): no address has been assigned'
   causes:

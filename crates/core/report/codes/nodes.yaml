@@ -22,7 +22,7 @@ NODE_DISK_PRESSURE:
   parameters: [ready-grace]
 
 NODE_FULL:
-  meaning: a node runs at least 95% of the pods that its maxPods limit allows
+  meaning: a node has reached at least 95% of its pod limit (maxPods)
   example: 'Node worker-1: node runs 108 pods, and its limit (maxPods) is 110'
   causes:
     - Many small pods run on the node.
@@ -106,7 +106,7 @@ NODE_PROBLEM:
   parameters: [ready-grace]
 
 NODE_POOL_MIXED:
-  meaning: nodes in one pool run different OS, kernel, container runtime or kubelet versions
+  meaning: nodes in the same node pool run different OS, kernel, container runtime or kubelet versions
   example: 'Node worker-3: node pool "general" has mixed kernel versions: 6.1.0 on 1 node and 6.8.0 on 2 nodes'
   causes:
     - An upgrade of the node pool stopped before it reached every node.

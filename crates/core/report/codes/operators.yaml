@@ -1,5 +1,5 @@
 ALERTING_NOT_READY:
-  meaning: a Prometheus or Alertmanager of the Prometheus Operator is not Available
+  meaning: a Prometheus or Alertmanager that the Prometheus Operator manages is not Available
   example: 'Prometheus monitoring/main: condition Available has been False for 60m: shard 0: pod prometheus-main-0: containers with unready status'
   causes:
     - The pods are OOMKilled, cannot be scheduled, or have a full volume.
@@ -20,7 +20,7 @@ APPLICATION_DEGRADED:
     - Fix that resource, or revert the commit that broke it.
 
 BACKUP_FAILED:
-  meaning: a Velero backup failed, and its schedule has no newer backup
+  meaning: a Velero backup failed, and no newer backup from the same schedule exists
   reasons: [PartiallyFailed, FailedValidation]
   example: 'Backup velero/nightly-20260302: status.phase is PartiallyFailed'
   causes:

@@ -27,7 +27,7 @@ POD_CRASH_LOOP:
   parameters: [start-grace, waiting-grace, restarts-window, restarts-fail]
 
 POD_FAILED:
-  meaning: a pod is in phase Failed, and no controller is known to replace it
+  meaning: a pod is in phase Failed and has no known controller that would replace the pod
   reasons: [Failed, Evicted, Error]
   example: 'Pod shop/migrate: pod is in phase Failed and has no controller to replace it: container "app" exited with code 3 (Error)'
   causes:
@@ -53,7 +53,7 @@ POD_FAILS_REPEATEDLY:
   parameters: [restarts-window, restarts-fail]
 
 POD_IMAGE_PULL:
-  meaning: a container is in ImagePullBackOff or ErrImagePull, so its image cannot be pulled
+  meaning: the image of a container cannot be pulled (ImagePullBackOff or ErrImagePull)
   reasons: [ImagePullBackOff, ErrImagePull, InvalidImageName, ErrImageNeverPull, ImageInspectError, RegistryUnavailable, SignatureValidationFailed]
   example: 'Pod shop/promo-7db4c46968-hdlh4: container "app" has been in ImagePullBackOff for 38m (image "promo:typo")'
   causes:
@@ -81,7 +81,7 @@ POD_INIT_STUCK:
   parameters: [not-ready-grace]
 
 POD_JOB_FAILED:
-  meaning: a Job has failed, and its failed pods show why
+  meaning: a Job has failed, and the status of its failed pods shows the cause
   reasons: [BackoffLimitExceeded, DeadlineExceeded, PodFailurePolicy]
   example: 'Pod batch/nightly-report-nzt7v: Job "nightly-report" failed with BackoffLimitExceeded (2 pods affected): container "report" exited with code 3 (Error)'
   causes:
@@ -131,7 +131,7 @@ POD_NOT_READY:
   parameters: [not-ready-grace]
 
 POD_NOT_SCHEDULED:
-  meaning: a pod is Pending, because its scheduler has not processed it or fails with an error
+  meaning: a pod is Pending, because its scheduler has not processed the pod or has reported an error
   reasons: [Pending, SchedulerError]
   example: 'Pod ml/train-0: pod has been Pending for 30m: scheduler "volcano" has not tried to schedule it'
   causes:
@@ -144,7 +144,7 @@ POD_NOT_SCHEDULED:
   parameters: [scheduling-grace, not-ready-grace]
 
 POD_OOM_KILLED:
-  meaning: a container was OOMKilled recently, even if it is running now
+  meaning: a container recently ran out of memory (OOMKilled), although it may be running again
   reasons: [OOMKilled]
   example: 'Pod shop/cart-dc7cc7d56-ntztp: container "app" was OOMKilled 4m ago (23 restarts); it is Running and Ready now'
   causes:
@@ -158,7 +158,7 @@ POD_OOM_KILLED:
   parameters: [oom-window, oom-fail, restarts-window]
 
 POD_READINESS_GATE:
-  meaning: all containers of a pod are ready, but a readiness gate is not True
+  meaning: a pod is not Ready, because a readiness gate is not True, although all containers are ready
   reasons: [ReadinessGatesNotReady]
   example: 'Pod shop/web-5d8f-x2x: pod has not been Ready for 30m: waiting for readiness gate "target-health.elbv2.k8s.aws/web"'
   causes:
@@ -246,7 +246,7 @@ POD_UNSCHEDULABLE:
   parameters: [scheduling-grace, not-ready-grace]
 
 POD_WAITING:
-  meaning: a container is stuck in the Waiting state for a reason that no other rule covers
+  meaning: a container is stuck in the Waiting state, for a reason that has no finding code of its own
   example: 'Pod shop/web-5d8f-x2x: container "app" has been in ContainerStatusUnknown for 30m'
   causes:
     - The kubelet, the container runtime or a virtual node provider reports a less common waiting reason.

@@ -79,7 +79,7 @@ SERVER_LOGIN:
     - Check the user and the access rules on the server, such as `pg_hba.conf`.
 
 SERVER_ANSWER:
-  meaning: the server returns an error, or a response that does not match --expect
+  meaning: the server returns an error, or its response does not match the value of the option --expect
   example: 'Server https://shop.example/health: query failed: the server returned HTTP 503 Service Unavailable'
   causes:
     - The application or one of its dependencies is failing.
@@ -90,7 +90,7 @@ SERVER_ANSWER:
     - Check `--query` against the syntax in `seaworthy probe --list`.
 
 SERVER_NOT_READY:
-  meaning: the server is starting, recovering, busy or shutting down, and rejects clients
+  meaning: the server rejects clients, because it is starting, recovering, busy or shutting down
   example: 'Server postgres://app@db.shop/orders: login failed: the database system is starting up'
   causes:
     - The server has restarted and is still loading or recovering its data.
@@ -120,7 +120,7 @@ SERVER_CONNECTIONS:
     - Or raise the limit (`max_connections`, `maxclients`, `worker_connections`). The finding is a warning below 20% free and a failure below 5%.
 
 SERVER_READ_ONLY:
-  meaning: the server is read-only, but the URL requires a writable server
+  meaning: the server is read-only, but an option in the connection URL requires a server that accepts writes
   example: 'Server postgres://app@db.shop/orders: the server is a replica or read-only, but target_session_attrs requires a writable server'
   causes:
     - After a failover, the host name still points at the old primary, which is now a replica.
@@ -130,7 +130,7 @@ SERVER_READ_ONLY:
     - Check `default_transaction_read_only` (PostgreSQL) or `read_only` (MySQL).
 
 SERVER_REPLICATION:
-  meaning: a replica is lagging, stopped or missing
+  meaning: a replica of the server is lagging, stopped or missing
   example: 'Server postgres://app@db.shop/orders: the primary has 0 streaming replicas, expected 1'
   causes:
     - A replica is down, or cannot connect to the primary.
@@ -141,7 +141,7 @@ SERVER_REPLICATION:
     - Check the network and the replication credentials between the replica and the primary.
 
 SERVER_LOG_RETAINED:
-  meaning: an inactive PostgreSQL replication slot retains more than 1 GiB of WAL
+  meaning: an inactive PostgreSQL replication slot retains more than 1 GiB of write-ahead log (WAL)
   example: 'Server postgres://app@db.shop/orders: inactive replication slot "debezium" retains 12.4 GiB of WAL'
   causes:
     - The replica or change data capture client that used the slot was stopped or removed.
@@ -194,7 +194,7 @@ SERVER_PARTITIONS:
     - Restart the missing brokers, and check their disks.
 
 SERVER_MEMBERS:
-  meaning: a clustered server has missing members, no leader or no quorum
+  meaning: a server that runs as a cluster has missing members, no leader or no quorum
   example: 'Server kafka://bus.shop: the Kafka cluster has 2 brokers, expected 3'
   causes:
     - Some pods of the Kafka, RabbitMQ, NATS, Redis or MinIO cluster are not running.
@@ -222,7 +222,7 @@ SERVER_CONTRACT:
     - If all clients have been updated, replace the file that you pass to `--contract`.
 
 SERVER_SLOWER:
-  meaning: latency or error rate under load is higher than in the baseline
+  meaning: in a load test, the server's latency or error rate is higher than in the baseline measurement
   example: 'Server http://shop-v2.shop: latency or error rate is higher than in the baseline (p95, p99)'
   causes:
     - The new version does more work for each request.
@@ -241,7 +241,7 @@ SERVER_WRITES_LOST:
     - Or allow failover only to a replica that is fully caught up.
 
 SERVER_WRITES_PAUSED:
-  meaning: the database accepted no writes for longer than --pause-max
+  meaning: the database stopped accepting writes for longer than the option --pause-max allows
   example: 'Server postgres://app@db.shop/orders: the database accepted no writes for 48 seconds (--pause-max is 30 seconds)'
   causes:
     - Detecting the failure and promoting a replica took too long.
@@ -251,7 +251,7 @@ SERVER_WRITES_PAUSED:
     - If the pause is acceptable, raise `--pause-max`.
 
 DEVICE_UNUSABLE:
-  meaning: a GPU is missing, hangs or cannot run a test kernel
+  meaning: a GPU is missing, hangs or cannot run a small test program
   example: 'Device 2 (NVIDIA H100): cannot create a CUDA context: CUDA_ERROR_UNKNOWN'
   causes:
     - The GPU has a hardware fault, or needs a reset.
@@ -263,7 +263,7 @@ DEVICE_UNUSABLE:
     - Drain the node, then reset or replace the GPU.
 
 DEVICE_SLOW:
-  meaning: a GPU is more than 15% slower than the median of the same model on the machine
+  meaning: a GPU is more than 15% slower than the median of the machine's GPUs of the same model
   example: 'Device 1 (NVIDIA H100): the GPU test took 40% longer than the median of this GPU model'
   causes:
     - The GPU is throttled because of its temperature or power limit.

@@ -9,7 +9,7 @@ UPGRADE_RESTARTS_PODS:
     - If you cannot avoid the restart, upgrade the control plane in a maintenance window.
 
 UPGRADE_PROGRAM_FAILS:
-  meaning: a control plane component of the new version crashes on the objects of the cluster
+  meaning: the new version of a control plane component crashes when it processes the cluster's objects
   example: 'Component kube-controller-manager: crashes in Kubernetes 1.36.1 because of Service shop/db: panic: index out of range [0] with length 0'
   causes:
     - The new version has a bug that an old object triggers. The controller manager of 1.36.1 crashes on a Service without `ipFamilies` (kubernetes#138735).
@@ -63,7 +63,7 @@ UPGRADE_TEST_FAILED:
     - Print the steps of the test with `seaworthy rehearse --to VERSION --context NAME --plan-only`.
 
 UPGRADE_NO_WAY_BACK:
-  meaning: a rollback loses objects or fields, or cannot roll back the add-ons
+  meaning: a rollback of the upgrade loses objects or fields, or the add-ons cannot be rolled back
   example: 'CSIDriver new: a rollback after step "add-ons to 1.36" drops the field spec.preventPodSchedulingIfMissing'
   causes:
     - After the upgrade, a controller or an add-on writes a kind or a field that the old API server does not know.
@@ -85,7 +85,7 @@ UPGRADE_STEP_FAILED:
     - Resume a live upgrade with `--start-at N`, or roll it back with `--back-from N`. The report prints both commands.
 
 UPGRADE_POD_LOST:
-  meaning: a live upgrade evicted a pod that has no controller, so the pod is gone
+  meaning: the upgrade of a real cluster evicted a pod that has no controller to recreate it
   example: 'Pod shop/debug: was evicted from node worker-1: the pod has no controller and is not recreated'
   causes:
     - The pod was created directly, for example with `kubectl run`. By default, `rehearse --live` evicts such pods.
@@ -94,7 +94,7 @@ UPGRADE_POD_LOST:
     - 'To stop before such an eviction, set `unmanagedPods: stop` in the plan.'
 
 UPGRADE_DATA_LOST:
-  meaning: a live upgrade evicted a pod and deleted the data in its emptyDir volumes
+  meaning: the upgrade of a real cluster evicted a pod, which deleted the data in its emptyDir volumes
   example: 'Pod shop/cache-0: was evicted from node worker-1: the data in its emptyDir volumes is deleted (scratch)'
   causes:
     - An emptyDir volume is deleted with its pod. By default, `rehearse --live` evicts such pods.
@@ -103,7 +103,7 @@ UPGRADE_DATA_LOST:
     - 'To stop before such an eviction, set `emptyDirData: stop` in the plan.'
 
 UPGRADE_EVICTION_REFUSED:
-  meaning: a live upgrade stopped, because the plan forbids an eviction that loses a pod or data
+  meaning: the upgrade of a real cluster stopped, because the plan forbids evictions that lose a pod or data
   example: 'Pod shop/debug: was not evicted, because the plan has `unmanagedPods: stop`; after an eviction, the pod has no controller and is not recreated'
   causes:
     - 'The plan has `unmanagedPods: stop`, and a pod without a controller runs on a node to be drained.'
@@ -113,7 +113,7 @@ UPGRADE_EVICTION_REFUSED:
     - 'Or allow the eviction with `unmanagedPods: evict` or `emptyDirData: delete` in the plan.'
 
 UPGRADE_NEW_ERRORS:
-  meaning: after a live upgrade step, a component logs errors that it did not log before
+  meaning: after an upgrade step on a real cluster, a component logs errors that it did not log before
   example: 'Node worker-2: logs 2 new kinds of errors since the upgrade to 1.36'
   causes:
     - The new version does not accept a setting, or does not work with the container runtime, the CNI plugin or a CSI driver.

@@ -1,5 +1,5 @@
 WAIVER_EXPIRED:
-  meaning: a waiver has expired, and its finding is still present
+  meaning: a waiver (an exception that accepts a finding) has expired, and the problem is not fixed
   example: 'Waiver POD_CRASH_LOOP of Deployment shop/*: the waiver expired on 2026-12-31, but the finding is still present (reason: being migrated)'
   causes:
     - The `until` date of an entry in the `--waivers` file has been reached, and the problem was not fixed.
@@ -8,7 +8,7 @@ WAIVER_EXPIRED:
     - If the finding is still acceptable, set a later `until` date.
 
 COULD_NOT_LOOK:
-  meaning: a scheduled or published check could not read its input
+  meaning: a check that runs on a schedule or publishes its result could not read the objects that it needs
   example: 'route-health: secrets could not be read: forbidden (403); cannot check the certificate in Secret shop/shop-tls'
   causes:
     - The ServiceAccount lacks the RBAC permission to list a resource.
@@ -18,7 +18,7 @@ COULD_NOT_LOOK:
     - Run the command manually with `-v` to see the full error.
 
 NOT_JUDGED:
-  meaning: a check skipped resources that were not read
+  meaning: a check skipped some rules, because the resources that those rules need were not read
   example: 'route-health: secrets were not read, so the rules that need them were skipped'
   causes:
     - The check ran with `--without-secrets`, so certificates and references to Secrets were not checked.

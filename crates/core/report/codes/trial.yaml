@@ -1,5 +1,5 @@
 ARRIVAL_NOT_READY:
-  meaning: a workload in the new manifests would not become ready
+  meaning: a workload would not become ready if the new manifests were applied
   example: 'Deployment shop/web: would have 1 of 3 pods ready'
   causes:
     - The manifests of `trial --with` were admitted, but a workload had too few Ready pods after 20 simulated minutes, and no other finding explains why.
@@ -22,7 +22,7 @@ ARRIVAL_REFUSED:
     - Install the CRD first, or include it with `helm template --include-crds`.
 
 LOSS_NOT_SURVIVED:
-  meaning: a workload does not recover from the simulated loss of a node, a zone or a webhook
+  meaning: a workload does not recover after the simulated failure of a node, a zone or a webhook
   example: 'Zone zone-b: if zone zone-b is lost, these pods do not recover: 2 pods of Deployment shop/web'
   causes:
     - The remaining nodes have too little capacity. The simulation adds no nodes during the 15 minutes of the loss.
@@ -36,7 +36,7 @@ LOSS_NOT_SURVIVED:
     - Exclude the namespace of the webhook with its `namespaceSelector`.
 
 REPLICASET_RUNAWAY:
-  meaning: a ReplicaSet creates more pods than desired while the pod watch of its controller is stalled
+  meaning: a ReplicaSet creates too many pods while its controller receives no updates about pods
   example: 'Deployment shop/web: a stalled pod watch creates 8 pods instead of 4 if StaleControllerConsistencyReplicaSet is off (kubernetes#129795, fixed in Kubernetes 1.36)'
   causes:
     - Before Kubernetes 1.36, a ReplicaSet controller with a stale cache creates the missing pods again every 5 minutes (kubernetes#129795).
@@ -47,7 +47,7 @@ REPLICASET_RUNAWAY:
     - To see the bug step by step, run `seaworthy simulate k8s-129795`.
 
 PLANTED_DEFECT_MISSED:
-  meaning: no check reported a problem that was injected into the demo cluster
+  meaning: a problem was injected into the demo cluster, but no check reported the problem
   example: 'Deployment shop/cart: the injected fault memory-leak should cause POD_OOM_KILLED, but no check reported it'
   causes:
     - A check or the simulator has a bug. The finding is not about your cluster.
@@ -55,7 +55,7 @@ PLANTED_DEFECT_MISSED:
     - Report the bug with the output of `seaworthy demo -v --seed N`.
 
 LOOKALIKE_FLAGGED:
-  meaning: a check reported a healthy object of the demo cluster (a false positive)
+  meaning: a check reported a problem on a healthy object of the demo cluster (a false positive)
   example: 'Deployment shop/mailer: false positive: this healthy object was reported as POD_CRASH_LOOP'
   causes:
     - A check or the simulator has a bug. The finding is not about your cluster.

@@ -10,7 +10,7 @@ UPGRADE_API_REMOVED:
   parameters: [target]
 
 UPGRADE_GATE_REFUSED:
-  meaning: a component sets a feature gate that the target version has removed or locked
+  meaning: a component sets a feature gate that the target Kubernetes version has removed or locked
   example: 'Pod kube-system/kube-apiserver-a: kube-apiserver sets feature gate APIServerTracing=false, but Kubernetes 1.34 locks the gate to true'
   causes:
     - The gate was set while the feature was alpha or beta. The feature has since become stable or was removed.
@@ -20,7 +20,7 @@ UPGRADE_GATE_REFUSED:
   parameters: [target]
 
 UPGRADE_KUBELET_TOO_OLD:
-  meaning: a kubelet is too old for the API server of the target version
+  meaning: a kubelet would be too old for the API server after the upgrade
   example: 'Node worker-6: kubelet 1.32 is too old for Kubernetes 1.37, which requires kubelet 1.34 or later'
   causes:
     - The control plane was upgraded several times, but this node or its node pool was not.
@@ -30,7 +30,7 @@ UPGRADE_KUBELET_TOO_OLD:
   parameters: [target]
 
 UPGRADE_METRIC_GONE:
-  meaning: an alert or dashboard queries a metric that the target version no longer exports
+  meaning: an alert or dashboard queries a metric that the target Kubernetes version no longer exports
   example: 'PrometheusRule monitoring/scheduler: a query uses scheduler_pod_scheduling_duration_seconds, which Kubernetes 1.35 no longer exports'
   causes:
     - A PrometheusRule or a dashboard in a ConfigMap was written for an older Kubernetes version.
@@ -40,7 +40,7 @@ UPGRADE_METRIC_GONE:
   parameters: [target]
 
 UPGRADE_OBJECTS_LOST:
-  meaning: objects are stored in an API version that the target version cannot read
+  meaning: objects are stored in an API version that the target Kubernetes version cannot read
   example: 'Workload shop/training: Kubernetes 1.37 cannot read 1 object stored as Workload scheduling.k8s.io/v1alpha2'
   causes:
     - The cluster uses an alpha API that the target version replaces with an incompatible one.
@@ -50,7 +50,7 @@ UPGRADE_OBJECTS_LOST:
   parameters: [target]
 
 UPGRADE_RELEASE_BROKEN:
-  meaning: a Helm release contains API versions that the target version does not serve
+  meaning: a Helm release contains API versions that the target Kubernetes version does not serve
   example: 'Release shop/web: Helm release contains policy/v1beta1 PodDisruptionBudget, which Kubernetes 1.36 does not serve'
   causes:
     - The release was last deployed from an old chart, and Helm's stored manifest still has the removed `apiVersion`.
@@ -70,7 +70,7 @@ UPGRADE_RIGHTS_SHRINK:
   parameters: [target]
 
 UPGRADE_STATIC_POD_REFUSED:
-  meaning: a static pod references a Secret or ConfigMap, which newer kubelets reject
+  meaning: newer kubelets will reject a static pod, because the pod references a Secret or ConfigMap
   example: 'Pod kube-system/proxy-n1: static pod references a Secret, which the kubelet rejects from Kubernetes 1.34'
   causes:
     - The manifest of a static pod uses a Secret or ConfigMap in `volumes`, `env` or `envFrom`.

@@ -117,7 +117,7 @@ CLAIM_PENDING:
   parameters: [pending-grace]
 
 CLAIM_REPLICA_MISSING:
-  meaning: the PVC of a desired StatefulSet replica is not mounted by any pod
+  meaning: a StatefulSet replica should be running, but no pod mounts the PVC of that replica
   example: 'PersistentVolumeClaim data/data-db-1: belongs to replica 1 of StatefulSet data/db, but pod db-1 does not exist'
   causes:
     - The StatefulSet cannot create the pod, for example because of a quota or an admission webhook.
@@ -235,7 +235,7 @@ VOLUME_DETACH_FAILED:
   parameters: [detach-grace]
 
 VOLUME_FAILED:
-  meaning: a PV is Failed because it could not be reclaimed
+  meaning: a PV is in phase Failed, because its storage could not be reclaimed
   reasons: [VolumeFailedDelete, VolumeFailedRecycle]
   example: 'PersistentVolume pvc-1f3a: is Failed because it could not be reclaimed: error getting deleter volume plugin'
   causes:
@@ -269,7 +269,7 @@ VOLUME_NODE_GONE:
   parameters: [pending-grace]
 
 VOLUME_NOT_DELETED:
-  meaning: a PV that should have been deleted is still Released
+  meaning: a PV should have been deleted, but still exists in phase Released
   reasons: [Released, VolumeFailedDelete]
   example: 'PersistentVolume pvc-1f3a: 1 PV of StorageClass "fast" has been Released for 2d and should have been deleted'
   causes:
@@ -302,7 +302,7 @@ VOLUME_POLICY_DRIFTED:
     - Run `kubectl patch pv NAME -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}'`.
 
 VOLUME_RELEASED:
-  meaning: a retained PV has been Released and unused for a long time
+  meaning: a PV with reclaim policy Retain has been unused (phase Released) for a long time
   reasons: [Released]
   example: 'PersistentVolume pvc-1f3a: 1 PV of StorageClass "safe" has been Released and unused for 30d'
   causes:

@@ -1,5 +1,5 @@
 STEP_FAILED:
-  meaning: a step of a workflow, a steps file or a scenario failed
+  meaning: a step failed in a Test Workflow, a file of test steps or a simulation scenario
   example: 'TestWorkflow smoke: step "front page" failed: the command exited with code 22'
   causes:
     - The command of a workflow step exited with a code other than 0. If the step has `optional` set, this is a warning.
@@ -11,7 +11,7 @@ STEP_FAILED:
     - If the cluster is only slow, raise the `timeout` of the step, or add `retry` to a workflow step.
 
 STEP_TIMED_OUT:
-  meaning: a workflow step did not finish within its timeout
+  meaning: a Test Workflow step did not finish within its timeout
   example: 'TestWorkflow smoke: step "load test" failed: the timeout expired'
   causes:
     - The command waits for a server that does not respond, or for input.
@@ -21,7 +21,7 @@ STEP_TIMED_OUT:
     - Raise `timeout` on the step or in the workflow's `spec`.
 
 WORKFLOW_INVALID:
-  meaning: a workflow file has an error
+  meaning: a Test Workflow file has an error
   example: 'smoke.yaml:9:5: unknown field "shel" in a step; did you mean "shell"?'
   causes:
     - A field is misspelled, has the wrong type, or is at the wrong level of indentation.

@@ -49,7 +49,7 @@ AUTOSCALER_TARGET_MISSING:
     - If the workload is gone, run `kubectl delete hpa -n NAMESPACE NAME`.
 
 BUDGETS_OVERLAP:
-  meaning: several PodDisruptionBudgets (PDBs) select the same pod, so it cannot be evicted
+  meaning: a pod cannot be evicted, because more than one PodDisruptionBudget (PDB) selects the pod
   example: 'PodDisruptionBudget shop/api-a: PDBs "api-a" and "api-b" select the same pod, api-5d8f-x2x, so it cannot be evicted'
   causes:
     - A Helm chart or an operator creates a PDB, and a second one was added by hand.
@@ -70,7 +70,7 @@ BUDGET_BLOCKS_DRAIN:
     - 'Alternatively, replace `spec.minAvailable` with `spec.maxUnavailable: 1` in `kubectl edit pdb -n NAMESPACE NAME`.'
 
 CRONJOB_FAILS:
-  meaning: a CronJob starts Jobs, but none has succeeded for more than two schedule periods
+  meaning: a CronJob starts Jobs, but no Job has succeeded for more than two intervals of its schedule
   example: 'CronJob shop/backup: CronJob starts Jobs, but the last success was 10d ago'
   causes:
     - Every Job fails, for example because a credential expired or a dependency moved.
@@ -80,7 +80,7 @@ CRONJOB_FAILS:
     - After the fix, test it with `kubectl create job -n NAMESPACE JOB --from=cronjob/NAME`.
 
 CRONJOB_LATE:
-  meaning: a CronJob that is not suspended has missed its schedule
+  meaning: a CronJob did not start a Job at the scheduled time, although the CronJob is not suspended
   reasons: [MissSchedule, TooManyMissedTimes]
   example: 'CronJob shop/report: CronJob has not started a Job for 3d, although its schedule is "0 3 * * *"'
   causes:
@@ -91,7 +91,7 @@ CRONJOB_LATE:
     - Check that kube-controller-manager is running, and raise or remove `spec.startingDeadlineSeconds`.
 
 DAEMON_MISPLACED:
-  meaning: a DaemonSet has misscheduled pods on nodes where it should not run
+  meaning: a DaemonSet has pods on nodes where it should not run (misscheduled pods)
   example: 'DaemonSet kube-system/network: DaemonSet has misscheduled pods on 1 node where it should not run'
   causes:
     - A node got a `NoSchedule` taint after the pod had started there.
@@ -101,7 +101,7 @@ DAEMON_MISPLACED:
     - If the pod should run there, add a toleration to the pod template. Otherwise, delete the pod.
 
 DAEMON_PODS_MISSING:
-  meaning: a DaemonSet does not have a pod on every eligible node
+  meaning: a DaemonSet has no pod on some of the nodes where it should run
   example: 'DaemonSet kube-system/network: DaemonSet has pods on only 4/5 eligible nodes'
   causes:
     - The API server rejects the new pods, or they fail at once on one node.
@@ -173,7 +173,7 @@ WORKLOAD_MISCOUNTED:
   parameters: [progress-grace]
 
 WORKLOAD_OUTSIDE_LIMITS:
-  meaning: a workload cannot create pods, because their resources violate a LimitRange
+  meaning: a workload cannot create pods, because the pods' requests or limits violate a LimitRange
   reasons: [FailedCreate]
   example: 'Deployment shop/web: cannot create 1 pod (FailedCreate): pods "web-5d8f-x2x" is forbidden: maximum cpu usage per Container is 1, but limit is 2'
   causes:
@@ -195,7 +195,7 @@ WORKLOAD_OVER_QUOTA:
     - If the error says `must specify`, set that request or limit on every container.
 
 WORKLOAD_PODS_REFUSED:
-  meaning: the API server rejects the pods of a workload for a reason that no other rule covers
+  meaning: the API server rejects the pods of a workload, for a reason that has no finding code of its own
   reasons: [FailedCreate, ReplicaFailure]
   example: 'Deployment shop/web: cannot create 1 pod (FailedCreate): pods "web-5d8f-" is forbidden: no PriorityClass with name urgent was found'
   causes:

@@ -35,11 +35,13 @@ pub enum LoadError {
     #[error("file {path} not found")]
     NotFound { path: String },
     /// The format of the referencing file only allows inline objects.
-    #[error("{{file: PATH}} is not supported here; write the objects inline")]
+    #[error(
+        "`{{file: PATH}}` is not supported in this kind of file; write the Kubernetes objects inline instead"
+    )]
     InlineOnly,
     /// Overridden parameters name a file that the defaults did not, so it was not read when the document was parsed.
     #[error(
-        "a parameter override cannot refer to a new file ({path}); change the default in the scenario instead"
+        "an overridden parameter cannot make the scenario read another file ({path}); change the parameter's default value in the scenario file instead"
     )]
     NotCached { path: String },
     /// The file could not be read. The error type belongs to the loader.

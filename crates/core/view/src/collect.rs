@@ -35,9 +35,9 @@ pub enum Problem {
 /// Why a value cannot be part of a view.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidObject {
-    #[error("kind is not set")]
+    #[error("the field `kind` is not set")]
     NoKind,
-    #[error("apiVersion is not set")]
+    #[error("the field `apiVersion` is not set")]
     NoApiVersion,
     #[error(transparent)]
     ApiVersion(#[from] object::GroupVersionError),

@@ -24,8 +24,8 @@ pub enum WasmError {
     #[error("unsupported WebAssembly module: expected exactly one memory and one table")]
     MemoryOrTableCount,
     #[error(
-        "the module does not import the Go package seaworthy, or was not built with -buildmode=c-shared; \
-         `seaworthy guest build` does both"
+        "the WebAssembly module does not import the Go package `seaworthy`, or was not built with -buildmode=c-shared; \
+         build the module with `seaworthy guest build`"
     )]
     MissingStepExport,
     #[error("{0:#}")]

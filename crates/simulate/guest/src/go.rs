@@ -148,11 +148,13 @@ pub struct Program<'a> {
 pub enum BuildError {
     /// Go is not installed.
     #[error(
-        "command go not found; building a real controller requires Go 1.24 or later (Go 1.26 for Kubernetes 1.36)"
+        "command `go` not found; compiling a controller for the simulation requires Go 1.24 or later (Go 1.26 for Kubernetes 1.36)"
     )]
     NoGo,
     /// A patch does not apply to this version of Go.
-    #[error("{version} is not supported: seaworthy cannot patch its {file} for the simulation")]
+    #[error(
+        "{version} is not supported: the simulation needs a patch to Go's file {file}, and the patch does not apply to this version"
+    )]
     UnknownGo {
         version: String,
         /// The file of the standard library that differs.

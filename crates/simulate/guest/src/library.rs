@@ -33,7 +33,9 @@ pub enum LibraryError {
     #[error("invalid Kubernetes version {0:?}: expected a version such as 1.36.3")]
     Release(String),
     /// The process is not a Kubernetes component.
-    #[error("{0} cannot run real Kubernetes code; only kube-controller-manager and kube-scheduler can")]
+    #[error(
+        "the simulation cannot run the real Kubernetes code of {0}, only that of kube-controller-manager and kube-scheduler"
+    )]
     Component(String),
     #[error(transparent)]
     Build(#[from] BuildError),

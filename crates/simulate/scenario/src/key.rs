@@ -40,7 +40,7 @@ pub struct KeyError {
 pub enum KeySyntaxError {
     #[error("the key is too long")]
     TooLong,
-    #[error("expected SCENARIO@SEED")]
+    #[error("expected SCENARIO@SEED (a scenario name, `@` and the random seed as a number)")]
     MissingSeed,
     #[error("the scenario name is missing")]
     MissingScenario,
@@ -54,7 +54,9 @@ pub enum KeySyntaxError {
     InvalidEscape { text: String },
     #[error("setting {text:?} is incomplete")]
     IncompleteSetting { text: String },
-    #[error("unknown setting {name:?}; expected gate, set, component, with, without, choice, mutant or past")]
+    #[error(
+        "unknown setting {name:?}; expected `gate`, `set`, `component`, `with`, `without`, `choice`, `mutant` or `past`"
+    )]
     UnknownSetting { name: String },
     #[error("feature gate {name} must be true or false, not {value:?}")]
     InvalidGate { name: String, value: String },
@@ -62,9 +64,9 @@ pub enum KeySyntaxError {
     InvalidChoice { text: String },
     #[error("invalid choice value {text:?}")]
     InvalidChoiceValue { text: String },
-    #[error("unknown option {name:?}; expected faultless, fix or load")]
+    #[error("unknown option {name:?}; expected `faultless`, `fix` or `load`")]
     UnknownOption { name: String },
-    #[error("unknown mutant {name:?}")]
+    #[error("unknown mutant {name:?} (a mutant is a deliberate bug that is used to test the simulator)")]
     UnknownMutant { name: String },
 }
 
@@ -294,14 +296,14 @@ mod tests {
 
     #[test]
     fn what_is_no_key_is_told_why() {
-        refuse("k8s-129795", "expected SCENARIO@SEED");
+        refuse("k8s-129795", "expected SCENARIO@SEED (a scenario name, `@` and the random seed as a number)");
         refuse("@1", "the scenario name is missing");
         refuse("a@x", "seed \"x\" is not a number");
         refuse("a@1:12", "\"12\" is not a hexadecimal number of 16 digits");
         refuse("a@1+gate.A=maybe", "feature gate A must be true or false, not \"maybe\"");
         refuse(
             "a@1+swap.A=1",
-            "unknown setting \"swap\"; expected gate, set, component, with, without, choice, mutant or past",
+            "unknown setting \"swap\"; expected `gate`, `set`, `component`, `with`, `without`, `choice`, `mutant` or `past`",
         );
         refuse("a@1+choice.site=1", "invalid choice \"site=1\": expected SITE/ENTITY/OCCURRENCE=VALUE");
         refuse("a@1+set.a=%zz", "\"%zz\" has an invalid percent escape");

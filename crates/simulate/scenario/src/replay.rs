@@ -24,7 +24,7 @@ pub enum ReplayError {
     )]
     Hash { expected: u64, got: u64 },
     /// Two runs of the same key differ, which is a bug in Seaworthy.
-    #[error("the run is not deterministic: {0}")]
+    #[error("the simulated run is not deterministic: {0}")]
     Diverged(Box<Divergence>),
 }
 

@@ -26,7 +26,7 @@ impl Default for Speed {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("invalid speed {0:?}: expected a factor such as 1x or 10x, or max, or step")]
+#[error("invalid speed {0:?}: expected `max`, `step`, or a multiple of real time such as `1x` or `10x`")]
 pub struct ParseSpeedError(String);
 
 impl FromStr for Speed {

@@ -28,13 +28,13 @@ pub enum NavigationError {
     InvalidTime(String),
     #[error("invalid number of changes {0:?}")]
     InvalidCount(String),
-    #[error("{} is after the end of the run ({})", timestamp(*time), timestamp(*end))]
+    #[error("{} is after the end of the simulated run ({})", timestamp(*time), timestamp(*end))]
     AfterEnd { time: Duration, end: Duration },
     #[error("process {process} has no watches in this run; choose one of {}", known.join(", "))]
     UnknownProcess { process: String, known: Vec<String> },
     #[error("unknown command {0:?}\n{HELP}")]
     UnknownCommand(String),
-    #[error("property {property} is not violated in this run")]
+    #[error("cannot stop at a violation: property {property} is not violated in this run")]
     NotViolated { property: String },
     #[error("cannot stop at {what}: expected KIND/NAME of an object that changes in this run, or one of the properties {}", properties.join(", "))]
     UnknownStop { what: String, properties: Vec<String> },

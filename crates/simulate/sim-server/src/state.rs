@@ -32,7 +32,7 @@ pub enum StateError {
     #[error("{}: {source}", path.display())]
     File { path: PathBuf, source: std::io::Error },
     /// Another process uses the directory.
-    #[error("{} is in use by another cluster", .0.display())]
+    #[error("{} is in use by another simulated cluster", .0.display())]
     InUse(PathBuf),
     /// A file was not written by this program, or is damaged.
     #[error("{}, line {line}: {source}", path.display())]
@@ -44,13 +44,15 @@ pub enum StateError {
 pub enum RecordError {
     #[error(transparent)]
     Json(#[from] json::JsonError),
-    #[error("unsupported state format; this version of seaworthy reads format {FORMAT}")]
+    #[error(
+        "the saved cluster state has an unsupported format; this version of seaworthy reads format {FORMAT}"
+    )]
     UnsupportedFormat,
-    #[error("the record has no revision")]
+    #[error("the saved record has no revision number")]
     NoRevision,
-    #[error("the record has no resource")]
+    #[error("the saved record has no resource type")]
     NoResource,
-    #[error("the record has no object with a name")]
+    #[error("the saved record has no object with a name")]
     NoObject,
 }
 

@@ -95,25 +95,27 @@ pub enum PlanError {
     #[error(transparent)]
     Version(#[from] schema::VersionError),
     #[error(
-        "the cluster runs Kubernetes {0}, and only upgrades between {oldest} and {latest} can be rehearsed",
+        "the cluster runs Kubernetes {0}, but Seaworthy can test upgrades only between versions {oldest} and {latest}",
         oldest = KubernetesVersion::OLDEST_SUPPORTED, latest = KubernetesVersion::LATEST
     )]
     Unsupported(ClusterVersion),
     #[error("the Kubernetes version of the cluster is unknown: neither the API server nor a Node reports it")]
     UnknownVersion,
-    #[error("cannot upgrade from {from} to {to}: the target version is older than the cluster")]
+    #[error(
+        "cannot upgrade from {from} to {to}: the target version is older than the cluster's current version"
+    )]
     Downgrade { from: Release, to: Release },
     /// The step with this number needs a command to run on a live cluster.
-    #[error("step {0} of the plan has no command; --live needs `run: COMMAND` in each step")]
+    #[error("step {0} of the upgrade plan has no command; --live needs `run: COMMAND` in each step")]
     MissingCommand(usize),
-    #[error("the plan has no step {number}; its last step is {steps}")]
+    #[error("the upgrade plan has no step {number}; its last step is {steps}")]
     NoSuchStep {
         number: usize,
         /// The number of steps in the plan.
         steps: usize,
     },
     /// The live cluster does not run the version that the plan expects at this step.
-    #[error("step {step} of the plan expects Kubernetes {before}, but the API server reports {runs}")]
+    #[error("step {step} of the upgrade plan expects Kubernetes {before}, but the API server reports {runs}")]
     VersionMismatch {
         step: usize,
         /// The version that the API server reports.
@@ -121,7 +123,7 @@ pub enum PlanError {
         /// The version that the plan expects.
         before: Release,
     },
-    #[error("the plan upgrades node {0}, which the cluster does not have")]
+    #[error("the upgrade plan names node {0}, which does not exist in the cluster")]
     NoSuchNode(String),
 }
 

@@ -8,11 +8,11 @@ use view::View;
 pub enum FormulaError {
     #[error("{0}")]
     Compile(Issues),
-    #[error("the expression must return true or false")]
+    #[error("the CEL expression must return true or false")]
     NotBoolean,
     #[error("{0}")]
     Evaluate(EvalError),
-    #[error("the expression returned a value of the wrong type")]
+    #[error("the CEL expression returned a value of the wrong type")]
     WrongType,
 }
 

@@ -25,7 +25,9 @@ pub struct BrokenSubject {
 /// Why a rule could not be evaluated. This is never a pass.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum EvaluationError {
-    #[error("this rule needs the history of a simulated run and cannot be evaluated on a snapshot")]
+    #[error(
+        "this rule works only in a simulation, because it checks changes over time and not a single snapshot of a cluster"
+    )]
     NeedsHistory,
     #[error(transparent)]
     Unread(Unread),

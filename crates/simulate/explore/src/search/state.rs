@@ -15,18 +15,22 @@ const MARKER: &str = "{\"seaworthySearch\":";
 /// A stored search state could not be parsed.
 #[derive(Debug, thiserror::Error)]
 pub enum StateError {
-    #[error("line {line}: the search state was written by a newer version of seaworthy")]
+    #[error("line {line}: the saved progress of the search was written by a newer version of seaworthy")]
     NewerFormat { line: usize },
-    #[error("line {line}: the search state is truncated or corrupt: {source}")]
+    #[error("line {line}: the saved progress of the search is truncated or corrupt: {source}")]
     Damaged { line: usize, source: serde_json::Error },
 }
 
 /// Two search states cannot be merged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum MergeError {
-    #[error("the results are from another scenario, or from another build of its controllers")]
+    #[error(
+        "the saved search results are from another scenario, or from another build of the scenario's controllers"
+    )]
     DifferentTarget,
-    #[error("the results cover seeds that were already searched; give each machine a different --shard")]
+    #[error(
+        "the saved search results cover random seeds that were already searched; give each machine a different value of --shard"
+    )]
     OverlappingShards,
 }
 

@@ -161,10 +161,12 @@ fn plain(node: &Node<'_>) -> Read<String> {
 pub(super) enum ComponentError {
     #[error("invalid process name {name:?}: use at most 63 lowercase letters, digits, '-' and '.'")]
     InvalidName { name: String },
-    #[error("{name} has no simulated controller; use guest:path/to/module.wasm")]
+    #[error(
+        "Seaworthy has no built-in simulation of {name}; name the compiled controller as `guest:path/to/module.wasm`"
+    )]
     NoModel { name: String },
     #[error(
-        "invalid component {value:?}: expected model, guest:kubernetes@VERSION or guest:path/to/module.wasm"
+        "invalid component {value:?}: expected `model` (simulated controllers), `guest:kubernetes@VERSION` (real Kubernetes controllers) or `guest:path/to/module.wasm` (your controller)"
     )]
     InvalidValue { value: String },
 }

@@ -15,7 +15,7 @@ pub(crate) enum ExpressionError {
     TrailingInput { rest: String, expression: String },
     #[error("the expression is nested too deeply")]
     TooDeep,
-    #[error("missing closing parenthesis")]
+    #[error("missing closing parenthesis in the expression")]
     UnclosedParenthesis,
     #[error("missing closing parenthesis in the call of {function}")]
     UnclosedCall { function: String },
@@ -29,13 +29,13 @@ pub(crate) enum ExpressionError {
     UnknownParameter { name: String, known: Vec<String> },
     #[error("{}", document::unknown("function", name, &FUNCTIONS))]
     UnknownFunction { name: String },
-    #[error("{function} takes one number")]
+    #[error("the function {function} takes one number as its argument")]
     InvalidArguments { function: String },
     #[error("cannot compare {left} with {right}")]
     Incomparable { left: &'static str, right: &'static str },
     #[error("cannot apply {operator} to {left} and {right}")]
     InvalidOperands { left: &'static str, operator: char, right: &'static str },
-    #[error("division by zero, or a number is out of range")]
+    #[error("the expression divides by zero, or a number is out of range")]
     NotFinite,
 }
 
@@ -316,8 +316,8 @@ mod tests {
     #[test]
     fn nonsense_is_refused() {
         check("n + lag", Err("cannot apply + to a number and a duration"));
-        check("n / 0", Err("division by zero, or a number is out of range"));
-        check("(n", Err("missing closing parenthesis"));
+        check("n / 0", Err("the expression divides by zero, or a number is out of range"));
+        check("(n", Err("missing closing parenthesis in the expression"));
         check("n n", Err("unexpected \"n\" in ${n n}"));
         check("log", Err("unknown parameter \"log\"; did you mean \"lag\"?"));
         check("flor(n)", Err("unknown function \"flor\"; did you mean \"floor\"?"));

@@ -88,7 +88,9 @@ pub enum PlanError {
     TooManyNodes(usize),
     #[error("--nodes {0} cannot be combined with --without kubelets, because each node needs a kubelet")]
     NodesWithoutKubelets(usize),
-    #[error("--clock dump: the time of the dump is unknown, because no object has a timestamp")]
+    #[error(
+        "cannot use `--clock dump`: no exported object has a timestamp, so the time of the export is unknown"
+    )]
     NoDumpTime,
 }
 

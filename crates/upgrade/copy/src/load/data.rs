@@ -41,16 +41,18 @@ pub struct VolumeCopy {
 /// Why the data of a PVC was not copied. `command` is `dump`, `mask`, `load` or `check`.
 #[derive(Debug, thiserror::Error)]
 pub enum DataError {
-    #[error("cannot run the {command} command: {source}")]
+    #[error("cannot run the `{command}` command for copying data: {source}")]
     Io { command: &'static str, source: io::Error },
-    #[error("the {command} command failed with {status}")]
+    #[error("the `{command}` command for copying data failed with {status}")]
     Failed { command: &'static str, status: ExitStatus },
-    #[error("the {command} command timed out after {} s and was killed", timeout.as_secs_f64())]
+    #[error("the `{command}` command for copying data timed out after {} s and was killed", timeout.as_secs_f64())]
     TimedOut { command: &'static str, timeout: Duration },
-    #[error("the check command printed nothing")]
+    #[error("cannot verify the copied data, because the `check` command printed nothing")]
     EmptyCheck,
     /// The two check commands printed different results.
-    #[error("the check command printed {in_source:?} for the source, but {in_copy:?} for the copy")]
+    #[error(
+        "the copied data differs: the `check` command printed {in_source:?} for the source, but {in_copy:?} for the copy"
+    )]
     Mismatch { in_source: String, in_copy: String },
 }
 
@@ -188,11 +190,10 @@ mod tests {
         assert_eq!(copied("cat", "wc -l < OUT"), Ok("3".to_owned()));
         assert_eq!(
             copied("head -n1", "wc -l < OUT"),
-            Err("the check command printed \"3\" for the source, but \"1\" for the copy".to_owned())
+            Err("the copied data differs: the `check` command printed \"3\" for the source, but \"1\" for the copy".to_owned())
         );
-        assert!(
-            copied("exit 3", "wc -l < OUT")
-                .is_err_and(|why| why.starts_with("the mask command failed with exit status: 3"))
-        );
+        assert!(copied("exit 3", "wc -l < OUT").is_err_and(|why| {
+            why.starts_with("the `mask` command for copying data failed with exit status: 3")
+        }));
     }
 }

@@ -60,16 +60,18 @@ pub enum LoadError {
     Open(#[from] OpenError),
     /// The copy has no UID for `kube-system`, which identifies a cluster.
     #[error(
-        "the copy lacks the namespace kube-system, whose UID identifies the source cluster; take the copy without --namespace"
+        "cannot identify the source cluster, because the copy lacks the namespace kube-system and its UID; run `seaworthy copy take` again without --namespace"
     )]
     UnknownSource,
     /// The UID of the target's `kube-system` could not be read.
     #[error(
-        "cannot verify that the target is not the source cluster, because its namespace kube-system could not be read: {0}"
+        "cannot verify that the target cluster differs from the source cluster, because the target's namespace kube-system could not be read: {0}"
     )]
     UnknownTarget(#[source] Box<RequestError>),
     /// The target is the cluster from which the copy was taken.
-    #[error("the target is the cluster that the copy was taken from; use the --context of another cluster")]
+    #[error(
+        "cannot load a copy into the cluster that the copy was taken from; select another cluster with --context"
+    )]
     SameCluster,
 }
 

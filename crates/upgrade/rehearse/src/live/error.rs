@@ -20,7 +20,7 @@ pub enum UpgradeError {
     /// A node could not be drained. Its previous cordon state has been restored.
     #[error(transparent)]
     Drain(StepError),
-    #[error("the plan forbids an eviction, so the node was not drained")]
+    #[error("the node was not drained, because the upgrade plan forbids evicting one of the node's pods")]
     EvictionForbidden,
     #[error("cannot read the logs of {part} {node}: {source}")]
     KnownLogErrors { part: String, node: String, source: ClientError },

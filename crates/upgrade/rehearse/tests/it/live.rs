@@ -289,12 +289,15 @@ fn a_plan_for_a_real_cluster_says_how_each_part_is_upgraded() {
     let plan = Plan::parse("plan.yaml", &without).expect("a plan");
     let refused =
         |first| plan.check_live(first, "v1.35.2").expect_err("not a plan for a real cluster").to_string();
-    assert!(refused(1).starts_with("step 2 of the plan has no command"), "{}", refused(1));
-    assert_eq!(refused(4), "the plan has no step 4; its last step is 3");
+    assert!(refused(1).starts_with("step 2 of the upgrade plan has no command"), "{}", refused(1));
+    assert_eq!(refused(4), "the upgrade plan has no step 4; its last step is 3");
     let plan = Plan::parse("plan.yaml", PLAN).expect("a plan");
     assert_eq!(plan.check_live(2, "v1.36.3"), Ok(()));
     let elsewhere = plan.check_live(1, "v1.37.0").expect_err("another cluster").to_string();
-    assert_eq!(elsewhere, "step 1 of the plan expects Kubernetes 1.35, but the API server reports v1.37.0");
+    assert_eq!(
+        elsewhere,
+        "step 1 of the upgrade plan expects Kubernetes 1.35, but the API server reports v1.37.0"
+    );
     let empty = PLAN.replace("run: sell", "run: ' '");
     assert!(
         Plan::parse("plan.yaml", &empty)

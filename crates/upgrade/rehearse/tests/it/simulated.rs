@@ -233,7 +233,7 @@ fn an_upgrade_leads_forward_one_minor_at_a_time() {
     let error = play(cluster(), "1.36", "1.35").unwrap_err();
     assert_eq!(
         error.to_string(),
-        "cannot upgrade from 1.36 to 1.35: the target version is older than the cluster"
+        "cannot upgrade from 1.36 to 1.35: the target version is older than the cluster's current version"
     );
 }
 
@@ -403,7 +403,7 @@ fn a_plan_is_printed_edited_and_read_again() {
     let mut elsewhere = plan;
     elsewhere.steps[2].part = ClusterPart::Nodes(vec!["n9".to_owned()]);
     let error = rehearse(&view, &elsewhere, 1..2, &|_| None, &|_| {}).unwrap_err();
-    assert_eq!(error.to_string(), "the plan upgrades node n9, which the cluster does not have");
+    assert_eq!(error.to_string(), "the upgrade plan names node n9, which does not exist in the cluster");
 }
 
 #[test]

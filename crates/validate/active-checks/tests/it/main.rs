@@ -7,8 +7,9 @@ const HEAD: &str = "\
 
 # Active checks
 
-What each check of `seaworthy check --active` tests, and the objects that it creates and deletes again.
-[Run active checks](../guides/active-checks.md) explains how to use them.
+`seaworthy check --active` tests a cluster by creating temporary objects, which Seaworthy deletes afterwards.
+This page lists what each active check tests and creates.
+[Run active checks](../guides/active-checks.md) explains how to use these checks.
 ";
 
 #[test]
@@ -20,7 +21,7 @@ fn the_list_of_active_checks_is_up_to_date() {
             format!("| [`{code}`](codes/{code}.md) | {} | {} |\n", code.outcome(), code.meaning())
         });
         format!(
-            "\n## {}\n\nChecks that {}.\n\nCreates {}.\n\n| Code | Severity | Meaning |\n|---|---|---|\n{}",
+            "\n## {}\n\nThis check verifies that {}.\n\nThe check creates {}.\n\n| Code | Severity | Meaning |\n|---|---|---|\n{}",
             check.name,
             check.proves,
             check.makes,

@@ -7,16 +7,18 @@ const HEAD: &str = "\
 
 # Probe protocols
 
-The targets that `seaworthy probe` supports. `seaworthy probe --list` prints the same information, and
+This page lists the kinds of servers and devices that `seaworthy probe` can test. `seaworthy probe --list` prints the same list, and
 [Probe dependencies](../guides/probes.md) has examples.
 
-Options go in the URL's query string, as in `'kafka://bus.shop?brokers=3&tls=true'`. A leading `jdbc:` and a driver suffix
-such as `postgresql+asyncpg:` are accepted, so you can pass an application's connection string as `env:NAME`.
+Put the options of a probe in the query string of the server's URL, as in `'kafka://bus.shop?brokers=3&tls=true'`.
+
+You can use an application's connection string as the URL, because Seaworthy accepts the prefix `jdbc:` and a driver name such as
+`postgresql+asyncpg:`. To read the URL from the environment variable NAME, pass `env:NAME`.
 ";
 
 fn section(names: &[&str], proves: &str, query: Option<&str>, options: &[(&str, &str)]) -> String {
-    let mut text = format!("\n## {}\n\nChecks that {proves}.\n", names.join(", "));
-    text.extend(query.map(|query| format!("\n`--query` is {query}.\n")));
+    let mut text = format!("\n## {}\n\nThe probe checks that {proves}.\n", names.join(", "));
+    text.extend(query.map(|query| format!("\nThe value of `--query` is {query}.\n")));
     if !options.is_empty() {
         text.push_str("\n| Option | Value |\n|---|---|\n");
         text.extend(options.iter().map(|(name, meaning)| format!("| `{name}` | {meaning} |\n")));
