@@ -14,10 +14,10 @@ pub(crate) const EXIT_CODES: &str = "\
 Exit codes:
   0  No failures. There may be warnings.
   1  At least one failure was found, or a warning with --strict.
-  2  The command line or a file that it names is invalid.
+  2  The command line or an input file is invalid.
   3  Something could not be checked, for example an unreachable cluster.
   4  Internal error: a bug in Seaworthy.
-If several apply, the first of 4, 2, 1 and 3 is returned.";
+If several codes apply, the order of priority is 4, 2, 1, 3.";
 
 /// kubectl's flags that may come before the command, and whether each takes a value.
 const LEADING_FLAGS: [(&str, bool); 9] = [
@@ -40,11 +40,11 @@ const OFFLINE_COMMANDS: [&str; 4] = ["version", "completion", "explain", "codes"
 #[command(name = "seaworthy", version, max_term_width = 80)]
 #[command(subcommand_required = true, arg_required_else_help = true)]
 pub(crate) struct Cli {
-    /// When to use colors. With auto, NO_COLOR turns them off
+    /// When to use colors in the output. With auto, the environment variable NO_COLOR turns colors off
     #[arg(long, global = true, value_name = "WHEN", default_value = "auto", help_heading = "Output")]
     pub color: ColorChoice,
 
-    /// Hide progress. If the report goes to a file, print nothing
+    /// Hide progress messages. If the report is written to a file, print nothing
     #[arg(long, short, global = true, conflicts_with = "verbose", help_heading = "Output")]
     pub quiet: bool,
 
@@ -168,9 +168,9 @@ fn move_leading_flags(root: &clap::Command, arguments: Vec<OsString>) -> Result<
     if command.get_name() == "up" && !moved.is_empty() {
         // `up --kubeconfig FILE` would overwrite the kubeconfig of a real cluster.
         return Err(Failure::usage(
-            "`up` starts a simulated cluster, and takes no connection flags before the command",
+            "connection flags such as --context cannot come before `up`, because `up` starts its own simulated cluster",
         )
-        .hint("to choose the kubeconfig file that it writes, run `seaworthy up --kubeconfig FILE`"));
+        .hint("to choose the kubeconfig file that `up` writes, run `seaworthy up --kubeconfig FILE`"));
     }
     if command.has_subcommands() || OFFLINE_COMMANDS.contains(&command.get_name()) {
         moved.clear();

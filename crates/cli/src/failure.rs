@@ -116,7 +116,7 @@ fn classify(error: &SourceError) -> (ProblemKind, Vec<String>) {
             "pass .yaml, .yml or .json manifests, or the output of a command such as `kubectl get pods -A -o json`",
         ),
         SourceError::TooLarge { .. } => {
-            (CouldNotLook, "split the input into smaller files, or pass a part of it")
+            (CouldNotLook, "split the input into smaller files, or pass only a part of the input")
         }
         SourceError::Open(OpenError::NoKubeconfig { .. }) => (
             Usage,
@@ -167,10 +167,12 @@ fn unreachable(context: &str, error: Option<&ConnectError>) -> Vec<String> {
         Some(Proxy { .. }) => {
             "check the proxy settings: proxy-url in the kubeconfig, HTTPS_PROXY and NO_PROXY"
         }
-        Some(InvalidProxyVariable { .. }) => "set the variable to the URL of a proxy, or unset it",
+        Some(InvalidProxyVariable { .. }) => {
+            "set the proxy environment variable to the URL of a proxy, or unset the variable"
+        }
         Some(Refused) => "check that the cluster is running, and that any VPN or tunnel to it is connected",
         Some(Dns { .. }) => {
-            "check the server's host name in the kubeconfig, and that any VPN to it is connected"
+            "check the server's host name in the kubeconfig, and that any VPN to the server is connected"
         }
         Some(Tls(UnknownAuthority)) => {
             "check that certificate-authority or certificate-authority-data in the kubeconfig is this cluster's CA"

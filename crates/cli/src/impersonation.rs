@@ -13,11 +13,11 @@ static SELECTED: OnceLock<Impersonation> = OnceLock::new();
 
 #[derive(Args, Debug)]
 struct ImpersonationArgs {
-    /// Impersonate this user, or a ServiceAccount as system:serviceaccount:NAMESPACE:NAME
+    /// The user to impersonate, as with kubectl --as. For a ServiceAccount, pass system:serviceaccount:NAMESPACE:NAME
     #[arg(long = "as", value_name = "USER", value_parser = clap::builder::NonEmptyStringValueParser::new())]
     as_user: Option<String>,
 
-    /// Impersonate this group. Needs --as, and can be repeated
+    /// A group to impersonate, as with kubectl --as-group. Requires --as. Can be repeated
     #[arg(long, value_name = "GROUP", requires = "as_user")]
     as_group: Vec<String>,
 }

@@ -13,15 +13,16 @@ use std::path::Path;
 #[derive(Args, Debug)]
 #[command(group(ArgGroup::new("receivers").multiple(true)))]
 pub(crate) struct NotifyArgs {
-    /// Post the result to Slack; REF is env:NAME or file:PATH with the URL of an incoming webhook
+    /// Post the result to a Slack incoming webhook. Pass the webhook URL in an environment variable (env:NAME) or a
+    /// file (file:PATH)
     #[arg(long, value_name = "REF", group = "receivers", help_heading = "Notifications")]
     slack: Option<String>,
 
-    /// Post the result as JSON; REF is env:NAME or file:PATH with the URL
+    /// Post the result as JSON to a URL. Pass the URL in an environment variable (env:NAME) or a file (file:PATH)
     #[arg(long, value_name = "REF", group = "receivers", help_heading = "Notifications")]
     webhook: Option<String>,
 
-    /// When to post to --slack and --webhook
+    /// When to send the notifications of --slack and --webhook
     #[arg(
         long,
         value_name = "WHEN",
@@ -61,7 +62,7 @@ fn receiver(kind: ReceiverKind, reference: &str) -> Result<Receiver, Failure> {
     let flag = format!("--{}", kind.as_str());
     let url = host::secret::resolve(reference, Path::new(".")).map_err(|error| match error {
         SecretError::NotAReference => {
-            Failure::usage(format!("{flag} takes env:NAME or file:PATH, because a webhook URL is a secret"))
+            Failure::usage(format!("{flag} takes env:NAME or file:PATH, because a webhook URL is a secret and must not be on the command line"))
                 .hint(format!("put the URL in an environment variable, and use {flag} env:WEBHOOK_URL"))
         }
         error => Failure::usage(format!("{flag}: {error}")),

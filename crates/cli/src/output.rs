@@ -30,14 +30,14 @@ const KUBECTL_FORMATS: [&str; 12] = [
 #[derive(Args, Debug)]
 #[command(next_help_heading = "Output")]
 pub(crate) struct OutputArgs {
-    /// The format of the report [default: text, or the format of the -o file's extension]
+    /// The format of the report [default: text, or the format that matches the extension of the output file]
     #[arg(long, value_name = "FORMAT")]
     format: Option<Format>,
 
-    /// A format to print (-o json), or a file to write (-o report.html). Can be repeated
+    /// Print the report in a format (-o json), or write the report to a file (-o report.html). Can be repeated
     ///
-    /// The extension of a file selects its format: .json, .yaml, .xml (JUnit), .html, .md, .sarif or .prom. Other files
-    /// get text. For a file that is named like a format, write ./json.
+    /// The extension of a file selects its format: .json, .yaml, .xml (JUnit), .html, .md, .sarif or .prom. With any
+    /// other extension, the format is text. To write a file whose name is a format, such as json, pass -o ./json.
     #[arg(long, short, value_name = "FORMAT|FILE")]
     output: Vec<PathBuf>,
 }
@@ -49,15 +49,15 @@ pub(crate) enum Format {
     Text,
     /// One line per finding
     Compact,
-    /// For scripts
+    /// The report as JSON, for scripts
     Json,
-    /// The same fields as json
+    /// The report as YAML, with the same fields as JSON
     Yaml,
     /// JUnit XML, with one test case per check
     Junit,
     /// A self-contained web page
     Html,
-    /// For a pull request or a CI job summary
+    /// Markdown, for a pull request or a CI job summary
     Markdown,
     /// SARIF 2.1.0, for code scanning
     Sarif,
@@ -112,7 +112,7 @@ pub(crate) fn validate(matches: &ArgMatches) -> Result<(), Failure> {
     let format = leaf.try_get_one::<Format>("format").ok().flatten().filter(is_given).copied();
     match printed[..] {
         [value] if matches.subcommand_name() == Some("copy") => Err(Failure::usage(format!(
-            "-o {0}: for this command, -o is the archive to write",
+            "-o {0}: for `seaworthy copy`, -o is the archive to write, not the format of the report",
             value.display()
         ))
         .hint(format!("to print the report in this format, pass --format {}", value.display()))
@@ -122,14 +122,14 @@ pub(crate) fn validate(matches: &ArgMatches) -> Result<(), Failure> {
             first.display(),
             second.display()
         ))
-        .hint("write all formats but one to files, as in -o json -o report.html")),
+        .hint("print only one format, and write the other formats to files, as in -o json -o report.html")),
         _ if format.is_some() && values.len() > 1 => {
             Err(Failure::usage("--format cannot be used with more than one -o")
                 .hint("remove --format; the extension of each file selects its format"))
         }
         [value] if format.is_some() && format != Format::named(value) => {
             Err(Failure::usage(format!("--format and -o {} select different formats", value.display()))
-                .hint("remove one of them")
+                .hint("remove either --format or -o")
                 .hint(as_file(value)))
         }
         _ => Ok(()),

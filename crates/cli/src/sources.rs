@@ -31,13 +31,13 @@ pub(crate) struct SourceArgs {
     #[arg(long, conflicts_with_all = ["manifests", "context"])]
     current_cluster: bool,
 
-    /// Read manifests or a dump (the output of kubectl get -o yaml or -o json) from a file, a directory, an archive,
-    /// or - for stdin. Can be repeated
+    /// Read objects from files instead of a cluster: manifests, or the output of kubectl get -o yaml or -o json. PATH
+    /// is a file, a directory, an archive, or - for stdin. Can be repeated
     #[arg(long, short = 'f', visible_alias = "filename", value_name = "PATH")]
     manifests: Vec<PathBuf>,
 
-    /// Compute ages and timeouts at this time (RFC 3339) [default: the API server's time, or the newest timestamp in
-    /// the files]
+    /// Treat this time (RFC 3339) as the current time when computing ages and timeouts [default: the API server's time,
+    /// or the newest timestamp in the files]
     #[arg(long, value_name = "TIME", value_parser = parse_time)]
     at: Option<Time>,
 
@@ -45,7 +45,7 @@ pub(crate) struct SourceArgs {
     #[arg(long, short, value_name = "NAME", action = ArgAction::Set, value_parser = parse_namespace)]
     namespace: Vec<String>,
 
-    /// Use all namespaces. This is the default; as in kubectl, it overrides --namespace
+    /// Use all namespaces, which is the default. As in kubectl, this flag overrides --namespace
     #[arg(long, short = 'A')]
     all_namespaces: bool,
 
@@ -56,7 +56,10 @@ pub(crate) struct SourceArgs {
 
 fn parse_namespace(text: &str) -> Result<String, String> {
     if text.contains(',') {
-        return Err("this command takes only one namespace; `seaworthy check` takes several".to_owned());
+        return Err(
+            "this command takes only one namespace; only `seaworthy check` accepts several namespaces"
+                .to_owned(),
+        );
     }
     Ok(text.trim().to_owned())
 }

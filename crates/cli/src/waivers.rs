@@ -33,11 +33,13 @@ const COMMANDS: [&[&str]; 11] = [
 
 #[derive(Args, Debug)]
 pub(crate) struct WaiverArgs {
-    /// Report findings with this code, but exclude them from the exit code, as in NODE_CORDONED="planned maintenance" (repeatable)
+    /// Accept the findings with this code: they stay in the report, but do not affect the exit code. Example:
+    /// NODE_CORDONED="planned maintenance". Can be repeated
     #[arg(long, value_name = "CODE=REASON", help_heading = "Checks")]
     waive: Vec<String>,
 
-    /// Read waivers from a YAML file; each has a code, an object pattern, a reason, an owner and an expiry date
+    /// Read waivers (exceptions that accept known findings) from a YAML file. Each waiver has a finding code, an object
+    /// pattern, a reason, an owner and an expiry date
     #[arg(long, value_name = "FILE", help_heading = "Checks")]
     waivers: Option<PathBuf>,
 }
@@ -91,7 +93,7 @@ impl WaiverArgs {
     pub(crate) fn codes(&self) -> Result<Vec<(Code, String)>, Failure> {
         let parse = |setting: &String| match code_and_value("--waive", setting)? {
             (code, "") => Err(Failure::usage(format!("--waive {setting}: the reason is missing"))
-                .hint(format!("add why the findings are accepted: --waive {code}=REASON"))),
+                .hint(format!("add the reason for accepting the findings: --waive {code}=REASON"))),
             (code, reason) => Ok((code, reason.to_owned())),
         };
         self.waive.iter().map(parse).collect()

@@ -20,7 +20,7 @@ Examples:
   # List the built-in workflows
   seaworthy catalog list
 
-  # Run one of them on the staging cluster
+  # Run a built-in workflow on the staging cluster
   seaworthy catalog run pod-health --context staging";
 
 const LIST_EXAMPLES: &str = "\
@@ -44,7 +44,7 @@ Examples:
   # Print a workflow with its parameters and steps
   seaworthy catalog show pod-health
 
-  # Print the ServiceAccount and RBAC roles that it needs in a cluster
+  # Print the ServiceAccount and RBAC roles that a workflow needs
   seaworthy catalog show pod-health --rbac -n testkube";
 
 /// List, show, run and verify the built-in workflows
@@ -69,8 +69,8 @@ enum CatalogCommand {
     Show(ShowArgs),
     /// Run built-in workflows
     ///
-    /// This is the same as "seaworthy workflow run", with names from "seaworthy catalog list" instead of files. Some workflows
-    /// change the cluster; read them first with "seaworthy catalog show".
+    /// This command works like "seaworthy workflow run", but takes workflow names from "seaworthy catalog list" instead
+    /// of files. Some workflows change the cluster, so read a workflow with "seaworthy catalog show" before you run it.
     #[command(after_help = format!("{RUN_EXAMPLES}\n\n{EXIT_CODES}"))]
     #[command(mut_arg("files", |arg| arg.value_name("NAME").help("The names of the workflows")))]
     Run(Box<RunArgs>),
@@ -92,11 +92,12 @@ struct ShowArgs {
     #[arg(long, short, value_name = "NAME", default_value = "default", requires = "rbac")]
     namespace: String,
 
-    /// Set a parameter as for the real run, because the roles depend on it (repeatable)
+    /// Set a parameter of the workflow. Use the same value as when you run the workflow, because the RBAC roles depend
+    /// on the parameters. Can be repeated
     #[arg(long, value_name = "NAME=VALUE", value_parser = workflow::parse_pair, requires = "rbac")]
     config: Vec<(String, String)>,
 
-    /// Use this Seaworthy image in the workflow; it must have a digest
+    /// The Seaworthy container image to use in the printed workflow. The image name must include a digest
     #[arg(long, value_name = "NAME@DIGEST", conflicts_with = "rbac")]
     image: Option<String>,
 }
@@ -186,7 +187,7 @@ fn show(args: &ShowArgs) -> Result<String, Failure> {
     if !image.contains("@sha256:") {
         let failure = Failure::usage(format!("--image {image} has no digest"));
         return Err(failure.hint(
-            "use NAME@sha256:DIGEST; get the digest with: podman inspect --format '{{.Digest}}' IMAGE",
+            "pass the image as NAME@sha256:DIGEST; to get the digest, run: podman inspect --format '{{.Digest}}' IMAGE",
         ));
     }
     Ok(entry.text_with_image(image))

@@ -52,8 +52,8 @@ Examples:
 /// By default, check reads the cluster of the current kubeconfig context, and needs only the RBAC verb list. If it cannot
 /// read a resource, the checks that need that resource report an error, not a pass.
 ///
-/// With -f it reads files instead. They can contain any part of a cluster, down to a single pod. The report names the
-/// kinds that the checks needed and the files did not contain.
+/// With -f, check reads files instead of a cluster. The files can contain any part of a cluster, even a single pod. The
+/// report lists the kinds of objects that the checks needed but did not find in the files.
 #[derive(Args, Debug)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
 #[command(mut_arg("context", |context| {
@@ -72,8 +72,8 @@ pub(crate) struct CheckArgs {
     #[command(flatten)]
     selection: SelectionArgs,
 
-    /// Report only these checks, finding codes or Kubernetes reasons, separated by commas, as in
-    /// pod-health,ROUTE_NO_ENDPOINTS,OOMKilled. --list shows the checks and codes
+    /// Report only these checks, finding codes or Kubernetes reasons, separated by commas. Example:
+    /// pod-health,ROUTE_NO_ENDPOINTS,OOMKilled. To see all checks and codes, use --list
     #[arg(
         long,
         value_name = "CHECK|CODE",
@@ -84,7 +84,7 @@ pub(crate) struct CheckArgs {
     )]
     only: Vec<String>,
 
-    /// Run only the checks of these layers, separated by commas
+    /// Run only the checks for these areas of the cluster (layers), separated by commas
     #[arg(
         long,
         value_name = "LAYER",
@@ -94,7 +94,7 @@ pub(crate) struct CheckArgs {
     )]
     layer: Vec<Layer>,
 
-    /// Run only the rules of these stages, separated by commas
+    /// Run only the rules that are most relevant at these stages of a cluster's life, separated by commas
     #[arg(
         long,
         value_name = "STAGE",
@@ -119,7 +119,8 @@ pub(crate) struct CheckArgs {
     #[command(flatten)]
     waivers: WaiverArgs,
 
-    /// An earlier dump of the same cluster. Container restarts are counted since that dump instead of estimated
+    /// The path of an earlier dump (exported objects) of the same cluster. With this dump, Seaworthy counts recent
+    /// container restarts exactly instead of estimating them
     #[arg(long, value_name = "PATH", help_heading = "Checks")]
     previous: Option<PathBuf>,
 
@@ -128,7 +129,7 @@ pub(crate) struct CheckArgs {
     #[arg(long, value_name = "FILE", help_heading = "Checks")]
     baseline: Option<PathBuf>,
 
-    /// Save the report as the --baseline of later runs
+    /// Save the report in this file, so that later runs can compare their findings with it by using --baseline
     #[arg(long, value_name = "FILE", help_heading = "Checks")]
     save_baseline: Option<PathBuf>,
 
@@ -144,15 +145,15 @@ pub(crate) struct CheckArgs {
     )]
     watch: Option<Duration>,
 
-    /// Do not read Secrets. TLS certificates and references to Secrets are then not checked
+    /// Do not read Secrets. The checks of TLS certificates and of references to Secrets are skipped
     #[arg(long, conflicts_with = "manifests", help_heading = "Checks")]
     without_secrets: bool,
 
-    /// Exit with 1 on warnings, too
+    /// Exit with code 1 for warnings as well as for failures
     #[arg(long, help_heading = "Checks")]
     strict: bool,
 
-    /// List the checks with their resources, parameters and finding codes, and exit
+    /// List each check with the resources that it reads, its parameters and its finding codes, and exit
     #[arg(long, help_heading = "Checks")]
     list: bool,
 
@@ -222,8 +223,10 @@ pub(super) fn run(args: &CheckArgs, console: &Console) -> Result<CommandOutput, 
     let wanted = only::checks(&only, &args.layer, is_due)?;
     let names = names(args, &only, &wanted);
     if names.is_empty() {
-        return Err(Failure::usage("none of the selected rules belongs to this --stage")
-            .hint("`seaworthy check --list -o json` shows the stages of each rule"));
+        return Err(Failure::usage(
+            "nothing to check: none of the selected rules belongs to the stage given with --stage",
+        )
+        .hint("`seaworthy check --list -o json` shows the stages of each rule"));
     }
     let parameters = parameters(&args.param)?;
     let severities = severities(&args.severity)?;
@@ -255,18 +258,29 @@ pub(super) fn run(args: &CheckArgs, console: &Console) -> Result<CommandOutput, 
         return watch::run(args, &plan, baseline, every, console);
     }
     let (report, _) = run_once(args, &plan, baseline.as_ref(), console)?;
-    if let Some(path) = &args.save_baseline {
-        baseline::save(&report, path)?;
-    }
     Ok(CommandOutput::Report(Box::new(report)))
 }
 
 impl CheckArgs {
+    /// Writes `--save-baseline`. After a failed notification it does not, so that the next run reports the same
+    /// findings as new.
+    pub(super) fn save_baseline(&self, report: &Report, is_delivered: bool) -> Result<(), Failure> {
+        match &self.save_baseline {
+            Some(path) if is_delivered => baseline::save(report, path)?,
+            Some(path) => crate::output::print_stderr(&format!(
+                "note: the baseline {} was not written, so that the next run sends the notification again",
+                path.display()
+            )),
+            None => {}
+        }
+        Ok(())
+    }
+
     /// Returns whether `--output` names the baseline, and this report must not replace it.
-    pub(super) fn must_keep_baseline_at_output(&self, report: &Report) -> bool {
+    pub(super) fn must_keep_baseline_at_output(&self, report: &Report, is_delivered: bool) -> bool {
         self.baseline.as_deref().or(self.save_baseline.as_deref()).is_some_and(|old| {
             self.output.files().any(|output| host::files::is_same_file(output, old))
-                && !baseline::may_replace(report, old)
+                && !(is_delivered && baseline::may_replace(report, old))
         })
     }
 }
@@ -347,6 +361,7 @@ fn examine(
     }
     let hidden = scope.filter(&mut results)?;
     set_severities(results.iter_mut().flat_map(|result| &mut result.findings), severities);
+    draft.notes.extend(scope.unready_pods_note(&results).filter(|_| names.contains(&"pod-health")));
     let mut chapter = Chapter::of_checks("check", "Health checks", results);
     waivers.apply(&mut chapter, loaded.view.latest());
     // A run says nothing about the findings of other clusters, namespaces and objects.

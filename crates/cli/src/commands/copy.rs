@@ -61,7 +61,7 @@ enum CopyCommand {
 /// The cluster is only read. The archive also records the served API versions, the resources that could not be read,
 /// and the kubelet settings if RBAC allows `get` on nodes/proxy.
 ///
-/// The archive is a Velero backup. Pass it to other seaworthy commands with -f.
+/// The archive has the format of a Velero backup. Other seaworthy commands can read the archive with -f.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
@@ -74,7 +74,8 @@ struct TakeArgs {
     #[command(flatten)]
     to: OutputFile,
 
-    /// Include the values of Secrets [default: only their keys and certificates]
+    /// Include the values of Secrets in the archive. By default, only the key names and the certificates in Secrets are
+    /// saved
     #[arg(long)]
     secrets: bool,
 
@@ -85,19 +86,20 @@ struct TakeArgs {
 /// Where a copy goes.
 #[derive(Args, Debug)]
 struct OutputFile {
-    /// Archive to write; a directory such as backups/prod/ gets the files that Velero needs for a restore
+    /// The archive file to write. If you pass a directory, such as backups/prod/, Seaworthy writes the files that
+    /// Velero needs for a restore
     #[arg(long, short, value_name = "FILE")]
     output: PathBuf,
 }
 
-/// Show what a copy contains and what is missing
+/// Show what a cluster archive contains and what is missing
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
   # Count the objects in an archive by resource
   seaworthy copy show prod.tar.gz
 
-  # Print the same as JSON
+  # Print the object counts as JSON
   seaworthy copy show prod.tar.gz --format json")]
 struct ShowArgs {
     /// Archive to read
@@ -105,7 +107,7 @@ struct ShowArgs {
     copy: PathBuf,
 }
 
-/// Replace names in a copy
+/// Replace names in a copy of a cluster's objects
 ///
 /// Names are replaced in every key and value of every object, also inside base64 and gzip data such as Helm
 /// releases. Only whole words match: "shop" matches in "shop-db.example", but not in "workshop".
@@ -118,11 +120,13 @@ Examples:
   # Copy a live cluster and rename its objects in one step
   seaworthy copy rename --context prod --map names.yaml -o stage.tar.gz")]
 struct RenameArgs {
-    /// YAML file of kind Names, with a list `names: [{from: OLD, to: NEW}]`
+    /// The YAML file that maps old names to new names. The file has `kind: Names` and a list `names: [{from: OLD, to:
+    /// NEW}]`
     #[arg(long, value_name = "FILE")]
     map: PathBuf,
 
-    /// Include the values of Secrets from a live cluster or manifests; values in an archive are always kept
+    /// Include the values of Secrets when the input is a live cluster or manifests. When the input is an archive, its
+    /// Secret values are always kept
     #[arg(long)]
     secrets: bool,
 
@@ -133,11 +137,12 @@ struct RenameArgs {
     source: SourceArgs,
 }
 
-/// Replace all names in a copy with pseudonyms
+/// Replace all names in a cluster copy with pseudonyms
 ///
 /// Every word that is not a Kubernetes term gets the same pseudonym everywhere, so selectors and references still
-/// match. IP addresses are replaced and keep their subnet structure, certificates keep their dates, and the values
-/// of Secrets are removed. Numbers, sizes and times are kept, so a person who knows the cluster may recognize it.
+/// match. IP addresses are replaced but keep their subnet structure. Certificates keep their dates. The values of
+/// Secrets are removed. Numbers, sizes and times are not changed, so a person who knows the cluster may still recognize
+/// it.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
@@ -150,7 +155,8 @@ struct AnonymizeArgs {
     #[command(flatten)]
     to: OutputFile,
 
-    /// File with a key of at least 16 bytes; the same key gives the same pseudonyms [default: a random key]
+    /// A file with a secret key of at least 16 bytes, from which the pseudonyms are derived. The same key always gives
+    /// the same pseudonyms [default: a random key]
     #[arg(long, value_name = "FILE")]
     key: Option<PathBuf>,
 
@@ -158,13 +164,13 @@ struct AnonymizeArgs {
     source: SourceArgs,
 }
 
-/// Load a copy into another cluster
+/// Create the objects of an archive in another cluster
 ///
 /// Creates the objects in the target cluster and waits until the workloads are ready. Existing objects are not changed.
 ///
-/// To protect the source cluster, Jobs are skipped, CronJobs are suspended, LoadBalancer Services become ClusterIP,
-/// and references to DNS names, cloud roles and disks are removed. Webhooks and APIServices are created last, and
-/// only if their Services have ready endpoints.
+/// Seaworthy changes the objects so that they cannot affect the original cluster: Jobs are skipped, CronJobs are
+/// suspended, LoadBalancer Services become ClusterIP, and references to DNS names, cloud roles and disks are removed.
+/// Webhooks and APIServices are created last, and only if their Services have ready endpoints.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
@@ -186,11 +192,13 @@ struct LoadArgs {
     #[arg(long, value_name = "FILE")]
     kubeconfig: Option<PathBuf>,
 
-    /// YAML file of kind Data, with the commands that dump and load the data of each PVC
+    /// Also copy the data in PVCs. FILE is a YAML file with `kind: Data` that lists your commands to export and import
+    /// the data of each PVC
     #[arg(long, value_name = "FILE")]
     data: Option<PathBuf>,
 
-    /// How long to wait until the workloads are ready; exit code 1 if one is not
+    /// How long to wait for the loaded workloads to become ready. If a workload is not ready in time, the exit code is
+    /// 1
     #[arg(long, value_name = "DURATION", default_value = "5m", value_parser = parse_duration)]
     timeout: Duration,
 
@@ -201,8 +209,8 @@ struct LoadArgs {
 
 /// Compare two clusters or copies
 ///
-/// Shows the differences that affect an upgrade test, such as versions, webhooks, PDBs and workloads. Use it to
-/// learn whether a rehearsal on staging is valid for production.
+/// Shows the differences that affect an upgrade test, such as versions, webhooks, PDBs and workloads. Use this command
+/// to learn whether the result of an upgrade test on staging also applies to production.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
@@ -253,8 +261,8 @@ fn read_cluster(config: &ClientConfig, options: &Options<'_>) -> Result<Loaded, 
 
 fn take(args: &TakeArgs, console: &Console) -> Result<Report, Failure> {
     if args.source.live().is_none() {
-        return Err(Failure::usage("copy take needs a live cluster, but -f selects files")
-            .hint("use --context or --kubeconfig; other commands can read these files directly with -f"));
+        return Err(Failure::usage("copy take needs a live cluster, and cannot read files with -f")
+            .hint("select a cluster with --context or --kubeconfig; files need no copy, because other commands read them directly with -f"));
     }
     let options = Options { secrets: args.secrets, ..Options::default() };
     let loaded = args.source.read_by(read_cluster, console, &options)?;
@@ -335,7 +343,9 @@ fn anonymize(args: &AnonymizeArgs, console: &Console) -> Result<Report, Failure>
         return Err(Failure::internal(format!(
             "nothing was written, because these words could not be anonymized: {leaked}"
         ))
-        .hint("replace them with seaworthy copy rename, then anonymize the result"));
+        .hint(
+            "replace the listed words by using `seaworthy copy rename`, then anonymize the renamed archive",
+        ));
     }
     let objects = new.objects.iter().map(|(resource, object)| (resource, object));
     let written = write(&args.to.output, objects, &new.record, console)?;

@@ -25,11 +25,12 @@ Examples:
 
 /// List and verify reproductions of known Kubernetes bugs
 ///
-/// Each bug is a built-in scenario: `seaworthy simulate NAME` fails, and passes with --fixed. The output is a Markdown table.
+/// Each known bug has a built-in scenario that reproduces it. `seaworthy simulate NAME` shows the bug, and `seaworthy
+/// simulate NAME --fixed` passes. The output of `seaworthy corpus` is a Markdown table.
 #[derive(Args, Debug)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
 pub(crate) struct CorpusArgs {
-    /// Scenarios to include [default: all]
+    /// The names of the built-in bug scenarios to list or run [default: all]
     #[arg(value_name = "NAME")]
     names: Vec<String>,
 
@@ -37,22 +38,26 @@ pub(crate) struct CorpusArgs {
     #[arg(long)]
     models: bool,
 
-    /// Run each scenario with these seeds; it must fail without its fix and pass with it
+    /// Verify that each scenario fails without its bug fix and passes with the fix, once per random seed. N means seeds
+    /// 1 to N, and A..B means seeds A to B-1
     #[arg(long, value_name = "N|A..B", value_parser = super::simulate::seeds)]
     seeds: Option<Range<u64>>,
 
-    /// Remove each scenario's faults, and let each strategy search for its bug in at most this many runs
+    /// Measure how quickly each search strategy finds each bug when the faults listed in the scenario are removed. RUNS
+    /// is the maximum number of simulated runs per search
     #[arg(long, value_name = "RUNS", value_parser = clap::value_parser!(u64).range(1..))]
     search: Option<u64>,
 
-    /// Time limit for one strategy on one scenario
+    /// How long each search strategy of --search may run on each scenario
     #[arg(long, value_name = "DURATION", default_value = "15s", requires = "search", value_parser = crate::sources::parse_duration)]
     budget: Duration,
 }
 
 pub(super) fn run(args: &CorpusArgs, console: &Console) -> Result<CommandOutput, Failure> {
     if let Some(wrong) = args.names.iter().find(|name| library::corpus().all(|known| known != *name)) {
-        let mut failure = Failure::usage(format!("scenario {wrong:?} is not in the corpus"));
+        let mut failure = Failure::usage(format!(
+            "scenario {wrong:?} is not in the corpus (the built-in reproductions of known bugs)"
+        ));
         let similar =
             library::similar(wrong).into_iter().filter(|name| library::corpus().any(|it| it == *name));
         failure.hints.extend(super::scenario_input::did_you_mean(&similar.collect::<Vec<_>>()));

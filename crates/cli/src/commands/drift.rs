@@ -35,19 +35,20 @@ const EXIT_CODES: &str = "\
 Exit codes:
   0  No drift was found.
   1  Drift was found, even if all findings are warnings.
-  2  The command line or a file that it names is invalid.
+  2  The command line or an input file is invalid.
   3  Something could not be compared, for example an unreachable cluster.
   4  Internal error: a bug in Seaworthy.
-If several apply, the first of 4, 2, 1 and 3 is returned.";
+If several codes apply, the order of priority is 4, 2, 1, 3.";
 
 /// Find objects that differ from their manifests
 ///
-/// Reports each field that differs, and the tool that changed it. Without DECLARED, the cluster is compared with its own
-/// Helm releases and the last-applied-configuration annotations of kubectl apply.
+/// Reports each field that differs from the manifests, and the tool that changed the field. If you pass no manifests,
+/// the cluster is compared with its Helm releases and with the last-applied-configuration annotations of kubectl apply.
 ///
-/// Defaults, replicas that an HPA manages, injected CA bundles and fields that admission adds are not drift.
+/// These differences are not reported: default values, replicas that an HPA manages, injected CA bundles, and fields
+/// that admission controllers add.
 ///
-/// Any drift exits with code 1, even if all findings are warnings.
+/// If any difference is found, the exit code is 1, even if all findings are warnings.
 #[derive(Args, Debug)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
 pub(crate) struct DriftArgs {
@@ -110,7 +111,7 @@ fn read(paths: &[PathBuf]) -> Result<(Vec<Declaration>, source::Origins), Failur
     let given = source::read_objects(paths, None)?;
     if let Some(trouble) = given.troubles.first() {
         return Err(Failure::usage(trouble.to_string()).hint(
-            "if these are templates, render them first, such as: helm template ./chart | seaworthy drift -",
+            "if the files are templates, render them first, for example: helm template ./chart | seaworthy drift -",
         ));
     }
     let declare = |mut placed: source::PlacedObject| {

@@ -64,9 +64,10 @@ fn codes_named(name: &str) -> Result<Vec<Code>, Failure> {
     }
     if let Some(check) = rules::find(name) {
         let failure = Failure::usage(format!("{name} is a check, not a finding code"));
-        return Err(
-            failure.hint(format!("to list its codes, run: seaworthy check --list --only {}", check.name))
-        );
+        return Err(failure.hint(format!(
+            "to list the finding codes of this check, run: seaworthy check --list --only {}",
+            check.name
+        )));
     }
     let mut failure = Failure::usage(format!("unknown finding code or Kubernetes reason {name:?}"));
     let similar: Vec<&str> = Code::similar(name).into_iter().map(Code::as_str).collect();

@@ -32,19 +32,21 @@ const EXAMPLES: &str = "\
 Examples:
   # Find a known ReplicaSet bug without the faults that its scenario lists
   seaworthy explore k8s-10147 --blind --stop-at-violation
-  # Search your Go operator, whose manifests are in ./config
+  # Search for bugs in your Go operator, whose manifests are in ./config
   seaworthy explore guest:operator.wasm --config config --budget 10m
   # Search a simulated copy of a cluster (needs only read access)
   seaworthy explore --context staging";
 
 /// Search for controller bugs by injecting random faults
 ///
-/// Checks each run against the scenario's properties and against the same run without faults. Shrinks each failure to a
-/// minimal scenario and writes a directory that explains it. Run the same command again to continue the search.
+/// Runs many simulations with random faults. Each run must satisfy the rules (properties) in the scenario file, and is
+/// compared with the same run without faults. Seaworthy reduces each failing run to a minimal scenario, and writes a
+/// directory that explains the bug. To continue a search, run the same command again.
 #[derive(Args, Debug)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
 pub(crate) struct ExploreArgs {
-    /// A scenario file, a built-in scenario, or guest:OPERATOR.wasm; omit it to search a cluster given by --context or -f
+    /// Where to search for bugs: a scenario file, the name of a built-in scenario, or your compiled operator as
+    /// guest:OPERATOR.wasm. To search a simulated copy of a cluster, omit TARGET and pass --context or -f
     #[arg(value_name = "TARGET")]
     pub target: Option<String>,
 
@@ -52,11 +54,11 @@ pub(crate) struct ExploreArgs {
     #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
     budget: Option<Duration>,
 
-    /// Stop after this many runs
+    /// Stop the search after this many simulated runs
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     runs: Option<u64>,
 
-    /// Search strategies to use in turn [default: all]
+    /// The strategies that the search uses, one after another, separated by commas [default: all]
     #[arg(long, value_name = "NAME", value_delimiter = ',', value_parser = STRATEGIES)]
     strategy: Vec<String>,
 
@@ -64,15 +66,16 @@ pub(crate) struct ExploreArgs {
     #[arg(long, value_name = "KIND", value_delimiter = ',', value_parser = PossibleValuesParser::new(fault_names()))]
     faults: Vec<String>,
 
-    /// Processes to inject faults into [default: your operator, or else the controller managers and schedulers]
+    /// The processes in the simulation that receive injected faults [default: your operator if there is one, otherwise
+    /// the controller managers and schedulers]
     #[arg(long, value_name = "NAME", value_delimiter = ',')]
     process: Vec<String>,
 
-    /// Ignore the faults that the scenario lists
+    /// Do not inject the faults that are listed in the scenario file; inject only the faults that the search chooses
     #[arg(long)]
     blind: bool,
 
-    /// Stop at the first bug
+    /// Stop the search when the first bug is found
     #[arg(long)]
     stop_at_violation: bool,
 
@@ -108,8 +111,8 @@ pub(crate) struct ExploreArgs {
     #[arg(long, value_name = "FORMAT", help_heading = "Output")]
     format: Option<Format>,
 
-    /// Directory for the results, or a format name such as json; write ./json for a directory of that name [default:
-    /// seaworthy-explore/NAME]
+    /// The directory for the search results. A format name, such as json, selects the format of the printed report
+    /// instead; for a directory named json, pass ./json [default: seaworthy-explore/NAME]
     #[arg(long, short, value_name = "DIR|FORMAT", help_heading = "Output")]
     output: Option<PathBuf>,
 }

@@ -17,9 +17,9 @@ const EXAMPLES: &str = "\
 Examples:
   # Compile your Go operator for the simulation
   seaworthy guest build ./cmd -o operator.wasm
-  # Generate a scenario from its manifests in ./config
+  # Generate a scenario from the operator's manifests in ./config
   seaworthy guest new
-  # Run its Go tests on a simulated cluster
+  # Run the operator's Go tests on a simulated cluster
   seaworthy guest test ./internal/controller";
 
 const BUILD_EXAMPLES: &str = "\
@@ -52,18 +52,20 @@ enum GuestSubcommand {
     Build(BuildArgs),
     Test(test::TestArgs),
     New(new::NewArgs),
-    /// List the Kubernetes versions that are already built
+    /// List the Kubernetes versions built for the simulation
     #[command(after_help = LIST_EXAMPLES)]
     List,
 }
 
 /// Compile a Go operator or Kubernetes for the simulation
 ///
-/// Requires Go, and does not change your source files. Building Kubernetes takes about 10 minutes per version, once.
+/// This command requires Go, and does not change your source files. Building Kubernetes takes about 10 minutes, and is
+/// needed only once for each version.
 #[derive(Args, Debug)]
 #[command(after_help = BUILD_EXAMPLES)]
 struct BuildArgs {
-    /// A main package of the Go module in the current directory, such as ./cmd, or kubernetes@VERSION
+    /// What to compile: a main package of the Go module in the current directory, such as ./cmd, or kubernetes@VERSION
+    /// for the Kubernetes controllers
     #[arg(value_name = "PACKAGE", default_value = ".")]
     package: String,
 
@@ -147,7 +149,7 @@ fn build_failure(error: &BuildError) -> Failure {
             failure.hint("install Go from https://go.dev/dl, or with your package manager")
         }
         BuildError::Go { output, .. } if output.contains("undefined: ") || output.contains("build constraints") => {
-            failure.hint("if go build succeeds, a dependency does not compile for WASI; see \"Limits\" in docs/simulation/go-operators.md")
+            failure.hint("if a normal `go build` succeeds, the cause is a dependency that does not compile to WebAssembly (WASI); see \"Limits\" in docs/simulation/go-operators.md")
         }
         _ => failure,
     }

@@ -195,10 +195,14 @@ pub(crate) fn run(cli: &Cli, matches: &ArgMatches) -> ExitCode {
         (Some(notifier), CommandOutput::Report(report)) => code_of(guard(|| notifier.send(report))),
         _ => None,
     };
-    if let (Command::Check(args), CommandOutput::Report(report)) = (command, &answer)
-        && args.must_keep_baseline_at_output(report)
-    {
-        output = output.on_terminal();
+    let mut unsaved = None;
+    if let (Command::Check(args), CommandOutput::Report(report)) = (command, &answer) {
+        if !said {
+            unsaved = code_of(guard(|| args.save_baseline(report, undelivered.is_none())));
+        }
+        if args.must_keep_baseline_at_output(report, undelivered.is_none()) {
+            output = output.on_terminal();
+        }
     }
     let (written, code) = match &answer {
         CommandOutput::Text(text) | CommandOutput::Roles { text, .. } => (print(text), 0),
@@ -211,7 +215,7 @@ pub(crate) fn run(cli: &Cli, matches: &ArgMatches) -> ExitCode {
             (guard(|| output.write(report, &console)), command.exit_code(report))
         }
     };
-    ExitCode::from([undelivered, code_of(written)].into_iter().flatten().fold(code, worse))
+    ExitCode::from([undelivered, unsaved, code_of(written)].into_iter().flatten().fold(code, worse))
 }
 
 /// Returns the roles that a command line would print with `--rbac`.

@@ -37,19 +37,21 @@ Examples:
 
 /// Check databases, caches, queues, APIs and GPUs
 ///
-/// Connects to each server with its own protocol, as a client does. The report shows which phase failed (DNS, connect, TLS,
-/// login or query) and how long each phase took. It also covers free connections, memory, replication and certificate expiry.
+/// Connects to each server with the server's own protocol, as a client does. The report shows which phase failed (DNS,
+/// connect, TLS, login or query) and how long each phase took. The probe also checks the server's free connections,
+/// memory, replication and certificate expiry.
 ///
-/// Probes do not change data, except for S3 with write=true.
+/// Probes do not change data. The only exception is an S3 probe with the URL option write=true.
 #[derive(Args, Debug)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
 pub(crate) struct ProbeArgs {
-    /// A connection URL, or a reference to one: env:NAME, file:PATH or secret:NAMESPACE/NAME/KEY. Use gpu, or gpu?devices=8,
-    /// to test the GPUs of this machine
+    /// The connection URL of a server to test. You can also pass the URL in an environment variable (env:NAME), a file
+    /// (file:PATH) or a Secret (secret:NAMESPACE/NAME/KEY). To test the GPUs of this machine, pass `gpu` or
+    /// `gpu?devices=COUNT`
     #[arg(value_name = "TARGET")]
     targets: Vec<String>,
 
-    /// Read the targets from a YAML file of kind Probes
+    /// Read the servers to test from a YAML file with `kind: Probes`
     #[arg(long, value_name = "FILE", help_heading = "Targets")]
     targets_from: Vec<PathBuf>,
 
@@ -57,11 +59,13 @@ pub(crate) struct ProbeArgs {
     #[arg(long, help_heading = "Targets")]
     services: bool,
 
-    /// Probe every Ingress route, at the Ingress's load balancer address or at --connect-to
+    /// Test every Ingress route. Requests go to the load balancer address of the Ingress, or to the address given with
+    /// --connect-to
     #[arg(long, help_heading = "Targets")]
     ingresses: bool,
 
-    /// Record the targets that pass in this file. Failures of targets that have never passed are only warnings
+    /// Use this file to record which targets have passed. If a target fails and has never passed before, it is reported
+    /// as a warning instead of a failure
     #[arg(long, value_name = "FILE", help_heading = "Queries")]
     remember: Option<PathBuf>,
 
@@ -73,7 +77,8 @@ pub(crate) struct ProbeArgs {
     #[arg(long, help_heading = "Targets")]
     list: bool,
 
-    /// Where to read the password: env:NAME, file:PATH or secret:NAMESPACE/NAME/KEY
+    /// Read the server's password from an environment variable (env:NAME), a file (file:PATH) or a Secret
+    /// (secret:NAMESPACE/NAME/KEY)
     #[arg(long, value_name = "REFERENCE", help_heading = "Queries")]
     password: Option<String>,
 
@@ -81,11 +86,12 @@ pub(crate) struct ProbeArgs {
     #[arg(long, value_name = "QUERY", help_heading = "Queries")]
     query: Option<String>,
 
-    /// The expected response. With a leading ~, the response must contain the text
+    /// The response that the query must return. With ~TEXT, the response only has to contain TEXT
     #[arg(long, value_name = "RESPONSE", help_heading = "Queries")]
     expect: Option<String>,
 
-    /// An earlier OpenAPI document; report breaking changes between it and the document at openapi:URL
+    /// An earlier version of an API's OpenAPI document. Seaworthy compares this file with the document that the target
+    /// openapi:URL serves, and reports breaking changes
     #[arg(long, value_name = "FILE", help_heading = "Queries")]
     contract: Option<String>,
 
@@ -97,7 +103,7 @@ pub(crate) struct ProbeArgs {
     #[arg(long, value_name = "HOST[:PORT]", help_heading = "Connection")]
     connect_to: Option<String>,
 
-    /// Verify servers with these CA certificates (PEM) instead of the system's
+    /// Verify server certificates with the CA certificates in this PEM file, instead of the system's CA certificates
     #[arg(long, value_name = "FILE", help_heading = "Connection")]
     ca: Option<String>,
 
@@ -144,7 +150,7 @@ pub(super) fn run(args: &ProbeArgs, console: &Console) -> Result<CommandOutput, 
         return if servers.is_empty() {
             probe_devices(devices, args.timeout)
         } else {
-            Err(Failure::usage("the target gpu cannot be combined with other targets")
+            Err(Failure::usage("the target `gpu` cannot be combined with other targets")
                 .hint("run seaworthy probe gpu separately, in a pod that has a GPU"))
         };
     }
@@ -203,7 +209,8 @@ fn probe_devices(target: &str, limit: Duration) -> Result<CommandOutput, Failure
         Some((_, option)) => {
             let count = option.strip_prefix("devices=").and_then(|count| count.parse().ok());
             Some(count.ok_or_else(|| {
-                Failure::usage(format!("invalid target {target:?}")).hint("use gpu, or gpu?devices=COUNT")
+                Failure::usage(format!("invalid target {target:?}"))
+                    .hint("the target of a GPU probe must be `gpu` or `gpu?devices=COUNT`")
             })?)
         }
         None => None,

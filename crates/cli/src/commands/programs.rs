@@ -29,7 +29,9 @@ pub(crate) fn load(file: &ScenarioFile, settings: &mut Settings, console: &Conso
             module.filter(|module| !module.starts_with(KUBERNETES) && !base_of(what).join(module).is_file());
         if let Some(module) = missing {
             let message = format!("{process}: file {} not found", base_of(what).join(module).display());
-            return Err(Failure::usage(message).hint("build it with seaworthy guest build PACKAGE -o FILE"));
+            return Err(Failure::usage(message).hint(
+                "to build the controller's WebAssembly file, run: seaworthy guest build PACKAGE -o FILE",
+            ));
         }
     }
     if !scenario.topology.components.is_empty() || !settings.programs.is_empty() {
@@ -70,7 +72,7 @@ fn check(topology: &Topology, gates: &BTreeMap<String, bool>) -> Result<(), Fail
         return Ok(());
     };
     if topology.stale_retry.is_some() {
-        let message = "topology.staleRetry applies only to simulated controllers, but every controller manager in this run is real";
+        let message = "the scenario field topology.staleRetry applies only to simulated controllers, but every controller manager in this run is real";
         return Err(Failure::usage(message).hint(format!("add --component {manager}=model")));
     }
     let is_missing = |name: &String| !releases.iter().any(|release| is_known_gate(name, *release));
@@ -94,7 +96,8 @@ pub(crate) fn simulated_as(runs: schema::ClusterVersion) -> Option<String> {
 /// Which controllers run in a rehearsal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Controllers {
-    /// Real controllers, compiled first if necessary (requires Go; about 10 minutes per version, once)
+    /// The real Kubernetes controllers. Each version is compiled on first use, which requires Go and takes about 10
+    /// minutes
     Real,
     /// Simulated controllers, which need no build
     Model,
@@ -229,7 +232,7 @@ impl Programs {
             let failure = Failure::usage(format!("{process}: {error}"));
             match error {
                 guest::LibraryError::NotBuilt { .. } => failure
-                    .hint(format!("run seaworthy guest build {what} (requires Go; about 10 minutes, once)")),
+                    .hint(format!("run seaworthy guest build {what} (the build requires Go, takes about 10 minutes, and is needed only once)")),
                 _ => failure,
             }
         });

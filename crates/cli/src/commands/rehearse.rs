@@ -46,8 +46,8 @@ Examples:
 /// add-ons, a canary node, then the other nodes. The rollback is simulated too. The report shows removed APIs,
 /// blocked drains, restarted pods and Services that lose their endpoints.
 ///
-/// If Go is installed, the real Kubernetes controllers are built first, which takes about 10 minutes per version,
-/// once. Use --controllers model to skip the build.
+/// If Go is installed, Seaworthy first builds the real Kubernetes controllers. The build takes about 10 minutes, and is
+/// needed only once for each version. Use --controllers model to skip the build.
 ///
 /// With --live, the plan runs on the real cluster, which should be a staging cluster. Seaworthy drains and
 /// uncordons the nodes, and your commands in the plan upgrade them. The run stops at the first new failure and
@@ -63,7 +63,7 @@ pub(crate) struct RehearseArgs {
     #[arg(long, value_name = "VERSION", help_heading = "Upgrade")]
     from: Option<String>,
 
-    /// Use this upgrade plan, as written by --plan-only
+    /// Read the upgrade steps from this plan file. To create a plan file, use --plan-only
     #[arg(long, value_name = "FILE", conflicts_with_all = ["to", "from"], help_heading = "Upgrade")]
     plan: Option<PathBuf>,
 
@@ -71,27 +71,29 @@ pub(crate) struct RehearseArgs {
     #[arg(long, help_heading = "Upgrade")]
     plan_only: bool,
 
-    /// Run the new API servers with --emulated-version until the last step, so that a rollback loses nothing
+    /// Keep the upgraded API servers behaving like the old version (kube-apiserver --emulated-version) until the last
+    /// step of the upgrade, so that a rollback loses no data
     #[arg(long, conflicts_with = "plan", help_heading = "Upgrade")]
     emulate: bool,
 
-    /// Put this shell command into each step of the plan, for --live; it gets the variables PART, NODE, RELEASE and EMULATE
+    /// Your shell command that upgrades a node or a control plane component. The command is added to each step of the
+    /// upgrade plan, and runs only with --live. It receives the environment variables PART, NODE, RELEASE and EMULATE
     #[arg(long, value_name = "COMMAND", conflicts_with = "plan", help_heading = "Upgrade")]
     run: Option<String>,
 
-    /// Upgrade the real cluster by running the commands of the plan
+    /// Upgrade the real cluster instead of a simulated copy, by running the commands in the plan file (--plan)
     #[arg(long, requires_all = ["plan", "context"], conflicts_with = "seeds", help_heading = "On a real cluster")]
     live: bool,
 
-    /// Do not ask for confirmation before a drain deletes pods without a controller or emptyDir data
+    /// Do not ask for confirmation before a node drain deletes emptyDir data, or deletes pods that have no controller
     #[arg(long, short, requires = "live", help_heading = "On a real cluster")]
     yes: bool,
 
-    /// Resume the upgrade at this step of the plan
+    /// Resume a stopped upgrade of a real cluster at step N of the upgrade plan
     #[arg(long, value_name = "N", requires = "live", help_heading = "On a real cluster")]
     start_at: Option<usize>,
 
-    /// Roll back: undo this step and all earlier ones
+    /// Roll back the upgrade of a real cluster: undo step N of the upgrade plan and all earlier steps
     #[arg(
         long,
         value_name = "N",
@@ -101,11 +103,12 @@ pub(crate) struct RehearseArgs {
     )]
     back_from: Option<usize>,
 
-    /// Rehearse once per seed: N means seeds 1 to N; A..B means A up to but not including B
+    /// Simulate the upgrade once for each of these random seeds. N means seeds 1 to N, and A..B means seeds A to B-1
     #[arg(long, value_name = "N|A..B", default_value = "1", value_parser = seeds, help_heading = "Upgrade")]
     seeds: Range<u64>,
 
-    /// Use real or simulated controllers; without Go, real falls back to simulated ones
+    /// Which Kubernetes controllers run in the simulation. If you choose real and Go is not installed, simulated
+    /// controllers are used instead
     #[arg(long, value_name = "KIND", default_value = "real", help_heading = "Upgrade")]
     controllers: Controllers,
 
@@ -115,7 +118,7 @@ pub(crate) struct RehearseArgs {
     #[command(flatten)]
     pub output: OutputArgs,
 
-    /// Exit with 0 even if the upgrade is blocked; errors still give a nonzero exit code
+    /// Exit with code 0 even if the test finds problems that block the upgrade. Errors still give a nonzero exit code
     #[arg(long, conflicts_with = "live", help_heading = "Output")]
     exit_zero: bool,
 
@@ -191,7 +194,7 @@ pub(super) fn run(args: &RehearseArgs, console: &Console) -> Result<CommandOutpu
     }
     if args.emulate && plan.from.minor < schema::KubernetesVersion::V1_31 {
         draft.notes.push(
-            "--emulate has no effect on versions before 1.31, which kube-apiserver cannot emulate".to_owned(),
+            "--emulate has no effect on versions before 1.31, because kube-apiserver cannot emulate those versions".to_owned(),
         );
     }
     let notes = RefCell::new(Vec::new());
@@ -220,9 +223,9 @@ pub(super) fn run(args: &RehearseArgs, console: &Console) -> Result<CommandOutpu
 fn refuse(error: rehearse::PlanError) -> Failure {
     let failure = Failure::usage(error.to_string());
     match error {
-        rehearse::PlanError::UnknownVersion => failure.hint("set the version with --from, or include the Nodes in the input"),
+        rehearse::PlanError::UnknownVersion => failure.hint("set the cluster's current Kubernetes version with --from, or include the Nodes in the input"),
         rehearse::PlanError::Unsupported(runs) if runs.minor < schema::KubernetesVersion::LATEST.minor().into() => {
-            failure.hint("seaworthy check --only upgrade-readiness finds removed APIs and kubelet skew for this version")
+            failure.hint("to find removed APIs and kubelet version skew without a simulation, run seaworthy check --only upgrade-readiness")
         }
         _ => failure,
     }
@@ -294,7 +297,7 @@ fn confirm(lossy: &[LossyEviction], is_confirmed: bool) -> Result<(), Failure> {
         return Ok(());
     }
     Err(Failure::usage("the evictions were not confirmed; nothing was changed")
-        .hint("--yes skips this question"))
+        .hint("to evict the pods without a confirmation prompt, pass --yes"))
 }
 
 fn read(path: &Path) -> Result<Plan, Failure> {

@@ -25,31 +25,33 @@ Examples:
 
 /// Repeat one simulated run and show its trace
 ///
-/// Also verifies that the run is identical to the original, by comparing trace hashes.
+/// The trace is the log of all events in a simulated run. Seaworthy compares the hashes of the traces to verify that
+/// the repeated run is identical to the original run.
 #[derive(Args, Debug)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
 pub(crate) struct ReplayArgs {
-    /// A replay key printed by simulate, SCENARIO@SEED, or a bug directory written by explore
+    /// The simulated run to repeat: the key that `seaworthy simulate` printed for the run, SCENARIO@SEED, or the
+    /// directory that `seaworthy explore` wrote for a bug
     #[arg(value_name = "KEY")]
     key: String,
 
-    /// The scenario file, if the key is not for a built-in scenario
+    /// The scenario file that the original run used. Not needed for a built-in scenario
     #[arg(long, value_name = "FILE")]
     file: Option<String>,
 
-    /// Print the trace
+    /// Print the trace, which is the log of all events in the simulated run
     #[arg(long, help_heading = "Trace")]
     trace: bool,
 
-    /// Show only entries of processes whose names start with this prefix
+    /// In the output of --trace, show only the events of processes whose names start with this prefix
     #[arg(long, value_name = "PROCESS", requires = "trace", help_heading = "Trace")]
     process: Option<String>,
 
-    /// Show only entries that mention this object, such as default/web
+    /// In the output of --trace, show only the events that mention this object, such as default/web
     #[arg(long, value_name = "OBJECT", requires = "trace", help_heading = "Trace")]
     object: Option<String>,
 
-    /// Show only entries of this kind, such as commit or send
+    /// In the output of --trace, show only the events of this kind, such as commit or send
     #[arg(long, value_name = "KIND", requires = "trace", help_heading = "Trace")]
     kind: Option<String>,
 

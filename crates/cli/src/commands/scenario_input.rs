@@ -26,20 +26,23 @@ pub(crate) struct Changes {
     #[arg(long, value_name = "NAME=VALUE")]
     param: Vec<String>,
 
-    /// Run a component as a real controller (scheduler=guest:kubernetes@1.36.3, my-operator=guest:operator.wasm) or as a
-    /// simulated one (scheduler=model); can be repeated
+    /// Choose the program that runs as a component of the simulated cluster. Examples:
+    /// scheduler=guest:kubernetes@1.36.3 (the real scheduler), scheduler=model (the simulated scheduler),
+    /// my-operator=guest:operator.wasm (your compiled operator). Can be repeated
     #[arg(long, value_name = "NAME=WHAT")]
     component: Vec<String>,
 
-    /// Skip the fault with this name; can be repeated
+    /// Do not inject the fault that has this name in the scenario file. Can be repeated
     #[arg(long, value_name = "FAULT")]
     without: Vec<String>,
 
-    /// Apply the known fix of a built-in scenario, such as a feature gate; for other scenarios, ignore topology.bugs
+    /// Run a built-in scenario with the known fix for its bug, such as a feature gate. For other scenarios, turn off
+    /// the bugs that the field `topology.bugs` lists
     #[arg(long)]
     fixed: bool,
 
-    /// Also compare each run with the same seed without faults (adds the rule same-as-faultless)
+    /// Repeat each run without injected faults, and compare the results of the two runs. The report calls this
+    /// comparison same-as-faultless
     #[arg(long)]
     faultless: bool,
 }
@@ -134,7 +137,7 @@ pub(crate) fn find_run(key: &str, file: Option<&str>) -> Result<(Key, ScenarioFi
     let text = if is_kept { files::read(&path, BYTES_MAX)? } else { key.to_owned() };
     let key = Key::parse(text.trim()).map_err(|error| {
         Failure::usage(error.to_string())
-            .hint("copy the key from the output of seaworthy simulate, or use SCENARIO@SEED")
+            .hint("copy the key of the run from the output of seaworthy simulate, or pass a scenario name and a random seed as SCENARIO@SEED")
     })?;
     let beside = path.with_file_name(SCENARIO_FILE).display().to_string();
     let file = read(file.unwrap_or(if is_kept { &beside } else { &key.scenario }))?;

@@ -80,19 +80,22 @@ const RESERVED_OPTIONS: [&str; 12] = [
 
 /// Run checks on schedules and triggers, with a web UI
 ///
-/// The server keeps a history of findings, sends a notification when they change, and serves Prometheus metrics at /metrics.
-/// Without a tasks file, it checks the cluster every 5 minutes and after each rollout, new node and cluster upgrade.
+/// The server keeps a history of findings, sends a notification when the findings change, and serves Prometheus metrics
+/// at /metrics. If you pass no tasks file, the server checks the cluster every 5 minutes, and after each rollout, new
+/// node and cluster upgrade.
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct ServeArgs {
-    /// The tasks file; its commands run in the file's directory
+    /// The tasks file, which lists the seaworthy commands to run and when to run them. The commands run in the
+    /// directory of this file
     file: Option<PathBuf>,
 
-    /// The directory that stores runs and findings
+    /// The directory in which the server stores its history of runs and findings
     #[arg(long, value_name = "DIR", default_value = "seaworthy-state")]
     state: PathBuf,
 
-    /// The disk limit in MiB for the reports, output and artifacts of runs; the oldest are deleted first
+    /// The maximum disk space, in MiB, for the reports, output and artifacts of past runs. Above this limit, the oldest
+    /// files are deleted first
     #[arg(long, value_name = "N", default_value = "1024", value_parser = clap::value_parser!(u32).range(1..))]
     files_mib: u32,
 
@@ -108,35 +111,39 @@ pub(crate) struct ServeArgs {
     #[arg(long, value_name = "FILE", help_heading = "Cluster")]
     kubeconfig: Option<PathBuf>,
 
-    /// The address of the web UI and /metrics (plain HTTP); port 0 picks a free port
+    /// The IP address and port on which to serve the web UI and /metrics, over plain HTTP. Port 0 picks a free port
     #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1:8080", help_heading = "Web UI")]
     listen: SocketAddr,
 
-    /// The read-only login token, as env:NAME or file:PATH [default: a generated token]
+    /// The token for read-only access to the web UI. Pass the token in an environment variable (env:NAME) or a file
+    /// (file:PATH) [default: a generated token]
     #[arg(long, value_name = "REF", help_heading = "Web UI")]
     token: Option<String>,
 
-    /// A second token that can also start and stop runs, as env:NAME or file:PATH
+    /// The token that allows starting and stopping runs in the web UI. Pass the token in an environment variable
+    /// (env:NAME) or a file (file:PATH)
     #[arg(long, value_name = "REF", help_heading = "Web UI")]
     admin_token: Option<String>,
 
-    /// Print the generated token and exit
+    /// Print the login token that the server generated for the web UI, and exit
     #[arg(long, conflicts_with = "token", help_heading = "Web UI")]
     show_token: bool,
 
-    /// Also show the HTML reports in this directory (repeatable)
+    /// A directory with additional HTML reports to show in the web UI. Can be repeated
     #[arg(long, value_name = "DIR", help_heading = "Web UI")]
     pages: Vec<PathBuf>,
 
-    /// Run the TestTriggers and scheduled TestWorkflows in these namespaces (comma-separated)
+    /// Run the Testkube TestTriggers and scheduled TestWorkflows that exist in these namespaces, separated by commas
     #[arg(long, value_name = "NAMESPACE", value_delimiter = ',', value_parser = parse_name, help_heading = "Testkube")]
     testkube: Vec<String>,
 
-    /// Where the steps of those workflows run
+    /// Where the steps of the --testkube workflows run: as local processes, in local containers, or as Jobs in the
+    /// cluster
     #[arg(long, value_name = "WHERE", default_value = "cluster", value_parser = ["process", "container", "cluster"], requires = "testkube", help_heading = "Testkube")]
     runner: String,
 
-    /// The Seaworthy image for --runner cluster; the nodes must be able to pull it
+    /// The Seaworthy container image for the Jobs that --runner cluster creates. The cluster's nodes must be able to
+    /// pull the image
     #[arg(long, value_name = "NAME", default_value = concat!("seaworthy:", env!("CARGO_PKG_VERSION")), requires = "testkube", help_heading = "Testkube")]
     image: String,
 }
@@ -208,7 +215,7 @@ fn check_command(parser: &mut clap::Command, mut words: Vec<String>) -> Result<V
     let is_it = |command: &&str| words.iter().take(command.split(' ').count()).eq(command.split(' '));
     if !COMMANDS.iter().any(is_it) {
         return Err(format!(
-            "run must be a list of seaworthy arguments that starts with one of: {}",
+            "the field `run` must be a list of seaworthy arguments that starts with one of: {}",
             COMMANDS.join(", ")
         ));
     }
@@ -216,7 +223,7 @@ fn check_command(parser: &mut clap::Command, mut words: Vec<String>) -> Result<V
         words.iter().filter_map(|word| word.split('=').next()).find(|word| RESERVED_OPTIONS.contains(word))
     {
         return Err(format!(
-            "remove {option}: the server needs a report from each run, and chooses its format and location"
+            "remove {option} from the task: the server needs a report from each run, and sets the report's format and location itself"
         ));
     }
     let line = ["seaworthy"].into_iter().chain(words.iter().map(String::as_str));

@@ -33,8 +33,9 @@ Examples:
 
 /// Run a fault scenario on a simulated cluster
 ///
-/// Runs the scenario once for each seed and reports which of its properties were violated. No real cluster is used. The
-/// same scenario, seed and options give the same run on any machine.
+/// A scenario file describes a simulated cluster, the faults to inject, and the rules (properties) that must hold. This
+/// command runs the scenario once for each random seed, and reports which rules were violated. No real cluster is used.
+/// The same scenario, seed and options give the same run on any machine.
 #[derive(Args, Debug)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
 pub(crate) struct SimulateArgs {
@@ -42,7 +43,7 @@ pub(crate) struct SimulateArgs {
     #[arg(value_name = "SCENARIO")]
     file: String,
 
-    /// Seeds to run: N means 1 to N, and A..B means A to B-1
+    /// Run the scenario once for each of these random seeds. N means seeds 1 to N, and A..B means seeds A to B-1
     #[arg(long, value_name = "N|A..B", default_value = "20", value_parser = seeds)]
     seeds: Range<u64>,
 
@@ -53,19 +54,22 @@ pub(crate) struct SimulateArgs {
     #[arg(long, value_name = "N")]
     jobs: Option<NonZeroUsize>,
 
-    /// Run each seed with both real and simulated controllers, and compare the final objects and the write counts
+    /// Run each simulation twice, once with real controllers and once with simulated controllers. Compare the final
+    /// objects and the number of writes
     #[arg(long, conflicts_with_all = ["stop_at_violation"])]
     twin: bool,
 
-    /// Use the first seed for all runs until this simulated time, such as 10m; real controllers run that part only once
+    /// Make all runs identical to the first run until this simulated time, such as 10m. After that time, each run uses
+    /// its own random seed. Real controllers execute the shared part only once
     #[arg(long, value_name = "TIME", value_parser = parse_duration, conflicts_with_all = ["twin"])]
     fork_at: Option<Duration>,
 
-    /// Stop at the first seed that violates a property
+    /// Stop after the first run that violates a rule (property) of the scenario
     #[arg(long)]
     stop_at_violation: bool,
 
-    /// Repeat the runs under each of these loads, in pod updates per second, and plot the measurements
+    /// Repeat the simulation at each of these load levels, given in pod updates per second, and plot the measurements
+    /// against the load
     #[arg(long, value_name = "N,N,…", value_delimiter = ',', conflicts_with_all = ["twin", "over"], value_parser = clap::value_parser!(u32).range(0..=20_000))]
     load: Vec<u32>,
 
@@ -87,7 +91,11 @@ pub(super) fn seeds(text: &str) -> Result<Range<u64>, String> {
         Some((from, to)) => number(from)?..number(to)?,
         None => 1..number(text)?.saturating_add(1),
     };
-    if range.is_empty() { Err("the range contains no seeds; A..B excludes B".to_owned()) } else { Ok(range) }
+    if range.is_empty() {
+        Err("the range contains no seeds; A..B means the seeds from A to B-1".to_owned())
+    } else {
+        Ok(range)
+    }
 }
 
 pub(super) fn run(args: &SimulateArgs, console: &Console) -> Result<CommandOutput, Failure> {

@@ -35,28 +35,30 @@ Examples:
 
 /// Run a file of steps against a live cluster
 ///
-/// A file of kind Steps lists actions such as create, patch, delete, drain, waitFor and check. They run in order, and the run
-/// stops at the first step that fails. The steps can change the cluster.
+/// The YAML file has `kind: Steps` and lists actions such as create, patch, delete, drain, waitFor and check. The steps
+/// run in order, and the run stops at the first step that fails. The steps can change the cluster.
 #[derive(Args, Debug)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
 pub(crate) struct StepsArgs {
-    /// The YAML file of kind Steps
+    /// The YAML file (`kind: Steps`) that lists the steps to run
     file: PathBuf,
 
     /// Print the minimal RBAC roles that the steps need, and exit
     #[arg(long)]
     rbac: bool,
 
-    /// Record the UIDs of created objects in this file; delete steps then skip all other objects
+    /// The file in which `create` steps record the UIDs of new objects. With this option, `delete` steps delete only
+    /// objects that are recorded in the file
     #[arg(long, value_name = "FILE")]
     created: Option<PathBuf>,
 
-    /// Write to this database while the steps run, then check that no acknowledged write was lost; TARGET is a URL, env:NAME,
-    /// file:PATH or secret:NAMESPACE/NAME/KEY
+    /// Write to this database while the steps run, and check afterwards that no acknowledged write was lost. Pass the
+    /// connection URL directly, or in an environment variable (env:NAME), a file (file:PATH) or a Secret
+    /// (secret:NAMESPACE/NAME/KEY)
     #[arg(long, value_name = "TARGET", help_heading = "Database writes")]
     writes_to: Option<String>,
 
-    /// The longest time that the database may reject writes, for example during a failover
+    /// How long the database of --writes-to is allowed to reject writes, for example during a failover
     #[arg(long, value_name = "DURATION", value_parser = parse_duration, default_value = "60s", help_heading = "Database writes")]
     pause_max: Duration,
 
@@ -93,10 +95,10 @@ impl StepsArgs {
         let is_bulk = |step: &&Step| matches!(step.action, Action::DeleteAll { .. });
         if let Some(step) = steps.iter().find(is_bulk).filter(|_| self.created.is_some()) {
             return Err(Failure::usage(format!(
-                "{name}: step {:?} uses deleteAll, which cannot check UIDs",
+                "{name}: step {:?} uses deleteAll, which cannot check UIDs and is therefore not allowed with --created",
                 step.name
             ))
-            .hint("with --created, delete objects by name"));
+            .hint("replace deleteAll with `delete` steps that name each object, or remove --created"));
         }
         then(&file, &steps)
     }

@@ -21,7 +21,7 @@ Examples:
   # Check a live cluster, simulate failures and rehearse the next upgrade
   seaworthy trial --context prod
 
-  # Do the same with a dump, and print the report as JSON
+  # Use a dump instead of a cluster, and print the report as JSON
   seaworthy trial -f prod.tar.gz -o json
 
   # Also test whether new manifests would be admitted and become ready
@@ -40,8 +40,9 @@ Examples:
 
 /// Check a cluster, simulate failures, rehearse an upgrade
 ///
-/// The cluster of --context, --kubeconfig or -f is only read. Failures and the upgrade to the next minor version
-/// run on a simulated copy. Nothing is compiled: real controllers are used only if they are already built.
+/// Seaworthy only reads the cluster that you select with --context, --kubeconfig or -f. The failures and the upgrade to
+/// the next minor version are tested on a simulated copy of the cluster. This command compiles nothing: it uses the
+/// real Kubernetes controllers only if they are already built.
 ///
 /// Without --context, --kubeconfig or -f, this command runs `seaworthy demo`.
 #[derive(Args, Debug)]
@@ -50,11 +51,12 @@ pub(crate) struct TrialArgs {
     #[command(flatten)]
     pub source: SourceArgs,
 
-    /// Apply these manifests to the simulated copy and report whether they work; can be repeated
+    /// Apply these manifests to a simulated copy of the cluster, and report whether the objects are admitted and become
+    /// ready. Can be repeated
     #[arg(long, value_name = "PATH", help_heading = "Simulation")]
     with: Vec<PathBuf>,
 
-    /// Exit with 1 on warnings too (always on for the demo cluster)
+    /// Exit with code 1 for warnings as well as for failures. This option is always on for the demo cluster
     #[arg(long, help_heading = "Simulation")]
     strict: bool,
 
@@ -78,11 +80,11 @@ pub(crate) struct DemoArgs {
 /// The options that `trial` and `demo` share.
 #[derive(Args, Debug)]
 struct RunArgs {
-    /// Seed of the simulation; the same seed and input give the same report
+    /// The random seed of the simulation. The same seed and the same input give the same report
     #[arg(long, value_name = "N", default_value = "1", help_heading = "Simulation")]
     seed: u64,
 
-    /// Do not inject this fault into the demo cluster (-v lists the faults); can be repeated
+    /// Do not inject this fault into the demo cluster. `seaworthy demo -v` lists the faults. Can be repeated
     #[arg(long, value_name = "FAULT", help_heading = "Simulation")]
     without: Vec<String>,
 
@@ -90,7 +92,8 @@ struct RunArgs {
     #[arg(long, value_name = "FORMAT", help_heading = "Output")]
     format: Option<Format>,
 
-    /// Directory for report.html, report.json and report.junit.xml; a format name such as json selects the format instead
+    /// The directory in which to write report.html, report.json and report.junit.xml. A format name, such as json,
+    /// selects the format of the printed report instead
     #[arg(long, short, value_name = "DIR|FORMAT", default_value = DEFAULT_DIRECTORY, help_heading = "Output")]
     output: PathBuf,
 }

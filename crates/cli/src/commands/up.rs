@@ -47,7 +47,8 @@ pub(crate) struct UpArgs {
     #[arg(long, value_name = "FILE")]
     kubeconfig: Option<PathBuf>,
 
-    /// Static token file with lines of token,user,uid,"group1,group2" [default: generate an admin token]
+    /// A file with the bearer tokens that the simulated API server accepts. Each line has the format
+    /// token,user,uid,"group1,group2" [default: generate an admin token]
     #[arg(long, value_name = "FILE")]
     token_auth_file: Option<PathBuf>,
 
@@ -55,7 +56,8 @@ pub(crate) struct UpArgs {
     #[arg(long, value_name = "N", help_heading = "Cluster")]
     nodes: Option<usize>,
 
-    /// Do not simulate these components (comma-separated), so that real ones or a test can replace them
+    /// Do not simulate these components (comma-separated), so that you can run the real components or your own test
+    /// code in their place
     #[arg(long, value_name = "COMPONENT", value_delimiter = ',', help_heading = "Cluster")]
     without: Vec<Component>,
 
@@ -63,7 +65,8 @@ pub(crate) struct UpArgs {
     #[arg(long, help_heading = "Cluster")]
     allow_privileged: bool,
 
-    /// Create the objects in this file or directory; objects from a cluster dump keep their status. Can be repeated
+    /// Create the objects from this file or directory in the simulated cluster. Objects that were exported from a real
+    /// cluster keep their status. Can be repeated
     #[arg(long, short = 'f', value_name = "PATH", help_heading = "Cluster")]
     manifests: Vec<PathBuf>,
 
@@ -71,7 +74,7 @@ pub(crate) struct UpArgs {
     #[arg(long, value_name = "DIR", help_heading = "Cluster")]
     state: Option<PathBuf>,
 
-    /// Start time of the cluster's clock
+    /// The time at which the simulated cluster's clock starts
     #[arg(long, value_name = "WHEN", default_value = "now", help_heading = "Cluster")]
     clock: Clock,
 
@@ -79,7 +82,8 @@ pub(crate) struct UpArgs {
     #[arg(long, value_name = "N", default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..), help_heading = "Server")]
     http2_max_streams_per_connection: u32,
 
-    /// Close a watch that has no timeout after one to two times this many seconds, as in kube-apiserver
+    /// Close a watch request that sets no timeout after a random time between SECONDS and twice SECONDS, like the
+    /// kube-apiserver flag of the same name
     #[arg(long, value_name = "SECONDS", default_value_t = 1800, value_parser = clap::value_parser!(u64).range(1..=86_400_000), help_heading = "Server")]
     min_request_timeout: u64,
 
@@ -91,11 +95,12 @@ pub(crate) struct UpArgs {
     #[arg(long, alias = "file", value_name = "FILE", help_heading = "Simulation")]
     scenario: Option<String>,
 
-    /// Advance simulated time by this much before accepting clients
+    /// Let the simulated cluster run for this much simulated time before it accepts client connections
     #[arg(long, value_name = "DURATION", value_parser = parse_duration, help_heading = "Simulation")]
     after: Option<Duration>,
 
-    /// Speed of simulated time: a factor such as 1x or 10x, max (as fast as possible), or step (only while a request waits)
+    /// How fast simulated time passes: a multiple of real time (such as 1x or 10x), `max` (as fast as possible), or
+    /// `step` (time passes only while a request is waiting)
     #[arg(long, value_name = "SPEED", default_value = "1x", help_heading = "Simulation")]
     speed: Speed,
 
@@ -114,16 +119,16 @@ pub(crate) enum Component {
     Scheduler,
     /// The controller manager
     Controllers,
-    /// The stand-ins that imitate the operators of a cluster dump
+    /// Simple simulated replacements for the operators that a cluster dump contains
     StandIns,
 }
 
 /// When the cluster's clock begins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Clock {
-    /// The current time; timestamps in a dump are shifted so that objects keep their age
+    /// Start at the current time. Timestamps in a cluster dump are shifted, so that objects keep their age
     Now,
-    /// The time of the dump; timestamps are not changed
+    /// Start at the time when the cluster dump was taken. Timestamps are not changed
     Dump,
 }
 
@@ -219,7 +224,7 @@ fn spec(args: &UpArgs) -> Result<ClusterSpec, Failure> {
 fn open_kubeconfig(path: &Path) -> Result<KubeconfigFile, Failure> {
     KubeconfigFile::open(path).map_err(|error| {
         Failure::usage(format!("{}: {error}", path.display()))
-            .hint("choose another file with --kubeconfig, or remove this one")
+            .hint("choose another file with --kubeconfig, or remove the existing kubeconfig file")
     })
 }
 
@@ -236,7 +241,7 @@ fn plan_failure(error: PlanError) -> Failure {
             usage.hint("remove --nodes, and create the Node objects through the API")
         }
         PlanError::NoDumpTime => usage
-            .hint("give a cluster dump with --manifests, or a --state directory that was created from one"),
+            .hint("pass a cluster dump with --manifests, or pass a --state directory that was created from a cluster dump"),
         _ => usage,
     }
 }

@@ -73,7 +73,8 @@ pub(super) struct FilesArgs {
     #[arg(value_name = "PATH", required = true)]
     files: Vec<PathBuf>,
 
-    /// Also load templates, workflows, ConfigMaps and Secrets from this path, without running them (repeatable)
+    /// A file or directory with templates, workflows, ConfigMaps and Secrets that your workflows refer to. Workflows in
+    /// this path are loaded but not started. Can be repeated
     #[arg(long, value_name = "PATH")]
     with: Vec<PathBuf>,
 }

@@ -87,7 +87,7 @@ fn a_selection_that_matches_nothing_is_not_a_pass() {
         ("-n data,shopp", 3, &["shopp", "did you mean shop?"]),
         ("deplyment/cart", 2, &["unknown resource type", "did you mean deployment?"]),
         ("cart", 2, &["did you mean deployment/cart?"]),
-        ("deploy/cart svc", 2, &["invalid objects"]),
+        ("deploy/cart svc", 2, &["as a list of Kubernetes objects"]),
         ("deploy/shop/cart", 2, &["-n NAMESPACE"]),
         ("deploy/cart -l app=cart", 2, &["--selector cannot be used"]),
         ("-l app=(", 2, &["--selector"]),

@@ -25,9 +25,9 @@ Examples:
 
 /// Test workflows before you publish them in a catalog
 ///
-/// Each workflow must meet a security policy: images are pinned by digest, nothing is installed at run time, and privileges have
-/// a stated reason. It then runs on the simulated clusters in NAME.fixtures.yaml, next to NAME.yaml: a healthy cluster, a broken
-/// one, and a healthy one that looks broken.
+/// Each workflow must meet a security policy: images are pinned by digest, nothing is installed at run time, and each
+/// privilege has a stated reason. The workflow NAME.yaml is then run on the simulated clusters that NAME.fixtures.yaml
+/// describes: a healthy cluster, a broken cluster, and a healthy cluster that looks broken.
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct VerifyArgs {

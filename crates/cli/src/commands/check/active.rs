@@ -14,8 +14,8 @@ use std::time::Duration;
 #[derive(Args, Debug)]
 #[command(next_help_heading = "Active checks")]
 pub(super) struct ActiveArgs {
-    /// Also run active checks, which create and then delete test pods, volumes and NetworkPolicies. Runs all of them, or
-    /// those in a list: network, policies, rollout, volumes, claims
+    /// Also run the active checks, which create test pods, volumes and NetworkPolicies and delete them afterwards.
+    /// --active runs all active checks. --active=LIST selects from network, policies, rollout, volumes and claims
     #[arg(
         long,
         value_name = "CHECK",
@@ -27,7 +27,7 @@ pub(super) struct ActiveArgs {
     )]
     active: Vec<String>,
 
-    /// The Seaworthy image for the test pods; the cluster's nodes must be able to pull it
+    /// The Seaworthy container image for the test pods of --active. The cluster's nodes must be able to pull the image
     #[arg(long, value_name = "NAME", default_value = concat!("seaworthy:", env!("CARGO_PKG_VERSION")))]
     image: String,
 

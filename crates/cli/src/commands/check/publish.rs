@@ -14,24 +14,27 @@ use std::time::Duration;
 #[derive(Args, Debug)]
 #[command(next_help_heading = "Publishing", group(ArgGroup::new("places").multiple(true).conflicts_with("watch")))]
 pub(in crate::commands) struct PublishArgs {
-    /// Write the findings to the cluster as OpenReports Reports with this name, one per namespace
+    /// Store the findings in the cluster as Report objects (OpenReports API) with this name, one Report per namespace
     #[arg(long, value_name = "NAME", value_parser = parse_name, group = "places", conflicts_with = "manifests")]
     reports: Option<String>,
 
-    /// Set this ClusterRole as the owner of the Reports, so that they are garbage-collected with it
+    /// Make this ClusterRole the owner of the Report objects that --reports creates. Kubernetes deletes the Reports
+    /// when the ClusterRole is deleted
     #[arg(long, value_name = "NAME", requires = "reports")]
     reports_owner: Option<String>,
 
-    /// Push metrics to this Prometheus Pushgateway. The URL can end in /metrics/job/NAME and grouping labels
+    /// Push metrics to the Prometheus Pushgateway at this URL. To set the job name and grouping labels, end the URL
+    /// with /metrics/job/NAME/LABEL/VALUE
     #[arg(long, value_name = "URL", value_parser = parse_url, group = "places")]
     push: Option<String>,
 
-    /// Delete the Reports of --reports and the metrics of --push, and run no checks
+    /// Run no checks, and delete what earlier runs published: the Report objects named by --reports, and the metrics at
+    /// the URL of --push
     #[arg(long, requires = "places")]
     pub withdraw: bool,
 
-    /// Exit with 0 even if there are failures, so that a Job fails only if the checks could not run. With --withdraw,
-    /// always exit with 0
+    /// Exit with code 0 even if the checks find failures, so that a Kubernetes Job fails only if the checks could not
+    /// run. Together with --withdraw, the exit code is always 0
     #[arg(long)]
     exit_zero: bool,
 }
@@ -74,7 +77,7 @@ impl PublishArgs {
             written.map_err(|error| {
                 failed(
                     format!("cannot update the Reports: {error}"),
-                    "add --rbac to this command to print the ClusterRole that it needs",
+                    "add --rbac to this command to print the ClusterRole that the command needs",
                 )
             })
         });

@@ -132,6 +132,27 @@ impl<'a> Scope<'a> {
         Ok(hidden)
     }
 
+    /// Returns a note about the covered pods that kubectl shows as not Ready, but that no finding mentions.
+    pub(super) fn unready_pods_note(&self, results: &[CheckResult]) -> Option<String> {
+        let findings = results.iter().flat_map(|result| &result.findings);
+        let named = findings.flat_map(|finding| finding.affected.iter().chain([&finding.object]));
+        let reported: BTreeSet<Key> = named.map(key_of_reference).collect();
+        let is_unready = |pod: &&Value| {
+            matches!(pod.phase(), "Pending" | "Running")
+                && !pod.is_deleting()
+                && !rules::property::is_ready(pod)
+        };
+        let unready = self.view.list("pods").filter(is_unready).map(key_of);
+        let unreported: Vec<Key> =
+            unready.filter(|pod| self.contains(pod) && !reported.contains(pod)).collect();
+        let (_, namespace, name) = unreported.first()?;
+        let pods = match unreported.len() - 1 {
+            0 => format!("pod {namespace}/{name} is not Ready but has"),
+            others => format!("pod {namespace}/{name} and {others} more are not Ready but have"),
+        };
+        Some(format!("{pods} no finding; recent problems have a grace period, and -v shows the details"))
+    }
+
     fn kept_identities(&self, results: &[CheckResult]) -> BTreeSet<String> {
         let findings = || results.iter().flat_map(|result| &result.findings);
         let by_identity: BTreeMap<&str, &Finding> =

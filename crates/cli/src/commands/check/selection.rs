@@ -31,8 +31,8 @@ const WORKLOADS: [&str; 8] = [
 pub(super) struct SelectionArgs {
     /// Report only on these objects, the objects that they own or use, and the causes of their findings
     ///
-    /// Name them as in kubectl get: deploy/cart svc/cart, or deploy cart checkout, or deploy,sts. Without --namespace, all
-    /// namespaces are searched.
+    /// Name the objects as you do in kubectl get. Examples: "deploy/cart svc/cart", "deploy cart checkout",
+    /// "deploy,sts". Without --namespace, all namespaces are searched.
     #[arg(value_name = "TYPE[/NAME]", conflicts_with = "active")]
     objects: Vec<String>,
 
@@ -119,7 +119,7 @@ fn targets(words: &[String]) -> Result<Vec<Target>, Failure> {
         first.split(',').flat_map(|of| names.iter().map(move |name| target(of, Some(name)))).collect()
     };
     targets.ok_or_else(|| {
-        Failure::usage(format!("invalid objects {:?}", words.join(" ")))
+        Failure::usage(format!("cannot parse {:?} as a list of Kubernetes objects", words.join(" ")))
             .hint("use either TYPE/NAME for each object (deploy/cart svc/cart), or one TYPE and names (deploy cart checkout)")
             .hint("select the namespace with -n NAMESPACE")
     })
@@ -254,7 +254,7 @@ impl Selection {
         let names: Vec<&str> = names.into_iter().collect();
         let hint = did_you_mean(name, names.iter().copied()).unwrap_or_else(|| match &names[..] {
             [] if built_in(&resource.to_string()).is_none() => {
-                format!("no {resource} were read; to read all of them, use the full type: {resource}/{name}")
+                format!("no {resource} were read; to make Seaworthy read them, pass the full resource name: {resource}/{name}")
             }
             [] => format!("no {resource} were found"),
             names => format!("existing {resource}: {}", sample(names)),

@@ -21,7 +21,8 @@ pub(super) fn run(
 ) -> Result<CommandOutput, Failure> {
     let output = args.output.output();
     if !output.is_for_people() {
-        let message = "--watch prints only text, and cannot write files or other formats";
+        let message =
+            "--watch prints only text to stdout; it cannot write a file or use another output format";
         return Err(Failure::usage(message)
             .hint("to get changes as JSON, run `seaworthy check --baseline FILE -o json` repeatedly"));
     }

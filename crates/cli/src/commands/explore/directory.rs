@@ -43,7 +43,9 @@ impl SearchDirectory {
         if !is_ours
             && path.read_dir().is_ok_and(|entries| entries.flatten().any(|entry| entry.file_name() != LOCK))
         {
-            return Err(refuse("the directory is not empty and does not contain a search"));
+            return Err(refuse(
+                "the directory is not empty and does not contain the results of an earlier search",
+            ));
         }
         let lock = std::fs::create_dir_all(path)
             .and_then(|()| File::create(path.join(LOCK)))
@@ -66,7 +68,7 @@ impl SearchDirectory {
         let mut ways = directory.modules.iter().map(|(.., module)| files::relative(module, path));
         if let Some(way) = ways.find(|way| way.contains(char::is_whitespace)) {
             return Err(refuse(&format!(
-                "the path from this directory to the controller, {way}, contains a space, which scenarios do not support"
+                "the relative path from the output directory to the controller file ({way}) contains a space, and scenario files do not support spaces in this path"
             )));
         }
         let digest = |bytes: &[u8]| format!("{:016x}", object::fnv::digest(bytes));
@@ -76,12 +78,12 @@ impl SearchDirectory {
         let progress = if is_ours { read(path)?.swap_remove(0) } else { SearchState::new(target.clone()) };
         if progress.target != target {
             let again = format!(
-                "to continue that search, run: seaworthy explore {} -o {}",
+                "to continue the search that is saved in the directory, run: seaworthy explore {} -o {}",
                 quoted(&path.join(SCENARIO_FILE)),
                 quoted(path)
             );
             return Err(refuse(
-                "the directory contains a search of another scenario, or of another build of its controllers",
+                "the directory contains a search of another scenario, or a search that used a different build of the controllers",
             )
             .hint(again));
         }

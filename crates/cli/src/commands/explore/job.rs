@@ -17,23 +17,26 @@ const PROGRAMS: &str = "/programs";
 #[derive(Args, Debug)]
 #[command(next_help_heading = "Distributed search")]
 pub(super) struct JobArgs {
-    /// Print an Indexed Job that runs the search in a cluster; --budget and --runs apply to each pod
+    /// Print the manifest of a Kubernetes Indexed Job that runs the search in parallel pods. The limits --budget and
+    /// --runs apply to each pod separately
     #[arg(long, conflicts_with_all = ["shard", "merge"])]
     pub(super) job: bool,
 
-    /// Number of pods of the Job
+    /// The number of pods in the Job that --job prints
     #[arg(long, value_name = "N", default_value_t = 4, requires = "job", value_parser = clap::value_parser!(u32).range(1..=10_000))]
     pods: u32,
 
-    /// Container image of the Job
+    /// The Seaworthy container image for the Job that --job prints
     #[arg(long, value_name = "IMAGE", requires = "job", default_value = concat!("seaworthy:", env!("CARGO_PKG_VERSION")))]
     image: String,
 
-    /// Search the N-th range of seeds, print the result for --merge, and exit with 0
+    /// Run part N of a search that is split across machines or pods. Each part (shard) uses different random seeds,
+    /// prints its result for --merge, and exits with code 0
     #[arg(long, value_name = "N", conflicts_with = "merge", value_parser = clap::value_parser!(u32).range(0..10_000))]
     pub(super) shard: Option<u32>,
 
-    /// Merge the results of shards (directories, or files with pod logs) instead of searching
+    /// Do not search; combine the results of searches that ran with --shard or --job. Each PATH is an output directory
+    /// or a file with pod logs
     #[arg(long, value_name = "PATH", num_args = 1..)]
     pub(super) merge: Vec<PathBuf>,
 }

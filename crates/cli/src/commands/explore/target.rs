@@ -17,7 +17,7 @@ pub(super) fn read(
 ) -> Result<(ScenarioFile, bool), Failure> {
     let is_operator = args.target.as_deref().and_then(GuestCommand::parse).is_some();
     if !is_operator && (args.config.is_some() || args.sample.is_some() || args.secrets) {
-        return Err(Failure::usage("--config, --sample and --secrets apply only to an operator")
+        return Err(Failure::usage("--config, --sample and --secrets apply only to an operator, but the target of this search is not an operator")
             .hint("give the operator as the target: seaworthy explore guest:operator.wasm"));
     }
     draft.source = Source::new("simulation", args.target.clone().unwrap_or_default());
@@ -27,7 +27,7 @@ pub(super) fn read(
         (None, true) if args.source.is_given() => of_cluster(args, draft, console)?,
         _ => {
             return Err(Failure::usage("expected exactly one target to search").hint(
-                "give a scenario, guest:operator.wasm, or a cluster with --context, --kubeconfig or -f",
+                "pass one of these: a scenario file, a compiled operator (guest:operator.wasm), or a cluster (--context, --kubeconfig or -f)",
             ));
         }
     };

@@ -18,20 +18,22 @@ Examples:
 
 /// Generate a scenario from an operator's manifests
 ///
-/// Reads the operator's CRDs, RBAC roles, webhooks and Deployment. The scenario creates a custom resource, injects faults
-/// into the operator, and checks general properties.
+/// Reads the operator's CRDs, RBAC roles, webhooks and Deployment, and writes a scenario file for `seaworthy simulate`.
+/// The scenario creates a custom resource, injects faults into the operator, and checks general rules (properties).
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct NewArgs {
-    /// File or directory with the manifests, or - for stdin; a kustomization in PATH or PATH/default is built first
+    /// The file or directory with the operator's manifests, or - for stdin. If PATH or PATH/default contains a
+    /// kustomization, Seaworthy builds it first
     #[arg(value_name = "PATH", default_value = "config")]
     manifests: PathBuf,
 
-    /// Name of the operator's Deployment, if the manifests have several
+    /// The name of the Deployment that runs the operator. Needed if the manifests contain several Deployments
     #[arg(long, value_name = "NAME")]
     deployment: Option<String>,
 
-    /// File with the objects to create [default: a file in PATH/samples, or a minimal object generated from a CRD]
+    /// The file with the objects that the scenario creates for the operator to reconcile [default: a file in
+    /// PATH/samples, or a minimal object generated from a CRD]
     #[arg(long, value_name = "FILE")]
     sample: Option<PathBuf>,
 
@@ -43,7 +45,8 @@ pub(super) struct NewArgs {
     #[arg(long, value_name = "FILE", default_value = "operator.wasm")]
     program: String,
 
-    /// The scenario file to write; the manifests are copied to NAME.objects.yaml next to it
+    /// The scenario file to write. For a file NAME.yaml, the operator's manifests are copied to NAME.objects.yaml in
+    /// the same directory
     #[arg(long, short, value_name = "FILE", default_value = "scenario.yaml")]
     out: PathBuf,
 }
@@ -52,7 +55,9 @@ pub(super) fn run(args: &NewArgs) -> Result<CommandOutput, Failure> {
     let objects_path = args.out.with_extension("objects.yaml");
     if let Some(taken) = [&args.out, &objects_path].into_iter().find(|path| path.exists()) {
         let message = format!("{} already exists", taken.display());
-        return Err(Failure::usage(message).hint("remove it, or choose another file with --out"));
+        return Err(
+            Failure::usage(message).hint("remove the existing file, or choose another file with --out")
+        );
     }
     let options = Options {
         manifests: args.manifests.clone(),
@@ -69,7 +74,7 @@ pub(super) fn run(args: &NewArgs) -> Result<CommandOutput, Failure> {
     scenario_input::read(&out).map_err(|failure| {
         let objects = objects_path.display();
         failure.hint(format!(
-            "{out} and {objects} were written; fix this error in them before you run the scenario"
+            "{out} and {objects} were written; fix this error in those files before you run the scenario"
         ))
     })?;
     let notes: String = generated.notes.iter().map(|note| format!("note: {note}\n")).collect();

@@ -26,13 +26,13 @@ Examples:
 
 /// Run a Go package's tests on a simulated cluster
 ///
-/// Runs ordinary Go tests once for each seed. `ctrl.GetConfigOrDie()`, envtest and `rest.InClusterConfig()` connect to a
-/// simulated cluster with three nodes, the Kubernetes controllers, and the CRDs in config/crd/bases. `time.Sleep` takes no real
-/// time.
+/// Runs ordinary Go tests once for each random seed. In the tests, `ctrl.GetConfigOrDie()`, envtest and
+/// `rest.InClusterConfig()` connect to a simulated cluster with three nodes, the Kubernetes controllers, and the CRDs
+/// in config/crd/bases. `time.Sleep` takes no real time.
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct TestArgs {
-    /// The package, such as ./internal/controller
+    /// The Go package to test, such as ./internal/controller
     #[arg(value_name = "PACKAGE", default_value = ".")]
     package: String,
 
@@ -40,11 +40,12 @@ pub(super) struct TestArgs {
     #[arg(long, value_name = "PATTERN", default_value = "")]
     run: String,
 
-    /// Seeds to run: N means 1 to N, and A..B means A to B-1
+    /// Run the tests once for each of these random seeds. N means seeds 1 to N, and A..B means seeds A to B-1
     #[arg(long, value_name = "N|A..B", default_value = "20", value_parser = seeds)]
     seeds: Range<u64>,
 
-    /// Run the tests with the cluster, faults and steps of this scenario
+    /// Run the tests in the simulated cluster that this scenario file describes, including its injected faults and its
+    /// steps
     #[arg(long, value_name = "FILE")]
     scenario: Option<String>,
 

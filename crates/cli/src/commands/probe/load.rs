@@ -17,7 +17,8 @@ const REPORT_BYTES_MAX: u64 = 64 << 20;
 #[derive(Args, Debug)]
 #[command(next_help_heading = "Load test")]
 pub(super) struct LoadArgs {
-    /// Send this many requests per second, without waiting for earlier responses
+    /// Run a load test with this many requests per second. Each request is sent on schedule, even if earlier requests
+    /// have no response yet
     #[arg(long, value_name = "RATE", value_parser = parse_rate)]
     load: Option<f64>,
 
@@ -25,7 +26,8 @@ pub(super) struct LoadArgs {
     #[arg(long = "for", value_name = "DURATION", default_value = "2m", value_parser = parse_duration, requires = "load")]
     lasts: Duration,
 
-    /// Compare latency and error rate with an earlier JSON report, or with another server that is tested in alternating blocks
+    /// Compare the latency and error rate of the load test with an earlier JSON report (FILE) or with a second server
+    /// (URL). Two servers receive the load in alternating periods
     #[arg(long, value_name = "FILE|URL", requires = "load")]
     against: Option<String>,
 }
@@ -71,7 +73,9 @@ impl LoadArgs {
         match self.against.as_deref() {
             Some(url) if url.contains("://") => {
                 if targets.len() > 1 {
-                    return Err(Failure::usage("--against URL requires exactly one target"));
+                    return Err(Failure::usage(
+                        "--against URL requires exactly one target to compare with that URL",
+                    ));
                 }
                 asked.push(target(url)?);
             }
@@ -111,6 +115,7 @@ fn read(path: &Path, wanted: usize) -> Result<Vec<Measurement>, Failure> {
         return Ok(measured);
     }
     let (found, wanted) = (report::plural(measured.len(), "load test"), report::plural(wanted, "target"));
-    Err(Failure::usage(format!("{shown} contains {found}, but this run has {wanted}"))
-        .hint("create the baseline with the same command and -o FILE.json, without --against"))
+    Err(Failure::usage(format!("{shown} contains {found}, but this run has {wanted}")).hint(
+        "to create a report for --against, run the same command with -o FILE.json and without --against",
+    ))
 }

@@ -15,19 +15,22 @@ use store::Snapshot;
 #[derive(Args, Debug)]
 #[command(next_help_heading = "Recorded run")]
 pub(super) struct RecordedRunArgs {
-    /// Serve a finished run read-only, from its replay key or bug directory; type step, continue or help to move in time
+    /// Inspect a finished simulated run with kubectl, read-only. KEY is the key that `seaworthy simulate` printed for
+    /// the run, or the directory that `seaworthy explore` wrote for a bug. To move through the run, type `step`,
+    /// `continue` or `help`
     #[arg(long, value_name = "KEY", conflicts_with_all = ["kubernetes_version", "nodes", "without", "manifests", "state", "clock", "seed", "after", "speed"])]
     pub(super) run: Option<String>,
 
-    /// Simulated time to show, such as 6m [default: the start of the run]
+    /// Show the cluster of --run as it was at this simulated time, such as 6m [default: the start of the run]
     #[arg(long, value_name = "TIME", requires = "run", value_parser = parse_run_time)]
     at: Option<Duration>,
 
-    /// Show the informer cache of this process instead of etcd
+    /// With --run, serve the objects from the informer cache of this process, instead of the objects in etcd
     #[arg(long, value_name = "PROCESS", requires = "run")]
     as_seen_by: Option<String>,
 
-    /// Move forward to the violation of this property, or to the next change of KIND/NAME
+    /// With --run, move forward in time until an event occurs. Pass the name of a scenario rule (property) to stop when
+    /// the rule is violated, or KIND/NAME to stop when that object changes
     #[arg(long, value_name = "WHAT", requires = "run")]
     stop_at: Vec<String>,
 }

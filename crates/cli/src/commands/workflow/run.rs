@@ -39,8 +39,8 @@ Examples:
 
 /// Run workflows and report the result of each step
 ///
-/// The workflows run one after another, and the output of their steps is shown live. A step whose command is not installed is an
-/// error (exit code 3); it never passes and is never skipped.
+/// The workflows run one after another, and the output of their steps is shown live. If the command of a step is not
+/// installed, Seaworthy reports an error (exit code 3) instead of passing or skipping the step.
 #[derive(Args, Debug)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
 pub(in crate::commands) struct RunArgs {
@@ -50,23 +50,26 @@ pub(in crate::commands) struct RunArgs {
     #[command(flatten)]
     choice: ChoiceArgs,
 
-    /// Set a parameter to a secret value; REF is env:NAME or file:PATH (repeatable)
+    /// Set a workflow parameter to a secret value from an environment variable (NAME=env:VARIABLE) or a file
+    /// (NAME=file:PATH). Can be repeated
     #[arg(long, value_name = "NAME=REF", value_parser = parse_pair)]
     config_from: Vec<(String, String)>,
 
-    /// Where steps run
+    /// Where the steps of the workflows run
     #[arg(long, value_name = "WHERE", default_value = "process", help_heading = "Runner")]
     runner: RunnerKind,
 
-    /// Pass this environment variable to the steps, or set it to VALUE (repeatable)
+    /// Give the workflow steps an environment variable. NAME passes the value from your environment, and NAME=VALUE
+    /// sets a value. Can be repeated
     #[arg(long, value_name = "NAME[=VALUE]", help_heading = "Runner")]
     env: Vec<String>,
 
-    /// The directory in which artifacts are saved
+    /// The directory in which to save the artifacts (output files) of the workflow steps
     #[arg(long, value_name = "DIR", default_value = "seaworthy-artifacts", help_heading = "Runner")]
     artifacts: PathBuf,
 
-    /// The kubeconfig context for the steps and for --runner cluster [default: the current context]
+    /// The kubeconfig context that the workflow steps use, and in which --runner cluster creates its Jobs [default: the
+    /// current context]
     #[arg(long, value_name = "NAME", help_heading = "Cluster")]
     context: Option<String>,
 
@@ -74,11 +77,13 @@ pub(in crate::commands) struct RunArgs {
     #[arg(long, value_name = "FILE", help_heading = "Cluster")]
     kubeconfig: Option<PathBuf>,
 
-    /// The namespace for the Jobs of --runner cluster, and of the Secrets and ConfigMaps that steps use
+    /// The namespace that contains the Secrets and ConfigMaps of the workflow steps. With --runner cluster, the Jobs
+    /// are also created in this namespace
     #[arg(long, short, value_name = "NAME", default_value = "default", help_heading = "Cluster")]
     namespace: String,
 
-    /// The Seaworthy image for --runner cluster; the nodes must be able to pull it
+    /// The Seaworthy container image for the Jobs that --runner cluster creates. The cluster's nodes must be able to
+    /// pull the image
     #[arg(long, value_name = "NAME", default_value = concat!("seaworthy:", env!("CARGO_PKG_VERSION")), help_heading = "Cluster")]
     image: String,
 
@@ -92,11 +97,11 @@ pub(in crate::commands) struct RunArgs {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 enum RunnerKind {
-    /// As processes on this machine; images are ignored
+    /// Run the steps as processes on this machine. Container images are ignored
     Process,
-    /// In containers on this machine, with podman or docker
+    /// Run the steps in containers on this machine, with podman or docker
     Container,
-    /// As Jobs in the cluster
+    /// Run the steps as Jobs in the cluster
     Cluster,
 }
 
@@ -262,7 +267,7 @@ impl RunArgs {
             RunnerKind::Container => Arc::new(ContainerRunner::new(temp_dir, host_env).map_err(usage)?),
             RunnerKind::Cluster if !self.env.is_empty() => {
                 return Err(Failure::usage(
-                    "--env cannot be used with --runner cluster; set container.env in the workflow instead",
+                    "--env cannot be used with --runner cluster; set the field `container.env` in the workflow instead",
                 ));
             }
             RunnerKind::Cluster => Arc::new(ClusterRunner {
