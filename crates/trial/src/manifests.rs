@@ -53,7 +53,9 @@ pub fn validate_manifests<'a>(
     manifests: impl IntoIterator<Item = (&'a Value, &'a str)>,
     view: &View,
 ) -> Option<CheckResult> {
-    let mut manifests = manifests.into_iter().filter(|(object, _)| !was_stored(object)).peekable();
+    // The API server computes ComponentStatuses, so in a dump they look like manifests.
+    let is_manifest = |object: &Value| !was_stored(object) && object.kind() != "ComponentStatus";
+    let mut manifests = manifests.into_iter().filter(|(object, _)| is_manifest(object)).peekable();
     manifests.peek()?;
     let mut validator = Validator::new(view);
     let (mut findings, mut notes, mut without_crd, mut validated) =

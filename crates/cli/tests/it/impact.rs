@@ -102,7 +102,7 @@ fn a_warning_says_what_is_down_already() {
     let mut objects = web(&[(false, running()), (false, running())]);
     for pod in objects.iter_mut().filter(|object| object["kind"] == "Pod") {
         pod["status"]["conditions"][0]["lastTransitionTime"] = "2026-01-31T09:59:50Z".into();
-        pod["status"]["containerStatuses"][0] = json!({"name": "app", "ready": false, "restartCount": 1,
+        pod["status"]["containerStatuses"][0] = json!({"name": "app", "ready": false, "restartCount": 2,
             "state": {"running": {"startedAt": "2026-01-31T09:59:55Z"}}, "lastState": exited});
     }
     let report = check("objects.json", &objects);
@@ -120,4 +120,27 @@ fn a_lost_node_says_what_it_breaks() {
     let first = report.ranked()[0];
     assert_eq!((first.code.as_str(), first.impact), ("POD_NODE_LOST", Some(Impact::Outage)));
     assert!(first.consequences[0].ends_with("web.example.com/app is down"));
+}
+
+#[test]
+fn a_finding_on_a_pvc_is_shown_under_the_name_of_the_pvc() {
+    let report = check(HARBOR, &[]);
+    assert_eq!(
+        find(&report, "CLAIM_BEYOND_REPLICAS").shown_object(),
+        "PersistentVolumeClaim data/data-postgres-3"
+    );
+    assert!(report.checks().all(|check| check.name != "manifest-validation"), "a dump has no manifests");
+}
+
+#[test]
+fn a_pod_within_its_grace_period_is_mentioned() {
+    let cli = cli();
+    let note = |is_ready| {
+        cli.write("web.json", json!(web(&[(is_ready, running())])).to_string());
+        cli.run(["check", "-f", "web.json", "--only", "pod-health", "--at", "2026-01-31T08:00:30Z"])
+            .exits(0)
+            .to_owned()
+    };
+    assert!(note(false).contains("pod shop/web-abc-0 is not Ready but has no finding"));
+    assert!(!note(true).contains("not Ready"));
 }

@@ -99,3 +99,14 @@ fn an_invalid_reference_stops_the_command_before_it_runs() {
     }
     assert!(receiver.requests().is_empty());
 }
+
+#[test]
+fn findings_enter_the_baseline_only_after_they_were_delivered() {
+    let (cli, _receiver) = with_receiver(&[404, 200]);
+    let night = || {
+        cli.run(["check", "-f", HARBOR, "--slack=env:HOOK", "--baseline=b.json", "--save-baseline=b.json"])
+    };
+    assert!(night().stderr.contains("the baseline b.json was not written"));
+    night().exits(1);
+    assert!(night().exits(0).contains("No new problems found"));
+}

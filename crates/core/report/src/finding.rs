@@ -289,7 +289,9 @@ impl Finding {
 
     /// Returns the name to display: that of [`Finding::shown_as`], or else the owner, or else the object.
     pub fn shown_object(&self) -> String {
-        self.shown_as.clone().unwrap_or_else(|| self.owner.as_ref().unwrap_or(&self.object).to_string())
+        // A finding on a volume describes the volume, and would mislead under the name of its workload.
+        let owner = self.owner.as_ref().filter(|_| !self.object.kind.starts_with("PersistentVolume"));
+        self.shown_as.clone().unwrap_or_else(|| owner.unwrap_or(&self.object).to_string())
     }
 
     #[must_use]

@@ -83,6 +83,7 @@ impl LastLine<'_> {
         let mut line = match (custom, &warnings) {
             (Some(sentence), _) => sentence.clone(),
             (None, Some(warnings)) => format!("No failures, {warnings}"),
+            (None, None) if self.has_baseline_findings() => "No new problems found".to_owned(),
             (None, None) => Verdict::Proven.words().to_owned(),
         };
         let checked = checked(self.chapters);
@@ -91,12 +92,19 @@ impl LastLine<'_> {
             line += &format!(" in {}", if checked.len() > KINDS_MAX { total } else { listed(&checked) });
         }
         // An accepted failure is still a failure, so the sentence must not stand unqualified.
-        line.extend(self.accepted().map(|accepted| format!(", apart from {accepted}")));
+        let link =
+            if custom.is_none() && self.has_baseline_findings() { "; still open:" } else { ", apart from" };
+        line.extend(self.accepted().map(|accepted| format!("{link} {accepted}")));
         let mut remarks: Vec<String> = warnings.filter(|_| custom.is_some()).into_iter().collect();
         if is_partial {
             remarks.push(self.terms.omission.clone().unwrap_or_else(|| "partial input".to_owned()));
         }
         with_remarks(line, &remarks)
+    }
+
+    fn has_baseline_findings(&self) -> bool {
+        let mut findings = self.chapters.iter().flat_map(Chapter::unranked_findings);
+        findings.any(|finding| finding.standing == Standing::Baseline && finding.outcome >= Outcome::Warn)
     }
 
     fn failed(&self) -> String {

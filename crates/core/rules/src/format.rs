@@ -38,6 +38,8 @@ pub(crate) fn cause(text: &str) -> String {
     }
     let beginning: String = line.chars().take(CAUSE_MAX / 4).collect();
     let end: String = line.chars().skip(length - CAUSE_MAX * 3 / 4).collect();
+    let beginning = beginning.rsplit_once(' ').map_or(&*beginning, |(words, _)| words);
+    let end = end.split_once(' ').map_or(&*end, |(_, words)| words);
     format!("{beginning} … {end}")
 }
 
@@ -81,6 +83,7 @@ mod tests {
         let long = cause(&format!("who complains: {} is not a directory", "x ".repeat(400)));
         assert!(long.starts_with("who complains: ") && long.ends_with("is not a directory"), "{long}");
         assert!(long.chars().count() < CAUSE_MAX + 10);
+        assert!(cause(&"unpack ".repeat(99)).contains("unpack … unpack"), "words stay whole");
     }
 
     #[test]

@@ -28,7 +28,7 @@ pub struct Key {
 
 /// A string is not a valid key.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("invalid replay key {text:?}: {source}")]
+#[error("invalid run key {text:?}: {source}")]
 pub struct KeyError {
     /// The first 200 characters of the input.
     pub text: String,

@@ -96,7 +96,7 @@ fn expected_known_and_waived_findings_do_not_count() {
         let report = draft([check_result().with_findings([known])]).conclude();
         assert_eq!(report.verdict.result, Verdict::Proven);
         let words = match standing {
-            Standing::Baseline => "No problems found, apart from 1 finding in the baseline",
+            Standing::Baseline => "No new problems found; still open: 1 finding in the baseline",
             Standing::Waived => "No problems found, apart from 1 waived finding",
             _ => "No problems found",
         };

@@ -111,6 +111,8 @@ impl<'a> Rehearsal<'a> {
             forward.judge();
             forward.headline = if is_idle && forward.outcome == Outcome::Pass {
                 "the version does not change, and no problems were found".to_owned()
+            } else if is_drain_blocked && forward.outcome == Outcome::Pass {
+                "no new problems, but the drains are blocked as in the earlier upgrade".to_owned()
             } else {
                 upgrade_headline(&forward)
             };
@@ -208,7 +210,7 @@ impl<'a> Rehearsal<'a> {
         if !minor.waves.is_empty() {
             let drained: Duration = minor.waves.iter().map(|(_, took)| *took).sum();
             let minutes = (drained.as_secs_f64() / 6.0).round() / 10.0;
-            let what = "time to drain all nodes, without their upgrade";
+            let what = "total time spent on drains";
             forward.figures.push(Figure::new(what, minutes, "min"));
             forward.findings.extend(findings::last_replicas(self.view));
             if self.view.readable("poddisruptionbudgets.policy").is_err() {

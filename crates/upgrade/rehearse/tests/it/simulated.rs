@@ -196,7 +196,7 @@ fn a_budget_that_lets_nothing_go_holds_up_the_nodes() {
         "spec": {"minAvailable": 2, "selector": {"matchLabels": {"app": "db"}}},
     }));
     let blocked = ("UPGRADE_DRAIN_BLOCKED".to_owned(), "StatefulSet shop/db".to_owned());
-    let chapters = play(objects, "1.35", "1.36").unwrap();
+    let chapters = play(objects, "1.35", "1.37").unwrap();
     let failures = chapters.iter().flat_map(Chapter::all_findings).filter(|of| of.outcome == Outcome::Fail);
     let failures: Vec<_> = failures.map(|of| ((of.code.clone(), of.object.to_string()), of.impact)).collect();
     assert_eq!(
@@ -206,6 +206,8 @@ fn a_budget_that_lets_nothing_go_holds_up_the_nodes() {
     );
     let rollback = &chapters[1].headline;
     assert!(rollback.ends_with("also block the rollback of nodes"), "{rollback}");
+    let second_upgrade = &chapters[2].headline;
+    assert!(second_upgrade.contains("the drains are blocked"), "{second_upgrade}");
 }
 
 #[test]
