@@ -70,7 +70,7 @@ ACTIVE_POLICY_NOT_ENFORCED:
     - Verify the change with `seaworthy check --active=policies`.
 
 ACTIVE_POLICY_UNKNOWN_HERE:
-  meaning: the cluster has no NetworkPolicies yet, and a test shows that they would not be enforced
+  meaning: a test shows that the cluster cannot enforce NetworkPolicies; the cluster has none yet
   example: 'NetworkPolicy *: NetworkPolicies are not enforced: denied ingress and egress connections succeeded'
   causes:
     - The CNI plugin does not support NetworkPolicies, or enforcement is turned off.
@@ -88,7 +88,7 @@ ACTIVE_POLICY_BLOCKS_ALLOWED:
     - Read the logs of the CNI plugin's agents, and restart those that report errors.
 
 ACTIVE_ROLLOUT_STUCK:
-  meaning: a test Deployment does not become available, roll out or scale in time
+  meaning: Seaworthy's test Deployment took too long to become available, to roll out or to scale
   example: 'Deployment rollout: the test Deployment did not become available in time: Deployment does not have minimum availability.'
   causes:
     - kube-controller-manager or kube-scheduler is not working.

@@ -1,5 +1,5 @@
 BINDING_FOR_NOBODY:
-  meaning: an RBAC binding grants a role only to ServiceAccounts that do not exist
+  meaning: none of the ServiceAccounts in a RoleBinding or ClusterRoleBinding exist
   example: 'RoleBinding shop/old: binding grants role "reader" to ServiceAccount "gone", which does not exist'
   causes:
     - An application was uninstalled, and its RoleBinding or ClusterRoleBinding was left behind.

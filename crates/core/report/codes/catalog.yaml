@@ -9,7 +9,7 @@ FIXTURE_MISSING:
     - Create `NAME.fixtures.yaml` with a list `fixtures` that has at least one fixture of each of the three kinds.
 
 FIXTURE_DIFFERS:
-  meaning: a Test Workflow did not give the result that one of its test cases (fixtures) expects
+  meaning: a test case (fixture) of a Test Workflow gave an unexpected result
   example: 'TestWorkflow dns-health: fixture "healthy": expected the workflow to pass, but it exited with code 1'
   causes:
     - The workflow fails on a healthy cluster, or passes on a broken one.
@@ -66,7 +66,7 @@ INSTALLS_WHILE_IT_RUNS:
     - Use an image that already contains the tool, and pin the image by its digest.
 
 TEMPLATE_UNKNOWN:
-  meaning: a Test Workflow uses a template that is not in the files given to seaworthy catalog verify
+  meaning: a Test Workflow uses a template that is missing from the verified files
   example: 'TestWorkflow load-test: spec.steps[0].use: unknown template "k6-run"; did you mean "k6-runs"?'
   causes:
     - The name of the template is misspelled.
@@ -75,7 +75,7 @@ TEMPLATE_UNKNOWN:
     - Correct the name, or add the file of the template to the paths of `seaworthy catalog verify`.
 
 PRIVILEGED:
-  meaning: a Test Workflow has elevated privileges, and no annotation gives the reason
+  meaning: a Test Workflow uses privileges such as hostPID without an annotation that explains why
   example: 'TestWorkflow dns-health: spec.pod.hostPID grants elevated privileges; remove it, or give the reason in the annotation seaworthy.dev/privileges'
   causes:
     - A container sets `privileged` or `allowPrivilegeEscalation`, sets `runAsUser` to 0, or adds capabilities.
@@ -85,7 +85,7 @@ PRIVILEGED:
     - Otherwise, give the reason in the annotation `seaworthy.dev/privileges` of the workflow.
 
 IMAGE_OPEN:
-  meaning: the image of a Test Workflow step is set by an expression instead of a fixed name
+  meaning: the image name of a Test Workflow step contains an expression, such as {{ config.image }}
   example: 'TestWorkflow dns-health: spec.container.image: image "{{ config.image }}" contains an expression; write the image name in the file'
   causes:
     - The `image` field uses a parameter, so a user of the workflow could run any image with the workflow's permissions.
@@ -110,7 +110,7 @@ IMAGE_INVALID:
     - Correct `image`. Each path component consists of lowercase letters and digits, separated by `.`, `_` or `-`.
 
 IMAGE_FROM_ELSEWHERE:
-  meaning: the image of a Test Workflow step is not from one of the repositories that Seaworthy allows
+  meaning: a Test Workflow step uses an image from a repository that Seaworthy does not allow
   example: 'TestWorkflow dns-health: spec.container.image: image "example.com/tools@sha256:d4741bd7…" is not from an allowed repository'
   causes:
     - The catalog accepts images only from a fixed list of repositories, such as `docker.io/library/` and `gcr.io/distroless/`.

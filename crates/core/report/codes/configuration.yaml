@@ -36,7 +36,7 @@ CONFIG_MAP_MISSING:
     - 'Create the ConfigMap, or correct its name in the pod template. If the pods do not need it, set `optional: true`.'
 
 LABEL_GONE:
-  meaning: an object selects nodes by a deprecated label that no node has
+  meaning: a node selector uses a deprecated label, and no node has that label
   example: 'DaemonSet kube-system/agent: selects nodes by the deprecated label node-role.kubernetes.io/master, which no node has; use node-role.kubernetes.io/control-plane'
   causes:
     - The manifest was written for an older Kubernetes version, which still set the label.

@@ -1,5 +1,5 @@
 COPY_DIFFERS:
-  meaning: two clusters differ, so an upgrade test on one may not predict the result on the other
+  meaning: two compared clusters differ, so the same upgrade may give different results on them
   example: 'PDBs: only in prod: shop/billing'
   causes:
     - The clusters have different versions, node images, webhooks, CRDs, classes, PDBs or workloads.
@@ -18,7 +18,7 @@ COPY_SECRETS_REDACTED:
     - Or take the copy with `seaworthy copy take --secrets`, and delete the placeholder Secrets before you load it, because existing objects are not changed.
 
 COPY_WORKLOAD_NOT_READY:
-  meaning: a workload did not become ready after a cluster archive was loaded into another cluster
+  meaning: a workload was copied to another cluster, but did not become ready there
   example: 'Deployment shop/cart: 0/2 pods are ready; Pod cart-7d9f-x2x: ImagePullBackOff'
   causes:
     - The pods need the real value of a Secret, such as an image pull secret, and got a placeholder.

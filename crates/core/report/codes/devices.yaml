@@ -1,5 +1,5 @@
 DEVICES_LOST:
-  meaning: a node has GPUs or other devices that are not allocatable
+  meaning: some GPUs or other devices of a node are not available to pods (not allocatable)
   example: 'Node gpu-1: node has 1 unusable device (nvidia.com/gpu: capacity 8, allocatable 7)'
   causes:
     - The device plugin marked a device as unhealthy after a hardware or driver error, such as an NVIDIA Xid error.
@@ -9,7 +9,7 @@ DEVICES_LOST:
     - Check the driver on the node, for example with `nvidia-smi`. Drain the node before you reset or replace the device.
 
 DEVICES_NOT_ADVERTISED:
-  meaning: a node offers fewer GPUs to pods than NVIDIA GPU Feature Discovery found on the node
+  meaning: a node has more NVIDIA GPUs than it offers to pods
   example: 'Node gpu-2: node has 8 GPUs, but advertises 0 nvidia.com/gpu to pods'
   causes:
     - The NVIDIA device plugin is not running on the node, for example because it does not tolerate a taint.
@@ -20,7 +20,7 @@ DEVICES_NOT_ADVERTISED:
   parameters: [grace]
 
 DEVICES_SCATTERED:
-  meaning: a pod is Pending, because the free GPUs or other devices are spread over several nodes
+  meaning: a pod is Pending, because no single node has enough free GPUs or other devices
   example: 'Pod ml/large: pod is Pending and requests 4 nvidia.com/gpu; the cluster has 4 free, but no single node has more than 2'
   causes:
     - Pods that use few devices are spread over all nodes, so no node has enough free devices for a large pod.

@@ -27,7 +27,7 @@ POD_CRASH_LOOP:
   parameters: [start-grace, waiting-grace, restarts-window, restarts-fail]
 
 POD_FAILED:
-  meaning: a pod is in phase Failed and has no known controller that would replace the pod
+  meaning: a pod has failed, and no known controller will replace it
   reasons: [Failed, Evicted, Error]
   example: 'Pod shop/migrate: pod is in phase Failed and has no controller to replace it: container "app" exited with code 3 (Error)'
   causes:
@@ -246,7 +246,7 @@ POD_UNSCHEDULABLE:
   parameters: [scheduling-grace, not-ready-grace]
 
 POD_WAITING:
-  meaning: a container is stuck in the Waiting state, for a reason that has no finding code of its own
+  meaning: a container is stuck in the Waiting state for an uncommon reason
   example: 'Pod shop/web-5d8f-x2x: container "app" has been in ContainerStatusUnknown for 30m'
   causes:
     - The kubelet, the container runtime or a virtual node provider reports a less common waiting reason.

@@ -1,5 +1,5 @@
 SERVER_NAME_UNKNOWN:
-  meaning: the server's host name does not resolve, or has no DNS record of the requested type
+  meaning: the host name of the tested server does not resolve, or lacks the requested type of DNS record
   example: 'Server postgres://app@db.shop/orders: DNS lookup failed: no IP address found for db.shop'
   causes:
     - The host name is misspelled, or the Service or DNS record was deleted.
@@ -10,7 +10,7 @@ SERVER_NAME_UNKNOWN:
     - For a name in cluster DNS, probe from a pod with `--from NAMESPACE`.
 
 SERVER_UNREACHABLE:
-  meaning: the TCP connection to the server is refused or times out
+  meaning: the TCP connection to the tested server is refused or times out
   example: 'Server postgres://app@db.shop/orders: TCP connection failed: connection refused'
   causes:
     - The server is not running, or listens on a different port.
@@ -23,7 +23,7 @@ SERVER_UNREACHABLE:
     - For Kafka, check `advertised.listeners` of the broker.
 
 SERVER_SILENT:
-  meaning: the server accepts the connection but does not respond before the timeout
+  meaning: the tested server accepts the connection, but does not respond before the timeout
   example: 'Server postgres://app@db.shop/orders: login failed: timed out after 10s'
   causes:
     - The server is overloaded or stuck.
@@ -35,7 +35,7 @@ SERVER_SILENT:
     - If the server is only slow, raise `--timeout`.
 
 SERVER_TLS:
-  meaning: the TLS handshake fails, or the server does not support TLS
+  meaning: the tested server does not support TLS, or the TLS handshake fails
   example: 'Server postgres://app@db.shop/orders: TLS handshake failed: the server does not support TLS'
   causes:
     - TLS is not enabled on this port.
@@ -46,7 +46,7 @@ SERVER_TLS:
     - For mutual TLS, pass `--cert FILE --key FILE`.
 
 SERVER_CERTIFICATE:
-  meaning: the server's certificate is expired, untrusted or not valid for the host name
+  meaning: the TLS certificate of the tested server is expired, untrusted or not valid for the host name
   example: 'Server https://shop.example/health: TLS handshake failed: the server certificate is signed by an unknown authority (CA)'
   causes:
     - A private CA signed the certificate, or the server does not send its intermediate certificates.
@@ -57,7 +57,7 @@ SERVER_CERTIFICATE:
     - Otherwise reissue the certificate for the host names that clients use, and reload the server.
 
 SERVER_CERTIFICATE_EXPIRES:
-  meaning: a certificate in the server's chain expires soon or has expired
+  meaning: a certificate in the TLS chain of the tested server expires soon or has expired
   example: 'Server https://shop.example/health: certificate CN=shop.example expires in 5 days, at 2027-02-04T08:00:00Z'
   causes:
     - Automatic renewal has failed.
@@ -68,7 +68,7 @@ SERVER_CERTIFICATE_EXPIRES:
     - Reload or restart the server.
 
 SERVER_LOGIN:
-  meaning: the server rejects the user name or password
+  meaning: the tested server rejects the user name or password
   example: 'Server postgres://app@db.shop/orders: login failed: password authentication failed for user "app"'
   causes:
     - The password was rotated on the server but not in the Secret, or the other way around.
@@ -79,7 +79,7 @@ SERVER_LOGIN:
     - Check the user and the access rules on the server, such as `pg_hba.conf`.
 
 SERVER_ANSWER:
-  meaning: the server returns an error, or its response does not match the value of the option --expect
+  meaning: the tested server returns an error, or its response does not match the option --expect
   example: 'Server https://shop.example/health: query failed: the server returned HTTP 503 Service Unavailable'
   causes:
     - The application or one of its dependencies is failing.
@@ -90,7 +90,7 @@ SERVER_ANSWER:
     - Check `--query` against the syntax in `seaworthy probe --list`.
 
 SERVER_NOT_READY:
-  meaning: the server rejects clients, because it is starting, recovering, busy or shutting down
+  meaning: the tested server rejects clients, because it is starting, recovering, busy or shutting down
   example: 'Server postgres://app@db.shop/orders: login failed: the database system is starting up'
   causes:
     - The server has restarted and is still loading or recovering its data.
@@ -101,7 +101,7 @@ SERVER_NOT_READY:
     - If the state does not change, read the server's log with `kubectl logs -n NAMESPACE POD`.
 
 SERVER_ADDRESS_DEAD:
-  meaning: the server is reachable, but some of its IP addresses or hosts are not
+  meaning: the tested server has several IP addresses or hosts, and some of them are unreachable
   example: 'Server postgres://app@db.shop/orders: cannot connect to 1 of 3 addresses of the host, such as 10.0.0.7:5432: connection refused'
   causes:
     - DNS still has a record for a server that was removed.
@@ -110,7 +110,7 @@ SERVER_ADDRESS_DEAD:
     - Restore the server at that address, or remove the address from DNS or from the URL.
 
 SERVER_CONNECTIONS:
-  meaning: the server is at or near its connection limit
+  meaning: the tested server is at or near its connection limit
   example: 'Server postgres://app@db.shop/orders: 3 of 97 connections available'
   causes:
     - The number of replicas times the pool size of the clients is close to the limit.
@@ -120,7 +120,7 @@ SERVER_CONNECTIONS:
     - Or raise the limit (`max_connections`, `maxclients`, `worker_connections`). The finding is a warning below 20% free and a failure below 5%.
 
 SERVER_READ_ONLY:
-  meaning: the server is read-only, but an option in the connection URL requires a server that accepts writes
+  meaning: the tested server is read-only, but the connection URL requires a writable server
   example: 'Server postgres://app@db.shop/orders: the server is a replica or read-only, but target_session_attrs requires a writable server'
   causes:
     - After a failover, the host name still points at the old primary, which is now a replica.
@@ -130,7 +130,7 @@ SERVER_READ_ONLY:
     - Check `default_transaction_read_only` (PostgreSQL) or `read_only` (MySQL).
 
 SERVER_REPLICATION:
-  meaning: a replica of the server is lagging, stopped or missing
+  meaning: a replica of the tested server is lagging, stopped or missing
   example: 'Server postgres://app@db.shop/orders: the primary has 0 streaming replicas, expected 1'
   causes:
     - A replica is down, or cannot connect to the primary.
@@ -161,7 +161,7 @@ SERVER_AGE:
     - Run `VACUUM` on the database with the highest `age(datfrozenxid)`.
 
 SERVER_MEMORY:
-  meaning: the server is at or near its memory limit
+  meaning: the tested server is at or near its memory limit
   example: 'Server redis://cache.shop: memory usage is 100% of maxmemory (1.0 GiB, policy noeviction)'
   causes:
     - Redis has the policy `noeviction`, and its keys do not expire.
@@ -172,7 +172,7 @@ SERVER_MEMORY:
     - If Redis is used as a cache, set `maxmemory-policy` to a policy that evicts keys, such as `allkeys-lru`.
 
 SERVER_DISK:
-  meaning: the server cannot write to its disk, or is running out of disk space
+  meaning: the tested server cannot write to its disk, or is running out of disk space
   example: 'Server amqp://app@queue.shop: query failed: the server blocks publishers: low on disk'
   causes:
     - The volume is full, or RabbitMQ has raised an alarm.
@@ -194,7 +194,7 @@ SERVER_PARTITIONS:
     - Restart the missing brokers, and check their disks.
 
 SERVER_MEMBERS:
-  meaning: a server that runs as a cluster has missing members, no leader or no quorum
+  meaning: a database or message broker cluster has missing members, no leader or no quorum
   example: 'Server kafka://bus.shop: the Kafka cluster has 2 brokers, expected 3'
   causes:
     - Some pods of the Kafka, RabbitMQ, NATS, Redis or MinIO cluster are not running.
@@ -222,7 +222,7 @@ SERVER_CONTRACT:
     - If all clients have been updated, replace the file that you pass to `--contract`.
 
 SERVER_SLOWER:
-  meaning: in a load test, the server's latency or error rate is higher than in the baseline measurement
+  meaning: a load test measured a higher latency or error rate than the baseline measurement
   example: 'Server http://shop-v2.shop: latency or error rate is higher than in the baseline (p95, p99)'
   causes:
     - The new version does more work for each request.
@@ -232,7 +232,7 @@ SERVER_SLOWER:
     - Profile both versions under the same load.
 
 SERVER_WRITES_LOST:
-  meaning: writes that the database acknowledged are missing after the test
+  meaning: a database confirmed writes during a test, but then lost some of them
   example: 'Server postgres://app@db.shop/orders: the database lost 4 of 312 acknowledged writes'
   causes:
     - Replication is asynchronous, and the failover promoted a replica that was behind.
@@ -241,7 +241,7 @@ SERVER_WRITES_LOST:
     - Or allow failover only to a replica that is fully caught up.
 
 SERVER_WRITES_PAUSED:
-  meaning: the database stopped accepting writes for longer than the option --pause-max allows
+  meaning: the tested database paused writes for too long (the option --pause-max sets the limit)
   example: 'Server postgres://app@db.shop/orders: the database accepted no writes for 48 seconds (--pause-max is 30 seconds)'
   causes:
     - Detecting the failure and promoting a replica took too long.

@@ -42,7 +42,7 @@ UPGRADE_DRAIN_BLOCKED:
     - If the drain is only slow, raise `drainTimeout` in the plan and the drain timeout of your upgrade tool.
 
 UPGRADE_SERVICE_SILENT:
-  meaning: a Service has no ready endpoints during the upgrade (warning) or after it (failure)
+  meaning: a Service has no ready endpoints during or after a cluster upgrade
   example: 'Service shop/cart: no ready endpoints during the upgrade: shop/cart for 12 s'
   causes:
     - The workload has one replica, or all its replicas run on nodes that are drained at the same time.
@@ -85,7 +85,7 @@ UPGRADE_STEP_FAILED:
     - Resume a live upgrade with `--start-at N`, or roll it back with `--back-from N`. The report prints both commands.
 
 UPGRADE_POD_LOST:
-  meaning: the upgrade of a real cluster evicted a pod that has no controller to recreate it
+  meaning: a cluster upgrade evicted a pod, and no controller will recreate the pod
   example: 'Pod shop/debug: was evicted from node worker-1: the pod has no controller and is not recreated'
   causes:
     - The pod was created directly, for example with `kubectl run`. By default, `rehearse --live` evicts such pods.
@@ -94,7 +94,7 @@ UPGRADE_POD_LOST:
     - 'To stop before such an eviction, set `unmanagedPods: stop` in the plan.'
 
 UPGRADE_DATA_LOST:
-  meaning: the upgrade of a real cluster evicted a pod, which deleted the data in its emptyDir volumes
+  meaning: a cluster upgrade evicted a pod, and the data in the pod's emptyDir volumes was lost
   example: 'Pod shop/cache-0: was evicted from node worker-1: the data in its emptyDir volumes is deleted (scratch)'
   causes:
     - An emptyDir volume is deleted with its pod. By default, `rehearse --live` evicts such pods.
@@ -103,7 +103,7 @@ UPGRADE_DATA_LOST:
     - 'To stop before such an eviction, set `emptyDirData: stop` in the plan.'
 
 UPGRADE_EVICTION_REFUSED:
-  meaning: the upgrade of a real cluster stopped, because the plan forbids evictions that lose a pod or data
+  meaning: a cluster upgrade stopped before an eviction, because a pod or its data would be lost
   example: 'Pod shop/debug: was not evicted, because the plan has `unmanagedPods: stop`; after an eviction, the pod has no controller and is not recreated'
   causes:
     - 'The plan has `unmanagedPods: stop`, and a pod without a controller runs on a node to be drained.'

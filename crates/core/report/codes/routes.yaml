@@ -41,7 +41,7 @@ ROUTE_PORT_MISSING:
     - Correct `backend.service.port` in the Ingress, or add the port to `spec.ports` of the Service.
 
 ROUTE_PORT_UNSERVED:
-  meaning: the backend Service of an Ingress route has ready endpoints, but none for the route's port
+  meaning: the pods behind an Ingress route are Ready, but none of them serves the route's port
   example: 'Ingress shop/front: shop.example.com/cart: the pods of Service "cart" are Ready, but none has a container port named http (targetPort)'
   causes:
     - The Service's `targetPort` is a name that no container declares in `ports`.

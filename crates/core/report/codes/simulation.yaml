@@ -1,5 +1,5 @@
 PROPERTY_VIOLATED:
-  meaning: a simulation broke a rule (property) that its scenario file requires
+  meaning: a simulation violated a rule (property) from its scenario file
   example: 'ReplicaSet default/web: property replicaset-pods-bounded was violated in all 20 runs (seed 1 at 5m10.009s): 101 live pods (allowed: at most 100)'
   causes:
     - A controller has a bug that the scenario's faults expose, such as acting on a stale informer cache.
@@ -11,7 +11,7 @@ PROPERTY_VIOLATED:
     - For a built-in scenario, apply the known fix with `seaworthy simulate NAME --fixed`.
 
 PROPERTY_NEVER_REACHED:
-  meaning: a rule (property) of a scenario was not tested, because its situation occurred in no simulated run
+  meaning: a rule (property) in a scenario file was not tested, because it applied in no simulated run
   example: 'Scenario mine: property one-daemon-pod-per-node was not tested: nothing that it applies to occurred in 20 runs'
   causes:
     - The scenario creates no object of the kind that the property checks.
@@ -23,7 +23,7 @@ PROPERTY_NEVER_REACHED:
     - 'For `kind: sometimes`, run more seeds with `--seeds`.'
 
 PROPERTY_UNDECIDED:
-  meaning: a simulation ended too early to show whether a rule (property) of its scenario file holds
+  meaning: a simulation ended too early to verify a rule (property) from its scenario file
   example: 'Scenario mine: the run ended before property replicas-converge was decided (in 2 of 20 runs, first with seed 4)'
   causes:
     - The run was aborted before the deadline of an `eventually` property.
@@ -33,7 +33,7 @@ PROPERTY_UNDECIDED:
     - Increase `deadlines.runLength` in the scenario, or remove it so that Seaworthy computes the length.
 
 FAULT_NEVER_FIRED:
-  meaning: a fault that the scenario file injects had no effect in any simulated run
+  meaning: a scenario file defines a fault to inject, but the fault never affected the simulation
   example: 'Scenario mine: fault idle had no effect in 20 runs'
   causes:
     - No request or watch event of the fault's `client` and `resource` occurred while the fault was active.
@@ -43,7 +43,7 @@ FAULT_NEVER_FIRED:
     - Change `at`, `for` or `when` of the fault so that it is active at that time.
 
 RUN_BROKEN_OFF:
-  meaning: a simulated run was aborted before its end
+  meaning: a simulation was aborted, for example because a controller was stuck in a loop
   example: 'Scenario mine: the run was aborted: operator is in a hot loop: it sent 1204 writes in 3s that changed nothing (in 20 of 20 runs, first with seed 1)'
   causes:
     - A controller reconciles in a loop, for example because it writes a new timestamp to the status on every reconcile.
@@ -55,7 +55,7 @@ RUN_BROKEN_OFF:
     - If the run is only slow, increase `--time-limit`.
 
 PROGRAM_FAILED:
-  meaning: a controller whose real code runs in the simulation panicked, hung or exited with an error
+  meaning: a controller panicked, hung or exited with an error during a simulation
   example: 'Scenario mine: operator failed after 12.4s: the controller panicked and recovered (in 3 of 20 runs, first with seed 2)'
   causes:
     - The controller panics on a state that a fault produces, such as an object that is missing from its cache.
@@ -67,7 +67,7 @@ PROGRAM_FAILED:
     - Fix the controller, rebuild it with `seaworthy guest build`, and run the same seed again.
 
 UNEXPECTED_RESULT:
-  meaning: the result of a simulation differs from the field expect in its scenario file
+  meaning: the result of a simulation differs from the expected result in its scenario file
   example: 'Scenario mine: measurement peakPods is 200, but the scenario expects 300 (in 20 of 20 runs, first with seed 1)'
   causes:
     - The controller behaves differently than when the scenario was written.
@@ -77,7 +77,7 @@ UNEXPECTED_RESULT:
     - If the new result is correct, update `expect` in the scenario file.
 
 BUG_FOUND:
-  meaning: a controller behaves incorrectly when the simulation injects certain faults, such as a restart
+  meaning: a simulation found a bug in a controller by injecting faults, such as restarts
   example: 'Scenario k8s-10147: bug 1: property replicaset-pods-bounded is violated'
   causes:
     - A controller acts on a stale informer cache, or does not recover from a lost response, a rejected request or a restart.

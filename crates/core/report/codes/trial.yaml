@@ -36,7 +36,7 @@ LOSS_NOT_SURVIVED:
     - Exclude the namespace of the webhook with its `namespaceSelector`.
 
 REPLICASET_RUNAWAY:
-  meaning: a ReplicaSet creates too many pods while its controller receives no updates about pods
+  meaning: the ReplicaSet controller creates too many pods when its pod cache is out of date
   example: 'Deployment shop/web: a stalled pod watch creates 8 pods instead of 4 if StaleControllerConsistencyReplicaSet is off (kubernetes#129795, fixed in Kubernetes 1.36)'
   causes:
     - Before Kubernetes 1.36, a ReplicaSet controller with a stale cache creates the missing pods again every 5 minutes (kubernetes#129795).
@@ -47,7 +47,7 @@ REPLICASET_RUNAWAY:
     - To see the bug step by step, run `seaworthy simulate k8s-129795`.
 
 PLANTED_DEFECT_MISSED:
-  meaning: a problem was injected into the demo cluster, but no check reported the problem
+  meaning: Seaworthy injected a problem into its demo cluster, but no check reported the problem
   example: 'Deployment shop/cart: the injected fault memory-leak should cause POD_OOM_KILLED, but no check reported it'
   causes:
     - A check or the simulator has a bug. The finding is not about your cluster.
@@ -55,7 +55,7 @@ PLANTED_DEFECT_MISSED:
     - Report the bug with the output of `seaworthy demo -v --seed N`.
 
 LOOKALIKE_FLAGGED:
-  meaning: a check reported a problem on a healthy object of the demo cluster (a false positive)
+  meaning: a check wrongly reported a healthy object in Seaworthy's demo cluster (a false positive)
   example: 'Deployment shop/mailer: false positive: this healthy object was reported as POD_CRASH_LOOP'
   causes:
     - A check or the simulator has a bug. The finding is not about your cluster.

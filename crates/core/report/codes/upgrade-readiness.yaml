@@ -70,7 +70,7 @@ UPGRADE_RIGHTS_SHRINK:
   parameters: [target]
 
 UPGRADE_STATIC_POD_REFUSED:
-  meaning: newer kubelets will reject a static pod, because the pod references a Secret or ConfigMap
+  meaning: a static pod references a Secret or ConfigMap, so newer kubelets will reject the pod
   example: 'Pod kube-system/proxy-n1: static pod references a Secret, which the kubelet rejects from Kubernetes 1.34'
   causes:
     - The manifest of a static pod uses a Secret or ConfigMap in `volumes`, `env` or `envFrom`.

@@ -1,5 +1,5 @@
 STEP_FAILED:
-  meaning: a step failed in a Test Workflow, a file of test steps or a simulation scenario
+  meaning: a test step failed, for example in a Test Workflow or a simulation
   example: 'TestWorkflow smoke: step "front page" failed: the command exited with code 22'
   causes:
     - The command of a workflow step exited with a code other than 0. If the step has `optional` set, this is a warning.

@@ -124,7 +124,7 @@ JOB_FAILED:
   parameters: [failed-window]
 
 OWNER_MISSING:
-  meaning: the owner of a pod, ReplicaSet or Job no longer exists, but the object was not deleted
+  meaning: a pod, ReplicaSet or Job still exists, although its owner was deleted
   example: 'Pod shop/lost-1: owner ReplicaSet "lost" not found; orphaned: lost-1 and lost-2'
   causes:
     - The garbage collector in kube-controller-manager is not running, or is blocked by an unavailable API.
@@ -162,7 +162,7 @@ WORKLOAD_ACCOUNT_MISSING:
     - Run `kubectl create serviceaccount -n NAMESPACE NAME`, or correct `serviceAccountName` in the pod template.
 
 WORKLOAD_MISCOUNTED:
-  meaning: a ReplicaSet or StatefulSet has had more or fewer pods than desired for a long time
+  meaning: a ReplicaSet or StatefulSet has had the wrong number of pods for a long time
   example: 'ReplicaSet shop/web: workload does not match its spec (live pods: 2; expected exactly 1)'
   causes:
     - kube-controller-manager is not running, or none of its replicas is the leader.
@@ -195,7 +195,7 @@ WORKLOAD_OVER_QUOTA:
     - If the error says `must specify`, set that request or limit on every container.
 
 WORKLOAD_PODS_REFUSED:
-  meaning: the API server rejects the pods of a workload, for a reason that has no finding code of its own
+  meaning: the API server rejects the pods of a workload for an uncommon reason
   reasons: [FailedCreate, ReplicaFailure]
   example: 'Deployment shop/web: cannot create 1 pod (FailedCreate): pods "web-5d8f-" is forbidden: no PriorityClass with name urgent was found'
   causes:

@@ -31,7 +31,7 @@ pub(crate) const CHECK: Check = Check {
     rules: &[
         Rule::new(Code::BINDING_FOR_NOBODY).see("reference/access-authn-authz/rbac").drift().matters(
             "anyone who can create a ServiceAccount with this name gains the role's permissions",
-            &["correct subjects, or delete the binding:"],
+            &["correct the ServiceAccount names in the binding's subjects, or delete the binding:"],
         ),
         Rule::new(Code::CONTAINER_MAY_BE_ROOT).see("concepts/security/pod-security-standards").matters(
             "an attacker who escapes from a root container is root on the node",
@@ -78,7 +78,7 @@ pub(crate) const CHECK: Check = Check {
         Rule::new(Code::PROBES_ALIKE).see("concepts/workloads/pods/probes").matters(
             "an overloaded container is restarted instead of only being removed from its Service, \
              which overloads the other pods",
-            &["make the livenessProbe test only for problems that a restart fixes, or remove it"],
+            &["remove the livenessProbe, or change it to fail only when the container needs a restart"],
         ),
         Rule::new(Code::WORKLOAD_NO_BUDGET).see("concepts/workloads/pods/disruptions").matters(
             "a drain of several nodes may evict all pods of the workload at once",

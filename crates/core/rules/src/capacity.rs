@@ -43,8 +43,7 @@ pub(crate) const CHECK: Check = Check {
             .matters(
                 "when the node runs out of pod IP addresses, new pods on it get stuck in \
                  ContainerCreating",
-                &["lower maxPods in the kubelet configuration, or give new nodes a larger spec.podCIDR \
-                 with kube-controller-manager's --node-cidr-mask-size"],
+                &["lower the kubelet's maxPods, or give new nodes more pod IP addresses (kube-controller-manager flag --node-cidr-mask-size)"],
             ),
         Rule::new(Code::NODE_LOSS_NO_ROOM)
             .matters("if the node fails or is drained, some of its pods stay Pending", ADD),
@@ -81,10 +80,8 @@ pub(crate) const CHECK: Check = Check {
     evaluate,
 };
 
-const ADD: &[&str] = &[
-    "add a node, or lower resources.requests of pods that request more than they use",
-    "kubectl describe nodes",
-];
+const ADD: &[&str] =
+    &["add a node, or lower the resource requests of oversized pods", "kubectl describe nodes"];
 
 const NEARLY: Parameter = Parameter {
     name: "nearly",

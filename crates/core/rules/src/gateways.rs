@@ -31,7 +31,7 @@ pub(crate) const CHECK: Check = Check {
     rules: &[
         Rule::new(Code::GATEWAY_CLASS_MISSING).matters(
             "no controller manages this Gateway, so it serves no traffic",
-            &["kubectl get gatewayclasses", "correct spec.gatewayClassName"],
+            &["kubectl get gatewayclasses", "set the Gateway's spec.gatewayClassName to an existing GatewayClass"],
         ),
         Rule::new(Code::GATEWAY_CLASS_REFUSED)
             .matters("Gateways that use this GatewayClass are not programmed", &["kubectl describe gatewayclass {name}"])
@@ -46,7 +46,7 @@ pub(crate) const CHECK: Check = Check {
             .matters("the Gateway serves no traffic", &["kubectl -n {namespace} describe gateway {name}"]),
         Rule::new(Code::GATEWAY_PARENT_MISSING).matters(
             "the route receives no traffic from a Gateway that does not exist",
-            &["kubectl get gateways -A", "correct spec.parentRefs"],
+            &["kubectl get gateways -A", "set the route's spec.parentRefs to an existing Gateway"],
         ),
         Rule::new(Code::GATEWAY_PORT_MISSING).matters(
             "requests to this backend fail",
@@ -58,7 +58,7 @@ pub(crate) const CHECK: Check = Check {
         ),
         Rule::new(Code::GATEWAY_SERVICE_MISSING).matters(
             "every request to this backend fails",
-            &["correct the name in backendRefs, recreate the Service, or remove the rule"],
+            &["correct the Service name in the route's backendRefs, recreate the Service, or remove the route's rule"],
         ),
     ],
     evaluate,

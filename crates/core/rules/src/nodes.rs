@@ -68,8 +68,7 @@ pub(crate) const CHECK: Check = Check {
                 "the kubelet evicts pods, starting with those that use more memory than they request",
                 &[
                     "kubectl describe node {name}",
-                    "raise resources.requests.memory of the pods that use more than they request, or add a \
-                     node",
+                    "add a node, or raise the memory requests of pods to match their real usage",
                 ],
             ),
         Rule::new(Code::NODE_NETWORK_UNAVAILABLE).matters(
@@ -113,7 +112,7 @@ pub(crate) const CHECK: Check = Check {
             "during each restart, the node's pods are not started, probed or restarted",
             &[
                 "kubectl describe node {name}",
-                "read the log of the service on the node, for example with journalctl -u kubelet",
+                "read the log of the kubelet or container runtime on the node, for example with journalctl -u kubelet",
             ],
         ),
         Rule::new(Code::NODE_SILENT).matters(

@@ -21,7 +21,7 @@ pub(crate) const CHECK: Check = Check {
     rules: &[
         Rule::new(Code::ALERTING_NOT_READY).matters(
             "alerts are not evaluated or not delivered",
-            &["check the pods of this instance and the log of the Prometheus Operator"],
+            &["check the Prometheus or Alertmanager pods, and read the log of the Prometheus Operator"],
         ),
         Rule::new(Code::APPLICATION_DEGRADED).matters(
             "at least one resource of this Argo CD Application is unhealthy",
@@ -33,7 +33,7 @@ pub(crate) const CHECK: Check = Check {
         ),
         Rule::new(Code::BACKUP_LOCATION_UNAVAILABLE).matters(
             "Velero cannot create or restore backups in this location",
-            &["check the bucket, the credentials and the log of the Velero server"],
+            &["check the backup bucket and its credentials, and read the log of the Velero server"],
         ),
         Rule::new(Code::CERTIFICATE_NOT_READY).matters(
             "the TLS Secret is missing or is not being renewed",
@@ -51,7 +51,7 @@ pub(crate) const CHECK: Check = Check {
         ),
         Rule::new(Code::MACHINE_NOT_READY).matters(
             "the machine adds no capacity to the cluster, so pods may stay Pending",
-            &["check the machine's boot log and the log of Karpenter or Cluster API"],
+            &["read the boot log of the new node, and the log of Karpenter or Cluster API"],
         ),
         Rule::new(Code::OPERATOR_DEGRADED).matters(
             "features that depend on this component may fail, and OpenShift upgrades may be blocked",
@@ -67,7 +67,7 @@ pub(crate) const CHECK: Check = Check {
         ),
         Rule::new(Code::SECRET_NOT_SYNCED).matters(
             "Secrets from the external store are missing or out of date",
-            &["check the store's credentials and the log of the External Secrets Operator"],
+            &["check the credentials of the secret store, and read the log of the External Secrets Operator"],
         ),
         Rule::new(Code::SNAPSHOT_FAILED).see("concepts/storage/volume-snapshots").matters(
             "the volume cannot be restored from this snapshot",

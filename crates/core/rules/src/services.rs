@@ -41,7 +41,7 @@ pub(crate) const CHECK: Check = Check {
         .drift()
         .matters(
             "the NetworkPolicy has no effect, so the pods that it was written for may be unprotected",
-            &["kubectl -n {namespace} get pods --show-labels", "correct spec.podSelector, or delete the NetworkPolicy if it is no longer needed"],
+            &["kubectl -n {namespace} get pods --show-labels", "correct the NetworkPolicy's spec.podSelector, or delete the NetworkPolicy if it is no longer needed"],
         ),
         Rule::new(Code::SERVICE_ENDPOINTS_STALE)
         .matters(
@@ -67,7 +67,7 @@ pub(crate) const CHECK: Check = Check {
         Rule::new(Code::SERVICE_PORT_UNSERVED)
     .matters(
         "connections to this port of the Service are refused",
-        &["correct targetPort in the Service, or add a port with that name to the containers"],
+        &["make the Service's targetPort match the name of a container port in its pods"],
     ),
         Rule::new(Code::SERVICE_SELECTS_NOTHING)
         .drift()

@@ -39,11 +39,11 @@ pub(crate) const CHECK: Check = Check {
             .matters(NO_NEW_PODS, &["create the ServiceAccount, or correct serviceAccountName in the pod template"]),
         Rule::new(Code::BINDING_ROLE_MISSING).see("reference/access-authn-authz/rbac").drift().matters(
             "the subjects of the binding lack the intended RBAC permissions, and will get those of any role that is later created with this name",
-            &["create the Role or ClusterRole in roleRef, or delete the binding"],
+            &["create the missing Role or ClusterRole (see the binding's roleRef), or delete the binding"],
         ),
         Rule::new(Code::CONFIG_EDITED).see("tasks/manage-kubernetes-objects/declarative-config").drift().matters(
             "the change is not in the applied manifest, so the next kubectl apply or deployment may silently revert it",
-            &["kubectl -n {namespace} get configmap {name} -o yaml", "add the change to the source manifest, or apply the manifest again to revert it"],
+            &["kubectl -n {namespace} get configmap {name} -o yaml", "copy the ConfigMap's manual change into its manifest, or apply the manifest again to undo the change"],
         ),
         Rule::new(Code::CONFIG_MAP_MISSING)
             .matters(NEXT, &["kubectl -n {namespace} get configmaps", "create the ConfigMap, or correct its name in the pod template"]),
@@ -68,7 +68,7 @@ pub(crate) const CHECK: Check = Check {
             .see("concepts/workloads/controllers/statefulset")
             .matters(
                 "the pods of the StatefulSet have no stable DNS names, so they cannot find each other",
-                &["create a headless Service (clusterIP: None) with the name in spec.serviceName"],
+                &["create a headless Service (clusterIP: None) whose name matches the StatefulSet's spec.serviceName"],
             ),
     ],
     evaluate,

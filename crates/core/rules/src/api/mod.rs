@@ -42,14 +42,14 @@ pub(crate) const CHECK: Check = Check {
             .see("concepts/extend-kubernetes/api-extension/apiserver-aggregation")
             .matters(
                 "requests to this API fail, and no namespace can be deleted until the API is available again",
-                &["kubectl describe apiservice {name}", "fix the pods behind the Service in spec.service, or delete the APIService if it is no longer used"],
+                &["kubectl describe apiservice {name}", "fix the pods that serve the APIService (see its spec.service), or delete the APIService if it is no longer used"],
             )
             .explains(&[Code::AUTOSCALER_NO_METRICS, Code::NAMESPACE_STUCK]),
         Rule::new(Code::CONTROLLER_SILENT)
             .see("concepts/architecture/leases")
             .matters(
                 "without an active controller manager and scheduler, pods are not created or scheduled",
-                &["kubectl -n kube-system logs -l component={name}", "check that the component is running on the control plane nodes"],
+                &["kubectl -n kube-system logs -l component={name}", "check that kube-controller-manager and kube-scheduler are running on the control plane nodes"],
             ),
         Rule::new(Code::DEFINITION_REFUSED)
             .see("concepts/extend-kubernetes/api-extension/custom-resources")
@@ -58,7 +58,7 @@ pub(crate) const CHECK: Check = Check {
         .see("tasks/extend-kubernetes/custom-resources/custom-resource-definition-versioning")
         .matters(
             "objects may still be stored in that version, so removing it from the CRD is rejected or makes them unreadable",
-            &["set served: true for the version, migrate all objects to the storage version, then remove the old version from status.storedVersions"],
+            &["set served: true for the old CRD version; migrate all objects to the storage version; then remove the old version from status.storedVersions"],
         ),
         Rule::new(Code::NAMESPACE_STUCK)
             .see("concepts/overview/working-with-objects/finalizers")
@@ -78,7 +78,7 @@ pub(crate) const CHECK: Check = Check {
         Rule::new(Code::WEBHOOK_DOWN)
             .matters(
                 "failurePolicy is Fail, so the API server rejects every request that matches this webhook",
-                &["restore the webhook's Service and pods, or delete the webhook configuration until they are running"],
+                &["restore the webhook's Service and pods, or temporarily delete the webhook configuration"],
             )
             .explains(&[Code::WORKLOAD_WEBHOOK_DOWN]),
         Rule::new(Code::WEBHOOK_IDLE).drift().matters(
@@ -91,8 +91,8 @@ pub(crate) const CHECK: Check = Check {
 
 const CERTIFICATE: &str = "after the CA certificate expires, every call from the API server to this webhook or API fails TLS verification";
 const RENEW: &[&str] = &[
-    "renew the certificate and update caBundle",
-    "if cert-manager's cainjector or an operator manages caBundle, check that it is running",
+    "renew the CA certificate, and put the new certificate in the field caBundle",
+    "if a controller such as cert-manager's cainjector updates caBundle, check that the controller is running",
 ];
 
 const GRACE: Parameter = Parameter::duration(

@@ -73,7 +73,7 @@ pub(super) fn judge<'a>(
                 .evidence(condition_evidence(pod, "PodScheduled", "reason", "absent"))
                 .command("describe pod", "")
                 .remedy(format!(
-                    "read the logs of {scheduler} and of the plugin or extender that the error names"
+                    "read the log of {scheduler}; if the error mentions a plugin or extender, read its log too"
                 )),
         );
     }

@@ -217,7 +217,7 @@ fn unserved(service: &Value, port: &Value) -> RouteProblem {
     RouteProblem::new(Code::ROUTE_PORT_UNSERVED, Outcome::Fail, format!("{object} port {number}"), title)
         .evidence(Evidence::new("/spec/ports", format!("{number} → {target}")).on(object.clone()))
         .because("the Service has no endpoints for this port, so requests to this route fail")
-        .remedy("correct targetPort in the Service, or add a port with that name to the containers")
+        .remedy("make the Service's targetPort match the name of a container port in its pods")
         .behind(object.clone())
 }
 

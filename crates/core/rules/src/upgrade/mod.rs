@@ -68,8 +68,7 @@ pub(crate) const CHECK: Check = Check {
             "existing objects remain, but after the upgrade the API server rejects requests that \
              use this API version",
             &[
-                "before the upgrade, change apiVersion in your manifests and clients to a version that \
-                 both Kubernetes versions serve",
+                "before the upgrade, switch your manifests and clients to an apiVersion that works in both the current and the target Kubernetes version",
                 "kubectl api-versions",
             ],
         ),
@@ -93,8 +92,7 @@ pub(crate) const CHECK: Check = Check {
         ),
         Rule::new(Code::UPGRADE_OBJECTS_LOST).see("reference/using-api/deprecation-guide").matters(
             "after the upgrade, the API server can neither read nor delete these objects",
-            &["save and delete the objects before the upgrade, then recreate them with the new \
-             apiVersion"],
+            &["before the upgrade, export and delete the affected objects; afterward, recreate them with the new apiVersion"],
         ),
         Rule::new(Code::UPGRADE_RELEASE_BROKEN).see("https://helm.sh/docs/topics/kubernetes_apis/").matters(
             "the running objects are not affected, but the next helm upgrade of the release fails, \
@@ -107,7 +105,7 @@ pub(crate) const CHECK: Check = Check {
         Rule::new(Code::UPGRADE_RIGHTS_SHRINK).see("reference/access-authn-authz/rbac").matters(
             "from 1.35, kubectl exec, attach and port-forward require the RBAC verb create; \
              before, get was enough (kubernetes#134577)",
-            &["add create to rules[].verbs for these subresources"],
+            &["add the verb create to the role's rules for pods/exec, pods/attach or pods/portforward"],
         ),
         Rule::new(Code::UPGRADE_STATIC_POD_REFUSED).see("tasks/configure-pod-container/static-pod").matters(
             "from 1.34, the kubelet rejects static pods that reference API objects; from 1.37, \
@@ -121,9 +119,9 @@ pub(crate) const CHECK: Check = Check {
                 "the API server rejects a CRD update that drops a stored version, which can block the \
                  upgrade of an add-on",
                 &[
-                    "rewrite every object in the current storage version:",
+                    "save every object of the CRD again, so that the API server stores it in the current version:",
                     "kubectl get -A -o json {name} | kubectl replace -f -",
-                    "then remove the old version from status.storedVersions:",
+                    "after all objects are migrated, remove the old version from the CRD's status.storedVersions:",
                     "kubectl edit crd --subresource=status {name}",
                 ],
             ),

@@ -71,7 +71,7 @@ pub(crate) const CHECK: Check = Check {
             "the volume keeps its old size, so the pod may run out of disk space",
             &[
                 "kubectl -n {namespace} describe persistentvolumeclaim {name}",
-                "set spec.resources.requests.storage to a size that the storage backend can provide",
+                "set the PVC's spec.resources.requests.storage to a size that the storage backend can provide",
             ],
         ),
         Rule::new(Code::CLAIM_RESIZE_STUCK).matters(

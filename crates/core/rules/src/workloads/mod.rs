@@ -58,7 +58,7 @@ pub(crate) const CHECK: Check = Check {
                 "the HPA cannot read or update the replica count, so the workload does not scale \
                  with the load",
                 &[
-                    "check that the workload in spec.scaleTargetRef exists and has a scale subresource",
+                    "check that the HPA's target workload (spec.scaleTargetRef) exists and has a scale subresource",
                     "kubectl -n {namespace} describe hpa {name}",
                 ],
             ),
@@ -74,7 +74,7 @@ pub(crate) const CHECK: Check = Check {
             "the API server rejects every eviction of a pod that has several PDBs, so a drain \
              of its node cannot finish",
             &[
-                "change spec.selector so that each pod matches only one PDB, or delete the extra PDBs",
+                "change the selectors of the PodDisruptionBudgets (PDBs) so that each pod has only one PDB, or delete the extra PDBs",
                 "kubectl -n {namespace} get pdb",
             ],
         ),
@@ -132,7 +132,7 @@ pub(crate) const CHECK: Check = Check {
             .see("concepts/workloads/pods/probes")
             .matters(
                 "the probe cannot succeed, so the container never becomes Ready or keeps restarting",
-                &["add a port with this name to the container's ports, or correct the port of the probe"],
+                &["make the port name in the probe match one of the container's ports"],
             )
             .explains(&[Code::POD_CRASH_LOOP, Code::POD_NOT_READY, Code::POD_RESTARTS]),
         Rule::new(Code::WORKLOAD_ACCOUNT_MISSING)
@@ -176,7 +176,7 @@ pub(crate) const CHECK: Check = Check {
             .matters(
                 MISSING,
                 &[
-                    "correct the field of the pod template that the API server's error names",
+                    "read the API server's error, and correct the rejected field in the pod template",
                     "kubectl -n {namespace} get events --field-selector reason=FailedCreate",
                 ],
             )
@@ -221,8 +221,7 @@ pub(crate) const CHECK: Check = Check {
             .matters(
                 MISSING,
                 &[
-                    "restore the pods behind the webhook's Service, or set the webhook's failurePolicy \
-                     to Ignore until they run",
+                    "restore the webhook's pods, or temporarily set the webhook's failurePolicy to Ignore",
                     "kubectl get validatingwebhookconfigurations,mutatingwebhookconfigurations",
                 ],
             )
