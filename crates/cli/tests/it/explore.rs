@@ -83,7 +83,7 @@ fn the_pods_of_a_job_search_other_seeds_and_their_logs_are_merged_once() {
     assert!(run(&cli, "explore all/scenario.yaml -o all --merge cut.log", 2).contains("cut.log, line 2"));
     assert!(run(&cli, "explore all/scenario.yaml -o all --merge pods.log 0 1", 1).contains("in 16 runs"));
     run(&cli, "replay all/1-one-daemon-pod-per-node-violated", 1);
-    assert!(run(&cli, "explore k8s-134937 --fixed -o other --merge 0", 2).contains("another scenario"));
+    assert!(run(&cli, "explore k8s-134937 --fixed -o other --merge 0", 2).contains("different scenarios"));
 }
 
 #[test]
@@ -116,7 +116,7 @@ fn what_cannot_be_done_is_refused_and_nothing_is_written_over() {
         ("simulate retry-storm --over burst=1,many", "not a number"),
         ("up --run k8s-134937@1 --at 2h", "after the end"),
         ("up --run k8s-134937@1 --as-seen-by nobody", "kube-controller-manager-0"),
-        ("up --run k8s-134937@1 --stop-at quiescent", "not violated"),
+        ("up --run k8s-134937@1 --stop-at quiescent", "never violates"),
         ("up --run mine", "replay.key"),
     ] {
         let said = run(&cli, line, 2);

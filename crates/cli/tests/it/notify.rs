@@ -91,7 +91,7 @@ fn an_invalid_reference_stops_the_command_before_it_runs() {
     for (reference, error) in [
         (literal.as_str(), "takes env:NAME or file:PATH"),
         ("env:UNSET", "UNSET"),
-        ("env:WORDS", "is not a URL that"),
+        ("env:WORDS", "must start with https://"),
     ] {
         let ran = cli.run(["check", "-f", HARBOR, "--slack", reference]);
         assert!(ran.exits(2).is_empty() && ran.stderr.contains(error), "{}", ran.transcript());

@@ -56,7 +56,7 @@ fn a_fault_that_is_left_out_is_not_found() {
     let refused = cli.run(["trial", "--without", "earthquake"]);
     refused.exits(2);
     assert!(
-        refused.stderr.contains("unknown fault \"earthquake\" for seed 1; with this random seed, the demo cluster has the faults memory-leak"),
+        refused.stderr.contains("the demo cluster has no injected fault named \"earthquake\"; with random seed 1, the faults are memory-leak"),
         "{}",
         refused.stderr
     );

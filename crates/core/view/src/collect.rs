@@ -10,7 +10,7 @@ use store::{Indexes, Snapshot};
 pub enum Problem {
     /// An object appeared more than once. The highest resourceVersion wins, then the first.
     #[error(
-        "{resource} {object} appears more than once; using resourceVersion {kept} and ignoring {dropped}"
+        "{resource} {object} appears more than once; Seaworthy uses resourceVersion {kept} and ignores resourceVersion {dropped}"
     )]
     Duplicate {
         resource: GroupResource,
@@ -24,7 +24,7 @@ pub enum Problem {
         identical: bool,
     },
     /// A value lacks a valid `kind`, `apiVersion` or name, and was skipped.
-    #[error("value {position} is not a Kubernetes object: {reason}")]
+    #[error("value {position} in the input is not a Kubernetes object: {reason}")]
     NotAnObject {
         /// The zero-based index of the value, after Lists are flattened.
         position: usize,

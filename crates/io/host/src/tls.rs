@@ -190,7 +190,7 @@ impl ServerCertVerifier for Verifier {
 pub enum HandshakeError {
     /// The server responded in plain text.
     #[error(
-        "the server did not respond with TLS; the port may use plain text, such as http instead of https"
+        "the server did not respond with TLS; check whether the port expects plain text, such as http instead of https"
     )]
     NotTls,
     /// The server sent an alert, usually because it rejects the client certificate.

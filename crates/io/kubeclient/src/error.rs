@@ -194,7 +194,9 @@ pub enum KubeconfigEntryError {
     TokenWithPassword,
     #[error("has an invalid credential plugin: {0}")]
     Plugin(#[source] PluginConfigError),
-    #[error("has an `auth-provider` without an `id-token`; run any kubectl command to get the token")]
+    #[error(
+        "has an `auth-provider` without an `id-token`; run any kubectl command to add the token to the kubeconfig"
+    )]
     MissingIdToken,
     #[error(
         "uses auth-provider {name}, which was removed in Kubernetes 1.26; use the credential plugin {plugin} instead"
@@ -260,9 +262,9 @@ pub enum PluginError {
     Wait { source: Arc<io::Error> },
     #[error("did not print credentials in the expected format (an ExecCredential object)")]
     NotAnExecCredential,
-    #[error("did not return apiVersion {expected}, which the kubeconfig specifies")]
+    #[error("did not return its credentials with apiVersion {expected}, which the kubeconfig requires")]
     WrongVersion { expected: String },
-    #[error("returned a certificate or a key, but not both")]
+    #[error("must return both a client certificate and its key, but returned only one of them")]
     IncompleteCertificate,
     #[error("returned neither a token nor a certificate")]
     NoCredential,

@@ -314,7 +314,7 @@ fn is_same_state(one: &Value, other: &Value) -> bool {
 /// Why a document is not a valid Kubernetes object.
 #[derive(Debug, thiserror::Error)]
 enum ObjectError {
-    #[error("expected a Kubernetes object, found a plain value")]
+    #[error("expected a Kubernetes object, but found a plain value such as a string or a number")]
     NotAMap,
     #[error("not a Kubernetes object: {field} is missing")]
     MissingField { field: &'static str },
@@ -326,7 +326,7 @@ enum ObjectError {
     InvalidKind { kind: String },
     #[error("invalid kind {kind:?}; did you mean {expected:?}?")]
     MisspeltKind { kind: String, expected: String },
-    #[error("this {kind} has metadata.generateName but no metadata.name, so it cannot be identified")]
+    #[error("this {kind} needs metadata.name; Seaworthy cannot identify an object by metadata.generateName")]
     OnlyGenerateName { kind: String },
     #[error("this {kind} has no metadata.name")]
     MissingName { kind: String },

@@ -9,19 +9,33 @@ pub enum WasmError {
     NotWasm,
     #[error("invalid WebAssembly module: {0}")]
     Malformed(Box<dyn std::error::Error + Send + Sync>),
-    #[error("invalid WebAssembly module: a type or function index is out of range")]
+    #[error(
+        "invalid WebAssembly module: a type or function index is out of range; build the module with `seaworthy guest build`"
+    )]
     IndexOutOfRange,
-    #[error("invalid WebAssembly module: it calls an undefined function")]
+    #[error(
+        "invalid WebAssembly module: it calls an undefined function; build the module with `seaworthy guest build`"
+    )]
     UnknownCallee,
-    #[error("unsupported WebAssembly module: import {name} is not a function")]
+    #[error(
+        "unsupported WebAssembly module: import {name} is not a function; build the module with `seaworthy guest build`"
+    )]
     UnsupportedImport { name: String },
-    #[error("unsupported WebAssembly module: it has an element segment that Go does not generate")]
+    #[error(
+        "unsupported WebAssembly module: it has an element segment that Go does not generate; build the module with `seaworthy guest build`"
+    )]
     UnsupportedElementSegment,
-    #[error("unsupported WebAssembly module: its table offset is not a constant")]
+    #[error(
+        "unsupported WebAssembly module: its table offset is not a constant; build the module with `seaworthy guest build`"
+    )]
     NonConstantTableOffset,
-    #[error("unsupported WebAssembly module: it has a start function")]
+    #[error(
+        "unsupported WebAssembly module: it has a start function; build the module with `seaworthy guest build`"
+    )]
     StartFunction,
-    #[error("unsupported WebAssembly module: expected exactly one memory and one table")]
+    #[error(
+        "unsupported WebAssembly module: expected exactly one memory and one table; build the module with `seaworthy guest build`"
+    )]
     MemoryOrTableCount,
     #[error(
         "the WebAssembly module does not import the Go package `seaworthy`, or was not built with -buildmode=c-shared; \

@@ -153,7 +153,7 @@ pub enum BuildError {
     NoGo,
     /// A patch does not apply to this version of Go.
     #[error(
-        "{version} is not supported: the simulation needs a patch to Go's file {file}, and the patch does not apply to this version"
+        "{version} is not supported, because Seaworthy cannot patch the Go source file {file} for the simulation; use another version of Go"
     )]
     UnknownGo {
         version: String,

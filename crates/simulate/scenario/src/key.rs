@@ -38,33 +38,35 @@ pub struct KeyError {
 /// The part of a key that is invalid.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum KeySyntaxError {
-    #[error("the key is too long")]
+    #[error("the run key is too long")]
     TooLong,
     #[error("expected SCENARIO@SEED (a scenario name, `@` and the random seed as a number)")]
     MissingSeed,
     #[error("the scenario name is missing")]
     MissingScenario,
-    #[error("seed {text:?} is not a number")]
+    #[error("the random seed {text:?} is not a number")]
     InvalidSeed { text: String },
     #[error("{text:?} is not a hexadecimal number of {digits} digits")]
     InvalidHexadecimal { text: String, digits: usize },
     #[error("{text:?} is not a number")]
     InvalidNumber { text: String },
-    #[error("{text:?} has an invalid percent escape")]
+    #[error("{text:?} contains invalid percent-encoding (%XX)")]
     InvalidEscape { text: String },
-    #[error("setting {text:?} is incomplete")]
+    #[error("setting {text:?} is incomplete; expected a setting such as set.lag=22m")]
     IncompleteSetting { text: String },
     #[error(
-        "unknown setting {name:?}; expected `gate`, `set`, `component`, `with`, `without`, `choice`, `mutant` or `past`"
+        "unknown setting {name:?} in the run key; expected `gate`, `set`, `component`, `with`, `without`, `choice`, `mutant` or `past`"
     )]
     UnknownSetting { name: String },
     #[error("feature gate {name} must be true or false, not {value:?}")]
     InvalidGate { name: String, value: String },
-    #[error("invalid choice {text:?}: expected SITE/ENTITY/OCCURRENCE=VALUE")]
+    #[error(
+        "invalid `choice` setting {text:?}: expected SITE/ENTITY/OCCURRENCE=VALUE; copy the run key again, without changes"
+    )]
     InvalidChoice { text: String },
-    #[error("invalid choice value {text:?}")]
+    #[error("invalid value {text:?} in a `choice` setting; expected a number")]
     InvalidChoiceValue { text: String },
-    #[error("unknown option {name:?}; expected `faultless`, `fix` or `load`")]
+    #[error("unknown option {name:?} in the run key; expected `faultless`, `fix` or `load`")]
     UnknownOption { name: String },
     #[error("unknown mutant {name:?} (a mutant is a deliberate bug that is used to test the simulator)")]
     UnknownMutant { name: String },
@@ -298,14 +300,17 @@ mod tests {
     fn what_is_no_key_is_told_why() {
         refuse("k8s-129795", "expected SCENARIO@SEED (a scenario name, `@` and the random seed as a number)");
         refuse("@1", "the scenario name is missing");
-        refuse("a@x", "seed \"x\" is not a number");
+        refuse("a@x", "the random seed \"x\" is not a number");
         refuse("a@1:12", "\"12\" is not a hexadecimal number of 16 digits");
         refuse("a@1+gate.A=maybe", "feature gate A must be true or false, not \"maybe\"");
         refuse(
             "a@1+swap.A=1",
-            "unknown setting \"swap\"; expected `gate`, `set`, `component`, `with`, `without`, `choice`, `mutant` or `past`",
+            "unknown setting \"swap\" in the run key; expected `gate`, `set`, `component`, `with`, `without`, `choice`, `mutant` or `past`",
         );
-        refuse("a@1+choice.site=1", "invalid choice \"site=1\": expected SITE/ENTITY/OCCURRENCE=VALUE");
-        refuse("a@1+set.a=%zz", "\"%zz\" has an invalid percent escape");
+        refuse(
+            "a@1+choice.site=1",
+            "invalid `choice` setting \"site=1\": expected SITE/ENTITY/OCCURRENCE=VALUE; copy the run key again, without changes",
+        );
+        refuse("a@1+set.a=%zz", "\"%zz\" contains invalid percent-encoding (%XX)");
     }
 }

@@ -15,12 +15,12 @@ pub enum ReplayError {
     Run(#[from] RunError),
     /// The scenario changed after the key was created.
     #[error(
-        "{file} has changed since the key was created; remove ~{digest:08x} from the key to run the changed scenario"
+        "{file} has changed since the run that you want to replay; to run the changed file, remove ~{digest:08x} from the run key"
     )]
     Changed { file: String, digest: u32 },
     /// The trace hash differs from the one in the key.
     #[error(
-        "the simulator or a controller has changed since the key was created (trace hash {got:016x}, expected {expected:016x}); remove :{expected:016x} from the key to run the current version"
+        "the replay differs from the original run, because the simulator or a controller has changed (trace hash {got:016x}, expected {expected:016x}); to run the current version, remove :{expected:016x} from the run key"
     )]
     Hash { expected: u64, got: u64 },
     /// Two runs of the same key differ, which is a bug in Seaworthy.

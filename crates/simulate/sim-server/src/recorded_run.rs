@@ -26,17 +26,19 @@ const LISTED_MAX: usize = 20;
 pub enum NavigationError {
     #[error("invalid time {0:?}: expected a duration such as 12m30s")]
     InvalidTime(String),
-    #[error("invalid number of changes {0:?}")]
+    #[error("invalid number of changes {0:?}: expected a whole number, as in `step 10`")]
     InvalidCount(String),
     #[error("{} is after the end of the simulated run ({})", timestamp(*time), timestamp(*end))]
     AfterEnd { time: Duration, end: Duration },
-    #[error("process {process} has no watches in this run; choose one of {}", known.join(", "))]
+    #[error("process {process} watches no objects in this simulated run; choose one of these processes: {}", known.join(", "))]
     UnknownProcess { process: String, known: Vec<String> },
     #[error("unknown command {0:?}\n{HELP}")]
     UnknownCommand(String),
-    #[error("cannot stop at a violation: property {property} is not violated in this run")]
+    #[error(
+        "cannot stop at a violation of property {property}, because this simulated run never violates the property"
+    )]
     NotViolated { property: String },
-    #[error("cannot stop at {what}: expected KIND/NAME of an object that changes in this run, or one of the properties {}", properties.join(", "))]
+    #[error("cannot stop at {what}; specify an object that changes in this simulated run (as KIND/NAME), or one of these properties: {}", properties.join(", "))]
     UnknownStop { what: String, properties: Vec<String> },
 }
 

@@ -48,11 +48,11 @@ pub enum RecordError {
         "the saved cluster state has an unsupported format; this version of seaworthy reads format {FORMAT}"
     )]
     UnsupportedFormat,
-    #[error("the saved record has no revision number")]
+    #[error("a record in the saved cluster state has no revision number")]
     NoRevision,
-    #[error("the saved record has no resource type")]
+    #[error("a record in the saved cluster state has no resource type")]
     NoResource,
-    #[error("the saved record has no object with a name")]
+    #[error("a record in the saved cluster state has no named object")]
     NoObject,
 }
 

@@ -22,7 +22,9 @@ pub enum TokenFileError {
     #[error("line {line}: the token is empty")]
     EmptyToken { line: usize },
     /// There is no token at all.
-    #[error("the file contains no tokens; expected lines of token,user,uid,\"group1,group2\"")]
+    #[error(
+        "the token file contains no tokens; each line must have the form token,user,uid,\"group1,group2\""
+    )]
     Empty,
 }
 
@@ -134,6 +136,6 @@ mod tests {
         assert_eq!(said(",b,c"), "line 1: the token is empty");
         assert_eq!(said("a,b,c,\"devs"), "line 1: missing or misplaced quotation mark");
         assert_eq!(said("a,b\"x,c"), "line 1: missing or misplaced quotation mark");
-        assert!(said("\n").starts_with("the file contains no tokens"));
+        assert!(said("\n").starts_with("the token file contains no tokens"));
     }
 }

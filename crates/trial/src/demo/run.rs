@@ -50,7 +50,7 @@ pub struct DemoCluster {
 #[derive(Debug, thiserror::Error)]
 pub enum DemoError {
     /// A fault to leave out is not one of this seed's faults.
-    #[error("unknown fault {name:?} for seed {seed}; with this random seed, the demo cluster has the faults {}", known.join(", "))]
+    #[error("the demo cluster has no injected fault named {name:?}; with random seed {seed}, the faults are {}", known.join(", "))]
     UnknownFault {
         seed: u64,
         name: String,

@@ -134,7 +134,7 @@ fn what_is_missed_and_what_is_wrongly_flagged_fail_the_trial() {
 fn a_fault_that_the_seed_does_not_have_cannot_be_left_out() {
     let error = run_demo(1, &BTreeSet::from(["earthquake".to_owned()])).err().expect("there is none");
     assert!(
-        error.to_string().starts_with("unknown fault \"earthquake\" for seed 1; with this random seed, the demo cluster has the faults memory-leak"),
+        error.to_string().starts_with("the demo cluster has no injected fault named \"earthquake\"; with random seed 1, the faults are memory-leak"),
         "{error}"
     );
 }

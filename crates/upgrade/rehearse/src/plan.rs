@@ -106,7 +106,9 @@ pub enum PlanError {
     )]
     Downgrade { from: Release, to: Release },
     /// The step with this number needs a command to run on a live cluster.
-    #[error("step {0} of the upgrade plan has no command; --live needs `run: COMMAND` in each step")]
+    #[error(
+        "step {0} of the upgrade plan has no command; with --live, each step needs the field `run: COMMAND`"
+    )]
     MissingCommand(usize),
     #[error("the upgrade plan has no step {number}; its last step is {steps}")]
     NoSuchStep {

@@ -32,11 +32,13 @@ const DATABASE: &str = "database";
 /// A resource limit or storage failure, shown as a problem of the server.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum EngineError {
-    #[error("the state directory has no free space; runs are paused until space is available")]
+    #[error("the state directory has no free space; Seaworthy starts no new runs until you free some space")]
     DiskFull,
     #[error("{0}; runs are paused until the database is writable again")]
     Database(#[source] rusqlite::Error),
-    #[error("there are too many TestTriggers and scheduled TestWorkflows; only the first {limit} are used")]
+    #[error(
+        "there are too many TestTriggers and scheduled TestWorkflows; Seaworthy uses only the first {limit}"
+    )]
     TooManyTasks { limit: usize },
     #[error(
         "the Prometheus metric has too many time series, so only {limit} are exported; split the tasks among several `seaworthy serve` instances"

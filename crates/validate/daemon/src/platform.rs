@@ -22,7 +22,7 @@ pub enum ClusterError {
     #[error("the request to the API server timed out")]
     Timeout,
     #[error(
-        "the API server does not serve this kind; Seaworthy will start to watch the kind when its CRD is installed"
+        "the API server does not serve this kind of object; Seaworthy will start the watch after the kind's CRD is installed"
     )]
     KindNotServed,
     #[error("the response of the API server is not a list")]

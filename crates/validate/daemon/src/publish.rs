@@ -29,7 +29,7 @@ pub enum PublishError {
     Open(#[from] OpenError),
     #[error(transparent)]
     Request(#[from] Box<RequestError>),
-    #[error("ClusterRole {name}, which --reports-owner names, was not found")]
+    #[error("the option --reports-owner refers to ClusterRole {name}, which does not exist")]
     MissingOwner { name: String },
     #[error("{kind} {name} already exists and is not managed by Seaworthy")]
     Unmanaged { kind: &'static str, name: String },

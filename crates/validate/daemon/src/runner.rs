@@ -48,13 +48,13 @@ pub enum RunError {
     #[error("the run exceeded the task's timeout of {}", GoDuration::from(*.timeout))]
     Timeout { timeout: Duration },
     #[error(
-        "the value {value:?} starts with a hyphen and would be parsed as a flag; in the task's arguments, join the flag and its value as --FLAG={template}"
+        "the value {value:?} starts with a hyphen, so it looks like a flag; in the task's arguments, write the flag and its value as one argument: --FLAG={template}"
     )]
     ValueLooksLikeOption { value: String, template: String },
     #[error("the run could not be started: {0}")]
     Start(#[from] io::Error),
     #[error(
-        "the Seaworthy server crashed {} times during this run; check whether its container was OOMKilled",
+        "the Seaworthy server crashed {} times during this run; check whether the server's container was OOMKilled",
         STARTS_MAX
     )]
     TooManyStarts,
@@ -63,7 +63,7 @@ pub enum RunError {
     #[error("the report is larger than {} MiB; make the task check fewer objects, for example with --namespace", REPORT_BYTES_MAX >> 20)]
     ReportTooLarge,
     #[error(
-        "the run exited without a report; check the run's output, the memory limit and the free disk space"
+        "the task's run ended without a report; check the run's output, the container's memory limit and the free disk space"
     )]
     NoReport,
     #[error("{source} ({status})")]

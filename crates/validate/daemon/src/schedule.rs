@@ -29,7 +29,7 @@ pub(crate) enum ScheduleError {
     IntervalTooShort,
     #[error("{0}; expected a schedule such as \"30 2 * * *\" or \"@every 10m\"")]
     Syntax(#[source] Box<dyn std::error::Error>),
-    #[error("the schedule {schedule:?} matches no date")]
+    #[error("the schedule {schedule:?} would never run, because it matches no date")]
     NeverDue { schedule: String },
 }
 

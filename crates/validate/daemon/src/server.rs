@@ -47,7 +47,7 @@ pub enum ServeError {
     Cluster(#[from] OpenError),
     #[error("cannot use {}: {source}; fix this error, or choose another directory with --state", .path.display())]
     State { path: PathBuf, source: StateError },
-    #[error("the state directory belongs to kubeconfig context {stored}, not {current}; use --context {stored} or another --state directory, or delete {} if both contexts are the same cluster", .path.display())]
+    #[error("the state directory belongs to kubeconfig context {stored}, not {current}; pass --context {stored}, or choose another directory with --state; if both contexts refer to the same cluster, delete {}", .path.display())]
     ContextChanged { stored: String, current: String, path: PathBuf },
     #[error("could not generate a token: the operating system returned no random bytes")]
     NoRandomness,

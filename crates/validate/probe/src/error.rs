@@ -47,9 +47,9 @@ pub(crate) enum ProbeError {
 
     #[error("the server does not use the {protocol} protocol")]
     WrongProtocol { protocol: &'static str },
-    #[error("the response is truncated")]
+    #[error("the server's response is incomplete")]
     Truncated,
-    #[error("the response is larger than {} MiB, or the server uses a different protocol", RESPONSE_BYTES_MAX >> 20)]
+    #[error("the server's response is larger than {} MiB; check that the URL has the right protocol and port", RESPONSE_BYTES_MAX >> 20)]
     ResponseTooLarge,
     #[error("the query is too long")]
     QueryTooLong,
@@ -65,7 +65,7 @@ pub(crate) enum ProbeError {
 
     #[error("the write test supports only PostgreSQL and MySQL")]
     WritesUnsupported,
-    #[error("the write test stopped because too many writes failed")]
+    #[error("the database write test stopped, because too many writes failed")]
     TooManyFailedWrites,
     #[error("the database returned an invalid row count for the test table")]
     InvalidRowCount,

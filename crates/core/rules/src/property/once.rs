@@ -26,7 +26,7 @@ pub struct BrokenSubject {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum EvaluationError {
     #[error(
-        "this rule works only in a simulation, because it checks changes over time and not a single snapshot of a cluster"
+        "this rule works only in a simulation, because the rule needs to see how the cluster changes over time"
     )]
     NeedsHistory,
     #[error(transparent)]

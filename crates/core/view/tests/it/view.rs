@@ -117,7 +117,7 @@ fn of_duplicates_the_newer_is_kept_and_the_loss_is_told() {
     assert_eq!(told, [(10, 9, false), (10, 9, false), (10, 10, true)]);
     assert_eq!(
         view.problems()[0].to_string(),
-        "pods a/x appears more than once; using resourceVersion 10 and ignoring 9"
+        "pods a/x appears more than once; Seaworthy uses resourceVersion 10 and ignores resourceVersion 9"
     );
 }
 

@@ -73,13 +73,15 @@ pub enum ProxyError {
     /// The connection to the proxy itself failed.
     #[error(transparent)]
     Connect(#[from] ConnectError),
-    #[error("the response to the CONNECT request is too long, so the server may not be an HTTP proxy")]
+    #[error(
+        "the proxy's response to the CONNECT request is too long; check that the proxy URL points to an HTTP proxy"
+    )]
     ResponseTooLong,
     #[error("the proxy requires authentication; add USER:PASSWORD@ to the proxy URL")]
     AuthenticationRequired,
     #[error("the proxy rejected the request CONNECT {target} with {status:?}")]
     TunnelRejected { status: String, target: String },
-    #[error("the server is not a SOCKS5 proxy")]
+    #[error("the proxy server does not use the SOCKS5 protocol; check the proxy URL")]
     NotSocks5,
     #[error("SOCKS5 limits host names, user names and passwords to 255 bytes")]
     SocksFieldTooLong,

@@ -15,9 +15,11 @@ const MARKER: &str = "{\"seaworthySearch\":";
 /// A stored search state could not be parsed.
 #[derive(Debug, thiserror::Error)]
 pub enum StateError {
-    #[error("line {line}: the saved progress of the search was written by a newer version of seaworthy")]
+    #[error(
+        "line {line}: a newer version of seaworthy wrote this progress file; upgrade seaworthy to read the file"
+    )]
     NewerFormat { line: usize },
-    #[error("line {line}: the saved progress of the search is truncated or corrupt: {source}")]
+    #[error("line {line}: the progress file is truncated or corrupt: {source}")]
     Damaged { line: usize, source: serde_json::Error },
 }
 
@@ -25,11 +27,11 @@ pub enum StateError {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum MergeError {
     #[error(
-        "the saved search results are from another scenario, or from another build of the scenario's controllers"
+        "the saved results cannot be merged, because they come from different scenarios or from different builds of the controllers"
     )]
     DifferentTarget,
     #[error(
-        "the saved search results cover random seeds that were already searched; give each machine a different value of --shard"
+        "the saved results cannot be merged, because they cover the same random seeds; give each machine a different value of --shard"
     )]
     OverlappingShards,
 }

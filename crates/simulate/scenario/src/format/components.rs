@@ -162,11 +162,11 @@ pub(super) enum ComponentError {
     #[error("invalid process name {name:?}: use at most 63 lowercase letters, digits, '-' and '.'")]
     InvalidName { name: String },
     #[error(
-        "Seaworthy has no built-in simulation of {name}; name the compiled controller as `guest:path/to/module.wasm`"
+        "Seaworthy has no built-in simulation of {name}; compile that controller with `seaworthy guest build`, and pass the result as `guest:path/to/module.wasm`"
     )]
     NoModel { name: String },
     #[error(
-        "invalid component {value:?}: expected `model` (simulated controllers), `guest:kubernetes@VERSION` (real Kubernetes controllers) or `guest:path/to/module.wasm` (your controller)"
+        "invalid controller implementation {value:?}: expected `model` (simulated controllers), `guest:kubernetes@VERSION` (real Kubernetes controllers) or `guest:path/to/module.wasm` (your controller)"
     )]
     InvalidValue { value: String },
 }

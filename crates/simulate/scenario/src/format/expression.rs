@@ -11,7 +11,7 @@ const FUNCTIONS: [&str; 4] = ["ceil", "floor", "max", "min"];
 /// An expression cannot be parsed or evaluated.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ExpressionError {
-    #[error("unexpected {rest:?} in ${{{expression}}}")]
+    #[error("unexpected text {rest:?} in the expression ${{{expression}}}")]
     TrailingInput { rest: String, expression: String },
     #[error("the expression is nested too deeply")]
     TooDeep,
@@ -21,7 +21,7 @@ pub(crate) enum ExpressionError {
     UnclosedCall { function: String },
     #[error("expected a number, a duration or a parameter before {found:?}")]
     MissingOperand { found: char },
-    #[error("expected a number, a duration or a parameter at the end of the expression")]
+    #[error("the expression ends too early; expected a number, a duration or a parameter")]
     UnexpectedEnd,
     #[error("{text:?} is not a number or a duration")]
     InvalidLiteral { text: String },
@@ -33,7 +33,7 @@ pub(crate) enum ExpressionError {
     InvalidArguments { function: String },
     #[error("cannot compare {left} with {right}")]
     Incomparable { left: &'static str, right: &'static str },
-    #[error("cannot apply {operator} to {left} and {right}")]
+    #[error("cannot apply the operator {operator} to {left} and {right}")]
     InvalidOperands { left: &'static str, operator: char, right: &'static str },
     #[error("the expression divides by zero, or a number is out of range")]
     NotFinite,
@@ -315,14 +315,14 @@ mod tests {
 
     #[test]
     fn nonsense_is_refused() {
-        check("n + lag", Err("cannot apply + to a number and a duration"));
+        check("n + lag", Err("cannot apply the operator + to a number and a duration"));
         check("n / 0", Err("the expression divides by zero, or a number is out of range"));
         check("(n", Err("missing closing parenthesis in the expression"));
-        check("n n", Err("unexpected \"n\" in ${n n}"));
+        check("n n", Err("unexpected text \"n\" in the expression ${n n}"));
         check("log", Err("unknown parameter \"log\"; did you mean \"lag\"?"));
         check("flor(n)", Err("unknown function \"flor\"; did you mean \"floor\"?"));
         check("12parsecs", Err("\"12parsecs\" is not a number or a duration"));
-        check("", Err("expected a number, a duration or a parameter at the end of the expression"));
+        check("", Err("the expression ends too early; expected a number, a duration or a parameter"));
         check(&"(".repeat(40), Err("the expression is nested too deeply"));
     }
 }

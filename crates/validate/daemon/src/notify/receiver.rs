@@ -46,7 +46,7 @@ impl DeliveryError {
 
 /// A receiver's URL is unusable. The error does not repeat it, because it is a secret.
 #[derive(Debug, thiserror::Error)]
-#[error("the value is not a URL that starts with https:// or http://")]
+#[error("the URL for notifications must start with https:// or http://")]
 pub struct InvalidReceiverUrl;
 
 /// The format of a receiver's messages.

@@ -14,7 +14,7 @@ pub(super) enum TestkubeError {
     #[error("{}", unknown("concurrencyPolicy", .policy, &["allow", "forbid", "replace"]))]
     UnknownConcurrencyPolicy { policy: String },
     #[error(
-        "the selected workflows are in namespace {namespace}, where Testkube support is not enabled; add the option --testkube {namespace}"
+        "Testkube support is not enabled in namespace {namespace}, which contains the selected workflows; add the option --testkube {namespace}"
     )]
     NamespaceNotEnabled { namespace: String },
     #[error("the field `testSelector` matches no TestWorkflow in namespace {namespace}")]
@@ -25,13 +25,13 @@ pub(super) enum TestkubeError {
     #[error(transparent)]
     InvalidSelector(#[from] SelectorError),
     #[error(
-        "the selector uses {key}, which only Testkube agents support; remove that label from the selector"
+        "the TestTrigger's selector uses the label {key}, which Seaworthy does not support; remove that label from the selector"
     )]
     AgentSelector { key: String },
     #[error("the field `resourceRef` must contain `group`, `version` and `kind`")]
     IncompleteResourceRef,
     #[error(
-        "no built-in Kubernetes kind matches the trigger's resource, selector and event; to watch another kind, use the field `resourceRef`"
+        "the TestTrigger matches no built-in Kubernetes kind; check its resource, selector and event, or name the kind in the field `resourceRef`"
     )]
     NoMatchingKind,
 
@@ -44,12 +44,14 @@ pub(super) enum TestkubeError {
 
     #[error("the status of a condition must be \"True\", \"False\" or \"Unknown\", in quotes")]
     InvalidConditionStatus,
-    #[error("each probe must set `host`, because the trigger watches a {kind} and not a Pod or a Service")]
+    #[error(
+        "the trigger watches a {kind}, so each of the trigger's probes must set `host`; only Pods and Services have a default host"
+    )]
     ProbeWithoutHost { kind: String },
     #[error("delay: {0}")]
     InvalidDelay(#[from] DurationError),
     #[error(
-        "an expression in the parameter {name} can only refer to fields of the watched object; use a value such as jsonpath={{.metadata.name}}"
+        "the expression in the trigger's parameter {name} must refer only to fields of the watched object, as in jsonpath={{.metadata.name}}"
     )]
     UnsupportedParameter { name: String },
     #[error(transparent)]

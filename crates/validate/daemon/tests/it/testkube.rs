@@ -100,7 +100,7 @@ fn a_trigger_that_could_never_fire_is_a_problem() {
     check(async |world| {
         for (spec, said) in [
             ("resource: content, event: git-push", "the event \"git-push\" is not supported"),
-            ("resource: pod, event: deployment-image-update", "no built-in Kubernetes kind matches"),
+            ("resource: pod, event: deployment-image-update", "matches no built-in Kubernetes kind"),
             (
                 "resource: pod, event: created, match: [{path: .a, operator: changed}]",
                 "that sets `event: modified`",
@@ -111,7 +111,7 @@ fn a_trigger_that_could_never_fire_is_a_problem() {
             ),
             (
                 "resource: pod, event: created, actionParameters: {config: {a: '{{ now | upper }}'}}",
-                "can only refer to fields",
+                "must refer only to fields",
             ),
         ] {
             ran_after(world, &trigger(spec)).await;

@@ -26,7 +26,7 @@ pub(super) enum DriverError {
     /// `message` comes from the dynamic linker.
     #[error("cannot load {}: {message}", LIBRARY)]
     Load { message: String },
-    #[error("{} has no function {name}; the driver must support CUDA 8 or later", LIBRARY)]
+    #[error("{} has no function {name}; install an NVIDIA driver that supports CUDA 8 or later", LIBRARY)]
     MissingSymbol { name: &'static str },
     /// `status` is the driver's name for the error, or its number.
     #[error("{context}: {status}")]

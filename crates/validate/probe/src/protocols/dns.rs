@@ -57,13 +57,13 @@ pub(crate) enum DnsError {
     NoRecords { kind: String },
     #[error("the response contains an invalid AAAA record")]
     InvalidAaaaRecord,
-    #[error("the DNS response is invalid: the compression pointers in a name form a loop")]
+    #[error("the DNS server sent an invalid response (a loop of name compression pointers)")]
     CompressionLoop,
     #[error("the DNS server could not parse the query (FORMERR)")]
     FormErr,
     #[error("the DNS server could not resolve the name (SERVFAIL)")]
     ServFail,
-    #[error("the name does not exist (NXDOMAIN)")]
+    #[error("the DNS name does not exist (NXDOMAIN)")]
     NxDomain,
     #[error("the DNS server does not support this query (NOTIMP)")]
     NotImp,
@@ -282,7 +282,7 @@ mod tests {
         let circle = [&head[..], &[0xc0, 12]].concat();
         assert_eq!(
             records(&circle, 1).unwrap_err().to_string(),
-            "the DNS response is invalid: the compression pointers in a name form a loop"
+            "the DNS server sent an invalid response (a loop of name compression pointers)"
         );
         assert!(records(&answer[..30], 1).is_err());
         let unknown = [&[0, 7, 0x81, 0x83][..], &head[4..]].concat();

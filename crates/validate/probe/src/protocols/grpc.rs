@@ -38,7 +38,7 @@ struct Grpc {
 pub(crate) enum GrpcError {
     #[error("the gRPC service name is longer than 127 bytes")]
     ServiceNameTooLong,
-    #[error("the server has no service {service:?} (NOT_FOUND)")]
+    #[error("the gRPC server has no service {service:?} (NOT_FOUND)")]
     UnknownService { service: String },
     #[error("the server does not implement grpc.health.v1.Health (UNIMPLEMENTED)")]
     HealthUnimplemented,
@@ -46,7 +46,7 @@ pub(crate) enum GrpcError {
     Status { code: String, message: String },
     #[error("the server returned HTTP {status} without a gRPC status")]
     NotGrpc { status: StatusCode },
-    #[error("the health status is {state}")]
+    #[error("the gRPC server reports the health status {state}")]
     NotServing { state: String },
 }
 

@@ -70,13 +70,13 @@ struct Partition {
 pub(crate) enum KafkaError {
     #[error("the broker does not support SASL mechanism {mechanism}; it offers {}", .offered.join(", "))]
     UnsupportedMechanism { mechanism: String, offered: Vec<String> },
-    #[error("the broker offered SASL mechanism {mechanism} but rejected the request to use that mechanism")]
+    #[error("the Kafka broker offers SASL mechanism {mechanism}, but rejected Seaworthy's request to use it")]
     MechanismRejected { mechanism: String },
     #[error("the password is too long")]
     PasswordTooLong,
     #[error("topic {topic:?} not found")]
     UnknownTopic { topic: String },
-    #[error("the response contains a list with more than {} items", ITEMS_MAX)]
+    #[error("a list in the Kafka broker's response has more than {} items", ITEMS_MAX)]
     TooManyItems,
 }
 

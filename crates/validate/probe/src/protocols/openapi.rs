@@ -47,7 +47,7 @@ pub enum ContractError {
     Syntax(#[from] yaml::YamlError),
     #[error("the document is not an OpenAPI 3 document")]
     UnsupportedVersion,
-    #[error("to check an API contract, the address of the probe must have the form `openapi:URL`")]
+    #[error("the address of an OpenAPI probe must have the form `openapi:URL`")]
     WrongProtocol,
 }
 

@@ -56,7 +56,7 @@ pub(crate) enum PostgresError {
     UnsupportedAuthentication,
     #[error("the server sent a SASL message before authentication started")]
     UnexpectedSaslMessage,
-    #[error("the server ended SCRAM authentication without proving that it knows the password")]
+    #[error("the PostgreSQL server did not prove its identity at the end of SCRAM authentication")]
     MissingScramProof,
     #[error("the server does not use the PostgreSQL protocol")]
     InvalidMessageLength,

@@ -47,7 +47,7 @@ pub enum FixturesFileError {
     Yaml { file: String, source: YamlError },
     #[error("{file}: unknown field {field:?} in a fixture; expected one of {}", FIELDS.join(", "))]
     UnknownField { file: String, field: String },
-    #[error("{file}: the file needs a test case (fixture) with a name that starts with {kind:?}")]
+    #[error("{file}: add a test case (fixture) whose name starts with {kind:?}")]
     MissingFixture { file: String, kind: &'static str },
 }
 

@@ -24,7 +24,7 @@ pub enum RolesError {
     #[error(transparent)]
     Expression(#[from] EvalError),
     #[error(
-        "cannot compute the RBAC permissions that the workflow needs, because the workflow runs programs other than `seaworthy`"
+        "cannot compute the workflow's RBAC permissions, because a step runs a program other than `seaworthy`"
     )]
     ForeignProgram,
     #[error("{}: {source}", argv.join(" "))]

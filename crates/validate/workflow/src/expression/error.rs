@@ -72,7 +72,7 @@ pub enum EvalError {
     MissingArgument,
     #[error("the function takes one argument, but was called with {0}")]
     TooManyArguments(usize),
-    #[error("the chunk size must be at least 1")]
+    #[error("the size argument of the function `chunk` must be at least 1")]
     EmptyChunk,
     #[error("index {index} is out of range for a list of length {length}")]
     NoSuchItem { index: String, length: usize },

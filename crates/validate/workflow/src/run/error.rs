@@ -15,7 +15,7 @@ use std::path::PathBuf;
 pub enum RunnerError {
     /// `stderr` is the output of the last attempt.
     #[error(
-        "the process runner could not create a mount namespace (unshare --mount: {stderr}); run as root, enable user namespaces, or use --runner container or --runner cluster"
+        "the process runner could not create a mount namespace (unshare --mount: {stderr}); run as root, enable user namespaces, or choose another runner (--runner container or --runner cluster)"
     )]
     NoMountNamespace { stderr: String },
     /// Each attempt is the name of an engine and its error output.
@@ -35,7 +35,7 @@ pub enum SandboxError {
     File { path: PathBuf, source: io::Error },
     #[error(transparent)]
     Archive(io::Error),
-    #[error("{path} is not in a directory that steps share; put the files under /data")]
+    #[error("{path} is outside the directories that the workflow's steps share; put the files under /data")]
     NotShared { path: String },
     #[error("invalid glob pattern {pattern:?}: {}", source.kind())]
     InvalidGlob { pattern: String, source: globset::Error },
@@ -141,7 +141,7 @@ pub(crate) enum MatrixError {
     )]
     TooLarge { count: usize },
     #[error(
-        "the list `{field}.{name}` is empty, so the step would run nothing; to skip the step, use the field `condition`"
+        "the list `{field}.{name}` is empty; add an item to the list, or use the field `condition` to skip the step"
     )]
     EmptyList { field: &'static str, name: String },
 }
