@@ -22,7 +22,7 @@ pub(crate) struct NotifyArgs {
     #[arg(long, value_name = "REF", group = "receivers", help_heading = "Notifications")]
     webhook: Option<String>,
 
-    /// When to send the notifications of --slack and --webhook
+    /// When to send Slack and webhook notifications
     #[arg(
         long,
         value_name = "WHEN",

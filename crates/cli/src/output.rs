@@ -36,8 +36,8 @@ pub(crate) struct OutputArgs {
 
     /// Print the report in a format (-o json), or write the report to a file (-o report.html). Can be repeated
     ///
-    /// The extension of a file selects its format: .json, .yaml, .xml (JUnit), .html, .md, .sarif or .prom. With any
-    /// other extension, the format is text. To write a file whose name is a format, such as json, pass -o ./json.
+    /// The file extension selects the report format: .json, .yaml, .xml (JUnit), .html, .md, .sarif or .prom. Any other
+    /// extension gives plain text. To write a file named json, pass -o ./json.
     #[arg(long, short, value_name = "FORMAT|FILE")]
     output: Vec<PathBuf>,
 }
@@ -105,7 +105,7 @@ pub(crate) fn validate(matches: &ArgMatches) -> Result<(), Failure> {
         let names: Vec<String> = names.map(|name| name.get_name().to_owned()).collect();
         return Err(Failure::usage(format!("unsupported output format {:?}", value.to_string_lossy()))
             .hint(format!("use one of: {}", names.join(", ")))
-            .hint("to select fields, pipe -o json into jq"));
+            .hint("to select fields, use -o json and pipe the output into jq"));
     }
     let printed: Vec<&Path> = values.iter().copied().filter(|value| Format::named(value).is_some()).collect();
     let is_given = |_: &&Format| leaf.value_source("format") == Some(ValueSource::CommandLine);

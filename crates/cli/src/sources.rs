@@ -41,7 +41,8 @@ pub(crate) struct SourceArgs {
     #[arg(long, value_name = "TIME", value_parser = parse_time)]
     at: Option<Time>,
 
-    /// Use only this namespace and the cluster-scoped objects that it uses [default: all namespaces]
+    /// Limit the command to this namespace. Cluster-scoped objects are included if the namespace uses them [default:
+    /// all namespaces]
     #[arg(long, short, value_name = "NAME", action = ArgAction::Set, value_parser = parse_namespace)]
     namespace: Vec<String>,
 

@@ -38,8 +38,8 @@ pub(crate) struct WaiverArgs {
     #[arg(long, value_name = "CODE=REASON", help_heading = "Checks")]
     waive: Vec<String>,
 
-    /// Read waivers (exceptions that accept known findings) from a YAML file. Each waiver has a finding code, an object
-    /// pattern, a reason, an owner and an expiry date
+    /// Accept the known findings in this YAML file. Each entry (waiver) has a finding code, an object pattern, a
+    /// reason, an owner and an expiry date
     #[arg(long, value_name = "FILE", help_heading = "Checks")]
     waivers: Option<PathBuf>,
 }

@@ -92,12 +92,12 @@ struct ShowArgs {
     #[arg(long, short, value_name = "NAME", default_value = "default", requires = "rbac")]
     namespace: String,
 
-    /// Set a parameter of the workflow. Use the same value as when you run the workflow, because the RBAC roles depend
-    /// on the parameters. Can be repeated
+    /// Set a parameter of the workflow. Parameters change the roles that --rbac prints, so pass the values that you
+    /// will run the workflow with. Can be repeated
     #[arg(long, value_name = "NAME=VALUE", value_parser = workflow::parse_pair, requires = "rbac")]
     config: Vec<(String, String)>,
 
-    /// The Seaworthy container image to use in the printed workflow. The image name must include a digest
+    /// The Seaworthy container image that the workflow will run. Include the digest, as in NAME@sha256:DIGEST
     #[arg(long, value_name = "NAME@DIGEST", conflicts_with = "rbac")]
     image: Option<String>,
 }

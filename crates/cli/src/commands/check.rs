@@ -94,7 +94,7 @@ pub(crate) struct CheckArgs {
     )]
     layer: Vec<Layer>,
 
-    /// Run only the rules that are most relevant at these stages of a cluster's life, separated by commas
+    /// Check only what matters most in these situations, such as post-upgrade. Separate the names with commas
     #[arg(
         long,
         value_name = "STAGE",
@@ -119,8 +119,8 @@ pub(crate) struct CheckArgs {
     #[command(flatten)]
     waivers: WaiverArgs,
 
-    /// The path of an earlier dump (exported objects) of the same cluster. With this dump, Seaworthy counts recent
-    /// container restarts exactly instead of estimating them
+    /// An earlier export of the cluster's objects. Seaworthy uses the export to count recent container restarts
+    /// exactly. Without an export, the count is an estimate
     #[arg(long, value_name = "PATH", help_heading = "Checks")]
     previous: Option<PathBuf>,
 
@@ -129,7 +129,8 @@ pub(crate) struct CheckArgs {
     #[arg(long, value_name = "FILE", help_heading = "Checks")]
     baseline: Option<PathBuf>,
 
-    /// Save the report in this file, so that later runs can compare their findings with it by using --baseline
+    /// Save the report in this file as a baseline. To compare a later run with the saved report, pass the file to
+    /// --baseline
     #[arg(long, value_name = "FILE", help_heading = "Checks")]
     save_baseline: Option<PathBuf>,
 
@@ -223,10 +224,8 @@ pub(super) fn run(args: &CheckArgs, console: &Console) -> Result<CommandOutput, 
     let wanted = only::checks(&only, &args.layer, is_due)?;
     let names = names(args, &only, &wanted);
     if names.is_empty() {
-        return Err(Failure::usage(
-            "nothing to check: none of the selected rules belongs to the stage given with --stage",
-        )
-        .hint("`seaworthy check --list -o json` shows the stages of each rule"));
+        return Err(Failure::usage("nothing to check: --stage excludes all of the selected checks")
+            .hint("`seaworthy check --list -o json` shows the stages of each rule"));
     }
     let parameters = parameters(&args.param)?;
     let severities = severities(&args.severity)?;

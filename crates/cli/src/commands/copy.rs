@@ -102,7 +102,7 @@ Examples:
   # Print the object counts as JSON
   seaworthy copy show prod.tar.gz --format json")]
 struct ShowArgs {
-    /// Archive to read
+    /// The archive of cluster objects to read, from `seaworthy copy take`
     #[arg(value_name = "FILE")]
     copy: PathBuf,
 }
@@ -125,8 +125,8 @@ struct RenameArgs {
     #[arg(long, value_name = "FILE")]
     map: PathBuf,
 
-    /// Include the values of Secrets when the input is a live cluster or manifests. When the input is an archive, its
-    /// Secret values are always kept
+    /// Keep the values of Secrets that come from a live cluster or from manifests. Secret values that come from an
+    /// archive are kept even without this option
     #[arg(long)]
     secrets: bool,
 
@@ -155,8 +155,8 @@ struct AnonymizeArgs {
     #[command(flatten)]
     to: OutputFile,
 
-    /// A file with a secret key of at least 16 bytes, from which the pseudonyms are derived. The same key always gives
-    /// the same pseudonyms [default: a random key]
+    /// A file with the secret key for generating anonymous names. The key needs at least 16 bytes. The same key always
+    /// gives the same names [default: a random key]
     #[arg(long, value_name = "FILE")]
     key: Option<PathBuf>,
 
@@ -180,7 +180,7 @@ Examples:
   # Also copy the data of PVCs with your own commands
   seaworthy copy load prod.tar.gz --context staging --data data.yaml")]
 struct LoadArgs {
-    /// Archive to load
+    /// The archive of objects to create in the cluster, from `seaworthy copy take`
     #[arg(value_name = "FILE")]
     copy: PathBuf,
 
@@ -192,8 +192,8 @@ struct LoadArgs {
     #[arg(long, value_name = "FILE")]
     kubeconfig: Option<PathBuf>,
 
-    /// Also copy the data in PVCs. FILE is a YAML file with `kind: Data` that lists your commands to export and import
-    /// the data of each PVC
+    /// Also copy the data in PVCs. Pass a YAML file with `kind: Data`. The file lists your export and import commands
+    /// for each PVC
     #[arg(long, value_name = "FILE")]
     data: Option<PathBuf>,
 
@@ -220,11 +220,12 @@ Examples:
   # Compare an archive with a live cluster
   seaworthy copy diff prod.tar.gz staging")]
 struct DiffArgs {
-    /// Reference cluster, such as production: an archive, a dump or a kubeconfig context
+    /// The first cluster to compare, such as production. Pass an archive, exported objects or a kubeconfig context
     #[arg(value_name = "ONE")]
     one: String,
 
-    /// Cluster that you test on, such as staging: an archive, a dump or a kubeconfig context
+    /// The second cluster to compare: your test cluster, such as staging. Pass an archive, exported objects or a
+    /// kubeconfig context
     #[arg(value_name = "OTHER")]
     other: String,
 
@@ -262,7 +263,7 @@ fn read_cluster(config: &ClientConfig, options: &Options<'_>) -> Result<Loaded, 
 fn take(args: &TakeArgs, console: &Console) -> Result<Report, Failure> {
     if args.source.live().is_none() {
         return Err(Failure::usage("copy take needs a live cluster, and cannot read files with -f")
-            .hint("select a cluster with --context or --kubeconfig; files need no copy, because other commands read them directly with -f"));
+            .hint("select a cluster with --context or --kubeconfig; if you already have files, pass them directly to the other commands with -f"));
     }
     let options = Options { secrets: args.secrets, ..Options::default() };
     let loaded = args.source.read_by(read_cluster, console, &options)?;
@@ -344,7 +345,7 @@ fn anonymize(args: &AnonymizeArgs, console: &Console) -> Result<Report, Failure>
             "nothing was written, because these words could not be anonymized: {leaked}"
         ))
         .hint(
-            "replace the listed words by using `seaworthy copy rename`, then anonymize the renamed archive",
+            "first replace the words that could not be anonymized with `seaworthy copy rename`, then anonymize the new archive",
         ));
     }
     let objects = new.objects.iter().map(|(resource, object)| (resource, object));

@@ -34,30 +34,28 @@ pub(crate) struct CorpusArgs {
     #[arg(value_name = "NAME")]
     names: Vec<String>,
 
-    /// Include only scenarios that use simulated controllers, which do not need Go
+    /// Select only the bug scenarios that use simulated controllers. These scenarios run without Go
     #[arg(long)]
     models: bool,
 
-    /// Verify that each scenario fails without its bug fix and passes with the fix, once per random seed. N means seeds
-    /// 1 to N, and A..B means seeds A to B-1
+    /// Verify that each built-in bug scenario fails without the bug fix and passes with the fix. The test runs once per
+    /// random seed. For example, 20 uses seeds 1 to 20, and 5..8 uses seeds 5, 6 and 7
     #[arg(long, value_name = "N|A..B", value_parser = super::simulate::seeds)]
     seeds: Option<Range<u64>>,
 
-    /// Measure how quickly each search strategy finds each bug when the faults listed in the scenario are removed. RUNS
-    /// is the maximum number of simulated runs per search
+    /// Measure how quickly each strategy of `seaworthy explore` finds the known bugs. The strategies are not told which
+    /// failures trigger a bug. Each search stops after at most RUNS simulated runs
     #[arg(long, value_name = "RUNS", value_parser = clap::value_parser!(u64).range(1..))]
     search: Option<u64>,
 
-    /// How long each search strategy of --search may run on each scenario
+    /// The time limit for one strategy to find one known bug. Requires --search
     #[arg(long, value_name = "DURATION", default_value = "15s", requires = "search", value_parser = crate::sources::parse_duration)]
     budget: Duration,
 }
 
 pub(super) fn run(args: &CorpusArgs, console: &Console) -> Result<CommandOutput, Failure> {
     if let Some(wrong) = args.names.iter().find(|name| library::corpus().all(|known| known != *name)) {
-        let mut failure = Failure::usage(format!(
-            "scenario {wrong:?} is not in the corpus (the built-in reproductions of known bugs)"
-        ));
+        let mut failure = Failure::usage(format!("there is no built-in bug scenario named {wrong:?}"));
         let similar =
             library::similar(wrong).into_iter().filter(|name| library::corpus().any(|it| it == *name));
         failure.hints.extend(super::scenario_input::did_you_mean(&similar.collect::<Vec<_>>()));

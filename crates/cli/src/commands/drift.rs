@@ -52,11 +52,12 @@ If several codes apply, the order of priority is 4, 2, 1, 3.";
 #[derive(Args, Debug)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
 pub(crate) struct DriftArgs {
-    /// The manifests to compare with: files, directories, archives, or - for stdin
+    /// The manifests to compare with the cluster: files, directories, archives, or - for stdin
     #[arg(value_name = "DECLARED")]
     declared: Vec<PathBuf>,
 
-    /// Compare with an earlier snapshot of the cluster, from seaworthy copy take or kubectl get -o yaml --show-managed-fields
+    /// Compare the cluster with an earlier snapshot. To create a snapshot, run `seaworthy copy take` or `kubectl get -o
+    /// yaml --show-managed-fields`
     #[arg(long, value_name = "PATH", conflicts_with = "declared")]
     since: Option<PathBuf>,
 

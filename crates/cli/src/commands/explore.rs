@@ -46,32 +46,33 @@ Examples:
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
 pub(crate) struct ExploreArgs {
     /// Where to search for bugs: a scenario file, the name of a built-in scenario, or your compiled operator as
-    /// guest:OPERATOR.wasm. To search a simulated copy of a cluster, omit TARGET and pass --context or -f
+    /// guest:OPERATOR.wasm. To test a simulated copy of your cluster, pass --context or -f instead
     #[arg(value_name = "TARGET")]
     pub target: Option<String>,
 
-    /// How long to search [default: 1m, unless --runs is given]
+    /// How long to search for bugs [default: 1m, unless --runs is given]
     #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
     budget: Option<Duration>,
 
-    /// Stop the search after this many simulated runs
+    /// Stop searching for bugs after this many simulated runs
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     runs: Option<u64>,
 
-    /// The strategies that the search uses, one after another, separated by commas [default: all]
+    /// The strategies for finding bugs, separated by commas. The strategies run one after another [default: all]
     #[arg(long, value_name = "NAME", value_delimiter = ',', value_parser = STRATEGIES)]
     strategy: Vec<String>,
 
-    /// Kinds of faults to inject [default: all except changeField]
+    /// The kinds of failures to inject into the simulated cluster [default: all kinds except `changeField`]
     #[arg(long, value_name = "KIND", value_delimiter = ',', value_parser = PossibleValuesParser::new(fault_names()))]
     faults: Vec<String>,
 
-    /// The processes in the simulation that receive injected faults [default: your operator if there is one, otherwise
-    /// the controller managers and schedulers]
+    /// Inject failures only into these processes of the simulated cluster [default: your operator if you test one,
+    /// otherwise the controller managers and schedulers]
     #[arg(long, value_name = "NAME", value_delimiter = ',')]
     process: Vec<String>,
 
-    /// Do not inject the faults that are listed in the scenario file; inject only the faults that the search chooses
+    /// Ignore the simulated failures (faults) in the scenario file. Seaworthy must then find the failures that trigger
+    /// a bug by itself
     #[arg(long)]
     blind: bool,
 
@@ -90,7 +91,7 @@ pub(crate) struct ExploreArgs {
     #[arg(long, value_name = "PATH", help_heading = "Operator")]
     config: Option<PathBuf>,
 
-    /// File with the custom resources to create [default: a file in config/samples]
+    /// The file with sample custom resources for your operator to reconcile [default: a file in config/samples]
     #[arg(long, value_name = "FILE", help_heading = "Operator")]
     sample: Option<PathBuf>,
 
@@ -111,8 +112,8 @@ pub(crate) struct ExploreArgs {
     #[arg(long, value_name = "FORMAT", help_heading = "Output")]
     format: Option<Format>,
 
-    /// The directory for the search results. A format name, such as json, selects the format of the printed report
-    /// instead; for a directory named json, pass ./json [default: seaworthy-explore/NAME]
+    /// Write the results to this directory (-o results), or print the report in this format (-o json). For a directory
+    /// named json, pass -o ./json [default: seaworthy-explore/NAME]
     #[arg(long, short, value_name = "DIR|FORMAT", help_heading = "Output")]
     output: Option<PathBuf>,
 }

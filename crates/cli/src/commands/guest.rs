@@ -64,8 +64,8 @@ enum GuestSubcommand {
 #[derive(Args, Debug)]
 #[command(after_help = BUILD_EXAMPLES)]
 struct BuildArgs {
-    /// What to compile: a main package of the Go module in the current directory, such as ./cmd, or kubernetes@VERSION
-    /// for the Kubernetes controllers
+    /// The Go main package to compile, such as ./cmd. The package must be in the Go module of the current directory. To
+    /// compile the Kubernetes controllers, pass kubernetes@VERSION
     #[arg(value_name = "PACKAGE", default_value = ".")]
     package: String,
 
@@ -93,7 +93,7 @@ pub(super) fn run(args: &GuestArgs, console: &Console) -> Result<CommandOutput, 
             Some(release) => {
                 if args.out.is_some() {
                     return Err(Failure::usage(
-                        "--out cannot be used with kubernetes@VERSION, which is always built into the cache directory",
+                        "--out cannot be used with kubernetes@VERSION, because the Kubernetes controllers are always saved in the cache directory",
                     ));
                 }
                 let bar = console.progress(&args.package);
@@ -149,7 +149,7 @@ fn build_failure(error: &BuildError) -> Failure {
             failure.hint("install Go from https://go.dev/dl, or with your package manager")
         }
         BuildError::Go { output, .. } if output.contains("undefined: ") || output.contains("build constraints") => {
-            failure.hint("if a normal `go build` succeeds, the cause is a dependency that does not compile to WebAssembly (WASI); see \"Limits\" in docs/simulation/go-operators.md")
+            failure.hint("try a normal `go build`; if that succeeds, one of your dependencies does not compile to WebAssembly (WASI). See \"Limits\" in docs/simulation/go-operators.md")
         }
         _ => failure,
     }

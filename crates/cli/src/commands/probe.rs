@@ -64,8 +64,8 @@ pub(crate) struct ProbeArgs {
     #[arg(long, help_heading = "Targets")]
     ingresses: bool,
 
-    /// Use this file to record which targets have passed. If a target fails and has never passed before, it is reported
-    /// as a warning instead of a failure
+    /// Record in this file which servers have passed the test. A server that has never passed causes only a warning,
+    /// not a failure
     #[arg(long, value_name = "FILE", help_heading = "Queries")]
     remember: Option<PathBuf>,
 
@@ -86,16 +86,17 @@ pub(crate) struct ProbeArgs {
     #[arg(long, value_name = "QUERY", help_heading = "Queries")]
     query: Option<String>,
 
-    /// The response that the query must return. With ~TEXT, the response only has to contain TEXT
+    /// The response that the server must return for the query. Start with ~ to match part of the response: ~ok accepts
+    /// any response that contains "ok"
     #[arg(long, value_name = "RESPONSE", help_heading = "Queries")]
     expect: Option<String>,
 
-    /// An earlier version of an API's OpenAPI document. Seaworthy compares this file with the document that the target
-    /// openapi:URL serves, and reports breaking changes
+    /// Report breaking changes in an API. Pass the old OpenAPI document as FILE, and the address of the current
+    /// document as the target `openapi:URL`
     #[arg(long, value_name = "FILE", help_heading = "Queries")]
     contract: Option<String>,
 
-    /// Timeout for each target
+    /// The timeout for testing each server
     #[arg(long, value_name = "DURATION", default_value = "10s", value_parser = parse_duration, help_heading = "Queries")]
     timeout: Duration,
 
@@ -227,7 +228,7 @@ fn spec_failure(error: SpecError) -> Failure {
     let failure = Failure::usage(error.to_string());
     if matches!(error, SpecError::PasswordInUrl { .. }) {
         return failure.hint(
-            "remove the password and use --password env:NAME, file:PATH or secret:NAMESPACE/NAME/KEY, or pass the whole URL as env:NAME",
+            "remove the password from the URL and use --password env:NAME, file:PATH or secret:NAMESPACE/NAME/KEY, or pass the whole URL as env:NAME",
         );
     }
     failure
@@ -275,7 +276,7 @@ fn specs(args: &ProbeArgs, console: &Console) -> Result<Vec<ProbeSpec>, Failure>
         }
     }
     if specs.is_empty() {
-        return Err(Failure::usage("no target to probe")
+        return Err(Failure::usage("no server to probe was given")
             .hint("pass a URL, such as postgres://app@db.shop/orders; --list shows all protocols"));
     }
     Ok(specs)

@@ -73,7 +73,8 @@ fn check(topology: &Topology, gates: &BTreeMap<String, bool>) -> Result<(), Fail
     };
     if topology.stale_retry.is_some() {
         let message = "the scenario field topology.staleRetry applies only to simulated controllers, but every controller manager in this run is real";
-        return Err(Failure::usage(message).hint(format!("add --component {manager}=model")));
+        return Err(Failure::usage(message)
+            .hint(format!("to use simulated controllers, add --component {manager}=model")));
     }
     let is_missing = |name: &String| !releases.iter().any(|release| is_known_gate(name, *release));
     match gates.iter().find(|(name, on)| **on && is_missing(name)) {

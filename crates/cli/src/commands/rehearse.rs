@@ -71,13 +71,14 @@ pub(crate) struct RehearseArgs {
     #[arg(long, help_heading = "Upgrade")]
     plan_only: bool,
 
-    /// Keep the upgraded API servers behaving like the old version (kube-apiserver --emulated-version) until the last
-    /// step of the upgrade, so that a rollback loses no data
+    /// Make the upgraded API servers emulate the old Kubernetes version until the last upgrade step. A rollback then
+    /// loses no data. This option uses kube-apiserver --emulated-version
     #[arg(long, conflicts_with = "plan", help_heading = "Upgrade")]
     emulate: bool,
 
-    /// Your shell command that upgrades a node or a control plane component. The command is added to each step of the
-    /// upgrade plan, and runs only with --live. It receives the environment variables PART, NODE, RELEASE and EMULATE
+    /// The shell command that upgrades one node or control plane component. Seaworthy writes the command into each step
+    /// of the upgrade plan, but runs it only with --live. The command can read the environment variables PART, NODE,
+    /// RELEASE and EMULATE
     #[arg(long, value_name = "COMMAND", conflicts_with = "plan", help_heading = "Upgrade")]
     run: Option<String>,
 
@@ -103,12 +104,12 @@ pub(crate) struct RehearseArgs {
     )]
     back_from: Option<usize>,
 
-    /// Simulate the upgrade once for each of these random seeds. N means seeds 1 to N, and A..B means seeds A to B-1
+    /// Simulate the upgrade once per random seed. For example, 20 uses seeds 1 to 20, and 5..8 uses seeds 5, 6 and 7
     #[arg(long, value_name = "N|A..B", default_value = "1", value_parser = seeds, help_heading = "Upgrade")]
     seeds: Range<u64>,
 
-    /// Which Kubernetes controllers run in the simulation. If you choose real and Go is not installed, simulated
-    /// controllers are used instead
+    /// Choose between real and simulated Kubernetes controllers. Real controllers need Go. If Go is not installed,
+    /// Seaworthy uses simulated controllers
     #[arg(long, value_name = "KIND", default_value = "real", help_heading = "Upgrade")]
     controllers: Controllers,
 
@@ -140,7 +141,7 @@ impl RehearseArgs {
 pub(super) fn run(args: &RehearseArgs, console: &Console) -> Result<CommandOutput, Failure> {
     sim::quiet_panics();
     if !args.source.is_given() {
-        return Err(Failure::usage("no cluster was selected for the rehearsal")
+        return Err(Failure::usage("no cluster was selected for the upgrade test")
             .hint("add --context NAME, --current-cluster, --kubeconfig FILE or -f PATH"));
     }
     if args.seeds.end - args.seeds.start > REHEARSALS_MAX {
@@ -243,12 +244,16 @@ fn live(
     let first = args.start_at.or(args.back_from).unwrap_or(1);
     if let Some(option) = args.source.narrows() {
         return Err(Failure::usage(format!(
-            "{option} cannot be used with --live, which upgrades the whole cluster in its current state"
+            "{option} cannot be used with --live, because --live always upgrades the whole cluster as it is now"
         )));
     }
     let runs = view.kubernetes_version().unwrap_or("no version");
     plan.check(view).and_then(|()| plan.check_live(first, runs)).map_err(refuse)?;
-    let access = args.source.live().ok_or_else(|| Failure::usage("--live needs a live cluster"))?;
+    let access = args.source.live().ok_or_else(|| {
+        Failure::usage(
+            "--live upgrades a real cluster and cannot use files; select the cluster with --context",
+        )
+    })?;
     let direction =
         args.back_from.map_or(Direction::Forward { from: first }, |from| Direction::Back { from });
     let lossy = plan.lossy_evictions(view, direction);
@@ -296,7 +301,7 @@ fn confirm(lossy: &[LossyEviction], is_confirmed: bool) -> Result<(), Failure> {
     {
         return Ok(());
     }
-    Err(Failure::usage("the evictions were not confirmed; nothing was changed")
+    Err(Failure::usage("you did not confirm the pod evictions, so Seaworthy did not change the cluster")
         .hint("to evict the pods without a confirmation prompt, pass --yes"))
 }
 

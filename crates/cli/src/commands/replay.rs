@@ -30,8 +30,8 @@ Examples:
 #[derive(Args, Debug)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
 pub(crate) struct ReplayArgs {
-    /// The simulated run to repeat: the key that `seaworthy simulate` printed for the run, SCENARIO@SEED, or the
-    /// directory that `seaworthy explore` wrote for a bug
+    /// The simulated run to repeat. Pass a run key from the output of `seaworthy simulate`, or a bug directory from
+    /// `seaworthy explore`. You can also pass a scenario name and a random seed, as SCENARIO@SEED
     #[arg(value_name = "KEY")]
     key: String,
 

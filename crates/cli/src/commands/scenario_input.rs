@@ -26,23 +26,23 @@ pub(crate) struct Changes {
     #[arg(long, value_name = "NAME=VALUE")]
     param: Vec<String>,
 
-    /// Choose the program that runs as a component of the simulated cluster. Examples:
-    /// scheduler=guest:kubernetes@1.36.3 (the real scheduler), scheduler=model (the simulated scheduler),
-    /// my-operator=guest:operator.wasm (your compiled operator). Can be repeated
+    /// Choose the implementation of one component in the simulated cluster. Examples: scheduler=guest:kubernetes@1.36.3
+    /// (the real scheduler), scheduler=model (the simulated scheduler), my-operator=guest:operator.wasm (your compiled
+    /// operator). Can be repeated
     #[arg(long, value_name = "NAME=WHAT")]
     component: Vec<String>,
 
-    /// Do not inject the fault that has this name in the scenario file. Can be repeated
+    /// Skip one of the simulated failures (faults) in the scenario file. Pass the name of the fault. Can be repeated
     #[arg(long, value_name = "FAULT")]
     without: Vec<String>,
 
-    /// Run a built-in scenario with the known fix for its bug, such as a feature gate. For other scenarios, turn off
-    /// the bugs that the field `topology.bugs` lists
+    /// Simulate the scenario with its bug fixed. A built-in scenario gets the known fix, such as a feature gate. In
+    /// your own scenario file, the bugs in the field `topology.bugs` are turned off
     #[arg(long)]
     fixed: bool,
 
-    /// Repeat each run without injected faults, and compare the results of the two runs. The report calls this
-    /// comparison same-as-faultless
+    /// Run each simulation twice, with and without injected failures, and compare the results. In the report, the
+    /// comparison is named `same-as-faultless`
     #[arg(long)]
     faultless: bool,
 }
@@ -137,7 +137,7 @@ pub(crate) fn find_run(key: &str, file: Option<&str>) -> Result<(Key, ScenarioFi
     let text = if is_kept { files::read(&path, BYTES_MAX)? } else { key.to_owned() };
     let key = Key::parse(text.trim()).map_err(|error| {
         Failure::usage(error.to_string())
-            .hint("copy the key of the run from the output of seaworthy simulate, or pass a scenario name and a random seed as SCENARIO@SEED")
+            .hint("copy the run key from the output of `seaworthy simulate`, or pass a scenario name and a random seed as SCENARIO@SEED")
     })?;
     let beside = path.with_file_name(SCENARIO_FILE).display().to_string();
     let file = read(file.unwrap_or(if is_kept { &beside } else { &key.scenario }))?;

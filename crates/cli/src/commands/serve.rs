@@ -137,13 +137,13 @@ pub(crate) struct ServeArgs {
     #[arg(long, value_name = "NAMESPACE", value_delimiter = ',', value_parser = parse_name, help_heading = "Testkube")]
     testkube: Vec<String>,
 
-    /// Where the steps of the --testkube workflows run: as local processes, in local containers, or as Jobs in the
-    /// cluster
+    /// Where the steps of Testkube workflows (--testkube) run: as local processes, in local containers, or as Jobs in
+    /// the cluster
     #[arg(long, value_name = "WHERE", default_value = "cluster", value_parser = ["process", "container", "cluster"], requires = "testkube", help_heading = "Testkube")]
     runner: String,
 
-    /// The Seaworthy container image for the Jobs that --runner cluster creates. The cluster's nodes must be able to
-    /// pull the image
+    /// The Seaworthy container image for running workflows as Kubernetes Jobs (`--runner cluster`). The cluster's nodes
+    /// must be able to pull the image
     #[arg(long, value_name = "NAME", default_value = concat!("seaworthy:", env!("CARGO_PKG_VERSION")), requires = "testkube", help_heading = "Testkube")]
     image: String,
 }
@@ -160,7 +160,9 @@ pub(super) fn run(args: &ServeArgs) -> Result<CommandOutput, Failure> {
     if args.show_token {
         let token = files::read(&daemon::token_file(&args.state), FILE_BYTES_MAX);
         return Ok(CommandOutput::Text(
-            token.map_err(|failure| failure.hint("use --state to name the server's state directory"))? + "\n",
+            token.map_err(|failure| {
+                failure.hint("pass the same --state directory as when you started `seaworthy serve`")
+            })? + "\n",
         ));
     }
     let (name, text) = match &args.file {

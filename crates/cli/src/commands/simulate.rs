@@ -43,7 +43,7 @@ pub(crate) struct SimulateArgs {
     #[arg(value_name = "SCENARIO")]
     file: String,
 
-    /// Run the scenario once for each of these random seeds. N means seeds 1 to N, and A..B means seeds A to B-1
+    /// Run the simulation once per random seed. For example, 20 uses seeds 1 to 20, and 5..8 uses seeds 5, 6 and 7
     #[arg(long, value_name = "N|A..B", default_value = "20", value_parser = seeds)]
     seeds: Range<u64>,
 
@@ -59,21 +59,23 @@ pub(crate) struct SimulateArgs {
     #[arg(long, conflicts_with_all = ["stop_at_violation"])]
     twin: bool,
 
-    /// Make all runs identical to the first run until this simulated time, such as 10m. After that time, each run uses
-    /// its own random seed. Real controllers execute the shared part only once
+    /// Give all simulated runs the same beginning. For example, with 10m, the runs are identical for 10 simulated
+    /// minutes and then continue with different random seeds. Real controllers execute the beginning only once, which
+    /// saves time
     #[arg(long, value_name = "TIME", value_parser = parse_duration, conflicts_with_all = ["twin"])]
     fork_at: Option<Duration>,
 
-    /// Stop after the first run that violates a rule (property) of the scenario
+    /// Stop simulating as soon as one run violates a rule in the scenario file
     #[arg(long)]
     stop_at_violation: bool,
 
-    /// Repeat the simulation at each of these load levels, given in pod updates per second, and plot the measurements
-    /// against the load
+    /// Add load to the simulated API servers, in requests per second. Each request updates a pod. For example, 10,100
+    /// runs the simulation at both rates and plots the results
     #[arg(long, value_name = "N,N,…", value_delimiter = ',', conflicts_with_all = ["twin", "over"], value_parser = clap::value_parser!(u32).range(0..=20_000))]
     load: Vec<u32>,
 
-    /// Repeat the runs for each value of a scenario parameter, and plot the measurements
+    /// Run the simulation with several values of one scenario parameter, such as replicas=10,100,1000, and plot the
+    /// results
     #[arg(long, value_name = "NAME=A,B,…", conflicts_with = "twin")]
     over: Option<String>,
 

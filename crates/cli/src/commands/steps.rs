@@ -47,8 +47,8 @@ pub(crate) struct StepsArgs {
     #[arg(long)]
     rbac: bool,
 
-    /// The file in which `create` steps record the UIDs of new objects. With this option, `delete` steps delete only
-    /// objects that are recorded in the file
+    /// Protect existing objects from deletion. `create` steps write the UID of each new object to this file, and
+    /// `delete` steps delete only the objects in the file
     #[arg(long, value_name = "FILE")]
     created: Option<PathBuf>,
 
@@ -58,7 +58,7 @@ pub(crate) struct StepsArgs {
     #[arg(long, value_name = "TARGET", help_heading = "Database writes")]
     writes_to: Option<String>,
 
-    /// How long the database of --writes-to is allowed to reject writes, for example during a failover
+    /// How long the tested database (--writes-to) may reject writes, for example during a failover
     #[arg(long, value_name = "DURATION", value_parser = parse_duration, default_value = "60s", help_heading = "Database writes")]
     pause_max: Duration,
 
@@ -95,7 +95,7 @@ impl StepsArgs {
         let is_bulk = |step: &&Step| matches!(step.action, Action::DeleteAll { .. });
         if let Some(step) = steps.iter().find(is_bulk).filter(|_| self.created.is_some()) {
             return Err(Failure::usage(format!(
-                "{name}: step {:?} uses deleteAll, which cannot check UIDs and is therefore not allowed with --created",
+                "{name}: step {:?} uses `deleteAll`, which is not allowed with --created, because it could delete objects that the steps did not create",
                 step.name
             ))
             .hint("replace deleteAll with `delete` steps that name each object, or remove --created"));

@@ -84,7 +84,8 @@ struct RunArgs {
     #[arg(long, value_name = "N", default_value = "1", help_heading = "Simulation")]
     seed: u64,
 
-    /// Do not inject this fault into the demo cluster. `seaworthy demo -v` lists the faults. Can be repeated
+    /// Leave out one of the deliberate problems (faults) of the demo cluster. `seaworthy demo -v` lists the fault
+    /// names. Can be repeated
     #[arg(long, value_name = "FAULT", help_heading = "Simulation")]
     without: Vec<String>,
 
@@ -92,8 +93,8 @@ struct RunArgs {
     #[arg(long, value_name = "FORMAT", help_heading = "Output")]
     format: Option<Format>,
 
-    /// The directory in which to write report.html, report.json and report.junit.xml. A format name, such as json,
-    /// selects the format of the printed report instead
+    /// Write report.html, report.json and report.junit.xml to this directory (-o results), or print the report in this
+    /// format (-o json)
     #[arg(long, short, value_name = "DIR|FORMAT", default_value = DEFAULT_DIRECTORY, help_heading = "Output")]
     output: PathBuf,
 }

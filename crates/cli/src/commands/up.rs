@@ -82,8 +82,8 @@ pub(crate) struct UpArgs {
     #[arg(long, value_name = "N", default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..), help_heading = "Server")]
     http2_max_streams_per_connection: u32,
 
-    /// Close a watch request that sets no timeout after a random time between SECONDS and twice SECONDS, like the
-    /// kube-apiserver flag of the same name
+    /// The minimum timeout for watch requests that set no timeout, as in kube-apiserver. For example, with 60, each
+    /// watch is closed after 60 to 120 seconds
     #[arg(long, value_name = "SECONDS", default_value_t = 1800, value_parser = clap::value_parser!(u64).range(1..=86_400_000), help_heading = "Server")]
     min_request_timeout: u64,
 
@@ -91,16 +91,17 @@ pub(crate) struct UpArgs {
     #[arg(long, value_name = "N", default_value_t = 1, help_heading = "Simulation")]
     seed: u64,
 
-    /// Run the steps and faults of a scenario file or of a built-in scenario
+    /// Run a scenario in the simulated cluster. A scenario lists steps to perform and failures to inject. Pass a
+    /// scenario file or the name of a built-in scenario
     #[arg(long, alias = "file", value_name = "FILE", help_heading = "Simulation")]
     scenario: Option<String>,
 
-    /// Let the simulated cluster run for this much simulated time before it accepts client connections
+    /// Advance the simulated cluster by this duration before clients can connect
     #[arg(long, value_name = "DURATION", value_parser = parse_duration, help_heading = "Simulation")]
     after: Option<Duration>,
 
-    /// How fast simulated time passes: a multiple of real time (such as 1x or 10x), `max` (as fast as possible), or
-    /// `step` (time passes only while a request is waiting)
+    /// The speed of the simulated clock. `1x` is real time, `10x` is ten times faster, and `max` is as fast as
+    /// possible. With `step`, the clock runs only while a request is waiting
     #[arg(long, value_name = "SPEED", default_value = "1x", help_heading = "Simulation")]
     speed: Speed,
 
@@ -234,7 +235,7 @@ fn plan_failure(error: PlanError) -> Failure {
         PlanError::Source(error) => error.into(),
         PlanError::Authority(error) => Failure::internal(error.to_string()),
         PlanError::Manifests { more: more @ 1.., .. } => {
-            usage.hint(format!("the manifests have {}", report::plural(more, "more error")))
+            usage.hint(format!("after this error, the manifests have {}", report::plural(more, "more error")))
         }
         PlanError::OpenState(_) => usage.hint("use a separate --state directory for each cluster"),
         PlanError::NodesWithoutKubelets(_) => {
@@ -257,7 +258,7 @@ fn create(server: &SimServer, plan: &ClusterPlan) -> Result<(), Failure> {
     let failure = Failure::usage(message);
     Err(match refused.len() {
         1 => failure,
-        all => failure.hint(format!("{all} of {} objects were rejected", objects.len())),
+        all => failure.hint(format!("the API server rejected {all} of {} objects", objects.len())),
     })
 }
 

@@ -73,8 +73,8 @@ pub(super) struct FilesArgs {
     #[arg(value_name = "PATH", required = true)]
     files: Vec<PathBuf>,
 
-    /// A file or directory with templates, workflows, ConfigMaps and Secrets that your workflows refer to. Workflows in
-    /// this path are loaded but not started. Can be repeated
+    /// Load the dependencies of your workflows from this file or directory: templates, ConfigMaps, Secrets and other
+    /// workflows. This option does not start the other workflows. Can be repeated
     #[arg(long, value_name = "PATH")]
     with: Vec<PathBuf>,
 }

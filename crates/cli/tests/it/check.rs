@@ -437,7 +437,7 @@ fn codes_are_chosen_changed_and_waived() {
         (["--severity", "POD_CRASH_LOOP=loud"], "must be fail or warn"),
         (["--severity", "POD_CRASHES=warn"], "POD_CRASHES"),
         (["--waive", "POD_CRASH_LOOP"], "the reason is missing"),
-        (["--only=POD_CRASH_LOOP", "--stage=drift"], "belongs to the stage given with --stage"),
+        (["--only=POD_CRASH_LOOP", "--stage=drift"], "--stage excludes all of the selected checks"),
     ] {
         let refused = cli.run(["check", "-f", "pod.yaml"].iter().chain(&arguments));
         assert!(refused.code == Some(2) && refused.stderr.contains(said), "{}", refused.transcript());

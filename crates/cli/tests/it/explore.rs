@@ -107,7 +107,7 @@ fn what_cannot_be_done_is_refused_and_nothing_is_written_over() {
     cli.write("mine/scenario.yaml", "mine");
     run(&cli, "explore k8s-134937 --fixed --runs 1 -o taken", 0);
     for (line, says) in [
-        ("explore", "exactly one target"),
+        ("explore", "exactly one scenario, operator or cluster"),
         ("explore k8s-134937 -o mine", "not empty"),
         ("explore k8s-134937 -o taken", "another scenario"),
         ("explore k8s-134937 --process operator", "operator"),

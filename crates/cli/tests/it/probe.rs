@@ -74,7 +74,7 @@ fn mistakes_are_refused_before_anything_is_asked() {
         let said = said(&cli, words);
         assert!(said.contains(expected), "{words:?}: {said}");
     };
-    check(&[], "no target to probe");
+    check(&[], "no server to probe");
     check(&["postgras://db"], "did you mean \"postgres\"?");
     check(&["postgres://app:wrong-horse@db"], "postgres://app@db: the URL contains a password");
     check(&["redis://cache", "--password", "wrong-horse"], "secret:NAMESPACE/NAME/KEY");

@@ -14,8 +14,8 @@ use std::time::Duration;
 #[derive(Args, Debug)]
 #[command(next_help_heading = "Active checks")]
 pub(super) struct ActiveArgs {
-    /// Also run the active checks, which create test pods, volumes and NetworkPolicies and delete them afterwards.
-    /// --active runs all active checks. --active=LIST selects from network, policies, rollout, volumes and claims
+    /// Also test the cluster by creating temporary pods, volumes and NetworkPolicies. The tests are network, policies,
+    /// rollout, volumes and claims. To run only some tests, pass a list, such as --active=network,volumes
     #[arg(
         long,
         value_name = "CHECK",
@@ -27,7 +27,8 @@ pub(super) struct ActiveArgs {
     )]
     active: Vec<String>,
 
-    /// The Seaworthy container image for the test pods of --active. The cluster's nodes must be able to pull the image
+    /// The Seaworthy container image for the temporary test pods (--active). The cluster's nodes must be able to pull
+    /// the image
     #[arg(long, value_name = "NAME", default_value = concat!("seaworthy:", env!("CARGO_PKG_VERSION")))]
     image: String,
 

@@ -54,7 +54,7 @@ fn of_checks(codes: Vec<Code>) -> Vec<&'static str> {
 fn unknown(text: &str) -> Failure {
     if let Some(code) = Code::parse(text) {
         return Failure::usage(format!("--only cannot select {code}, because no health check reports it"))
-            .hint(format!("`seaworthy explain {code}` shows which commands report it"));
+            .hint(format!("`seaworthy explain {code}` shows which commands report this finding code"));
     }
     let checks: Vec<&str> = rules::ALL.iter().map(|check| check.name).collect();
     let mut codes = of_checks(Code::similar(text));
@@ -82,10 +82,8 @@ pub(super) fn checks(
         .partition(|check| layers.is_empty() || layers.contains(&check.layer));
     if wanted.is_empty() {
         let layer_of = |check: &&Check| format!("{} is in the layer {}", check.name, check.layer.as_str());
-        return Err(Failure::usage(
-            "nothing to check: none of the selected checks belongs to the layer given with --layer",
-        )
-        .with_hints(elsewhere.iter().map(layer_of)));
+        return Err(Failure::usage("nothing to check: --layer excludes all of the selected checks")
+            .with_hints(elsewhere.iter().map(layer_of)));
     }
     Ok(wanted)
 }

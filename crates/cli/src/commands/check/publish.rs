@@ -18,7 +18,7 @@ pub(in crate::commands) struct PublishArgs {
     #[arg(long, value_name = "NAME", value_parser = parse_name, group = "places", conflicts_with = "manifests")]
     reports: Option<String>,
 
-    /// Make this ClusterRole the owner of the Report objects that --reports creates. Kubernetes deletes the Reports
+    /// Set this ClusterRole as the owner of the published Report objects (--reports). Kubernetes deletes the Reports
     /// when the ClusterRole is deleted
     #[arg(long, value_name = "NAME", requires = "reports")]
     reports_owner: Option<String>,
@@ -28,13 +28,13 @@ pub(in crate::commands) struct PublishArgs {
     #[arg(long, value_name = "URL", value_parser = parse_url, group = "places")]
     push: Option<String>,
 
-    /// Run no checks, and delete what earlier runs published: the Report objects named by --reports, and the metrics at
-    /// the URL of --push
+    /// Delete published results instead of running checks. Add --reports NAME to delete Report objects, or --push URL
+    /// to delete Pushgateway metrics
     #[arg(long, requires = "places")]
     pub withdraw: bool,
 
-    /// Exit with code 0 even if the checks find failures, so that a Kubernetes Job fails only if the checks could not
-    /// run. Together with --withdraw, the exit code is always 0
+    /// Exit with code 0 even if the checks find failures. A Kubernetes Job then fails only if the checks cannot run. If
+    /// you also pass --withdraw, even errors give exit code 0
     #[arg(long)]
     exit_zero: bool,
 }

@@ -31,12 +31,13 @@ const WORKLOADS: [&str; 8] = [
 pub(super) struct SelectionArgs {
     /// Report only on these objects, the objects that they own or use, and the causes of their findings
     ///
-    /// Name the objects as you do in kubectl get. Examples: "deploy/cart svc/cart", "deploy cart checkout",
-    /// "deploy,sts". Without --namespace, all namespaces are searched.
+    /// Select objects with the syntax of kubectl get, such as "deploy/cart svc/cart", "deploy cart checkout" or
+    /// "deploy,sts". Seaworthy looks in all namespaces unless you pass --namespace.
     #[arg(value_name = "TYPE[/NAME]", conflicts_with = "active")]
     objects: Vec<String>,
 
-    /// Report only on objects with these labels, as in app=cart,tier!=db, and on the objects that they own or use
+    /// Limit the report to objects that match this label selector, such as app=cart,tier!=db. The report also covers
+    /// everything that these objects own or use
     #[arg(long, short = 'l', value_name = "LABELS", value_parser = parse_selector, conflicts_with = "active")]
     selector: Option<LabelSelector>,
 
@@ -77,7 +78,7 @@ impl SelectionArgs {
         let selector = self.selector.clone().filter(|selector| !selector.parsed.is_everything());
         if selector.is_some() && targets.iter().any(|target| target.name.is_some()) {
             return Err(Failure::usage("--selector cannot be used with the name of an object")
-                .hint("pass only a type, as in `seaworthy check deploy -l app=cart`, or remove --selector"));
+                .hint("pass a resource type without a name, as in `seaworthy check deploy -l app=cart`, or remove --selector"));
         }
         let excluded = self.exclude_namespace.iter().filter(|name| !name.is_empty()).cloned().collect();
         Ok(Selection { targets, selector, excluded })

@@ -154,7 +154,7 @@ fn read(path: &Path) -> Result<Vec<SearchState>, Failure> {
         let failure = Failure::usage(format!("{}, {error}", path.display()));
         match error {
             StateError::Damaged { .. } => {
-                failure.hint("download the file again, or start a new search in another directory")
+                failure.hint("download the damaged result file again, or run `seaworthy explore` with a new --output directory")
             }
             StateError::NewerFormat { .. } => failure,
         }

@@ -17,26 +17,26 @@ const PROGRAMS: &str = "/programs";
 #[derive(Args, Debug)]
 #[command(next_help_heading = "Distributed search")]
 pub(super) struct JobArgs {
-    /// Print the manifest of a Kubernetes Indexed Job that runs the search in parallel pods. The limits --budget and
-    /// --runs apply to each pod separately
+    /// Print a Kubernetes Job manifest that searches for bugs in parallel pods (an Indexed Job). The limits --budget
+    /// and --runs apply to each pod separately
     #[arg(long, conflicts_with_all = ["shard", "merge"])]
     pub(super) job: bool,
 
-    /// The number of pods in the Job that --job prints
+    /// The number of parallel pods in the Job manifest (--job)
     #[arg(long, value_name = "N", default_value_t = 4, requires = "job", value_parser = clap::value_parser!(u32).range(1..=10_000))]
     pods: u32,
 
-    /// The Seaworthy container image for the Job that --job prints
+    /// The Seaworthy container image to use in the Job manifest (--job)
     #[arg(long, value_name = "IMAGE", requires = "job", default_value = concat!("seaworthy:", env!("CARGO_PKG_VERSION")))]
     image: String,
 
-    /// Run part N of a search that is split across machines or pods. Each part (shard) uses different random seeds,
-    /// prints its result for --merge, and exits with code 0
+    /// Split a bug search across machines or pods: give each a different number N. Each number selects different random
+    /// seeds. The command prints its result and exits with code 0. Combine the results with --merge
     #[arg(long, value_name = "N", conflicts_with = "merge", value_parser = clap::value_parser!(u32).range(0..10_000))]
     pub(super) shard: Option<u32>,
 
-    /// Do not search; combine the results of searches that ran with --shard or --job. Each PATH is an output directory
-    /// or a file with pod logs
+    /// Combine the results of parallel bug searches (--shard or --job) into one report, without a new search. Pass the
+    /// output directories, or files with the pod logs
     #[arg(long, value_name = "PATH", num_args = 1..)]
     pub(super) merge: Vec<PathBuf>,
 }
@@ -55,7 +55,7 @@ pub(super) fn write(
             "the scenario is too large for a ConfigMap ({} bytes; the limit is {BYTES_MAX})",
             text.len()
         ))
-        .hint("limit the search with --namespace, or copy the scenario to each machine and run it with --shard N"));
+        .hint("make the scenario smaller with --namespace; or, instead of --job, copy the scenario file to several machines and use --shard N on each"));
     }
     let stem = format!("{:.36}", written.name().replace('.', "-"));
     let name = format!("explore-{stem}-{:06x}", object::fnv::digest(text.as_bytes()) >> 40);

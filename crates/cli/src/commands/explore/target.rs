@@ -17,8 +17,10 @@ pub(super) fn read(
 ) -> Result<(ScenarioFile, bool), Failure> {
     let is_operator = args.target.as_deref().and_then(GuestCommand::parse).is_some();
     if !is_operator && (args.config.is_some() || args.sample.is_some() || args.secrets) {
-        return Err(Failure::usage("--config, --sample and --secrets apply only to an operator, but the target of this search is not an operator")
-            .hint("give the operator as the target: seaworthy explore guest:operator.wasm"));
+        return Err(Failure::usage(
+            "--config, --sample and --secrets can be used only when you test an operator",
+        )
+        .hint("to test an operator, pass its WebAssembly file: seaworthy explore guest:operator.wasm"));
     }
     draft.source = Source::new("simulation", args.target.clone().unwrap_or_default());
     let written = match (&args.target, args.source.is_given() || args.source.narrows().is_some()) {
@@ -26,7 +28,7 @@ pub(super) fn read(
         (Some(target), false) => return Ok((scenario_input::read(target)?, false)),
         (None, true) if args.source.is_given() => of_cluster(args, draft, console)?,
         _ => {
-            return Err(Failure::usage("expected exactly one target to search").hint(
+            return Err(Failure::usage("`seaworthy explore` needs exactly one scenario, operator or cluster to test").hint(
                 "pass one of these: a scenario file, a compiled operator (guest:operator.wasm), or a cluster (--context, --kubeconfig or -f)",
             ));
         }

@@ -23,8 +23,8 @@ Examples:
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct NewArgs {
-    /// The file or directory with the operator's manifests, or - for stdin. If PATH or PATH/default contains a
-    /// kustomization, Seaworthy builds it first
+    /// The file or directory with the operator's manifests, or - for stdin. Seaworthy builds a kustomization if it
+    /// finds one in the directory or in the subdirectory `default`
     #[arg(value_name = "PATH", default_value = "config")]
     manifests: PathBuf,
 
@@ -32,8 +32,8 @@ pub(super) struct NewArgs {
     #[arg(long, value_name = "NAME")]
     deployment: Option<String>,
 
-    /// The file with the objects that the scenario creates for the operator to reconcile [default: a file in
-    /// PATH/samples, or a minimal object generated from a CRD]
+    /// The file with sample objects for your operator to reconcile [default: a file in the subdirectory `samples` of
+    /// the manifests, or a minimal object generated from a CRD]
     #[arg(long, value_name = "FILE")]
     sample: Option<PathBuf>,
 
@@ -74,7 +74,7 @@ pub(super) fn run(args: &NewArgs) -> Result<CommandOutput, Failure> {
     scenario_input::read(&out).map_err(|failure| {
         let objects = objects_path.display();
         failure.hint(format!(
-            "{out} and {objects} were written; fix this error in those files before you run the scenario"
+            "Seaworthy wrote {out} and {objects}; correct the error in these files before you run the scenario"
         ))
     })?;
     let notes: String = generated.notes.iter().map(|note| format!("note: {note}\n")).collect();

@@ -40,12 +40,12 @@ pub(super) struct TestArgs {
     #[arg(long, value_name = "PATTERN", default_value = "")]
     run: String,
 
-    /// Run the tests once for each of these random seeds. N means seeds 1 to N, and A..B means seeds A to B-1
+    /// Run the Go tests once per random seed. For example, 20 uses seeds 1 to 20, and 5..8 uses seeds 5, 6 and 7
     #[arg(long, value_name = "N|A..B", default_value = "20", value_parser = seeds)]
     seeds: Range<u64>,
 
-    /// Run the tests in the simulated cluster that this scenario file describes, including its injected faults and its
-    /// steps
+    /// Run the Go tests in a cluster that is simulated from this scenario file. The steps and simulated failures in the
+    /// file also run
     #[arg(long, value_name = "FILE")]
     scenario: Option<String>,
 

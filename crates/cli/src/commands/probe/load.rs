@@ -26,8 +26,8 @@ pub(super) struct LoadArgs {
     #[arg(long = "for", value_name = "DURATION", default_value = "2m", value_parser = parse_duration, requires = "load")]
     lasts: Duration,
 
-    /// Compare the latency and error rate of the load test with an earlier JSON report (FILE) or with a second server
-    /// (URL). Two servers receive the load in alternating periods
+    /// Compare the latency and error rate of a load test with a reference. Pass an earlier JSON report, or the URL of a
+    /// second server. With a URL, Seaworthy tests the two servers in turns
     #[arg(long, value_name = "FILE|URL", requires = "load")]
     against: Option<String>,
 }
@@ -74,7 +74,7 @@ impl LoadArgs {
             Some(url) if url.contains("://") => {
                 if targets.len() > 1 {
                     return Err(Failure::usage(
-                        "--against URL requires exactly one target to compare with that URL",
+                        "--against URL compares two servers, so pass exactly one other server to test",
                     ));
                 }
                 asked.push(target(url)?);
@@ -115,7 +115,8 @@ fn read(path: &Path, wanted: usize) -> Result<Vec<Measurement>, Failure> {
         return Ok(measured);
     }
     let (found, wanted) = (report::plural(measured.len(), "load test"), report::plural(wanted, "target"));
-    Err(Failure::usage(format!("{shown} contains {found}, but this run has {wanted}")).hint(
-        "to create a report for --against, run the same command with -o FILE.json and without --against",
+    Err(Failure::usage(format!(
+        "cannot compare the load tests: the report {shown} contains {found}, but you are testing {wanted}"
     ))
+    .hint("to create a report for --against, run the same command with -o FILE.json and without --against"))
 }

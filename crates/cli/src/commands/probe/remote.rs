@@ -19,12 +19,12 @@ pub(super) struct RemoteArgs {
     #[arg(long, value_name = "NAMESPACE", conflicts_with_all = ["manifests", "against"])]
     from: Option<String>,
 
-    /// Labels for the temporary pod of --from, such as app=checkout, so that the NetworkPolicies for these labels apply
-    /// to the pod. Services send no traffic to the pod
+    /// Add labels, such as app=checkout, to the temporary probe pod (--from). NetworkPolicies then treat the pod like
+    /// your application. Services send no traffic to the pod
     #[arg(long, value_name = "KEY=VALUE", value_delimiter = ',', value_parser = parse_label, requires = "from")]
     labels: Vec<(String, String)>,
 
-    /// The Seaworthy container image for the temporary pod of --from. The cluster's nodes must be able to pull the
+    /// The Seaworthy container image for the temporary probe pod (--from). The cluster's nodes must be able to pull the
     /// image
     #[arg(long, value_name = "NAME", default_value = concat!("seaworthy:", env!("CARGO_PKG_VERSION")))]
     image: String,

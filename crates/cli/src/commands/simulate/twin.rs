@@ -21,7 +21,7 @@ pub(super) fn run(
         return Err(Failure::usage(
             "--twin compares real controllers with simulated ones, but this run has no real controller",
         )
-        .hint("add --component controller-manager=guest:kubernetes@1.36.3"));
+        .hint("to use real controllers, add --component controller-manager=guest:kubernetes@1.36.3"));
     }
     if !matches!(format, Format::Text | Format::Json) {
         return Err(Failure::usage("--twin supports only text and JSON output")

@@ -15,22 +15,23 @@ use store::Snapshot;
 #[derive(Args, Debug)]
 #[command(next_help_heading = "Recorded run")]
 pub(super) struct RecordedRunArgs {
-    /// Inspect a finished simulated run with kubectl, read-only. KEY is the key that `seaworthy simulate` printed for
-    /// the run, or the directory that `seaworthy explore` wrote for a bug. To move through the run, type `step`,
+    /// Replay a finished simulation, so that you can read its objects with kubectl. Pass a run key from the output of
+    /// `seaworthy simulate`, or a bug directory from `seaworthy explore`. To control the replay, type `step`,
     /// `continue` or `help`
     #[arg(long, value_name = "KEY", conflicts_with_all = ["kubernetes_version", "nodes", "without", "manifests", "state", "clock", "seed", "after", "speed"])]
     pub(super) run: Option<String>,
 
-    /// Show the cluster of --run as it was at this simulated time, such as 6m [default: the start of the run]
+    /// Show the replayed simulation (--run) at this time after its start, such as 6m [default: the start of the run]
     #[arg(long, value_name = "TIME", requires = "run", value_parser = parse_run_time)]
     at: Option<Duration>,
 
-    /// With --run, serve the objects from the informer cache of this process, instead of the objects in etcd
+    /// Show the replayed simulation (--run) as one process saw it, such as kube-controller-manager-0. kubectl then
+    /// reads that process's informer cache instead of etcd
     #[arg(long, value_name = "PROCESS", requires = "run")]
     as_seen_by: Option<String>,
 
-    /// With --run, move forward in time until an event occurs. Pass the name of a scenario rule (property) to stop when
-    /// the rule is violated, or KIND/NAME to stop when that object changes
+    /// Pause the replayed simulation (--run) when an object changes or when a rule of the scenario is violated. Pass
+    /// the object as KIND/NAME, or pass the name of the rule
     #[arg(long, value_name = "WHAT", requires = "run")]
     stop_at: Vec<String>,
 }

@@ -59,8 +59,8 @@ pub(in crate::commands) struct RunArgs {
     #[arg(long, value_name = "WHERE", default_value = "process", help_heading = "Runner")]
     runner: RunnerKind,
 
-    /// Give the workflow steps an environment variable. NAME passes the value from your environment, and NAME=VALUE
-    /// sets a value. Can be repeated
+    /// Set an environment variable for the workflow steps, as NAME=VALUE. Pass only NAME to copy the value from your
+    /// shell. Can be repeated
     #[arg(long, value_name = "NAME[=VALUE]", help_heading = "Runner")]
     env: Vec<String>,
 
@@ -68,8 +68,8 @@ pub(in crate::commands) struct RunArgs {
     #[arg(long, value_name = "DIR", default_value = "seaworthy-artifacts", help_heading = "Runner")]
     artifacts: PathBuf,
 
-    /// The kubeconfig context that the workflow steps use, and in which --runner cluster creates its Jobs [default: the
-    /// current context]
+    /// The kubeconfig context for the workflow steps. With `--runner cluster`, the Jobs also run in this context
+    /// [default: the current context]
     #[arg(long, value_name = "NAME", help_heading = "Cluster")]
     context: Option<String>,
 
@@ -82,12 +82,12 @@ pub(in crate::commands) struct RunArgs {
     #[arg(long, short, value_name = "NAME", default_value = "default", help_heading = "Cluster")]
     namespace: String,
 
-    /// The Seaworthy container image for the Jobs that --runner cluster creates. The cluster's nodes must be able to
-    /// pull the image
+    /// The Seaworthy container image for running workflows as Kubernetes Jobs (`--runner cluster`). The cluster's nodes
+    /// must be able to pull the image
     #[arg(long, value_name = "NAME", default_value = concat!("seaworthy:", env!("CARGO_PKG_VERSION")), help_heading = "Cluster")]
     image: String,
 
-    /// Print the RBAC Role that --runner cluster needs, and exit
+    /// Print the RBAC Role for running workflows as Kubernetes Jobs (`--runner cluster`), and exit
     #[arg(long, help_heading = "Cluster")]
     rbac: bool,
 

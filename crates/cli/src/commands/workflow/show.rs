@@ -27,7 +27,7 @@ pub(super) struct ShowArgs {
     #[command(flatten)]
     choice: ChoiceArgs,
 
-    /// Print the whole expanded workflow as YAML
+    /// Print the whole workflow as YAML, with its templates expanded
     #[arg(long)]
     yaml: bool,
 }
