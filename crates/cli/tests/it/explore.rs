@@ -175,7 +175,7 @@ const CORPUS_HEADER: &str = "\
 # Corpus
 
 The corpus is a set of simulation scenarios that reproduce known Kubernetes bugs. Each scenario is named after the upstream issue,
-pull request or KEP. By default, a corpus scenario reproduces its bug and fails. With the option `--fixed`, the scenario applies the
+pull request or KEP. By default, a corpus scenario reproduces its bug and fails. With `--fixed`, a corpus scenario applies the bug's
 fix and passes. [Reproduce a Kubernetes bug](../simulation/reproduce-a-bug.md) explains the output of `seaworthy simulate`.
 
 ```sh
@@ -184,7 +184,7 @@ seaworthy simulate k8s-69376 --seeds 2 --fixed    # passes
 seaworthy corpus k8s-69376 --seeds 2              # verifies both
 ```
 
-Scenarios with **simulated** controllers need only the `seaworthy` binary. Simulated controllers imitate how a bug happens,
+Scenarios with **simulated** controllers need only the `seaworthy` binary. Simulated controllers imitate the bug,
 but do not run the original Kubernetes code. Scenarios with **real** controllers run the original code of two Kubernetes versions,
 which you must [build first](../simulation/go-operators.md#run-the-real-kubernetes-controllers). Each file in `scenarios/corpus/`
 says how the scenario differs from the upstream bug report.

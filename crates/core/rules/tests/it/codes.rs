@@ -22,7 +22,7 @@ seaworthy check --list
 - A *layer* is the part of the cluster that a check covers, such as storage or networking.
 - A *stage* says when a finding is most likely to matter: in a new cluster (`provisioning`), as a cluster changes over time
   (`drift`), when a dependency fails (`dependency`), or after an upgrade (`post-upgrade`).
-- `*.*` under \"Reads\" means that the check also reads each custom resource type that has few objects, if you may list that type.
+- `*.*` under \"Reads\" stands for custom resources. The check reads only the types that you may list and that have few objects.
 ";
 
 #[test]

@@ -13,10 +13,13 @@ const FIGURE_AT_MOST: &str = "figure-at-most";
 pub const RUN_RULES: [(&str, &str); 3] = [
     (
         faultless::RULE,
-        "the run has the same final objects, and as many creations and deletions, as the same seed without faults",
+        "injected faults change neither the final objects nor the number of creations and deletions",
     ),
     (LEAVES_OVERLOAD, "no queue has more than one second of work, and no API server is at its request limit"),
-    (FIGURE_AT_MOST, "the measurement named by `figure` is at most `max`"),
+    (
+        FIGURE_AT_MOST,
+        "a measurement of the simulation (field `figure`) does not exceed a limit (field `max`)",
+    ),
 ];
 
 /// A whole-run rule with its parameters.

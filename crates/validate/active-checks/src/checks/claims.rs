@@ -13,7 +13,7 @@ pub(super) static CHECK: Check = Check {
     name: "claims",
     layer: "storage",
     proves: "every PVC in use can be read on its node and has free space",
-    makes: "pods that mount the PVCs in use read-only, on the same nodes and in the same namespaces",
+    makes: "pods with read-only mounts of your PVCs, on the nodes and in the namespaces that use the PVCs",
     rules: &[
         Rule::new(Code::ACTIVE_CLAIM_UNREADABLE).matters("the pod is Running, but it cannot access its data", &["check the storage backend and the CSI driver on the node", "restart the pod to mount the volume again"]),
         Rule::new(Code::ACTIVE_CLAIM_FULL).matters("writes fail when the volume is full, which stops most databases", &["raise spec.resources.requests.storage (the StorageClass needs allowVolumeExpansion), or delete unneeded files", "kubectl edit pvc -n {namespace} {name}"]),

@@ -13,7 +13,7 @@ pub(super) static CHECK: Check = Check {
     name: "network",
     layer: "networking",
     proves: "each node can start a pod, and pods can reach other nodes' pods, a Service and cluster DNS",
-    makes: "2 pods on each of up to 12 nodes, and 1 Service",
+    makes: "1 Service, and 2 pods per node (at most 12 nodes)",
     rules: &[
         Rule::new(Code::ACTIVE_POD_NOT_STARTED).matters(
             "the node is Ready, but pods that are scheduled to it may not start",

@@ -13,7 +13,7 @@ pub(super) static CHECK: Check = Check {
     name: "volumes",
     layer: "storage",
     proves: "each StorageClass provisions a volume that keeps its data from one pod to the next",
-    makes: "1 PVC of 1 GiB and 2 pods for each of up to 5 StorageClasses",
+    makes: "one 1 GiB PVC and two pods per StorageClass (at most 5 StorageClasses)",
     rules: &[
         Rule::new(Code::ACTIVE_VOLUME_NOT_MADE).matters("pods with a new PVC of this StorageClass stay Pending", &["check the provisioner's log, and that its CSI driver is registered on the nodes", "kubectl describe csinodes"]),
         Rule::new(Code::ACTIVE_VOLUME_NOT_WRITTEN).matters("applications cannot store data on new volumes of this StorageClass", &["check the free space of the storage backend, and that the driver applies fsGroup"]),

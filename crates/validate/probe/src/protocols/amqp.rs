@@ -17,8 +17,8 @@ use std::sync::Arc;
 pub(super) static PROTOCOL: Protocol = Protocol {
     prefix: "",
     schemes: &[scheme("amqp", 5672, TlsMode::Disabled), scheme("amqps", 5671, TlsMode::Verified)],
-    proves: "RabbitMQ accepts the login and published messages; with management=PORT, no node has an alarm",
-    query: "a queue name; returns the number of ready messages",
+    proves: "RabbitMQ accepts a login and messages, and has no alarms (if the URL sets management=PORT)",
+    query: "a queue name, and the probe returns the number of ready messages",
     options: &[(
         "management",
         "the port of the management API (usually 15672, or 15671 with TLS), to check nodes and alarms",

@@ -19,7 +19,7 @@ pub(super) static PROTOCOL: Protocol = Protocol {
     prefix: "",
     schemes: &[scheme("dns", 53, TlsMode::Disabled)],
     proves: "the DNS name has records of the requested type, over both UDP and TCP",
-    query: "a record type, such as AAAA; overrides the option type",
+    query: "a DNS record type, such as AAAA, which overrides type= in the URL",
     options: &[("type", "the record type: A (default), AAAA, CNAME, MX, NS, PTR, SRV or TXT")],
     password_variable: "",
     needs_host: false,

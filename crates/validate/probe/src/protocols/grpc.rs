@@ -15,7 +15,7 @@ pub(super) static PROTOCOL: Protocol = Protocol {
     prefix: "",
     schemes: &[scheme("grpc", 80, TlsMode::Disabled), scheme("grpcs", 443, TlsMode::Verified)],
     proves: "the gRPC health service (grpc.health.v1) reports SERVING",
-    query: "a service name, such as shop.v1.Orders (default: the whole server)",
+    query: "a gRPC service name, such as shop.v1.Orders (default: the whole server)",
     options: &[],
     password_variable: "",
     needs_host: true,

@@ -25,8 +25,8 @@ use std::time::Duration;
 pub(super) static PROTOCOL: Protocol = Protocol {
     prefix: "",
     schemes: &[scheme("http", 80, TlsMode::Disabled), scheme("https", 443, TlsMode::Verified)],
-    proves: "a GET request returns a status below 400, or 401 or 403 if no password is given",
-    query: "the word status, header NAME, or a JSON pointer such as /status/ready (default: the response body)",
+    proves: "a GET request returns a status below 400 (without a password, 401 and 403 also pass)",
+    query: "the part of the HTTP response to return: `status`, `header NAME`, or a JSON pointer such as `/status/ready` (default: the body)",
     options: &[],
     password_variable: "",
     needs_host: true,

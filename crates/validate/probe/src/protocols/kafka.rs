@@ -22,7 +22,7 @@ pub(super) static PROTOCOL: Protocol = Protocol {
     prefix: "",
     schemes: &[scheme("kafka", 9092, TlsMode::Disabled)],
     proves: "all Kafka brokers are reachable, and every partition has a leader and all replicas in sync",
-    query: "a topic name; returns the number of partitions",
+    query: "a topic name, and the probe returns the number of partitions",
     options: &[
         ("tls", "true to use TLS"),
         ("sasl", "PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512 (default: the strongest that the broker offers)"),

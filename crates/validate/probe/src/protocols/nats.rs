@@ -15,7 +15,7 @@ pub(super) static PROTOCOL: Protocol = Protocol {
     prefix: "",
     schemes: &[scheme("nats", 4222, TlsMode::Disabled)],
     proves: "NATS accepts the login and responds to PING, and JetStream, if enabled, accepts requests",
-    query: "a subject, a space and a message; sends a request and returns the first reply",
+    query: "a NATS request in the form `SUBJECT MESSAGE`, and the probe returns the first reply",
     options: &[
         ("tls", "true to use TLS even if the server does not require it"),
         ("monitoring", "the monitoring port (usually 8222), to check health and free connections"),

@@ -18,8 +18,8 @@ use std::sync::Arc;
 pub(super) static PROTOCOL: Protocol = Protocol {
     prefix: "openapi:",
     schemes: &[],
-    proves: "the API's responses match its OpenAPI document; with --contract, the document has no breaking changes",
-    query: "a JSON pointer into the document (default: /info/version)",
+    proves: "the API matches its OpenAPI document, and has no breaking changes (if you pass --contract)",
+    query: "a JSON pointer into the OpenAPI document (default: /info/version)",
     options: &[],
     password_variable: "",
     needs_host: true,

@@ -19,7 +19,7 @@ pub(super) static PROTOCOL: Protocol = Protocol {
         scheme("valkeys", 6379, TlsMode::Verified),
     ],
     proves: "Redis or Valkey accepts the login and PING, has free connections and memory, and replication is running",
-    query: "a read-only command, such as GET greeting",
+    query: "a read-only Redis command, such as `GET greeting`",
     options: &[("tls", "true to use TLS"), ("replicas", "the minimum number of connected replicas")],
     password_variable: "REDISCLI_AUTH",
     needs_host: true,

@@ -25,8 +25,8 @@ use std::time::{Duration, UNIX_EPOCH};
 pub(super) static PROTOCOL: Protocol = Protocol {
     prefix: "",
     schemes: &[scheme("s3", 443, TlsMode::Disabled)],
-    proves: "the bucket can be listed; with write=true, a test object can be written and read back",
-    query: "an object key; returns the object's content",
+    proves: "the bucket can be listed, and (if the URL sets write=true) can store and return a test object",
+    query: "the key of an S3 object, and the probe returns the object's content",
     options: &[
         (
             "endpoint",

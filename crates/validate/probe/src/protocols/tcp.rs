@@ -10,7 +10,7 @@ pub(super) static TCP: Protocol = Protocol {
     prefix: "",
     schemes: &[scheme("tcp", 0, TlsMode::Disabled)],
     proves: "the port accepts TCP connections; this does not show that the server works",
-    query: "a line of text to send; returns the first line of the response",
+    query: "a line of text to send, and the probe returns the first line of the response",
     options: &[],
     password_variable: "",
     needs_host: true,
