@@ -7,7 +7,7 @@ use super::outline::{Outline, affected, cause_text};
 use super::{evidence_line, remarks, unread_by_reason};
 use crate::chapter::plural;
 use crate::rank::Ranked;
-use crate::{Chapter, CheckResult, Code, Finding, Outcome, ProblemKind, Report, Standing, Verdict};
+use crate::{Chapter, Code, Finding, Outcome, ProblemKind, Report, Standing, Verdict};
 use page::{BOLD, DIM, PLAIN, Page, colour_of, columns};
 
 pub use brief::{compact, summary};
@@ -96,7 +96,7 @@ impl Page {
         }
         self.figures(chapter);
         chapter.tables.iter().for_each(|table| self.table(table));
-        self.checks(&chapter.checks);
+        self.checks(chapter);
     }
 
     fn finding(&mut self, entry: &Ranked<'_>) {
@@ -166,8 +166,9 @@ impl Page {
         }
     }
 
-    fn checks(&mut self, checks: &[CheckResult]) {
-        let verbose = self.options.verbose;
+    fn checks(&mut self, chapter: &Chapter) {
+        let (checks, verbose) = (&chapter.checks, self.options.verbose);
+        let is_alone = checks.len() == 1 && chapter.prose.is_empty();
         let names = checks.iter().map(|check| columns(&check.name)).max().unwrap_or(0).min(self.width() / 3);
         if !checks.is_empty() {
             self.gap();
@@ -187,7 +188,7 @@ impl Page {
                 self.wrapped("        error: ", colour_of(Outcome::Error), error);
             }
             // A check that was run alone has room for its notes, such as "no removed APIs found".
-            for note in shortened(&check.notes, verbose).iter().filter(|_| verbose || checks.len() == 1) {
+            for note in shortened(&check.notes, verbose).iter().filter(|_| verbose || is_alone) {
                 self.wrapped("        note: ", DIM, note);
             }
         }
