@@ -64,7 +64,7 @@ fn a_copy_goes_into_another_cluster_under_other_names() {
         cli.run(["copy", "load", "prod.tar.gz", "--kubeconfig", "prod.yaml", "--context", "seaworthy"]);
     assert_eq!(back.code, Some(2));
     assert!(
-        back.stderr.contains("the target cluster is the cluster that this copy was taken from"),
+        back.stderr.contains("cannot load a copy into the cluster that it was taken from"),
         "{}",
         back.stderr
     );

@@ -116,7 +116,7 @@ fn what_cannot_be_done_is_refused_and_nothing_is_written_over() {
         ("simulate retry-storm --over burst=1,many", "not a number"),
         ("up --run k8s-134937@1 --at 2h", "after the end"),
         ("up --run k8s-134937@1 --as-seen-by nobody", "kube-controller-manager-0"),
-        ("up --run k8s-134937@1 --stop-at quiescent", "never violates"),
+        ("up --run k8s-134937@1 --stop-at quiescent", "no such violation happens"),
         ("up --run mine", "replay.key"),
     ] {
         let said = run(&cli, line, 2);

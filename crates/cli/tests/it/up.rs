@@ -128,7 +128,7 @@ fn what_is_wrong_with_a_file_is_said_with_its_place() {
     let cases: [(&[&str], &str); 14] = [
         (
             &["--token-auth-file", "bad-tokens"],
-            "bad-tokens: line 2: expected the fields `token,user,uid` but found 1 field",
+            "bad-tokens: line 2: expected at least 3 fields (`token,user,uid`), but found 1 field",
         ),
         (&["--token-auth-file", "nowhere"], "nowhere: No such file"),
         (

@@ -124,7 +124,9 @@ pub enum ParameterError {
     Missing { rule: String, name: String },
     #[error("invalid parameter {name:?} of {rule}: {why}")]
     Expression { rule: String, name: String, why: FormulaError },
-    #[error("unknown parameter {0:?}; expected CHECK.PARAMETER, such as pod-health.not-ready-grace")]
+    #[error(
+        "unknown parameter {0:?}; expected a check name, a dot and a parameter name, such as `pod-health.not-ready-grace`"
+    )]
     NoCheck(String),
     #[error("parameter {name:?} of {rule} must be {}, not {value}", expected)]
     Type {

@@ -36,12 +36,12 @@ pub enum LoadError {
     NotFound { path: String },
     /// The format of the referencing file only allows inline objects.
     #[error(
-        "`{{file: PATH}}` is not supported in this kind of file; write the Kubernetes objects inline instead"
+        "this step cannot load another file with `{{file: PATH}}`; write the Kubernetes objects directly in the step"
     )]
     InlineOnly,
     /// Overridden parameters name a file that the defaults did not, so it was not read when the document was parsed.
     #[error(
-        "an overridden parameter cannot make the scenario read another file ({path}); change the parameter's default value in the scenario file instead"
+        "cannot read {path}: you cannot select a different file by overriding a parameter; change the parameter's default value in the scenario file"
     )]
     NotCached { path: String },
     /// The file could not be read. The error type belongs to the loader.

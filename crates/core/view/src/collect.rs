@@ -24,7 +24,7 @@ pub enum Problem {
         identical: bool,
     },
     /// A value lacks a valid `kind`, `apiVersion` or name, and was skipped.
-    #[error("value {position} in the input is not a Kubernetes object: {reason}")]
+    #[error("the input item at index {position} is not a Kubernetes object: {reason}")]
     NotAnObject {
         /// The zero-based index of the value, after Lists are flattened.
         position: usize,

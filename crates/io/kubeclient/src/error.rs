@@ -215,7 +215,7 @@ pub enum KubeconfigEntryError {
 pub enum PluginConfigError {
     #[error("the field `exec.command` is missing")]
     MissingCommand,
-    #[error("exec.apiVersion is {version:?} but must be {}; update the plugin and regenerate the kubeconfig", API_VERSIONS.join(" or "))]
+    #[error("exec.apiVersion is {version:?} but must be {}; update the credential plugin and regenerate the kubeconfig", API_VERSIONS.join(" or "))]
     UnsupportedVersion { version: String },
     #[error("the field `exec.interactiveMode` must be Never, IfAvailable or Always")]
     InvalidInteractiveMode,

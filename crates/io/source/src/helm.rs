@@ -18,7 +18,7 @@ const RELEASE_BYTES_MAX: usize = 64 << 20;
 #[derive(Debug, thiserror::Error)]
 enum ReleaseError {
     #[error(
-        "the Helm release Secret is redacted in this copy of the cluster; to include Helm's manifests, make a new copy with `seaworthy copy take`"
+        "cannot read the Helm manifests, because the exported Helm release Secret is redacted; export the cluster again with `seaworthy copy take`"
     )]
     Redacted,
     #[error("the data of the Helm release is not valid base64")]

@@ -104,7 +104,7 @@ pub enum RecordError {
     #[error(transparent)]
     Malformed(#[from] serde_json::Error),
     #[error(
-        "the copy of the cluster has format version {format}, but this version of Seaworthy reads only format versions up to {}; upgrade Seaworthy",
+        "the saved copy of the cluster has a newer format (version {format}) than Seaworthy supports (up to {}); upgrade Seaworthy",
         RECORD_FORMAT
     )]
     NewerFormat { format: u32 },

@@ -10,36 +10,36 @@ pub enum WasmError {
     #[error("invalid WebAssembly module: {0}")]
     Malformed(Box<dyn std::error::Error + Send + Sync>),
     #[error(
-        "invalid WebAssembly module: a type or function index is out of range; build the module with `seaworthy guest build`"
+        "the WebAssembly module is invalid (it refers to a type or function that does not exist); rebuild the module with `seaworthy guest build`"
     )]
     IndexOutOfRange,
     #[error(
-        "invalid WebAssembly module: it calls an undefined function; build the module with `seaworthy guest build`"
+        "the WebAssembly module is invalid (it calls a function that does not exist); rebuild the module with `seaworthy guest build`"
     )]
     UnknownCallee,
     #[error(
-        "unsupported WebAssembly module: import {name} is not a function; build the module with `seaworthy guest build`"
+        "the WebAssembly module may import only functions, but {name} is not a function; rebuild the module with `seaworthy guest build`"
     )]
     UnsupportedImport { name: String },
     #[error(
-        "unsupported WebAssembly module: it has an element segment that Go does not generate; build the module with `seaworthy guest build`"
+        "the WebAssembly module uses an unsupported feature (a non-Go element segment); rebuild the module with `seaworthy guest build`"
     )]
     UnsupportedElementSegment,
     #[error(
-        "unsupported WebAssembly module: its table offset is not a constant; build the module with `seaworthy guest build`"
+        "the WebAssembly module uses an unsupported feature (a variable table offset); rebuild the module with `seaworthy guest build`"
     )]
     NonConstantTableOffset,
     #[error(
-        "unsupported WebAssembly module: it has a start function; build the module with `seaworthy guest build`"
+        "the WebAssembly module uses an unsupported feature (a start function); rebuild the module with `seaworthy guest build`"
     )]
     StartFunction,
     #[error(
-        "unsupported WebAssembly module: expected exactly one memory and one table; build the module with `seaworthy guest build`"
+        "the WebAssembly module must define exactly one memory and one table; rebuild the module with `seaworthy guest build`"
     )]
     MemoryOrTableCount,
     #[error(
-        "the WebAssembly module does not import the Go package `seaworthy`, or was not built with -buildmode=c-shared; \
-         build the module with `seaworthy guest build`"
+        "the WebAssembly module was not built for Seaworthy; import the Go package `seaworthy` in your code, \
+         and rebuild the module with `seaworthy guest build`"
     )]
     MissingStepExport,
     #[error("{0:#}")]

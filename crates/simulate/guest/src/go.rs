@@ -153,7 +153,7 @@ pub enum BuildError {
     NoGo,
     /// A patch does not apply to this version of Go.
     #[error(
-        "{version} is not supported, because Seaworthy cannot patch the Go source file {file} for the simulation; use another version of Go"
+        "{version} is not supported; use another version of Go (Seaworthy's patch for the Go source file {file} does not apply)"
     )]
     UnknownGo {
         version: String,

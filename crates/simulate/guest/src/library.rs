@@ -34,7 +34,7 @@ pub enum LibraryError {
     Release(String),
     /// The process is not a Kubernetes component.
     #[error(
-        "the simulation cannot run the real code of {0}; real Kubernetes code is available only for kube-controller-manager and kube-scheduler"
+        "the real {0} cannot run in a simulation; the supported Kubernetes components are kube-controller-manager and kube-scheduler"
     )]
     Component(String),
     #[error(transparent)]

@@ -52,7 +52,7 @@ pub enum KeySyntaxError {
     InvalidNumber { text: String },
     #[error("{text:?} contains invalid percent-encoding (%XX)")]
     InvalidEscape { text: String },
-    #[error("setting {text:?} is incomplete; expected a setting such as set.lag=22m")]
+    #[error("the setting {text:?} is incomplete; a complete setting looks like `set.lag=22m`")]
     IncompleteSetting { text: String },
     #[error(
         "unknown setting {name:?} in the run key; expected `gate`, `set`, `component`, `with`, `without`, `choice`, `mutant` or `past`"
@@ -61,7 +61,7 @@ pub enum KeySyntaxError {
     #[error("feature gate {name} must be true or false, not {value:?}")]
     InvalidGate { name: String, value: String },
     #[error(
-        "invalid `choice` setting {text:?}: expected SITE/ENTITY/OCCURRENCE=VALUE; copy the run key again, without changes"
+        "invalid `choice` setting {text:?}: copy the whole run key (the ID of the simulated run) again, without changes"
     )]
     InvalidChoice { text: String },
     #[error("invalid value {text:?} in a `choice` setting; expected a number")]
@@ -309,7 +309,7 @@ mod tests {
         );
         refuse(
             "a@1+choice.site=1",
-            "invalid `choice` setting \"site=1\": expected SITE/ENTITY/OCCURRENCE=VALUE; copy the run key again, without changes",
+            "invalid `choice` setting \"site=1\": copy the whole run key (the ID of the simulated run) again, without changes",
         );
         refuse("a@1+set.a=%zz", "\"%zz\" contains invalid percent-encoding (%XX)");
     }

@@ -15,16 +15,16 @@ pub enum ReplayError {
     Run(#[from] RunError),
     /// The scenario changed after the key was created.
     #[error(
-        "{file} has changed since the run that you want to replay; to run the changed file, remove ~{digest:08x} from the run key"
+        "cannot replay the run exactly, because {file} has changed; to use the changed file, remove `~{digest:08x}` from the run key (the ID of the run)"
     )]
     Changed { file: String, digest: u32 },
     /// The trace hash differs from the one in the key.
     #[error(
-        "the replay differs from the original run, because the simulator or a controller has changed (trace hash {got:016x}, expected {expected:016x}); to run the current version, remove :{expected:016x} from the run key"
+        "the replay differs from the original run (its hash is {got:016x}), because the simulator or a controller has changed; to run it anyway, remove `:{expected:016x}` from the run key (the ID of the run)"
     )]
     Hash { expected: u64, got: u64 },
     /// Two runs of the same key differ, which is a bug in Seaworthy.
-    #[error("the simulated run is not deterministic: {0}")]
+    #[error("the simulated run is not deterministic (two runs with the same input differ): {0}")]
     Diverged(Box<Divergence>),
 }
 

@@ -30,15 +30,15 @@ pub enum NavigationError {
     InvalidCount(String),
     #[error("{} is after the end of the simulated run ({})", timestamp(*time), timestamp(*end))]
     AfterEnd { time: Duration, end: Duration },
-    #[error("process {process} watches no objects in this simulated run; choose one of these processes: {}", known.join(", "))]
+    #[error("cannot show the cluster as {process} sees it, because that process opened no watch; choose one of these processes: {}", known.join(", "))]
     UnknownProcess { process: String, known: Vec<String> },
     #[error("unknown command {0:?}\n{HELP}")]
     UnknownCommand(String),
     #[error(
-        "cannot stop at a violation of property {property}, because this simulated run never violates the property"
+        "cannot stop where the property {property} is violated: no such violation happens in this simulated run"
     )]
     NotViolated { property: String },
-    #[error("cannot stop at {what}; specify an object that changes in this simulated run (as KIND/NAME), or one of these properties: {}", properties.join(", "))]
+    #[error("cannot stop the replay at {what}; specify the KIND/NAME of an object that changes during the run, or one of these properties (tested conditions): {}", properties.join(", "))]
     UnknownStop { what: String, properties: Vec<String> },
 }
 

@@ -48,11 +48,11 @@ pub enum RecordError {
         "the saved cluster state has an unsupported format; this version of seaworthy reads format {FORMAT}"
     )]
     UnsupportedFormat,
-    #[error("a record in the saved cluster state has no revision number")]
+    #[error("the saved cluster state is corrupt: an entry has no revision number")]
     NoRevision,
-    #[error("a record in the saved cluster state has no resource type")]
+    #[error("the saved cluster state is corrupt: an entry has no resource type")]
     NoResource,
-    #[error("a record in the saved cluster state has no named object")]
+    #[error("the saved cluster state is corrupt: an entry has no object name")]
     NoObject,
 }
 

@@ -17,7 +17,7 @@ pub enum TokenFileError {
     TooLarge { bytes: u64 },
     #[error("line {line}: missing or misplaced quotation mark")]
     Quoting { line: usize },
-    #[error("line {line}: expected the fields `token,user,uid` but found {fields} {}", if *fields == 1 { "field" } else { "fields" })]
+    #[error("line {line}: expected at least 3 fields (`token,user,uid`), but found {fields} {}", if *fields == 1 { "field" } else { "fields" })]
     MissingFields { line: usize, fields: usize },
     #[error("line {line}: the token is empty")]
     EmptyToken { line: usize },
@@ -131,8 +131,11 @@ mod tests {
     #[test]
     fn a_wrong_line_is_named() {
         let said = |text: &str| parse_tokens(text).expect_err(text).to_string();
-        assert_eq!(said("a,b,c\nd,e\n"), "line 2: expected the fields `token,user,uid` but found 2 fields");
-        assert_eq!(said("a"), "line 1: expected the fields `token,user,uid` but found 1 field");
+        assert_eq!(
+            said("a,b,c\nd,e\n"),
+            "line 2: expected at least 3 fields (`token,user,uid`), but found 2 fields"
+        );
+        assert_eq!(said("a"), "line 1: expected at least 3 fields (`token,user,uid`), but found 1 field");
         assert_eq!(said(",b,c"), "line 1: the token is empty");
         assert_eq!(said("a,b,c,\"devs"), "line 1: missing or misplaced quotation mark");
         assert_eq!(said("a,b\"x,c"), "line 1: missing or misplaced quotation mark");

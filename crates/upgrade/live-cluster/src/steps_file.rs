@@ -16,7 +16,7 @@ use steps::{
 /// Why the file that records created objects (`--created`) cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub enum CreatedFileError {
-    #[error("{} already exists, but is not Seaworthy's record of the objects that it created; pass the path of a new file to --created", path.display())]
+    #[error("the file {} already exists and is not a list of created objects from Seaworthy; pass a new file name to --created", path.display())]
     NotARecord { path: PathBuf },
     #[error("cannot write {}: {source}", path.display())]
     Write { path: PathBuf, source: std::io::Error },

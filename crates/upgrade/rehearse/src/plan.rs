@@ -95,7 +95,7 @@ pub enum PlanError {
     #[error(transparent)]
     Version(#[from] schema::VersionError),
     #[error(
-        "the cluster runs Kubernetes {0}, but Seaworthy can test upgrades only between versions {oldest} and {latest}",
+        "the cluster runs Kubernetes {0}, but Seaworthy supports upgrade tests only for versions {oldest} to {latest}",
         oldest = KubernetesVersion::OLDEST_SUPPORTED, latest = KubernetesVersion::LATEST
     )]
     Unsupported(ClusterVersion),

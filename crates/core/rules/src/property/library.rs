@@ -56,7 +56,7 @@ const COUNT: ParameterType = ParameterType::Int { min: 0, max: COUNT_MAX };
 pub static LIBRARY: &[Definition] = &[
     Definition {
         name: "holds",
-        summary: "a CEL expression is true for every object of a kind",
+        summary: "your CEL expression is true for every object of the kind that you specify",
         kind: KindName::Always,
         parameters: &[
             Parameter {
@@ -85,28 +85,28 @@ pub static LIBRARY: &[Definition] = &[
     },
     Definition {
         name: "one-daemon-pod-per-node",
-        summary: "a DaemonSet has at most one live pod per node, or two if it sets maxSurge",
+        summary: "a DaemonSet has at most one pod per node (two with maxSurge); finished and Terminating pods do not count by default",
         kind: KindName::Always,
         parameters: &[NAMESPACE, NAME, COUNT_DELETING],
         make: |_, arguments| Box::new(rules::OneDaemonPodPerNode::new(arguments)),
     },
     Definition {
         name: "one-node-per-volume",
-        summary: "a ReadWriteOnce volume is not attached to a node while another node may still write to it",
+        summary: "a ReadWriteOnce volume is never attached to a second node while the first node may still write to the volume",
         kind: KindName::Always,
         parameters: &[NAME],
         make: |_, arguments| Box::new(rules::OneNodePerVolume::new(arguments)),
     },
     Definition {
         name: "one-pod-per-statefulset-identity",
-        summary: "a StatefulSet's pod is not replaced before the old one is known to have stopped",
+        summary: "a StatefulSet replaces a pod only after it is certain that the old pod has stopped",
         kind: KindName::Always,
         parameters: &[NAMESPACE, NAME],
         make: |_, arguments| Box::new(rules::OnePodPerIdentity::new(arguments)),
     },
     Definition {
         name: "pod-count",
-        summary: "the number of live pods stays between a minimum and a maximum",
+        summary: "the number of pods stays between `atLeast` and `atMost`; finished and Terminating pods do not count by default",
         kind: KindName::Always,
         parameters: &[
             NAMESPACE,
@@ -135,14 +135,14 @@ pub static LIBRARY: &[Definition] = &[
     },
     Definition {
         name: "pods-undisturbed",
-        summary: "no pod of a workload is deleted unless the workload's spec has changed",
+        summary: "a workload's pods are deleted only after a change to the workload's spec",
         kind: KindName::Always,
         parameters: &[NAMESPACE, NAME],
         make: |_, arguments| Box::new(rules::PodsUndisturbed::new(arguments)),
     },
     Definition {
         name: "quiescent",
-        summary: "the cluster becomes idle: only heartbeats and Events are written",
+        summary: "the cluster becomes idle: the only writes to the API server are heartbeats and Events",
         kind: KindName::Eventually,
         parameters: &[
             Parameter {
@@ -162,7 +162,7 @@ pub static LIBRARY: &[Definition] = &[
     },
     Definition {
         name: "replicas-converge",
-        summary: "every workload has its desired number of pods, and its status agrees",
+        summary: "every workload has the desired number of pods, and reports that number in its status",
         kind: KindName::Eventually,
         parameters: &[
             NAMESPACE,
@@ -184,7 +184,7 @@ pub static LIBRARY: &[Definition] = &[
     },
     Definition {
         name: "replicaset-pods-bounded",
-        summary: "a ReplicaSet has at most spec.replicas live pods, plus one for each create request with an unknown result",
+        summary: "a ReplicaSet has at most `spec.replicas` active pods; one extra pod is allowed for each create request whose result is unknown",
         kind: KindName::Always,
         parameters: &[
             NAMESPACE,
@@ -216,7 +216,7 @@ pub static LIBRARY: &[Definition] = &[
     },
     Definition {
         name: "writes-per-change-bounded",
-        summary: "for each change of a workload, controllers make at most factor × replicas + base writes",
+        summary: "each change to a workload causes a limited number of API writes by controllers: at most `factor` per replica, plus `base`",
         kind: KindName::Always,
         parameters: &[
             NAMESPACE,

@@ -25,9 +25,7 @@ pub struct BrokenSubject {
 /// Why a rule could not be evaluated. This is never a pass.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum EvaluationError {
-    #[error(
-        "this rule works only in a simulation, because the rule needs to see how the cluster changes over time"
-    )]
+    #[error("the rule must watch the cluster over time, so you can use the rule only in a simulation")]
     NeedsHistory,
     #[error(transparent)]
     Unread(Unread),

@@ -16,22 +16,20 @@ const MARKER: &str = "{\"seaworthySearch\":";
 #[derive(Debug, thiserror::Error)]
 pub enum StateError {
     #[error(
-        "line {line}: a newer version of seaworthy wrote this progress file; upgrade seaworthy to read the file"
+        "line {line}: the file with the saved results was written by a newer version of Seaworthy; upgrade Seaworthy"
     )]
     NewerFormat { line: usize },
-    #[error("line {line}: the progress file is truncated or corrupt: {source}")]
+    #[error("line {line}: the file with the saved results is truncated or corrupt: {source}")]
     Damaged { line: usize, source: serde_json::Error },
 }
 
 /// Two search states cannot be merged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum MergeError {
-    #[error(
-        "the saved results cannot be merged, because they come from different scenarios or from different builds of the controllers"
-    )]
+    #[error("cannot merge simulation results from different scenarios or from different controller builds")]
     DifferentTarget,
     #[error(
-        "the saved results cannot be merged, because they cover the same random seeds; give each machine a different value of --shard"
+        "cannot merge simulation results that used the same random seeds; run each machine with a different --shard value"
     )]
     OverlappingShards,
 }

@@ -162,7 +162,7 @@ pub(super) enum ComponentError {
     #[error("invalid process name {name:?}: use at most 63 lowercase letters, digits, '-' and '.'")]
     InvalidName { name: String },
     #[error(
-        "Seaworthy has no built-in simulation of {name}; compile that controller with `seaworthy guest build`, and pass the result as `guest:path/to/module.wasm`"
+        "Seaworthy has no built-in simulation of {name}; compile the controller to a .wasm file with `seaworthy guest build`, then specify `guest:path/to/module.wasm`"
     )]
     NoModel { name: String },
     #[error(

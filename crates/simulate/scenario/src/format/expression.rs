@@ -19,7 +19,7 @@ pub(crate) enum ExpressionError {
     UnclosedParenthesis,
     #[error("missing closing parenthesis in the call of {function}")]
     UnclosedCall { function: String },
-    #[error("expected a number, a duration or a parameter before {found:?}")]
+    #[error("the expression has {found:?} where a number, a duration or a parameter name is expected")]
     MissingOperand { found: char },
     #[error("the expression ends too early; expected a number, a duration or a parameter")]
     UnexpectedEnd,
@@ -35,7 +35,7 @@ pub(crate) enum ExpressionError {
     Incomparable { left: &'static str, right: &'static str },
     #[error("cannot apply the operator {operator} to {left} and {right}")]
     InvalidOperands { left: &'static str, operator: char, right: &'static str },
-    #[error("the expression divides by zero, or a number is out of range")]
+    #[error("cannot calculate the expression: division by zero, or a number out of range")]
     NotFinite,
 }
 
@@ -316,7 +316,7 @@ mod tests {
     #[test]
     fn nonsense_is_refused() {
         check("n + lag", Err("cannot apply the operator + to a number and a duration"));
-        check("n / 0", Err("the expression divides by zero, or a number is out of range"));
+        check("n / 0", Err("cannot calculate the expression: division by zero, or a number out of range"));
         check("(n", Err("missing closing parenthesis in the expression"));
         check("n n", Err("unexpected text \"n\" in the expression ${n n}"));
         check("log", Err("unknown parameter \"log\"; did you mean \"lag\"?"));

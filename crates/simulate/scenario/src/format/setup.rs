@@ -13,7 +13,7 @@ const CREATED: i64 = 1_767_225_600;
 pub(crate) enum ObjectError {
     #[error("unknown kind {kind}")]
     UnknownKind { kind: String },
-    #[error("objects of this kind cannot be created in the API server")]
+    #[error("the API server does not support the verb `create` for this kind of object")]
     NeverStored,
     /// The message omits the object's name, because it applies to all objects of the kind.
     #[error(transparent)]

@@ -121,7 +121,7 @@ pub enum RunError {
     #[error("{file}: {why}")]
     Cluster { file: String, why: ClusterError },
     /// A process needs a program that was not loaded.
-    #[error("{file}: {process} requires {what}, which is not loaded")]
+    #[error("{file}: cannot start {process}, because its program {what} is not loaded")]
     Program {
         file: String,
         process: String,

@@ -89,7 +89,7 @@ pub enum PlanError {
     #[error("--nodes {0} cannot be combined with --without kubelets, because each node needs a kubelet")]
     NodesWithoutKubelets(usize),
     #[error(
-        "cannot use `--clock dump`: the time of the export is unknown, because no exported object has a timestamp"
+        "`--clock dump` takes the start time from the exported objects, but no exported object has a timestamp"
     )]
     NoDumpTime,
 }

@@ -45,9 +45,11 @@ pub enum DataError {
     Io { command: &'static str, source: io::Error },
     #[error("the `{command}` command for copying data failed with {status}")]
     Failed { command: &'static str, status: ExitStatus },
-    #[error("the `{command}` command for copying data timed out after {} s and was killed", timeout.as_secs_f64())]
+    #[error("cannot copy the data: your `{command}` command timed out after {} s and was killed", timeout.as_secs_f64())]
     TimedOut { command: &'static str, timeout: Duration },
-    #[error("cannot verify the copied data, because the `check` command printed nothing")]
+    #[error(
+        "cannot compare the copied data with the source data, because your `check` command printed nothing"
+    )]
     EmptyCheck,
     /// The two check commands printed different results.
     #[error(

@@ -60,17 +60,17 @@ pub enum LoadError {
     Open(#[from] OpenError),
     /// The copy has no UID for `kube-system`, which identifies a cluster.
     #[error(
-        "cannot identify the source cluster, because the copy does not contain the UID of namespace kube-system; run `seaworthy copy take` again without --namespace"
+        "the saved copy lacks the UID of namespace kube-system, which identifies the source cluster; run `seaworthy copy take` again without --namespace"
     )]
     UnknownSource,
     /// The UID of the target's `kube-system` could not be read.
     #[error(
-        "cannot read namespace kube-system in the target cluster, so Seaworthy cannot verify that the target is not the source cluster: {0}"
+        "cannot verify that the source and target clusters are different: cannot read namespace kube-system in the target cluster: {0}"
     )]
     UnknownTarget(#[source] Box<RequestError>),
     /// The target is the cluster from which the copy was taken.
     #[error(
-        "the target cluster is the cluster that this copy was taken from; select a different target cluster with --context"
+        "cannot load a copy into the cluster that it was taken from; select another cluster with --context"
     )]
     SameCluster,
 }
