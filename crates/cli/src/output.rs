@@ -112,7 +112,7 @@ pub(crate) fn validate(matches: &ArgMatches) -> Result<(), Failure> {
     let format = leaf.try_get_one::<Format>("format").ok().flatten().filter(is_given).copied();
     match printed[..] {
         [value] if matches.subcommand_name() == Some("copy") => Err(Failure::usage(format!(
-            "-o {0}: for `seaworthy copy`, -o is the archive to write, not the format of the report",
+            "-o {0}: in `seaworthy copy`, -o takes the path of the archive to write, not a report format",
             value.display()
         ))
         .hint(format!("to print the report in this format, pass --format {}", value.display()))

@@ -36,13 +36,13 @@ pub(crate) struct SourceArgs {
     #[arg(long, short = 'f', visible_alias = "filename", value_name = "PATH")]
     manifests: Vec<PathBuf>,
 
-    /// Treat this time (RFC 3339) as the current time when computing ages and timeouts [default: the API server's time,
-    /// or the newest timestamp in the files]
+    /// Compute ages and timeouts as if the current time were this RFC 3339 timestamp. By default, Seaworthy uses the
+    /// API server's clock, or the newest timestamp in the input files
     #[arg(long, value_name = "TIME", value_parser = parse_time)]
     at: Option<Time>,
 
-    /// Limit the command to this namespace. Cluster-scoped objects are included if the namespace uses them [default:
-    /// all namespaces]
+    /// Limit the command to this namespace. Cluster-scoped objects are included if an object in the namespace uses them
+    /// [default: all namespaces]
     #[arg(long, short, value_name = "NAME", action = ArgAction::Set, value_parser = parse_namespace)]
     namespace: Vec<String>,
 

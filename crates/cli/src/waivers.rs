@@ -33,8 +33,8 @@ const COMMANDS: [&[&str]; 11] = [
 
 #[derive(Args, Debug)]
 pub(crate) struct WaiverArgs {
-    /// Accept the findings with this code: they stay in the report, but do not affect the exit code. Example:
-    /// NODE_CORDONED="planned maintenance". Can be repeated
+    /// Do not let findings with this code affect the exit code. The findings still appear in the report. Give a reason,
+    /// as in NODE_CORDONED="planned maintenance". Can be repeated
     #[arg(long, value_name = "CODE=REASON", help_heading = "Checks")]
     waive: Vec<String>,
 
@@ -92,8 +92,10 @@ impl WaiverArgs {
     /// Parses `--waive`.
     pub(crate) fn codes(&self) -> Result<Vec<(Code, String)>, Failure> {
         let parse = |setting: &String| match code_and_value("--waive", setting)? {
-            (code, "") => Err(Failure::usage(format!("--waive {setting}: the reason is missing"))
-                .hint(format!("add the reason for accepting the findings: --waive {code}=REASON"))),
+            (code, "") => Err(Failure::usage(format!(
+                "--waive {setting}: the finding code must be followed by a reason"
+            ))
+            .hint(format!("add the reason for accepting the findings: --waive {code}=REASON"))),
             (code, reason) => Ok((code, reason.to_owned())),
         };
         self.waive.iter().map(parse).collect()

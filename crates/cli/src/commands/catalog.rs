@@ -92,8 +92,8 @@ struct ShowArgs {
     #[arg(long, short, value_name = "NAME", default_value = "default", requires = "rbac")]
     namespace: String,
 
-    /// Set a parameter of the workflow. Parameters change the roles that --rbac prints, so pass the values that you
-    /// will run the workflow with. Can be repeated
+    /// Set a workflow parameter for --rbac. The required RBAC roles depend on the parameters, so use the same values as
+    /// when you run the workflow. Can be repeated
     #[arg(long, value_name = "NAME=VALUE", value_parser = workflow::parse_pair, requires = "rbac")]
     config: Vec<(String, String)>,
 

@@ -84,7 +84,7 @@ pub(crate) struct CheckArgs {
     )]
     only: Vec<String>,
 
-    /// Run only the checks for these areas of the cluster (layers), separated by commas
+    /// Check only these areas of the cluster. Separate the names with commas
     #[arg(
         long,
         value_name = "LAYER",
@@ -94,7 +94,8 @@ pub(crate) struct CheckArgs {
     )]
     layer: Vec<Layer>,
 
-    /// Check only what matters most in these situations, such as post-upgrade. Separate the names with commas
+    /// Run only the checks for these stages of a cluster's life. For example, post-upgrade selects the checks to run
+    /// after an upgrade. Separate the names with commas
     #[arg(
         long,
         value_name = "STAGE",
@@ -119,8 +120,8 @@ pub(crate) struct CheckArgs {
     #[command(flatten)]
     waivers: WaiverArgs,
 
-    /// An earlier export of the cluster's objects. Seaworthy uses the export to count recent container restarts
-    /// exactly. Without an export, the count is an estimate
+    /// An earlier export of the cluster's objects, for counting recent container restarts. Without this option,
+    /// Seaworthy can only estimate the number of recent restarts
     #[arg(long, value_name = "PATH", help_heading = "Checks")]
     previous: Option<PathBuf>,
 
@@ -224,8 +225,10 @@ pub(super) fn run(args: &CheckArgs, console: &Console) -> Result<CommandOutput, 
     let wanted = only::checks(&only, &args.layer, is_due)?;
     let names = names(args, &only, &wanted);
     if names.is_empty() {
-        return Err(Failure::usage("nothing to check: --stage excludes all of the selected checks")
-            .hint("`seaworthy check --list -o json` shows the stages of each rule"));
+        return Err(Failure::usage(
+            "nothing to check: none of the selected checks matches the --stage filter",
+        )
+        .hint("to see the --stage values that each check matches, run `seaworthy check --list -o json`"));
     }
     let parameters = parameters(&args.param)?;
     let severities = severities(&args.severity)?;
@@ -414,13 +417,15 @@ fn names(args: &CheckArgs, only: &[&str], wanted: &[&'static Check]) -> Vec<&'st
 
 /// Parses `--severity`.
 fn severities(settings: &[String]) -> Result<Vec<(Code, Outcome)>, Failure> {
-    let parse = |setting: &String| match code_and_value("--severity", setting)? {
+    let parse = |setting: &String| {
+        match code_and_value("--severity", setting)? {
         (code, "fail") => Ok((code, Outcome::Fail)),
         (code, "warn") => Ok((code, Outcome::Warn)),
         (code, _) => Err(Failure::usage(format!("--severity {setting}: the severity must be fail or warn"))
             .hint(format!(
-                "use {code}=warn or {code}=fail; to ignore these findings, use --waive {code}=REASON"
+                "to set the severity, pass {code}=warn or {code}=fail; to ignore the findings, pass --waive {code}=REASON"
             ))),
+    }
     };
     settings.iter().map(parse).collect()
 }
@@ -450,8 +455,10 @@ fn parameters(settings: &[String]) -> Result<Parameters, Failure> {
     let mut parameters = Parameters::default();
     for setting in settings {
         let (name, value) = setting.split_once('=').ok_or_else(|| {
-            Failure::usage(format!("--param {setting}: the value is missing"))
-                .hint("expected CHECK.KEY=VALUE; `seaworthy check --list` shows the parameters")
+            Failure::usage(format!(
+                "--param {setting}: the parameter name must be followed by `=` and a value"
+            ))
+            .hint("expected CHECK.KEY=VALUE; `seaworthy check --list` shows the parameters")
         })?;
         parameters.set(name, value).map_err(|error| {
             Failure::usage(format!("--param {setting}: {error}"))

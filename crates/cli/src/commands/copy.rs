@@ -86,8 +86,8 @@ struct TakeArgs {
 /// Where a copy goes.
 #[derive(Args, Debug)]
 struct OutputFile {
-    /// The archive file to write. If you pass a directory, such as backups/prod/, Seaworthy writes the files that
-    /// Velero needs for a restore
+    /// The archive file to write. To write a backup that Velero can restore, pass a directory instead, such as
+    /// backups/prod/
     #[arg(long, short, value_name = "FILE")]
     output: PathBuf,
 }
@@ -125,8 +125,8 @@ struct RenameArgs {
     #[arg(long, value_name = "FILE")]
     map: PathBuf,
 
-    /// Keep the values of Secrets that come from a live cluster or from manifests. Secret values that come from an
-    /// archive are kept even without this option
+    /// Include the values of Secrets in the new archive. You need this option only if the input is a live cluster or
+    /// manifests. If the input is an archive, its Secret values are always included
     #[arg(long)]
     secrets: bool,
 
@@ -192,8 +192,8 @@ struct LoadArgs {
     #[arg(long, value_name = "FILE")]
     kubeconfig: Option<PathBuf>,
 
-    /// Also copy the data in PVCs. Pass a YAML file with `kind: Data`. The file lists your export and import commands
-    /// for each PVC
+    /// Also copy the data in PVCs. Pass a YAML file (`kind: Data`) that lists the commands to export and import the
+    /// data of each PVC
     #[arg(long, value_name = "FILE")]
     data: Option<PathBuf>,
 
@@ -263,7 +263,7 @@ fn read_cluster(config: &ClientConfig, options: &Options<'_>) -> Result<Loaded, 
 fn take(args: &TakeArgs, console: &Console) -> Result<Report, Failure> {
     if args.source.live().is_none() {
         return Err(Failure::usage("copy take needs a live cluster, and cannot read files with -f")
-            .hint("select a cluster with --context or --kubeconfig; if you already have files, pass them directly to the other commands with -f"));
+            .hint("select a cluster with --context or --kubeconfig. Exported files need no `copy take`, because other commands can read them with -f"));
     }
     let options = Options { secrets: args.secrets, ..Options::default() };
     let loaded = args.source.read_by(read_cluster, console, &options)?;
@@ -345,7 +345,7 @@ fn anonymize(args: &AnonymizeArgs, console: &Console) -> Result<Report, Failure>
             "nothing was written, because these words could not be anonymized: {leaked}"
         ))
         .hint(
-            "first replace the words that could not be anonymized with `seaworthy copy rename`, then anonymize the new archive",
+            "some words could not be anonymized; replace them with `seaworthy copy rename`, and anonymize the resulting archive",
         ));
     }
     let objects = new.objects.iter().map(|(resource, object)| (resource, object));

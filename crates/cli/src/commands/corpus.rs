@@ -38,13 +38,13 @@ pub(crate) struct CorpusArgs {
     #[arg(long)]
     models: bool,
 
-    /// Verify that each built-in bug scenario fails without the bug fix and passes with the fix. The test runs once per
-    /// random seed. For example, 20 uses seeds 1 to 20, and 5..8 uses seeds 5, 6 and 7
+    /// Test that each built-in bug appears without its fix and disappears with its fix. The test runs once per random
+    /// seed. For example, 20 uses seeds 1 to 20, and 5..8 uses seeds 5, 6 and 7
     #[arg(long, value_name = "N|A..B", value_parser = super::simulate::seeds)]
     seeds: Option<Range<u64>>,
 
-    /// Measure how quickly each strategy of `seaworthy explore` finds the known bugs. The strategies are not told which
-    /// failures trigger a bug. Each search stops after at most RUNS simulated runs
+    /// Benchmark the search strategies of `seaworthy explore`: measure how quickly each strategy finds the built-in
+    /// bugs without hints. RUNS is the maximum number of simulated runs per search
     #[arg(long, value_name = "RUNS", value_parser = clap::value_parser!(u64).range(1..))]
     search: Option<u64>,
 

@@ -45,8 +45,8 @@ Examples:
 #[derive(Args, Debug)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
 pub(crate) struct ExploreArgs {
-    /// Where to search for bugs: a scenario file, the name of a built-in scenario, or your compiled operator as
-    /// guest:OPERATOR.wasm. To test a simulated copy of your cluster, pass --context or -f instead
+    /// What to test for bugs. Pass a scenario file, the name of a built-in scenario, or your compiled operator
+    /// (guest:OPERATOR.wasm). To test a simulated copy of your cluster, omit this argument and pass --context or -f
     #[arg(value_name = "TARGET")]
     pub target: Option<String>,
 
@@ -66,13 +66,13 @@ pub(crate) struct ExploreArgs {
     #[arg(long, value_name = "KIND", value_delimiter = ',', value_parser = PossibleValuesParser::new(fault_names()))]
     faults: Vec<String>,
 
-    /// Inject failures only into these processes of the simulated cluster [default: your operator if you test one,
-    /// otherwise the controller managers and schedulers]
+    /// The processes to inject failures into. By default, Seaworthy injects failures into your operator. If you test no
+    /// operator, the default is the controller managers and schedulers
     #[arg(long, value_name = "NAME", value_delimiter = ',')]
     process: Vec<String>,
 
-    /// Ignore the simulated failures (faults) in the scenario file. Seaworthy must then find the failures that trigger
-    /// a bug by itself
+    /// Search for bugs without using the failures that the scenario file lists. Seaworthy chooses which failures to
+    /// inject
     #[arg(long)]
     blind: bool,
 
@@ -112,7 +112,7 @@ pub(crate) struct ExploreArgs {
     #[arg(long, value_name = "FORMAT", help_heading = "Output")]
     format: Option<Format>,
 
-    /// Write the results to this directory (-o results), or print the report in this format (-o json). For a directory
+    /// The directory for the results. To print the report, pass a format name instead, as in -o json. For a directory
     /// named json, pass -o ./json [default: seaworthy-explore/NAME]
     #[arg(long, short, value_name = "DIR|FORMAT", help_heading = "Output")]
     output: Option<PathBuf>,

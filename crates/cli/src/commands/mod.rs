@@ -228,7 +228,9 @@ fn required_roles(argv: &[String]) -> Result<Vec<Role>, Failure> {
     let has_flag = matches!(crate::args::leaf(&matches).try_get_one::<bool>("rbac"), Ok(Some(true)));
     match has_flag.then(|| cli.command.run(&Console::new(&cli))).transpose()? {
         Some(CommandOutput::Roles { roles, .. }) => Ok(roles),
-        _ => Err(Failure::usage("the command does not report the RBAC permissions that it needs")),
+        _ => Err(Failure::usage(
+            "cannot list the RBAC permissions for this seaworthy command, because the command does not support --rbac",
+        )),
     }
 }
 

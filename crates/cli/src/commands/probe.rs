@@ -45,9 +45,9 @@ Examples:
 #[derive(Args, Debug)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
 pub(crate) struct ProbeArgs {
-    /// The connection URL of a server to test. You can also pass the URL in an environment variable (env:NAME), a file
-    /// (file:PATH) or a Secret (secret:NAMESPACE/NAME/KEY). To test the GPUs of this machine, pass `gpu` or
-    /// `gpu?devices=COUNT`
+    /// The connection URL of a server to test. You can also read the URL from an environment variable (env:NAME), a
+    /// file (file:PATH) or a Secret (secret:NAMESPACE/NAME/KEY). To test this machine's GPUs, pass `gpu`. To require 2
+    /// GPUs, pass `gpu?devices=2`
     #[arg(value_name = "TARGET")]
     targets: Vec<String>,
 
@@ -64,8 +64,8 @@ pub(crate) struct ProbeArgs {
     #[arg(long, help_heading = "Targets")]
     ingresses: bool,
 
-    /// Record in this file which servers have passed the test. A server that has never passed causes only a warning,
-    /// not a failure
+    /// The file in which Seaworthy records the servers that have passed the test. If a server fails and has never
+    /// passed before, Seaworthy reports a warning instead of a failure
     #[arg(long, value_name = "FILE", help_heading = "Queries")]
     remember: Option<PathBuf>,
 
@@ -91,8 +91,8 @@ pub(crate) struct ProbeArgs {
     #[arg(long, value_name = "RESPONSE", help_heading = "Queries")]
     expect: Option<String>,
 
-    /// Report breaking changes in an API. Pass the old OpenAPI document as FILE, and the address of the current
-    /// document as the target `openapi:URL`
+    /// Compare an API with this older OpenAPI file, and report breaking changes. Example: `seaworthy probe
+    /// openapi:https://api.shop/openapi.json --contract old.json`
     #[arg(long, value_name = "FILE", help_heading = "Queries")]
     contract: Option<String>,
 
@@ -151,7 +151,7 @@ pub(super) fn run(args: &ProbeArgs, console: &Console) -> Result<CommandOutput, 
         return if servers.is_empty() {
             probe_devices(devices, args.timeout)
         } else {
-            Err(Failure::usage("the target `gpu` cannot be combined with other targets")
+            Err(Failure::usage("one probe command cannot test both GPUs (`gpu`) and servers")
                 .hint("run seaworthy probe gpu separately, in a pod that has a GPU"))
         };
     }
@@ -210,8 +210,9 @@ fn probe_devices(target: &str, limit: Duration) -> Result<CommandOutput, Failure
         Some((_, option)) => {
             let count = option.strip_prefix("devices=").and_then(|count| count.parse().ok());
             Some(count.ok_or_else(|| {
-                Failure::usage(format!("invalid target {target:?}"))
-                    .hint("the target of a GPU probe must be `gpu` or `gpu?devices=COUNT`")
+                Failure::usage(format!("invalid target {target:?}")).hint(
+                    "to test GPUs, pass `gpu`, or add the expected number of GPUs, as in `gpu?devices=2`",
+                )
             })?)
         }
         None => None,
@@ -228,7 +229,7 @@ fn spec_failure(error: SpecError) -> Failure {
     let failure = Failure::usage(error.to_string());
     if matches!(error, SpecError::PasswordInUrl { .. }) {
         return failure.hint(
-            "remove the password from the URL and use --password env:NAME, file:PATH or secret:NAMESPACE/NAME/KEY, or pass the whole URL as env:NAME",
+            "remove the password from the URL, and pass the password with --password (env:NAME, file:PATH or secret:NAMESPACE/NAME/KEY). You can also pass the whole URL in an environment variable (env:NAME)",
         );
     }
     failure

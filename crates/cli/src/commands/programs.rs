@@ -189,9 +189,7 @@ pub(crate) fn cache_directory() -> Result<std::path::PathBuf, Failure> {
         |name: &str| std::env::var_os(name).filter(|value| !value.is_empty()).map(std::path::PathBuf::from);
     let cache = of_variable("XDG_CACHE_HOME").or_else(|| Some(of_variable("HOME")?.join(".cache")));
     cache.map(|cache| cache.join("seaworthy").join("guests")).ok_or_else(|| {
-        Failure::usage(
-            "cannot find the cache directory for real controllers: neither XDG_CACHE_HOME nor HOME is set",
-        )
+        Failure::usage("cannot find the cache directory: set the environment variable XDG_CACHE_HOME or HOME")
     })
 }
 
@@ -233,7 +231,7 @@ impl Programs {
             let failure = Failure::usage(format!("{process}: {error}"));
             match error {
                 guest::LibraryError::NotBuilt { .. } => failure
-                    .hint(format!("run seaworthy guest build {what} (the build requires Go, takes about 10 minutes, and is needed only once)")),
+                    .hint(format!("run `seaworthy guest build {what}` once; the command requires Go and takes about 10 minutes")),
                 _ => failure,
             }
         });
@@ -261,7 +259,7 @@ impl Programs {
             "{process} requires guest:{what}, but this seaworthy binary was built without support for real controllers"
         );
         Err(Failure::usage(message)
-            .hint("rebuild seaworthy with the Cargo feature guest, which is on by default"))
+            .hint("rebuild seaworthy with the default Cargo features, which include `guest`"))
     }
 }
 

@@ -71,14 +71,14 @@ pub(crate) struct RehearseArgs {
     #[arg(long, help_heading = "Upgrade")]
     plan_only: bool,
 
-    /// Make the upgraded API servers emulate the old Kubernetes version until the last upgrade step. A rollback then
-    /// loses no data. This option uses kube-apiserver --emulated-version
+    /// Keep the upgraded API servers compatible with the old Kubernetes version until the last upgrade step, so that a
+    /// rollback loses no data. Uses the kube-apiserver flag --emulated-version
     #[arg(long, conflicts_with = "plan", help_heading = "Upgrade")]
     emulate: bool,
 
-    /// The shell command that upgrades one node or control plane component. Seaworthy writes the command into each step
-    /// of the upgrade plan, but runs it only with --live. The command can read the environment variables PART, NODE,
-    /// RELEASE and EMULATE
+    /// The shell command that upgrades one node or control plane component. Seaworthy adds the command to the upgrade
+    /// plan. The command runs only if you pass --live, and receives the environment variables PART, NODE, RELEASE and
+    /// EMULATE
     #[arg(long, value_name = "COMMAND", conflicts_with = "plan", help_heading = "Upgrade")]
     run: Option<String>,
 
@@ -108,8 +108,8 @@ pub(crate) struct RehearseArgs {
     #[arg(long, value_name = "N|A..B", default_value = "1", value_parser = seeds, help_heading = "Upgrade")]
     seeds: Range<u64>,
 
-    /// Choose between real and simulated Kubernetes controllers. Real controllers need Go. If Go is not installed,
-    /// Seaworthy uses simulated controllers
+    /// Choose whether the upgrade test uses real or simulated Kubernetes controllers. Building the real controllers
+    /// requires Go. Without Go, Seaworthy uses the simulated controllers
     #[arg(long, value_name = "KIND", default_value = "real", help_heading = "Upgrade")]
     controllers: Controllers,
 
@@ -142,7 +142,7 @@ pub(super) fn run(args: &RehearseArgs, console: &Console) -> Result<CommandOutpu
     sim::quiet_panics();
     if !args.source.is_given() {
         return Err(Failure::usage("no cluster was selected for the upgrade test")
-            .hint("add --context NAME, --current-cluster, --kubeconfig FILE or -f PATH"));
+            .hint("select a cluster with --context NAME, --current-cluster or --kubeconfig FILE, or read exported objects with -f PATH"));
     }
     if args.seeds.end - args.seeds.start > REHEARSALS_MAX {
         return Err(Failure::usage(format!("--seeds: too many seeds; the limit is {REHEARSALS_MAX}")));
@@ -226,7 +226,7 @@ fn refuse(error: rehearse::PlanError) -> Failure {
     match error {
         rehearse::PlanError::UnknownVersion => failure.hint("set the cluster's current Kubernetes version with --from, or include the Nodes in the input"),
         rehearse::PlanError::Unsupported(runs) if runs.minor < schema::KubernetesVersion::LATEST.minor().into() => {
-            failure.hint("to find removed APIs and kubelet version skew without a simulation, run seaworthy check --only upgrade-readiness")
+            failure.hint("`seaworthy check --only upgrade-readiness` needs no simulation, and reports removed APIs and kubelet version skew")
         }
         _ => failure,
     }
@@ -244,7 +244,7 @@ fn live(
     let first = args.start_at.or(args.back_from).unwrap_or(1);
     if let Some(option) = args.source.narrows() {
         return Err(Failure::usage(format!(
-            "{option} cannot be used with --live, because --live always upgrades the whole cluster as it is now"
+            "{option} cannot be used with --live: a real upgrade always starts from the current state of the whole cluster"
         )));
     }
     let runs = view.kubernetes_version().unwrap_or("no version");

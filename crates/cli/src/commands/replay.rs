@@ -30,8 +30,8 @@ Examples:
 #[derive(Args, Debug)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
 pub(crate) struct ReplayArgs {
-    /// The simulated run to repeat. Pass a run key from the output of `seaworthy simulate`, or a bug directory from
-    /// `seaworthy explore`. You can also pass a scenario name and a random seed, as SCENARIO@SEED
+    /// The simulated run to repeat. Pass the ID of the run (run key) that `seaworthy simulate` printed, or the
+    /// directory in which `seaworthy explore` saved a bug. SCENARIO@SEED (a scenario name and a random seed) also works
     #[arg(value_name = "KEY")]
     key: String,
 

@@ -26,9 +26,9 @@ pub(crate) struct Changes {
     #[arg(long, value_name = "NAME=VALUE")]
     param: Vec<String>,
 
-    /// Choose the implementation of one component in the simulated cluster. Examples: scheduler=guest:kubernetes@1.36.3
-    /// (the real scheduler), scheduler=model (the simulated scheduler), my-operator=guest:operator.wasm (your compiled
-    /// operator). Can be repeated
+    /// Choose which program runs a component of the simulated cluster. For example, scheduler=model runs a simulated
+    /// scheduler, and scheduler=guest:kubernetes@1.36.3 runs the real scheduler. To run your compiled operator, pass
+    /// my-operator=guest:operator.wasm. Can be repeated
     #[arg(long, value_name = "NAME=WHAT")]
     component: Vec<String>,
 
@@ -36,13 +36,13 @@ pub(crate) struct Changes {
     #[arg(long, value_name = "FAULT")]
     without: Vec<String>,
 
-    /// Simulate the scenario with its bug fixed. A built-in scenario gets the known fix, such as a feature gate. In
-    /// your own scenario file, the bugs in the field `topology.bugs` are turned off
+    /// Run the scenario without its known bug. For a built-in scenario, Seaworthy applies the fix, such as a feature
+    /// gate. For your own scenario file, Seaworthy turns off the bugs listed in `topology.bugs`
     #[arg(long)]
     fixed: bool,
 
-    /// Run each simulation twice, with and without injected failures, and compare the results. In the report, the
-    /// comparison is named `same-as-faultless`
+    /// Run each simulation twice, with and without injected failures, and compare the results. The report shows this
+    /// comparison as a check named `same-as-faultless`
     #[arg(long)]
     faultless: bool,
 }
@@ -74,7 +74,8 @@ impl Changes {
 
 fn pair<'a>(option: &str, text: &'a str, form: &str) -> Result<(&'a str, &'a str), Failure> {
     text.split_once('=').ok_or_else(|| {
-        Failure::usage(format!("{option} {text}: the value is missing")).hint(format!("expected {form}"))
+        Failure::usage(format!("{option} {text}: the name must be followed by `=` and a value"))
+            .hint(format!("expected {form}"))
     })
 }
 
@@ -137,7 +138,7 @@ pub(crate) fn find_run(key: &str, file: Option<&str>) -> Result<(Key, ScenarioFi
     let text = if is_kept { files::read(&path, BYTES_MAX)? } else { key.to_owned() };
     let key = Key::parse(text.trim()).map_err(|error| {
         Failure::usage(error.to_string())
-            .hint("copy the run key from the output of `seaworthy simulate`, or pass a scenario name and a random seed as SCENARIO@SEED")
+            .hint("pass the ID of the run (run key) that `seaworthy simulate` printed, or pass SCENARIO@SEED (a scenario name and a random seed)")
     })?;
     let beside = path.with_file_name(SCENARIO_FILE).display().to_string();
     let file = read(file.unwrap_or(if is_kept { &beside } else { &key.scenario }))?;

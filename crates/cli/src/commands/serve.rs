@@ -99,7 +99,7 @@ pub(crate) struct ServeArgs {
     #[arg(long, value_name = "N", default_value = "1024", value_parser = clap::value_parser!(u32).range(1..))]
     files_mib: u32,
 
-    /// Validate the tasks file, print the schedule and exit
+    /// Validate the file of scheduled commands (the tasks file), print when each command would run, and exit
     #[arg(long)]
     dry_run: bool,
 
@@ -133,12 +133,13 @@ pub(crate) struct ServeArgs {
     #[arg(long, value_name = "DIR", help_heading = "Web UI")]
     pages: Vec<PathBuf>,
 
-    /// Run the Testkube TestTriggers and scheduled TestWorkflows that exist in these namespaces, separated by commas
+    /// The namespaces in which Seaworthy runs Testkube TestTriggers and scheduled TestWorkflows. Separate the names
+    /// with commas
     #[arg(long, value_name = "NAMESPACE", value_delimiter = ',', value_parser = parse_name, help_heading = "Testkube")]
     testkube: Vec<String>,
 
-    /// Where the steps of Testkube workflows (--testkube) run: as local processes, in local containers, or as Jobs in
-    /// the cluster
+    /// Choose how the steps of Testkube workflows run: as local processes, in local containers, or as Kubernetes Jobs.
+    /// Requires --testkube
     #[arg(long, value_name = "WHERE", default_value = "cluster", value_parser = ["process", "container", "cluster"], requires = "testkube", help_heading = "Testkube")]
     runner: String,
 

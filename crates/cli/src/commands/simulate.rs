@@ -54,18 +54,17 @@ pub(crate) struct SimulateArgs {
     #[arg(long, value_name = "N")]
     jobs: Option<NonZeroUsize>,
 
-    /// Run each simulation twice, once with real controllers and once with simulated controllers. Compare the final
-    /// objects and the number of writes
+    /// Compare real controllers with simulated controllers. Seaworthy runs each simulation with both kinds, and reports
+    /// differences in the resulting Kubernetes objects and in the number of API writes
     #[arg(long, conflicts_with_all = ["stop_at_violation"])]
     twin: bool,
 
-    /// Give all simulated runs the same beginning. For example, with 10m, the runs are identical for 10 simulated
-    /// minutes and then continue with different random seeds. Real controllers execute the beginning only once, which
-    /// saves time
+    /// Keep all simulated runs identical until this simulated time, such as 10m. After that time, each run uses its own
+    /// random seed. Real controllers finish sooner, because they execute the identical part only once
     #[arg(long, value_name = "TIME", value_parser = parse_duration, conflicts_with_all = ["twin"])]
     fork_at: Option<Duration>,
 
-    /// Stop simulating as soon as one run violates a rule in the scenario file
+    /// Stop after the first simulated run that fails an assertion (property) of the scenario file
     #[arg(long)]
     stop_at_violation: bool,
 
@@ -74,8 +73,8 @@ pub(crate) struct SimulateArgs {
     #[arg(long, value_name = "N,N,…", value_delimiter = ',', conflicts_with_all = ["twin", "over"], value_parser = clap::value_parser!(u32).range(0..=20_000))]
     load: Vec<u32>,
 
-    /// Run the simulation with several values of one scenario parameter, such as replicas=10,100,1000, and plot the
-    /// results
+    /// Plot how one scenario parameter affects the results. For example, replicas=10,100,1000 repeats the simulation
+    /// with `replicas` set to 10, 100 and 1000
     #[arg(long, value_name = "NAME=A,B,…", conflicts_with = "twin")]
     over: Option<String>,
 

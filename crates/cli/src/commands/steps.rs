@@ -47,18 +47,19 @@ pub(crate) struct StepsArgs {
     #[arg(long)]
     rbac: bool,
 
-    /// Protect existing objects from deletion. `create` steps write the UID of each new object to this file, and
-    /// `delete` steps delete only the objects in the file
+    /// Allow the steps to delete only the objects that they created. Seaworthy records the UIDs of the created objects
+    /// in this file
     #[arg(long, value_name = "FILE")]
     created: Option<PathBuf>,
 
-    /// Write to this database while the steps run, and check afterwards that no acknowledged write was lost. Pass the
-    /// connection URL directly, or in an environment variable (env:NAME), a file (file:PATH) or a Secret
-    /// (secret:NAMESPACE/NAME/KEY)
+    /// The connection URL of a database to test for data loss. Seaworthy writes to the database while the steps run,
+    /// and then checks that no acknowledged write was lost. You can also read the URL from env:NAME, file:PATH or
+    /// secret:NAMESPACE/NAME/KEY
     #[arg(long, value_name = "TARGET", help_heading = "Database writes")]
     writes_to: Option<String>,
 
-    /// How long the tested database (--writes-to) may reject writes, for example during a failover
+    /// The longest time for which the database may stop accepting writes, for example during a failover. Select the
+    /// database with --writes-to
     #[arg(long, value_name = "DURATION", value_parser = parse_duration, default_value = "60s", help_heading = "Database writes")]
     pause_max: Duration,
 
@@ -95,7 +96,7 @@ impl StepsArgs {
         let is_bulk = |step: &&Step| matches!(step.action, Action::DeleteAll { .. });
         if let Some(step) = steps.iter().find(is_bulk).filter(|_| self.created.is_some()) {
             return Err(Failure::usage(format!(
-                "{name}: step {:?} uses `deleteAll`, which is not allowed with --created, because it could delete objects that the steps did not create",
+                "{name}: step {:?}: `deleteAll` is not allowed with --created, because `deleteAll` could delete objects that existed before the test",
                 step.name
             ))
             .hint("replace deleteAll with `delete` steps that name each object, or remove --created"));

@@ -93,8 +93,8 @@ struct RunArgs {
     #[arg(long, value_name = "FORMAT", help_heading = "Output")]
     format: Option<Format>,
 
-    /// Write report.html, report.json and report.junit.xml to this directory (-o results), or print the report in this
-    /// format (-o json)
+    /// The directory for report.html, report.json and report.junit.xml. To print the report instead, pass a format
+    /// name, as in -o json
     #[arg(long, short, value_name = "DIR|FORMAT", default_value = DEFAULT_DIRECTORY, help_heading = "Output")]
     output: PathBuf,
 }
@@ -121,7 +121,7 @@ pub(super) fn run(args: &TrialArgs, console: &Console) -> Result<CommandOutput, 
     if !args.source.is_given() {
         if let Some(option) = args.source.narrows().or((!args.with.is_empty()).then_some("--with")) {
             return Err(Failure::usage(format!("{option} needs a cluster, and none was selected"))
-                .hint("add --context NAME, --kubeconfig FILE or -f PATH"));
+                .hint("select a cluster with --context NAME or --kubeconfig FILE, or read exported objects with -f PATH"));
         }
         return of_demo("trial", &args.run, console);
     }
@@ -141,7 +141,7 @@ fn of_source(args: &TrialArgs, console: &Console) -> Result<Draft, Failure> {
     let seed = args.run.seed;
     if !args.run.without.is_empty() {
         return Err(Failure::usage("--without only applies to the demo cluster")
-            .hint("remove --without, or run seaworthy demo --without FAULT"));
+            .hint("remove --without to test your own cluster; to test the demo cluster, run `seaworthy demo --without FAULT`"));
     }
     let new_manifests = new_manifests(&args.with)?;
     let loaded = args.source.load_with_releases(console, None)?;

@@ -82,8 +82,8 @@ pub(crate) struct UpArgs {
     #[arg(long, value_name = "N", default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..), help_heading = "Server")]
     http2_max_streams_per_connection: u32,
 
-    /// The minimum timeout for watch requests that set no timeout, as in kube-apiserver. For example, with 60, each
-    /// watch is closed after 60 to 120 seconds
+    /// Close watches after at least this many seconds, unless the client sets its own timeout. For example, 60 closes
+    /// each watch after 60 to 120 seconds. kube-apiserver has the same flag
     #[arg(long, value_name = "SECONDS", default_value_t = 1800, value_parser = clap::value_parser!(u64).range(1..=86_400_000), help_heading = "Server")]
     min_request_timeout: u64,
 
@@ -96,12 +96,12 @@ pub(crate) struct UpArgs {
     #[arg(long, alias = "file", value_name = "FILE", help_heading = "Simulation")]
     scenario: Option<String>,
 
-    /// Advance the simulated cluster by this duration before clients can connect
+    /// Simulate this much time, such as 10m, before the cluster accepts client connections
     #[arg(long, value_name = "DURATION", value_parser = parse_duration, help_heading = "Simulation")]
     after: Option<Duration>,
 
     /// The speed of the simulated clock. `1x` is real time, `10x` is ten times faster, and `max` is as fast as
-    /// possible. With `step`, the clock runs only while a request is waiting
+    /// possible. `step` pauses the clock whenever no API request is waiting for a response
     #[arg(long, value_name = "SPEED", default_value = "1x", help_heading = "Simulation")]
     speed: Speed,
 
@@ -235,14 +235,14 @@ fn plan_failure(error: PlanError) -> Failure {
         PlanError::Source(error) => error.into(),
         PlanError::Authority(error) => Failure::internal(error.to_string()),
         PlanError::Manifests { more: more @ 1.., .. } => {
-            usage.hint(format!("after this error, the manifests have {}", report::plural(more, "more error")))
+            usage.hint(format!("the manifests contain {}; only the first error is shown", report::plural(more, "more error")))
         }
         PlanError::OpenState(_) => usage.hint("use a separate --state directory for each cluster"),
         PlanError::NodesWithoutKubelets(_) => {
-            usage.hint("remove --nodes, and create the Node objects through the API")
+            usage.hint("remove --nodes; you can create Node objects with kubectl after the simulated cluster has started")
         }
         PlanError::NoDumpTime => usage
-            .hint("pass a cluster dump with --manifests, or pass a --state directory that was created from a cluster dump"),
+            .hint("load objects that were exported from a cluster: pass the export with --manifests, or reuse the --state directory of an earlier run that loaded an export"),
         _ => usage,
     }
 }
@@ -300,7 +300,7 @@ fn failure(error: ServeError) -> Failure {
         }
         ServeError::Cluster(_) | ServeError::Scenario(_) | ServeError::ThreadDied | ServeError::EndedEarly | ServeError::State(_) => Failure::usage(message),
         ServeError::StartTimeout { .. } => {
-            Failure::usage(message).hint("check whether the scenario has a fault that blocks the API server at startup")
+            Failure::usage(message).hint("a simulated failure in the scenario file may prevent the API server from starting; check the faults that the file lists")
         }
         ServeError::Aborted(_) | ServeError::System(_) | ServeError::Authority(_) => Failure::internal(message),
     }

@@ -109,7 +109,7 @@ fn what_is_not_understood_is_said_and_is_usage() {
         &cli,
         &["check", "-f", "pod.yaml", "--param", "pod-health.x"],
         2,
-        &["the value is missing"],
+        &["must be followed by `=` and a value"],
     );
     let elsewhere = ["check", "-f", "pod.yaml", "--layer", "storage", "--only", "pod-health"];
     check_refused(&cli, &elsewhere, 2, &["--layer", "pod-health is in the layer compute"]);
@@ -436,8 +436,11 @@ fn codes_are_chosen_changed_and_waived() {
     for (arguments, said) in [
         (["--severity", "POD_CRASH_LOOP=loud"], "must be fail or warn"),
         (["--severity", "POD_CRASHES=warn"], "POD_CRASHES"),
-        (["--waive", "POD_CRASH_LOOP"], "the reason is missing"),
-        (["--only=POD_CRASH_LOOP", "--stage=drift"], "--stage excludes all of the selected checks"),
+        (["--waive", "POD_CRASH_LOOP"], "must be followed by a reason"),
+        (
+            ["--only=POD_CRASH_LOOP", "--stage=drift"],
+            "none of the selected checks matches the --stage filter",
+        ),
     ] {
         let refused = cli.run(["check", "-f", "pod.yaml"].iter().chain(&arguments));
         assert!(refused.code == Some(2) && refused.stderr.contains(said), "{}", refused.transcript());

@@ -14,8 +14,9 @@ use std::time::Duration;
 #[derive(Args, Debug)]
 #[command(next_help_heading = "Active checks")]
 pub(super) struct ActiveArgs {
-    /// Also test the cluster by creating temporary pods, volumes and NetworkPolicies. The tests are network, policies,
-    /// rollout, volumes and claims. To run only some tests, pass a list, such as --active=network,volumes
+    /// Also test the cluster by creating temporary pods, volumes and NetworkPolicies. To run only some tests, list
+    /// their names, as in --active=network,volumes. The test names are `network`, `policies`, `rollout`, `volumes` and
+    /// `claims`
     #[arg(
         long,
         value_name = "CHECK",

@@ -82,8 +82,10 @@ pub(super) fn checks(
         .partition(|check| layers.is_empty() || layers.contains(&check.layer));
     if wanted.is_empty() {
         let layer_of = |check: &&Check| format!("{} is in the layer {}", check.name, check.layer.as_str());
-        return Err(Failure::usage("nothing to check: --layer excludes all of the selected checks")
-            .with_hints(elsewhere.iter().map(layer_of)));
+        return Err(Failure::usage(
+            "nothing to check: none of the selected checks matches the --layer filter",
+        )
+        .with_hints(elsewhere.iter().map(layer_of)));
     }
     Ok(wanted)
 }

@@ -28,13 +28,13 @@ pub(in crate::commands) struct PublishArgs {
     #[arg(long, value_name = "URL", value_parser = parse_url, group = "places")]
     push: Option<String>,
 
-    /// Delete published results instead of running checks. Add --reports NAME to delete Report objects, or --push URL
-    /// to delete Pushgateway metrics
+    /// Delete the check results that an earlier run published, and run no checks. To delete Report objects, add
+    /// --reports NAME. To delete Pushgateway metrics, add --push URL
     #[arg(long, requires = "places")]
     pub withdraw: bool,
 
-    /// Exit with code 0 even if the checks find failures. A Kubernetes Job then fails only if the checks cannot run. If
-    /// you also pass --withdraw, even errors give exit code 0
+    /// Exit with code 0 even if the checks find failures, for example in a Kubernetes Job. Errors still give a nonzero
+    /// exit code, except with --withdraw
     #[arg(long)]
     exit_zero: bool,
 }

@@ -36,8 +36,8 @@ pub(super) struct SelectionArgs {
     #[arg(value_name = "TYPE[/NAME]", conflicts_with = "active")]
     objects: Vec<String>,
 
-    /// Limit the report to objects that match this label selector, such as app=cart,tier!=db. The report also covers
-    /// everything that these objects own or use
+    /// Report only on objects that match this label selector, such as app=cart,tier!=db. Objects that a matching object
+    /// owns or uses are included too
     #[arg(long, short = 'l', value_name = "LABELS", value_parser = parse_selector, conflicts_with = "active")]
     selector: Option<LabelSelector>,
 
@@ -164,7 +164,7 @@ fn unknown_type(type_name: &str, view: &View) -> Failure {
     let workload = workload.map(|it| format!("did you mean {}/{}?", it.kind.to_lowercase(), it.name));
     Failure::usage(format!("unknown resource type {type_name:?}"))
         .with_hints(workload.or_else(|| did_you_mean(type_name, known)))
-        .hint("name an object as TYPE/NAME; `kubectl api-resources` lists the types. To check files, pass -f PATH")
+        .hint("pass an object as TYPE/NAME, such as deploy/cart, or pass files with -f PATH; `kubectl api-resources` lists the types")
 }
 
 impl Selection {
@@ -275,7 +275,9 @@ impl Selection {
                 "--exclude-namespace excludes every namespace: {}",
                 sample(&found)
             ))
-            .hint("remove a namespace from --exclude-namespace"));
+            .hint(
+                "pass fewer namespaces to --exclude-namespace, so that at least one namespace is checked",
+            ));
         }
         if !found.is_empty() {
             draft.notes.push(format!("findings in {} are hidden by --exclude-namespace", sample(&found)));

@@ -17,8 +17,8 @@ const PROGRAMS: &str = "/programs";
 #[derive(Args, Debug)]
 #[command(next_help_heading = "Distributed search")]
 pub(super) struct JobArgs {
-    /// Print a Kubernetes Job manifest that searches for bugs in parallel pods (an Indexed Job). The limits --budget
-    /// and --runs apply to each pod separately
+    /// Print the manifest of a Kubernetes Indexed Job that runs the bug search on several pods at once. The limits
+    /// --budget and --runs apply to each pod separately
     #[arg(long, conflicts_with_all = ["shard", "merge"])]
     pub(super) job: bool,
 
@@ -30,13 +30,14 @@ pub(super) struct JobArgs {
     #[arg(long, value_name = "IMAGE", requires = "job", default_value = concat!("seaworthy:", env!("CARGO_PKG_VERSION")))]
     image: String,
 
-    /// Split a bug search across machines or pods: give each a different number N. Each number selects different random
-    /// seeds. The command prints its result and exits with code 0. Combine the results with --merge
+    /// Run part number N of a bug search that is split across machines. Give each machine a different N, so that each
+    /// machine tries different random seeds. Each part prints its result and exits with code 0. Combine the results
+    /// with --merge
     #[arg(long, value_name = "N", conflicts_with = "merge", value_parser = clap::value_parser!(u32).range(0..10_000))]
     pub(super) shard: Option<u32>,
 
-    /// Combine the results of parallel bug searches (--shard or --job) into one report, without a new search. Pass the
-    /// output directories, or files with the pod logs
+    /// Combine the results of a bug search that was split with --shard or --job. Pass the output directories or the
+    /// saved pod logs. Seaworthy writes one report and runs no new search
     #[arg(long, value_name = "PATH", num_args = 1..)]
     pub(super) merge: Vec<PathBuf>,
 }
@@ -55,7 +56,7 @@ pub(super) fn write(
             "the scenario is too large for a ConfigMap ({} bytes; the limit is {BYTES_MAX})",
             text.len()
         ))
-        .hint("make the scenario smaller with --namespace; or, instead of --job, copy the scenario file to several machines and use --shard N on each"));
+        .hint("use --namespace to include fewer objects in the scenario; or copy the scenario file to several machines, and replace --job with --shard N on each machine"));
     }
     let stem = format!("{:.36}", written.name().replace('.', "-"));
     let name = format!("explore-{stem}-{:06x}", object::fnv::digest(text.as_bytes()) >> 40);

@@ -57,7 +57,7 @@ fn of_operator(
 #[cfg(not(feature = "guest"))]
 fn of_operator(_: &ExploreArgs, command: &str, _: &mut Vec<String>) -> Result<ScenarioBuilder, Failure> {
     Err(Failure::usage(format!(
-        "{command}: this seaworthy binary was built without support for real controllers (Cargo feature guest)"
+        "{command}: this seaworthy binary cannot run real controllers, because it was built without the Cargo feature `guest`"
     )))
 }
 

@@ -23,8 +23,8 @@ Examples:
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct NewArgs {
-    /// The file or directory with the operator's manifests, or - for stdin. Seaworthy builds a kustomization if it
-    /// finds one in the directory or in the subdirectory `default`
+    /// The file or directory with the operator's manifests, or - for stdin. If the directory or its subdirectory
+    /// `default` contains a kustomization, Seaworthy builds the kustomization
     #[arg(value_name = "PATH", default_value = "config")]
     manifests: PathBuf,
 
@@ -32,8 +32,9 @@ pub(super) struct NewArgs {
     #[arg(long, value_name = "NAME")]
     deployment: Option<String>,
 
-    /// The file with sample objects for your operator to reconcile [default: a file in the subdirectory `samples` of
-    /// the manifests, or a minimal object generated from a CRD]
+    /// The file with sample objects for your operator to reconcile. By default, Seaworthy uses a file from the
+    /// `samples` subdirectory of the manifests. If there is no such file, Seaworthy generates a minimal object from a
+    /// CRD
     #[arg(long, value_name = "FILE")]
     sample: Option<PathBuf>,
 
@@ -74,7 +75,7 @@ pub(super) fn run(args: &NewArgs) -> Result<CommandOutput, Failure> {
     scenario_input::read(&out).map_err(|failure| {
         let objects = objects_path.display();
         failure.hint(format!(
-            "Seaworthy wrote {out} and {objects}; correct the error in these files before you run the scenario"
+            "the generated files {out} and {objects} contain an error; correct the error before you run the scenario"
         ))
     })?;
     let notes: String = generated.notes.iter().map(|note| format!("note: {note}\n")).collect();

@@ -44,8 +44,8 @@ pub(super) struct TestArgs {
     #[arg(long, value_name = "N|A..B", default_value = "20", value_parser = seeds)]
     seeds: Range<u64>,
 
-    /// Run the Go tests in a cluster that is simulated from this scenario file. The steps and simulated failures in the
-    /// file also run
+    /// The scenario file that describes the simulated cluster for the Go tests. Seaworthy also performs the steps and
+    /// injects the failures that the file lists
     #[arg(long, value_name = "FILE")]
     scenario: Option<String>,
 

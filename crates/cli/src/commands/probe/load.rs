@@ -26,8 +26,8 @@ pub(super) struct LoadArgs {
     #[arg(long = "for", value_name = "DURATION", default_value = "2m", value_parser = parse_duration, requires = "load")]
     lasts: Duration,
 
-    /// Compare the latency and error rate of a load test with a reference. Pass an earlier JSON report, or the URL of a
-    /// second server. With a URL, Seaworthy tests the two servers in turns
+    /// Compare the latency and error rate with an earlier load test or with a second server. Pass the JSON report of
+    /// the earlier test, or the URL of the second server. Two servers are tested alternately
     #[arg(long, value_name = "FILE|URL", requires = "load")]
     against: Option<String>,
 }
@@ -74,7 +74,7 @@ impl LoadArgs {
             Some(url) if url.contains("://") => {
                 if targets.len() > 1 {
                     return Err(Failure::usage(
-                        "--against URL compares two servers, so pass exactly one other server to test",
+                        "--against URL compares one server with the server at that URL, but you passed several servers to test",
                     ));
                 }
                 asked.push(target(url)?);

@@ -19,8 +19,8 @@ pub(super) struct RemoteArgs {
     #[arg(long, value_name = "NAMESPACE", conflicts_with_all = ["manifests", "against"])]
     from: Option<String>,
 
-    /// Add labels, such as app=checkout, to the temporary probe pod (--from). NetworkPolicies then treat the pod like
-    /// your application. Services send no traffic to the pod
+    /// Add labels, such as app=checkout, to the temporary probe pod (--from). Use your application's labels to test its
+    /// NetworkPolicies. The probe pod receives no Service traffic
     #[arg(long, value_name = "KEY=VALUE", value_delimiter = ',', value_parser = parse_label, requires = "from")]
     labels: Vec<(String, String)>,
 

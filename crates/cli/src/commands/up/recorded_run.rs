@@ -15,23 +15,24 @@ use store::Snapshot;
 #[derive(Args, Debug)]
 #[command(next_help_heading = "Recorded run")]
 pub(super) struct RecordedRunArgs {
-    /// Replay a finished simulation, so that you can read its objects with kubectl. Pass a run key from the output of
-    /// `seaworthy simulate`, or a bug directory from `seaworthy explore`. To control the replay, type `step`,
-    /// `continue` or `help`
+    /// Replay a finished simulation, so that you can read its objects with kubectl. Pass the ID of the run (run key)
+    /// that `seaworthy simulate` printed, or the directory in which `seaworthy explore` saved a bug. To control the
+    /// replay, type `step`, `continue` or `help`
     #[arg(long, value_name = "KEY", conflicts_with_all = ["kubernetes_version", "nodes", "without", "manifests", "state", "clock", "seed", "after", "speed"])]
     pub(super) run: Option<String>,
 
-    /// Show the replayed simulation (--run) at this time after its start, such as 6m [default: the start of the run]
+    /// The point in time at which to show a replayed simulation (--run). For example, 6m shows the cluster 6 minutes
+    /// after the simulation started [default: the start]
     #[arg(long, value_name = "TIME", requires = "run", value_parser = parse_run_time)]
     at: Option<Duration>,
 
-    /// Show the replayed simulation (--run) as one process saw it, such as kube-controller-manager-0. kubectl then
-    /// reads that process's informer cache instead of etcd
+    /// Make kubectl show the informer cache of one process, such as kube-controller-manager-0, instead of the contents
+    /// of etcd. Works only in a replayed simulation (--run)
     #[arg(long, value_name = "PROCESS", requires = "run")]
     as_seen_by: Option<String>,
 
-    /// Pause the replayed simulation (--run) when an object changes or when a rule of the scenario is violated. Pass
-    /// the object as KIND/NAME, or pass the name of the rule
+    /// Set a breakpoint in a replayed simulation (--run). Pass KIND/NAME to pause when that object changes. Pass the
+    /// name of a scenario assertion (property) to pause when that assertion fails
     #[arg(long, value_name = "WHAT", requires = "run")]
     stop_at: Vec<String>,
 }
