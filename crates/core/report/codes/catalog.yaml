@@ -10,7 +10,7 @@ FIXTURE_MISSING:
 
 FIXTURE_DIFFERS:
   meaning: a test case (fixture) of a Test Workflow gave an unexpected result
-  example: 'TestWorkflow dns-health: fixture "healthy": expected the workflow to pass, but it exited with code 1'
+  example: 'TestWorkflow dns-health: fixture "healthy": the test case expected the workflow to pass, but the workflow exited with code 1'
   causes:
     - The workflow fails on a healthy cluster, or passes on a broken one.
     - The workflow fails, but its output does not contain the text in the fixture's `finds`.

@@ -173,7 +173,7 @@ SERVER_MEMORY:
 
 SERVER_DISK:
   meaning: the tested server cannot write to its disk, or is running out of disk space
-  example: 'Server amqp://app@queue.shop: query failed: the server blocks publishers: low on disk'
+  example: 'Server amqp://app@queue.shop: query failed: the AMQP broker blocks clients from publishing messages: low on disk'
   causes:
     - The volume is full, or RabbitMQ has raised an alarm.
     - Redis could not write its RDB or AOF file.

@@ -27,7 +27,7 @@ const PAUSE: Duration = Duration::from_millis(500);
 #[derive(Debug, thiserror::Error)]
 pub enum CanaryError {
     #[error(
-        "`canary` is an internal command that runs only in the test pods that `seaworthy check --active` creates"
+        "do not run the `canary` command manually; `seaworthy check --active` uses it internally in test pods"
     )]
     UnknownCommand,
     #[error(transparent)]

@@ -22,7 +22,7 @@ pub enum ActiveCheckError {
     /// A pod did not become ready, or did not finish, within the step timeout.
     #[error("{}", status_summary(.pod))]
     PodTimeout { pod: Value },
-    #[error("the first test pod did not complete: {}", status_summary(.pod))]
+    #[error("the initial test pod did not finish in time: {}", status_summary(.pod))]
     FirstPodTimeout { pod: Value },
     #[error("the test pod with image {image} failed: {}", status_summary(.pod))]
     ImageFails { image: String, pod: Value },
@@ -45,7 +45,9 @@ pub enum ActiveCheckError {
     JobWithoutPod { namespace: String },
     #[error("the Job's pod in namespace {namespace} did not complete: {}", status_summary(.pod))]
     JobPodStuck { namespace: String, pod: Value },
-    #[error("cannot delete Job {job} (Kubernetes deletes it 1 minute after it finishes): {source}")]
+    #[error(
+        "cannot delete Job {job}: {source}; Kubernetes will delete the Job 1 minute after the Job finishes"
+    )]
     DeleteJob { job: String, source: Box<RequestError> },
 
     #[error("cannot set the reclaim policy of test PersistentVolume {name} to Delete: {source}")]

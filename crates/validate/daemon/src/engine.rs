@@ -32,16 +32,18 @@ const DATABASE: &str = "database";
 /// A resource limit or storage failure, shown as a problem of the server.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum EngineError {
-    #[error("the state directory has no free space; Seaworthy starts no new runs until you free some space")]
+    #[error(
+        "the state directory has no free space; Seaworthy will not start tasks until you free disk space"
+    )]
     DiskFull,
-    #[error("{0}; runs are paused until the database is writable again")]
+    #[error("{0}; Seaworthy will not start tasks until its database is writable again")]
     Database(#[source] rusqlite::Error),
     #[error(
-        "there are too many TestTriggers and scheduled TestWorkflows; Seaworthy uses only the first {limit}"
+        "there are more than {limit} TestTriggers and scheduled TestWorkflows in total; Seaworthy uses {limit} and ignores the rest"
     )]
     TooManyTasks { limit: usize },
     #[error(
-        "the Prometheus metric has too many time series, so only {limit} are exported; split the tasks among several `seaworthy serve` instances"
+        "the Prometheus metric has too many time series, so only {limit} are exported; run several `seaworthy serve` instances, each with fewer tasks"
     )]
     TooManySeries { limit: usize },
 }

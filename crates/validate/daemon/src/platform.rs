@@ -22,12 +22,12 @@ pub enum ClusterError {
     #[error("the request to the API server timed out")]
     Timeout,
     #[error(
-        "the API server does not serve this kind of object; Seaworthy will start the watch after the kind's CRD is installed"
+        "the API server does not serve this resource type; Seaworthy will start to watch the resource when its CRD is installed"
     )]
     KindNotServed,
-    #[error("the response of the API server is not a list")]
+    #[error("the API server did not return a list of objects")]
     NotAList,
-    #[error("a watch event is larger than {bytes_max} bytes")]
+    #[error("the API server sent a watch event that exceeds the limit of {bytes_max} bytes")]
     EventTooLarge { bytes_max: usize },
     /// An `ERROR` event, or an event that cannot be parsed.
     #[error("{}", .message.as_deref().unwrap_or("a watch event could not be parsed"))]

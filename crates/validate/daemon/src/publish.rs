@@ -29,11 +29,11 @@ pub enum PublishError {
     Open(#[from] OpenError),
     #[error(transparent)]
     Request(#[from] Box<RequestError>),
-    #[error("the option --reports-owner refers to ClusterRole {name}, which does not exist")]
+    #[error("ClusterRole {name} does not exist; pass an existing ClusterRole to --reports-owner")]
     MissingOwner { name: String },
     #[error("{kind} {name} already exists and is not managed by Seaworthy")]
     Unmanaged { kind: &'static str, name: String },
-    #[error("{} failed; first error: {first}", plural(*.count, "write"))]
+    #[error("could not publish all reports to the cluster: {} failed; first error: {first}", plural(*.count, "write"))]
     Rejected { count: usize, first: Box<Self> },
     #[error(transparent)]
     Push(#[from] HttpError),

@@ -45,25 +45,25 @@ pub enum RunError {
     /// `reason` is the summary stored with the run.
     #[error("{reason}")]
     Stopped { reason: String },
-    #[error("the run exceeded the task's timeout of {}", GoDuration::from(*.timeout))]
+    #[error("the task did not finish within its timeout of {}", GoDuration::from(*.timeout))]
     Timeout { timeout: Duration },
     #[error(
-        "the value {value:?} starts with a hyphen, so it looks like a flag; in the task's arguments, write the flag and its value as one argument: --FLAG={template}"
+        "the argument {value:?} starts with a hyphen and would be read as a flag; join the argument to its flag with `=`, as in --FLAG={template}"
     )]
     ValueLooksLikeOption { value: String, template: String },
-    #[error("the run could not be started: {0}")]
+    #[error("the task's process could not be started: {0}")]
     Start(#[from] io::Error),
     #[error(
-        "the Seaworthy server crashed {} times during this run; check whether the server's container was OOMKilled",
+        "the Seaworthy server crashed {} times while it ran this task; check whether the server's container was OOMKilled",
         STARTS_MAX
     )]
     TooManyStarts,
-    #[error("the run wrote more than {} MiB of output", OUTPUT_BYTES_MAX >> 20)]
+    #[error("the task's output exceeded the limit of {} MiB", OUTPUT_BYTES_MAX >> 20)]
     OutputTooLarge,
-    #[error("the report is larger than {} MiB; make the task check fewer objects, for example with --namespace", REPORT_BYTES_MAX >> 20)]
+    #[error("the report is larger than {} MiB; check fewer objects, for example by adding --namespace to the task's command", REPORT_BYTES_MAX >> 20)]
     ReportTooLarge,
     #[error(
-        "the task's run ended without a report; check the run's output, the container's memory limit and the free disk space"
+        "the task ended without a report; check the task's output, the container's memory limit and the free disk space"
     )]
     NoReport,
     #[error("{source} ({status})")]

@@ -26,7 +26,10 @@ pub enum StoreError {
     Sqlite(#[from] rusqlite::Error),
     #[error("the file is not a Seaworthy database")]
     ForeignDatabase,
-    #[error("the database has format {format}, but this version of Seaworthy reads only format {}", FORMAT)]
+    #[error(
+        "Seaworthy's database file has format version {format}, but this release reads only format version {}",
+        FORMAT
+    )]
     UnsupportedFormat { format: i64 },
 }
 

@@ -51,7 +51,7 @@ pub(crate) enum ProbeError {
     Truncated,
     #[error("the server's response is larger than {} MiB; check that the URL has the right protocol and port", RESPONSE_BYTES_MAX >> 20)]
     ResponseTooLarge,
-    #[error("the query is too long")]
+    #[error("the query is too long for the server's protocol")]
     QueryTooLong,
     #[error("unexpected response to {query:?} (expected {expected})")]
     WrongResponse { query: &'static str, expected: &'static str },
@@ -63,11 +63,11 @@ pub(crate) enum ProbeError {
     #[error("URL option {option}={value} is not a valid port")]
     InvalidPortOption { option: &'static str, value: u64 },
 
-    #[error("the write test supports only PostgreSQL and MySQL")]
+    #[error("Seaworthy can test database writes only on PostgreSQL and MySQL")]
     WritesUnsupported,
-    #[error("the database write test stopped, because too many writes failed")]
+    #[error("Seaworthy stopped testing the database, because too many test writes failed")]
     TooManyFailedWrites,
-    #[error("the database returned an invalid row count for the test table")]
+    #[error("the database returned an invalid row count for Seaworthy's test table")]
     InvalidRowCount,
 
     #[error(transparent)]

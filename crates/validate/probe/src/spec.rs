@@ -41,8 +41,8 @@ pub enum SpecError {
     NotUtf8 { reference: SecretRef },
     /// Has no source, because any part of an invalid URL may be the password.
     #[error(
-        "{reference} does not contain a valid URL: expected PROTOCOL://USER:PASSWORD@HOST:PORT/PATH; `seaworthy probe --list` \
-         shows the protocols; in the password, write / as %2F and @ as %40"
+        "{reference} does not contain a valid URL: expected PROTOCOL://USER:PASSWORD@HOST:PORT/PATH \
+         with a URL-encoded password; to list the protocols, run `seaworthy probe --list`"
     )]
     InvalidSecretUrl { reference: SecretRef },
     #[error("{server}: a client certificate needs both the certificate (`cert`) and the private key (`key`)")]
@@ -52,7 +52,7 @@ pub enum SpecError {
     #[error("{reference}: {source}")]
     InvalidContract { reference: SecretRef, source: Box<ContractError> },
     #[error(
-        "Service {service}: the Secret in a probe annotation must be in the Service's namespace; write the reference as secret:NAME/KEY"
+        "Service {service}: a `probe.seaworthy.dev` annotation can use only a Secret in the Service's namespace; write secret:NAME/KEY, without a namespace"
     )]
     NonLocalSecret { service: String },
     #[error("Service {service}: {}", document::unknown("annotation", .key, &ANNOTATION_KEYS))]
@@ -378,7 +378,7 @@ mod tests {
             let error = service(&password).expect_err(reference);
             assert_eq!(
                 error.to_string(),
-                "Service shop/db: the Secret in a probe annotation must be in the Service's namespace; write the reference as secret:NAME/KEY"
+                "Service shop/db: a `probe.seaworthy.dev` annotation can use only a Secret in the Service's namespace; write secret:NAME/KEY, without a namespace"
             );
             assert!(service(&value!({url: reference})).is_err(), "{reference} is no address there");
         }

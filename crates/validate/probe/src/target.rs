@@ -394,7 +394,7 @@ pub enum TargetError {
     #[error("{host} needs a port, as in {scheme}://{host}:PORT")]
     MissingPort { scheme: &'static str, host: String },
     #[error(
-        "the URL is ambiguous, because it has `@` after `/`; in a password, write `/` as %2F; in a path, write `@` as %40"
+        "the URL is ambiguous, because it has `@` after `/`; encode any `/` in the password as %2F, and any `@` in the path as %40"
     )]
     SlashInPassword,
     #[error("the user name and the path of a URL cannot contain a null byte (%00)")]

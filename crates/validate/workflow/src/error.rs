@@ -92,7 +92,7 @@ pub enum ConstraintError {
     NotAnInteger,
     #[error("is not a number")]
     NotANumber,
-    #[error("is not true or false")]
+    #[error("is not a boolean; use `true` or `false`")]
     NotABoolean,
     #[error("is not one of {}", allowed.join(", "))]
     NotInEnum { allowed: Vec<String> },
@@ -100,17 +100,17 @@ pub enum ConstraintError {
     InvalidPattern(#[from] regex::Error),
     #[error("does not match the pattern {pattern}")]
     PatternMismatch { pattern: String },
-    #[error("is shorter than minLength {0}")]
+    #[error("is too short; the parameter's `minLength` is {0}")]
     MinLength(i64),
-    #[error("is longer than maxLength {0}")]
+    #[error("is too long; the parameter's `maxLength` is {0}")]
     MaxLength(i64),
-    #[error("is less than {0}")]
+    #[error("is less than the parameter's minimum of {0}")]
     Minimum(i64),
-    #[error("is greater than {0}")]
+    #[error("is greater than the parameter's maximum of {0}")]
     Maximum(i64),
-    #[error("must be greater than {0}")]
+    #[error("is too small; the parameter must be greater than {0}")]
     ExclusiveMinimum(i64),
-    #[error("must be less than {0}")]
+    #[error("is too large; the parameter must be less than {0}")]
     ExclusiveMaximum(i64),
     #[error("is not a multiple of {0}")]
     MultipleOf(i64),
@@ -125,11 +125,9 @@ pub enum PlanError {
     Expression(#[from] FieldError),
     #[error(transparent)]
     Lookup(#[from] LookupError),
-    #[error("a workflow service cannot use a template that sets the field `{field}`")]
+    #[error("the template contains the field `{field}`, which is not allowed in a template for `services`")]
     UnsuitableServiceTemplate { field: &'static str },
-    #[error(
-        "the field `testCases` is not supported, because it is a feature of Testkube's commercial edition"
-    )]
+    #[error("Seaworthy does not support the field `testCases`, a feature of Testkube's commercial edition")]
     TestCasesUnsupported,
     #[error("template {name}: {source}")]
     InTemplate { name: String, source: Box<Self> },

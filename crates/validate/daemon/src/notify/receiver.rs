@@ -20,9 +20,9 @@ const ATTEMPTS_MAX: u32 = 3;
 #[derive(Debug, thiserror::Error)]
 pub enum DeliveryError {
     /// Sending the same message again cannot succeed.
-    #[error("the receiver of the notification rejected the message with HTTP status {status}")]
+    #[error("the notification endpoint rejected the message with HTTP status {status}")]
     Rejected { status: u16 },
-    #[error("the receiver of the notification returned HTTP status {status}")]
+    #[error("the notification endpoint returned HTTP status {status}")]
     Status { status: u16 },
     #[error(transparent)]
     Http(HttpError),

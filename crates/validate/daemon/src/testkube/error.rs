@@ -7,51 +7,53 @@ use object::{DurationError, SelectorError};
 
 #[derive(Debug, thiserror::Error)]
 pub(super) enum TestkubeError {
-    #[error("{field} is {value:?}, but only {supported} is supported")]
+    #[error("the field `{field}` is set to {value:?}, but Seaworthy supports only {supported}")]
     UnsupportedValue { field: &'static str, value: String, supported: &'static str },
     #[error("the event {name:?} is not supported; supported events: {}", EVENTS.map(|event| event.name).join(", "))]
     UnsupportedEvent { name: String },
     #[error("{}", unknown("concurrencyPolicy", .policy, &["allow", "forbid", "replace"]))]
     UnknownConcurrencyPolicy { policy: String },
     #[error(
-        "Testkube support is not enabled in namespace {namespace}, which contains the selected workflows; add the option --testkube {namespace}"
+        "Testkube support is not enabled in namespace {namespace}; to run TestWorkflows from that namespace, add the option --testkube {namespace}"
     )]
     NamespaceNotEnabled { namespace: String },
     #[error("the field `testSelector` matches no TestWorkflow in namespace {namespace}")]
     NoWorkflow { namespace: String },
 
-    #[error("{field}Regex {pattern:?} is not a valid regular expression")]
+    #[error("the value {pattern:?} of the field `{field}Regex` is not a valid regular expression")]
     InvalidRegex { field: &'static str, pattern: String, source: regex::Error },
     #[error(transparent)]
     InvalidSelector(#[from] SelectorError),
     #[error(
-        "the TestTrigger's selector uses the label {key}, which Seaworthy does not support; remove that label from the selector"
+        "Seaworthy does not support the label {key} in a TestTrigger's selector; remove the label from the selector"
     )]
     AgentSelector { key: String },
     #[error("the field `resourceRef` must contain `group`, `version` and `kind`")]
     IncompleteResourceRef,
     #[error(
-        "the TestTrigger matches no built-in Kubernetes kind; check its resource, selector and event, or name the kind in the field `resourceRef`"
+        "the TestTrigger does not match any built-in Kubernetes resource type; check the fields `resource`, `selector` and `event`; for a custom resource, set `resourceRef`"
     )]
     NoMatchingKind,
 
     #[error("{}", unknown("operator", .operator, &OPERATORS.map(|(name, _)| name)))]
     UnknownOperator { operator: String },
-    #[error("the operator `{operator}` can be used only in a trigger that sets `event: modified`")]
+    #[error("to use the operator `{operator}`, set `event: modified` in the TestTrigger")]
     OperatorNeedsModified { operator: String },
     #[error("invalid path {path:?}; expected a path such as .spec.replicas")]
     InvalidPath { path: String },
 
-    #[error("the status of a condition must be \"True\", \"False\" or \"Unknown\", in quotes")]
+    #[error(
+        "in a TestTrigger, the `status` of a condition must be \"True\", \"False\" or \"Unknown\", in quotes"
+    )]
     InvalidConditionStatus,
     #[error(
-        "the trigger watches a {kind}, so each of the trigger's probes must set `host`; only Pods and Services have a default host"
+        "set `host` in each probe of the TestTrigger; `host` is optional only when the TestTrigger watches a Pod or a Service, not a {kind}"
     )]
     ProbeWithoutHost { kind: String },
     #[error("delay: {0}")]
     InvalidDelay(#[from] DurationError),
     #[error(
-        "the expression in the trigger's parameter {name} must refer only to fields of the watched object, as in jsonpath={{.metadata.name}}"
+        "the TestTrigger's parameter {name} can read only fields of the watched object; example: jsonpath={{.metadata.name}}"
     )]
     UnsupportedParameter { name: String },
     #[error(transparent)]

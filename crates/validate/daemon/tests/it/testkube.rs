@@ -100,10 +100,10 @@ fn a_trigger_that_could_never_fire_is_a_problem() {
     check(async |world| {
         for (spec, said) in [
             ("resource: content, event: git-push", "the event \"git-push\" is not supported"),
-            ("resource: pod, event: deployment-image-update", "matches no built-in Kubernetes kind"),
+            ("resource: pod, event: deployment-image-update", "does not match any built-in"),
             (
                 "resource: pod, event: created, match: [{path: .a, operator: changed}]",
-                "that sets `event: modified`",
+                "set `event: modified`",
             ),
             (
                 "resource: pod, event: created, resourceSelector: {nameRegex: '('}",
@@ -111,7 +111,7 @@ fn a_trigger_that_could_never_fire_is_a_problem() {
             ),
             (
                 "resource: pod, event: created, actionParameters: {config: {a: '{{ now | upper }}'}}",
-                "must refer only to fields",
+                "can read only fields",
             ),
         ] {
             ran_after(world, &trigger(spec)).await;

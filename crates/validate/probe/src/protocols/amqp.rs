@@ -68,7 +68,7 @@ struct Amqp {
 pub(crate) enum AmqpError {
     #[error("the server does not support AMQP 0-9-1")]
     UnsupportedVersion,
-    #[error("the server blocks publishers: {reason}")]
+    #[error("the AMQP broker blocks clients from publishing messages: {reason}")]
     Blocked { reason: String },
 }
 

@@ -45,9 +45,9 @@ pub enum ContractError {
     NotUtf8(#[from] std::str::Utf8Error),
     #[error(transparent)]
     Syntax(#[from] yaml::YamlError),
-    #[error("the document is not an OpenAPI 3 document")]
+    #[error("the API specification is not in OpenAPI 3 format")]
     UnsupportedVersion,
-    #[error("the address of an OpenAPI probe must have the form `openapi:URL`")]
+    #[error("to check an API against an OpenAPI document, put `openapi:` before the URL")]
     WrongProtocol,
 }
 

@@ -36,9 +36,9 @@ const DISGUISES: [&str; 3] = ["/*!", "/*m!", "u&\""];
 
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ReadOnlyError {
-    #[error("{}: a statement must start with one of {}", REFUSED, QUERIES.join(", ").to_uppercase())]
+    #[error("{}: the SQL statement must start with one of {}", REFUSED, QUERIES.join(", ").to_uppercase())]
     NotAQuery,
-    #[error("{}: the statement contains {word}", REFUSED)]
+    #[error("{}: the statement contains {word}, which can have side effects", REFUSED)]
     SideEffect { word: String },
 }
 

@@ -59,7 +59,7 @@ impl Reply {
 
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum RedisError {
-    #[error("the response is too large")]
+    #[error("the Redis response has too many items or is nested too deeply")]
     ReplyTooLarge,
     #[error("{command} was not sent, because it is not a read-only command")]
     NotReadOnly { command: String },

@@ -45,9 +45,9 @@ pub enum FixturesFileError {
     Read(#[from] ReadError),
     #[error("{file}: {source}")]
     Yaml { file: String, source: YamlError },
-    #[error("{file}: unknown field {field:?} in a fixture; expected one of {}", FIELDS.join(", "))]
+    #[error("{file}: unknown field {field:?} in a test case; expected one of {}", FIELDS.join(", "))]
     UnknownField { file: String, field: String },
-    #[error("{file}: add a test case (fixture) whose name starts with {kind:?}")]
+    #[error("{file}: a required test case is missing; add a test case whose name starts with {kind:?}")]
     MissingFixture { file: String, kind: &'static str },
 }
 
@@ -67,11 +67,9 @@ pub enum FixtureError {
     Wait(#[source] io::Error),
     #[error("the simulated cluster did not start: {}", log.trim())]
     ClusterStart { log: String },
-    #[error("expected the workflow to pass, but it exited with code {code}")]
+    #[error("the test case expected the workflow to pass, but the workflow exited with code {code}")]
     ExpectedPass { code: i32, output: String },
-    #[error(
-        "expected exit code 1 and output that contains {expected:?}, but the workflow exited with code {code}"
-    )]
+    #[error("the workflow should exit with code 1 and print {expected:?}; the actual exit code was {code}")]
     ExpectedFinding { expected: String, code: i32, output: String },
 }
 

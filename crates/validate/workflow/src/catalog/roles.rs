@@ -24,7 +24,7 @@ pub enum RolesError {
     #[error(transparent)]
     Expression(#[from] EvalError),
     #[error(
-        "cannot compute the workflow's RBAC permissions, because a step runs a program other than `seaworthy`"
+        "RBAC permissions can be computed only for `seaworthy` commands, but a step of this workflow runs another program"
     )]
     ForeignProgram,
     #[error("{}: {source}", argv.join(" "))]

@@ -24,7 +24,7 @@ pub enum SyntaxError {
     UnclosedBraces,
     /// The text is probably meant for Helm or `kubectl -o go-template`.
     #[error(
-        "workflows do not support Go templates; use a workflow expression, or write {{{{\"{{{{\"}}}} to get literal braces"
+        "workflows do not support Go templates; to pass a Go template to a command, write each {{{{ as {{{{\"{{{{\"}}}}"
     )]
     GoTemplate,
     #[error("unexpected {token} in the expression")]
@@ -43,7 +43,7 @@ pub enum SyntaxError {
     InvalidEscape(char),
     #[error("a string in single quotes has no closing quote")]
     UnterminatedString,
-    #[error("a string, list or map has no closing quote, bracket or brace")]
+    #[error("the expression has an unclosed string, list or map")]
     UnterminatedLiteral,
     #[error("{literal} is not valid JSON: {source}")]
     InvalidJson { literal: String, source: JsonError },
@@ -55,10 +55,10 @@ pub enum EvalError {
     #[error(transparent)]
     Parse(#[from] ParseError),
     /// An operand still refers to an undefined variable.
-    #[error("{0} uses a variable or function that is not defined")]
+    #[error("the expression {0} uses a variable or function that is not defined")]
     UnresolvedOperand(Expression),
     /// A condition or template still refers to an undefined variable when its step runs.
-    #[error("{0} uses a variable or function that is not defined for this step")]
+    #[error("the expression {0} uses a variable or function that is not defined in this step")]
     Unresolved(Expression),
     #[error("{} is not a number", json::to_string(.0))]
     NotANumber(Value),
@@ -68,9 +68,9 @@ pub enum EvalError {
     NotAList(Value),
     #[error("{function}: {source}")]
     Call { function: String, source: Box<Self> },
-    #[error("an argument of the function is missing")]
+    #[error("the function was called with too few arguments")]
     MissingArgument,
-    #[error("the function takes one argument, but was called with {0}")]
+    #[error("the function takes one argument, but was called with {0} arguments")]
     TooManyArguments(usize),
     #[error("the size argument of the function `chunk` must be at least 1")]
     EmptyChunk,
@@ -80,7 +80,7 @@ pub enum EvalError {
     NoSuchCharacter { index: String },
     #[error("a range cannot contain more than {RANGE_MAX} numbers")]
     RangeTooLong,
-    #[error("the text has an opening quote without a closing quote")]
+    #[error("the function's argument has an opening quote without a closing quote")]
     UnterminatedQuote,
     #[error(transparent)]
     Json(#[from] JsonError),
@@ -101,7 +101,7 @@ pub enum EvalError {
     #[error("Secret {name} with key {key:?} cannot be read")]
     SecretUnreadable { name: String, key: String },
     #[error(
-        "the credential {name} cannot be read, because `credential()` needs Testkube's control plane; store the value in a Secret instead"
+        "the function `credential()` works only with Testkube's control plane; store the credential {name} in a Kubernetes Secret instead"
     )]
     CredentialUnsupported { name: String },
 }

@@ -25,7 +25,7 @@ pub enum AgentError {
     Files(#[from] SandboxError),
     #[error("{url} did not respond")]
     Unreachable { url: String },
-    #[error("this internal command runs only in the pods that a workflow creates with `--runner cluster`")]
+    #[error("do not run this command manually; Seaworthy uses it internally in workflow pods")]
     UnknownCommand,
 }
 

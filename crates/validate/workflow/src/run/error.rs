@@ -15,7 +15,7 @@ use std::path::PathBuf;
 pub enum RunnerError {
     /// `stderr` is the output of the last attempt.
     #[error(
-        "the process runner could not create a mount namespace (unshare --mount: {stderr}); run as root, enable user namespaces, or choose another runner (--runner container or --runner cluster)"
+        "could not create a mount namespace for the workflow (unshare --mount: {stderr}); run as root, enable user namespaces, or pass --runner container or --runner cluster"
     )]
     NoMountNamespace { stderr: String },
     /// Each attempt is the name of an engine and its error output.
@@ -35,7 +35,7 @@ pub enum SandboxError {
     File { path: PathBuf, source: io::Error },
     #[error(transparent)]
     Archive(io::Error),
-    #[error("{path} is outside the directories that the workflow's steps share; put the files under /data")]
+    #[error("{path} is not in a directory that is shared between workflow steps; put the files under /data")]
     NotShared { path: String },
     #[error("invalid glob pattern {pattern:?}: {}", source.kind())]
     InvalidGlob { pattern: String, source: globset::Error },
@@ -63,11 +63,11 @@ pub struct InvalidDuration {
 /// Why a paused step cannot be resumed.
 #[derive(Debug, thiserror::Error)]
 pub enum ResumeError {
-    #[error("the step is paused and cannot be resumed, because stdin is not a terminal")]
+    #[error("a paused step needs keyboard input to continue, but stdin is not a terminal")]
     NoTerminal,
     #[error(transparent)]
     Input(#[from] io::Error),
-    #[error("the step was canceled while it waited for the other parallel workers")]
+    #[error("the parallel step was canceled while its instances waited for each other")]
     Canceled,
 }
 
@@ -96,15 +96,17 @@ pub(crate) enum StepError {
         "`execute` steps are nested more than {DEPTH_MAX} levels deep; check whether a workflow executes itself"
     )]
     TooDeep,
-    #[error("could not read {kind} {name} for an environment variable")]
+    #[error("could not set an environment variable, because {kind} {name} could not be read")]
     EnvSourceUnreadable { kind: &'static str, name: String },
-    #[error("could not read {kind} {name} for a volume")]
+    #[error("could not mount a volume, because {kind} {name} could not be read")]
     VolumeSourceUnreadable { kind: &'static str, name: String },
     #[error("a container mounts volume {name}, which is not defined in `pod.volumes`")]
     UnknownVolume { name: Value },
-    #[error("could not read the Secret or ConfigMap that `contentFrom` names for the file {path}")]
+    #[error(
+        "could not create the file {path}, because the Secret or ConfigMap in `contentFrom` could not be read"
+    )]
     FileSourceUnreadable { path: String },
-    #[error("could not read the git {field} from {}", json::to_string(reference))]
+    #[error("could not read the Git credential `{field}` from {}", json::to_string(reference))]
     GitCredentialUnreadable { field: String, reference: Value },
     #[error("{uri} could not be fetched: {source}")]
     GitFetch { uri: String, source: ToolError },
@@ -120,10 +122,10 @@ pub(crate) enum StepError {
     )]
     TestsUnsupported,
     #[error(
-        "the field `tarball` in an `execute` step is not supported, because it needs Testkube's control plane; use `parallel.transfer` instead"
+        "Seaworthy does not support the field `tarball` in an `execute` step; use `parallel.transfer` instead (`tarball` needs Testkube's control plane)"
     )]
     TarballUnsupported,
-    #[error("the selector of the `execute` step matches no workflow")]
+    #[error("no workflow matches the label selector in the `execute` step")]
     EmptySelection,
     #[error("service {name}: {source}")]
     InService { name: String, source: Box<Self> },
@@ -136,12 +138,12 @@ pub(crate) enum MatrixError {
     Expression { field: String, source: EvalError },
     /// `count` saturates at `usize::MAX`.
     #[error(
-        "the fields `matrix` and `shards` would create {} instances of the step; the limit is {INSTANCES_MAX}",
+        "the step would run {} times because of its `matrix` and `shards` fields; the limit is {INSTANCES_MAX}",
         if *count == usize::MAX { "too many".to_owned() } else { count.to_string() }
     )]
     TooLarge { count: usize },
     #[error(
-        "the list `{field}.{name}` is empty; add an item to the list, or use the field `condition` to skip the step"
+        "the list `{field}.{name}` is empty; add at least one item, or skip the step by setting the step's `condition` field"
     )]
     EmptyList { field: &'static str, name: String },
 }
@@ -149,15 +151,21 @@ pub(crate) enum MatrixError {
 /// Why a run got no slot in its concurrency group.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ConcurrencyError {
-    #[error("concurrency group {group}: {source}")]
+    #[error("could not access the lock directory for concurrency group {group}: {source}")]
     Directory { group: String, source: io::Error },
     #[error("{}: {source}", directory.display())]
     Lock { directory: PathBuf, source: io::Error },
-    #[error("the workflow waited longer than `timeouts.queue` for a free slot in concurrency group {group}")]
+    #[error(
+        "the workflow did not start within `timeouts.queue`, because other workflows in concurrency group {group} were still running"
+    )]
     QueueTimeout { group: String },
-    #[error("the workflow timed out while it waited for concurrency group {group}")]
+    #[error(
+        "the workflow timed out while it waited for other workflows in concurrency group {group} to finish"
+    )]
     DeadlineExceeded { group: String },
-    #[error("the workflow was canceled while it waited for concurrency group {group}")]
+    #[error(
+        "the workflow was canceled while it waited for other workflows in concurrency group {group} to finish"
+    )]
     Canceled { group: String },
 }
 
@@ -180,6 +188,6 @@ pub(crate) enum ReadinessError {
     Exited { service: String },
     #[error("service {service} was not ready after {seconds}s")]
     TimedOut { service: String, seconds: u64 },
-    #[error("service {service} was not ready when the step timed out or was canceled")]
+    #[error("the step timed out or was canceled while it waited for service {service} to become ready")]
     Canceled { service: String },
 }

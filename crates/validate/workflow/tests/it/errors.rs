@@ -28,5 +28,8 @@ fn all_invalid_parameters_are_reported_without_sensitive_values() {
     let error = plan_error(
         "{config: {a: {type: integer, minimum: 2, default: 1}, b: {type: integer, sensitive: true, default: hunter2}}}",
     );
-    assert_eq!(error.to_string(), "parameter a: 1 is less than 2; parameter b: the value is not an integer");
+    assert_eq!(
+        error.to_string(),
+        "parameter a: 1 is less than the parameter's minimum of 2; parameter b: the value is not an integer"
+    );
 }

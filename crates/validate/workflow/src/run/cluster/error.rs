@@ -25,7 +25,7 @@ pub enum ClusterError {
     ImageUnavailable { namespace: String, status: String },
     #[error("the workflow's pod in namespace {namespace} did not start: {status}")]
     PodNotRunning { namespace: String, status: String },
-    #[error("could not create the Secret with the step's script and environment: {0}")]
+    #[error("could not create the Secret that stores the step's script and environment variables: {0}")]
     CreateSecret(#[source] Box<RequestError>),
     #[error("could not add the step's ephemeral container to the pod: {0}")]
     AddContainer(#[source] Box<RequestError>),
@@ -35,8 +35,6 @@ pub enum ClusterError {
     ReadLog(#[source] Box<RequestError>),
     #[error(transparent)]
     Exec(Box<RequestError>),
-    #[error(
-        "could not stop the step; check whether the step's `runAsUser` differs from the pod's `runAsUser`"
-    )]
+    #[error("could not kill the step's process; check that the step and its pod have the same `runAsUser`")]
     KillFailed,
 }
