@@ -176,7 +176,7 @@ const CORPUS_HEADER: &str = "\
 
 The corpus is a set of simulation scenarios that reproduce known Kubernetes bugs. Each scenario is named after the upstream issue,
 pull request or KEP. By default, a corpus scenario reproduces its bug and fails. With `--fixed`, a corpus scenario applies the bug's
-fix and passes. [Reproduce a Kubernetes bug](../simulation/reproduce-a-bug.md) explains the output of `seaworthy simulate`.
+fix and passes. A separate guide explains [the output of `seaworthy simulate`](../simulation/reproduce-a-bug.md).
 
 ```sh
 seaworthy simulate k8s-69376 --seeds 2            # fails
@@ -184,10 +184,10 @@ seaworthy simulate k8s-69376 --seeds 2 --fixed    # passes
 seaworthy corpus k8s-69376 --seeds 2              # verifies both
 ```
 
-Scenarios with **simulated** controllers need only the `seaworthy` binary. Simulated controllers imitate the bug,
-but do not run the original Kubernetes code. Scenarios with **real** controllers run the original code of two Kubernetes versions,
-which you must [build first](../simulation/go-operators.md#run-the-real-kubernetes-controllers). Each file in `scenarios/corpus/`
-says how the scenario differs from the upstream bug report.
+The **simulated** controllers are built into `seaworthy`, so you need no other software. Simulated controllers imitate Kubernetes
+bugs without running Kubernetes code. Some scenarios run the **real** controller code of two Kubernetes versions, which you must
+[build first](../simulation/go-operators.md#run-the-real-kubernetes-controllers). Each scenario file in `scenarios/corpus/`
+describes its differences from the original Kubernetes bug report.
 
 ";
 

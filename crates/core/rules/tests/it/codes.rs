@@ -20,9 +20,10 @@ seaworthy check --list
 ```
 
 - A *layer* is the part of the cluster that a check covers, such as storage or networking.
-- A *stage* says when a finding is most likely to matter: in a new cluster (`provisioning`), as a cluster changes over time
-  (`drift`), when a dependency fails (`dependency`), or after an upgrade (`post-upgrade`).
-- `*.*` under \"Reads\" stands for custom resources. The check reads only the types that you may list and that have few objects.
+- A *stage* says when a problem usually appears. The stages are `provisioning` (in a new cluster), `drift` (as a cluster changes
+  over time), `dependency` (when a dependency fails) and `post-upgrade`.
+- `*.*` under \"Reads\" stands for custom resources. Seaworthy skips a custom resource type if it has too many objects, or if RBAC
+  forbids listing it.
 ";
 
 #[test]

@@ -8,8 +8,8 @@ const RULES_HEADER: &str = "\
 # Scenario rules
 
 The field `properties` of a [scenario file](../simulation/scenarios.md#properties) lists the conditions that a simulation must meet.
-Each condition (property) names a rule from this page or a finding code of a [check](checks.md). The field `kind` of a property says when
-the rule must be true:
+A condition can use a rule from this page or the finding code of a [check](checks.md). Each condition has a field `kind`, which
+says when the condition must be true:
 
 | Kind | The rule must be true |
 |---|---|
@@ -28,7 +28,7 @@ fn the_list_of_rules_is_up_to_date() {
         // Writing to a string cannot fail.
         let _ = write!(
             page,
-            "\n## {}\n\n{}. The default for this rule is `kind: {}`.\n",
+            "\n## {0}\n\n{1}. The rule `{0}` defaults to `kind: {2}`.\n",
             rule.name,
             capital(rule.summary),
             rule.kind

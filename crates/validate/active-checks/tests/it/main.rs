@@ -9,7 +9,7 @@ const HEAD: &str = "\
 
 `seaworthy check --active` tests a cluster by creating temporary objects, which Seaworthy deletes afterwards.
 This page lists what each active check tests and creates.
-[Run active checks](../guides/active-checks.md) explains how to use these checks.
+For instructions, see the [guide to active checks](../guides/active-checks.md).
 ";
 
 #[test]

@@ -7,8 +7,8 @@ const HEAD: &str = "\
 
 # Probe protocols
 
-This page lists the kinds of servers and devices that `seaworthy probe` can test. `seaworthy probe --list` prints the same list, and
-[Probe dependencies](../guides/probes.md) has examples.
+This page lists the kinds of servers and devices that `seaworthy probe` can test. To list the supported protocols in a
+terminal, run `seaworthy probe --list`. For examples, see the [guide to probes](../guides/probes.md).
 
 Put the options of a probe in the query string of the server's URL, as in `'kafka://bus.shop?brokers=3&tls=true'`.
 
