@@ -113,11 +113,17 @@ impl Command {
         }
     }
 
+    /// Returns the exit code, taking `--exit-zero` into account.
     fn exit_code(&self, report: &Report) -> u8 {
-        match self {
-            Self::Check(args) => args.publish.exit_code(report),
-            Self::Rehearse(args) => args.exit_code(report),
-            _ => report.verdict.exit_code,
+        let exit_zero = match self {
+            Self::Check(args) => args.publish.exit_zero,
+            Self::Rehearse(args) => args.exit_zero,
+            _ => false,
+        };
+        match report.verdict.exit_code {
+            1 if exit_zero && report.problems.is_empty() && report.verdict.counts.errors == 0 => 0,
+            1 if exit_zero => report::Verdict::CouldNotLook.exit_code(),
+            code => code,
         }
     }
 

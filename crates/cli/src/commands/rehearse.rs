@@ -14,7 +14,7 @@ use crate::sources::{SourceArgs, draft};
 use clap::Args;
 use redact::shell_word as word;
 use rehearse::{ClusterPart, Direction, LossyEviction, Plan};
-use report::{Chapter, Headline, ProblemKind, Report, Verdict};
+use report::{Chapter, Headline, ProblemKind};
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::io::IsTerminal;
@@ -121,21 +121,10 @@ pub(crate) struct RehearseArgs {
 
     /// Exit with code 0 even if the test finds problems that block the upgrade. Errors still give a nonzero exit code
     #[arg(long, conflicts_with = "live", help_heading = "Output")]
-    exit_zero: bool,
+    pub exit_zero: bool,
 
     #[command(flatten)]
     pub notify: NotifyArgs,
-}
-
-impl RehearseArgs {
-    /// Returns the exit code, taking `--exit-zero` into account.
-    pub(super) fn exit_code(&self, report: &Report) -> u8 {
-        match report.verdict.exit_code {
-            1 if self.exit_zero && report.problems.is_empty() && report.verdict.counts.errors == 0 => 0,
-            1 if self.exit_zero => Verdict::CouldNotLook.exit_code(),
-            code => code,
-        }
-    }
 }
 
 pub(super) fn run(args: &RehearseArgs, console: &Console) -> Result<CommandOutput, Failure> {

@@ -58,7 +58,7 @@ fn from_the_tarball(test_dir: &TestDir, tarball: &Path) {
     {
         assert!(here.join(file).is_file(), "{file} is missing");
     }
-    assert!(tool(&here, &["env", "-i", "./seaworthy", "trial"]).contains("POD_OOM_KILLED"));
+    assert!(tool(&here, &["env", "-i", "./seaworthy", "trial"]).contains("12 of 12 injected problems"));
     assert!(tool(&here, &["env", "-i", "./seaworthy", "explain", "OOMKilled"]).contains("How to fix:"));
 
     let manifest =

@@ -33,7 +33,11 @@ fn a_simulated_cluster_does_what_it_must_and_keeps_nothing_of_it() {
     for said in works.iter().chain(&["ACTIVE_POLICY_UNKNOWN_HERE", "Created and deleted"]) {
         assert!(ran.stdout.contains(said), "{said}: {}", ran.transcript());
     }
-    assert!(ran.stderr.contains("network: 2 pods on each"), "what it makes is said before: {}", ran.stderr);
+    assert!(
+        ran.stderr.contains("network: 1 Service, and 2 pods per node"),
+        "what it makes is said before: {}",
+        ran.stderr
+    );
     is_gone(&cluster, &ran.stderr, "in namespace ");
     let policies = ["check", "--active=policies", "--kubeconfig", "ship.yaml"];
     let severe = [&policies[..], &["--severity", "ACTIVE_POLICY_UNKNOWN_HERE=fail"]].concat();

@@ -158,5 +158,5 @@ fn the_clock_may_begin_when_the_dump_was_made() {
     running.terminate().exits(0);
     let refused = cli.run(["up", "--clock", "dump"]);
     assert_eq!(refused.code, Some(2));
-    assert!(refused.stderr.contains("no object has a timestamp"), "{}", refused.stderr);
+    assert!(refused.stderr.contains("no exported object has a timestamp"), "{}", refused.stderr);
 }

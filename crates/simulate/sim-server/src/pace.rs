@@ -97,7 +97,7 @@ mod tests {
         assert_eq!("3".parse(), Ok(Speed::Times(3.0)));
         for text in ["", "x", "0x", "-1x", "fast", "NaNx", "infx", "1e9x"] {
             let error = text.parse::<Speed>().expect_err(text);
-            assert!(error.to_string().contains("1x or 10x, or max, or step"), "{error}");
+            assert!(error.to_string().contains("such as `1x` or `10x`"), "{error}");
         }
     }
 

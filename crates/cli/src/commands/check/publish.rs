@@ -36,7 +36,7 @@ pub(in crate::commands) struct PublishArgs {
     /// Exit with code 0 even if the checks find failures, for example in a Kubernetes Job. Errors still give a nonzero
     /// exit code, except with --withdraw
     #[arg(long)]
-    exit_zero: bool,
+    pub exit_zero: bool,
 }
 
 fn parse_url(text: &str) -> Result<String, String> {
@@ -53,15 +53,6 @@ impl PublishArgs {
     /// Returns the first flag that publishes the result.
     pub(super) fn flag(&self) -> Option<&'static str> {
         self.reports.as_ref().map(|_| "--reports").or(self.push.as_ref().map(|_| "--push"))
-    }
-
-    /// Returns the exit code, taking `--exit-zero` into account.
-    pub(in crate::commands) fn exit_code(&self, report: &Report) -> u8 {
-        match report.verdict.exit_code {
-            1 if self.exit_zero && report.problems.is_empty() && report.verdict.counts.errors == 0 => 0,
-            1 if self.exit_zero => report::Verdict::CouldNotLook.exit_code(),
-            code => code,
-        }
     }
 
     /// Publishes a run, or withdraws the last one if `run` is `None`. Returns one result per destination.

@@ -45,8 +45,8 @@ fn a_matrix_that_overflows_or_is_empty_does_not_pass() {
     let huge: String = (0..64).map(|at| format!("a{at}: [1, 2], ")).collect();
     for (copies, code, message) in [
         (format!("matrix: {{{huge}}}"), 3, "the limit is 1000"),
-        ("matrix: {region: []}".to_owned(), 3, "matrix.region is empty"),
-        ("shards: {file: []}".to_owned(), 3, "shards.file is empty"),
+        ("matrix: {region: []}".to_owned(), 3, "`matrix.region` is empty"),
+        ("shards: {file: []}".to_owned(), 3, "`shards.file` is empty"),
         ("count: 0".to_owned(), 0, ""),
     ] {
         let spec = format!("{{steps: [{{parallel: {{{copies}, shell: exit 1}}}}]}}");
