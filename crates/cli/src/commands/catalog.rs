@@ -88,12 +88,12 @@ struct ShowArgs {
     #[arg(long)]
     rbac: bool,
 
-    /// The namespace in which the workflow will run
+    /// The namespace where you plan to run the workflow. The RBAC manifests that --rbac prints use this namespace
     #[arg(long, short, value_name = "NAME", default_value = "default", requires = "rbac")]
     namespace: String,
 
-    /// Set a workflow parameter for --rbac. The required RBAC roles depend on the parameters, so use the same values as
-    /// when you run the workflow. Can be repeated
+    /// Set a workflow parameter. The parameters affect which RBAC roles --rbac prints, so pass the values that you will
+    /// run the workflow with. Can be repeated
     #[arg(long, value_name = "NAME=VALUE", value_parser = workflow::parse_pair, requires = "rbac")]
     config: Vec<(String, String)>,
 

@@ -72,8 +72,9 @@ pub(crate) struct CheckArgs {
     #[command(flatten)]
     selection: SelectionArgs,
 
-    /// Report only these checks, finding codes or Kubernetes reasons, separated by commas. Example:
-    /// pod-health,ROUTE_NO_ENDPOINTS,OOMKilled. To see all checks and codes, use --list
+    /// Report only the findings that match these names, separated by commas. A name can be a check (`pod-health`), a
+    /// finding code (`ROUTE_NO_ENDPOINTS`) or a Kubernetes status reason (`OOMKilled`). To see all checks and codes,
+    /// use --list
     #[arg(
         long,
         value_name = "CHECK|CODE",
@@ -94,8 +95,8 @@ pub(crate) struct CheckArgs {
     )]
     layer: Vec<Layer>,
 
-    /// Run only the checks for these stages of a cluster's life. For example, post-upgrade selects the checks to run
-    /// after an upgrade. Separate the names with commas
+    /// Run only the checks for these cluster lifecycle stages, separated by commas. For example, `post-upgrade` selects
+    /// the checks to run after an upgrade
     #[arg(
         long,
         value_name = "STAGE",
@@ -120,8 +121,8 @@ pub(crate) struct CheckArgs {
     #[command(flatten)]
     waivers: WaiverArgs,
 
-    /// An earlier export of the cluster's objects, for counting recent container restarts. Without this option,
-    /// Seaworthy can only estimate the number of recent restarts
+    /// A file or directory with an earlier export of the cluster's objects. Seaworthy uses the export to count recent
+    /// container restarts. Without an export, the count is an estimate
     #[arg(long, value_name = "PATH", help_heading = "Checks")]
     previous: Option<PathBuf>,
 

@@ -102,7 +102,7 @@ Examples:
   # Print the object counts as JSON
   seaworthy copy show prod.tar.gz --format json")]
 struct ShowArgs {
-    /// The archive of cluster objects to read, from `seaworthy copy take`
+    /// The archive of cluster objects to read. To make an archive, run `seaworthy copy take`
     #[arg(value_name = "FILE")]
     copy: PathBuf,
 }
@@ -120,13 +120,13 @@ Examples:
   # Copy a live cluster and rename its objects in one step
   seaworthy copy rename --context prod --map names.yaml -o stage.tar.gz")]
 struct RenameArgs {
-    /// The YAML file that maps old names to new names. The file has `kind: Names` and a list `names: [{from: OLD, to:
-    /// NEW}]`
+    /// The YAML file that lists the names to replace in the copied objects. The file must contain `kind: Names` and
+    /// `names: [{from: OLD, to: NEW}]`
     #[arg(long, value_name = "FILE")]
     map: PathBuf,
 
-    /// Include the values of Secrets in the new archive. You need this option only if the input is a live cluster or
-    /// manifests. If the input is an archive, its Secret values are always included
+    /// Include the values of Secrets when reading a live cluster or manifests. Secret values from an input archive are
+    /// included even without this option
     #[arg(long)]
     secrets: bool,
 
@@ -180,7 +180,7 @@ Examples:
   # Also copy the data of PVCs with your own commands
   seaworthy copy load prod.tar.gz --context staging --data data.yaml")]
 struct LoadArgs {
-    /// The archive of objects to create in the cluster, from `seaworthy copy take`
+    /// The archive with the objects to create in the cluster. To make an archive, run `seaworthy copy take`
     #[arg(value_name = "FILE")]
     copy: PathBuf,
 
@@ -192,12 +192,12 @@ struct LoadArgs {
     #[arg(long, value_name = "FILE")]
     kubeconfig: Option<PathBuf>,
 
-    /// Also copy the data in PVCs. Pass a YAML file (`kind: Data`) that lists the commands to export and import the
-    /// data of each PVC
+    /// Also copy the data in PVCs. Pass a YAML file with `kind: Data`. For each PVC, the file lists the commands that
+    /// export and import the data
     #[arg(long, value_name = "FILE")]
     data: Option<PathBuf>,
 
-    /// How long to wait for the loaded workloads to become ready. If a workload is not ready in time, the exit code is
+    /// How long to wait for the copied workloads to become ready. If a workload is not ready in time, the exit code is
     /// 1
     #[arg(long, value_name = "DURATION", default_value = "5m", value_parser = parse_duration)]
     timeout: Duration,
@@ -220,12 +220,13 @@ Examples:
   # Compare an archive with a live cluster
   seaworthy copy diff prod.tar.gz staging")]
 struct DiffArgs {
-    /// The first cluster to compare, such as production. Pass an archive, exported objects or a kubeconfig context
+    /// The first cluster to compare, such as production. Pass a kubeconfig context, a file of exported objects, or an
+    /// archive made by `seaworthy copy take`
     #[arg(value_name = "ONE")]
     one: String,
 
-    /// The second cluster to compare: your test cluster, such as staging. Pass an archive, exported objects or a
-    /// kubeconfig context
+    /// The second cluster to compare, such as staging. Pass a kubeconfig context, a file of exported objects, or an
+    /// archive made by `seaworthy copy take`
     #[arg(value_name = "OTHER")]
     other: String,
 

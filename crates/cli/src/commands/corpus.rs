@@ -34,21 +34,22 @@ pub(crate) struct CorpusArgs {
     #[arg(value_name = "NAME")]
     names: Vec<String>,
 
-    /// Select only the bug scenarios that use simulated controllers. These scenarios run without Go
+    /// Select only the bug scenarios that use simulated controllers. You do not need Go installed to run these
+    /// scenarios
     #[arg(long)]
     models: bool,
 
-    /// Test that each built-in bug appears without its fix and disappears with its fix. The test runs once per random
-    /// seed. For example, 20 uses seeds 1 to 20, and 5..8 uses seeds 5, 6 and 7
+    /// Run each built-in bug scenario with and without the bug fix, and check that the bug appears only without the
+    /// fix. Pass the random seeds to use: `20` means seeds 1 to 20, and `5..8` means seeds 5, 6 and 7
     #[arg(long, value_name = "N|A..B", value_parser = super::simulate::seeds)]
     seeds: Option<Range<u64>>,
 
-    /// Benchmark the search strategies of `seaworthy explore`: measure how quickly each strategy finds the built-in
-    /// bugs without hints. RUNS is the maximum number of simulated runs per search
+    /// Measure how quickly each search strategy of `seaworthy explore` finds the known bugs in the built-in scenarios.
+    /// Each search stops after at most RUNS simulated runs
     #[arg(long, value_name = "RUNS", value_parser = clap::value_parser!(u64).range(1..))]
     search: Option<u64>,
 
-    /// The time limit for one strategy to find one known bug. Requires --search
+    /// How long each search strategy may look for each known bug in the --search benchmark
     #[arg(long, value_name = "DURATION", default_value = "15s", requires = "search", value_parser = crate::sources::parse_duration)]
     budget: Duration,
 }

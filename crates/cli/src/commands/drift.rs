@@ -56,8 +56,8 @@ pub(crate) struct DriftArgs {
     #[arg(value_name = "DECLARED")]
     declared: Vec<PathBuf>,
 
-    /// Compare the cluster with an earlier snapshot. To create a snapshot, run `seaworthy copy take` or `kubectl get -o
-    /// yaml --show-managed-fields`
+    /// Show what changed in the cluster since this snapshot was saved. To save a snapshot, use `seaworthy copy take`.
+    /// You can also save the output of `kubectl get -o yaml --show-managed-fields`
     #[arg(long, value_name = "PATH", conflicts_with = "declared")]
     since: Option<PathBuf>,
 

@@ -45,12 +45,13 @@ Examples:
 #[derive(Args, Debug)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
 pub(crate) struct ExploreArgs {
-    /// What to test for bugs. Pass a scenario file, the name of a built-in scenario, or your compiled operator
-    /// (guest:OPERATOR.wasm). To test a simulated copy of your cluster, omit this argument and pass --context or -f
+    /// The scenario to test for bugs: a file or the name of a built-in scenario. To test your compiled operator, pass
+    /// `guest:` followed by the path of its .wasm file. To test a simulated copy of your cluster, pass --context or -f
+    /// instead
     #[arg(value_name = "TARGET")]
     pub target: Option<String>,
 
-    /// How long to search for bugs [default: 1m, unless --runs is given]
+    /// How long to search for bugs. If you pass neither --budget nor --runs, the search takes 1 minute
     #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
     budget: Option<Duration>,
 
@@ -62,17 +63,17 @@ pub(crate) struct ExploreArgs {
     #[arg(long, value_name = "NAME", value_delimiter = ',', value_parser = STRATEGIES)]
     strategy: Vec<String>,
 
-    /// The kinds of failures to inject into the simulated cluster [default: all kinds except `changeField`]
+    /// The kinds of failures to inject into the simulated cluster. The default is all kinds except `changeField`, which
+    /// corrupts a field in etcd
     #[arg(long, value_name = "KIND", value_delimiter = ',', value_parser = PossibleValuesParser::new(fault_names()))]
     faults: Vec<String>,
 
-    /// The processes to inject failures into. By default, Seaworthy injects failures into your operator. If you test no
-    /// operator, the default is the controller managers and schedulers
+    /// The simulated processes to inject failures into [default: your operator in an operator test; the controller
+    /// managers and schedulers in other tests]
     #[arg(long, value_name = "NAME", value_delimiter = ',')]
     process: Vec<String>,
 
-    /// Search for bugs without using the failures that the scenario file lists. Seaworthy chooses which failures to
-    /// inject
+    /// Ignore the failures that the scenario file lists, and let Seaworthy choose which failures to inject
     #[arg(long)]
     blind: bool,
 
@@ -112,8 +113,8 @@ pub(crate) struct ExploreArgs {
     #[arg(long, value_name = "FORMAT", help_heading = "Output")]
     format: Option<Format>,
 
-    /// The directory for the results. To print the report, pass a format name instead, as in -o json. For a directory
-    /// named json, pass -o ./json [default: seaworthy-explore/NAME]
+    /// The directory to save the results in. A format name, as in `-o json`, prints the report in that format instead.
+    /// To use a directory named json, write `-o ./json` [default: seaworthy-explore/NAME]
     #[arg(long, short, value_name = "DIR|FORMAT", help_heading = "Output")]
     output: Option<PathBuf>,
 }

@@ -31,7 +31,7 @@ Examples:
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct VerifyArgs {
-    /// Workflow files or directories
+    /// The workflow files to verify, or directories that contain workflow files
     #[arg(value_name = "PATH", default_value = "catalog")]
     paths: Vec<PathBuf>,
 

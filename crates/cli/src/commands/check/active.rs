@@ -28,7 +28,7 @@ pub(super) struct ActiveArgs {
     )]
     active: Vec<String>,
 
-    /// The Seaworthy container image for the temporary test pods (--active). The cluster's nodes must be able to pull
+    /// The Seaworthy container image for the test pods that --active creates. The cluster's nodes must be able to pull
     /// the image
     #[arg(long, value_name = "NAME", default_value = concat!("seaworthy:", env!("CARGO_PKG_VERSION")))]
     image: String,

@@ -14,11 +14,12 @@ use std::time::Duration;
 #[derive(Args, Debug)]
 #[command(next_help_heading = "Publishing", group(ArgGroup::new("places").multiple(true).conflicts_with("watch")))]
 pub(in crate::commands) struct PublishArgs {
-    /// Store the findings in the cluster as Report objects (OpenReports API) with this name, one Report per namespace
+    /// Store the findings in the cluster, in one Report object (OpenReports API) per namespace. Each Report is named
+    /// NAME
     #[arg(long, value_name = "NAME", value_parser = parse_name, group = "places", conflicts_with = "manifests")]
     reports: Option<String>,
 
-    /// Set this ClusterRole as the owner of the published Report objects (--reports). Kubernetes deletes the Reports
+    /// Make this ClusterRole the owner of the Report objects that --reports creates. Kubernetes deletes the Reports
     /// when the ClusterRole is deleted
     #[arg(long, value_name = "NAME", requires = "reports")]
     reports_owner: Option<String>,
@@ -33,8 +34,8 @@ pub(in crate::commands) struct PublishArgs {
     #[arg(long, requires = "places")]
     pub withdraw: bool,
 
-    /// Exit with code 0 even if the checks find failures, for example in a Kubernetes Job. Errors still give a nonzero
-    /// exit code, except with --withdraw
+    /// Exit with code 0 even if the checks find failures. If Seaworthy itself has an error, the exit code is still
+    /// nonzero. With --withdraw, a failed deletion also exits with code 0
     #[arg(long)]
     pub exit_zero: bool,
 }

@@ -31,13 +31,13 @@ const WORKLOADS: [&str; 8] = [
 pub(super) struct SelectionArgs {
     /// Report only on these objects, the objects that they own or use, and the causes of their findings
     ///
-    /// Select objects with the syntax of kubectl get, such as "deploy/cart svc/cart", "deploy cart checkout" or
+    /// Name the objects as you would for `kubectl get`, such as "deploy/cart svc/cart", "deploy cart checkout" or
     /// "deploy,sts". Seaworthy looks in all namespaces unless you pass --namespace.
     #[arg(value_name = "TYPE[/NAME]", conflicts_with = "active")]
     objects: Vec<String>,
 
-    /// Report only on objects that match this label selector, such as app=cart,tier!=db. Objects that a matching object
-    /// owns or uses are included too
+    /// Report only on objects that match this label selector, such as `app=cart,tier!=db`. If a matching object owns or
+    /// uses other objects, the report includes those objects too
     #[arg(long, short = 'l', value_name = "LABELS", value_parser = parse_selector, conflicts_with = "active")]
     selector: Option<LabelSelector>,
 

@@ -17,22 +17,21 @@ const PROGRAMS: &str = "/programs";
 #[derive(Args, Debug)]
 #[command(next_help_heading = "Distributed search")]
 pub(super) struct JobArgs {
-    /// Print the manifest of a Kubernetes Indexed Job that runs the bug search on several pods at once. The limits
-    /// --budget and --runs apply to each pod separately
+    /// Print a manifest for running the bug search as a Kubernetes Indexed Job with several pods. Each pod gets the
+    /// full --budget and --runs limits
     #[arg(long, conflicts_with_all = ["shard", "merge"])]
     pub(super) job: bool,
 
-    /// The number of parallel pods in the Job manifest (--job)
+    /// The number of parallel pods in the Kubernetes Job that --job prints
     #[arg(long, value_name = "N", default_value_t = 4, requires = "job", value_parser = clap::value_parser!(u32).range(1..=10_000))]
     pods: u32,
 
-    /// The Seaworthy container image to use in the Job manifest (--job)
+    /// The Seaworthy container image for the Kubernetes Job that --job prints
     #[arg(long, value_name = "IMAGE", requires = "job", default_value = concat!("seaworthy:", env!("CARGO_PKG_VERSION")))]
     image: String,
 
-    /// Run part number N of a bug search that is split across machines. Give each machine a different N, so that each
-    /// machine tries different random seeds. Each part prints its result and exits with code 0. Combine the results
-    /// with --merge
+    /// Run one part of a bug search that you split across machines. Give each machine a different part number N. Each
+    /// part prints its result and exits with code 0. To combine the results, use --merge
     #[arg(long, value_name = "N", conflicts_with = "merge", value_parser = clap::value_parser!(u32).range(0..10_000))]
     pub(super) shard: Option<u32>,
 

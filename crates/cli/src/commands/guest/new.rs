@@ -23,8 +23,8 @@ Examples:
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct NewArgs {
-    /// The file or directory with the operator's manifests, or - for stdin. If the directory or its subdirectory
-    /// `default` contains a kustomization, Seaworthy builds the kustomization
+    /// The file or directory with the operator's manifests, or `-` for stdin. Seaworthy builds a kustomization if it
+    /// finds one in PATH or in PATH/default
     #[arg(value_name = "PATH", default_value = "config")]
     manifests: PathBuf,
 
@@ -32,22 +32,22 @@ pub(super) struct NewArgs {
     #[arg(long, value_name = "NAME")]
     deployment: Option<String>,
 
-    /// The file with sample objects for your operator to reconcile. By default, Seaworthy uses a file from the
-    /// `samples` subdirectory of the manifests. If there is no such file, Seaworthy generates a minimal object from a
-    /// CRD
+    /// The file with sample objects for your operator to reconcile [default: a file in the `samples` subdirectory of
+    /// the manifests]. Without any sample file, Seaworthy generates a minimal object from a CRD
     #[arg(long, value_name = "FILE")]
     sample: Option<PathBuf>,
 
-    /// Keep the values of Secrets; by default they are replaced with "redacted"
+    /// Keep the values of the Secrets in the operator's manifests. By default, the copied values are replaced with
+    /// "redacted"
     #[arg(long)]
     secrets: bool,
 
-    /// The operator's WebAssembly file, from seaworthy guest build
+    /// Your operator, compiled to a WebAssembly file. To create the file, run `seaworthy guest build`
     #[arg(long, value_name = "FILE", default_value = "operator.wasm")]
     program: String,
 
-    /// The scenario file to write. For a file NAME.yaml, the operator's manifests are copied to NAME.objects.yaml in
-    /// the same directory
+    /// The scenario file to write. Seaworthy also copies the operator's manifests to a second file: for example,
+    /// scenario.objects.yaml next to scenario.yaml
     #[arg(long, short, value_name = "FILE", default_value = "scenario.yaml")]
     out: PathBuf,
 }

@@ -36,7 +36,7 @@ pub(super) struct TestArgs {
     #[arg(value_name = "PACKAGE", default_value = ".")]
     package: String,
 
-    /// Run only the tests whose names match, as with go test -run
+    /// Run only the Go tests whose names match this pattern, like `go test -run`
     #[arg(long, value_name = "PATTERN", default_value = "")]
     run: String,
 
