@@ -70,7 +70,7 @@ ACTIVE_POLICY_NOT_ENFORCED:
     - Verify the change with `seaworthy check --active=policies`.
 
 ACTIVE_POLICY_UNKNOWN_HERE:
-  meaning: a test shows that the cluster cannot enforce NetworkPolicies; the cluster has none yet
+  meaning: the cluster has no NetworkPolicies yet, and would not enforce them if you created some
   example: 'NetworkPolicy *: NetworkPolicies are not enforced: denied ingress and egress connections succeeded'
   causes:
     - The CNI plugin does not support NetworkPolicies, or enforcement is turned off.

@@ -9,7 +9,7 @@ FIXTURE_MISSING:
     - Create `NAME.fixtures.yaml` with a list `fixtures` that has at least one fixture of each of the three kinds.
 
 FIXTURE_DIFFERS:
-  meaning: a test case (fixture) of a Test Workflow gave an unexpected result
+  meaning: a Test Workflow did not give the result that one of its test cases expects
   example: 'TestWorkflow dns-health: fixture "healthy": the test case expected the workflow to pass, but the workflow exited with code 1'
   causes:
     - The workflow fails on a healthy cluster, or passes on a broken one.
@@ -66,7 +66,7 @@ INSTALLS_WHILE_IT_RUNS:
     - Use an image that already contains the tool, and pin the image by its digest.
 
 TEMPLATE_UNKNOWN:
-  meaning: a Test Workflow uses a template that is missing from the verified files
+  meaning: a Test Workflow uses a TestWorkflowTemplate that is not in the files that you gave to Seaworthy
   example: 'TestWorkflow load-test: spec.steps[0].use: unknown template "k6-run"; did you mean "k6-runs"?'
   causes:
     - The name of the template is misspelled.
@@ -110,7 +110,7 @@ IMAGE_INVALID:
     - Correct `image`. Each path component consists of lowercase letters and digits, separated by `.`, `_` or `-`.
 
 IMAGE_FROM_ELSEWHERE:
-  meaning: a Test Workflow step uses an image from a repository that Seaworthy does not allow
+  meaning: the image of a Test Workflow step is not from one of Seaworthy's allowed image repositories
   example: 'TestWorkflow dns-health: spec.container.image: image "example.com/tools@sha256:d4741bd7…" is not from an allowed repository'
   causes:
     - The catalog accepts images only from a fixed list of repositories, such as `docker.io/library/` and `gcr.io/distroless/`.

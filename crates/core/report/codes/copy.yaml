@@ -1,5 +1,5 @@
 COPY_DIFFERS:
-  meaning: two compared clusters differ, so the same upgrade may give different results on them
+  meaning: two clusters differ, so an upgrade that works on one cluster may fail on the other
   example: 'PDBs: only in prod: shop/billing'
   causes:
     - The clusters have different versions, node images, webhooks, CRDs, classes, PDBs or workloads.
@@ -9,7 +9,7 @@ COPY_DIFFERS:
     - Or rehearse on a simulated copy of production with `seaworthy rehearse --to VERSION --context prod --controllers model`.
 
 COPY_SECRETS_REDACTED:
-  meaning: Secrets were created with placeholder values, because the cluster archive lacks the real values
+  meaning: Secrets were copied to a cluster with dummy values, because the real values were not exported
   example: 'Secret shop/login: the copy has no secret values, so 3 Secrets got the placeholder "redacted"'
   causes:
     - The copy was taken without `--secrets`, or it was anonymized.

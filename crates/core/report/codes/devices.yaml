@@ -9,7 +9,7 @@ DEVICES_LOST:
     - Check the driver on the node, for example with `nvidia-smi`. Drain the node before you reset or replace the device.
 
 DEVICES_NOT_ADVERTISED:
-  meaning: a node has more NVIDIA GPUs than it offers to pods
+  meaning: some or all of the NVIDIA GPUs installed in a node are not available to pods
   example: 'Node gpu-2: node has 8 GPUs, but advertises 0 nvidia.com/gpu to pods'
   causes:
     - The NVIDIA device plugin is not running on the node, for example because it does not tolerate a taint.

@@ -1,5 +1,5 @@
 RIGHTS_WIDENED:
-  meaning: an RBAC role or binding grants more permissions than its manifest
+  meaning: an RBAC role or binding grants permissions that are not in its manifest or an earlier snapshot
   example: 'ClusterRole reader: the role now allows get on secrets'
   causes:
     - Permissions were added by hand, for example during an incident, and were not removed.
@@ -9,7 +9,7 @@ RIGHTS_WIDENED:
     - Remove the extra rules or subjects, or add them to the source manifest.
 
 POLICY_WEAKENED:
-  meaning: a webhook, quota, policy, PDB or Pod Security level was weakened or deleted
+  meaning: a protection, such as a PDB, quota or admission webhook, was deleted or made less strict
   example: 'Namespace shop: metadata.labels["pod-security.kubernetes.io/enforce"] is "privileged" (declared as "restricted")'
   causes:
     - A policy was relaxed or deleted to unblock a deployment, and was not restored.
@@ -48,7 +48,7 @@ OBJECT_CHANGED:
     - To revert it, run `kubectl apply -f FILE`. A field that was added by hand may have to be removed with `kubectl edit`.
 
 OBJECT_NEW:
-  meaning: an object exists in the cluster, but not in the earlier snapshot that was passed to --since
+  meaning: an object is in the cluster now, but was not in an earlier snapshot of the cluster
   example: 'ConfigMap shop/debug: the object is not in the earlier snapshot'
   causes:
     - The object was created by hand, or by a deployment after the snapshot.

@@ -29,7 +29,7 @@ GATEWAY_GRANT_MISSING:
     - Create a ReferenceGrant in the Service's namespace. List the route's kind and namespace in `spec.from`, and the Service in `spec.to`.
 
 GATEWAY_LISTENER_BROKEN:
-  meaning: a Gateway listener is not Accepted, is not Programmed, or has a conflict or an invalid reference
+  meaning: the status of a Gateway listener shows an error, such as a port conflict or a missing Secret
   reasons: [InvalidCertificateRef, HostnameConflict, ProtocolConflict, PortUnavailable]
   example: 'Gateway edge/public: listener "https": condition ResolvedRefs has been False for 60m (InvalidCertificateRef): Secret edge/tls not found'
   causes:

@@ -131,7 +131,7 @@ POD_NOT_READY:
   parameters: [not-ready-grace]
 
 POD_NOT_SCHEDULED:
-  meaning: a pod is Pending, because its scheduler has not processed the pod or has reported an error
+  meaning: a pod is Pending, because the scheduler has not tried to schedule it or had an error
   reasons: [Pending, SchedulerError]
   example: 'Pod ml/train-0: pod has been Pending for 30m: scheduler "volcano" has not tried to schedule it'
   causes:
@@ -170,7 +170,7 @@ POD_READINESS_GATE:
   parameters: [not-ready-grace]
 
 POD_REJECTED:
-  meaning: the kubelet rejects the pods of a workload, because a device or resource is missing
+  meaning: the kubelet rejects a workload's pods, for example because the node lacks CPU, memory or a GPU
   reasons: [UnexpectedAdmissionError, OutOfcpu, OutOfmemory, OutOfpods]
   example: 'Pod ml/train-5d8f-x2x: the kubelet on node gpu-1 rejected the pod (3 pods affected): UnexpectedAdmissionError: no healthy devices present'
   causes:
@@ -246,7 +246,7 @@ POD_UNSCHEDULABLE:
   parameters: [scheduling-grace, not-ready-grace]
 
 POD_WAITING:
-  meaning: a container is stuck in the Waiting state for an uncommon reason
+  meaning: a container is stuck in the Waiting state with a rare reason, such as ContainerStatusUnknown
   example: 'Pod shop/web-5d8f-x2x: container "app" has been in ContainerStatusUnknown for 30m'
   causes:
     - The kubelet, the container runtime or a virtual node provider reports a less common waiting reason.

@@ -1,5 +1,5 @@
 SERVER_NAME_UNKNOWN:
-  meaning: the host name of the tested server does not resolve, or lacks the requested type of DNS record
+  meaning: DNS has no IP address, or no record of the requested type, for the tested host name
   example: 'Server postgres://app@db.shop/orders: DNS lookup failed: no IP address found for db.shop'
   causes:
     - The host name is misspelled, or the Service or DNS record was deleted.
@@ -79,7 +79,7 @@ SERVER_LOGIN:
     - Check the user and the access rules on the server, such as `pg_hba.conf`.
 
 SERVER_ANSWER:
-  meaning: the tested server returns an error, or its response does not match the option --expect
+  meaning: the tested server returns an error, or a response other than the one you set with --expect
   example: 'Server https://shop.example/health: query failed: the server returned HTTP 503 Service Unavailable'
   causes:
     - The application or one of its dependencies is failing.
@@ -204,7 +204,7 @@ SERVER_MEMBERS:
     - Check that NetworkPolicies allow traffic between the members.
 
 SERVER_CLOCK:
-  meaning: the object store's clock differs from the local clock by more than 5 minutes
+  meaning: the clocks of the tested S3 server and the local machine differ by more than 5 minutes
   example: 'Server s3://KEY@minio.shop:9000/backups: the server''s clock differs from the local clock by 7 minutes'
   causes:
     - Time synchronization is not running on the client or on the server.
@@ -212,7 +212,7 @@ SERVER_CLOCK:
     - Check both machines with `timedatectl`, and enable NTP. S3 rejects signed requests when the difference exceeds 15 minutes.
 
 SERVER_CONTRACT:
-  meaning: an API does not match its OpenAPI document, or the document has a breaking change
+  meaning: an API does not match its OpenAPI specification, or the specification has a breaking change
   example: 'Server openapi:https://api.shop/openapi.json: GET /orders/{id} was removed'
   causes:
     - A new version removed an operation or a field, changed a type, or added a required parameter.
@@ -241,7 +241,7 @@ SERVER_WRITES_LOST:
     - Or allow failover only to a replica that is fully caught up.
 
 SERVER_WRITES_PAUSED:
-  meaning: the tested database paused writes for too long (the option --pause-max sets the limit)
+  meaning: the tested database accepted no writes for longer than the limit set by --pause-max
   example: 'Server postgres://app@db.shop/orders: the database accepted no writes for 48 seconds (--pause-max is 30 seconds)'
   causes:
     - Detecting the failure and promoting a replica took too long.
@@ -263,7 +263,7 @@ DEVICE_UNUSABLE:
     - Drain the node, then reset or replace the GPU.
 
 DEVICE_SLOW:
-  meaning: a GPU is more than 15% slower than the median of the machine's GPUs of the same model
+  meaning: a GPU is over 15% slower than the median for identical GPUs in the same machine
   example: 'Device 1 (NVIDIA H100): the GPU test took 40% longer than the median of this GPU model'
   causes:
     - The GPU is throttled because of its temperature or power limit.

@@ -9,7 +9,7 @@ UPGRADE_RESTARTS_PODS:
     - If you cannot avoid the restart, upgrade the control plane in a maintenance window.
 
 UPGRADE_PROGRAM_FAILS:
-  meaning: the new version of a control plane component crashes when it processes the cluster's objects
+  meaning: after the upgrade, an existing object in the cluster makes a control plane component crash
   example: 'Component kube-controller-manager: crashes in Kubernetes 1.36.1 because of Service shop/db: panic: index out of range [0] with length 0'
   causes:
     - The new version has a bug that an old object triggers. The controller manager of 1.36.1 crashes on a Service without `ipFamilies` (kubernetes#138735).
@@ -19,7 +19,7 @@ UPGRADE_PROGRAM_FAILS:
     - Or change or delete the objects that the finding names before the upgrade.
 
 UPGRADE_BREAKS_RULE:
-  meaning: during the upgrade, a volume is used on two nodes or a StatefulSet pod runs twice
+  meaning: during the upgrade, two nodes use the same volume, or two copies of a StatefulSet pod run
   example: 'Pod shop/db-0: property one-pod-per-statefulset-identity is violated in step "node worker-2": 2 running (allowed: 1)'
   causes:
     - A step or a fault in the plan force-deletes a pod or a Node while the machine still runs the containers.
@@ -63,7 +63,7 @@ UPGRADE_TEST_FAILED:
     - Print the steps of the test with `seaworthy rehearse --to VERSION --context NAME --plan-only`.
 
 UPGRADE_NO_WAY_BACK:
-  meaning: a rollback of the upgrade loses objects or fields, or the add-ons cannot be rolled back
+  meaning: rolling back the upgrade would lose objects or fields, or would fail for an add-on
   example: 'CSIDriver new: a rollback after step "add-ons to 1.36" drops the field spec.preventPodSchedulingIfMissing'
   causes:
     - After the upgrade, a controller or an add-on writes a kind or a field that the old API server does not know.
@@ -103,7 +103,7 @@ UPGRADE_DATA_LOST:
     - 'To stop before such an eviction, set `emptyDirData: stop` in the plan.'
 
 UPGRADE_EVICTION_REFUSED:
-  meaning: a cluster upgrade stopped before an eviction, because a pod or its data would be lost
+  meaning: a cluster upgrade stopped, because draining a node would permanently delete a pod or its data
   example: 'Pod shop/debug: was not evicted, because the plan has `unmanagedPods: stop`; after an eviction, the pod has no controller and is not recreated'
   causes:
     - 'The plan has `unmanagedPods: stop`, and a pod without a controller runs on a node to be drained.'
@@ -113,7 +113,7 @@ UPGRADE_EVICTION_REFUSED:
     - 'Or allow the eviction with `unmanagedPods: evict` or `emptyDirData: delete` in the plan.'
 
 UPGRADE_NEW_ERRORS:
-  meaning: after an upgrade step on a real cluster, a component logs errors that it did not log before
+  meaning: a component of a real cluster logs new kinds of errors after an upgrade step
   example: 'Node worker-2: logs 2 new kinds of errors since the upgrade to 1.36'
   causes:
     - The new version does not accept a setting, or does not work with the container runtime, the CNI plugin or a CSI driver.

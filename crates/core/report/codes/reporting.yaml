@@ -1,5 +1,5 @@
 WAIVER_EXPIRED:
-  meaning: a known problem still exists, and its temporary exception (waiver) has expired
+  meaning: a problem was accepted until a set date, but that date has come and the problem still exists
   example: 'Waiver POD_CRASH_LOOP of Deployment shop/*: the waiver expired on 2026-12-31, but the finding is still present (reason: being migrated)'
   causes:
     - The `until` date of an entry in the `--waivers` file has been reached, and the problem was not fixed.
@@ -8,7 +8,7 @@ WAIVER_EXPIRED:
     - If the finding is still acceptable, set a later `until` date.
 
 COULD_NOT_LOOK:
-  meaning: a scheduled or published check is incomplete, because it could not read some objects
+  meaning: a scheduled or published report is incomplete, because reading from the Kubernetes API failed
   example: 'route-health: secrets could not be read: forbidden (403); cannot check the certificate in Secret shop/shop-tls'
   causes:
     - The ServiceAccount lacks the RBAC permission to list a resource.
@@ -18,7 +18,7 @@ COULD_NOT_LOOK:
     - Run the command manually with `-v` to see the full error.
 
 NOT_JUDGED:
-  meaning: a check did not read some Kubernetes resources, so it skipped the rules for them
+  meaning: Seaworthy did not read a resource type, such as Secrets, so objects of that type were not checked
   example: 'route-health: secrets were not read, so the rules that need them were skipped'
   causes:
     - The check ran with `--without-secrets`, so certificates and references to Secrets were not checked.

@@ -51,7 +51,7 @@ ROUTE_PORT_UNSERVED:
     - For a manually managed EndpointSlice, use the same port name as in the Service.
 
 ROUTE_RESOURCE_MISSING:
-  meaning: the object in backend.resource of an Ingress route does not exist
+  meaning: the field backend.resource of an Ingress refers to an object that does not exist
   example: 'Ingress shop/front: shop.example.com/static: backend StorageBucket "assets" not found'
   causes:
     - The object was deleted, or is in a different namespace than the Ingress.

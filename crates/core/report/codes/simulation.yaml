@@ -11,7 +11,7 @@ PROPERTY_VIOLATED:
     - For a built-in scenario, apply the known fix with `seaworthy simulate NAME --fixed`.
 
 PROPERTY_NEVER_REACHED:
-  meaning: a rule (property) in a scenario file was not tested, because it applied in no simulated run
+  meaning: a rule in a scenario file was not tested, because the situation it describes never occurred
   example: 'Scenario mine: property one-daemon-pod-per-node was not tested: nothing that it applies to occurred in 20 runs'
   causes:
     - The scenario creates no object of the kind that the property checks.
@@ -23,7 +23,7 @@ PROPERTY_NEVER_REACHED:
     - 'For `kind: sometimes`, run more seeds with `--seeds`.'
 
 PROPERTY_UNDECIDED:
-  meaning: a simulation ended too early to verify a rule (property) from its scenario file
+  meaning: a simulation ended before Seaworthy could tell whether a rule in the scenario file was met
   example: 'Scenario mine: the run ended before property replicas-converge was decided (in 2 of 20 runs, first with seed 4)'
   causes:
     - The run was aborted before the deadline of an `eventually` property.
@@ -33,7 +33,7 @@ PROPERTY_UNDECIDED:
     - Increase `deadlines.runLength` in the scenario, or remove it so that Seaworthy computes the length.
 
 FAULT_NEVER_FIRED:
-  meaning: a scenario file defines a fault to inject, but the fault never affected the simulation
+  meaning: a failure that the scenario file should inject never occurred during the simulation
   example: 'Scenario mine: fault idle had no effect in 20 runs'
   causes:
     - No request or watch event of the fault's `client` and `resource` occurred while the fault was active.
@@ -67,7 +67,7 @@ PROGRAM_FAILED:
     - Fix the controller, rebuild it with `seaworthy guest build`, and run the same seed again.
 
 UNEXPECTED_RESULT:
-  meaning: the result of a simulation differs from the expected result in its scenario file
+  meaning: a simulation did not give the result that its scenario file expects
   example: 'Scenario mine: measurement peakPods is 200, but the scenario expects 300 (in 20 of 20 runs, first with seed 1)'
   causes:
     - The controller behaves differently than when the scenario was written.

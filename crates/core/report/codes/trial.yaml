@@ -47,7 +47,7 @@ REPLICASET_RUNAWAY:
     - To see the bug step by step, run `seaworthy simulate k8s-129795`.
 
 PLANTED_DEFECT_MISSED:
-  meaning: Seaworthy injected a problem into its demo cluster, but no check reported the problem
+  meaning: Seaworthy failed to detect a problem that it had deliberately created in its demo cluster
   example: 'Deployment shop/cart: the injected fault memory-leak should cause POD_OOM_KILLED, but no check reported it'
   causes:
     - A check or the simulator has a bug. The finding is not about your cluster.
@@ -55,7 +55,7 @@ PLANTED_DEFECT_MISSED:
     - Report the bug with the output of `seaworthy demo -v --seed N`.
 
 LOOKALIKE_FLAGGED:
-  meaning: a check wrongly reported a healthy object in Seaworthy's demo cluster (a false positive)
+  meaning: Seaworthy reported a problem for a healthy object in its demo cluster (a false positive)
   example: 'Deployment shop/mailer: false positive: this healthy object was reported as POD_CRASH_LOOP'
   causes:
     - A check or the simulator has a bug. The finding is not about your cluster.

@@ -103,7 +103,7 @@ CLAIM_NO_VOLUME:
   parameters: [pending-grace]
 
 CLAIM_PENDING:
-  meaning: a PVC has been Pending for longer than provisioning should take
+  meaning: a PVC has been Pending for too long
   reasons: [ProvisioningFailed]
   example: 'PersistentVolumeClaim shop/uploads: has been Pending for 2d: failed to provision volume with StorageClass "fast": quota exceeded'
   causes:
@@ -117,7 +117,7 @@ CLAIM_PENDING:
   parameters: [pending-grace]
 
 CLAIM_REPLICA_MISSING:
-  meaning: a StatefulSet replica should be running, but no pod mounts the PVC of that replica
+  meaning: the PVC of a StatefulSet pod is unused, usually because the pod is missing or has terminated
   example: 'PersistentVolumeClaim data/data-db-1: belongs to replica 1 of StatefulSet data/db, but pod db-1 does not exist'
   causes:
     - The StatefulSet cannot create the pod, for example because of a quota or an admission webhook.
@@ -183,7 +183,7 @@ CLAIM_VOLUME_TAKEN:
   parameters: [pending-grace]
 
 CLAIM_WITHOUT_POD:
-  meaning: a PVC is unused because the workload that should use it has no pods
+  meaning: a PVC is unused, because the workload that refers to the PVC has no pods
   example: 'PersistentVolumeClaim shop/uploads: is Bound but unused because Deployment shop/cart has no pods'
   causes:
     - The workload cannot create pods, for example because of a quota, an admission webhook or a missing ServiceAccount.

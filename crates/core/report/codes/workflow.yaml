@@ -21,7 +21,7 @@ STEP_TIMED_OUT:
     - Raise `timeout` on the step or in the workflow's `spec`.
 
 WORKFLOW_INVALID:
-  meaning: a Test Workflow file has an error
+  meaning: a Test Workflow file has an error, such as a misspelled field or an invalid expression
   example: 'smoke.yaml:9:5: unknown field "shel" in a step; did you mean "shell"?'
   causes:
     - A field is misspelled, has the wrong type, or is at the wrong level of indentation.

@@ -195,7 +195,7 @@ WORKLOAD_OVER_QUOTA:
     - If the error says `must specify`, set that request or limit on every container.
 
 WORKLOAD_PODS_REFUSED:
-  meaning: the API server rejects the pods of a workload for an uncommon reason
+  meaning: the API server rejects the pods of a workload, for example because the pod spec is invalid
   reasons: [FailedCreate, ReplicaFailure]
   example: 'Deployment shop/web: cannot create 1 pod (FailedCreate): pods "web-5d8f-" is forbidden: no PriorityClass with name urgent was found'
   causes:
