@@ -30,7 +30,7 @@ const KUBECTL_FORMATS: [&str; 12] = [
 #[derive(Args, Debug)]
 #[command(next_help_heading = "Output")]
 pub(crate) struct OutputArgs {
-    /// The format of the report [default: text, or the format that matches the extension of the output file]
+    /// The format of the report. The default is text. For an output file, the file extension sets the default
     #[arg(long, value_name = "FORMAT")]
     format: Option<Format>,
 

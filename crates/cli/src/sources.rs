@@ -31,13 +31,13 @@ pub(crate) struct SourceArgs {
     #[arg(long, conflicts_with_all = ["manifests", "context"])]
     current_cluster: bool,
 
-    /// Read objects from files instead of a cluster: manifests, or the output of kubectl get -o yaml or -o json. PATH
-    /// is a file, a directory, an archive, or - for stdin. Can be repeated
+    /// Read Kubernetes objects from YAML or JSON files instead of a cluster. The output of `kubectl get -o yaml` also
+    /// works. Pass a file, a directory or an archive. Pass `-` to read stdin. Can be repeated
     #[arg(long, short = 'f', visible_alias = "filename", value_name = "PATH")]
     manifests: Vec<PathBuf>,
 
-    /// Compute ages and timeouts as if the current time were this RFC 3339 timestamp. By default, Seaworthy uses the
-    /// API server's clock, or the newest timestamp in the input files
+    /// Use this RFC 3339 timestamp as the current time when computing ages and timeouts. For a live cluster, the
+    /// default is the API server's clock. For input files, the default is their newest timestamp
     #[arg(long, value_name = "TIME", value_parser = parse_time)]
     at: Option<Time>,
 

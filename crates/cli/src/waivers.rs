@@ -38,8 +38,8 @@ pub(crate) struct WaiverArgs {
     #[arg(long, value_name = "CODE=REASON", help_heading = "Checks")]
     waive: Vec<String>,
 
-    /// Accept the known findings in this YAML file. Each entry (waiver) has a finding code, an object pattern, a
-    /// reason, an owner and an expiry date
+    /// A YAML file that lists known problems that you accept. Each entry has a finding code, a pattern that selects
+    /// objects, a reason, an owner and an expiry date
     #[arg(long, value_name = "FILE", help_heading = "Checks")]
     waivers: Option<PathBuf>,
 }

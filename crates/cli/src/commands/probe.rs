@@ -45,9 +45,9 @@ Examples:
 #[derive(Args, Debug)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
 pub(crate) struct ProbeArgs {
-    /// The connection URL of a server to test. You can also read the URL from an environment variable (env:NAME), a
-    /// file (file:PATH) or a Secret (secret:NAMESPACE/NAME/KEY). To test this machine's GPUs, pass `gpu`. To require 2
-    /// GPUs, pass `gpu?devices=2`
+    /// The URL of a server to test. The URL can also come from an environment variable (env:NAME), a file (file:PATH)
+    /// or a Secret (secret:NAMESPACE/NAME/KEY). To test the GPUs of this machine, pass `gpu` instead of a URL. To
+    /// require 2 GPUs, pass `gpu?devices=2`
     #[arg(value_name = "TARGET")]
     targets: Vec<String>,
 
@@ -64,8 +64,8 @@ pub(crate) struct ProbeArgs {
     #[arg(long, help_heading = "Targets")]
     ingresses: bool,
 
-    /// The file in which Seaworthy records the servers that have passed the test. If a server fails and has never
-    /// passed before, Seaworthy reports a warning instead of a failure
+    /// Record in this file which servers have passed the test. A failing server that has never passed causes only a
+    /// warning
     #[arg(long, value_name = "FILE", help_heading = "Queries")]
     remember: Option<PathBuf>,
 
@@ -86,13 +86,13 @@ pub(crate) struct ProbeArgs {
     #[arg(long, value_name = "QUERY", help_heading = "Queries")]
     query: Option<String>,
 
-    /// The response that the server must return for the query. Start with ~ to match part of the response: ~ok accepts
+    /// The expected response to the query. For a partial match, start the value with `~`. For example, `~ok` accepts
     /// any response that contains "ok"
     #[arg(long, value_name = "RESPONSE", help_heading = "Queries")]
     expect: Option<String>,
 
-    /// Compare an API with this older OpenAPI file, and report breaking changes. Example: `seaworthy probe
-    /// openapi:https://api.shop/openapi.json --contract old.json`
+    /// The OpenAPI file of an earlier version of your API. Seaworthy reports the breaking changes since that version.
+    /// Example: `seaworthy probe openapi:https://api.shop/openapi.json --contract old.json`
     #[arg(long, value_name = "FILE", help_heading = "Queries")]
     contract: Option<String>,
 

@@ -71,14 +71,14 @@ pub(crate) struct RehearseArgs {
     #[arg(long, help_heading = "Upgrade")]
     plan_only: bool,
 
-    /// Keep the upgraded API servers compatible with the old Kubernetes version until the last upgrade step, so that a
-    /// rollback loses no data. Uses the kube-apiserver flag --emulated-version
+    /// Allow a rollback without data loss. The upgraded API servers behave like the old Kubernetes version until the
+    /// last upgrade step. Seaworthy uses the kube-apiserver flag `--emulated-version` for this purpose
     #[arg(long, conflicts_with = "plan", help_heading = "Upgrade")]
     emulate: bool,
 
-    /// The shell command that upgrades one node or control plane component. Seaworthy adds the command to the upgrade
-    /// plan. The command runs only if you pass --live, and receives the environment variables PART, NODE, RELEASE and
-    /// EMULATE
+    /// The shell command that upgrades one node or control plane component. Seaworthy saves the command in the upgrade
+    /// plan, and runs it only if you pass --live. The command can read $PART (what to upgrade), $NODE (node name),
+    /// $RELEASE (target version) and $EMULATE (version to emulate)
     #[arg(long, value_name = "COMMAND", conflicts_with = "plan", help_heading = "Upgrade")]
     run: Option<String>,
 
@@ -108,8 +108,8 @@ pub(crate) struct RehearseArgs {
     #[arg(long, value_name = "N|A..B", default_value = "1", value_parser = seeds, help_heading = "Upgrade")]
     seeds: Range<u64>,
 
-    /// Choose whether the upgrade test uses real or simulated Kubernetes controllers. Building the real controllers
-    /// requires Go. Without Go, Seaworthy uses the simulated controllers
+    /// Choose real or simulated Kubernetes controllers for the upgrade test. Seaworthy needs the Go compiler to build
+    /// the real controllers. If Go is not installed, Seaworthy uses the simulated controllers
     #[arg(long, value_name = "KIND", default_value = "real", help_heading = "Upgrade")]
     controllers: Controllers,
 

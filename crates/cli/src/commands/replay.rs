@@ -30,8 +30,9 @@ Examples:
 #[derive(Args, Debug)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
 pub(crate) struct ReplayArgs {
-    /// The simulated run to repeat. Pass the ID of the run (run key) that `seaworthy simulate` printed, or the
-    /// directory in which `seaworthy explore` saved a bug. SCENARIO@SEED (a scenario name and a random seed) also works
+    /// The ID of the simulated run to repeat, as printed by `seaworthy simulate`. The short form SCENARIO@SEED gives
+    /// only the scenario name and the random seed. To repeat a bug that `seaworthy explore` found, pass the directory
+    /// of the bug
     #[arg(value_name = "KEY")]
     key: String,
 

@@ -26,9 +26,9 @@ pub(crate) struct Changes {
     #[arg(long, value_name = "NAME=VALUE")]
     param: Vec<String>,
 
-    /// Choose which program runs a component of the simulated cluster. For example, scheduler=model runs a simulated
-    /// scheduler, and scheduler=guest:kubernetes@1.36.3 runs the real scheduler. To run your compiled operator, pass
-    /// my-operator=guest:operator.wasm. Can be repeated
+    /// Choose the program for one component of the simulated cluster. Can be repeated. The value `model` selects a
+    /// built-in simulation, as in `scheduler=model`. The prefix `guest:` selects real code, as in
+    /// `scheduler=guest:kubernetes@1.36.3` or `my-operator=guest:operator.wasm`
     #[arg(long, value_name = "NAME=WHAT")]
     component: Vec<String>,
 
@@ -36,8 +36,8 @@ pub(crate) struct Changes {
     #[arg(long, value_name = "FAULT")]
     without: Vec<String>,
 
-    /// Run the scenario without its known bug. For a built-in scenario, Seaworthy applies the fix, such as a feature
-    /// gate. For your own scenario file, Seaworthy turns off the bugs listed in `topology.bugs`
+    /// Turn off the bug that the scenario reproduces. For a built-in scenario, Seaworthy applies the known fix. For
+    /// your own scenario file, Seaworthy turns off the bugs listed in the field `topology.bugs`
     #[arg(long)]
     fixed: bool,
 

@@ -99,7 +99,7 @@ pub(crate) struct ServeArgs {
     #[arg(long, value_name = "N", default_value = "1024", value_parser = clap::value_parser!(u32).range(1..))]
     files_mib: u32,
 
-    /// Validate the file of scheduled commands (the tasks file), print when each command would run, and exit
+    /// Validate the tasks file, which lists the commands to run on a schedule. Print the schedule and exit
     #[arg(long)]
     dry_run: bool,
 

@@ -54,13 +54,13 @@ pub(crate) struct SimulateArgs {
     #[arg(long, value_name = "N")]
     jobs: Option<NonZeroUsize>,
 
-    /// Compare real controllers with simulated controllers. Seaworthy runs each simulation with both kinds, and reports
-    /// differences in the resulting Kubernetes objects and in the number of API writes
+    /// Run each simulation twice: once with real Kubernetes controllers and once with simulated controllers. The report
+    /// compares the resulting objects and the number of API writes
     #[arg(long, conflicts_with_all = ["stop_at_violation"])]
     twin: bool,
 
-    /// Keep all simulated runs identical until this simulated time, such as 10m. After that time, each run uses its own
-    /// random seed. Real controllers finish sooner, because they execute the identical part only once
+    /// Keep all simulated runs identical until this simulated time, such as `10m`. After that time, each run uses its
+    /// own random seed. This option speeds up simulations that use real controllers
     #[arg(long, value_name = "TIME", value_parser = parse_duration, conflicts_with_all = ["twin"])]
     fork_at: Option<Duration>,
 
@@ -68,8 +68,8 @@ pub(crate) struct SimulateArgs {
     #[arg(long)]
     stop_at_violation: bool,
 
-    /// Add load to the simulated API servers, in requests per second. Each request updates a pod. For example, 10,100
-    /// runs the simulation at both rates and plots the results
+    /// Send this many pod updates per second to the simulated API servers. To compare several rates in a plot, separate
+    /// the rates with commas, as in `--load 10,100`
     #[arg(long, value_name = "N,N,…", value_delimiter = ',', conflicts_with_all = ["twin", "over"], value_parser = clap::value_parser!(u32).range(0..=20_000))]
     load: Vec<u32>,
 

@@ -43,18 +43,18 @@ pub(crate) struct StepsArgs {
     /// The YAML file (`kind: Steps`) that lists the steps to run
     file: PathBuf,
 
-    /// Print the minimal RBAC roles that the steps need, and exit
+    /// Print the minimal RBAC roles needed to run the steps in the YAML file, and exit
     #[arg(long)]
     rbac: bool,
 
-    /// Allow the steps to delete only the objects that they created. Seaworthy records the UIDs of the created objects
-    /// in this file
+    /// Record the UID of each object that Seaworthy creates in this file. Seaworthy then refuses to delete objects that
+    /// are not in the file
     #[arg(long, value_name = "FILE")]
     created: Option<PathBuf>,
 
-    /// The connection URL of a database to test for data loss. Seaworthy writes to the database while the steps run,
-    /// and then checks that no acknowledged write was lost. You can also read the URL from env:NAME, file:PATH or
-    /// secret:NAMESPACE/NAME/KEY
+    /// Test a database for data loss. Seaworthy writes to the database during the run, and then checks that no
+    /// acknowledged write was lost. Pass the connection URL. The URL can also come from an environment variable
+    /// (env:NAME), a file (file:PATH) or a Secret (secret:NAMESPACE/NAME/KEY)
     #[arg(long, value_name = "TARGET", help_heading = "Database writes")]
     writes_to: Option<String>,
 

@@ -14,8 +14,8 @@ const SHOWN_EVERY: Duration = Duration::from_millis(250);
 
 #[derive(Args, Debug)]
 pub(crate) struct TimeLimit {
-    /// The limit on real (wall-clock) time for each simulated run. At the limit, Seaworthy aborts the run and reports
-    /// what was running [default: 5m if you load your own controller, otherwise no limit]
+    /// Abort a simulated run after this much real time, and report what was running. There is no limit by default. If
+    /// you load your own controller, the default is 5 minutes
     #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
     pub(super) time_limit: Option<Duration>,
 }

@@ -35,7 +35,8 @@ Examples:
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct UpArgs {
-    /// Kubernetes version to simulate, 1.29 to 1.37 [default: the version of the scenario or the dump, or else 1.36]
+    /// The Kubernetes version to simulate, from 1.29 to 1.37. The default is 1.36. A scenario file or a cluster dump
+    /// can set a different default
     #[arg(long, value_name = "VERSION", value_parser = KubernetesVersion::parse)]
     kubernetes_version: Option<KubernetesVersion>,
 
@@ -47,12 +48,13 @@ pub(crate) struct UpArgs {
     #[arg(long, value_name = "FILE")]
     kubeconfig: Option<PathBuf>,
 
-    /// A file with the bearer tokens that the simulated API server accepts. Each line has the format
-    /// token,user,uid,"group1,group2" [default: generate an admin token]
+    /// A CSV file with the bearer tokens that the simulated API server accepts. Write each line as
+    /// `token,user,uid,"group1,group2"`. Without this option, Seaworthy generates an admin token
     #[arg(long, value_name = "FILE")]
     token_auth_file: Option<PathBuf>,
 
-    /// Number of nodes to create [default: 3, unless the manifests or the scenario define the nodes]
+    /// The number of nodes to create. The default is 3. Manifests or a scenario file that define nodes replace this
+    /// default
     #[arg(long, value_name = "N", help_heading = "Cluster")]
     nodes: Option<usize>,
 
@@ -82,8 +84,8 @@ pub(crate) struct UpArgs {
     #[arg(long, value_name = "N", default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..), help_heading = "Server")]
     http2_max_streams_per_connection: u32,
 
-    /// Close watches after at least this many seconds, unless the client sets its own timeout. For example, 60 closes
-    /// each watch after 60 to 120 seconds. kube-apiserver has the same flag
+    /// The minimum timeout for watch requests, in seconds, as in kube-apiserver. For example, 60 closes each watch
+    /// after 60 to 120 seconds. A client can set its own timeout instead
     #[arg(long, value_name = "SECONDS", default_value_t = 1800, value_parser = clap::value_parser!(u64).range(1..=86_400_000), help_heading = "Server")]
     min_request_timeout: u64,
 
@@ -100,8 +102,8 @@ pub(crate) struct UpArgs {
     #[arg(long, value_name = "DURATION", value_parser = parse_duration, help_heading = "Simulation")]
     after: Option<Duration>,
 
-    /// The speed of the simulated clock. `1x` is real time, `10x` is ten times faster, and `max` is as fast as
-    /// possible. `step` pauses the clock whenever no API request is waiting for a response
+    /// The speed of the simulated clock. `1x` is real time. `10x` is ten times faster. `max` is as fast as possible.
+    /// With `step`, the clock runs only while an API request waits for a response
     #[arg(long, value_name = "SPEED", default_value = "1x", help_heading = "Simulation")]
     speed: Speed,
 

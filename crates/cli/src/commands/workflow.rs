@@ -73,8 +73,8 @@ pub(super) struct FilesArgs {
     #[arg(value_name = "PATH", required = true)]
     files: Vec<PathBuf>,
 
-    /// A file or directory with the templates, ConfigMaps, Secrets and workflows that your workflows refer to.
-    /// Seaworthy only loads these objects, and does not start them. Can be repeated
+    /// A file or directory with objects that your workflows need: templates, ConfigMaps, Secrets or other workflows.
+    /// Seaworthy loads these objects but does not start them. Can be repeated
     #[arg(long, value_name = "PATH")]
     with: Vec<PathBuf>,
 }

@@ -26,8 +26,8 @@ pub(super) struct LoadArgs {
     #[arg(long = "for", value_name = "DURATION", default_value = "2m", value_parser = parse_duration, requires = "load")]
     lasts: Duration,
 
-    /// Compare the latency and error rate with an earlier load test or with a second server. Pass the JSON report of
-    /// the earlier test, or the URL of the second server. Two servers are tested alternately
+    /// Compare the latency and error rate with a baseline. To compare with an earlier load test, pass its JSON report.
+    /// To compare with a second server, pass its URL. Seaworthy then tests the two servers in turn
     #[arg(long, value_name = "FILE|URL", requires = "load")]
     against: Option<String>,
 }

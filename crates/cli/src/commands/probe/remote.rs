@@ -19,13 +19,13 @@ pub(super) struct RemoteArgs {
     #[arg(long, value_name = "NAMESPACE", conflicts_with_all = ["manifests", "against"])]
     from: Option<String>,
 
-    /// Add labels, such as app=checkout, to the temporary probe pod (--from). Use your application's labels to test its
-    /// NetworkPolicies. The probe pod receives no Service traffic
+    /// Add labels, such as `app=checkout`, to the temporary pod that runs the probes. To test the NetworkPolicies of an
+    /// application, use the labels of that application. The pod receives no Service traffic. Requires --from
     #[arg(long, value_name = "KEY=VALUE", value_delimiter = ',', value_parser = parse_label, requires = "from")]
     labels: Vec<(String, String)>,
 
-    /// The Seaworthy container image for the temporary probe pod (--from). The cluster's nodes must be able to pull the
-    /// image
+    /// The Seaworthy container image for the temporary pod that the option --from creates. The cluster's nodes must be
+    /// able to pull the image
     #[arg(long, value_name = "NAME", default_value = concat!("seaworthy:", env!("CARGO_PKG_VERSION")))]
     image: String,
 }

@@ -15,24 +15,24 @@ use store::Snapshot;
 #[derive(Args, Debug)]
 #[command(next_help_heading = "Recorded run")]
 pub(super) struct RecordedRunArgs {
-    /// Replay a finished simulation, so that you can read its objects with kubectl. Pass the ID of the run (run key)
-    /// that `seaworthy simulate` printed, or the directory in which `seaworthy explore` saved a bug. To control the
-    /// replay, type `step`, `continue` or `help`
+    /// Replay a finished simulation, so that you can inspect the cluster with kubectl. Pass the run ID that `seaworthy
+    /// simulate` printed. To replay a bug that `seaworthy explore` found, pass the directory of the bug. Type `help`
+    /// during the replay to list its commands
     #[arg(long, value_name = "KEY", conflicts_with_all = ["kubernetes_version", "nodes", "without", "manifests", "state", "clock", "seed", "after", "speed"])]
     pub(super) run: Option<String>,
 
-    /// The point in time at which to show a replayed simulation (--run). For example, 6m shows the cluster 6 minutes
-    /// after the simulation started [default: the start]
+    /// Start the replay of a simulation at this time. For example, `6m` shows the cluster 6 minutes after the
+    /// simulation began. Requires --run [default: the beginning]
     #[arg(long, value_name = "TIME", requires = "run", value_parser = parse_run_time)]
     at: Option<Duration>,
 
-    /// Make kubectl show the informer cache of one process, such as kube-controller-manager-0, instead of the contents
-    /// of etcd. Works only in a replayed simulation (--run)
+    /// Make kubectl show the objects that one process has in its cache, instead of the objects in etcd. Pass a process
+    /// name, such as `kube-controller-manager-0`. Requires --run
     #[arg(long, value_name = "PROCESS", requires = "run")]
     as_seen_by: Option<String>,
 
-    /// Set a breakpoint in a replayed simulation (--run). Pass KIND/NAME to pause when that object changes. Pass the
-    /// name of a scenario assertion (property) to pause when that assertion fails
+    /// Pause the replay of a simulation when an object changes. Pass the object as KIND/NAME. To pause when an
+    /// assertion in the scenario file fails, pass the name of the assertion instead. Requires --run
     #[arg(long, value_name = "WHAT", requires = "run")]
     stop_at: Vec<String>,
 }

@@ -68,8 +68,8 @@ pub(in crate::commands) struct RunArgs {
     #[arg(long, value_name = "DIR", default_value = "seaworthy-artifacts", help_heading = "Runner")]
     artifacts: PathBuf,
 
-    /// The kubeconfig context for the workflow steps. With `--runner cluster`, the Jobs also run in this context
-    /// [default: the current context]
+    /// The kubeconfig context that the workflows use. With `--runner cluster`, this context also selects the cluster in
+    /// which the workflows run [default: the current context]
     #[arg(long, value_name = "NAME", help_heading = "Cluster")]
     context: Option<String>,
 
@@ -77,8 +77,8 @@ pub(in crate::commands) struct RunArgs {
     #[arg(long, value_name = "FILE", help_heading = "Cluster")]
     kubeconfig: Option<PathBuf>,
 
-    /// The namespace that contains the Secrets and ConfigMaps of the workflow steps. With --runner cluster, the Jobs
-    /// are also created in this namespace
+    /// The namespace from which workflows read Secrets and ConfigMaps. With `--runner cluster`, Seaworthy also creates
+    /// the workflows' Jobs in this namespace
     #[arg(long, short, value_name = "NAME", default_value = "default", help_heading = "Cluster")]
     namespace: String,
 
