@@ -54,7 +54,7 @@ pub(crate) const CHECK: Check = Check {
         ),
         Rule::new(Code::GATEWAY_ROUTE_REFUSED).matters(
             "the Gateway does not serve this route, or returns errors for it",
-            &["fix the problem that status.parents of the route describes"],
+            &["read status.parents of the route, and fix the problem that it reports"],
         ),
         Rule::new(Code::GATEWAY_SERVICE_MISSING).matters(
             "every request to this backend fails",

@@ -146,7 +146,7 @@ mod tests {
     #[test]
     fn a_database_of_another_format_or_program_is_refused() {
         for (sql, said) in [
-            ("PRAGMA user_version = 2", "has format 2"),
+            ("PRAGMA user_version = 2", "has format version 2"),
             ("CREATE TABLE notes (text)", "not a Seaworthy database"),
         ] {
             let connection = Connection::open_in_memory().unwrap();
