@@ -31,13 +31,11 @@ pub(crate) struct SourceArgs {
     #[arg(long, conflicts_with_all = ["manifests", "context"])]
     current_cluster: bool,
 
-    /// Read Kubernetes objects from YAML or JSON files instead of a cluster. The output of `kubectl get -o yaml` also
-    /// works. Pass a file, a directory or an archive. Pass `-` to read stdin. Can be repeated
+    /// Read Kubernetes objects from this file, directory or archive instead of a cluster. Can be repeated
     #[arg(long, short = 'f', visible_alias = "filename", value_name = "PATH")]
     manifests: Vec<PathBuf>,
 
-    /// Use this RFC 3339 timestamp as the current time when computing ages and timeouts. For a live cluster, the
-    /// default is the API server's clock. For input files, the default is their newest timestamp
+    /// Compute ages and timeouts as if it were this time, such as 2026-01-15T10:00:00Z
     #[arg(long, value_name = "TIME", value_parser = parse_time)]
     at: Option<Time>,
 

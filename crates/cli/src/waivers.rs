@@ -33,8 +33,8 @@ const COMMANDS: [&[&str]; 11] = [
 
 #[derive(Args, Debug)]
 pub(crate) struct WaiverArgs {
-    /// Do not let findings with this code affect the exit code. The findings still appear in the report. Give a reason,
-    /// as in NODE_CORDONED="planned maintenance". Can be repeated
+    /// Report findings with this code, but ignore them for the exit code, as in NODE_CORDONED="planned maintenance".
+    /// Can be repeated
     #[arg(long, value_name = "CODE=REASON", help_heading = "Checks")]
     waive: Vec<String>,
 

@@ -45,9 +45,7 @@ Examples:
 #[derive(Args, Debug)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
 pub(crate) struct ProbeArgs {
-    /// The URL of a server to test. The URL can also come from an environment variable (env:NAME), a file (file:PATH)
-    /// or a Secret (secret:NAMESPACE/NAME/KEY). To test the GPUs of this machine, pass `gpu` instead of a URL. To
-    /// require 2 GPUs, pass `gpu?devices=2`
+    /// The URL of a server to test, such as postgres://app@db.shop/orders
     #[arg(value_name = "TARGET")]
     targets: Vec<String>,
 
@@ -64,8 +62,7 @@ pub(crate) struct ProbeArgs {
     #[arg(long, help_heading = "Targets")]
     ingresses: bool,
 
-    /// Record in this file which servers have passed the test. A failing server that has never passed causes only a
-    /// warning
+    /// Save the list of working servers in this file. Only servers that have worked before can then fail the test
     #[arg(long, value_name = "FILE", help_heading = "Queries")]
     remember: Option<PathBuf>,
 
@@ -86,13 +83,11 @@ pub(crate) struct ProbeArgs {
     #[arg(long, value_name = "QUERY", help_heading = "Queries")]
     query: Option<String>,
 
-    /// The expected response to the query. For a partial match, start the value with `~`. For example, `~ok` accepts
-    /// any response that contains "ok"
+    /// The expected response to the query. For a partial match, add `~`, as in `~ok`
     #[arg(long, value_name = "RESPONSE", help_heading = "Queries")]
     expect: Option<String>,
 
-    /// The OpenAPI file of an earlier version of your API. Seaworthy reports the breaking changes since that version.
-    /// Example: `seaworthy probe openapi:https://api.shop/openapi.json --contract old.json`
+    /// Report breaking changes in your API, compared with this older OpenAPI file
     #[arg(long, value_name = "FILE", help_heading = "Queries")]
     contract: Option<String>,
 

@@ -71,14 +71,11 @@ pub(crate) struct RehearseArgs {
     #[arg(long, help_heading = "Upgrade")]
     plan_only: bool,
 
-    /// Allow a rollback without data loss. The upgraded API servers behave like the old Kubernetes version until the
-    /// last upgrade step. Seaworthy uses the kube-apiserver flag `--emulated-version` for this purpose
+    /// Keep serving the old Kubernetes APIs until the last upgrade step, so that a rollback loses no data
     #[arg(long, conflicts_with = "plan", help_heading = "Upgrade")]
     emulate: bool,
 
-    /// The shell command that upgrades one node or control plane component. Seaworthy saves the command in the upgrade
-    /// plan, and runs it only if you pass --live. The command can read $PART (what to upgrade), $NODE (node name),
-    /// $RELEASE (target version) and $EMULATE (version to emulate)
+    /// The shell command that upgrades one node or control plane component. The command runs only with --live
     #[arg(long, value_name = "COMMAND", conflicts_with = "plan", help_heading = "Upgrade")]
     run: Option<String>,
 
@@ -104,12 +101,11 @@ pub(crate) struct RehearseArgs {
     )]
     back_from: Option<usize>,
 
-    /// Simulate the upgrade once per random seed. For example, 20 uses seeds 1 to 20, and 5..8 uses seeds 5, 6 and 7
+    /// How many times to simulate the upgrade, each time with a different random seed
     #[arg(long, value_name = "N|A..B", default_value = "1", value_parser = seeds, help_heading = "Upgrade")]
     seeds: Range<u64>,
 
-    /// Choose real or simulated Kubernetes controllers for the upgrade test. Seaworthy needs the Go compiler to build
-    /// the real controllers. If Go is not installed, Seaworthy uses the simulated controllers
+    /// Choose real or simulated Kubernetes controllers for the upgrade test. Real controllers need the Go compiler
     #[arg(long, value_name = "KIND", default_value = "real", help_heading = "Upgrade")]
     controllers: Controllers,
 
@@ -119,7 +115,7 @@ pub(crate) struct RehearseArgs {
     #[command(flatten)]
     pub output: OutputArgs,
 
-    /// Exit with code 0 even if the test finds problems that block the upgrade. Errors still give a nonzero exit code
+    /// Exit with code 0 even if the test finds problems that block the upgrade
     #[arg(long, conflicts_with = "live", help_heading = "Output")]
     pub exit_zero: bool,
 

@@ -30,9 +30,7 @@ Examples:
 #[derive(Args, Debug)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
 pub(crate) struct ReplayArgs {
-    /// The ID of the simulated run to repeat, as printed by `seaworthy simulate`. The short form SCENARIO@SEED gives
-    /// only the scenario name and the random seed. To repeat a bug that `seaworthy explore` found, pass the directory
-    /// of the bug
+    /// The ID of the simulated run to repeat, as printed by `seaworthy simulate`
     #[arg(value_name = "KEY")]
     key: String,
 

@@ -26,9 +26,7 @@ pub(crate) struct Changes {
     #[arg(long, value_name = "NAME=VALUE")]
     param: Vec<String>,
 
-    /// Choose the program for one component of the simulated cluster. Can be repeated. The value `model` selects a
-    /// built-in simulation, as in `scheduler=model`. The prefix `guest:` selects real code, as in
-    /// `scheduler=guest:kubernetes@1.36.3` or `my-operator=guest:operator.wasm`
+    /// Choose the program that runs as a cluster component, such as `my-operator=guest:operator.wasm`. Can be repeated
     #[arg(long, value_name = "NAME=WHAT")]
     component: Vec<String>,
 
@@ -36,13 +34,11 @@ pub(crate) struct Changes {
     #[arg(long, value_name = "FAULT")]
     without: Vec<String>,
 
-    /// Turn off the bug that the scenario reproduces. For a built-in scenario, Seaworthy applies the known fix. For
-    /// your own scenario file, Seaworthy turns off the bugs listed in the field `topology.bugs`
+    /// Run the scenario with its bug fixed
     #[arg(long)]
     fixed: bool,
 
-    /// Run each simulation twice, with and without injected failures, and compare the results. The report shows this
-    /// comparison as a check named `same-as-faultless`
+    /// Run each simulation with and without injected failures, and compare the results
     #[arg(long)]
     faultless: bool,
 }

@@ -43,7 +43,7 @@ pub(crate) struct SimulateArgs {
     #[arg(value_name = "SCENARIO")]
     file: String,
 
-    /// Run the simulation once per random seed. For example, 20 uses seeds 1 to 20, and 5..8 uses seeds 5, 6 and 7
+    /// How many times to run the simulation, each time with a different random seed
     #[arg(long, value_name = "N|A..B", default_value = "20", value_parser = seeds)]
     seeds: Range<u64>,
 
@@ -54,13 +54,11 @@ pub(crate) struct SimulateArgs {
     #[arg(long, value_name = "N")]
     jobs: Option<NonZeroUsize>,
 
-    /// Run each simulation twice: once with real Kubernetes controllers and once with simulated controllers. The report
-    /// compares the resulting objects and the number of API writes
+    /// Run each simulation with real and with simulated Kubernetes controllers, and compare the results
     #[arg(long, conflicts_with_all = ["stop_at_violation"])]
     twin: bool,
 
-    /// Keep all simulated runs identical until this simulated time, such as `10m`. After that time, each run uses its
-    /// own random seed. This option speeds up simulations that use real controllers
+    /// Keep all runs identical until this simulated time, such as `10m`. This saves time with real controllers
     #[arg(long, value_name = "TIME", value_parser = parse_duration, conflicts_with_all = ["twin"])]
     fork_at: Option<Duration>,
 

@@ -52,9 +52,7 @@ pub(crate) struct StepsArgs {
     #[arg(long, value_name = "FILE")]
     created: Option<PathBuf>,
 
-    /// Test a database for data loss. Seaworthy writes to the database during the run, and then checks that no
-    /// acknowledged write was lost. Pass the connection URL. The URL can also come from an environment variable
-    /// (env:NAME), a file (file:PATH) or a Secret (secret:NAMESPACE/NAME/KEY)
+    /// Write to the database at this URL while the steps run, and check that no acknowledged write is lost
     #[arg(long, value_name = "TARGET", help_heading = "Database writes")]
     writes_to: Option<String>,
 

@@ -14,8 +14,7 @@ const SHOWN_EVERY: Duration = Duration::from_millis(250);
 
 #[derive(Args, Debug)]
 pub(crate) struct TimeLimit {
-    /// Abort a simulated run after this much real time, and report what was running. There is no limit by default. If
-    /// you load your own controller, the default is 5 minutes
+    /// Abort a simulated run after this much real time [default: 5m with your own controller, otherwise no limit]
     #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
     pub(super) time_limit: Option<Duration>,
 }

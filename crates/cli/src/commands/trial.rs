@@ -56,7 +56,7 @@ pub(crate) struct TrialArgs {
     #[arg(long, value_name = "PATH", help_heading = "Simulation")]
     with: Vec<PathBuf>,
 
-    /// Exit with code 1 for warnings as well as for failures. This option is always on for the demo cluster
+    /// Exit with code 1 for warnings as well as for failures
     #[arg(long, help_heading = "Simulation")]
     strict: bool,
 

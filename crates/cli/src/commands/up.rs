@@ -35,8 +35,7 @@ Examples:
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct UpArgs {
-    /// The Kubernetes version to simulate, from 1.29 to 1.37. The default is 1.36. A scenario file or a cluster dump
-    /// can set a different default
+    /// The Kubernetes version to simulate, from 1.29 to 1.37 [default: from the scenario file or cluster dump, or 1.36]
     #[arg(long, value_name = "VERSION", value_parser = KubernetesVersion::parse)]
     kubernetes_version: Option<KubernetesVersion>,
 
@@ -48,13 +47,11 @@ pub(crate) struct UpArgs {
     #[arg(long, value_name = "FILE")]
     kubeconfig: Option<PathBuf>,
 
-    /// A CSV file with the bearer tokens that the simulated API server accepts. Write each line as
-    /// `token,user,uid,"group1,group2"`. Without this option, Seaworthy generates an admin token
+    /// A CSV file with the bearer tokens that the simulated API server accepts [default: a generated admin token]
     #[arg(long, value_name = "FILE")]
     token_auth_file: Option<PathBuf>,
 
-    /// The number of nodes to create. The default is 3. Manifests or a scenario file that define nodes replace this
-    /// default
+    /// The number of nodes to create [default: the nodes in the manifests or scenario file, or 3]
     #[arg(long, value_name = "N", help_heading = "Cluster")]
     nodes: Option<usize>,
 
@@ -67,8 +64,7 @@ pub(crate) struct UpArgs {
     #[arg(long, help_heading = "Cluster")]
     allow_privileged: bool,
 
-    /// Create the objects from this file or directory in the simulated cluster. Objects that were exported from a real
-    /// cluster keep their status. Can be repeated
+    /// Create the objects from this file or directory in the simulated cluster. Can be repeated
     #[arg(long, short = 'f', value_name = "PATH", help_heading = "Cluster")]
     manifests: Vec<PathBuf>,
 
@@ -84,8 +80,7 @@ pub(crate) struct UpArgs {
     #[arg(long, value_name = "N", default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..), help_heading = "Server")]
     http2_max_streams_per_connection: u32,
 
-    /// The minimum timeout for watch requests, in seconds, as in kube-apiserver. For example, 60 closes each watch
-    /// after 60 to 120 seconds. A client can set its own timeout instead
+    /// The minimum number of seconds that the API server keeps a watch open, as in kube-apiserver
     #[arg(long, value_name = "SECONDS", default_value_t = 1800, value_parser = clap::value_parser!(u64).range(1..=86_400_000), help_heading = "Server")]
     min_request_timeout: u64,
 
@@ -93,8 +88,7 @@ pub(crate) struct UpArgs {
     #[arg(long, value_name = "N", default_value_t = 1, help_heading = "Simulation")]
     seed: u64,
 
-    /// Run a scenario in the simulated cluster. A scenario lists steps to perform and failures to inject. Pass a
-    /// scenario file or the name of a built-in scenario
+    /// Run the steps and injected failures of a scenario. Pass a file or the name of a built-in scenario
     #[arg(long, alias = "file", value_name = "FILE", help_heading = "Simulation")]
     scenario: Option<String>,
 
@@ -102,8 +96,7 @@ pub(crate) struct UpArgs {
     #[arg(long, value_name = "DURATION", value_parser = parse_duration, help_heading = "Simulation")]
     after: Option<Duration>,
 
-    /// The speed of the simulated clock. `1x` is real time. `10x` is ten times faster. `max` is as fast as possible.
-    /// With `step`, the clock runs only while an API request waits for a response
+    /// The speed of the simulated clock. For example, `10x` is ten times faster than real time
     #[arg(long, value_name = "SPEED", default_value = "1x", help_heading = "Simulation")]
     speed: Speed,
 

@@ -73,8 +73,8 @@ pub(super) struct FilesArgs {
     #[arg(value_name = "PATH", required = true)]
     files: Vec<PathBuf>,
 
-    /// A file or directory with objects that your workflows need: templates, ConfigMaps, Secrets or other workflows.
-    /// Seaworthy loads these objects but does not start them. Can be repeated
+    /// Load the templates, ConfigMaps, Secrets or helper workflows that your workflows need from this path. Can be
+    /// repeated
     #[arg(long, value_name = "PATH")]
     with: Vec<PathBuf>,
 }

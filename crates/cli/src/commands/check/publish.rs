@@ -14,8 +14,7 @@ use std::time::Duration;
 #[derive(Args, Debug)]
 #[command(next_help_heading = "Publishing", group(ArgGroup::new("places").multiple(true).conflicts_with("watch")))]
 pub(in crate::commands) struct PublishArgs {
-    /// Store the findings in the cluster, in one Report object (OpenReports API) per namespace. Each Report is named
-    /// NAME
+    /// Store the findings in the cluster as OpenReports objects with this name, one per namespace
     #[arg(long, value_name = "NAME", value_parser = parse_name, group = "places", conflicts_with = "manifests")]
     reports: Option<String>,
 
@@ -24,18 +23,15 @@ pub(in crate::commands) struct PublishArgs {
     #[arg(long, value_name = "NAME", requires = "reports")]
     reports_owner: Option<String>,
 
-    /// Push metrics to the Prometheus Pushgateway at this URL. To set the job name and grouping labels, end the URL
-    /// with /metrics/job/NAME/LABEL/VALUE
+    /// Push metrics to the Prometheus Pushgateway at this URL
     #[arg(long, value_name = "URL", value_parser = parse_url, group = "places")]
     push: Option<String>,
 
-    /// Delete the check results that an earlier run published, and run no checks. To delete Report objects, add
-    /// --reports NAME. To delete Pushgateway metrics, add --push URL
+    /// Delete the results that an earlier run published with --reports or --push. Example: --withdraw --reports NAME
     #[arg(long, requires = "places")]
     pub withdraw: bool,
 
-    /// Exit with code 0 even if the checks find failures. If Seaworthy itself has an error, the exit code is still
-    /// nonzero. With --withdraw, a failed deletion also exits with code 0
+    /// Exit with code 0 even if the checks find failures
     #[arg(long)]
     pub exit_zero: bool,
 }

@@ -26,8 +26,8 @@ pub(super) struct LoadArgs {
     #[arg(long = "for", value_name = "DURATION", default_value = "2m", value_parser = parse_duration, requires = "load")]
     lasts: Duration,
 
-    /// Compare the latency and error rate with a baseline. To compare with an earlier load test, pass its JSON report.
-    /// To compare with a second server, pass its URL. Seaworthy then tests the two servers in turn
+    /// Compare the latency and error rate with a baseline. Pass the JSON report of an earlier load test, or the URL of
+    /// a second server
     #[arg(long, value_name = "FILE|URL", requires = "load")]
     against: Option<String>,
 }

@@ -19,8 +19,7 @@ pub(super) struct RemoteArgs {
     #[arg(long, value_name = "NAMESPACE", conflicts_with_all = ["manifests", "against"])]
     from: Option<String>,
 
-    /// Add labels, such as `app=checkout`, to the temporary pod that runs the probes. To test the NetworkPolicies of an
-    /// application, use the labels of that application. The pod receives no Service traffic. Requires --from
+    /// Add labels, such as `app=checkout`, to the temporary pod that runs the probes. Requires --from
     #[arg(long, value_name = "KEY=VALUE", value_delimiter = ',', value_parser = parse_label, requires = "from")]
     labels: Vec<(String, String)>,
 

@@ -15,24 +15,20 @@ use store::Snapshot;
 #[derive(Args, Debug)]
 #[command(next_help_heading = "Recorded run")]
 pub(super) struct RecordedRunArgs {
-    /// Replay a finished simulation, so that you can inspect the cluster with kubectl. Pass the run ID that `seaworthy
-    /// simulate` printed. To replay a bug that `seaworthy explore` found, pass the directory of the bug. Type `help`
-    /// during the replay to list its commands
+    /// Replay a finished simulation, so that you can inspect it with kubectl. Pass the run ID that `seaworthy simulate`
+    /// printed
     #[arg(long, value_name = "KEY", conflicts_with_all = ["kubernetes_version", "nodes", "without", "manifests", "state", "clock", "seed", "after", "speed"])]
     pub(super) run: Option<String>,
 
-    /// Start the replay of a simulation at this time. For example, `6m` shows the cluster 6 minutes after the
-    /// simulation began. Requires --run [default: the beginning]
+    /// Start the replay at this simulated time, such as `6m`. Requires --run [default: the beginning]
     #[arg(long, value_name = "TIME", requires = "run", value_parser = parse_run_time)]
     at: Option<Duration>,
 
-    /// Make kubectl show the objects that one process has in its cache, instead of the objects in etcd. Pass a process
-    /// name, such as `kube-controller-manager-0`. Requires --run
+    /// Make kubectl show the cached objects of one process, such as `kube-controller-manager-0`. Requires --run
     #[arg(long, value_name = "PROCESS", requires = "run")]
     as_seen_by: Option<String>,
 
-    /// Pause the replay of a simulation when an object changes. Pass the object as KIND/NAME. To pause when an
-    /// assertion in the scenario file fails, pass the name of the assertion instead. Requires --run
+    /// Pause the replay when this object (KIND/NAME) changes. Requires --run
     #[arg(long, value_name = "WHAT", requires = "run")]
     stop_at: Vec<String>,
 }
