@@ -88,12 +88,11 @@ struct ShowArgs {
     #[arg(long)]
     rbac: bool,
 
-    /// The namespace where you plan to run the workflow. The RBAC manifests that --rbac prints use this namespace
+    /// The namespace to use in the RBAC manifests that --rbac prints
     #[arg(long, short, value_name = "NAME", default_value = "default", requires = "rbac")]
     namespace: String,
 
-    /// Set a workflow parameter. The parameters affect which RBAC roles --rbac prints, so pass the values that you will
-    /// run the workflow with. Can be repeated
+    /// Set a workflow parameter, so that --rbac prints the roles needed for that value. Can be repeated
     #[arg(long, value_name = "NAME=VALUE", value_parser = workflow::parse_pair, requires = "rbac")]
     config: Vec<(String, String)>,
 

@@ -72,9 +72,8 @@ pub(crate) struct CheckArgs {
     #[command(flatten)]
     selection: SelectionArgs,
 
-    /// Report only the findings that match these names, separated by commas. A name can be a check (`pod-health`), a
-    /// finding code (`ROUTE_NO_ENDPOINTS`) or a Kubernetes status reason (`OOMKilled`). To see all checks and codes,
-    /// use --list
+    /// Report only these checks, finding codes or Kubernetes status reasons. Example: --only
+    /// pod-health,ROUTE_NO_ENDPOINTS,OOMKilled
     #[arg(
         long,
         value_name = "CHECK|CODE",
@@ -122,17 +121,15 @@ pub(crate) struct CheckArgs {
     waivers: WaiverArgs,
 
     /// A file or directory with an earlier export of the cluster's objects. Seaworthy uses the export to count recent
-    /// container restarts. Without an export, the count is an estimate
+    /// container restarts
     #[arg(long, value_name = "PATH", help_heading = "Checks")]
     previous: Option<PathBuf>,
 
-    /// Compare with the JSON report of an earlier run: only new or worse findings affect the exit code. If the file does
-    /// not exist yet, all findings are new
+    /// Compare the findings with this JSON report from an earlier run. Only new or worse findings affect the exit code
     #[arg(long, value_name = "FILE", help_heading = "Checks")]
     baseline: Option<PathBuf>,
 
-    /// Save the report in this file as a baseline. To compare a later run with the saved report, pass the file to
-    /// --baseline
+    /// Save the report in this file, for use with --baseline in a later run
     #[arg(long, value_name = "FILE", help_heading = "Checks")]
     save_baseline: Option<PathBuf>,
 

@@ -86,8 +86,7 @@ struct TakeArgs {
 /// Where a copy goes.
 #[derive(Args, Debug)]
 struct OutputFile {
-    /// The archive file to write. To write a backup that Velero can restore, pass a directory instead, such as
-    /// backups/prod/
+    /// The archive file to write, or a directory for a Velero backup, such as backups/prod/
     #[arg(long, short, value_name = "FILE")]
     output: PathBuf,
 }
@@ -120,13 +119,11 @@ Examples:
   # Copy a live cluster and rename its objects in one step
   seaworthy copy rename --context prod --map names.yaml -o stage.tar.gz")]
 struct RenameArgs {
-    /// The YAML file that lists the names to replace in the copied objects. The file must contain `kind: Names` and
-    /// `names: [{from: OLD, to: NEW}]`
+    /// The YAML file (`kind: Names`) that lists each old name and its replacement
     #[arg(long, value_name = "FILE")]
     map: PathBuf,
 
-    /// Include the values of Secrets when reading a live cluster or manifests. Secret values from an input archive are
-    /// included even without this option
+    /// Include the values of Secrets when reading a live cluster or manifests
     #[arg(long)]
     secrets: bool,
 
@@ -155,8 +152,8 @@ struct AnonymizeArgs {
     #[command(flatten)]
     to: OutputFile,
 
-    /// A file with the secret key for generating anonymous names. The key needs at least 16 bytes. The same key always
-    /// gives the same names [default: a random key]
+    /// A file with the secret key for generating anonymous names. The same key always gives the same names [default: a
+    /// random key]
     #[arg(long, value_name = "FILE")]
     key: Option<PathBuf>,
 
@@ -192,13 +189,11 @@ struct LoadArgs {
     #[arg(long, value_name = "FILE")]
     kubeconfig: Option<PathBuf>,
 
-    /// Also copy the data in PVCs. Pass a YAML file with `kind: Data`. For each PVC, the file lists the commands that
-    /// export and import the data
+    /// Copy the data in PVCs by running the commands in this YAML file (`kind: Data`)
     #[arg(long, value_name = "FILE")]
     data: Option<PathBuf>,
 
-    /// How long to wait for the copied workloads to become ready. If a workload is not ready in time, the exit code is
-    /// 1
+    /// How long to wait for the copied workloads to become ready
     #[arg(long, value_name = "DURATION", default_value = "5m", value_parser = parse_duration)]
     timeout: Duration,
 

@@ -39,13 +39,13 @@ pub(crate) struct CorpusArgs {
     #[arg(long)]
     models: bool,
 
-    /// Run each built-in bug scenario with and without the bug fix, and check that the bug appears only without the
-    /// fix. Pass the random seeds to use: `20` means seeds 1 to 20, and `5..8` means seeds 5, 6 and 7
+    /// Check that each built-in bug appears without its fix and disappears with the fix. For example, `--seeds 20`
+    /// repeats the check with 20 random seeds
     #[arg(long, value_name = "N|A..B", value_parser = super::simulate::seeds)]
     seeds: Option<Range<u64>>,
 
-    /// Measure how quickly each search strategy of `seaworthy explore` finds the known bugs in the built-in scenarios.
-    /// Each search stops after at most RUNS simulated runs
+    /// Measure how quickly `seaworthy explore` finds the built-in bugs with each search strategy. RUNS is the maximum
+    /// number of simulations per search
     #[arg(long, value_name = "RUNS", value_parser = clap::value_parser!(u64).range(1..))]
     search: Option<u64>,
 

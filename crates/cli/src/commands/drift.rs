@@ -56,8 +56,7 @@ pub(crate) struct DriftArgs {
     #[arg(value_name = "DECLARED")]
     declared: Vec<PathBuf>,
 
-    /// Show what changed in the cluster since this snapshot was saved. To save a snapshot, use `seaworthy copy take`.
-    /// You can also save the output of `kubectl get -o yaml --show-managed-fields`
+    /// Show what changed in the cluster since this snapshot was saved. To save a snapshot, run `seaworthy copy take`
     #[arg(long, value_name = "PATH", conflicts_with = "declared")]
     since: Option<PathBuf>,
 

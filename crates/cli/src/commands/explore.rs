@@ -45,9 +45,7 @@ Examples:
 #[derive(Args, Debug)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
 pub(crate) struct ExploreArgs {
-    /// The scenario to test for bugs: a file or the name of a built-in scenario. To test your compiled operator, pass
-    /// `guest:` followed by the path of its .wasm file. To test a simulated copy of your cluster, pass --context or -f
-    /// instead
+    /// The scenario file or built-in scenario to test for bugs. To test your compiled operator, pass `guest:FILE.wasm`
     #[arg(value_name = "TARGET")]
     pub target: Option<String>,
 
@@ -68,8 +66,7 @@ pub(crate) struct ExploreArgs {
     #[arg(long, value_name = "KIND", value_delimiter = ',', value_parser = PossibleValuesParser::new(fault_names()))]
     faults: Vec<String>,
 
-    /// The simulated processes to inject failures into [default: your operator in an operator test; the controller
-    /// managers and schedulers in other tests]
+    /// The simulated processes to inject failures into. The default is your operator, if you test one
     #[arg(long, value_name = "NAME", value_delimiter = ',')]
     process: Vec<String>,
 
@@ -113,8 +110,7 @@ pub(crate) struct ExploreArgs {
     #[arg(long, value_name = "FORMAT", help_heading = "Output")]
     format: Option<Format>,
 
-    /// The directory to save the results in. A format name, as in `-o json`, prints the report in that format instead.
-    /// To use a directory named json, write `-o ./json` [default: seaworthy-explore/NAME]
+    /// The directory to save the results in, or an output format such as `json` [default: seaworthy-explore/NAME]
     #[arg(long, short, value_name = "DIR|FORMAT", help_heading = "Output")]
     output: Option<PathBuf>,
 }

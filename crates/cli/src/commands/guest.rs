@@ -64,8 +64,8 @@ enum GuestSubcommand {
 #[derive(Args, Debug)]
 #[command(after_help = BUILD_EXAMPLES)]
 struct BuildArgs {
-    /// The Go main package to compile, such as ./cmd. The package must be in the current Go module. To compile
-    /// Kubernetes' own controllers instead, pass `kubernetes@` followed by the Kubernetes version
+    /// The Go main package to compile, such as ./cmd. To compile the Kubernetes controllers, pass a version such as
+    /// `kubernetes@1.36.3`
     #[arg(value_name = "PACKAGE", default_value = ".")]
     package: String,
 

@@ -14,9 +14,8 @@ use std::time::Duration;
 #[derive(Args, Debug)]
 #[command(next_help_heading = "Active checks")]
 pub(super) struct ActiveArgs {
-    /// Also test the cluster by creating temporary pods, volumes and NetworkPolicies. To run only some tests, list
-    /// their names, as in --active=network,volumes. The test names are `network`, `policies`, `rollout`, `volumes` and
-    /// `claims`
+    /// Also test the cluster by creating temporary pods, volumes and NetworkPolicies. To run only some tests, name
+    /// them: --active=network,volumes
     #[arg(
         long,
         value_name = "CHECK",

@@ -36,8 +36,8 @@ pub(super) struct SelectionArgs {
     #[arg(value_name = "TYPE[/NAME]", conflicts_with = "active")]
     objects: Vec<String>,
 
-    /// Report only on objects that match this label selector, such as `app=cart,tier!=db`. If a matching object owns or
-    /// uses other objects, the report includes those objects too
+    /// Report only on objects that match this label selector, and on the objects that they own or use. Example: -l
+    /// app=cart
     #[arg(long, short = 'l', value_name = "LABELS", value_parser = parse_selector, conflicts_with = "active")]
     selector: Option<LabelSelector>,
 

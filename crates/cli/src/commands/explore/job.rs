@@ -17,8 +17,7 @@ const PROGRAMS: &str = "/programs";
 #[derive(Args, Debug)]
 #[command(next_help_heading = "Distributed search")]
 pub(super) struct JobArgs {
-    /// Print a manifest for running the bug search as a Kubernetes Indexed Job with several pods. Each pod gets the
-    /// full --budget and --runs limits
+    /// Print the manifest of a Kubernetes Job that runs the bug search on several pods
     #[arg(long, conflicts_with_all = ["shard", "merge"])]
     pub(super) job: bool,
 
@@ -30,13 +29,12 @@ pub(super) struct JobArgs {
     #[arg(long, value_name = "IMAGE", requires = "job", default_value = concat!("seaworthy:", env!("CARGO_PKG_VERSION")))]
     image: String,
 
-    /// Run one part of a bug search that you split across machines. Give each machine a different part number N. Each
-    /// part prints its result and exits with code 0. To combine the results, use --merge
+    /// Run part number N of a bug search that you split across machines. Use a different N on each machine
     #[arg(long, value_name = "N", conflicts_with = "merge", value_parser = clap::value_parser!(u32).range(0..10_000))]
     pub(super) shard: Option<u32>,
 
-    /// Combine the results of a bug search that was split with --shard or --job. Pass the output directories or the
-    /// saved pod logs. Seaworthy writes one report and runs no new search
+    /// Combine the results of a split bug search into one report. Pass the output directories from --shard, or the pod
+    /// logs from --job
     #[arg(long, value_name = "PATH", num_args = 1..)]
     pub(super) merge: Vec<PathBuf>,
 }

@@ -23,8 +23,7 @@ Examples:
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct NewArgs {
-    /// The file or directory with the operator's manifests, or `-` for stdin. Seaworthy builds a kustomization if it
-    /// finds one in PATH or in PATH/default
+    /// The file or directory with the operator's manifests, or `-` for stdin
     #[arg(value_name = "PATH", default_value = "config")]
     manifests: PathBuf,
 
@@ -33,7 +32,7 @@ pub(super) struct NewArgs {
     deployment: Option<String>,
 
     /// The file with sample objects for your operator to reconcile [default: a file in the `samples` subdirectory of
-    /// the manifests]. Without any sample file, Seaworthy generates a minimal object from a CRD
+    /// the manifests]
     #[arg(long, value_name = "FILE")]
     sample: Option<PathBuf>,
 
@@ -46,8 +45,7 @@ pub(super) struct NewArgs {
     #[arg(long, value_name = "FILE", default_value = "operator.wasm")]
     program: String,
 
-    /// The scenario file to write. Seaworthy also copies the operator's manifests to a second file: for example,
-    /// scenario.objects.yaml next to scenario.yaml
+    /// The scenario file to write. Seaworthy saves a copy of the operator's manifests next to this file
     #[arg(long, short, value_name = "FILE", default_value = "scenario.yaml")]
     out: PathBuf,
 }

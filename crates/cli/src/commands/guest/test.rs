@@ -40,12 +40,11 @@ pub(super) struct TestArgs {
     #[arg(long, value_name = "PATTERN", default_value = "")]
     run: String,
 
-    /// Run the Go tests once per random seed. For example, 20 uses seeds 1 to 20, and 5..8 uses seeds 5, 6 and 7
+    /// Run the Go tests this many times, each time with a different random seed
     #[arg(long, value_name = "N|A..B", default_value = "20", value_parser = seeds)]
     seeds: Range<u64>,
 
-    /// The scenario file that describes the simulated cluster for the Go tests. Seaworthy also performs the steps and
-    /// injects the failures that the file lists
+    /// The scenario file that defines the simulated cluster and the failures to inject during the Go tests
     #[arg(long, value_name = "FILE")]
     scenario: Option<String>,
 
