@@ -17,11 +17,11 @@ struct Index {
     files: Vec<String>,
     /// The position of each object in `places`.
     objects: HashMap<ObjectKey, usize>,
-    places: Vec<Place>,
+    places: Vec<ObjectOrigin>,
 }
 
 #[derive(Debug)]
-struct Place {
+struct ObjectOrigin {
     /// The index in `files`.
     file: usize,
     line: usize,
@@ -30,7 +30,7 @@ struct Place {
 
 impl Origins {
     pub(crate) fn new(files: &[FileName], objects: HashMap<ObjectKey, usize>, kept: &[ParsedObject]) -> Self {
-        let place = |ParsedObject { object, place }: &ParsedObject| Place {
+        let place = |ParsedObject { object, place }: &ParsedObject| ObjectOrigin {
             file: place.file,
             line: place.item_line.unwrap_or(place.line),
             has_no_namespace: object.namespace().is_empty(),
@@ -46,7 +46,7 @@ impl Origins {
     pub fn locate(&self, chapters: &mut [Chapter]) {
         let mut paths: BTreeMap<usize, Option<String>> = BTreeMap::new();
         let mut location = |object: &ObjectRef| {
-            let Place { file, line, .. } = *self.place(object)?;
+            let ObjectOrigin { file, line, .. } = *self.place(object)?;
             let file = paths.entry(file).or_insert_with(|| plain_file(&self.0.files[file])).clone()?;
             Some(report::Location { file, line })
         };
@@ -56,7 +56,7 @@ impl Origins {
         }
     }
 
-    fn place(&self, object: &ObjectRef) -> Option<&Place> {
+    fn place(&self, object: &ObjectRef) -> Option<&ObjectOrigin> {
         let group = object.api_version.split_once('/').map_or("", |(group, _)| group);
         let in_group = |group: &str, namespace: &str| {
             let key =
@@ -68,7 +68,7 @@ impl Origins {
                 .or_else(|| in_group(view::group_of_today(group, &object.kind), namespace))
         };
         // A manifest without a namespace is indexed under `default`, or under none if its kind is unknown.
-        let is_same = |place: &&Place| place.has_no_namespace || object.namespace.is_empty();
+        let is_same = |place: &&ObjectOrigin| place.has_no_namespace || object.namespace.is_empty();
         find(&object.namespace).or_else(|| ["default", ""].into_iter().filter_map(find).find(is_same))
     }
 }
