@@ -1,24 +1,11 @@
 //! `seaworthy check`: arguments, sources, output formats and exit codes.
 
 use crate::common::cli;
-use crate::support::{FakeCluster, json, kubeconfig, well_formed};
+use crate::support::{CRASHING, FakeCluster, json, kubeconfig, well_formed};
 use std::path::Path;
 use testkit::Cli;
 
 const HARBOR: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../core/rules/tests/fixtures/harbor");
-
-const CRASHING: &str = "\
-apiVersion: v1
-kind: Pod
-metadata: {name: search, namespace: shop, creationTimestamp: '2026-01-31T08:00:00Z'}
-spec: {nodeName: worker-1, containers: [{name: app, image: search}]}
-status:
-  phase: Running
-  conditions: [{type: Ready, status: 'False', lastTransitionTime: '2026-01-31T08:00:00Z'}]
-  containerStatuses:
-  - {name: app, ready: false, restartCount: 40, state: {waiting: {reason: CrashLoopBackOff}},
-     lastState: {terminated: {exitCode: 1, reason: Error, startedAt: '2026-01-31T09:28:00Z', finishedAt: '2026-01-31T09:29:00Z'}}}
-";
 
 /// Returns a List of healthy pods.
 fn pods(count: usize, padding: usize) -> String {

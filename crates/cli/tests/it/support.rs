@@ -4,6 +4,20 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use testkit::{HttpReply, HttpRequest, HttpServer};
 
+/// A pod in CrashLoopBackOff.
+pub const CRASHING: &str = "\
+apiVersion: v1
+kind: Pod
+metadata: {name: search, namespace: shop, creationTimestamp: '2026-01-31T08:00:00Z'}
+spec: {nodeName: worker-1, containers: [{name: app, image: search}]}
+status:
+  phase: Running
+  conditions: [{type: Ready, status: 'False', lastTransitionTime: '2026-01-31T08:00:00Z'}]
+  containerStatuses:
+  - {name: app, ready: false, restartCount: 40, state: {waiting: {reason: CrashLoopBackOff}},
+     lastState: {terminated: {exitCode: 1, reason: Error, startedAt: '2026-01-31T09:28:00Z', finishedAt: '2026-01-31T09:29:00Z'}}}
+";
+
 /// Parses text that must be JSON.
 #[track_caller]
 pub fn json(text: &str) -> serde_json::Value {

@@ -1,22 +1,9 @@
 //! Waivers, baselines, and the description of a code in `check --list`.
 
 use crate::common::cli;
-use crate::support::json;
+use crate::support::{CRASHING, json};
 use serde_json::Value;
 use testkit::{Cli, RunOutput};
-
-const CRASHING: &str = "\
-apiVersion: v1
-kind: Pod
-metadata: {name: search, namespace: shop, creationTimestamp: '2026-01-31T08:00:00Z'}
-spec: {nodeName: worker-1, containers: [{name: app, image: search}]}
-status:
-  phase: Running
-  conditions: [{type: Ready, status: 'False', lastTransitionTime: '2026-01-31T08:00:00Z'}]
-  containerStatuses:
-  - {name: app, ready: false, restartCount: 40, state: {waiting: {reason: CrashLoopBackOff}},
-     lastState: {terminated: {exitCode: 1, reason: Error, startedAt: '2026-01-31T09:28:00Z', finishedAt: '2026-01-31T09:29:00Z'}}}
-";
 
 fn with_pod() -> Cli {
     let cli = cli();
