@@ -48,6 +48,8 @@ pub(crate) struct Kernel {
     pub(crate) closing: Cell<bool>,
     /// How many processes are paused; none is the usual case and costs nothing.
     pub(crate) paused: Cell<u32>,
+    /// See [`crate::Ctx::disturbance`].
+    pub(crate) disturbed: crate::sync::Notify,
     /// Zero until the run branches to another seed.
     pub(crate) branch: Cell<u64>,
     pub(crate) schedule_overridden: bool,
@@ -97,6 +99,7 @@ impl Kernel {
             stopping: Cell::default(),
             closing: Cell::default(),
             paused: Cell::default(),
+            disturbed: crate::sync::Notify::named("disturbance"),
             branch: Cell::default(),
         })
     }

@@ -223,6 +223,9 @@ impl Kernel {
     }
 
     pub(crate) fn crash(&self, id: ProcessId, kind: CrashKind) {
+        if kind == CrashKind::Machine {
+            self.disturbed.notify_all();
+        }
         if self.processes.borrow().is_running(id) {
             let digest = kind as u64;
             self.record(KIND_CRASH, Some(id), digest, || {
@@ -307,6 +310,7 @@ impl Kernel {
         process.paused = true;
         drop(processes);
         self.paused.set(self.paused.get() + 1);
+        self.disturbed.notify_all();
         self.record(KIND_PAUSE, Some(id), 0, || {
             (self.processes.borrow().name(id).to_string(), String::new())
         });

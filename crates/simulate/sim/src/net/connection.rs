@@ -120,10 +120,10 @@ impl Ctx {
     }
 }
 
-struct Handle {
-    kernel: Rc<Kernel>,
-    key: Key,
-    side: usize,
+pub(super) struct Handle {
+    pub(super) kernel: Rc<Kernel>,
+    pub(super) key: Key,
+    pub(super) side: usize,
     peer: ProcessId,
     port: &'static str,
 }
@@ -137,7 +137,7 @@ impl Drop for Handle {
 /// One end of a connection. Clones are the same end; dropping the last of them closes it.
 #[derive(Clone)]
 pub struct Connection {
-    handle: Rc<Handle>,
+    pub(super) handle: Rc<Handle>,
 }
 
 impl Connection {

@@ -115,6 +115,7 @@ impl Kernel {
     }
 
     fn record_link(&self, kind: TraceKind, from: ProcessId, to: ProcessId, digest: u64, detail: String) {
+        self.disturbed.notify_all();
         let ends = u64::from(from.index()) << 32 | u64::from(to.index());
         self.record(kind, None, fold(ends, digest), || (self.link_name(from, to), detail));
     }
@@ -127,6 +128,7 @@ impl Kernel {
 
     pub(crate) fn set_default_link(&self, config: LinkConfig) {
         self.network.borrow_mut().default_link = config;
+        self.disturbed.notify_all();
         self.record(KIND_LINK, None, digest(&config), || ("default".into(), format!("{config:?}")));
     }
 

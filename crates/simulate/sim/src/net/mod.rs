@@ -10,6 +10,7 @@ mod link;
 mod listener;
 mod message;
 mod packet;
+mod shortcut;
 
 use std::collections::BTreeMap;
 

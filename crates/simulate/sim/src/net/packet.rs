@@ -39,9 +39,9 @@ pub(crate) struct Lane {
     /// The key for this lane's latency draws. Other connections on the link have their own keys.
     pub(crate) key: u64,
     queue: VecDeque<(Instant, Packet)>,
-    last_at: Instant,
+    pub(super) last_at: Instant,
     /// The number of packets sent, which is the occurrence of the next draw.
-    sent: u64,
+    pub(super) sent: u64,
     /// Whether the packets wait for the link or for the machine at its end.
     stalled: bool,
     /// Messages that are in flight or not yet received by the process.
