@@ -31,14 +31,6 @@ pub(crate) fn run_sim(_arguments: &[String]) -> Result<(), Failure> {
     steps::run(&mut command, "")
 }
 
-/// Measures the time and memory of simulated clusters of several sizes.
-#[cfg(feature = "reference")]
-pub(crate) fn run_scale(_arguments: &[String]) -> Result<(), Failure> {
-    let mut command = steps::cargo(&["bench", "--locked", "--package", "seaworthy", "--bench", "scale"]);
-    steps::run(&mut command, "")?;
-    crate::reference::bench_pods()
-}
-
 /// Returns the directory of each crate that has benches, by the name of that directory.
 fn crates_with_benches() -> BTreeMap<String, PathBuf> {
     let children =

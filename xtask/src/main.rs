@@ -10,6 +10,8 @@
 )]
 
 mod bench;
+#[cfg(feature = "reference")]
+mod bench_scale;
 mod codegen;
 mod dist;
 mod guests;
@@ -102,8 +104,8 @@ const COMMANDS: &[Command] = &[
     },
     Command {
         name: "bench-scale",
-        about: "measure simulated clusters of 1,000, 15,000 and 150,000 pods",
-        run: with_reference!(bench::run_scale),
+        about: "measure the simulator against its targets, beside an earlier commit and KWOK",
+        run: with_reference!(bench_scale::run),
     },
     Command {
         name: "bench-load",

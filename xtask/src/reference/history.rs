@@ -112,36 +112,6 @@ fn recording(scenario: &Value, merged: &MergedRuns) -> Value {
     })
 }
 
-/// Creates a Deployment of so many pods on ten nodes; returns how many of them became ready in a second.
-pub(super) fn ready_a_second(plane: &ControlPlane, pods: i32) -> Result<f64, Failure> {
-    let mut nodes = Value::map();
-    (0..10).for_each(|n| nodes.set(&[&format!("n{n}")], value!({"zone": "a"})));
-    let deployments = "/apis/apps/v1/namespaces/play/deployments";
-    let template = value!({
-        "metadata": {"labels": {"app": "web"}}, "spec": {"containers": [{"name": "c", "image": "app:1"}]},
-    });
-    let deployment = value!({
-        "apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "web"},
-        "spec": {"replicas": pods, "selector": {"matchLabels": {"app": "web"}}, "template": template},
-    });
-    let all_ready = value!({
-        "wait": format!("{deployments}/web"), "pointer": "/status/readyReplicas", "equals": pods, "within": 300,
-    });
-    let steps = value!([{"do": "POST", "path": deployments, "body": deployment}, all_ready]);
-    let player =
-        ScenarioRunner::new(&plane.endpoint, &value!({"name": "many pods", "nodes": nodes, "steps": &steps}));
-    let began = player.begin().map(|()| Instant::now());
-    let mut played = RawRun::default();
-    let done = steps.items().iter().try_for_each(|step| player.step(step, &mut played));
-    player.is_over.store(true, Ordering::Relaxed);
-    let took = began?.elapsed();
-    done?;
-    match played.late.first() {
-        Some(late) => Err(Failure::new(format!("{}: {late} did not come in time", plane.name), "")),
-        None => Ok(f64::from(pods) / took.as_secs_f64()),
-    }
-}
-
 /// The observed objects and events of the recorded resources.
 #[derive(Default)]
 struct Observed {

@@ -6,6 +6,7 @@ mod build;
 mod history;
 mod https;
 mod normal;
+pub(crate) mod peer;
 mod plane;
 mod script;
 
@@ -122,19 +123,6 @@ pub(crate) fn bench_load(_arguments: &[String]) -> Result<(), Failure> {
     bench(&["--no-run"])?;
     let (real, ours) = (ControlPlane::real(&bin)?, ControlPlane::ours(&program)?);
     bench(&["--", &real.for_bench(), &ours.for_bench()])
-}
-
-/// Prints how many pods per second become ready on the real control plane with fake kubelets, for `cargo
-/// xtask bench-scale`.
-pub(crate) fn bench_pods() -> Result<(), Failure> {
-    const PODS: i32 = 500;
-    let Some(bin) = build::built() else {
-        println!("the real control plane beside it: skipped, cargo xtask reference builds it");
-        return Ok(());
-    };
-    let ready = history::ready_a_second(&ControlPlane::real(&bin)?, PODS)?;
-    println!("the real control plane beside it: {PODS} pods created until ready, {ready:.0} a second");
-    Ok(())
 }
 
 fn record(options: &Options, place: &Path) -> Result<(), Failure> {

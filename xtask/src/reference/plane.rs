@@ -128,6 +128,11 @@ impl ControlPlane {
 
     /// Starts upstream's control plane from its programs.
     pub(super) fn real(bin: &Path) -> Result<Self, Failure> {
+        Self::real_with(bin, "")
+    }
+
+    /// Like [`Self::real`], with more flags for the controller manager and the scheduler.
+    pub(super) fn real_with(bin: &Path, flags: &str) -> Result<Self, Failure> {
         let [port, client, peer] = free_ports()?;
         let mut plane = Self::new("kube-apiserver", port, "certs/apiserver.crt")?;
         let etcd = format!("http://127.0.0.1:{client}");
@@ -153,15 +158,32 @@ impl ControlPlane {
         plane.write_kubeconfig(port)?;
         plane.start(
             &bin.join("kube-controller-manager"),
-            "--kubeconfig=kubeconfig --service-account-private-key-file=sa.key --root-ca-file=certs/apiserver.crt \
-             --leader-elect=false --use-service-account-credentials=false --secure-port=0",
+            &format!(
+                "--kubeconfig=kubeconfig --service-account-private-key-file=sa.key --root-ca-file=certs/apiserver.crt \
+                 --leader-elect=false --use-service-account-credentials=false --secure-port=0 {flags}"
+            ),
         )?;
         plane.start(
             &bin.join("kube-scheduler"),
-            "--kubeconfig=kubeconfig --leader-elect=false --secure-port=0",
+            &format!("--kubeconfig=kubeconfig --leader-elect=false --secure-port=0 {flags}"),
         )?;
         plane.wait_for("/api/v1/namespaces/default/serviceaccounts/default", "\"uid\"")?;
         Ok(plane)
+    }
+
+    /// Starts KWOK as the kubelet of all nodes. Without an address and a node port, it does not listen.
+    pub(super) fn start_kwok(&mut self, program: &Path, stages: &str) -> Result<(), Failure> {
+        let path = self.directory.join("stages.yaml");
+        fs::write(&path, stages).map_err(failed(&path))?;
+        self.start(
+            program,
+            "--kubeconfig=kubeconfig --config=stages.yaml --manage-all-nodes --node-lease-duration-seconds=40 \
+             --cidr=10.244.0.0/16 --node-ip=127.0.0.1 --server-address= --node-port=0",
+        )
+    }
+
+    pub(super) fn process_ids(&self) -> impl Iterator<Item = u32> {
+        self.children.iter().map(Child::id)
     }
 
     /// Starts `seaworthy up` without nodes, as the recordings were made.
