@@ -78,7 +78,6 @@ struct Record {
 }
 
 pub(crate) struct Choices {
-    seed: u64,
     overrides: BTreeMap<(u64, u64), u64>,
     index: KeyTable,
     entities: Vec<Entity>,
@@ -97,7 +96,6 @@ impl Choices {
             })
             .collect();
         Choices {
-            seed,
             overrides,
             index: KeyTable::default(),
             entities: Vec::new(),
@@ -110,8 +108,13 @@ impl Choices {
 
     /// Draws the next value in `0..n` for a site and entity in a branch. Also returns whether the entity
     /// table exceeds its limit.
-    pub(crate) fn draw(&mut self, site: &'static str, entity: &str, n: u64, branch: u64) -> (u64, bool) {
-        let key = key(self.seed, site, entity);
+    pub(crate) fn draw(
+        &mut self,
+        (key, site): (Key, &'static str),
+        entity: &str,
+        n: u64,
+        branch: u64,
+    ) -> (u64, bool) {
         let at = self.entity(key, site, || entity.into());
         let occurrence = self.entities[at as usize].next;
         self.entities[at as usize].next += 1;
@@ -148,7 +151,9 @@ impl Choices {
         let fresh = self.entities.len() as u32;
         let at = self.index.get_or_insert(key.0, fresh);
         if at == fresh {
-            self.entities.push(Entity { site, name: name(), next: 0 });
+            // Only records show the name.
+            let name = if self.records.len() < self.records_max { name() } else { Box::default() };
+            self.entities.push(Entity { site, name, next: 0 });
         }
         at
     }
@@ -183,5 +188,9 @@ impl Choices {
 
 /// The key of all choices at a site for an entity.
 pub(crate) fn key(seed: u64, site: &str, entity: &str) -> Key {
-    Key(fold(fold(seed, text(site)), text(entity)))
+    key_of_hashes(seed, text(site), text(entity))
+}
+
+pub(crate) fn key_of_hashes(seed: u64, site: u64, entity: u64) -> Key {
+    Key(fold(fold(seed, site), entity))
 }

@@ -18,7 +18,8 @@ impl WallClock {
 
     pub(crate) fn read(&self, now: Instant) -> i64 {
         let elapsed = i128::from(now.as_nanos()) - i128::from(self.known_at.as_nanos());
-        let drift = elapsed * i128::from(self.drift_ppm) / 1_000_000;
+        // A 128-bit division is slow, and few clocks drift.
+        let drift = if self.drift_ppm == 0 { 0 } else { elapsed * i128::from(self.drift_ppm) / 1_000_000 };
         let reading = i128::from(self.reading_ns) + elapsed + drift;
         reading.clamp(i128::from(i64::MIN), i128::from(i64::MAX)) as i64
     }

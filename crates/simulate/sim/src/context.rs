@@ -20,6 +20,7 @@ use crate::slab::Key;
 use crate::task::JoinHandle;
 use crate::time::{Instant, nanos};
 use crate::wait::{self, Wait};
+use crate::wake::LocalWaker;
 
 /// The handle of one incarnation of a process. It is cheap to clone and must not be passed to another
 /// process.
@@ -38,6 +39,7 @@ impl Ctx {
     // --- time ---
 
     /// Virtual monotonic time.
+    #[inline]
     pub fn now(&self) -> Instant {
         self.kernel.now.get()
     }
@@ -51,11 +53,13 @@ impl Ctx {
     }
 
     /// Sleeps on the monotonic clock, which does not drift.
+    #[inline]
     pub fn sleep(&self, duration: Duration) -> Sleep {
         self.sleep_until(self.now() + duration)
     }
 
     /// Sleeps until a deadline. Returns immediately if it has passed.
+    #[inline]
     pub fn sleep_until(&self, deadline: Instant) -> Sleep {
         Sleep { kernel: self.kernel.clone(), deadline, timer: None }
     }
@@ -83,7 +87,7 @@ impl Ctx {
             if std::mem::replace(&mut yielded, true) {
                 return Poll::Ready(());
             }
-            cx.waker().wake_by_ref();
+            LocalWaker::of(cx).wake();
             wait::note(Wait::Turn);
             Poll::Pending
         })
@@ -212,6 +216,7 @@ impl Sleep {
         self.deadline
     }
 
+    #[inline]
     fn cancel(&mut self) {
         if let Some(timer) = self.timer.take() {
             let wakeup = self.kernel.queue.borrow_mut().cancel_timer(timer);
@@ -244,6 +249,7 @@ impl Future for Sleep {
 }
 
 impl Drop for Sleep {
+    #[inline]
     fn drop(&mut self) {
         self.cancel();
     }

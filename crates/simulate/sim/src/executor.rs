@@ -13,7 +13,7 @@ use crate::kernel::Kernel;
 use crate::outcome::{Limit, WaitingTask};
 use crate::process::ProcessId;
 use crate::record::TraceKind;
-use crate::task::{self, Body, JoinHandle, LocalFuture, Task, TaskId, TaskName};
+use crate::task::{Body, JoinHandle, LocalFuture, Task, TaskId, TaskName};
 use crate::time::Instant;
 use crate::trace::Entry;
 use crate::wait::{self, Waits};
@@ -59,8 +59,9 @@ impl Kernel {
         self.record(KIND_SPAWN, Some(process), name.hash, || (name.to_string(), String::new()));
         let schedule = fold(fold(self.config.seed, text(site::SCHEDULE)), name.hash);
         let id = self.tasks.borrow_mut().insert_with(|id| Task {
-            body: Some(Body { future, waker: task::waker(id, &self.wakes) }),
+            body: Some(Body { future, waker: self.wakes.waker(id) }),
             priority: mix(schedule, u64::MAX) / 2,
+            name_hash: name.hash,
             name,
             process,
             incarnation,
@@ -71,6 +72,7 @@ impl Kernel {
             polls_at_instant: 0,
             waits: Waits::default(),
         });
+        self.processes.borrow_mut().get_mut(process).tasks.push(id, &self.tasks.borrow());
         self.wake(id);
         Some(id)
     }
@@ -80,16 +82,15 @@ impl Kernel {
             return;
         }
         let Some(mut body) = self.begin_poll(id) else { return };
-        let outer = (self.current.replace(Some(id)), self.current_waker.get());
-        self.current_waker.set(body.waker.data() as usize);
-        let result = body.future.as_mut().poll(&mut Context::from_waker(&body.waker));
-        self.current_waker.set(outer.1);
+        let outer = self.current.replace(Some(id));
+        let poll = || body.future.as_mut().poll(&mut Context::from_waker(&body.waker));
+        let result = self.wakes.polling(id, &body.waker, poll);
         match result {
             Poll::Pending => {
                 if let Some(task) = self.tasks.borrow_mut().get_mut(id) {
                     task.waits.take_noted();
                     task.body = Some(body);
-                    self.current.set(outer.0);
+                    self.current.set(outer);
                     return;
                 }
                 wait::forget();
@@ -105,9 +106,10 @@ impl Kernel {
                 }
             }
         }
-        self.current.set(outer.0);
+        self.current.set(outer);
     }
 
+    #[inline]
     fn begin_poll(&self, id: TaskId) -> Option<Body> {
         let now = self.now.get();
         let mut tasks = self.tasks.borrow_mut();
@@ -119,7 +121,7 @@ impl Kernel {
         }
         task.polls_at_instant += 1;
         let mut trace = self.trace.borrow_mut();
-        trace.fold(now, KIND_STEP.hash, task.name.hash);
+        trace.fold(now, KIND_STEP.hash, task.name_hash);
         if trace.keeps(TraceLevel::Steps) {
             let (name, process) = (task.name.clone(), self.processes.borrow().name(task.process));
             let (seq, hash) = (trace.len(), trace.hash());

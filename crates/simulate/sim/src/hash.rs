@@ -23,25 +23,18 @@ pub(crate) const fn mix(key: u64, position: u64) -> u64 {
 }
 
 /// Hashes a string, eight bytes at a time. Usable in constants.
+#[inline]
 pub(crate) const fn text(text: &str) -> u64 {
-    let bytes = text.as_bytes();
-    let mut hash = fold(bytes.len() as u64, SALT);
-    let mut at = 0;
-    while at + 8 <= bytes.len() {
-        let mut word = 0;
-        let mut offset = 0;
-        while offset < 8 {
-            word |= (bytes[at + offset] as u64) << (8 * offset);
-            offset += 1;
-        }
-        hash = fold(hash ^ word, SALT);
-        at += 8;
+    let mut rest = text.as_bytes();
+    let mut hash = fold(rest.len() as u64, SALT);
+    while let Some((word, after)) = rest.split_first_chunk() {
+        hash = fold(hash ^ u64::from_le_bytes(*word), SALT);
+        rest = after;
     }
     let mut tail = 0;
-    let mut offset = 0;
-    while at + offset < bytes.len() {
-        tail |= (bytes[at + offset] as u64) << (8 * offset);
-        offset += 1;
+    while let [before @ .., last] = rest {
+        tail = tail << 8 | *last as u64;
+        rest = before;
     }
     fold(hash ^ tail, SALT.rotate_left(17))
 }

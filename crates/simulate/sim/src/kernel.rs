@@ -6,7 +6,6 @@
 use std::any::Any;
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
-use std::sync::Arc;
 use std::task::Context;
 
 use crate::choice::{Choices, site};
@@ -18,9 +17,10 @@ use crate::process::Processes;
 use crate::queue::{Action, Next, Queue};
 use crate::schedule::change_points;
 use crate::slab::{Key, Slab};
-use crate::task::{TaskId, Tasks, WakeQueue};
+use crate::task::{TaskId, Tasks};
 use crate::time::Instant;
 use crate::trace::Trace;
+use crate::wake::Wakes;
 
 /// A scheduled call of the scenario.
 pub(crate) type Call = Box<dyn FnOnce(&Control)>;
@@ -36,11 +36,8 @@ pub(crate) struct Kernel {
     pub(crate) trace: RefCell<Trace>,
     pub(crate) world: RefCell<Option<Rc<dyn Any>>>,
     calls: RefCell<Slab<Call>>,
-    pub(crate) wakes: Arc<WakeQueue>,
-    pub(crate) wakes_taken: RefCell<Vec<TaskId>>,
+    pub(crate) wakes: Rc<Wakes>,
     pub(crate) current: Cell<Option<TaskId>>,
-    /// Address of the current task's waker, to recognise it without counting references.
-    pub(crate) current_waker: Cell<usize>,
     pub(crate) events: Cell<u64>,
     events_at_instant: Cell<u64>,
     pub(crate) stop: RefCell<Option<Outcome>>,
@@ -89,10 +86,8 @@ impl Kernel {
             processes: RefCell::default(),
             world: RefCell::default(),
             calls: RefCell::default(),
-            wakes: Arc::default(),
-            wakes_taken: RefCell::default(),
+            wakes: Rc::default(),
             current: Cell::default(),
-            current_waker: Cell::default(),
             events: Cell::default(),
             events_at_instant: Cell::default(),
             stop: RefCell::default(),
@@ -212,9 +207,10 @@ impl Kernel {
         self.push_event(at.max(self.now.get()), 0, Action::Call(key));
     }
 
+    #[inline]
     pub(crate) fn push_event(&self, at: Instant, tie: u64, action: Action) {
         let mut queue = self.queue.borrow_mut();
-        queue.push(at, tie, action);
+        queue.push(self.now.get(), at, tie, action);
         if queue.pending_len() > self.config.limits.pending_max {
             self.stop_at_limit(Limit::PendingEvents);
         }
@@ -226,24 +222,20 @@ impl Kernel {
         if queue.pending_len() >= self.config.limits.pending_max {
             self.stop_at_limit(Limit::PendingEvents);
         }
-        queue.add_timer(at, tie, wakeup)
+        queue.add_timer(self.now.get(), at, tie, wakeup)
     }
 
     /// Breaks the reference cycles at the end of a run: the kernel owns tasks, which hold handles to the
     /// kernel.
     pub(crate) fn close(&self) {
         self.closing.set(true);
-        let tasks = self.tasks.borrow_mut().drain();
-        drop(tasks);
+        drop(self.tasks.take());
         let factories = self.processes.borrow_mut().take_factories();
         drop(factories);
-        let calls = self.calls.borrow_mut().drain();
-        drop(calls);
+        drop(self.calls.take());
         let network = std::mem::replace(&mut *self.network.borrow_mut(), Network::new(&self.config.network));
         drop(network);
-        let wakeups = self.queue.borrow_mut().clear();
-        drop(wakeups);
-        let world = self.world.borrow_mut().take();
-        drop(world);
+        drop(self.queue.take());
+        drop(self.world.take());
     }
 }

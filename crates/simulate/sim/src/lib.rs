@@ -147,6 +147,7 @@ mod task;
 mod time;
 mod trace;
 mod wait;
+mod wake;
 
 pub use choice::{Choice, Override};
 pub use config::{Config, Limits, LinkConfig, NetworkConfig, Strategy, TraceLevel};

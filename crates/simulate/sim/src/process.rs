@@ -14,6 +14,7 @@ use crate::hash::text;
 use crate::kernel::Kernel;
 use crate::queue::Action;
 use crate::record::TraceKind;
+use crate::slab::KeyList;
 use crate::task::{LocalFuture, TaskId, TaskName};
 use crate::wait::Wait;
 
@@ -61,6 +62,9 @@ pub(crate) struct Process {
     incarnation: u32,
     root: Rc<TaskName>,
     main: Option<TaskId>,
+    pub(crate) tasks: KeyList,
+    /// The connections from and to the process.
+    pub(crate) connections: KeyList,
     paused: bool,
     parked: Vec<TaskId>,
     /// How often a pause blocked a task, and how often the wall clock was read. These are for reporting and
@@ -81,6 +85,7 @@ pub(crate) struct Processes {
 }
 
 impl Processes {
+    #[inline]
     pub(crate) fn get(&self, id: ProcessId) -> &Process {
         &self.all[id.0 as usize]
     }
@@ -179,6 +184,8 @@ impl Kernel {
             state: State::Exited,
             incarnation: 0,
             main: None,
+            tasks: KeyList::default(),
+            connections: KeyList::default(),
             paused: false,
             parked: Vec::new(),
             parkings: 0,
@@ -264,7 +271,7 @@ impl Kernel {
         // Sockets come first, so that the destructors on a crashed machine cannot close them gracefully.
         self.end_sockets(id, state == State::Crashed(CrashKind::Machine));
         let mut tasks = self.tasks.borrow_mut();
-        let keys = tasks.keys_where(|task| task.process == id);
+        let keys = self.processes.borrow().get(id).tasks.live(&tasks);
         let ended: Vec<_> = keys.into_iter().filter_map(|key| Some((key, tasks.remove(key)?))).collect();
         drop(tasks);
         self.drop_tasks(ended);

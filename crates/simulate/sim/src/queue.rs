@@ -2,6 +2,7 @@
 
 use std::cmp::{Ordering, Reverse};
 use std::collections::BinaryHeap;
+use std::time::Duration;
 
 use crate::process::ProcessId;
 use crate::slab::{Key, Slab};
@@ -34,8 +35,9 @@ struct Event {
 }
 
 impl Event {
-    fn order(&self) -> (Instant, u64, u64) {
-        (self.at, self.tie, self.seq)
+    #[inline]
+    fn order(&self) -> (u128, u64) {
+        (u128::from(self.at.as_nanos()) << 64 | u128::from(self.tie), self.seq)
     }
 }
 
@@ -48,12 +50,14 @@ impl PartialEq for Event {
 impl Eq for Event {}
 
 impl PartialOrd for Event {
+    #[inline]
     fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
         Some(self.cmp(other))
     }
 }
 
 impl Ord for Event {
+    #[inline]
     fn cmp(&self, other: &Self) -> Ordering {
         self.order().cmp(&other.order())
     }
@@ -69,42 +73,48 @@ pub(crate) enum Next {
     Nothing,
 }
 
-/// The event queue. Runnable tasks are stored separately from timed events, because they are always due now.
+/// The event queue. Most events are due within milliseconds and most timers are not, so each kind has its own
+/// heap, and the busy heaps stay small.
 #[derive(Default)]
 pub(crate) struct Queue {
-    ready: BinaryHeap<Reverse<Event>>,
-    pending: BinaryHeap<Reverse<Event>>,
+    /// Indexed by [`READY`], [`SOON`] and [`LATER`].
+    heaps: [BinaryHeap<Reverse<Event>>; 3],
     timers: Slab<Wakeup>,
-    /// Entries of `pending` whose timer was cancelled.
+    /// The number of events whose timer was cancelled.
     stale: usize,
     seq: u64,
 }
+
+/// The heap of runnable tasks.
+const READY: usize = 0;
+/// The heap of events that were due within [`SOON_MAX`] when they were scheduled.
+const SOON: usize = 1;
+const LATER: usize = 2;
+const SOON_MAX: Duration = Duration::from_millis(20);
 
 /// Cancelled timers are removed once they are the majority of a queue of at least this length.
 const SWEEP_MIN: usize = 256;
 
 impl Queue {
     #[inline]
-    fn event(&mut self, at: Instant, tie: u64, action: Action) -> Reverse<Event> {
+    fn push_to(&mut self, heap: usize, at: Instant, tie: u64, action: Action) {
         self.seq += 1;
-        Reverse(Event { at, tie, seq: self.seq, action })
+        self.heaps[heap].push(Reverse(Event { at, tie, seq: self.seq, action }));
     }
 
     #[inline]
     pub(crate) fn push_ready(&mut self, now: Instant, tie: u64, task: TaskId) {
-        let event = self.event(now, tie, Action::Run(task));
-        self.ready.push(event);
+        self.push_to(READY, now, tie, Action::Run(task));
     }
 
     #[inline]
-    pub(crate) fn push(&mut self, at: Instant, tie: u64, action: Action) {
-        let event = self.event(at, tie, action);
-        self.pending.push(event);
+    pub(crate) fn push(&mut self, now: Instant, at: Instant, tie: u64, action: Action) {
+        self.push_to(if at <= now + SOON_MAX { SOON } else { LATER }, at, tie, action);
     }
 
-    pub(crate) fn add_timer(&mut self, at: Instant, tie: u64, wakeup: Wakeup) -> Key {
+    pub(crate) fn add_timer(&mut self, now: Instant, at: Instant, tie: u64, wakeup: Wakeup) -> Key {
         let key = self.timers.insert(wakeup);
-        self.push(at, tie, Action::Timer(key));
+        self.push(now, at, tie, Action::Timer(key));
         key
     }
 
@@ -122,68 +132,59 @@ impl Queue {
     pub(crate) fn cancel_timer(&mut self, key: Key) -> Option<Wakeup> {
         let wakeup = self.timers.remove(key)?;
         self.stale += 1;
-        if self.stale >= SWEEP_MIN && self.stale * 2 > self.pending.len() {
-            let timers = &self.timers;
-            self.pending.retain(|Reverse(event)| !is_stale(timers, event));
+        if self.stale >= SWEEP_MIN && self.stale * 2 > self.pending_len() {
+            for heap in &mut self.heaps[SOON..] {
+                heap.retain(|Reverse(event)| !is_stale(&self.timers, event));
+            }
             self.stale = 0;
         }
         Some(wakeup)
     }
 
     pub(crate) fn ready_len(&self) -> usize {
-        self.ready.len()
+        self.heaps[READY].len()
     }
 
     pub(crate) fn pending_len(&self) -> usize {
-        self.pending.len()
+        self.heaps[SOON].len() + self.heaps[LATER].len()
     }
 
     /// Takes the next event not later than `until`.
     #[inline]
     pub(crate) fn next(&mut self, until: Instant) -> Next {
-        self.drop_stale();
-        let from_ready = match (self.ready.peek(), self.pending.peek()) {
-            (None, None) => return Next::Nothing,
-            (Some(_), None) => true,
-            (None, Some(_)) => false,
-            (Some(Reverse(ready)), Some(Reverse(pending))) => ready < pending,
-        };
-        let heap = if from_ready { &mut self.ready } else { &mut self.pending };
-        if heap.peek().is_some_and(|Reverse(event)| event.at > until) {
+        let Some((heap, Event { at, action, .. })) = self.first() else { return Next::Nothing };
+        if at > until {
             return Next::Later;
         }
-        match heap.pop() {
-            Some(Reverse(event)) => Next::Event(event.at, event.action),
-            None => Next::Nothing,
-        }
+        self.heaps[heap].pop();
+        Next::Event(at, action)
     }
 
     /// Returns when the next event is due, without removing it.
     pub(crate) fn next_at(&mut self) -> Option<Instant> {
-        self.drop_stale();
-        let first = |heap: &BinaryHeap<Reverse<Event>>| heap.peek().map(|Reverse(event)| event.at);
-        first(&self.ready).into_iter().chain(first(&self.pending)).min()
+        self.first().map(|(_, event)| event.at)
     }
 
+    /// Returns the next event and its heap, after removing the cancelled timers before it.
     #[inline]
-    fn drop_stale(&mut self) {
-        while self.stale > 0
-            && self.pending.peek().is_some_and(|Reverse(event)| is_stale(&self.timers, event))
-        {
-            self.pending.pop();
+    fn first(&mut self) -> Option<(usize, Event)> {
+        loop {
+            // `Reverse` makes the earliest event the greatest, and an empty heap is less than any.
+            let earlier = |one: usize, other: usize| {
+                if self.heaps[one].peek() > self.heaps[other].peek() { one } else { other }
+            };
+            let heap = earlier(READY, earlier(SOON, LATER));
+            let Reverse(event) = *self.heaps[heap].peek()?;
+            if !is_stale(&self.timers, &event) {
+                return Some((heap, event));
+            }
+            self.heaps[heap].pop();
             self.stale -= 1;
         }
     }
-
-    /// Empties the queue at the end of a run, and returns the wakeups, which may own resources.
-    pub(crate) fn clear(&mut self) -> Vec<Wakeup> {
-        self.ready.clear();
-        self.pending.clear();
-        self.stale = 0;
-        self.timers.drain()
-    }
 }
 
+#[inline]
 fn is_stale(timers: &Slab<Wakeup>, event: &Event) -> bool {
     matches!(event.action, Action::Timer(key) if timers.get(key).is_none())
 }

@@ -1,5 +1,6 @@
 //! Trace recording and random draws.
 
+use crate::choice::key_of_hashes;
 use crate::config::TraceLevel;
 use crate::hash::{fold, mix, scale, text};
 use crate::kernel::Kernel;
@@ -22,11 +23,13 @@ impl TraceKind {
 
 impl Kernel {
     pub(crate) fn choose(&self, site: &'static str, entity: &str, n: u64) -> u64 {
-        let (value, over) = self.choices.borrow_mut().draw(site, entity, n, self.branch.get());
+        let (site_hash, entity_hash) = (text(site), text(entity));
+        let key = key_of_hashes(self.config.seed, site_hash, entity_hash);
+        let (value, over) = self.choices.borrow_mut().draw((key, site), entity, n, self.branch.get());
         if over {
             self.stop_at_limit(Limit::ChoiceKeys);
         }
-        let digest = fold(fold(text(site), text(entity)), value);
+        let digest = fold(fold(site_hash, entity_hash), value);
         let process = self.current_process();
         self.record(KIND_CHOOSE, process, digest, || (format!("{site} {entity}"), format!("{value} of {n}")));
         value

@@ -16,14 +16,7 @@ const PRIORITY_LOWEST: u64 = u64::MAX;
 impl Kernel {
     #[inline]
     pub(crate) fn drain_wakes(&self) {
-        while self.wakes.is_waiting() {
-            let mut taken = self.wakes_taken.take();
-            self.wakes.swap(&mut taken);
-            for id in taken.drain(..) {
-                self.wake(id);
-            }
-            self.wakes_taken.replace(taken);
-        }
+        self.wakes.drain(|id| self.wake(id));
     }
 
     /// Puts a task on the ready queue unless it is there.
@@ -43,7 +36,11 @@ impl Kernel {
         }
     }
 
+    #[inline]
     pub(crate) fn wake_all(&self, waiters: Waiters) {
+        if waiters.is_empty() {
+            return;
+        }
         for wakeup in waiters.into_iter() {
             match wakeup {
                 Wakeup::Task(id) => self.wake(id),
@@ -54,6 +51,7 @@ impl Kernel {
 
     /// Wakes the waiters of an event. A single waiter is polled within the event, which already had its
     /// tie-break.
+    #[inline]
     pub(crate) fn run_or_wake_all(self: &Rc<Self>, waiters: Waiters) {
         match waiters.only_task() {
             Some(id) => self.run_or_wake(Wakeup::Task(id)),
@@ -61,6 +59,7 @@ impl Kernel {
         }
     }
 
+    #[inline]
     pub(crate) fn run_or_wake(self: &Rc<Self>, wakeup: Wakeup) {
         match wakeup {
             Wakeup::Task(id) => {
@@ -76,10 +75,7 @@ impl Kernel {
     /// Returns the wakeup for a leaf future: the current task, unless a combinator has wrapped its waker.
     #[inline]
     pub(crate) fn wakeup(&self, cx: &Context<'_>) -> Wakeup {
-        match self.current.get() {
-            Some(id) if cx.waker().data() as usize == self.current_waker.get() => Wakeup::Task(id),
-            _ => Wakeup::Waker(cx.waker().clone()),
-        }
+        self.wakes.task_of(cx).map_or_else(|| Wakeup::Waker(cx.waker().clone()), Wakeup::Task)
     }
 
     /// Draws the tie-break of a task's next turn.
@@ -131,6 +127,7 @@ impl Kernel {
     }
 
     /// Under [`Strategy::Priority`]: at a change point the task that was next goes last instead.
+    #[inline]
     pub(crate) fn run_ready(self: &Rc<Self>, id: TaskId) {
         if let Strategy::Priority { .. } = self.config.strategy {
             let mut points = self.change_points.borrow_mut();

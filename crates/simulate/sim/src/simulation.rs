@@ -77,7 +77,8 @@ impl Sim {
         }
         let control = &self.control;
         let steps = AssertUnwindSafe(|| steps(control, until, &mut condition, idle));
-        let outcome = panic::watched(|| catch_unwind(steps)).unwrap_or_else(|payload| {
+        let result = control.kernel.wakes.running(|| panic::watched(|| catch_unwind(steps)));
+        let outcome = result.unwrap_or_else(|payload| {
             wait::forget();
             let task = control.kernel.current_task_name();
             Outcome::Panicked {

@@ -29,6 +29,7 @@ impl<T> Slab<T> {
     }
 
     /// Inserts a value that is built from its own key.
+    #[inline]
     pub(crate) fn insert_with(&mut self, make: impl FnOnce(Key) -> T) -> Key {
         if let Some(index) = self.vacant.pop() {
             let slot = &mut self.slots[index as usize];
@@ -54,6 +55,7 @@ impl<T> Slab<T> {
         if slot.generation == key.generation { slot.value.as_mut() } else { None }
     }
 
+    #[inline]
     pub(crate) fn remove(&mut self, key: Key) -> Option<T> {
         let slot = self.slots.get_mut(key.index as usize)?;
         if slot.generation != key.generation {
@@ -80,10 +82,27 @@ impl<T> Slab<T> {
     pub(crate) fn keys_where(&self, mut test: impl FnMut(&T) -> bool) -> Vec<Key> {
         self.iter().filter(|(_, value)| test(value)).map(|(key, _)| key).collect()
     }
+}
 
-    pub(crate) fn drain(&mut self) -> Vec<T> {
-        let keys = self.keys_where(|_| true);
-        keys.into_iter().filter_map(|key| self.remove(key)).collect()
+/// The keys of some values of a slab, such as those of one process. Stale keys are removed as the list grows.
+#[derive(Default)]
+pub(crate) struct KeyList(Vec<Key>);
+
+impl KeyList {
+    pub(crate) fn push<T>(&mut self, key: Key, slab: &Slab<T>) {
+        if self.0.len() == self.0.capacity() {
+            self.0.retain(|key| slab.get(*key).is_some());
+            self.0.reserve(self.0.len());
+        }
+        self.0.push(key);
+    }
+
+    /// Returns the keys whose values exist, in slot order.
+    pub(crate) fn live<T>(&self, slab: &Slab<T>) -> Vec<Key> {
+        let mut keys: Vec<Key> = self.0.iter().copied().filter(|key| slab.get(*key).is_some()).collect();
+        keys.sort_unstable();
+        keys.dedup();
+        keys
     }
 }
 

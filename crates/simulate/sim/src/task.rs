@@ -1,4 +1,4 @@
-//! Tasks: boxed futures that belong to one incarnation of a process, their stable names, their wakers.
+//! Tasks: boxed futures that belong to one incarnation of a process, and their stable names.
 
 use std::borrow::Cow;
 use std::cell::RefCell;
@@ -8,9 +8,7 @@ use std::future::Future;
 use std::mem;
 use std::pin::Pin;
 use std::rc::Rc;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
-use std::task::{Context, Poll, Wake, Waker};
+use std::task::{Context, Poll, Waker};
 
 use crate::hash::{fold, text};
 use crate::kernel::Kernel;
@@ -18,6 +16,7 @@ use crate::process::ProcessId;
 use crate::slab::Slab;
 use crate::time::Instant;
 use crate::wait::{self, Wait, Waits};
+use crate::wake::LocalWaker;
 
 pub(crate) use crate::slab::Key as TaskId;
 
@@ -51,8 +50,9 @@ impl TaskName {
             Some(parent) if self.depth >= DEPTH_MAX => parent,
             _ => self,
         };
-        let ordinal = parent.next_ordinal(text(&label));
-        let hash = fold(fold(parent.hash, text(&label)), u64::from(ordinal));
+        let label_hash = text(&label);
+        let ordinal = parent.next_ordinal(label_hash);
+        let hash = fold(fold(parent.hash, label_hash), u64::from(ordinal));
         Rc::new(TaskName {
             parent: Some(parent.clone()),
             label,
@@ -93,6 +93,8 @@ pub(crate) struct Body {
 pub(crate) struct Task {
     pub(crate) body: Option<Body>,
     pub(crate) name: Rc<TaskName>,
+    /// A copy of the name's hash, which saves a cache miss in every poll.
+    pub(crate) name_hash: u64,
     pub(crate) process: ProcessId,
     pub(crate) incarnation: u32,
     pub(crate) queued: bool,
@@ -106,52 +108,6 @@ pub(crate) struct Task {
 }
 
 pub(crate) type Tasks = Slab<Task>;
-
-/// Wake-ups that came through `std`'s wakers, waiting for the kernel to schedule them.
-#[derive(Default)]
-pub(crate) struct WakeQueue {
-    waiting: AtomicBool,
-    tasks: Mutex<Vec<TaskId>>,
-}
-
-impl WakeQueue {
-    fn push(&self, id: TaskId) {
-        self.tasks.lock().unwrap_or_else(PoisonError::into_inner).push(id);
-        self.waiting.store(true, Ordering::Release);
-    }
-
-    #[inline]
-    pub(crate) fn is_waiting(&self) -> bool {
-        self.waiting.load(Ordering::Acquire)
-    }
-
-    /// Exchanges the queue with an empty one.
-    pub(crate) fn swap(&self, other: &mut Vec<TaskId>) {
-        let mut tasks = self.tasks.lock().unwrap_or_else(PoisonError::into_inner);
-        mem::swap(&mut *tasks, other);
-        self.waiting.store(false, Ordering::Release);
-    }
-}
-
-/// A task's waker. `std` requires it to be thread-safe, hence the `Arc` and the uncontended lock.
-struct TaskWaker {
-    id: TaskId,
-    queue: Arc<WakeQueue>,
-}
-
-impl Wake for TaskWaker {
-    fn wake(self: Arc<Self>) {
-        self.queue.push(self.id);
-    }
-
-    fn wake_by_ref(self: &Arc<Self>) {
-        self.queue.push(self.id);
-    }
-}
-
-pub(crate) fn waker(id: TaskId, queue: &Arc<WakeQueue>) -> Waker {
-    Waker::from(Arc::new(TaskWaker { id, queue: queue.clone() }))
-}
 
 /// The target of a wake-up: a task, or a waker that a combinator has wrapped around it.
 pub(crate) enum Wakeup {
@@ -177,6 +133,7 @@ pub(crate) struct Waiters {
 }
 
 impl Waiters {
+    #[inline]
     pub(crate) fn add(&mut self, wakeup: Wakeup) {
         match &self.first {
             None => self.first = Some(wakeup),
@@ -186,11 +143,18 @@ impl Waiters {
         }
     }
 
+    #[inline]
+    pub(crate) fn is_empty(&self) -> bool {
+        self.first.is_none()
+    }
+
+    #[inline]
     pub(crate) fn take(&mut self) -> Waiters {
         mem::take(self)
     }
 
     /// The only waiter, if it is a task that can be polled at once.
+    #[inline]
     pub(crate) fn only_task(&self) -> Option<TaskId> {
         match &self.first {
             Some(Wakeup::Task(id)) if self.more.is_empty() => Some(*id),
@@ -218,7 +182,7 @@ pub struct Aborted;
 struct JoinState<T> {
     value: Option<T>,
     ended: bool,
-    waiter: Option<Waker>,
+    waiter: Option<LocalWaker>,
 }
 
 /// Notifies the handle when the task's future is dropped, whether or not it finished.
@@ -295,7 +259,7 @@ impl<T> Future for JoinHandle<T> {
         if state.ended {
             return Poll::Ready(Err(Aborted));
         }
-        state.waiter = Some(cx.waker().clone());
+        state.waiter = Some(LocalWaker::of(cx));
         wait::note(Wait::Task);
         Poll::Pending
     }

@@ -39,6 +39,7 @@ impl Instant {
     }
 
     /// The time that passed since `earlier`; zero if `earlier` is later.
+    #[inline]
     pub const fn since(self, earlier: Instant) -> Duration {
         Duration::from_nanos(self.0.saturating_sub(earlier.0))
     }
@@ -50,6 +51,7 @@ impl Instant {
 }
 
 /// Nanoseconds of a duration, at most `u64::MAX`.
+#[inline]
 pub(crate) fn nanos(duration: Duration) -> u64 {
     u64::try_from(duration.as_nanos()).unwrap_or(u64::MAX)
 }
@@ -57,6 +59,7 @@ pub(crate) fn nanos(duration: Duration) -> u64 {
 impl Add<Duration> for Instant {
     type Output = Instant;
 
+    #[inline]
     fn add(self, duration: Duration) -> Instant {
         Instant(self.0.saturating_add(nanos(duration)))
     }

@@ -160,6 +160,7 @@ impl Connection {
     /// Success means that the network accepted the message, not that it arrives. More than
     /// [`crate::Limits::messages_per_connection`] unread messages end the run, so callers must bound their
     /// own sending.
+    #[inline]
     pub fn send<M: 'static>(&self, message: M, label: &str) -> Result<(), Closed> {
         let Handle { kernel, key, side, peer, port } = &*self.handle;
         let (process, lane) = kernel.sendable(*key, *side)?;
@@ -258,6 +259,9 @@ impl Kernel {
         let sides = [Side::new(from, incarnation), listening];
         let key =
             network.connections.insert(Conn { port, ordinal, sides, lanes, handshake: Handshake::Pending });
+        for process in [from, to] {
+            self.processes.borrow_mut().get_mut(process).connections.push(key, &network.connections);
+        }
         drop(network);
         self.record(KIND_CONNECT, Some(from), digest, || {
             (format!("{} {port}", self.link_name(from, to)), String::new())
@@ -330,6 +334,7 @@ impl Kernel {
     }
 
     /// Checks that a side can send, and returns its process and the key of its lane.
+    #[inline]
     fn sendable(&self, key: Key, side: usize) -> Result<(ProcessId, u64), Closed> {
         let network = self.network.borrow();
         let conn = network.connections.get(key).ok_or(Closed::Here)?;
@@ -358,6 +363,7 @@ impl Kernel {
     }
 
     /// Takes a side's next message, and notifies the sender of the free window space.
+    #[inline]
     fn receive(&self, key: Key, side: usize) -> Result<Option<Message>, Closed> {
         let mut network = self.network.borrow_mut();
         let conn = network.connections.get_mut(key).ok_or(Closed::Here)?;
@@ -416,10 +422,7 @@ impl Kernel {
     /// notified.
     pub(crate) fn end_sockets(&self, process: ProcessId, silently: bool) {
         let owned = |side: &Side| side.open && side.process == process;
-        let network = self.network.borrow();
-        let either = |conn: &Conn| conn.sides.iter().any(owned);
-        let keys = network.connections.keys_where(either);
-        drop(network);
+        let keys = self.processes.borrow().get(process).connections.live(&self.network.borrow().connections);
         for key in keys {
             for side in 0..2 {
                 let mine =

@@ -60,6 +60,7 @@ impl Link {
 }
 
 impl Network {
+    #[inline]
     pub(crate) fn link_config(&self, link: usize) -> LinkConfig {
         let link = &self.links[link];
         match link.config {

@@ -190,6 +190,7 @@ impl Kernel {
         self.run_or_wake_all(waiters);
     }
 
+    #[inline]
     fn take_due(&self, connection: Key, lane: usize) -> Option<Packet> {
         let mut network = self.network.borrow_mut();
         let network = &mut *network;
@@ -222,6 +223,7 @@ impl Kernel {
         self.push_event(at, tie, Action::Packet { connection, lane: 0 });
     }
 
+    #[inline]
     fn arrived(&self, connection: Key, lane: usize, message: Message) -> Waiters {
         let mut network = self.network.borrow_mut();
         let Some(conn) = network.connections.get_mut(connection) else { return Waiters::default() };
@@ -277,6 +279,7 @@ impl Network {
 
     /// Registers a blocked lane with its link, even if it has no packets, so that it is notified when the
     /// link opens.
+    #[inline]
     pub(crate) fn stall_if_blocked(&mut self, connection: Key, lane: usize) -> bool {
         let Some(conn) = self.connections.get(connection) else { return false };
         let (link, stalled) = (conn.lanes[lane].link, conn.lanes[lane].stalled);

@@ -5,10 +5,11 @@ use std::collections::VecDeque;
 use std::fmt;
 use std::future::poll_fn;
 use std::rc::Rc;
-use std::task::{Context, Poll, Waker};
+use std::task::{Context, Poll};
 
 use crate::sync::Semaphore;
 use crate::wait::{self, Wait};
+use crate::wake::LocalWaker;
 
 /// Creates a channel that holds up to `capacity` values. Senders wait while it is full.
 ///
@@ -45,7 +46,7 @@ struct State<T> {
     queue: VecDeque<T>,
     senders: usize,
     receiving: bool,
-    receiver: Option<Waker>,
+    receiver: Option<LocalWaker>,
 }
 
 impl<T> Shared<T> {
@@ -125,14 +126,13 @@ impl<T> Sender<T> {
 
     /// Sends a value if there is capacity and no other sender is waiting.
     pub fn try_send(&self, value: T) -> Result<(), TrySendError<T>> {
-        match self.shared.room.try_acquire(1) {
-            Some(room) => {
-                room.forget();
-                self.shared.push(value);
-                Ok(())
-            }
-            None if self.is_closed() => Err(TrySendError::Closed(value)),
-            None => Err(TrySendError::Full(value)),
+        if self.shared.room.try_consume(1) {
+            self.shared.push(value);
+            Ok(())
+        } else if self.is_closed() {
+            Err(TrySendError::Closed(value))
+        } else {
+            Err(TrySendError::Full(value))
         }
     }
 
@@ -231,7 +231,7 @@ impl<T> Receiver<T> {
             Ok(value) => Poll::Ready(Some(value)),
             Err(TryRecvError::Closed) => Poll::Ready(None),
             Err(TryRecvError::Empty) => {
-                let previous = self.shared.state.borrow_mut().receiver.replace(cx.waker().clone());
+                let previous = self.shared.state.borrow_mut().receiver.replace(LocalWaker::of(cx));
                 drop(previous);
                 wait::note(Wait::Sync { what: wait::Sync::Value, name: self.shared.name });
                 Poll::Pending

@@ -1,14 +1,15 @@
 //! Notifications without a payload.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
+use std::collections::VecDeque;
 use std::fmt;
 use std::future::Future;
 use std::pin::Pin;
 use std::rc::Rc;
-use std::task::{Context, Poll, Waker};
+use std::task::{Context, Poll};
 
 use crate::wait::{self, Wait};
+use crate::wake::LocalWaker;
 
 /// Wakes tasks that wait for something to change. Clones are the same notifier.
 ///
@@ -24,19 +25,32 @@ struct State {
     /// A stored notification that had no waiter. There is at most one.
     kept: bool,
     next: u64,
-    waiting: BTreeMap<u64, Waker>,
-    /// Waiters that were notified but not polled yet, and whether the notification came from `notify_one`.
-    notified: BTreeMap<u64, bool>,
+    /// Ordered by ID. A waiter that is not here any more was notified.
+    waiting: VecDeque<(u64, LocalWaker)>,
+    /// Waiters that `notify_one` chose, and that were not polled yet.
+    chosen: VecDeque<u64>,
 }
 
 impl State {
-    fn notify_one(&mut self) -> Option<Waker> {
-        let Some((id, waker)) = self.waiting.pop_first() else {
+    #[inline]
+    fn notify_one(&mut self) -> Option<LocalWaker> {
+        let Some((id, waker)) = self.waiting.pop_front() else {
             self.kept = true;
             return None;
         };
-        self.notified.insert(id, true);
+        self.chosen.push_back(id);
         Some(waker)
+    }
+
+    #[inline]
+    fn place_of(&self, id: u64) -> Option<usize> {
+        self.waiting.binary_search_by_key(&id, |(id, _)| *id).ok()
+    }
+
+    /// Forgets a notified waiter. Returns whether `notify_one` chose it.
+    #[inline]
+    fn forget(&mut self, id: u64) -> bool {
+        self.chosen.binary_search(&id).is_ok_and(|place| self.chosen.remove(place).is_some())
     }
 }
 
@@ -51,6 +65,7 @@ impl Notify {
     }
 
     /// Wakes the longest-waiting task. If there is none, the next waiter returns immediately.
+    #[inline]
     pub fn notify_one(&self) {
         let waker = self.state.borrow_mut().notify_one();
         if let Some(waker) = waker {
@@ -60,15 +75,18 @@ impl Notify {
 
     /// Wakes all current waiters. Later waiters are not affected.
     pub fn notify_all(&self) {
-        let mut state = self.state.borrow_mut();
-        let waiting = std::mem::take(&mut state.waiting);
-        state.notified.extend(waiting.keys().map(|id| (*id, false)));
-        drop(state);
-        waiting.into_values().for_each(Waker::wake);
+        if self.state.borrow().waiting.is_empty() {
+            return;
+        }
+        let waiting = std::mem::take(&mut self.state.borrow_mut().waiting);
+        for (_, waker) in waiting {
+            waker.wake();
+        }
     }
 
     /// Waits for a notification. The future joins the queue on its first poll. If it is dropped after being
     /// notified, the next waiter gets the notification.
+    #[inline]
     pub fn notified(&self) -> Notified {
         Notified { notify: self.clone(), id: None }
     }
@@ -96,37 +114,39 @@ pub struct Notified {
 impl Future for Notified {
     type Output = ();
 
-    fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<()> {
-        let notify = self.notify.clone();
+    fn poll(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<()> {
+        let Notified { notify, id } = self.get_mut();
         let mut state = notify.state.borrow_mut();
-        let id = match self.id {
-            Some(id) if state.notified.remove(&id).is_some() => {
-                self.id = None;
+        match id.map(|id| (id, state.place_of(id))) {
+            Some((_, Some(place))) => {
+                let previous = std::mem::replace(&mut state.waiting[place].1, LocalWaker::of(cx));
+                drop(state);
+                drop(previous);
+            }
+            Some((notified, None)) => {
+                state.forget(notified);
+                *id = None;
                 return Poll::Ready(());
             }
-            Some(id) => id,
             None if std::mem::take(&mut state.kept) => return Poll::Ready(()),
             None => {
                 state.next += 1;
-                state.next
+                let waiter = (*id.insert(state.next), LocalWaker::of(cx));
+                state.waiting.push_back(waiter);
             }
-        };
-        self.id = Some(id);
-        let previous = state.waiting.insert(id, cx.waker().clone());
-        drop(state);
-        drop(previous);
+        }
         wait::note(Wait::Sync { what: wait::Sync::Notification, name: notify.name });
         Poll::Pending
     }
 }
 
 impl Drop for Notified {
+    #[inline]
     fn drop(&mut self) {
         let Some(id) = self.id else { return };
         let mut state = self.notify.state.borrow_mut();
-        let waiting = state.waiting.remove(&id);
-        let was_for_one = state.notified.remove(&id) == Some(true);
-        let next = if was_for_one { state.notify_one() } else { None };
+        let waiting = state.place_of(id).and_then(|place| state.waiting.remove(place));
+        let next = if state.forget(id) { state.notify_one() } else { None };
         drop(state);
         drop(waiting);
         if let Some(next) = next {

@@ -5,9 +5,10 @@ use std::fmt;
 use std::future::{Future, poll_fn};
 use std::pin::Pin;
 use std::rc::Rc;
-use std::task::{Context, Poll, Waker};
+use std::task::{Context, Poll};
 
 use crate::wait::{self, Wait};
+use crate::wake::LocalWaker;
 
 /// Creates a channel for one value.
 pub fn channel<T>() -> (Sender<T>, Receiver<T>) {
@@ -21,9 +22,9 @@ struct State<T> {
     sender: bool,
     receiver: bool,
     /// The waker of a receiver that is waiting for the value.
-    wants_value: Option<Waker>,
+    wants_value: Option<LocalWaker>,
     /// The waker of a sender that is waiting for the receiver to be dropped.
-    wants_end: Option<Waker>,
+    wants_end: Option<LocalWaker>,
 }
 
 /// The sender was dropped without sending a value.
@@ -62,7 +63,7 @@ impl<T> Sender<T> {
             if !state.receiver {
                 return Poll::Ready(());
             }
-            let previous = state.wants_end.replace(cx.waker().clone());
+            let previous = state.wants_end.replace(LocalWaker::of(cx));
             drop(state);
             drop(previous);
             wait::note(Wait::Sync { what: wait::Sync::ReceiversEnd, name: "" });
@@ -113,7 +114,7 @@ impl<T> Future for Receiver<T> {
         if !state.sender {
             return Poll::Ready(Err(Dropped));
         }
-        let previous = state.wants_value.replace(cx.waker().clone());
+        let previous = state.wants_value.replace(LocalWaker::of(cx));
         drop(state);
         drop(previous);
         wait::note(Wait::Sync { what: wait::Sync::Answer, name: "" });

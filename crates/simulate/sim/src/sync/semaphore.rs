@@ -6,9 +6,10 @@ use std::fmt;
 use std::future::Future;
 use std::pin::Pin;
 use std::rc::Rc;
-use std::task::{Context, Poll, Waker};
+use std::task::{Context, Poll};
 
 use crate::wait::{self, Wait};
+use crate::wake::LocalWaker;
 
 /// A counting semaphore. Clones share the same permits.
 ///
@@ -25,14 +26,14 @@ struct State {
     permits: usize,
     closed: bool,
     next: u64,
-    waiting: BTreeMap<u64, (usize, Waker)>,
+    waiting: BTreeMap<u64, (usize, LocalWaker)>,
     /// Requests that were granted but not polled yet.
     granted: BTreeMap<u64, usize>,
 }
 
 impl State {
     /// Grants as many requests as possible from the head of the queue.
-    fn grant(&mut self) -> Vec<Waker> {
+    fn grant(&mut self) -> Vec<LocalWaker> {
         let mut granted = Vec::new();
         while let Some(first) = self.waiting.first_entry()
             && first.get().0 <= self.permits
@@ -78,20 +79,30 @@ impl Semaphore {
 
     /// Takes permits if they are available and no task is waiting.
     pub fn try_acquire(&self, count: usize) -> Option<Permit> {
-        let mut state = self.state.borrow_mut();
-        if state.closed || !state.waiting.is_empty() || state.permits < count {
-            return None;
-        }
-        state.permits -= count;
-        Some(Permit { semaphore: self.clone(), count })
+        self.try_consume(count).then(|| Permit { semaphore: self.clone(), count })
     }
 
+    /// Like [`Self::try_acquire`], but the permits are not released.
+    #[inline]
+    pub(super) fn try_consume(&self, count: usize) -> bool {
+        let mut state = self.state.borrow_mut();
+        let is_possible = !state.closed && state.waiting.is_empty() && state.permits >= count;
+        if is_possible {
+            state.permits -= count;
+        }
+        is_possible
+    }
+
+    #[inline]
     pub fn add_permits(&self, count: usize) {
         let mut state = self.state.borrow_mut();
         state.permits += count;
+        if state.waiting.is_empty() {
+            return;
+        }
         let granted = state.grant();
         drop(state);
-        granted.into_iter().for_each(Waker::wake);
+        granted.into_iter().for_each(LocalWaker::wake);
     }
 
     pub fn available(&self) -> usize {
@@ -173,7 +184,7 @@ impl Future for Acquire {
         let id = self.id.unwrap_or(state.next);
         state.next = state.next.max(id + 1);
         self.id = Some(id);
-        let previous = state.waiting.insert(id, (self.count, cx.waker().clone()));
+        let previous = state.waiting.insert(id, (self.count, LocalWaker::of(cx)));
         drop(state);
         drop(previous);
         wait::note(Wait::Sync { what: semaphore.what, name: semaphore.name });
@@ -190,6 +201,6 @@ impl Drop for Acquire {
         let granted = state.grant();
         drop(state);
         drop(waiting);
-        granted.into_iter().for_each(Waker::wake);
+        granted.into_iter().for_each(LocalWaker::wake);
     }
 }
