@@ -79,7 +79,7 @@ impl Monitor {
     pub fn begin_anew(&mut self, at: Duration, view: &View) {
         let moment = EvaluationPoint { at, view };
         for tracked in &mut self.tracked {
-            let subjects: BTreeSet<Subject> = take_in(tracked.property.rule_mut(), view).collect();
+            let subjects = take_in(tracked.property.rule_mut(), view);
             if !tracked.broken.is_empty() {
                 tracked.broken.clear();
                 tracked.whole_since = at;
@@ -100,7 +100,7 @@ impl Monitor {
             for event in commit.events {
                 tracked.property.rule_mut().observe(&change(commit, event, &after), &mut touched);
             }
-            tracked.judge(touched.subjects, &moment);
+            tracked.judge(touched.into_sorted(), &moment);
         }
         self.last = Some(after);
     }
@@ -111,7 +111,7 @@ impl Monitor {
         for tracked in &mut self.tracked {
             let mut touched = AffectedSubjects::default();
             tracked.property.rule_mut().learn(fact, &mut touched);
-            tracked.judge(touched.subjects, &moment);
+            tracked.judge(touched.into_sorted(), &moment);
         }
     }
 
@@ -192,7 +192,7 @@ impl Tracked {
         }
     }
 
-    fn judge(&mut self, subjects: BTreeSet<Subject>, moment: &EvaluationPoint<'_>) {
+    fn judge(&mut self, subjects: impl IntoIterator<Item = Subject>, moment: &EvaluationPoint<'_>) {
         for subject in subjects {
             self.evaluations += 1;
             let judgement = self.property.rule().judge(&subject, moment);
@@ -267,14 +267,14 @@ impl Tracked {
 
     fn judge_by_time(&mut self, moment: &EvaluationPoint<'_>) {
         if self.property.rule().changes_with_time() {
-            self.judge(BTreeSet::from([Subject::cluster()]), moment);
+            self.judge([Subject::cluster()], moment);
         }
     }
 
     fn catch_up(&mut self, moment: &EvaluationPoint<'_>) {
         let mut touched = AffectedSubjects::default();
         self.property.rule_mut().catch_up(moment, &mut touched);
-        self.judge(touched.subjects, moment);
+        self.judge(touched.into_sorted(), moment);
     }
 
     fn decide(&mut self, moment: &EvaluationPoint<'_>) {

@@ -79,5 +79,5 @@ pub(crate) fn take_in(rule: &mut dyn Judge, view: &View) -> impl Iterator<Item =
         };
         rule.observe(&change, &mut touched);
     }
-    touched.subjects.into_iter()
+    touched.into_sorted().into_iter()
 }

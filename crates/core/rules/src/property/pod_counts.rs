@@ -2,7 +2,7 @@
 
 use crate::property::pods::{is_live, is_ready};
 use crate::property::rule::{AffectedSubjects, Change};
-use crate::property::subject::Subject;
+use crate::property::subject::{Subject, controller_reference};
 use object::{Text, Value};
 use std::collections::BTreeMap;
 
@@ -40,8 +40,9 @@ impl PodCounts {
         if before == after {
             return;
         }
-        for (contribution, sign) in [(before, -1), (after, 1)] {
-            let Some((owner, ready)) = contribution else { continue };
+        for (contribution, sign) in [(before.zip(change.previous), -1), (after.zip(change.present()), 1)] {
+            let Some(((_, ready), pod)) = contribution else { continue };
+            let Some(owner) = Subject::controller_of(pod) else { continue };
             let count = self.owners.entry(owner.uid.clone()).or_default();
             count.live += sign;
             count.ready += if ready { sign } else { 0 };
@@ -52,11 +53,12 @@ impl PodCounts {
         }
     }
 
-    /// Returns the controller of a live pod, and whether the pod is Ready.
-    fn contribution(&self, pod: &Value) -> Option<(Subject, bool)> {
+    /// Returns the kind, name and UID of a live pod's controller, and whether the pod is Ready.
+    fn contribution<'a>(&self, pod: &'a Value) -> Option<([&'a str; 3], bool)> {
         if !is_live(pod, self.count_deleting) {
             return None;
         }
-        Subject::controller_of(pod).map(|owner| (owner, is_ready(pod)))
+        controller_reference(pod)
+            .map(|owner| ([owner["kind"].str(), owner["name"].str(), owner["uid"].str()], is_ready(pod)))
     }
 }

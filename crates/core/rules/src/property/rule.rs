@@ -2,7 +2,6 @@
 
 use crate::property::subject::Subject;
 use object::{GroupResource, ObjectExt, Value};
-use std::collections::BTreeSet;
 use std::time::Duration;
 use store::EventKind;
 use view::View;
@@ -28,9 +27,14 @@ pub struct Change<'a> {
 
 impl<'a> Change<'a> {
     /// Returns whether the object belongs to a resource such as `pods` or `replicasets.apps`.
+    #[inline]
     pub fn is_of(&self, resource: &str) -> bool {
-        let (name, group) = resource.split_once('.').unwrap_or((resource, ""));
-        *self.resource.resource == *name && *self.resource.group == *group
+        let GroupResource { group, resource: name } = self.resource;
+        let length = name.len() + if group.is_empty() { 0 } else { 1 + group.len() };
+        resource.len() == length
+            && resource
+                .strip_prefix(&**name)
+                .is_some_and(|rest| rest.is_empty() || rest.strip_prefix('.') == Some(group))
     }
 
     /// Returns the object, unless it was deleted.
@@ -62,21 +66,26 @@ pub enum Fact<'a> {
 /// The subjects that a change affects.
 #[derive(Debug, Default)]
 pub struct AffectedSubjects {
-    pub(crate) subjects: BTreeSet<Subject>,
-    /// A cache: pods of one workload are mostly adjacent.
-    last: Option<Subject>,
+    subjects: Vec<Subject>,
 }
 
 impl AffectedSubjects {
     pub fn add(&mut self, subject: Subject) {
-        if self.last.as_ref() != Some(&subject) {
-            self.subjects.insert(subject.clone());
-            self.last = Some(subject);
+        // Pods of one workload are mostly adjacent.
+        if self.subjects.last() != Some(&subject) {
+            self.subjects.push(subject);
         }
     }
 
     pub fn extend(&mut self, subjects: impl IntoIterator<Item = Subject>) {
         self.subjects.extend(subjects);
+    }
+
+    /// Returns each subject once, in order.
+    pub(crate) fn into_sorted(mut self) -> Vec<Subject> {
+        self.subjects.sort();
+        self.subjects.dedup();
+        self.subjects
     }
 }
 

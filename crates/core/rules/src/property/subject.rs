@@ -31,6 +31,11 @@ fn text(value: &Value) -> Text {
     value.as_text().unwrap_or(&NOTHING).clone()
 }
 
+/// Returns the entry of `ownerReferences` that names an object's controller.
+pub(crate) fn controller_reference(object: &Value) -> Option<&Value> {
+    object["metadata"]["ownerReferences"].items().iter().find(|owner| owner["controller"].bool())
+}
+
 impl Subject {
     pub fn of(object: &Value) -> Self {
         let metadata = &object["metadata"];
@@ -45,15 +50,21 @@ impl Subject {
 
     /// Returns the controller of an object, in the object's namespace.
     pub fn controller_of(object: &Value) -> Option<Self> {
-        let metadata = &object["metadata"];
-        let owner = metadata["ownerReferences"].items().iter().find(|owner| owner["controller"].bool())?;
+        let owner = controller_reference(object)?;
         Some(Self {
             kind: text(&owner["kind"]),
-            namespace: text(&metadata["namespace"]),
+            namespace: text(&object["metadata"]["namespace"]),
             name: text(&owner["name"]),
             uid: text(&owner["uid"]),
             part: NOTHING.clone(),
         })
+    }
+
+    /// Returns the controller of an object, if it is of a kind.
+    pub(crate) fn controller_of_kind(object: &Value, kind: &str) -> Option<Self> {
+        controller_reference(object)
+            .filter(|owner| owner["kind"] == kind)
+            .and_then(|_| Self::controller_of(object))
     }
 
     /// Refers to an object whose UID is unknown.

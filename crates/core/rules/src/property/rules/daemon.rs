@@ -31,7 +31,7 @@ impl OneDaemonPodPerNode {
 
     /// Returns the DaemonSet and node of a pod.
     fn place(&self, pod: &Value) -> Option<Subject> {
-        let owner = Subject::controller_of(pod).filter(|owner| &*owner.kind == "DaemonSet")?;
+        let owner = Subject::controller_of_kind(pod, "DaemonSet")?;
         let is_counted =
             is_live(pod, self.count_deleting) && self.scope.covers(&owner.namespace, &owner.name);
         let node = target_node(pod).filter(|_| is_counted)?;

@@ -23,27 +23,30 @@ struct Identity {
 pub(crate) struct OnePodPerIdentity {
     scope: Scope,
     identities: BTreeMap<Subject, Identity>,
+    /// The identities whose removed pods may still run, by node.
+    forgotten_on: BTreeMap<Text, Vec<Subject>>,
 }
 
 impl OnePodPerIdentity {
     pub(crate) fn new(arguments: &Arguments) -> Self {
-        Self { scope: Scope::new(arguments), identities: BTreeMap::new() }
+        Self { scope: Scope::new(arguments), identities: BTreeMap::new(), forgotten_on: BTreeMap::new() }
     }
 
     /// Returns a pod's identity. It uses the StatefulSet's name, because a recreated set reuses its pod
     /// names.
     fn identity(&self, pod: &Value) -> Option<Subject> {
-        let owner = Subject::controller_of(pod).filter(|owner| &*owner.kind == "StatefulSet")?;
+        let owner = Subject::controller_of_kind(pod, "StatefulSet")?;
         let covered = self.scope.covers(&owner.namespace, &owner.name);
         covered.then(|| Subject { uid: Text::from(""), ..owner }.part(&format!("pod {}", pod.name())))
     }
 
     fn node_gone(&mut self, node: &str, touched: &mut AffectedSubjects) {
-        for (subject, identity) in &mut self.identities {
+        for subject in self.forgotten_on.remove(node).unwrap_or_default() {
+            let Some(identity) = self.identities.get_mut(&subject) else { continue };
             let before = identity.forgotten.len();
             identity.forgotten.retain(|_, ran_on| **ran_on != *node);
             if identity.forgotten.len() < before {
-                touched.add(subject.clone());
+                touched.add(subject);
             }
         }
     }
@@ -71,6 +74,7 @@ impl Judge for OnePodPerIdentity {
 
     fn forget(&mut self) {
         self.identities.clear();
+        self.forgotten_on.clear();
     }
 
     fn observe(&mut self, change: &Change<'_>, touched: &mut AffectedSubjects) {
@@ -93,6 +97,7 @@ impl Judge for OnePodPerIdentity {
                 identity.present = None;
                 if let Some(node) = may_run_on(change.previous.unwrap_or(change.object), change) {
                     identity.forgotten.insert(change.object.uid().into(), node.clone());
+                    self.forgotten_on.entry(node.clone()).or_default().push(subject.clone());
                 }
                 touched.add(subject);
             }

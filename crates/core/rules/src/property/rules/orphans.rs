@@ -4,15 +4,15 @@ use super::Scope;
 use crate::parameters::Arguments;
 use crate::property::rule::{AffectedSubjects, Change, EvaluationPoint, Explanation, Judge, Judgement};
 use crate::property::subject::Subject;
-use object::{ObjectExt, Text};
+use object::{ObjectExt, Text, Value};
 use std::collections::{BTreeMap, BTreeSet};
 
 pub(crate) struct NoOrphans {
     scope: Scope,
     /// The uids of all objects.
     existing: BTreeSet<Text>,
-    /// A description and the UID of each owner, by the UID of the owned object.
-    owners: BTreeMap<Text, Vec<(String, Text)>>,
+    /// The `ownerReferences` of each object that has any, by its UID.
+    owners: BTreeMap<Text, Value>,
 }
 
 impl NoOrphans {
@@ -20,9 +20,9 @@ impl NoOrphans {
         Self { scope: Scope::new(arguments), existing: BTreeSet::new(), owners: BTreeMap::new() }
     }
 
-    fn missing<'a>(&'a self, subject: &Subject) -> impl Iterator<Item = &'a str> + use<'a> {
-        let owners = self.owners.get(&subject.uid).map_or(&[][..], Vec::as_slice);
-        owners.iter().filter(|(_, uid)| !self.existing.contains(uid)).map(|(owner, _)| owner.as_str())
+    fn missing<'a>(&'a self, subject: &Subject) -> impl Iterator<Item = &'a Value> + use<'a> {
+        let owners = self.owners.get(&subject.uid).map_or(&[][..], Value::items);
+        owners.iter().filter(|owner| !self.existing.contains(owner["uid"].str()))
     }
 }
 
@@ -38,19 +38,18 @@ impl Judge for NoOrphans {
 
     fn observe(&mut self, change: &Change<'_>, touched: &mut AffectedSubjects) {
         let Some(uid) = change.object["metadata"]["uid"].as_text() else { return };
-        let owners = || {
-            let describe = |owner: object::OwnerReference<'_>| format!("{} {}", owner.kind, owner.name);
-            change.object.owners().map(|owner| (describe(owner), Text::from(owner.uid))).collect::<Vec<_>>()
-        };
         let came_or_went = match change.present() {
             Some(_) => self.existing.insert(uid.clone()),
             None => self.existing.remove(uid),
         };
-        let had_owners = self.owners.remove(uid).is_some();
-        let has_owners = change.present().is_some() && change.object.owners().next().is_some();
-        if has_owners {
-            self.owners.insert(uid.clone(), owners());
-        }
+        let owners = &change.object["metadata"]["ownerReferences"];
+        let has_owners = change.present().is_some() && !owners.items().is_empty();
+        let before = if has_owners {
+            self.owners.insert(uid.clone(), owners.clone())
+        } else {
+            self.owners.remove(uid)
+        };
+        let had_owners = before.is_some();
         if (had_owners || has_owners) && self.scope.covers(change.object.namespace(), "") {
             touched.add(Subject::of(change.object));
         }
@@ -69,7 +68,8 @@ impl Judge for NoOrphans {
     }
 
     fn explain(&self, subject: &Subject, _moment: &EvaluationPoint<'_>) -> Explanation {
-        let missing: Vec<&str> = self.missing(subject).collect();
+        let describe = |owner: &Value| format!("{} {}", owner["kind"].str(), owner["name"].str());
+        let missing: Vec<String> = self.missing(subject).map(describe).collect();
         Explanation {
             observed: format!("its owner {} does not exist", missing.join(", ")),
             allowed: "every owner exists".to_owned(),

@@ -89,7 +89,7 @@ impl Judge for PodsBounded {
         if change.is_of("pods") {
             let mut owners = AffectedSubjects::default();
             self.census.observe(change, &mut owners);
-            for owner in owners.subjects {
+            for owner in owners.into_sorted() {
                 self.settle(&owner.uid);
                 touched.add(owner);
             }

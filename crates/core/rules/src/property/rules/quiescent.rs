@@ -5,7 +5,7 @@ use crate::property::rule::{
     AffectedSubjects, Change, EVIDENCE_MAX, EvaluationPoint, Explanation, Judge, Judgement,
 };
 use crate::property::subject::Subject;
-use object::{ObjectExt, Value};
+use object::{GroupResource, ObjectExt, Value};
 use std::collections::VecDeque;
 use std::time::Duration;
 use store::EventKind;
@@ -13,12 +13,28 @@ use store::EventKind;
 /// Resources that a healthy cluster writes forever.
 const HEARTBEATS: &[&str] = &["leases.coordination.k8s.io", "events", "events.events.k8s.io"];
 
+/// A write that may be shown as evidence.
+struct Write {
+    at: Duration,
+    kind: EventKind,
+    resource: GroupResource,
+    object: Value,
+    writer: String,
+}
+
+impl Write {
+    fn describe(&self) -> String {
+        let Self { at, kind, resource, object, writer } = self;
+        format!("{:.1}s: {kind:?} {resource} {} by {writer}", at.as_secs_f64(), object.full_name())
+    }
+}
+
 pub(crate) struct Quiescent {
     quiet: Duration,
     ignored: Vec<String>,
     last: Option<Duration>,
     writes: u64,
-    latest: VecDeque<String>,
+    latest: VecDeque<Write>,
 }
 
 impl Quiescent {
@@ -75,8 +91,8 @@ impl Judge for Quiescent {
     }
 
     fn observe(&mut self, change: &Change<'_>, touched: &mut AffectedSubjects) {
-        let is_ignored = self.ignored.iter().any(|resource| change.is_of(resource));
-        if change.initial || is_ignored || is_node_heartbeat(change) {
+        let is_ignored = || self.ignored.iter().any(|resource| change.is_of(resource));
+        if change.initial || is_ignored() || is_node_heartbeat(change) {
             return;
         }
         self.last = Some(change.at);
@@ -84,14 +100,13 @@ impl Judge for Quiescent {
         if self.latest.len() == EVIDENCE_MAX {
             self.latest.pop_front();
         }
-        let seconds = change.at.as_secs_f64();
-        self.latest.push_back(format!(
-            "{seconds:.1}s: {:?} {} {} by {}",
-            change.kind,
-            change.resource,
-            change.object.full_name(),
-            change.writer
-        ));
+        self.latest.push_back(Write {
+            at: change.at,
+            kind: change.kind,
+            resource: change.resource.clone(),
+            object: change.object.clone(),
+            writer: change.writer.to_owned(),
+        });
         touched.add(Subject::cluster());
     }
 
@@ -111,7 +126,7 @@ impl Judge for Quiescent {
         Explanation {
             observed: format!("the last write was {:.1}s ago ({} in total)", ago.as_secs_f64(), self.writes),
             allowed: format!("no writes for {}s", self.quiet.as_secs_f64()),
-            evidence: self.latest.iter().cloned().collect(),
+            evidence: self.latest.iter().map(Write::describe).collect(),
         }
     }
 }

@@ -6,8 +6,8 @@ use crate::parameters::Arguments;
 use crate::property::rule::{
     AffectedSubjects, Change, EVIDENCE_MAX, EvaluationPoint, Explanation, Judge, Judgement,
 };
-use crate::property::subject::Subject;
-use object::{ObjectExt, Text};
+use crate::property::subject::{Subject, controller_reference};
+use object::{ObjectExt, Text, Value};
 use std::collections::{BTreeMap, BTreeSet};
 use store::EventKind;
 
@@ -21,6 +21,8 @@ pub(crate) struct PodsUndisturbed {
     lost: BTreeMap<Subject, Vec<String>>,
     /// The uids of pods that are being deleted or are gone.
     deleting: BTreeSet<Text>,
+    /// The last initial pod whose workload was looked up.
+    last_initial: Value,
 }
 
 impl PodsUndisturbed {
@@ -30,8 +32,17 @@ impl PodsUndisturbed {
             changed: BTreeSet::new(),
             lost: BTreeMap::new(),
             deleting: BTreeSet::new(),
+            last_initial: Value::Null,
         }
     }
+}
+
+/// Returns whether two pods are known to belong to one workload, without looking it up.
+fn are_siblings(pod: &Value, other: &Value) -> bool {
+    let owners = controller_reference(pod).zip(controller_reference(other));
+    owners.is_some_and(|(one, other)| one["name"] == other["name"] && one["kind"] == other["kind"])
+        && pod.namespace() == other.namespace()
+        && pod.label("pod-template-hash") == other.label("pod-template-hash")
 }
 
 impl Judge for PodsUndisturbed {
@@ -47,16 +58,24 @@ impl Judge for PodsUndisturbed {
         self.changed.clear();
         self.lost.clear();
         self.deleting.clear();
+        self.last_initial = Value::Null;
     }
 
     fn observe(&mut self, change: &Change<'_>, touched: &mut AffectedSubjects) {
         let object = change.object;
-        let is_workload = KINDS.contains(&object.kind()) && object.controller_of().is_none();
-        if is_workload && (change.is_spec_change() || object.is_deleting()) && !change.initial {
-            self.changed.insert(Subject::named(object.kind(), object.namespace(), object.name()));
-        }
         if !change.is_of("pods") {
+            let is_workload = || KINDS.contains(&object.kind()) && object.controller_of().is_none();
+            if !change.initial && is_workload() && (change.is_spec_change() || object.is_deleting()) {
+                self.changed.insert(Subject::named(object.kind(), object.namespace(), object.name()));
+            }
             return;
+        }
+        let goes = object.is_deleting() || change.kind == EventKind::Deleted;
+        if !goes {
+            if !change.initial || are_siblings(object, &self.last_initial) {
+                return;
+            }
+            self.last_initial = object.clone();
         }
         let workload = crate::workload_of(change.after, object);
         if !KINDS.contains(&workload.kind.as_str()) || !self.scope.covers(&workload.namespace, &workload.name)
@@ -72,8 +91,7 @@ impl Judge for PodsUndisturbed {
             touched.add(subject);
             return;
         }
-        let goes = object.is_deleting() || change.kind == EventKind::Deleted;
-        if goes && self.deleting.insert(object.uid().into()) {
+        if self.deleting.insert(object.uid().into()) {
             let at = change.at.as_secs_f64();
             let who = if change.writer.is_empty() { "an unknown client" } else { change.writer };
             let taken = format!("{at:.1}s: pod {} deleted by {who}", object.name());

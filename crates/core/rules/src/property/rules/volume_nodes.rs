@@ -19,11 +19,13 @@ pub(crate) struct OneNodePerVolume {
     scope: Scope,
     /// The nodes that have each volume.
     nodes: BTreeMap<Subject, BTreeSet<Text>>,
+    /// The volumes that each node has, with the names of the VolumeAttachments that attached them.
+    volumes: BTreeMap<Text, BTreeMap<Subject, BTreeSet<Text>>>,
 }
 
 impl OneNodePerVolume {
     pub(crate) fn new(arguments: &Arguments) -> Self {
-        Self { scope: Scope::new(arguments), nodes: BTreeMap::new() }
+        Self { scope: Scope::new(arguments), nodes: BTreeMap::new(), volumes: BTreeMap::new() }
     }
 
     /// Returns the PV of an attachment, if only one node may use it.
@@ -37,25 +39,28 @@ impl OneNodePerVolume {
 
     /// Releases the volumes that a node no longer holds.
     fn review(&mut self, node: &str, view: &View, touched: &mut AffectedSubjects) {
-        for (subject, nodes) in &mut self.nodes {
-            if nodes.contains(node) && !may_write(&subject.name, node, view) {
-                nodes.remove(node);
+        let Some(volumes) = self.volumes.get_mut(node) else { return };
+        volumes.retain(|subject, attachments| {
+            let is_held = may_write(&subject.name, node, attachments, view);
+            if !is_held && self.nodes.get_mut(subject).is_some_and(|nodes| nodes.remove(node)) {
                 touched.add(subject.clone());
             }
-        }
+            is_held
+        });
     }
 }
 
-fn may_write(volume: &str, node: &str, view: &View) -> bool {
+fn may_write(volume: &str, node: &str, attachments: &BTreeSet<Text>, view: &View) -> bool {
     let Some(machine) = view.get("nodes", "", node) else { return false };
     if machine["spec"]["taints"].items().iter().any(|taint| taint["key"] == OUT_OF_SERVICE) {
         return false;
     }
-    let is_attached = view.list(ATTACHMENTS).any(|attachment| {
-        attachment["spec"]["nodeName"] == node
-            && attachment["spec"]["source"]["persistentVolumeName"] == volume
-            && attachment["status"]["attached"].bool()
-    });
+    let is_attached =
+        attachments.iter().filter_map(|name| view.get(ATTACHMENTS, "", name)).any(|attachment| {
+            attachment["spec"]["nodeName"] == node
+                && attachment["spec"]["source"]["persistentVolumeName"] == volume
+                && attachment["status"]["attached"].bool()
+        });
     let in_use = || {
         let source = &view.get("persistentvolumes", "", volume)?["spec"]["csi"];
         let name = format!("kubernetes.io/csi/{}^{}", source["driver"].str(), source["volumeHandle"].str());
@@ -75,6 +80,7 @@ impl Judge for OneNodePerVolume {
 
     fn forget(&mut self) {
         self.nodes.clear();
+        self.volumes.clear();
     }
 
     fn observe(&mut self, change: &Change<'_>, touched: &mut AffectedSubjects) {
@@ -88,6 +94,9 @@ impl Judge for OneNodePerVolume {
         if change.present().is_some_and(|attachment| attachment["status"]["attached"].bool()) {
             let Some(volume) = self.volume(change.object, change.after) else { return };
             let subject = Subject::of(volume);
+            let attachments =
+                self.volumes.entry(node.clone()).or_default().entry(subject.clone()).or_default();
+            attachments.insert(change.object.name().into());
             if self.nodes.entry(subject.clone()).or_default().insert(node) {
                 touched.add(subject);
             }
