@@ -2,12 +2,13 @@
 
 use crate::constants::PROGRESS_NOTIFY_PERIOD;
 use crate::costs::{Backlog, QueueKind};
+use crate::server::ApiServer;
 use crate::wire::{EtcdCall, EtcdFrame, EtcdReply, EtcdRequest};
 use crate::world::{Commit, World};
-use object::{ObjectExt, Text, Time, Value};
+use object::{GroupResource, ObjectExt, Text, Time, Value};
 use sim::{Connection, Control, Ctx};
 use std::cell::RefCell;
-use std::rc::Rc;
+use std::rc::{Rc, Weak};
 use std::time::Duration;
 use store::{Event, EventKind, ObjectKey, Snapshot, Transaction};
 
@@ -37,10 +38,13 @@ struct Watcher {
     connection: Rc<Connection>,
     /// Everything up to this revision has been sent.
     sent: u64,
+    /// The revision of the last periodic progress notification.
+    notified: u64,
+    server: Weak<ApiServer>,
 }
 
 /// Shared by the tasks of the process.
-struct Etcd {
+pub(crate) struct Etcd {
     ctx: Ctx,
     world: Rc<World>,
     times: EtcdTimes,
@@ -80,6 +84,7 @@ pub async fn run(ctx: Ctx, world: Rc<World>, times: EtcdTimes) {
         watchers: RefCell::default(),
         backlog: RefCell::default(),
     });
+    etcd.world.etcd_process.replace(Rc::downgrade(&etcd));
     ctx.spawn("progress", etcd.clone().notify_progress());
     let listener = ctx.listen(PORT);
     loop {
@@ -101,39 +106,64 @@ impl Etcd {
     async fn call(self: Rc<Self>, connection: Rc<Connection>, id: u64, request: EtcdRequest) {
         self.wait_while_stalled().await;
         let reply = match request {
-            EtcdRequest::Watch { after } => self.watch(&connection, after),
-            EtcdRequest::Show(state) => self.show(state),
+            EtcdRequest::Watch { after, server } => self.watch(&connection, after, server),
             EtcdRequest::Progress => {
                 // The connection is ordered, so the progress notification follows all events sent so far.
                 self.pump();
                 let _ = connection.send(EtcdFrame::Progress(self.world.snapshot()), "progress");
                 EtcdReply::Done
             }
-            EtcdRequest::Commit { transaction, user_agent } => {
-                if let Some(costs) = self.world.work.costs.get() {
-                    let wait = self.world.work.enter(
-                        QueueKind::Etcd,
-                        &mut self.backlog.borrow_mut(),
-                        self.ctx.now(),
-                        costs.commit,
-                    );
-                    self.ctx.sleep(wait).await;
-                }
-                let EtcdTimes { write_min, write_max } = self.times;
-                self.ctx.sleep(self.ctx.choose_duration("etcd-write", "disk", write_min, write_max)).await;
-                if let Some((least, most)) = self.world.etcd.slowness.get() {
-                    self.held_up();
-                    self.ctx.sleep(self.ctx.choose_duration("etcd-slow-write", "disk", least, most)).await;
-                }
-                self.wait_while_stalled().await;
-                self.commit(transaction, user_agent)
+            EtcdRequest::Commit { .. } => {
+                self.wait_for_disk().await;
+                self.execute(request)
             }
+            _ => self.execute(request),
+        };
+        // The connection may have closed in the meantime.
+        let _ = connection.send(EtcdFrame::Reply { id, reply }, "reply");
+    }
+
+    async fn wait_for_disk(&self) {
+        if let Some(costs) = self.world.work.costs.get() {
+            let now = self.ctx.now();
+            let wait =
+                self.world.work.enter(QueueKind::Etcd, &mut self.backlog.borrow_mut(), now, costs.commit);
+            self.ctx.sleep(wait).await;
+        }
+        let EtcdTimes { write_min, write_max } = self.times;
+        self.ctx.sleep(self.ctx.choose_duration("etcd-write", "disk", write_min, write_max)).await;
+        if let Some((least, most)) = self.world.etcd.slowness.get() {
+            self.held_up();
+            self.ctx.sleep(self.ctx.choose_duration("etcd-slow-write", "disk", least, most)).await;
+        }
+        self.wait_while_stalled().await;
+    }
+
+    /// Returns whether an API server may [execute](Self::execute) a request itself (a fast path). The usual
+    /// time of a write is then part of the client's latency.
+    pub(crate) fn can_reply_now(&self, request: &EtcdRequest) -> bool {
+        let faults = &self.world.etcd;
+        !faults.stalled.get()
+            && match request {
+                EtcdRequest::Watch { .. } | EtcdRequest::Progress => false,
+                EtcdRequest::Commit { .. } => {
+                    faults.slowness.get().is_none() && self.times.write_max <= EtcdTimes::default().write_max
+                }
+                _ => true,
+            }
+    }
+
+    /// Executes a request that does not concern a connection's watch.
+    pub(crate) fn execute(&self, request: EtcdRequest) -> EtcdReply {
+        match request {
+            EtcdRequest::Watch { .. } | EtcdRequest::Progress => unreachable!("a watch needs a connection"),
+            EtcdRequest::Show(state) => self.show(state),
+            EtcdRequest::Commit { transaction, user_agent } => self.commit(transaction, user_agent),
             EtcdRequest::Range { revision: None } => EtcdReply::Range(self.world.snapshot()),
             EtcdRequest::Range { revision: Some(revision) } => {
-                match self.world.disk.borrow().snapshot_at(revision) {
-                    Ok(snapshot) => EtcdReply::Range(snapshot),
-                    Err(_) => EtcdReply::Compacted(self.world.disk.borrow().compacted()),
-                }
+                let disk = self.world.disk.borrow();
+                disk.snapshot_at(revision)
+                    .map_or_else(|_| EtcdReply::Compacted(disk.compacted()), EtcdReply::Range)
             }
             EtcdRequest::Get { resource, namespace, name } => {
                 let disk = self.world.disk.borrow();
@@ -144,9 +174,7 @@ impl Etcd {
                 let _ = self.world.disk.borrow_mut().compact(revision);
                 EtcdReply::Done
             }
-        };
-        // The connection may have closed in the meantime.
-        let _ = connection.send(EtcdFrame::Reply { id, reply }, "reply");
+        }
     }
 
     fn show(&self, state: Snapshot) -> EtcdReply {
@@ -170,7 +198,6 @@ impl Etcd {
                 events.push(Event { revision, kind, resource, key, object, previous });
             }
         }
-        let events: Rc<[Event]> = events.into();
         for watcher in self.watchers.borrow_mut().iter_mut() {
             watcher.sent = revision;
             let _ = watcher
@@ -193,12 +220,17 @@ impl Etcd {
         }
     }
 
-    fn watch(&self, connection: &Rc<Connection>, after: u64) -> EtcdReply {
+    fn watch(&self, connection: &Rc<Connection>, after: u64, server: Weak<ApiServer>) -> EtcdReply {
         let compacted = self.world.disk.borrow().compacted();
         if after < compacted {
             return EtcdReply::Compacted(compacted);
         }
-        self.watchers.borrow_mut().push(Watcher { connection: connection.clone(), sent: after });
+        self.watchers.borrow_mut().push(Watcher {
+            connection: connection.clone(),
+            sent: after,
+            notified: 0,
+            server,
+        });
         self.pump();
         EtcdReply::Done
     }
@@ -214,7 +246,9 @@ impl Etcd {
                 fresh.cloned().collect()
             };
             for event in &events {
-                let subject = format!("{} {}", event.resource, event.key);
+                let GroupResource { group, resource } = &event.resource;
+                let dot = if group.is_empty() { "" } else { "." };
+                let subject = [resource, dot, group, " ", event.key.as_str()].concat();
                 let detail = || format!("{:?} as revision {} by {user_agent}", event.kind, event.revision);
                 self.ctx.trace("commit", &subject, detail);
             }
@@ -232,17 +266,23 @@ impl Etcd {
             if watcher.sent >= disk.revision() {
                 return true;
             }
+            // The fast path also hands over the events that are still on their way.
+            let server = self.world.takes_shortcuts(&watcher.connection).then(|| watcher.server.upgrade());
+            let server = server.flatten().filter(|server| server.received.get() >= disk.compacted());
+            let from = server.as_ref().map_or(watcher.sent, |server| server.received.get());
             // A watcher that fell behind the retained history is cancelled and must restart.
-            let Ok(events) = disk.events_after(watcher.sent) else {
+            let Ok(pending) = disk.events_after(from) else {
                 watcher.connection.close();
                 return false;
             };
-            let pending: Vec<Event> = events.cloned().collect();
-            for batch in pending.chunk_by(|one, next| one.revision == next.revision) {
-                let revision = batch[0].revision;
+            let mut pending = pending.peekable();
+            while let Some(revision) = pending.peek().map(|event| event.revision) {
+                let events = std::iter::from_fn(|| pending.next_if(|event| event.revision == revision));
                 let after = disk.snapshot_at(revision).expect("the state of a kept event is kept");
-                let frame = EtcdFrame::Events { events: batch.into(), after };
-                if watcher.connection.send(frame, "events").is_err() {
+                let frame = EtcdFrame::Events { events: events.cloned().collect(), after };
+                if let Some(server) = &server {
+                    server.receive(frame);
+                } else if watcher.connection.send(frame, "events").is_err() {
                     return false;
                 }
                 watcher.sent = revision;
@@ -258,8 +298,12 @@ impl Etcd {
                 continue;
             }
             self.pump();
-            for watcher in self.watchers.borrow().iter() {
-                let _ = watcher.connection.send(EtcdFrame::Progress(self.world.snapshot()), "progress");
+            let revision = self.world.disk.borrow().revision();
+            for watcher in self.watchers.borrow_mut().iter_mut() {
+                let is_news = std::mem::replace(&mut watcher.notified, revision) != revision;
+                if is_news || !self.world.takes_shortcuts(&watcher.connection) {
+                    let _ = watcher.connection.send(EtcdFrame::Progress(self.world.snapshot()), "progress");
+                }
             }
         }
     }

@@ -154,6 +154,11 @@ impl Faults {
         self.active.is_empty()
     }
 
+    /// Returns whether any active fault targets a client's view of a resource.
+    pub(crate) fn concern(&self, client: &str, resource: &str) -> bool {
+        self.active.iter().any(|active| self.covers(active, client, resource))
+    }
+
     fn covers(&self, active: &Active, client: &str, resource: &str) -> bool {
         let target = active.fault.target();
         target.covers(client, resource) || (self.one_lag_for_all && *target.client == *client)

@@ -138,7 +138,10 @@ impl HttpClient {
             ServerFrame::End { id } => (id, HttpEvent::End),
             ServerFrame::Reset { id } => (id, HttpEvent::Lost),
             // These frames are only for simulated controllers.
-            ServerFrame::Response { .. } | ServerFrame::Pong | ServerFrame::Followed(_) => return,
+            ServerFrame::Response { .. }
+            | ServerFrame::Batch { .. }
+            | ServerFrame::Pong
+            | ServerFrame::Followed(_) => return,
         };
         let mut listeners = self.listeners.borrow_mut();
         if heard.is_last() {

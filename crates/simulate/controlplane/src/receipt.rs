@@ -14,6 +14,12 @@ pub struct Receipt {
     pub what: ReceiptKind,
 }
 
+impl Receipt {
+    pub(crate) fn of_event(client: &Text, resource: &Text, event: WatchEvent) -> Self {
+        Self { client: client.clone(), resource: resource.clone(), what: ReceiptKind::Event(event) }
+    }
+}
+
 /// The content of a [`Receipt`].
 #[derive(Clone, Debug)]
 pub enum ReceiptKind {

@@ -55,6 +55,7 @@ impl Traffic {
         // It represents many clients, which a load balancer spreads evenly.
         let transports: Vec<_> =
             world.servers.borrow().chunks(1).map(|one| Transport::new(&ctx, one)).collect();
+        let agent = LOAD_AGENT.into();
         let mut round: Vec<Value> = Vec::new();
         for transport in transports.iter().cycle() {
             ctx.sleep(pause).await;
@@ -66,8 +67,9 @@ impl Traffic {
             }
             let Some(object) = round.pop() else { continue };
             sending.wanted.update(|wanted| wanted + 1);
-            let request = self.request(&object, ctx.now().elapsed()).by(&LOAD_AGENT.into());
-            ctx.spawn("request", self.clone().send(ctx.clone(), transport.clone(), request));
+            let request = Rc::new(self.request(&object, ctx.now().elapsed()).by(&agent));
+            let limits = (self.timeout, self.retries);
+            ctx.spawn("request", send(ctx.clone(), world.clone(), transport.clone(), request, limits));
         }
     }
 
@@ -77,24 +79,33 @@ impl Traffic {
             GroupVersionResource::new(group, version, self.resource.split('.').next().unwrap_or_default());
         match self.verb {
             Verb::Get => Request::get(&resource, object.namespace(), object.name()),
-            Verb::List => Request::list(&resource, ""),
+            // Nobody reads the items, and the server charges for all of them whatever the limit. Only custom
+            // resources, whose groups contain a dot, may need a webhook for each.
+            Verb::List => {
+                Request::list(&resource, "").with(|options| options.limit = usize::from(!group.contains('.')))
+            }
             _ => {
                 let patch = value!({"metadata": {"annotations": {ANNOTATION: now.as_micros().to_string()}}});
                 Request::patch(&resource, object.namespace(), object.name(), PatchType::Merge, patch)
             }
         }
     }
+}
 
-    async fn send(self, ctx: Ctx, transport: Rc<Transport>, request: Request) {
-        let world = ctx.world::<World>();
-        world.count(LOAD_AGENT, "load_wanted");
-        for _ in 0..=self.retries {
-            world.count(LOAD_AGENT, "load_sent");
-            let answer = ctx.timeout(self.timeout, transport.send(request.clone(), Purpose::Answer)).await;
-            if matches!(answer, Ok(Ok((response, _))) if response.code != 429 && response.code < 500) {
-                return;
-            }
-            ctx.sleep(RETRY_AFTER).await;
+async fn send(
+    ctx: Ctx,
+    world: Rc<World>,
+    transport: Rc<Transport>,
+    request: Rc<Request>,
+    (timeout, retries): (Duration, u32),
+) {
+    world.count(LOAD_AGENT, "load_wanted");
+    for _ in 0..=retries {
+        world.count(LOAD_AGENT, "load_sent");
+        let answer = ctx.timeout(timeout, transport.send(&request, Purpose::Answer)).await;
+        if matches!(answer, Ok(Ok((response, _))) if response.code != 429 && response.code < 500) {
+            return;
         }
+        ctx.sleep(RETRY_AFTER).await;
     }
 }

@@ -53,6 +53,7 @@ struct Waiting {
     on_their_way: VecDeque<Event>,
     control: Control,
     then: Option<Action>,
+    _armed: Rc<()>,
 }
 
 impl Trigger {
@@ -81,7 +82,14 @@ impl Trigger {
     /// Calls a function at the instant of the event, before any process can react to it.
     pub fn arm(&self, world: &World, control: &Control, then: Action) -> Armed {
         let (trigger, control) = (self.clone(), control.clone());
-        let waiting = Waiting { trigger, count: 0, on_their_way: VecDeque::new(), control, then: Some(then) };
+        let waiting = Waiting {
+            trigger,
+            count: 0,
+            on_their_way: VecDeque::new(),
+            control,
+            then: Some(then),
+            _armed: world.armed_triggers.clone(),
+        };
         let armed = Armed(Rc::new(RefCell::new(waiting)));
         let waiting = Rc::downgrade(&armed.0);
         world.observe(Box::new(move |commit| {

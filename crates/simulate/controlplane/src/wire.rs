@@ -1,11 +1,13 @@
 //! The messages between processes: to etcd, and to an API server.
 
 use crate::receipt::Receipt;
+use crate::server::{ApiServer, Session};
 use crate::world::World;
 use apiserver::{HttpRequest, HttpResponse, Request, Response, WatchEvent};
 use object::{GroupResource, Text, Value};
 use sim::Ctx;
-use std::rc::Rc;
+use std::cell::RefCell;
+use std::rc::{Rc, Weak};
 use store::{CommitError, Committed, Event, Snapshot, Transaction};
 
 /// A request from an API server to etcd.
@@ -20,8 +22,8 @@ pub enum EtcdRequest {
     Get { resource: GroupResource, namespace: Text, name: Text },
     /// A write, on behalf of a user agent.
     Commit { transaction: Transaction, user_agent: Text },
-    /// All events after a revision, and progress.
-    Watch { after: u64 },
+    /// All events after a revision, and progress. On the fast path etcd hands the events to `server` directly.
+    Watch { after: u64, server: Weak<ApiServer> },
     /// Replaces the contents with a recorded state, and sends the differences to watchers.
     Show(Snapshot),
     /// A progress message on this connection's watch.
@@ -58,7 +60,7 @@ pub enum EtcdFrame {
     Reply { id: u64, reply: EtcdReply },
     /// Events of one commit, with the state after it.
     Events {
-        events: Rc<[Event]>,
+        events: Vec<Event>,
         /// The state after them.
         after: Snapshot,
     },
@@ -75,7 +77,9 @@ pub enum ClientFrame {
         id: u64,
         /// Whether the request comes from a reflector.
         by_reflector: bool,
-        request: Box<Request>,
+        request: Rc<Request>,
+        /// Where the server leaves its end of the connection, for later requests on the fast path.
+        session: Rc<RefCell<Weak<Session>>>,
     },
     /// A request from outside the simulation, as it came over HTTP.
     Http {
@@ -102,7 +106,7 @@ pub enum ServerFrame {
     /// The response to a request; for a watch, its start.
     Response {
         id: u64,
-        response: Box<Response>,
+        response: Response,
     },
     /// The response to an HTTP request; for a watch, its start.
     Http {
@@ -113,6 +117,11 @@ pub enum ServerFrame {
     Event {
         id: u64,
         event: WatchEvent,
+    },
+    /// Events of a watch on the fast path.
+    Batch {
+        id: u64,
+        batch: Rc<Batch>,
     },
     /// The watch is over.
     End {
@@ -125,6 +134,25 @@ pub enum ServerFrame {
     /// A frame whose arrival is reported to observers.
     Followed(Box<(Receipt, ServerFrame)>),
     Pong,
+}
+
+/// Watch events that arrive together. The server adds to them for as long as the batch exists.
+#[derive(Debug)]
+pub struct Batch {
+    pub client: Text,
+    pub resource: Text,
+    pub events: RefCell<Vec<WatchEvent>>,
+}
+
+impl Batch {
+    /// Reports the arrival of the events to observers, and returns them.
+    pub(crate) fn receive(&self, world: &World, now: sim::Instant) -> Vec<WatchEvent> {
+        let events = self.events.take();
+        for event in &events {
+            world.received(now, || Receipt::of_event(&self.client, &self.resource, event.clone()));
+        }
+        events
+    }
 }
 
 impl ServerFrame {
@@ -140,9 +168,8 @@ impl ServerFrame {
     /// Reports a frame's arrival to observers, and returns the frame without its receipt.
     pub(crate) fn receive(self, ctx: &Ctx) -> Self {
         let Self::Followed(both) = self else { return self };
-        for observer in ctx.world::<World>().receipt_observers.borrow_mut().iter_mut() {
-            observer(ctx.now(), &both.0);
-        }
-        both.1
+        let (receipt, frame) = *both;
+        ctx.world::<World>().received(ctx.now(), || receipt);
+        frame
     }
 }

@@ -6,17 +6,18 @@
 use crate::behaviour::{Behaviour, Behaviours, ContainerSelector};
 use crate::costs::CostTracker;
 use crate::dataplane::DataPlane;
+use crate::etcd::Etcd;
 use crate::faults::Faults;
 use crate::holds::Holds;
 use crate::idle::IdleTracker;
 use crate::metrics::Metrics;
-use crate::receipt::ReceiptObserver;
+use crate::receipt::{Receipt, ReceiptObserver};
 use crate::stand_ins::StandIns;
 use crate::webhooks::ExternalWebhookCaller;
 use object::{GroupResource, GroupVersionResource, Text, Value};
 use std::cell::{Cell, OnceCell, RefCell};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::rc::Rc;
+use std::rc::{Rc, Weak};
 use std::sync::Arc;
 use std::time::Duration;
 use store::{Event, Snapshot, Store};
@@ -110,7 +111,7 @@ pub struct World {
     observers: RefCell<Vec<Observer>>,
     unknown_creates: RefCell<Vec<UnknownCreateObserver>>,
     writes: RefCell<BTreeMap<(Text, GroupResource), u64>>,
-    counters: RefCell<BTreeMap<(Text, &'static str), u64>>,
+    counters: RefCell<BTreeMap<Text, BTreeMap<&'static str, u64>>>,
     /// The metrics of real programs.
     pub metrics_of_programs: RefCell<Vec<MetricsScraper>>,
     /// The programs that exited unexpectedly.
@@ -130,6 +131,11 @@ pub struct World {
     /// The stand-ins, if this cluster is a copy of a real one.
     pub(crate) stand_ins: OnceCell<Arc<StandIns>>,
     pub etcd: EtcdFaults,
+    has_fast_paths: Cell<bool>,
+    /// The running etcd, which API servers call directly on the fast path.
+    pub(crate) etcd_process: RefCell<Weak<Etcd>>,
+    /// Each armed trigger holds a clone.
+    pub(crate) armed_triggers: Rc<()>,
 }
 
 /// An unexpected exit of a program.
@@ -161,6 +167,32 @@ impl World {
         Rc::new(Self::default())
     }
 
+    /// Lets components take shortcuts that change the trace, but not the outcome. Call it before the kernel runs.
+    pub fn enable_fast_paths(&self) {
+        self.has_fast_paths.set(true);
+    }
+
+    /// Returns whether components may take shortcuts that change the trace.
+    pub(crate) fn has_fast_paths(&self) -> bool {
+        self.has_fast_paths.get()
+    }
+
+    /// Returns whether direct calls may replace the messages of a connection.
+    ///
+    /// Costs need the queues that those messages pass, and a trigger must be able to strike between two of
+    /// them.
+    pub(crate) fn takes_shortcuts(&self, connection: &sim::Connection) -> bool {
+        self.has_fast_paths()
+            && self.work.costs.get().is_none()
+            && Rc::strong_count(&self.armed_triggers) == 1
+            && connection.is_clear()
+    }
+
+    /// Returns whether no API fault is active and no hold was ever added.
+    pub(crate) fn is_calm(&self) -> bool {
+        self.faults.borrow().are_over() && self.holds.are_unused()
+    }
+
     /// Marks a control plane port as listening until the guard is dropped.
     pub(crate) fn listen(self: &Rc<Self>, port: u16) -> PortGuard {
         *self.ports.borrow_mut().entry(port).or_default() += 1;
@@ -180,6 +212,15 @@ impl World {
     /// Registers an observer of every later message to a client, called on arrival.
     pub fn observe_receipts(&self, observer: ReceiptObserver) {
         self.receipt_observers.borrow_mut().push(observer);
+    }
+
+    /// Notifies observers of a message that has reached a client.
+    pub(crate) fn received(&self, at: sim::Instant, receipt: impl FnOnce() -> Receipt) {
+        let mut observers = self.receipt_observers.borrow_mut();
+        if !observers.is_empty() {
+            let receipt = receipt();
+            observers.iter_mut().for_each(|observer| observer(at, &receipt));
+        }
     }
 
     /// Registers an observer of every later create whose outcome its client never learns: it may have been carried out.
@@ -231,19 +272,26 @@ impl World {
 
     /// Increments a counter that the real component exports, such as `stale_sync_skips_total`.
     pub fn count(&self, component: &str, what: &'static str) {
-        *self.counters.borrow_mut().entry((component.into(), what)).or_default() += 1;
+        let mut counters = self.counters.borrow_mut();
+        match counters.get_mut(component) {
+            Some(counts) => *counts.entry(what).or_default() += 1,
+            None => drop(counters.insert(component.into(), BTreeMap::from([(what, 1)]))),
+        }
     }
 
     /// Returns all such counts.
     pub fn counters(&self) -> BTreeMap<(Text, &'static str), u64> {
-        self.counters.borrow().clone()
+        let counters = self.counters.borrow();
+        let all = counters.iter().flat_map(|(of, counts)| counts.iter().map(move |count| (of, count)));
+        all.map(|(of, (what, count))| ((of.clone(), *what), *count)).collect()
     }
 
     /// Sums the counters with this name suffix over all components. Querying real programs makes them run, so
     /// call it only at the end of a run.
     pub fn sum_of_counters(&self, suffix: &str) -> f64 {
         let own = self.counters.borrow();
-        let own = own.iter().filter(|((_, name), _)| name.ends_with(suffix)).map(|(_, count)| *count as f64);
+        let own =
+            own.values().flatten().filter(|(name, _)| name.ends_with(suffix)).map(|(_, count)| *count as f64);
         let texts = self.metrics_of_programs.borrow().iter().filter_map(|ask| ask()).collect::<Vec<_>>();
         let of_programs = texts.iter().flat_map(|text| text.lines()).filter_map(|line| {
             // `name{label="value"} 3`

@@ -126,19 +126,24 @@ impl Client {
         self.watch_list.get()
     }
 
+    /// Adds the user agent, and moves the request out of the futures that send it, which are often copied.
+    fn prepare(&self, mut request: Request) -> Rc<Request> {
+        request.user_agent = self.user_agent.clone();
+        Rc::new(request)
+    }
+
     async fn send(
         &self,
-        mut request: Request,
+        request: Rc<Request>,
         purpose: Purpose,
     ) -> Result<(Response, Option<Events>), ApiError> {
-        request.user_agent = self.user_agent.clone();
         let mut tries = 0;
         loop {
             let wait = self.bucket.reserve(self.ctx.now());
             if !wait.is_zero() {
                 self.ctx.sleep(wait).await;
             }
-            let sent = self.transport.send(request.clone(), purpose);
+            let sent = self.transport.send(&request, purpose);
             let outcome = match self.timeout {
                 Some(limit) => self.ctx.timeout(limit, sent).await.map_err(|_| ApiError::TimedOut)?,
                 None => sent.await,
@@ -161,12 +166,15 @@ impl Client {
     }
 
     /// Sends a request and returns the object in the response.
-    pub async fn request(&self, request: Request) -> Result<Value, ApiError> {
-        let (response, _) = self.send(request, Purpose::Answer).await?;
-        match response.body {
-            Body::Object(object) => Ok(object),
-            Body::List(list) => Ok(list.to_value()),
-            Body::Text(_) | Body::Watch(_) | Body::Container(_) => Ok(Value::Null),
+    pub fn request(&self, request: Request) -> impl Future<Output = Result<Value, ApiError>> {
+        let request = self.prepare(request);
+        async move {
+            let (response, _) = self.send(request, Purpose::Answer).await?;
+            match response.body {
+                Body::Object(object) => Ok(object),
+                Body::List(list) => Ok(list.to_value()),
+                Body::Text(_) | Body::Watch(_) | Body::Container(_) => Ok(Value::Null),
+            }
         }
     }
 
@@ -278,7 +286,7 @@ impl Client {
             }
             ReadFrom::Newest | ReadFrom::WatchList(_) => {}
         }
-        let (response, _) = self.send(request, purpose).await?;
+        let (response, _) = self.send(self.prepare(request), purpose).await?;
         let Body::List(list) = response.body else { unreachable!("a list is answered with a list") };
         Ok(ListResponse { items: list.items, revision: list.revision })
     }
@@ -309,7 +317,7 @@ impl Client {
             }
             ReadFrom::Newest => {}
         }
-        let (_, events) = self.send(request, Purpose::Watch).await?;
+        let (_, events) = self.send(self.prepare(request), Purpose::Watch).await?;
         Ok(WatchStream(events.expect("a watch was asked for")))
     }
 }

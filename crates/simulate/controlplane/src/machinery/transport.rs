@@ -2,34 +2,55 @@
 //!
 //! A connection that dies silently is detected only by the health check: a ping after 30 s without a frame,
 //! then a 15 s timeout.
+//!
+//! With fast paths, while no fault affects the connection, a request is one sleep and a direct call of the
+//! API server, and no pings are sent.
 
 use crate::constants::{DIAL_TIMEOUT, HTTP2_PING_TIMEOUT, HTTP2_READ_IDLE};
+use crate::idle::whole_periods;
+use crate::server::Session;
 use crate::wire::{ClientFrame, ServerFrame};
 use crate::world::World;
-use apiserver::{Request, Response, WatchEvent};
-use sim::sync::{Receiver, Sender, channel, oneshot};
+use apiserver::{Request, Response, Verb, WatchEvent};
+use sim::sync::{Notify, Receiver, Sender, channel, oneshot};
 use sim::{Connection, Ctx, Instant};
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
-use std::rc::Rc;
+use std::pin::pin;
+use std::rc::{Rc, Weak};
+use std::task::Poll;
 
 /// The port API servers listen on.
 pub const PORT: &str = "https";
 
-/// The maximum number of watch events that may wait in a client before its reflector takes them.
+/// The maximum number of watch events or batches that may wait in a client before its reflector takes them.
 const STREAM_BUFFER_MAX: usize = 1_000_000;
 
+/// The latency of a read on the fast path, in messages: to the API server and etcd, and back.
+const READ_HOPS: u32 = 4;
+/// The same for a write, which makes a second call of etcd and waits for the disk about as long again.
+const WRITE_HOPS: u32 = 8;
+
+enum Delivery {
+    One(WatchEvent),
+    Batch(Vec<WatchEvent>),
+}
+
 enum Stream {
-    Waiting(oneshot::Sender<Response>, Option<Sender<WatchEvent>>),
-    Watching(Sender<WatchEvent>),
+    Waiting(oneshot::Sender<Response>, Option<Sender<Delivery>>),
+    Watching(Sender<Delivery>),
 }
 
 struct Link {
+    world: Rc<World>,
     connection: Connection,
+    /// The server's end, once the server has received a request.
+    session: Rc<RefCell<Weak<Session>>>,
     streams: RefCell<BTreeMap<u64, Stream>>,
     next: Cell<u64>,
     heard: Cell<Instant>,
     broken: Cell<bool>,
+    broke: Notify,
 }
 
 impl Link {
@@ -38,6 +59,19 @@ impl Link {
         self.broken.set(true);
         self.connection.close();
         self.streams.borrow_mut().clear();
+        self.broke.notify_all();
+    }
+
+    /// Returns the server's end, if it may be called directly.
+    fn session(&self) -> Option<Rc<Session>> {
+        self.world.takes_shortcuts(&self.connection).then(|| self.session.borrow().upgrade())?
+    }
+
+    fn deliver(&self, id: u64, delivery: Delivery) {
+        if let Some(Stream::Watching(events)) = self.streams.borrow().get(&id) {
+            // A receiver that is gone sends its own cancellation.
+            let _ = events.try_send(delivery);
+        }
     }
 }
 
@@ -75,24 +109,26 @@ impl Transport {
         Rc::new(Self { ctx: ctx.clone(), servers: servers.to_vec(), link: RefCell::new(None) })
     }
 
-    async fn link(&self) -> Result<Rc<Link>, TransportError> {
-        let present = self.link.borrow().clone();
-        if let Some(link) = present.filter(|link| !link.broken.get()) {
-            return Ok(link);
-        }
+    fn link(&self) -> Option<Rc<Link>> {
+        self.link.borrow().clone().filter(|link| !link.broken.get())
+    }
+
+    async fn connect(&self) -> Result<Rc<Link>, TransportError> {
         let connection = dial(&self.ctx, &self.servers).await.ok_or(TransportError::Refused)?;
         // Another request may have connected in the meantime: one connection is enough.
-        let present = self.link.borrow().clone();
-        if let Some(link) = present.filter(|link| !link.broken.get()) {
+        if let Some(link) = self.link() {
             connection.close();
             return Ok(link);
         }
         let link = Rc::new(Link {
+            world: self.ctx.world(),
             connection,
+            session: Rc::default(),
             streams: RefCell::default(),
             next: Cell::new(1),
             heard: Cell::new(self.ctx.now()),
             broken: Cell::new(false),
+            broke: Notify::named("connection-broken"),
         });
         self.ctx.spawn("http2-reader", read(self.ctx.clone(), link.clone()));
         self.ctx.spawn("http2-health", watch_health(self.ctx.clone(), link.clone()));
@@ -110,29 +146,45 @@ impl Transport {
     /// Sends a request and waits for the response. The events of a watch follow on the receiver.
     pub(crate) async fn send(
         self: &Rc<Self>,
-        request: Request,
+        request: &Rc<Request>,
         purpose: Purpose,
     ) -> Result<(Response, Option<Events>), TransportError> {
-        let link = self.link().await?;
-        let id = link.next.get();
-        link.next.set(id + 1);
-        let (answer, answered) = oneshot::channel();
-        let (events, received) = if purpose == Purpose::Watch {
-            let (sender, receiver) = channel("watch-events", STREAM_BUFFER_MAX);
-            (Some(sender), Some(receiver))
-        } else {
-            (None, None)
+        let link = match self.link() {
+            Some(link) => link,
+            // Connecting is rare, and would enlarge the future of every request.
+            None => Box::pin(self.connect()).await?,
         };
-        link.streams.borrow_mut().insert(id, Stream::Waiting(answer, events));
-        let guard = Cancel { link: link.clone(), id };
-        let by_reflector = purpose != Purpose::Answer;
-        let frame = ClientFrame::Request { id, by_reflector, request: Box::new(request) };
-        if link.connection.send(frame, "request").is_err() {
-            link.fail();
-            return Err(TransportError::Lost);
+        let mut session = None;
+        if purpose != Purpose::Watch && link.session().is_some() {
+            let hops = if matches!(request.verb, Verb::Get | Verb::List) { READ_HOPS } else { WRITE_HOPS };
+            self.ctx.sleep(link.connection.draw_latency() * hops).await;
+            session = link.session();
         }
+        let id = link.next.replace(link.next.get() + 1);
+        let (request, by_reflector) = (request.clone(), purpose != Purpose::Answer);
+        if let Some(session) = session.take() {
+            if let Poll::Ready(response) = session.respond_now(id, request, by_reflector) {
+                link.heard.set(self.ctx.now());
+                return Ok((response.ok_or(TransportError::Lost)?, None));
+            }
+        } else {
+            let frame = ClientFrame::Request { id, by_reflector, request, session: link.session.clone() };
+            if link.connection.send(frame, "request").is_err() {
+                link.fail();
+                return Err(TransportError::Lost);
+            }
+        }
+        let (answer, answered) = oneshot::channel();
+        let (events, received) =
+            (purpose == Purpose::Watch).then(|| channel("watch-events", STREAM_BUFFER_MAX)).unzip();
+        link.streams.borrow_mut().insert(id, Stream::Waiting(answer, events));
+        let guard = Cancel { link, id };
         let response = answered.await.map_err(|_| TransportError::Lost)?;
-        let events = received.map(|receiver| Events { receiver: RefCell::new(receiver), _guard: guard });
+        let events = received.map(|receiver| Events {
+            receiver: RefCell::new(receiver),
+            batch: RefCell::default(),
+            _guard: guard,
+        });
         Ok((response, events))
     }
 }
@@ -166,14 +218,24 @@ impl Drop for Cancel {
 
 /// The events of one watch.
 pub(crate) struct Events {
-    receiver: RefCell<Receiver<WatchEvent>>,
+    receiver: RefCell<Receiver<Delivery>>,
+    /// The rest of the batch that was received last.
+    batch: RefCell<std::vec::IntoIter<WatchEvent>>,
     _guard: Cancel,
 }
 
 impl Events {
     /// Waits for the next event; `None` when the watch or its connection is over.
     pub(super) async fn next(&self) -> Option<WatchEvent> {
-        std::future::poll_fn(|cx| self.receiver.borrow_mut().poll_recv(cx)).await
+        loop {
+            if let Some(event) = self.batch.borrow_mut().next() {
+                return Some(event);
+            }
+            match std::future::poll_fn(|cx| self.receiver.borrow_mut().poll_recv(cx)).await? {
+                Delivery::One(event) => return Some(event),
+                Delivery::Batch(events) => *self.batch.borrow_mut() = events.into_iter(),
+            }
+        }
     }
 }
 
@@ -189,14 +251,12 @@ async fn read(ctx: Ctx, link: Rc<Link>) {
                         link.streams.borrow_mut().insert(id, Stream::Watching(events));
                     }
                     // The caller may have given up.
-                    let _ = answer.send(*response);
+                    let _ = answer.send(response);
                 }
             }
-            ServerFrame::Event { id, event } => {
-                if let Some(Stream::Watching(events)) = link.streams.borrow().get(&id) {
-                    // A receiver that is gone sends its own cancellation.
-                    let _ = events.try_send(event);
-                }
+            ServerFrame::Event { id, event } => link.deliver(id, Delivery::One(event)),
+            ServerFrame::Batch { id, batch } => {
+                link.deliver(id, Delivery::Batch(batch.receive(&link.world, ctx.now())));
             }
             ServerFrame::End { id } | ServerFrame::Reset { id } => {
                 link.streams.borrow_mut().remove(&id);
@@ -209,9 +269,16 @@ async fn read(ctx: Ctx, link: Rc<Link>) {
 }
 
 async fn watch_health(ctx: Ctx, link: Rc<Link>) {
-    let (world, process) = (ctx.world::<World>(), ctx.process_name());
+    let (world, process) = (&link.world, ctx.process_name());
     let node = process.strip_prefix("kubelet-").unwrap_or_default();
     while !link.broken.get() {
+        if world.has_fast_paths() && link.connection.is_clear() {
+            futures_util::future::select(pin!(ctx.disturbance()), pin!(link.broke.notified())).await;
+            // Every ping until now would have been answered.
+            let pings = whole_periods(ctx.now().since(link.heard.get()), HTTP2_READ_IDLE);
+            link.heard.set(link.heard.get() + HTTP2_READ_IDLE * pings);
+            continue;
+        }
         if world.idle.wait_until_active(ctx.now()).await {
             link.heard.set(ctx.now());
         }

@@ -7,10 +7,10 @@ use crate::constants::{
     WATCH_CACHE_CAPACITY_MIN, WATCH_CACHE_WINDOW,
 };
 use crate::costs::Backlog;
-use object::{GroupResource, ObjectExt, Text, Value};
+use object::{GroupResource, ObjectExt, Text};
 use sim::Instant;
 use std::cell::Cell;
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
 use std::time::Duration;
 use store::{Event, Snapshot};
@@ -86,6 +86,8 @@ pub(super) struct WatchCache {
     /// A watch may begin after this revision or any later one.
     oldest: u64,
     watchers: Watchers,
+    /// No bookmark is due before this.
+    next_bookmark: Instant,
     /// Entries that a fault delays, with their release times.
     pub(super) lagging: VecDeque<(Instant, CacheInput)>,
     /// The events that it has yet to work through.
@@ -105,6 +107,7 @@ impl WatchCache {
             capacity: WATCH_CACHE_CAPACITY_MIN,
             oldest: revision,
             watchers: Watchers::default(),
+            next_bookmark: Instant::NEVER,
             lagging: VecDeque::new(),
             backlog: Backlog::default(),
             budget: DISPATCH_BUDGET_MAX,
@@ -125,7 +128,7 @@ impl WatchCache {
     pub(super) fn take_in(&mut self, entry: CacheInput, now: Instant) {
         match entry {
             CacheInput::Put(event, after) => self.put(event, after, now),
-            CacheInput::Progress(state) => self.progress(state),
+            CacheInput::Progress(state) => self.progress(&state),
         }
     }
 
@@ -143,10 +146,11 @@ impl WatchCache {
         self.ring.push_back(Slot { event, at: now });
     }
 
-    fn progress(&mut self, state: Snapshot) {
+    /// Records that the resource has had no more events up to a state.
+    pub(super) fn progress(&mut self, state: &Snapshot) {
         if state.revision() > self.revision {
             self.revision = state.revision();
-            self.state = state;
+            self.state = state.clone();
         }
     }
 
@@ -184,12 +188,13 @@ impl WatchCache {
     /// Offers an event to every watcher. One with a full buffer gets the rest of the time budget, and is then
     /// force-closed as upstream.
     fn dispatch(&mut self, event: &Event, now: Instant) {
-        let regained = DISPATCH_BUDGET_REFILL_PER_SECOND.mul_f64(now.since(self.budget_at).as_secs_f64());
-        self.budget = (self.budget + regained).min(DISPATCH_BUDGET_MAX);
+        if self.budget < DISPATCH_BUDGET_MAX {
+            let regained = DISPATCH_BUDGET_REFILL_PER_SECOND.mul_f64(now.since(self.budget_at).as_secs_f64());
+            self.budget = (self.budget + regained).min(DISPATCH_BUDGET_MAX);
+        }
         self.budget_at = now;
-        let nodes = [node_of(&event.object), event.previous.as_ref().map_or("", node_of)];
         self.watchers.forget_ended();
-        for watcher in self.watchers.concerned(nodes) {
+        for watcher in self.watchers.concerned(event) {
             if watcher.is_over() || watcher.offer(event, self.oldest) {
                 continue;
             }
@@ -202,30 +207,43 @@ impl WatchCache {
     /// Registers a watcher.
     pub(super) fn feed(&mut self, watcher: &Rc<Watcher>) {
         self.watchers.add(watcher);
+        self.next_bookmark = self.next_bookmark.min(watcher.next_bookmark());
     }
 
-    /// Offers a bookmark to every watcher.
-    pub(super) fn offer_bookmarks(&self) {
-        for watcher in self.watchers.all.values() {
-            watcher.offer_bookmark(self.revision);
+    /// Offers a bookmark to every watcher that is due one, or to all if a fault or a hold may concern them.
+    pub(super) fn offer_bookmarks(&mut self, now: Instant, is_calm: bool) {
+        if is_calm && now < self.next_bookmark {
+            return;
+        }
+        self.next_bookmark = Instant::NEVER;
+        for watcher in &self.watchers.all {
+            if !is_calm || now >= watcher.next_bookmark() {
+                watcher.offer_bookmark(self.revision);
+            }
+            self.next_bookmark = self.next_bookmark.min(watcher.next_bookmark());
         }
     }
 
     /// Ends every watcher, as a re-initialised cache does.
     pub(super) fn end_all(&mut self) {
-        for watcher in std::mem::take(&mut self.watchers).all.values() {
+        for watcher in &std::mem::take(&mut self.watchers).all {
             watcher.force_close();
         }
     }
 }
 
-/// The watchers of a cache, by the order in which they came.
+/// Watchers with the numbers that give the order in which they came.
+type Numbered = Vec<(u64, Rc<Watcher>)>;
+
+/// The watchers of a cache.
 #[derive(Default)]
 struct Watchers {
     next: u64,
-    all: BTreeMap<u64, Rc<Watcher>>,
-    /// Watchers of one node's pods, of which there are thousands, by node; all others are under `""`.
-    by_node: BTreeMap<Text, BTreeMap<u64, Rc<Watcher>>>,
+    all: Vec<Rc<Watcher>>,
+    /// Those that are not limited to one node.
+    general: Numbered,
+    /// Watchers of one node's pods, of which there are thousands, by node.
+    by_node: BTreeMap<Text, Numbered>,
     /// Whether any has ended since the last check.
     has_ended: Rc<Cell<bool>>,
 }
@@ -234,38 +252,39 @@ impl Watchers {
     fn add(&mut self, watcher: &Rc<Watcher>) {
         self.next += 1;
         watcher.set_end_flag(&self.has_ended);
-        self.all.insert(self.next, watcher.clone());
-        let of_node = self.by_node.entry(watcher.node().into()).or_default();
-        of_node.insert(self.next, watcher.clone());
+        self.all.push(watcher.clone());
+        let list = match watcher.node() {
+            Some(node) => self.by_node.entry(node.into()).or_default(),
+            None => &mut self.general,
+        };
+        list.push((self.next, watcher.clone()));
     }
 
-    /// Returns those that an event about pods of these nodes, or of none, may concern (`cacher.go`,
+    /// Returns those that an event may concern, in the order in which they came (`cacher.go`,
     /// `indexedWatchers`).
-    fn concerned(&self, [after, before]: [&str; 2]) -> Vec<Rc<Watcher>> {
-        let nodes = BTreeSet::from(["", after, before]);
-        let found = nodes.into_iter().filter_map(|node| self.by_node.get(node)).flatten();
-        let mut found: Vec<(&u64, &Rc<Watcher>)> = found.collect();
-        found.sort_unstable_by_key(|(came, _)| **came);
-        found.into_iter().map(|(_, watcher)| watcher.clone()).collect()
+    fn concerned(&self, event: &Event) -> impl Iterator<Item = &Rc<Watcher>> {
+        let mut lists = [self.general.as_slice(), &[], &[]];
+        if !self.by_node.is_empty() {
+            let of_node = |node: &str| self.by_node.get(node).map_or(&[][..], Vec::as_slice);
+            let after = event.object.node_name();
+            let before = event.previous.as_ref().map(ObjectExt::node_name).filter(|before| *before != after);
+            lists[1] = of_node(after);
+            lists[2] = before.map_or(&[], of_node);
+        }
+        std::iter::from_fn(move || {
+            let first = lists.iter_mut().filter(|list| !list.is_empty()).min_by_key(|list| list[0].0)?;
+            first.split_off_first().map(|(_, watcher)| watcher)
+        })
     }
 
     fn forget_ended(&mut self) {
         if !self.has_ended.take() {
             return;
         }
-        let Self { all, by_node, .. } = self;
-        all.retain(|came, watcher| {
-            let goes_on = !watcher.is_over();
-            if !goes_on && let Some(of_node) = by_node.get_mut(watcher.node()) {
-                of_node.remove(came);
-            }
-            goes_on
-        });
-        by_node.retain(|_, watchers| !watchers.is_empty());
+        for list in self.by_node.values_mut().chain([&mut self.general]) {
+            list.retain(|(_, watcher)| !watcher.is_over());
+        }
+        self.by_node.retain(|_, list| !list.is_empty());
+        self.all.retain(|watcher| !watcher.is_over());
     }
-}
-
-/// Returns the node of a pod, or `""` for other objects.
-fn node_of(pod: &Value) -> &str {
-    pod.node_name()
 }

@@ -31,7 +31,7 @@ impl RequestDriver {
         let body = request.body.as_ref();
         let name = body.map_or(&*request.name, ObjectExt::name);
         let base = body.map_or("", |b| b["metadata"]["generateName"].str());
-        let subject = format!("{}/{}/{}{}", request.resource, request.namespace, name, base);
+        let subject = [&*request.resource, "/", &request.namespace, "/", name, base].concat();
         Self { server, client, user_agent: request.user_agent.clone(), by_reflector, subject }
     }
 

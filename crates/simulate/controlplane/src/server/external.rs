@@ -1,20 +1,21 @@
 //! Handles HTTP requests from outside the simulation, subject to the same faults as all others.
 
 use super::driver::RequestDriver;
-use super::gating::injected;
+use super::gating::{RequestInfo, injected};
 use super::process::ApiServer;
 use super::watcher::FlowWindow;
 use crate::wire::ServerFrame;
 use apiserver::{HttpBody, HttpRequest, HttpResponse, Request, Verb};
-use object::{GroupVersionResource, Time};
+use object::{GroupVersionResource, Text, Time};
 use sim::Connection;
 use std::rc::Rc;
 
 impl ApiServer {
     /// Handles one request, including all events of a watch.
     pub(super) async fn handle_http(
-        self: Rc<Self>,
-        connection: Rc<Connection>,
+        self: &Rc<Self>,
+        connection: &Rc<Connection>,
+        client: &Text,
         id: u64,
         request: HttpRequest,
         window: Rc<FlowWindow>,
@@ -22,7 +23,7 @@ impl ApiServer {
         // A request that names no resource counts as a read; `apiserver` reports what is wrong with it.
         let about = apiserver::parse_request(&request.method, &request.target, "", None)
             .unwrap_or_else(|_| Request::new(Verb::Get, &GroupVersionResource::new("", "", ""), ""));
-        let info = self.request_info(&connection, &about);
+        let info = RequestInfo::new(client, &about);
         let now = Time::from_nanos(self.ctx.wall());
         let response: HttpResponse = match self.admit(&info).await {
             Some(refusal) => HttpResponse::of(refusal, &request, now),
@@ -48,8 +49,8 @@ impl ApiServer {
             return;
         }
         match follows {
-            Some(HttpBody::Watch(start, _)) => self.watch(&connection, id, info, *start, window).await,
-            Some(HttpBody::Container(call, _)) => self.send_output(&connection, id, *call, window).await,
+            Some(HttpBody::Watch(start, _)) => self.watch(connection, id, info, *start, window).await,
+            Some(HttpBody::Container(call, _)) => self.send_output(connection, id, *call, window).await,
             _ => {}
         }
     }

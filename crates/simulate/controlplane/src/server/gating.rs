@@ -5,8 +5,7 @@ use crate::costs::QueueKind;
 use crate::receipt::{Receipt, ReceiptKind};
 use crate::wire::{EtcdReply, EtcdRequest};
 use apiserver::{Request, Response, StatusError, Verb, WatchFrom, WatchStart};
-use object::{GroupResource, Text};
-use sim::Connection;
+use object::Text;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -26,6 +25,20 @@ pub(super) struct RequestInfo {
 }
 
 impl RequestInfo {
+    pub(super) fn new(client: &Text, request: &Request) -> Self {
+        let scans = request.verb == Verb::List && request.options.field_selector.is_empty();
+        Self {
+            client: client.clone(),
+            resource: match &*request.group {
+                "" => request.resource.clone(),
+                group => [&*request.resource, ".", group].concat().into(),
+            },
+            verb: request.verb,
+            name: request.name.clone(),
+            scans: scans.then(|| request.namespace.clone()),
+        }
+    }
+
     fn is_write(&self) -> bool {
         !matches!(self.verb, Verb::Get | Verb::List | Verb::Watch)
     }
@@ -44,18 +57,6 @@ impl RequestInfo {
 }
 
 impl ApiServer {
-    /// Describes a request.
-    pub(super) fn request_info(&self, connection: &Connection, request: &Request) -> RequestInfo {
-        let scans = request.verb == Verb::List && request.options.field_selector.is_empty();
-        RequestInfo {
-            client: self.ctx.control().name(connection.peer()).to_string().into(),
-            resource: GroupResource::new(&request.group, &request.resource).to_string().into(),
-            verb: request.verb,
-            name: request.name.clone(),
-            scans: scans.then(|| request.namespace.clone()),
-        }
-    }
-
     /// Waits for a request's turn. Returns a response if the request is rejected.
     pub(super) async fn admit(self: &Rc<Self>, info: &RequestInfo) -> Option<Response> {
         self.hold(info, false).await;

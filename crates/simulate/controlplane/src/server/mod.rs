@@ -11,8 +11,11 @@ mod driver;
 mod external;
 mod gating;
 mod process;
+mod session;
 mod watcher;
 mod webhook;
 
+pub(crate) use process::ApiServer;
 pub use process::{ServerConfig, run};
+pub(crate) use session::Session;
 pub use watcher::EVENTS_UNREAD_MAX;

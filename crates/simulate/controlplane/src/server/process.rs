@@ -1,9 +1,9 @@
-//! The process of one API server: its link to etcd, its caches, and its clients' connections.
+//! The process of one API server: its link to etcd, its caches, and the start of its watches.
 
 use super::cache::{CacheInput, UncachedHistory, WatchCache};
 use super::crds::{CrdTaskState, is_definition};
 use super::driver::RequestDriver;
-use super::gating::{RequestInfo, injected};
+use super::gating::RequestInfo;
 use super::watcher::{FlowWindow, Watcher, WatcherConfig};
 use crate::constants::{
     BOOKMARK_TICK, CACHE_RESTART_PAUSE, COMPACTION_PERIOD, PROGRESS_REQUEST_PERIOD, READ_WAIT,
@@ -12,12 +12,12 @@ use crate::constants::{
 use crate::costs::{Backlog, QueueKind};
 use crate::feature_gates::FeatureGates;
 use crate::machinery::SERVER_PORT;
-use crate::wire::{ClientFrame, EtcdCall, EtcdFrame, EtcdReply, EtcdRequest, ServerFrame};
+use crate::wire::{EtcdCall, EtcdFrame, EtcdReply, EtcdRequest, ServerFrame};
 use crate::world::World;
-use apiserver::{Body, ReadAt, Request, StatusError, WatchEvent, WatchFrom, WatchStart};
+use apiserver::{ReadAt, StatusError, WatchEvent, WatchFrom, WatchStart};
 use object::{GroupResource, Text};
 use sim::sync::{Notify, oneshot};
-use sim::{Connection, Ctx, JoinHandle};
+use sim::{Connection, Ctx};
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
@@ -42,15 +42,6 @@ pub struct ServerConfig {
     pub min_request_timeout: Duration,
 }
 
-/// An open request of a connection.
-struct Stream {
-    task: JoinHandle<()>,
-    window: Rc<FlowWindow>,
-}
-
-/// The open requests of a connection, by stream ID.
-type Streams = Rc<RefCell<BTreeMap<u64, Stream>>>;
-
 /// Counts a request as in flight until dropped, even if its task is cancelled.
 struct InFlight<'a>(&'a Cell<usize>);
 
@@ -68,13 +59,15 @@ impl Drop for InFlight<'_> {
 }
 
 /// Shared by the tasks of the process.
-pub(super) struct ApiServer {
+pub(crate) struct ApiServer {
     pub(super) ctx: Ctx,
     pub(super) world: Rc<World>,
     pub(super) config: ServerConfig,
     etcd: RefCell<Option<Rc<Connection>>>,
     calls: RefCell<BTreeMap<u64, oneshot::Sender<EtcdReply>>>,
     next_call: Cell<u64>,
+    /// The revision up to which all events have arrived from etcd.
+    pub(crate) received: Cell<u64>,
     caches: RefCell<BTreeMap<GroupResource, WatchCache>>,
     /// The latest state received from etcd, for caches created later.
     pub(super) seen: RefCell<Option<Snapshot>>,
@@ -102,6 +95,7 @@ pub async fn run(ctx: Ctx, world: Rc<World>, config: ServerConfig) {
         etcd: RefCell::new(None),
         calls: RefCell::default(),
         next_call: Cell::new(1),
+        received: Cell::new(0),
         caches: RefCell::default(),
         seen: RefCell::new(None),
         stale: RefCell::new(None),
@@ -123,7 +117,7 @@ pub async fn run(ctx: Ctx, world: Rc<World>, config: ServerConfig) {
     let listener = ctx.listen(SERVER_PORT);
     loop {
         let connection = Rc::new(listener.accept().await);
-        ctx.spawn("client", server.clone().serve(connection));
+        ctx.spawn("client", super::session::serve(server.clone(), connection));
     }
 }
 
@@ -142,6 +136,7 @@ impl ApiServer {
                 // All pending calls fail and all watches end, because their caches are reinitialized.
                 *self.etcd.borrow_mut() = None;
                 self.calls.borrow_mut().clear();
+                self.received.set(0);
                 self.drop_caches();
                 self.unconfirmed.take();
                 self.stale.replace(self.seen.take().or_else(|| self.stale.take()));
@@ -175,11 +170,14 @@ impl ApiServer {
         self.stale.take();
         *self.past.borrow_mut() = self.config.keeps_past.then(|| UncachedHistory::new(snapshot.clone()));
         *self.seen.borrow_mut() = Some(snapshot);
-        self.call(EtcdRequest::Watch { after }).await;
+        self.received.set(after);
+        self.call(EtcdRequest::Watch { after, server: Rc::downgrade(&self) }).await;
         self.advanced.notify_all();
     }
 
-    fn receive(self: &Rc<Self>, frame: EtcdFrame) {
+    /// Takes in a message from etcd. On the fast path etcd calls this itself, and so may overtake its own
+    /// messages.
+    pub(crate) fn receive(self: &Rc<Self>, frame: EtcdFrame) {
         match frame {
             EtcdFrame::Reply { id, reply } => {
                 let waiting = self.calls.borrow_mut().remove(&id);
@@ -188,25 +186,35 @@ impl ApiServer {
                     let _ = waiting.send(reply);
                 }
             }
-            EtcdFrame::Events { events, after } => {
-                for event in events.iter() {
-                    let entry = CacheInput::Put(event.clone(), after.clone());
+            EtcdFrame::Events { events, after } if after.revision() > self.received.get() => {
+                self.received.set(after.revision());
+                let definitions: Vec<_> =
+                    events.iter().filter(|event| is_definition(&event.resource)).cloned().collect();
+                for event in events {
                     self.unconfirmed.borrow_mut().remove(&event.resource);
-                    self.feed(&event.resource, entry);
+                    self.feed(&event.resource.clone(), CacheInput::Put(event, after.clone()));
                 }
                 *self.seen.borrow_mut() = Some(after);
-                for event in events.iter().filter(|event| is_definition(&event.resource)) {
+                for event in &definitions {
                     self.notice_definition(event);
                 }
             }
-            EtcdFrame::Progress(state) => {
+            EtcdFrame::Progress(state) if state.revision() >= self.received.get() => {
                 self.unconfirmed.take();
-                let resources: Vec<GroupResource> = self.caches.borrow().keys().cloned().collect();
-                for resource in resources {
+                let mut delayed = Vec::new();
+                for (resource, cache) in self.caches.borrow_mut().iter_mut() {
+                    if self.world.is_calm() && cache.lagging.is_empty() {
+                        cache.progress(&state);
+                    } else {
+                        delayed.push(resource.clone());
+                    }
+                }
+                for resource in delayed {
                     self.feed(&resource, CacheInput::Progress(state.clone()));
                 }
                 *self.seen.borrow_mut() = Some(state);
             }
+            EtcdFrame::Events { .. } | EtcdFrame::Progress(_) => {}
         }
         self.advanced.notify_all();
     }
@@ -285,6 +293,12 @@ impl ApiServer {
     /// Calls etcd and waits for the response; `None` if the connection is lost.
     pub(super) async fn call(&self, request: EtcdRequest) -> Option<EtcdReply> {
         let connection = self.etcd.borrow().clone()?;
+        if self.world.takes_shortcuts(&connection) {
+            let etcd = self.world.etcd_process.borrow().upgrade();
+            if let Some(etcd) = etcd.filter(|etcd| etcd.can_reply_now(&request)) {
+                return Some(etcd.execute(request));
+            }
+        }
         let id = self.next_call.get();
         self.next_call.set(id + 1);
         let (sender, receiver) = oneshot::channel();
@@ -312,8 +326,18 @@ impl ApiServer {
     pub(super) async fn cached(&self, resource: &GroupResource, revision: u64) -> Result<Snapshot, u64> {
         let deadline = self.ctx.now() + READ_WAIT;
         loop {
-            let (state, reached) =
-                self.with_cache(resource, |cache| (cache.state().clone(), cache.revision()));
+            let (state, reached) = self.with_cache(resource, |cache| {
+                // A cache that nothing delays has every event that the server has received.
+                if cache.revision() < revision
+                    && self.world.has_fast_paths()
+                    && self.world.is_calm()
+                    && cache.lagging.is_empty()
+                    && let Some(seen) = &*self.seen.borrow()
+                {
+                    cache.progress(seen);
+                }
+                (cache.state().clone(), cache.revision())
+            });
             if reached >= revision {
                 return Ok(state);
             }
@@ -327,22 +351,22 @@ impl ApiServer {
 
     fn with_cache<T>(&self, resource: &GroupResource, f: impl FnOnce(&mut WatchCache) -> T) -> T {
         let mut caches = self.caches.borrow_mut();
-        if !caches.contains_key(resource) {
-            let seen = self.seen.borrow().clone().unwrap_or_else(|| {
-                self.unconfirmed.borrow_mut().insert(resource.clone());
-                self.stale.borrow().clone().unwrap_or_else(Snapshot::empty)
-            });
-            let cache = match &*self.past.borrow() {
-                None => WatchCache::new(seen, self.ctx.now()),
-                Some(past) => {
-                    let mut cache = past.cache(resource);
-                    cache.take_in(CacheInput::Progress(seen), self.ctx.now());
-                    cache
-                }
-            };
-            caches.insert(resource.clone(), cache);
+        if let Some(cache) = caches.get_mut(resource) {
+            return f(cache);
         }
-        f(caches.get_mut(resource).expect("just made"))
+        let seen = self.seen.borrow().clone().unwrap_or_else(|| {
+            self.unconfirmed.borrow_mut().insert(resource.clone());
+            self.stale.borrow().clone().unwrap_or_else(Snapshot::empty)
+        });
+        let cache = match &*self.past.borrow() {
+            None => WatchCache::new(seen, self.ctx.now()),
+            Some(past) => {
+                let mut cache = past.cache(resource);
+                cache.progress(&seen);
+                cache
+            }
+        };
+        f(caches.entry(resource.clone()).or_insert(cache))
     }
 
     async fn tick_bookmarks(self: Rc<Self>) {
@@ -350,98 +374,14 @@ impl ApiServer {
         loop {
             let pause = self.ctx.choose_duration("bookmark-tick", "", least, most);
             self.world.idle.sleep(&self.ctx, pause).await;
-            for cache in self.caches.borrow().values() {
-                cache.offer_bookmarks();
+            let (now, is_calm) = (self.ctx.now(), self.world.is_calm());
+            for cache in self.caches.borrow_mut().values_mut() {
+                cache.offer_bookmarks(now, is_calm);
             }
         }
     }
 
     // ----- clients -----
-
-    async fn serve(self: Rc<Self>, connection: Rc<Connection>) {
-        let streams = Streams::default();
-        while let Ok(message) = connection.recv().await {
-            match message.take::<ClientFrame>() {
-                ClientFrame::Ping => {
-                    let _ = connection.send(ServerFrame::Pong, "pong");
-                }
-                ClientFrame::Cancel { id } => {
-                    let stream = streams.borrow_mut().remove(&id);
-                    if let Some(stream) = stream {
-                        stream.task.abort();
-                    }
-                }
-                ClientFrame::Grant { id, events } => {
-                    if let Some(stream) = streams.borrow().get(&id) {
-                        stream.window.grant(events);
-                    }
-                }
-                ClientFrame::Request { id, by_reflector, request } => {
-                    let handling = self.clone().handle(connection.clone(), id, by_reflector, *request);
-                    self.begin(&streams, id, FlowWindow::unlimited(), handling);
-                }
-                ClientFrame::Http { id, request } => {
-                    let window = FlowWindow::limited();
-                    let handling = self.clone().handle_http(connection.clone(), id, *request, window.clone());
-                    self.begin(&streams, id, window, handling);
-                }
-            }
-        }
-        for (_, stream) in std::mem::take(&mut *streams.borrow_mut()) {
-            stream.task.abort();
-        }
-    }
-
-    fn begin(
-        &self,
-        streams: &Streams,
-        id: u64,
-        window: Rc<FlowWindow>,
-        handling: impl Future<Output = ()> + 'static,
-    ) {
-        let done = streams.clone();
-        let task = self.ctx.spawn("request", async move {
-            handling.await;
-            done.borrow_mut().remove(&id);
-        });
-        streams.borrow_mut().insert(id, Stream { task, window });
-    }
-
-    async fn handle(
-        self: Rc<Self>,
-        connection: Rc<Connection>,
-        id: u64,
-        by_reflector: bool,
-        request: Request,
-    ) {
-        let info = self.request_info(&connection, &request);
-        let handled = match self.admit(&info).await {
-            Some(refusal) => refusal,
-            None => {
-                let driver = RequestDriver::new(self.clone(), info.client.clone(), by_reflector, &request);
-                // It is large, and would be copied each time it is handed on.
-                let handled = self.in_time(Box::pin(self.config.api.handle(&driver, request))).await;
-                handled.unwrap_or_else(|| injected(504))
-            }
-        };
-        if self.loses_response(&info).await {
-            let _ = connection.send(ServerFrame::Reset { id }, "reset");
-            return;
-        }
-        let watch = match &handled.body {
-            Body::Watch(start) => Some((**start).clone()),
-            Body::Object(_) | Body::List(_) | Body::Text(_) | Body::Container(_) => None,
-        };
-        let code = handled.code;
-        let answer = ServerFrame::Response { id, response: Box::new(handled) }
-            .with_receipt(&self.world, || info.receipt(code, watch.as_ref()));
-        if connection.send_wait(answer, "response").await.is_err() {
-            return;
-        }
-        if let Some(start) = watch {
-            self.watch(&connection, id, info, start, FlowWindow::unlimited()).await;
-        }
-    }
 
     /// Waits for a request to be handled; none on timeout.
     pub(super) async fn in_time<T>(&self, handling: impl Future<Output = T>) -> Option<T> {

@@ -5,8 +5,8 @@ use crate::constants::{BOOKMARK_BEFORE_DEADLINE, BOOKMARK_PERIOD};
 use crate::costs::{Backlog, QueueKind};
 use crate::faults::FaultId;
 use crate::idle::next_tick;
-use crate::receipt::{Receipt, ReceiptKind};
-use crate::wire::ServerFrame;
+use crate::receipt::Receipt;
+use crate::wire::{Batch, ServerFrame};
 use crate::world::World;
 use apiserver::{WatchEvent, WatchEventKind, WatchFilter};
 use object::{ObjectExt, Text};
@@ -14,7 +14,7 @@ use sim::sync::Notify;
 use sim::{Connection, Ctx, Instant};
 use std::cell::{Cell, OnceCell, RefCell};
 use std::collections::VecDeque;
-use std::rc::Rc;
+use std::rc::{Rc, Weak};
 use std::time::Duration;
 use store::Event;
 
@@ -22,6 +22,8 @@ use store::Event;
 const PAUSE_POLL: Duration = Duration::from_millis(250);
 /// The maximum number of events a pause or a delay may hold back on one watch.
 const HELD_MAX: usize = 1_000_000;
+/// The least time between two batches of one watch. An event after a longer silence is sent at once.
+const BATCH_PERIOD: Duration = Duration::from_millis(50);
 
 /// The parameters of a watch.
 pub(super) struct WatcherConfig {
@@ -89,9 +91,13 @@ impl FlowWindow {
         self.left.get() > 0
     }
 
+    fn is_limited(&self) -> bool {
+        self.left.get() != u64::MAX
+    }
+
     /// Consumes one slot.
     fn take(&self) {
-        if self.left.get() != u64::MAX {
+        if self.is_limited() {
             self.left.set(self.left.get() - 1);
         }
     }
@@ -117,6 +123,13 @@ pub(super) struct Watcher {
     /// When the watch ends by itself, and how long it was to last.
     deadline: Cell<Instant>,
     lasts: Duration,
+    /// Whether every event so far has been sent, so that a batch overtakes none.
+    is_drained: Cell<bool>,
+    /// The batch that is on its way to the client, and the earliest arrival of the next.
+    batch: RefCell<Weak<Batch>>,
+    next_batch: Cell<Instant>,
+    /// The revision of the last bookmark.
+    bookmarked: Cell<u64>,
 }
 
 impl Watcher {
@@ -142,6 +155,10 @@ impl Watcher {
             has_missed: Cell::new(false),
             born: world.faults.borrow().newest(),
             next_bookmark: Cell::new(first_bookmark),
+            is_drained: Cell::new(true),
+            batch: RefCell::default(),
+            next_batch: Cell::new(Instant::START),
+            bookmarked: Cell::new(0),
         })
     }
 
@@ -179,9 +196,24 @@ impl Watcher {
         }
     }
 
-    /// Returns the node whose pods this watch selects, or `""` if it is not limited to one.
-    pub(super) fn node(&self) -> &str {
-        self.config.filter.node().unwrap_or_default()
+    /// Returns the node whose pods this watch selects, if it is limited to one.
+    pub(super) fn node(&self) -> Option<&str> {
+        self.config.filter.node()
+    }
+
+    /// Returns when the next bookmark is due.
+    pub(super) fn next_bookmark(&self) -> Instant {
+        if self.config.bookmarks && !self.over.get() { self.next_bookmark.get() } else { Instant::NEVER }
+    }
+
+    /// Returns whether the fast path applies: the client is a model, and nothing would delay, drop or convert
+    /// its events.
+    fn takes_shortcuts(&self) -> bool {
+        let WatcherConfig { client, resource, window, filter, .. } = &self.config;
+        self.world.takes_shortcuts(&self.connection)
+            && !(self.over.get() || window.is_limited() || filter.converts())
+            && self.world.holds.are_unused()
+            && !self.world.faults.borrow().concern(client, resource)
     }
 
     /// Puts an event into the buffer, if it concerns this watch; false when the buffer is full.
@@ -209,6 +241,9 @@ impl Watcher {
     /// Returns the watch event for a change, if the filter selects it.
     fn select(&self, event: &Event) -> Option<WatchEvent> {
         let selected = self.config.filter.apply(event)?;
+        if self.world.holds.are_unused() {
+            return Some(selected);
+        }
         if self.world.holds.hides(&self.config.client, &self.config.resource, event) {
             self.has_missed.set(true);
             return None;
@@ -251,8 +286,29 @@ impl Watcher {
 
     /// Adds an event that bypasses the filter: initial events, bookmarks, errors.
     pub(super) fn push(&self, event: WatchEvent) {
+        if self.is_drained.get() && event.kind != WatchEventKind::Error && self.takes_shortcuts() {
+            return self.send_in_batch(event);
+        }
+        self.is_drained.set(false);
+        self.batch.take();
         self.buffer.borrow_mut().push_back(event);
         self.config.window.changed.notify_one();
+    }
+
+    /// Sends an event without waking the watch's task, with others if they have not arrived yet.
+    fn send_in_batch(&self, event: WatchEvent) {
+        if let Some(batch) = self.batch.borrow().upgrade() {
+            return batch.events.borrow_mut().push(event);
+        }
+        let WatcherConfig { client, resource, stream, .. } = &self.config;
+        let (client, resource, events) = (client.clone(), resource.clone(), RefCell::new(vec![event]));
+        let batch = Rc::new(Batch { client, resource, events });
+        self.batch.replace(Rc::downgrade(&batch));
+        let arrival = self.next_batch.get().max(self.ctx.now());
+        self.next_batch.set(arrival + BATCH_PERIOD);
+        self.connection.delay_until(arrival);
+        // A clear connection is open.
+        let _ = self.connection.send(ServerFrame::Batch { id: *stream, batch }, "watch-events");
     }
 
     /// Adds a bookmark if one is due. Called once a second, so it also checks whether a fault closes the
@@ -279,7 +335,9 @@ impl Watcher {
         if self.world.faults.borrow_mut().drops_bookmark(&self.config.client, &self.config.resource) {
             return;
         }
-        self.push(self.config.filter.bookmark(revision));
+        if self.bookmarked.replace(revision) != revision || !self.takes_shortcuts() {
+            self.push(self.config.filter.bookmark(revision));
+        }
     }
 
     /// Adds a historical event, ignoring the buffer's capacity.
@@ -338,14 +396,8 @@ impl Watcher {
                         self.take_time(held.len()).await;
                     }
                     let WatcherConfig { client, resource, stream, .. } = &self.config;
-                    let frame = ServerFrame::Event { id: *stream, event: event.clone() }.with_receipt(
-                        &self.world,
-                        || Receipt {
-                            client: client.clone(),
-                            resource: resource.clone(),
-                            what: ReceiptKind::Event(event),
-                        },
-                    );
+                    let frame = ServerFrame::Event { id: *stream, event: event.clone() }
+                        .with_receipt(&self.world, || Receipt::of_event(client, resource, event));
                     if self.connection.send_wait(frame, "watch-event").await.is_err() {
                         break;
                     }
@@ -354,12 +406,16 @@ impl Watcher {
                     }
                 }
                 None => {
+                    self.is_drained.set(self.buffer.borrow().is_empty());
                     let left = self.deadline.get().since(now);
                     // The top of the loop handles the timeout.
                     let _ = self.ctx.timeout(left, self.config.window.changed.notified()).await;
-                    // In an idle cluster the client would only restart the watch, with no observable effect.
+                    // In an idle cluster and on the fast path, the client would only restart the watch, with no
+                    // observable effect.
                     let deadline = self.deadline.get();
-                    if self.ctx.now() >= deadline && self.world.idle.wait_until_active(self.ctx.now()).await {
+                    if self.ctx.now() >= deadline
+                        && (self.world.idle.wait_until_active(self.ctx.now()).await || self.takes_shortcuts())
+                    {
                         self.deadline.set(next_tick(deadline, self.ctx.now(), self.lasts));
                     }
                 }
