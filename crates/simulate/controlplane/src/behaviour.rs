@@ -4,6 +4,7 @@
 //! The scenario configures it. Controllers never read it.
 
 use crate::command::{Script, words};
+use crate::hashed::Map;
 use object::{ObjectExt, Text, Time, Value};
 use std::time::Duration;
 
@@ -169,6 +170,8 @@ impl ContainerSelector {
 #[derive(Clone, Debug, Default)]
 pub struct Behaviours {
     rules: Vec<(ContainerSelector, Behaviour)>,
+    /// The positions of the rules, by the namespace of their selector.
+    by_namespace: Map<Text, Vec<usize>>,
     are_measured: bool,
 }
 
@@ -180,6 +183,7 @@ impl Behaviours {
     pub fn add(&mut self, target: ContainerSelector, behaviour: Behaviour) {
         assert!(self.rules.len() < RULES_MAX, "more than {RULES_MAX} rules of behaviour");
         self.are_measured |= behaviour.usage != ResourceUsage::default();
+        self.by_namespace.entry(target.namespace.clone()).or_default().push(self.rules.len());
         self.rules.push((target, behaviour));
     }
 
@@ -211,8 +215,10 @@ impl Behaviours {
 
     /// Returns the rule that applies to a container.
     fn rule(&self, pod: &Value, container: &Value) -> Option<&Behaviour> {
-        let found = self.rules.iter().rev().find(|(target, _)| target.covers(pod, container));
-        found.map(|(_, behaviour)| behaviour)
+        let last_in = |namespace: &str| {
+            self.by_namespace.get(namespace)?.iter().rfind(|at| self.rules[**at].0.covers(pod, container))
+        };
+        last_in("").max(last_in(pod.namespace())).map(|at| &self.rules[*at].1)
     }
 
     /// Returns a container's usage of a resource after the given run time, in milli-units; `None` if no rule
@@ -267,11 +273,10 @@ fn is_pause(image: &str) -> bool {
 /// Returns whether an image name is obviously nonexistent: `registry.invalid/web` (RFC 2606), or one
 /// containing a word such as `does-not-exist`.
 fn is_obviously_missing(image: &str) -> bool {
-    let parts = image.split(['/', ':', '.']).map(|part| part.replace(['-', '_'], "").to_ascii_lowercase());
-    parts.into_iter().any(|part| {
-        part.starts_with("invalid")
-            || ["doesnotexist", "nonexist", "nosuchimage"].iter().any(|word| part.contains(word))
-    })
+    let mut name = image.to_ascii_lowercase();
+    name.retain(|c| !matches!(c, '-' | '_'));
+    name.split(['/', ':', '.']).any(|part| part.starts_with("invalid"))
+        || ["doesnotexist", "nonexist", "nosuchimage"].iter().any(|word| name.contains(word))
 }
 
 #[cfg(test)]

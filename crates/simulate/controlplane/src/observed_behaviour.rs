@@ -5,6 +5,7 @@
 //! container that never became ready.
 
 use crate::behaviour::{Behaviour, ContainerSelector, DurationRange, ExitBehaviour};
+use crate::hashed::Set;
 use object::{ObjectExt, Value};
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -25,49 +26,103 @@ const POD_NAME: &str = "statefulset.kubernetes.io/pod-name";
 pub(crate) fn infer_behaviours<'a>(
     pods: impl Iterator<Item = &'a Value>,
 ) -> Vec<(ContainerSelector, Behaviour)> {
-    let mut known: BTreeMap<ContainerSelector, Vec<(&'a Value, Option<Behaviour>)>> = BTreeMap::new();
-    for pod in pods.filter(|pod| !pod["status"]["startTime"].is_null()) {
-        for (container, status) in containers(pod) {
-            let own_name = pod.label(POD_NAME).map(|name| (POD_NAME.into(), name.into()));
-            let made_name = pod["metadata"]["generateName"].as_text().filter(|_| own_name.is_none());
-            let target = ContainerSelector {
-                namespace: pod.namespace().into(),
-                name_prefix: made_name.cloned().unwrap_or_else(|| pod.name().into()),
-                image: container["image"].as_text().cloned().unwrap_or_default(),
-                label: own_name,
-            };
-            known.entry(target).or_default().push((pod, habit(pod, container, status)));
+    infer(pods.flat_map(|pod| containers(pod, true)))
+}
+
+/// Returns the rules of [`infer_behaviours`], without looking at the init containers of running pods.
+pub(crate) fn infer_behaviours_after_init<'a>(
+    pods: impl Iterator<Item = &'a Value>,
+) -> Vec<(ContainerSelector, Behaviour)> {
+    infer(pods.flat_map(|pod| containers(pod, pod.phase() != "Running")))
+}
+
+/// What equivalent containers have in common.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Template<'a> {
+    namespace: &'a str,
+    own_name: Option<&'a str>,
+    name_prefix: &'a str,
+    image: &'a str,
+}
+
+impl<'a> Template<'a> {
+    fn of(pod: &'a Value, container: &'a Value) -> Self {
+        let own_name = pod.label(POD_NAME);
+        let made_name = pod["metadata"]["generateName"].as_str().filter(|_| own_name.is_none());
+        let name_prefix = made_name.unwrap_or_else(|| pod.name());
+        Self { namespace: pod.namespace(), own_name, name_prefix, image: container["image"].str() }
+    }
+
+    fn selector(&self, name_prefix: &str) -> ContainerSelector {
+        ContainerSelector {
+            namespace: self.namespace.into(),
+            label: self.own_name.map(|name| (POD_NAME.into(), name.into())),
+            name_prefix: name_prefix.into(),
+            image: self.image.into(),
+        }
+    }
+}
+
+/// The failing containers of a template.
+#[derive(Default)]
+struct Failures<'a> {
+    pods: Vec<(&'a Value, Behaviour)>,
+    /// Whether another container of the template does well.
+    are_exceptions: bool,
+}
+
+fn infer<'a>(
+    containers: impl Iterator<Item = (&'a Value, &'a Value, &'a Value)>,
+) -> Vec<(ContainerSelector, Behaviour)> {
+    let mut failing: BTreeMap<Template<'a>, Failures<'a>> = BTreeMap::new();
+    let mut healthy = Vec::new();
+    containers.for_each(|(pod, container, status)| match habit(pod, container, status) {
+        Some(habit) => failing.entry(Template::of(pod, container)).or_default().pods.push((pod, habit)),
+        None => healthy.push((pod, container)),
+    });
+    let images: Set<&str> = failing.keys().map(|template| template.image).collect();
+    for (pod, container) in healthy {
+        if !images.is_empty()
+            && images.contains(container["image"].str())
+            && let Some(failures) = failing.get_mut(&Template::of(pod, container))
+        {
+            failures.are_exceptions = true;
         }
     }
     let mut rules = Vec::new();
-    for (target, pods) in known {
-        let all_fail = pods.iter().all(|(_, habit)| habit.is_some());
-        let shared = pods.first().and_then(|(_, habit)| habit.clone()).filter(|_| all_fail);
+    for (template, Failures { pods, are_exceptions }) in failing {
         // One rule covers all equivalent pods.
-        let others = pods.into_iter().filter(|(_, habit)| *habit != shared);
-        let own = others.filter_map(|(pod, habit)| {
-            Some((ContainerSelector { name_prefix: pod.name().into(), ..target.clone() }, habit?))
-        });
-        let own: Vec<_> = own.collect();
-        rules.extend(shared.map(|habit| (target, habit)).into_iter().chain(own));
+        let shared = pods.first().filter(|_| !are_exceptions).map(|(_, habit)| habit.clone());
+        rules.extend(shared.clone().map(|habit| (template.selector(template.name_prefix), habit)));
+        let others = pods.into_iter().filter(|(_, habit)| Some(habit) != shared.as_ref());
+        rules.extend(others.map(|(pod, habit)| (template.selector(pod.name()), habit)));
     }
     rules.truncate(RULES_MAX);
     rules
 }
 
-/// Returns the containers of a pod that have a status, with it.
-fn containers<'a>(pod: &'a Value) -> impl Iterator<Item = (&'a Value, &'a Value)> {
+/// Returns the containers of a started pod that have a status, each between the pod and that status.
+fn containers<'a>(
+    pod: &'a Value,
+    with_init: bool,
+) -> impl Iterator<Item = (&'a Value, &'a Value, &'a Value)> {
     let parts = [("initContainers", "initContainerStatuses"), ("containers", "containerStatuses")];
-    parts.into_iter().flat_map(|(specs, statuses)| {
+    let skipped = if pod["status"]["startTime"].is_null() { parts.len() } else { usize::from(!with_init) };
+    parts.into_iter().skip(skipped).flat_map(move |(specs, statuses)| {
         let statuses = pod["status"][statuses].items();
-        let with_status =
-            |spec: &'a Value| Some((spec, statuses.iter().find(|status| status["name"] == spec["name"])?));
+        let with_status = move |spec: &'a Value| {
+            Some((pod, spec, statuses.iter().find(|status| status["name"] == spec["name"])?))
+        };
         pod["spec"][specs].items().iter().filter_map(with_status)
     })
 }
 
 fn habit(pod: &Value, container: &Value, status: &Value) -> Option<Behaviour> {
-    let (state, usual) = (&status["state"], Behaviour::default());
+    let state = &status["state"];
+    if status["ready"].bool() && state.get("running").is_some() && state.entries().count() == 1 {
+        return None;
+    }
+    let usual = Behaviour::default();
     let waits_for = state["waiting"]["reason"].str();
     if PULL_FAILURES.contains(&waits_for) {
         return Some(Behaviour { image_missing: true, ..usual });

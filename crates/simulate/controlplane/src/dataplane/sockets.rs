@@ -1,9 +1,9 @@
 //! The containers that listen on each pod address. Kubelets maintain this as they start and stop containers.
 
+use crate::hashed::Map;
 use crate::machinery::ObjectKey;
-use object::Text;
+use object::{Text, Value};
 use sim::Instant;
-use std::collections::BTreeMap;
 
 /// A running container.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -13,6 +13,14 @@ pub struct ListeningContainer {
     pub ports: Vec<i64>,
     /// When it starts to accept connections; `None` if it never does.
     pub from: Option<Instant>,
+}
+
+impl ListeningContainer {
+    /// Describes a container by its entry in the pod's spec.
+    pub(crate) fn of(spec: &Value, from: Option<Instant>) -> Self {
+        let ports = spec["ports"].items().iter().map(|port| port["containerPort"].int()).collect();
+        Self { container: spec["name"].as_text().cloned().unwrap_or_default(), ports, from }
+    }
 }
 
 /// The pod behind an address.
@@ -27,13 +35,12 @@ pub struct Socket {
 
 /// The addresses of all pods that are there.
 #[derive(Clone, Debug, Default)]
-pub struct Sockets(BTreeMap<Text, Socket>);
+pub struct Sockets(Map<Text, Socket>);
 
 impl Sockets {
     /// Sets the pod behind an address.
     pub fn put(&mut self, address: &str, socket: Socket) {
         match self.0.get_mut(address) {
-            Some(known) if *known == socket => {}
             Some(known) => *known = socket,
             None => {
                 self.0.insert(address.into(), socket);
@@ -44,7 +51,7 @@ impl Sockets {
     /// Removes the pod behind an address, unless another pod has the address by now.
     pub fn remove(&mut self, address: &str, pod: &ObjectKey) {
         if self.0.get(address).is_some_and(|socket| socket.pod == *pod) {
-            self.0.remove(address);
+            self.0.swap_remove(address);
         }
     }
 

@@ -5,6 +5,7 @@ use crate::constants::{CONTAINER_BACKOFF_MAX, CONTAINER_BACKOFF_MIN, CONTAINER_B
 use crate::dataplane::ListeningContainer;
 use object::{Quantity, Text, Time, Value, sha256, value};
 use sim::{Ctx, Instant};
+use std::cell::RefCell;
 use std::time::Duration;
 
 #[derive(Clone, Debug, PartialEq)]
@@ -55,15 +56,26 @@ pub(super) struct Container {
     pub(super) id: Text,
     /// Its status when this kubelet adopted it, if it did.
     pub(super) found: Value,
+    /// Its status as it was last computed.
+    pub(super) shown: RefCell<Option<ShownStatus>>,
     usage: ResourceUsage,
     pause: Duration,
+}
+
+/// A container status, with the facts that determine it.
+#[derive(Clone, Debug)]
+pub(super) struct ShownStatus {
+    pub(super) status: Value,
+    pub(super) state: ContainerState,
+    pub(super) restarts: i64,
+    pub(super) is_ready: bool,
 }
 
 impl Container {
     pub(super) fn new(spec: &Value, is_init: bool) -> Self {
         Self {
-            name: spec["name"].str().into(),
-            image: spec["image"].str().into(),
+            name: spec["name"].as_text().cloned().unwrap_or_default(),
+            image: spec["image"].as_text().cloned().unwrap_or_default(),
             spec: spec.clone(),
             is_init,
             is_ephemeral: false,
@@ -74,7 +86,8 @@ impl Container {
             last: Value::map(),
             restarts: 0,
             id: Text::default(),
-            found: Value::map(),
+            found: Value::Null,
+            shown: RefCell::default(),
             usage: ResourceUsage::default(),
             pause: Duration::ZERO,
         }
@@ -261,8 +274,28 @@ impl Container {
             return None;
         }
         let ContainerState::Running { ready_at: from, .. } = self.state else { return None };
-        let ports = self.spec["ports"].items().iter().map(|port| port["containerPort"].int()).collect();
-        Some(ListeningContainer { container: self.name.clone(), ports, from })
+        Some(ListeningContainer::of(&self.spec, from))
+    }
+
+    /// Returns the status that was last computed, if it is still true.
+    pub(super) fn shown_status(&self, now: Instant) -> Option<Value> {
+        let shown = self.shown.borrow();
+        let is_true = |shown: &&ShownStatus| {
+            shown.state == self.state
+                && shown.restarts == self.restarts
+                && shown.is_ready == self.is_ready(now)
+        };
+        shown.as_ref().filter(is_true).map(|shown| shown.status.clone())
+    }
+
+    /// Returns whether it starts or becomes ready for the first time before `soon`.
+    pub(super) fn comes_up_by(&self, now: Instant, soon: Instant) -> bool {
+        let due = match self.state {
+            ContainerState::Waiting { due, .. } => due,
+            ContainerState::Running { ready_at, .. } => ready_at,
+            ContainerState::Ended(_) | ContainerState::Frozen(..) => None,
+        };
+        self.restarts == 0 && due.is_some_and(|due| now < due && due <= soon)
     }
 
     /// Returns the time of its next scheduled state change.

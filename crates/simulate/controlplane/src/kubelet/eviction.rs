@@ -9,6 +9,7 @@ use crate::constants::{
     EVICTION_CLEANUP_MAX, EVICTION_DISK_PERCENT, EVICTION_MEMORY_BYTES, EVICTION_MONITOR,
     EVICTION_PRESSURE_TRANSITION,
 };
+use crate::idle::KubeletLoop;
 use object::{ObjectExt, Quantity, Text, Value};
 use sim::Instant;
 use std::cell::RefCell;
@@ -122,21 +123,25 @@ struct Shortage {
 
 /// Periodically checks the thresholds and evicts one pod at a time.
 pub(super) async fn manage(kubelet: Rc<Kubelet>) {
-    let mut found_nothing = false;
+    let world = &kubelet.world;
+    let mut found_nothing = world.has_fast_paths() && !world.behaviours.borrow().are_measured();
     loop {
-        kubelet
-            .idle
-            .begin_iteration()
-            .end(&kubelet.ctx, &kubelet.world.idle, found_nothing, EVICTION_MONITOR)
-            .await;
+        let turn = kubelet.idle.begin_iteration(KubeletLoop::Eviction);
+        turn.end(&kubelet.ctx, world, found_nothing, EVICTION_MONITOR).await;
         let is_measured = kubelet.world.behaviours.borrow().are_measured();
         found_nothing = !is_measured && kubelet.pressure.short.borrow().is_empty();
         if found_nothing {
             continue;
         }
         let now = kubelet.ctx.now();
-        let workers: Vec<Rc<PodWorker>> = kubelet.workers.borrow().values().cloned().collect();
+        let all_workers = || kubelet.workers.borrow().values().cloned().collect::<Vec<_>>();
+        let mut workers = all_workers();
         let short = shortages(&kubelet, &workers, now);
+        if !short.is_empty() {
+            // A steady pod uses nothing, but it can still be chosen.
+            kubelet.start_all_workers();
+            workers = all_workers();
+        }
         kubelet.pressure.note(&short, now);
         let evicted = match over_limit(&workers, now) {
             Some((worker, message)) => Some((worker, message)),

@@ -36,22 +36,27 @@ impl PodWorker {
                 self.kubelet.world.behaviours.borrow().of(&pod, &container.spec, container.is_init);
             let is_missing = behaviour.image_missing;
             if has_it && !is_missing && container.spec["imagePullPolicy"] != "Always" {
-                let message = format!(
+                let message = format_args!(
                     "Container image {image:?} already present on machine and can be accessed by the pod"
                 );
-                self.record_event(container, EventType::Normal, "Pulled", &message);
+                self.record_event(container, EventType::Normal, "Pulled", message);
                 return !self.is_ending();
             }
-            self.record_event(container, EventType::Normal, "Pulling", &format!("Pulling image {image:?}"));
+            self.record_event(
+                container,
+                EventType::Normal,
+                "Pulling",
+                format_args!("Pulling image {image:?}"),
+            );
             let taken = self.draw("image-pull", PULL_MIN, PULL_MAX);
             self.kubelet.ctx.sleep(taken).await;
             if !is_missing {
                 self.kubelet.images.borrow_mut().insert(image.clone());
                 let taken = GoDuration::from_nanos(i64::try_from(taken.as_millis()).unwrap_or(0) * 1_000_000);
-                let message = format!(
+                let message = format_args!(
                     "Successfully pulled image {image:?} in {taken} ({taken} including waiting). Image size: 0 bytes."
                 );
-                self.record_event(container, EventType::Normal, "Pulled", &message);
+                self.record_event(container, EventType::Normal, "Pulled", message);
                 return !self.is_ending();
             }
             let message = format!("Failed to pull image {image:?}: not found");

@@ -8,12 +8,14 @@ mod eviction;
 mod image;
 mod node;
 mod node_info;
+mod report;
 mod status;
+mod steady;
 mod volumes;
 mod worker;
 
 use crate::constants::{NODE_BURST, NODE_QPS};
-use crate::idle::NodeIdleState;
+use crate::idle::{NodeIdleState, PodChange, PodFeed};
 use crate::kinds::{NODES, PODS};
 use crate::machinery::{Client, Informer, ListScope, Lister, Notification, Transport};
 use crate::scheduler::{NO_MATCH, NO_PORTS, matches_node, ports_clash};
@@ -22,7 +24,7 @@ use eviction::{EVICTED, Pressure};
 use node_info::MachineInfo;
 use object::{ObjectExt, Quantity, Text, Value};
 use sim::Ctx;
-use std::cell::{Cell, RefCell};
+use std::cell::{Cell, OnceCell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::time::Duration;
@@ -73,8 +75,11 @@ pub(crate) struct Kubelet {
     world: Rc<World>,
     client: Rc<Client>,
     config: NodeConfig,
-    pods: Lister,
+    /// The cache of its watch; empty as long as it follows a [`PodFeed`].
+    pods: OnceCell<Lister>,
     workers: RefCell<BTreeMap<Text, Rc<PodWorker>>>,
+    /// The pods that need no worker, by UID, as they were found.
+    steady: RefCell<BTreeMap<Text, Value>>,
     images: RefCell<BTreeSet<Text>>,
     idle: Rc<NodeIdleState>,
     volumes: Volumes,
@@ -87,26 +92,41 @@ pub(crate) struct Kubelet {
     number: u32,
 }
 
+/// Drops the workers with the process: they and their kubelet refer to each other.
+struct WorkersGuard(Rc<Kubelet>);
+
+impl Drop for WorkersGuard {
+    fn drop(&mut self) {
+        self.0.workers.take();
+    }
+}
+
 pub async fn run(ctx: Ctx, world: Rc<World>, transport: Rc<Transport>, config: NodeConfig, number: u32) {
     let agent = format!("kubelet/{}", config.name);
     let client = Client::new(&ctx, &transport, &agent, NODE_QPS, NODE_BURST);
     let pressure = Pressure::new(&config.conditions);
     let machine = MachineInfo::new(&config, number);
-    let node = node::register(&ctx, &client, &config, &machine, &pressure).await;
+    // The first kubelet of a restored node stands for one that has run all along, and knows what is stored.
+    let takes_over = world.has_fast_paths() && ctx.incarnation() == 1;
+    let stored = takes_over.then(|| world.snapshot().get("nodes", "", &config.name).cloned()).flatten();
+    let registered = stored.filter(|node| node::is_registered(node, &machine, &pressure));
+    let was_registered = registered.is_some();
+    let node = match registered {
+        Some(node) => node,
+        None => Box::pin(node::register(&ctx, &client, &config, &machine, &pressure)).await,
+    };
     let idle = world.idle.of(&config.name);
-    ctx.spawn("lease", node::renew_lease(ctx.clone(), world.clone(), client.clone(), config.clone()));
-    let scope =
-        ListScope { field_selector: format!("spec.nodeName={}", config.name).into(), ..ListScope::default() };
-    let pods = Informer::start(&ctx, &client, &PODS, scope).lister();
+    let feed = PodFeed::open(&world, &idle);
     let kubelet = Rc::new(Kubelet {
         ctx: ctx.clone(),
-        world,
         client,
         config,
-        pods,
+        pods: OnceCell::new(),
         workers: RefCell::default(),
+        steady: RefCell::default(),
         images: RefCell::default(),
-        volumes: Volumes::new(&idle),
+        volumes: Volumes::new(&idle, world.has_fast_paths()),
+        world,
         idle,
         pressure,
         machine,
@@ -114,38 +134,103 @@ pub async fn run(ctx: Ctx, world: Rc<World>, transport: Rc<Transport>, config: N
         addresses: Cell::new(0),
         number,
     });
-    let handler = kubelet.clone();
-    kubelet.pods.informer().handle(move |notification| handler.pod_changed(notification));
-    ctx.spawn("node-status", node::report_status(kubelet.clone()));
+    let _workers = WorkersGuard(kubelet.clone());
+    ctx.spawn("lease", node::renew_lease(kubelet.clone(), was_registered));
+    if takes_over || feed.is_some() {
+        kubelet.adopt_stored_pods(takes_over, feed.is_some());
+    }
+    if feed.is_none() {
+        kubelet.start_watch();
+    }
+    ctx.spawn("node-status", node::report_status(kubelet.clone(), was_registered));
     ctx.spawn("eviction", eviction::manage(kubelet.clone()));
-    kubelet.pods.informer().wait_for_sync().await;
+    if let Some(feed) = feed {
+        while let Some(changes) = feed.next().await {
+            for change in &changes {
+                kubelet.pod_committed(change);
+            }
+        }
+        kubelet.start_watch();
+    }
+    let (known, pods) = (kubelet.admitted(), kubelet.pods.get().expect("the watch has begun"));
+    pods.informer().wait_for_sync().await;
+    kubelet.forget_unlisted(known, pods);
     kubelet.volumes.listed();
     std::future::pending::<()>().await;
 }
 
 impl Kubelet {
+    fn start_watch(self: &Rc<Self>) {
+        let field_selector = format!("spec.nodeName={}", self.config.name).into();
+        let scope = ListScope { field_selector, ..ListScope::default() };
+        let informer = Informer::start(&self.ctx, &self.client, &PODS, scope);
+        self.pods.get_or_init(|| informer.lister());
+        let handler = self.clone();
+        informer.handle(move |notification| handler.pod_changed(notification));
+    }
+
+    /// Returns whether it knows every change of its pods as soon as the change is committed.
+    fn is_current(&self) -> bool {
+        self.pods.get().is_none()
+    }
+
+    /// Returns whether it may leave out a pod status that the next write replaces within seconds. A real
+    /// program could react to such a status.
+    fn is_brief(&self) -> bool {
+        self.is_current() && self.world.idle.is_allowed()
+    }
+
+    fn pod_committed(self: &Rc<Self>, change: &PodChange) {
+        if let (Notification::Update(_, pod), true) = (&change.notification, change.is_own)
+            && let Some(worker) = self.workers.borrow().get(pod.uid())
+        {
+            worker.pod.replace(pod.clone());
+            return;
+        }
+        self.pod_changed(&change.notification);
+    }
+
+    /// Returns the pods that the node has admitted.
+    fn admitted(&self) -> Vec<Value> {
+        let (workers, steady) = (self.workers.borrow(), self.steady.borrow());
+        let admitted = workers.values().filter(|of| of.was_admitted()).map(|of| of.pod());
+        admitted.chain(steady.values().cloned()).collect()
+    }
+
+    /// Handles the deletions that happened before the watch began.
+    fn forget_unlisted(self: &Rc<Self>, known: Vec<Value>, pods: &Lister) {
+        for pod in known {
+            if pods.get(pod.namespace(), pod.name()).is_none_or(|listed| listed.uid() != pod.uid()) {
+                self.pod_changed(&Notification::Delete(pod));
+            }
+        }
+    }
+
     fn pod_changed(self: &Rc<Self>, notification: &Notification) {
         if let Some(gone) = notification.replaced() {
             self.pod_changed(&gone);
         }
         let pod = notification.object();
-        let uid: Text = pod.uid().into();
         if matches!(notification, Notification::Delete(_)) {
             // Any containers that still run are stopped immediately.
-            if let Some(worker) = self.workers.borrow_mut().remove(&uid) {
+            if let Some(worker) = self.workers.borrow_mut().remove(pod.uid()) {
                 worker.forget();
             }
+            return self.forget_steady(pod.uid());
+        }
+        if self.stays_steady(pod) {
             return;
         }
-        let known = self.workers.borrow().get(&uid).cloned();
+        let known = self.workers.borrow().get(pod.uid()).cloned();
         match known {
             Some(worker) => worker.update(pod),
-            None => {
-                let worker = PodWorker::new(self, pod);
-                self.workers.borrow_mut().insert(uid, worker.clone());
-                self.ctx.spawn("pod", worker.run());
-            }
+            None => self.start_worker(PodWorker::new(self, pod, false)),
         }
+    }
+
+    fn start_worker(&self, worker: Rc<PodWorker>) {
+        self.workers.borrow_mut().insert(worker.pod().uid().into(), worker.clone());
+        self.ctx.spawn("pod", worker.run());
     }
 
     /// Returns an address that no other pod of this node has had.
@@ -158,15 +243,14 @@ impl Kubelet {
     /// Returns why the node rejects a pod, if it does.
     fn admission_rejection(&self, pod: &Value) -> Option<AdmissionRejection> {
         let pressed = self.pressure.refuses(pod).map(|why| (EVICTED.to_owned(), why));
+        let admitted = self.admitted();
         let full = || {
-            let reason = self.overflow(pod)?;
+            let reason = self.overflow(pod, &admitted)?;
             let why = format!("Node didn't have enough resource: {}", &reason["OutOf".len()..]);
             Some((reason, why))
         };
         let taken = || {
             // The first pod gets the port; pods that are not admitted yet hold none.
-            let admitted: Vec<Value> =
-                self.workers.borrow().values().filter(|of| of.was_admitted()).map(|of| of.pod()).collect();
             let running = admitted.iter().filter(|other| !crate::machinery::is_pod_terminal(other));
             ports_clash(pod, running).then(|| failed("NodePorts", NO_PORTS))
         };
@@ -188,32 +272,29 @@ impl Kubelet {
     }
 
     /// Returns the rejection if a pod's requests do not fit beside the running pods (`OutOfcpu` and similar).
-    fn overflow(&self, pod: &Value) -> Option<String> {
+    fn overflow(&self, pod: &Value, admitted: &[Value]) -> Option<String> {
+        let milli = |amount: &Value| Quantity::of(amount).unwrap_or_default().milli_value();
         let asked = |pod: &Value, name: &str| -> i64 {
             let containers = pod["spec"]["containers"].items().iter();
-            let amount =
-                |c: &Value| Quantity::of(&c["resources"]["requests"][name]).unwrap_or_default().milli_value();
-            containers.map(amount).sum()
+            containers.filter_map(|c| c["resources"]["requests"].get(name)).map(milli).sum()
         };
-        let others = self.pods.list();
-        let running = || {
-            others.iter().filter(|other| {
-                other.uid() != pod.uid()
-                    && !crate::machinery::is_pod_terminal(other)
-                    && !other["status"]["startTime"].is_null()
-            })
+        let listed = self.pods.get().map(Lister::list);
+        let is_running = |other: &&Value| {
+            other.uid() != pod.uid()
+                && !crate::machinery::is_pod_terminal(other)
+                && (self.is_brief() || !other["status"]["startTime"].is_null())
         };
-        for (name, _) in self.config.capacity.entries().filter(|(name, _)| name.as_str() != "pods") {
-            let capacity =
-                Quantity::of(&self.config.capacity[name.as_str()]).unwrap_or_default().milli_value();
+        let running: Vec<&Value> = listed.as_deref().unwrap_or(admitted).iter().filter(is_running).collect();
+        for (name, capacity) in self.config.capacity.entries().filter(|(name, _)| name.as_str() != "pods") {
             let wanted = asked(pod, name.as_str());
             if wanted > 0
-                && running().map(|other| asked(other, name.as_str())).sum::<i64>() + wanted > capacity
+                && running.iter().map(|other| asked(other, name.as_str())).sum::<i64>() + wanted
+                    > milli(capacity)
             {
                 return Some(format!("OutOf{name}"));
             }
         }
         let most = Quantity::of(&self.config.capacity["pods"]).unwrap_or_default().value();
-        (running().count() as i64 >= most).then(|| "OutOfpods".to_owned())
+        (running.len() as i64 >= most).then(|| "OutOfpods".to_owned())
     }
 }

@@ -5,10 +5,9 @@ use super::node_info::MachineInfo;
 use super::{Kubelet, NodeConfig};
 use crate::constants::{NODE_LEASE_DURATION, NODE_LEASE_RENEW, NODE_STATUS_REPORT, NODE_STATUS_UPDATE};
 use crate::controllers::MANAGED_ATTACH;
-use crate::idle::ImplicitRenewal;
+use crate::idle::{ImplicitRenewal, KubeletLoop};
 use crate::kinds::{LEASES, NODES};
 use crate::machinery::{ApiError, Client};
-use crate::world::World;
 use object::{Key, ObjectExt, Text, Time, Value, value};
 use sim::Ctx;
 use std::collections::BTreeSet;
@@ -84,6 +83,15 @@ fn labels(config: &NodeConfig) -> Value {
         labels.set(&[key.as_str()], text);
     }
     labels
+}
+
+/// Returns whether registering would change nothing in a Node but the times of its heartbeats.
+pub(super) fn is_registered(node: &Value, machine: &MachineInfo, pressure: &Pressure) -> bool {
+    node.annotation(MANAGED_ATTACH) == Some("true")
+        && shows(node, pressure)
+        && HEALTHY.iter().all(|(kind, ..)| !node.condition(kind)["reason"].is_empty())
+        && machine.status().entries().all(|(field, known)| node["status"][field.as_str()] == *known)
+        && added_resources(node).is_empty()
 }
 
 /// Creates the Node or adopts the existing one, and returns it.
@@ -164,25 +172,34 @@ async fn update_status(
     written.inspect_err(|error| ctx.trace("node-status-failed", node.name(), || error.to_string())).is_ok()
 }
 
+fn volumes_in_use(node: &Value) -> BTreeSet<Text> {
+    node["status"]["volumesInUse"].items().iter().map(|name| Text::from(name.str())).collect()
+}
+
 /// Reports the status when it changed, and every five minutes in any case.
-pub(super) async fn report_status(kubelet: Rc<Kubelet>) {
+pub(super) async fn report_status(kubelet: Rc<Kubelet>, was_registered: bool) {
     let Kubelet { ctx, world, client, config, idle, volumes, pressure, .. } = &*kubelet;
     let mut reported = ctx.now();
-    let (mut turn, mut found_nothing) = (idle.begin_iteration(), false);
+    let shown = volumes_in_use(&kubelet.node.borrow());
+    let mut found_nothing = was_registered && volumes.in_use().as_ref() == Some(&shown);
+    if found_nothing {
+        volumes.were_reported(shown);
+    }
+    let mut turn = idle.begin_iteration(KubeletLoop::Status);
     loop {
-        turn.end(ctx, &world.idle, found_nothing, NODE_STATUS_UPDATE).await;
-        (turn, found_nothing) = (idle.begin_iteration(), false);
+        turn.end(ctx, world, found_nothing, NODE_STATUS_UPDATE).await;
+        (turn, found_nothing) = (idle.begin_iteration(KubeletLoop::Status), false);
         // If the node was marked unreachable, correct that at the next check instead of in five minutes.
-        let Ok(node) = client.get(&NODES, "", &config.name).await else { continue };
+        let Ok(node) = Box::pin(client.get(&NODES, "", &config.name)).await else { continue };
         let in_use = volumes.in_use();
-        let shown: BTreeSet<Text> =
-            node["status"]["volumesInUse"].items().iter().map(|name| Text::from(name.str())).collect();
+        let shown = volumes_in_use(&node);
         let is_true = shows(&node, pressure)
             && in_use.as_ref().is_none_or(|used| *used == shown)
             && added_resources(&node).is_empty();
-        if !is_true || ctx.now().since(reported) >= NODE_STATUS_REPORT {
+        let rests = world.has_fast_paths() && world.idle.is_undisturbed(idle);
+        if !is_true || !rests && ctx.now().since(reported) >= NODE_STATUS_REPORT {
             reported = ctx.now();
-            if !update_status(ctx, client, &node, pressure, (None, in_use.as_ref())).await {
+            if !Box::pin(update_status(ctx, client, &node, pressure, (None, in_use.as_ref()))).await {
                 continue;
             }
         }
@@ -192,26 +209,36 @@ pub(super) async fn report_status(kubelet: Rc<Kubelet>) {
     }
 }
 
-/// Renews the node's Lease every ten seconds, creating it if it is missing.
-pub(super) async fn renew_lease(ctx: Ctx, world: Rc<World>, client: Rc<Client>, config: NodeConfig) {
-    let idle = world.idle.of(&config.name);
+/// Renews the node's Lease every ten seconds.
+pub(super) async fn renew_lease(kubelet: Rc<Kubelet>, was_registered: bool) {
+    let Kubelet { ctx, world, client, config, idle, .. } = &*kubelet;
+    let mut is_at_rest = was_registered
+        && world.idle.is_allowed()
+        && world.idle.is_undisturbed(idle)
+        && world.snapshot().get("leases.coordination.k8s.io", "kube-node-lease", &config.name).is_some();
     loop {
-        let turn = idle.begin_iteration();
-        let spec = value!({
-            "holderIdentity": &config.name, "leaseDurationSeconds": NODE_LEASE_DURATION.as_secs(),
-            "renewTime": now(&ctx).rfc3339_micros(),
-        });
-        let patch = value!({"spec": &spec});
-        let patched = client.merge_patch(&LEASES, "kube-node-lease", &config.name, "", patch).await;
-        let is_renewed = patched.is_ok();
-        if patched.is_err_and(|error| error.is_not_found())
-            && let Err(error) = make_lease(&client, &config, spec).await
-        {
-            ctx.trace("lease-failed", &config.name, || error.to_string());
-        }
-        let _renewing = if is_renewed { ImplicitRenewal::begin(&ctx, &world.idle, &idle) } else { None };
-        turn.end(&ctx, &world.idle, is_renewed, NODE_LEASE_RENEW).await;
+        let turn = idle.begin_iteration(KubeletLoop::Lease);
+        let is_renewed = std::mem::take(&mut is_at_rest) || Box::pin(renew(ctx, client, config)).await;
+        let _renewing = if is_renewed { ImplicitRenewal::begin(ctx, &world.idle, idle) } else { None };
+        turn.end(ctx, world, is_renewed, NODE_LEASE_RENEW).await;
     }
+}
+
+/// Renews the Lease, or creates it if it is missing. Returns whether it was renewed.
+async fn renew(ctx: &Ctx, client: &Rc<Client>, config: &NodeConfig) -> bool {
+    let spec = value!({
+        "holderIdentity": &config.name, "leaseDurationSeconds": NODE_LEASE_DURATION.as_secs(),
+        "renewTime": now(ctx).rfc3339_micros(),
+    });
+    let patch = value!({"spec": &spec});
+    let patched = client.merge_patch(&LEASES, "kube-node-lease", &config.name, "", patch).await;
+    let is_renewed = patched.is_ok();
+    if patched.is_err_and(|error| error.is_not_found())
+        && let Err(error) = make_lease(client, config, spec).await
+    {
+        ctx.trace("lease-failed", &config.name, || error.to_string());
+    }
+    is_renewed
 }
 
 /// Creates the Lease, owned by the Node. Without a Node there is no Lease (`SetNodeOwnerFunc`,

@@ -4,6 +4,7 @@
 
 use super::NodeConfig;
 use object::{Value, value};
+use std::cell::OnceCell;
 
 /// The port on which kubelets listen.
 const PORT: i64 = 10_250;
@@ -15,18 +16,26 @@ const FIELDS: [&str; 3] = ["addresses", "daemonEndpoints", "nodeInfo"];
 
 /// The part of a Node's status that describes the machine.
 #[derive(Clone, Debug)]
-pub(super) struct MachineInfo(Value);
+pub(super) struct MachineInfo {
+    status: Value,
+    /// The `hostIPs` of the node's pods.
+    host_ips: OnceCell<Value>,
+}
 
 impl MachineInfo {
     /// Returns the information for a node. `number` is its index, which determines its address.
     pub(super) fn new(config: &NodeConfig, number: u32) -> Self {
+        Self { status: Self::describe(config, number), host_ips: OnceCell::new() }
+    }
+
+    fn describe(config: &NodeConfig, number: u32) -> Value {
         if let Some(known) = &config.status {
-            return Self(FIELDS.map(|field| (field.into(), known[field].clone())).into_iter().collect());
+            return FIELDS.map(|field| (field.into(), known[field].clone())).into_iter().collect();
         }
         let name = &config.name;
         let address = format!("10.0.{}.{}", number / 250, number % 250 + 1);
         let runtime = format!("seaworthy://{}", config.version.trim_start_matches('v'));
-        Self(value!({
+        value!({
             "addresses": [{"type": "InternalIP", "address": address}, {"type": "Hostname", "address": name}],
             "daemonEndpoints": {"kubeletEndpoint": {"Port": PORT}},
             "nodeInfo": {
@@ -34,19 +43,23 @@ impl MachineInfo {
                 "kernelVersion": KERNEL, "osImage": OS_IMAGE, "operatingSystem": "linux", "architecture": "amd64",
                 "containerRuntimeVersion": runtime, "kubeletVersion": &config.version, "kubeProxyVersion": "",
             },
-        }))
+        })
     }
 
     /// Returns the fields as they stand in the status.
     pub(super) fn status(&self) -> Value {
-        self.0.clone()
+        self.status.clone()
     }
 
     /// Returns the addresses that pods show as their host's (`GetNodeHostIPs`): the internal ones, else the
     /// external ones.
-    pub(super) fn host_addresses(&self) -> Vec<&str> {
+    pub(super) fn host_ips(&self) -> &Value {
+        self.host_ips.get_or_init(|| self.host_addresses().into_iter().map(|ip| value!({"ip": ip})).collect())
+    }
+
+    fn host_addresses(&self) -> Vec<&str> {
         let of_type = |kind: &str| -> Vec<&str> {
-            let found = self.0["addresses"].items().iter().filter(|address| address["type"] == kind);
+            let found = self.status["addresses"].items().iter().filter(|address| address["type"] == kind);
             found.map(|address| address["address"].str()).collect()
         };
         let internal = of_type("InternalIP");

@@ -1,7 +1,7 @@
 //! The pod status that a kubelet reports (`pkg/kubelet/kubelet_pods.go`, `status/generate.go`).
 
-use super::container::{Container, ContainerState};
-use object::{ObjectExt, Time, Value, value};
+use super::container::{Container, ContainerState, ShownStatus};
+use object::{Key, ObjectExt, Time, Value, value};
 use sim::Instant;
 
 /// The conditions that a kubelet owns; all others are left as they are.
@@ -12,16 +12,26 @@ pub(super) struct StatusInputs<'a> {
     pub(super) pod: &'a Value,
     pub(super) containers: &'a [Container],
     pub(super) phase: &'a str,
-    pub(super) address: &'a str,
-    /// The addresses of the node.
-    pub(super) host: &'a [&'a str],
-    pub(super) start_time: Time,
+    /// The `podIPs`, `hostIPs` and `startTime`, which never change.
+    pub(super) pod_ips: &'a Value,
+    pub(super) host_ips: &'a Value,
+    pub(super) start_time: &'a Value,
     pub(super) sandbox: bool,
     pub(super) now: Instant,
     pub(super) wall: Time,
 }
 
 fn container_status(container: &Container, now: Instant) -> Value {
+    container.shown_status(now).unwrap_or_else(|| {
+        let status = describe(container, now);
+        let (state, restarts, is_ready) =
+            (container.state.clone(), container.restarts, container.is_ready(now));
+        container.shown.replace(Some(ShownStatus { status: status.clone(), state, restarts, is_ready }));
+        status
+    })
+}
+
+fn describe(container: &Container, now: Instant) -> Value {
     if let ContainerState::Frozen(status, _) = &container.state {
         return status.clone();
     }
@@ -69,6 +79,18 @@ pub(super) fn as_found(found: &Value, pod: &Value, wall: Time) -> Value {
     status
 }
 
+/// Returns whether a condition has exactly the fields that the kubelet would give it.
+fn is_condition(condition: &Value, [status, reason, message]: [&str; 3], generation: i64) -> bool {
+    let optional = usize::from(!reason.is_empty()) + usize::from(!message.is_empty());
+    condition["status"] == status
+        && condition["reason"].str() == reason
+        && condition["message"].str() == message
+        && condition["observedGeneration"] == generation
+        && condition.get("lastProbeTime").is_some_and(Value::is_null)
+        && condition.get("lastTransitionTime").is_some()
+        && condition.entries().count() == 5 + optional
+}
+
 /// Computes the status, keeping the transition times of conditions that do not change.
 pub(super) fn compute(report: &StatusInputs<'_>) -> Value {
     let StatusInputs { pod, containers, phase, now, .. } = report;
@@ -110,8 +132,14 @@ pub(super) fn compute(report: &StatusInputs<'_>) -> Value {
     };
     let sandbox = if report.sandbox && !is_over { "True" } else { "False" };
     let judged = [(sandbox, None), initialised, ready(gated), ready(false)];
+    let generation = pod.generation();
     let conditions = OWNED.iter().zip(judged).map(|(kind, (status, why))| {
         let before = pod.condition(kind);
+        let (reason, message) =
+            why.as_ref().map_or(("", ""), |(reason, message)| (*reason, message.as_str()));
+        if is_condition(before, [status, reason, message], generation) {
+            return before.clone();
+        }
         let since: Value = if before["status"] == status {
             before["lastTransitionTime"].clone()
         } else {
@@ -119,32 +147,34 @@ pub(super) fn compute(report: &StatusInputs<'_>) -> Value {
         };
         let mut condition = value!({
             "type": *kind, "status": status, "lastProbeTime": null, "lastTransitionTime": since,
-            "observedGeneration": pod.generation(),
+            "observedGeneration": generation,
         });
-        if let Some((reason, message)) = why {
-            condition.set(&["reason"], reason);
-            condition.set_or_omit(&["message"], message);
-        }
+        condition.set_or_omit(&["reason"], reason);
+        condition.set_or_omit(&["message"], message);
         condition
     });
     let foreign = pod.conditions().iter().filter(|c| !OWNED.iter().any(|kind| c["type"] == *kind));
-    let mut status = value!({
-        "phase": *phase, "startTime": report.start_time,
-        "conditions": conditions.chain(foreign.cloned()).collect::<Value>(),
-        "containerStatuses": main.iter().map(|c| container_status(c, *now)).collect::<Value>(),
-        "observedGeneration": pod.generation(),
-    });
-    if let Some(first) = report.host.first() {
-        status.set(&["hostIP"], *first);
-        status.set(&["hostIPs"], report.host.iter().map(|ip| value!({"ip": *ip})).collect::<Value>());
+    let statuses = |of: &[&Container]| of.iter().map(|c| container_status(c, *now)).collect::<Value>();
+    let mut fields: Vec<(Key, Value)> = Vec::with_capacity(11);
+    let mut add = |field: &str, value: Value| fields.push((field.into(), value));
+    add("conditions", conditions.chain(foreign.cloned()).collect());
+    add("containerStatuses", statuses(&main));
+    if !ephemeral.is_empty() {
+        add("ephemeralContainerStatuses", statuses(&ephemeral));
     }
-    for (field, containers) in [("initContainerStatuses", &init), ("ephemeralContainerStatuses", &ephemeral)]
-    {
-        status.set_or_omit(&[field], containers.iter().map(|c| container_status(c, *now)).collect::<Value>());
+    if let Some(first) = report.host_ips.items().first() {
+        add("hostIP", first["ip"].clone());
+        add("hostIPs", report.host_ips.clone());
     }
+    if !init.is_empty() {
+        add("initContainerStatuses", statuses(&init));
+    }
+    add("observedGeneration", generation.into());
+    add("phase", (*phase).into());
     if report.sandbox {
-        status.set(&["podIP"], report.address);
-        status.set(&["podIPs"], value!([{"ip": report.address}]));
+        add("podIP", report.pod_ips[0]["ip"].clone());
+        add("podIPs", report.pod_ips.clone());
     }
-    status
+    add("startTime", report.start_time.clone());
+    fields.into_iter().collect()
 }

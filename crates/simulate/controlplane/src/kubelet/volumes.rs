@@ -13,10 +13,12 @@ use object::{ObjectExt, Text, Value};
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
+use store::Snapshot;
 
 pub(super) struct Volumes {
     /// Woken when the volumes change, so that the node status is updated.
     idle: Rc<NodeIdleState>,
+    has_fast_paths: bool,
     /// The UIDs of the pods that use each volume.
     users: RefCell<BTreeMap<Text, BTreeSet<Text>>>,
     /// The volumes in use as last reported.
@@ -28,9 +30,10 @@ pub(super) struct Volumes {
 }
 
 impl Volumes {
-    pub(super) fn new(idle: &Rc<NodeIdleState>) -> Self {
+    pub(super) fn new(idle: &Rc<NodeIdleState>, has_fast_paths: bool) -> Self {
         Self {
             idle: idle.clone(),
+            has_fast_paths,
             users: RefCell::default(),
             reported: RefCell::default(),
             is_listed: Cell::new(false),
@@ -44,6 +47,9 @@ impl Volumes {
     }
 
     pub(super) fn release(&self, pod_uid: &str) {
+        if self.has_fast_paths && !self.are_used_by(pod_uid) {
+            return;
+        }
         self.users.borrow_mut().retain(|_, pods| {
             pods.remove(pod_uid);
             !pods.is_empty()
@@ -136,6 +142,26 @@ impl Kubelet {
                 Ok(Some(name)) => self.volumes.take(&name, pod.uid()),
                 Ok(None) => {}
                 Err(_) => return false,
+            }
+        }
+        true
+    }
+
+    /// Does what [`Self::take_over_volumes`] does, with the stored objects in place of requests.
+    pub(super) fn take_over_stored_volumes(&self, pod: &Value, state: &Snapshot) -> bool {
+        let volume = |name: &String| {
+            let claim = state.get("persistentvolumeclaims", pod.namespace(), name)?;
+            state
+                .get("persistentvolumes", "", claim["spec"]["volumeName"].str())
+                .filter(|_| claim.phase() == "Bound")
+        };
+        let Some(volumes) = claim_names(pod).iter().map(volume).collect::<Option<Vec<_>>>() else {
+            return false;
+        };
+        for volume in volumes {
+            let driver = state.get("csidrivers.storage.k8s.io", "", volume["spec"]["csi"]["driver"].str());
+            if let Some(name) = unique_name(volume).filter(|_| needs_attach(driver)) {
+                self.volumes.take(&name, pod.uid());
             }
         }
         true

@@ -2,18 +2,18 @@
 
 use super::Kubelet;
 use super::container::{Container, ContainerExit, ContainerState};
-use super::evicted::evicted_status;
 use super::eviction::EVICTED;
-use super::status::{StatusInputs, as_found, compute};
 use crate::command::Script;
 use crate::constants::EVICTION_GRACE;
 use crate::dataplane::Socket;
 use crate::kinds::PODS;
 use crate::machinery::{DeleteOptions, EventType, ObjectKey, is_pod_terminal};
+use crate::scheduler::claim_names;
 use object::{ObjectExt, Text, Time, Value, value};
 use sim::Instant;
 use sim::sync::Notify;
-use std::cell::{Cell, RefCell};
+use std::cell::{Cell, OnceCell, RefCell};
+use std::fmt::Display;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -29,7 +29,7 @@ const UNMOUNT_MAX: Duration = Duration::from_secs(1);
 /// One that took longer is waiting for something that the dump does not show.
 const MAKING_MAX: Duration = Duration::from_secs(120);
 /// Delay before a status that could not be written is written again.
-const WRITE_PAUSE: Duration = Duration::from_secs(1);
+pub(super) const WRITE_PAUSE: Duration = Duration::from_secs(1);
 
 /// Why a node rejects a pod.
 pub(super) struct AdmissionRejection {
@@ -42,20 +42,27 @@ pub(super) struct PodWorker {
     pub(super) kubelet: Rc<Kubelet>,
     pub(super) pod: RefCell<Value>,
     pub(super) changed: Notify,
-    is_forgotten: Cell<bool>,
+    key: ObjectKey,
+    /// The pod's namespace and name, which key its random choices.
+    full_name: String,
+    pub(super) is_forgotten: Cell<bool>,
     /// Whether the pod is deleted.
     is_gone: Cell<bool>,
     pub(super) containers: RefCell<Vec<Container>>,
-    address: String,
+    pub(super) address: String,
     pub(super) start_time: Time,
+    /// The address and the start time as they stand in the status.
+    pub(super) constants: OnceCell<(Value, Value)>,
     /// Why the node refused the pod.
     refused: Option<AdmissionRejection>,
     /// The reason and message with which the node terminates the pod.
     pub(super) evicted: RefCell<Option<(&'static str, String)>>,
     /// Whether the pod existed before this kubelet started.
-    is_adopted: bool,
+    pub(super) is_adopted: bool,
     /// The status at adoption, as long as the pod has not changed since.
-    found: RefCell<Option<Value>>,
+    pub(super) found: RefCell<Option<Value>>,
+    /// The last version of the pod that was found to show its true status.
+    pub(super) agreed: RefCell<Option<Value>>,
     /// Whether it uses volumes that are not recorded yet.
     has_old_volumes: bool,
 }
@@ -86,7 +93,8 @@ fn containers_of(pod: &Value) -> Vec<Container> {
 }
 
 impl PodWorker {
-    pub(super) fn new(kubelet: &Rc<Kubelet>, pod: &Value) -> Rc<Self> {
+    /// Creates the worker of a pod. The volumes of a pod that `was_steady` are already recorded.
+    pub(super) fn new(kubelet: &Rc<Kubelet>, pod: &Value, was_steady: bool) -> Rc<Self> {
         let now = kubelet.ctx.now();
         let mut containers = containers_of(pod);
         let status = &pod["status"];
@@ -119,7 +127,7 @@ impl PodWorker {
         let address = status["podIP"].as_str().map_or_else(|| kubelet.address(), str::to_owned);
         let was_admitted = is_adopted || has_begun && !is_restart;
         let refused = if was_admitted { None } else { kubelet.admission_rejection(pod) };
-        let has_old_volumes = is_adopted && !is_pod_terminal(pod);
+        let has_old_volumes = is_adopted && !was_steady && !is_pod_terminal(pod);
         if has_old_volumes {
             kubelet.volumes.one_more_unknown();
         }
@@ -127,11 +135,15 @@ impl PodWorker {
             kubelet: kubelet.clone(),
             pod: RefCell::new(pod.clone()),
             changed: Notify::named("pod-worker"),
+            key: ObjectKey::of(pod),
+            full_name: pod.full_name(),
             is_forgotten: Cell::new(false),
             is_gone: Cell::new(false),
             containers: RefCell::new(containers),
             address,
             start_time,
+            constants: OnceCell::new(),
+            agreed: RefCell::default(),
             refused,
             evicted: RefCell::default(),
             is_adopted,
@@ -183,17 +195,17 @@ impl PodWorker {
 
     async fn live(self: Rc<Self>) {
         if let Some(refusal) = &self.refused {
-            return self.refuse(refusal).await;
+            return Box::pin(self.refuse(refusal)).await;
         }
         if is_pod_terminal(&self.pod()) && !self.pod().is_deleting() {
             return self.wait_for_deletion().await;
         }
         if !self.is_adopted {
-            if let Some(refusal) = self.kubelet.misplacement(&self.pod()).await {
-                return self.refuse(&refusal).await;
+            if let Some(refusal) = Box::pin(self.kubelet.misplacement(&self.pod())).await {
+                return Box::pin(self.refuse(&refusal)).await;
             }
-            if !self.start().await && self.is_over() {
-                return self.finish().await;
+            if !Box::pin(self.start()).await && self.is_over() {
+                return Box::pin(self.finish()).await;
             }
         }
         loop {
@@ -201,7 +213,7 @@ impl PodWorker {
                 return;
             }
             if self.pod().is_deleting() {
-                return self.finish().await;
+                return Box::pin(self.finish()).await;
             }
             self.end_if_overdue();
             let reason = self.evicted.borrow().as_ref().map(|(reason, _)| *reason);
@@ -216,8 +228,14 @@ impl PodWorker {
             self.add_ephemeral();
             self.step();
             self.open_sockets();
-            self.report().await;
-            if matches!(self.phase(), "Succeeded" | "Failed") {
+            if !self.is_coming_up() || self.has_ended() {
+                self.report().await;
+                // A container may have become ready meanwhile. With a watch, the event of the write wakes us.
+                if self.kubelet.is_current() && !self.shows_containers() {
+                    continue;
+                }
+            }
+            if self.has_ended() {
                 self.close_sockets();
                 self.unmount().await;
                 return self.wait_for_deletion().await;
@@ -230,16 +248,16 @@ impl PodWorker {
     fn open_sockets(&self) {
         let containers = self.containers.borrow();
         let listeners = containers.iter().filter_map(Container::listener).collect();
-        let socket = Socket { pod: self.key(), node: self.kubelet.config.name.clone(), listeners };
+        let socket = Socket { pod: self.key.clone(), node: self.kubelet.config.name.clone(), listeners };
         self.kubelet.world.data_plane.borrow_mut().sockets.put(&self.address, socket);
     }
 
     fn close_sockets(&self) {
-        self.kubelet.world.data_plane.borrow_mut().sockets.remove(&self.address, &self.key());
+        self.kubelet.world.data_plane.borrow_mut().sockets.remove(&self.address, &self.key);
     }
 
-    fn key(&self) -> ObjectKey {
-        ObjectKey::of(&self.pod.borrow())
+    fn has_ended(&self) -> bool {
+        matches!(self.phase(), "Succeeded" | "Failed")
     }
 
     /// Waits for a pod update, the next scheduled state change, or `least`.
@@ -261,7 +279,10 @@ impl PodWorker {
 
     /// Prepares the pod for starting its containers; false if it was deleted in the meantime.
     async fn start(&self) -> bool {
-        self.report().await;
+        // Only volumes can keep a pod waiting for long without another report.
+        if !self.kubelet.is_brief() || !claim_names(&self.pod()).is_empty() {
+            self.report().await;
+        }
         while !self.kubelet.prepare_volumes(&self.pod()).await {
             self.wait(Some(VOLUME_POLL)).await;
             if self.is_ending() {
@@ -282,7 +303,7 @@ impl PodWorker {
     }
 
     pub(super) fn draw(&self, site: &'static str, min: Duration, max: Duration) -> Duration {
-        self.kubelet.ctx.choose_duration(site, &self.pod.borrow().full_name(), min, max)
+        self.kubelet.ctx.choose_duration(site, &self.full_name, min, max)
     }
 
     /// Records an event about a container.
@@ -291,15 +312,18 @@ impl PodWorker {
         container: &Container,
         severity: EventType,
         reason: &str,
-        message: &str,
+        message: impl Display,
     ) {
+        if !self.kubelet.world.records_events.get() {
+            return;
+        }
         let list = match container {
             Container { is_init: true, .. } => "initContainers",
             Container { is_ephemeral: true, .. } => "ephemeralContainers",
             _ => "containers",
         };
         let part = format!("spec.{list}{{{}}}", container.name);
-        self.kubelet.client.record(&self.pod(), &part, severity, reason, message);
+        self.kubelet.client.record(&self.pod(), &part, severity, reason, message.to_string());
     }
 
     pub(super) fn set_waiting(&self, at: usize, reason: &'static str) {
@@ -331,7 +355,7 @@ impl PodWorker {
         let ctx = &self.kubelet.ctx;
         let now = ctx.now();
         let pod = self.pod();
-        let policy = pod["spec"]["restartPolicy"].str().to_owned();
+        let policy = pod["spec"]["restartPolicy"].str();
         let mut containers = self.containers.borrow_mut();
         for container in containers.iter_mut() {
             match container.state.clone() {
@@ -341,14 +365,14 @@ impl PodWorker {
                     self.touch();
                     let behaviour =
                         self.kubelet.world.behaviours.borrow().of(&pod, &container.spec, container.is_init);
-                    let entity = format!("{} {}", pod.full_name(), container.name);
+                    let entity = format!("{} {}", self.full_name, container.name);
                     container.start(ctx, &entity, &behaviour);
                     self.record_event(container, EventType::Normal, "Created", "Container created");
                     self.record_event(container, EventType::Normal, "Started", "Container started");
                 }
                 ContainerState::Running { end: Some((at, end)), .. } if at <= now => {
                     self.touch();
-                    let restarts = container.starts_again(&policy, i64::from(end.code));
+                    let restarts = container.starts_again(policy, i64::from(end.code));
                     container.end(ctx, end, restarts, self.kubelet.config.restart_pause_max);
                     if matches!(container.state, ContainerState::Waiting { reason: "CrashLoopBackOff", .. }) {
                         let message = format!(
@@ -386,98 +410,6 @@ impl PodWorker {
         }
     }
 
-    fn phase(&self) -> &'static str {
-        let containers = self.containers.borrow();
-        if self.evicted.borrow().is_some() && self.has_stopped() {
-            return "Failed";
-        }
-        let is_frozen = |c: &Container| matches!(c.state, ContainerState::Frozen(..));
-        if self.found.borrow().is_some() || self.is_adopted && containers.iter().any(is_frozen) {
-            return match self.pod.borrow().phase() {
-                "Running" => "Running",
-                "Succeeded" => "Succeeded",
-                "Failed" => "Failed",
-                _ => "Pending",
-            };
-        }
-        let code = |c: &Container| {
-            if let ContainerState::Ended(t) = &c.state { t["exitCode"].as_i64() } else { None }
-        };
-        if containers.iter().any(|c| c.is_init && code(c).is_some_and(|code| code != 0)) {
-            return "Failed";
-        }
-        let main: Vec<&Container> = containers.iter().filter(|c| !c.is_init && !c.is_ephemeral).collect();
-        if main.iter().all(|c| code(c).is_some()) {
-            return if main.iter().all(|c| code(c) == Some(0)) { "Succeeded" } else { "Failed" };
-        }
-        let has_started = |c: &&Container| {
-            matches!(c.state, ContainerState::Running { .. } | ContainerState::Ended(_)) || c.restarts > 0
-        };
-        let init_done =
-            containers.iter().filter(|c| c.is_init && !c.is_sidecar()).all(|c| code(c) == Some(0));
-        if init_done && main.iter().any(has_started) { "Running" } else { "Pending" }
-    }
-
-    /// Writes the status if it differs from what the API server has.
-    pub(super) async fn report(&self) {
-        let ctx = &self.kubelet.ctx;
-        loop {
-            let pod = self.pod();
-            let status = self.status_of(&pod);
-            let differs = status.entries().any(|(key, value)| pod["status"][key.as_str()] != *value);
-            if !differs || self.is_forgotten.get() {
-                return;
-            }
-            // The live object has the conditions that other components wrote in the meantime.
-            let Ok(live) = self.kubelet.client.get(&PODS, pod.namespace(), pod.name()).await else { return };
-            if live.uid() != pod.uid() {
-                return;
-            }
-            let patch = value!({"metadata": {"uid": pod.uid()}, "status": self.status_of(&live)});
-            match self.kubelet.client.merge_patch(&PODS, pod.namespace(), pod.name(), "status", patch).await {
-                Ok(updated) => {
-                    if updated.revision() > self.pod.borrow().revision() {
-                        *self.pod.borrow_mut() = updated;
-                    }
-                    return;
-                }
-                Err(error) if error.is_not_found() => return,
-                Err(_) => ctx.sleep(WRITE_PAUSE).await,
-            }
-        }
-    }
-
-    /// Marks the pod as changed, so that its status is computed from now on.
-    pub(super) fn touch(&self) {
-        *self.found.borrow_mut() = None;
-    }
-
-    fn status_of(&self, pod: &Value) -> Value {
-        if let Some(found) = &*self.found.borrow() {
-            return as_found(found, pod, Time::from_nanos(self.kubelet.ctx.wall()));
-        }
-        let containers = self.containers.borrow().clone();
-        let has_started =
-            containers.iter().any(|c| !matches!(c.state, ContainerState::Waiting { due: None, .. }));
-        let status = compute(&StatusInputs {
-            pod,
-            containers: &containers,
-            phase: self.phase(),
-            address: &self.address,
-            host: &self.kubelet.machine.host_addresses(),
-            start_time: self.start_time,
-            sandbox: has_started,
-            now: self.kubelet.ctx.now(),
-            wall: Time::from_nanos(self.kubelet.ctx.wall()),
-        });
-        match &*self.evicted.borrow() {
-            Some((reason, message)) => {
-                evicted_status(status, pod, (reason, message), Time::from_nanos(self.kubelet.ctx.wall()))
-            }
-            None => status,
-        }
-    }
-
     // ----- ending -----
 
     async fn refuse(&self, refusal: &AdmissionRejection) {
@@ -498,7 +430,7 @@ impl PodWorker {
     async fn wait_for_deletion(&self) {
         while !self.is_forgotten.get() {
             if self.pod.borrow().is_deleting() {
-                return self.finish().await;
+                return Box::pin(self.finish()).await;
             }
             self.changed.notified().await;
         }
@@ -516,7 +448,7 @@ impl PodWorker {
                     container,
                     EventType::Normal,
                     "Killing",
-                    &format!("Stopping container {}", container.name),
+                    format_args!("Stopping container {}", container.name),
                 );
             }
         }
@@ -543,7 +475,13 @@ impl PodWorker {
         if self.is_forgotten.get() {
             return;
         }
-        self.report().await;
+        // Without a finalizer the pod is gone a moment later, and a ReplicaSet has already replaced it.
+        let mut is_unreported = self.kubelet.is_brief()
+            && self.pod()["metadata"]["finalizers"].is_empty()
+            && pod.controller_of().is_some_and(|owner| owner.kind == "ReplicaSet");
+        if !is_unreported {
+            self.report().await;
+        }
         let options = DeleteOptions {
             grace_period_s: Some(0),
             uid: Some(Text::from(pod.uid())),
@@ -553,6 +491,7 @@ impl PodWorker {
             match self.kubelet.client.delete(&PODS, pod.namespace(), pod.name(), &options).await {
                 Ok(_) => return,
                 Err(error) if error.is_not_found() || error.is_conflict() => return,
+                Err(_) if std::mem::take(&mut is_unreported) => self.report().await,
                 Err(_) => ctx.sleep(WRITE_PAUSE).await,
             }
         }

@@ -116,6 +116,16 @@ impl FaultKind {
         }
     }
 
+    /// Returns whether the fault could affect how kubelets learn about their pods.
+    pub(crate) fn meets_pod_watches(&self) -> bool {
+        match self {
+            Self::Api(_) | Self::Hold(..) => matches!(self.resource(), Some("*" | "pods")),
+            Self::Crash { apiserver, .. } => apiserver.is_some() || self.meets_nodes(),
+            Self::ChangeField { .. } | Self::Load(_) | Self::LoseLeadership { .. } => false,
+            _ => true,
+        }
+    }
+
     /// Returns the resource that the fault targets.
     pub(crate) fn resource(&self) -> Option<&str> {
         match self {

@@ -66,6 +66,9 @@ impl Injector {
             world.holds.caches_everything.set(true);
         }
         for fault in &faults {
+            if fault.kind.meets_pod_watches() {
+                world.idle.expect_fault(&fault.kind.processes());
+            }
             let FaultKind::RestoreEtcd { backup: Backup::TakenAt(at), .. } = fault.kind else { continue };
             let (world, backups) = (world.clone(), backups.clone());
             let take = move |_: &Control| drop(backups.borrow_mut().insert(at, world.snapshot()));
@@ -112,6 +115,9 @@ impl Injector {
         control: &Control,
         then: impl FnOnce(&Control) + 'static,
     ) {
+        if !trigger.seen_by.is_empty() {
+            self.world.idle.require_watches(&[&trigger.seen_by]);
+        }
         let armed = trigger.arm(&self.world, control, Box::new(then));
         control.at(Instant::START + until, move |_| drop(armed));
     }
@@ -233,9 +239,12 @@ impl Injector {
             return;
         }
         control.note("fault-begins", || format!("{name}: {}", kind.name()));
-        self.world.idle.begin_fault(control.now(), kind.meets_nodes());
+        self.world.begin_fault(control.now(), kind.meets_nodes(), &kind.processes());
+        if kind.meets_pod_watches() {
+            self.world.idle.require_watches(&kind.processes());
+        }
         if is_momentary {
-            self.world.idle.end_fault(control.now(), kind.meets_nodes());
+            self.world.end_fault(control.now(), kind.meets_nodes(), &kind.processes());
         }
         if let Some(fault) = at_the_api(&kind) {
             let state = self.world.snapshot();
@@ -362,7 +371,7 @@ impl Injector {
             (state.fault.clone(), state.id)
         };
         control.note("fault-ends", || format!("{}: {}", fault.name, fault.kind.name()));
-        self.world.idle.end_fault(control.now(), fault.kind.meets_nodes());
+        self.world.end_fault(control.now(), fault.kind.meets_nodes(), &fault.kind.processes());
 
         if let Some(id) = id {
             self.world.faults.borrow_mut().remove(id);

@@ -54,8 +54,7 @@ impl Evictor {
     fn pod_changed(self: &Rc<Self>, notification: &Notification) {
         let pod = notification.object();
         if matches!(notification, Notification::Delete(_)) {
-            self.planned.borrow_mut().remove(&ObjectKey::of(pod));
-            return;
+            return self.cancel(pod);
         }
         if let Notification::Update(old, new) = notification
             && old["spec"]["tolerations"] == new["spec"]["tolerations"]
@@ -77,18 +76,27 @@ impl Evictor {
         }
         let taints =
             if matches!(notification, Notification::Delete(_)) { Vec::new() } else { no_execute(node) };
+        if taints.is_empty() && self.planned.borrow().is_empty() {
+            return;
+        }
         for pod in self.pods.on_node(node.name()) {
             self.consider(&pod, &taints);
         }
     }
 
+    fn cancel(&self, pod: &Value) {
+        let mut planned = self.planned.borrow_mut();
+        if !planned.is_empty() {
+            planned.remove(&ObjectKey::of(pod));
+        }
+    }
+
     /// Plans, keeps or cancels a pod's eviction.
     fn consider(self: &Rc<Self>, pod: &Value, taints: &[Value]) {
-        let key = ObjectKey::of(pod);
         if taints.is_empty() {
-            self.planned.borrow_mut().remove(&key);
-            return;
+            return self.cancel(pod);
         }
+        let key = ObjectKey::of(pod);
         let now = self.context.sim().now();
         let tolerations = pod["spec"]["tolerations"].items();
         let used: Option<Vec<&Value>> =
@@ -97,10 +105,7 @@ impl Evictor {
             None => now,
             Some(used) => {
                 let limits = used.iter().filter_map(|t| t["tolerationSeconds"].as_i64());
-                let Some(shortest) = limits.min() else {
-                    self.planned.borrow_mut().remove(&key);
-                    return;
-                };
+                let Some(shortest) = limits.min() else { return self.cancel(pod) };
                 now + Duration::from_secs(u64::try_from(shortest).unwrap_or(0))
             }
         };

@@ -4,6 +4,7 @@
 //! A node's health depends on when this process last *observed* a change of its Lease or status, on its own
 //! clock.
 
+use super::roster::Roster;
 use super::zones::{ZoneState, rate, states, zone_of};
 use crate::constants::{
     NODE_MONITOR_GRACE, NODE_MONITOR_GRACE_BEFORE_1_32, NODE_MONITOR_PERIOD, NODE_STARTUP_GRACE,
@@ -17,6 +18,7 @@ use crate::machinery::{
 };
 use object::{ObjectExt, Time, Value, value};
 use sim::Instant;
+use sim::sync::Notify;
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
@@ -102,7 +104,10 @@ struct Lifecycle {
     health: RefCell<BTreeMap<String, NodeHealth>>,
     /// The number of Lease changes at the last check.
     leases_seen: Cell<u64>,
+    roster: RefCell<Roster>,
     zones: RefCell<BTreeMap<String, ZoneQueue>>,
+    /// Notified when a node joins the queue of its zone.
+    taint_planned: Notify,
     queue: Rc<WorkQueue<String>>,
 }
 
@@ -117,12 +122,17 @@ pub(in crate::controllers) async fn run(context: ControllerContext) {
         leases,
         health: RefCell::default(),
         leases_seen: Cell::default(),
+        roster: RefCell::default(),
         zones: RefCell::default(),
+        taint_planned: Notify::named("taint-planned"),
         queue: WorkQueue::new(&ctx, "node-lifecycle"),
         context,
     });
     ControllerRunner::of(&ctx, &lifecycle)
         .on_event(&lifecycle.nodes, |lifecycle, notification| {
+            if lifecycle.context.world.has_fast_paths() {
+                lifecycle.roster.borrow_mut().watch(notification.object().name());
+            }
             if !matches!(notification, Notification::Delete(_)) {
                 lifecycle.queue.add(notification.object().name().to_owned());
             }
@@ -204,16 +214,49 @@ impl Lifecycle {
 
     // ----- node health -----
 
+    /// Returns the nodes to evaluate, and forgets deleted ones.
+    fn nodes_to_monitor(&self) -> Vec<Value> {
+        let mut health = self.health.borrow_mut();
+        if !self.context.world.has_fast_paths() {
+            let nodes = self.nodes.list();
+            let names: BTreeSet<&str> = nodes.iter().map(ObjectExt::name).collect();
+            health.retain(|name, _| names.contains(name.as_str()));
+            return nodes;
+        }
+        let mut roster = self.roster.borrow_mut();
+        let mut nodes = Vec::new();
+        for name in roster.due(&self.context.world.idle) {
+            if let Some(node) = self.nodes.get("", &name) {
+                nodes.push(node);
+            } else {
+                roster.forget(&name);
+                health.remove(&*name);
+            }
+        }
+        nodes
+    }
+
+    /// Stops looking at a healthy node while its Lease is renewed implicitly.
+    fn let_rest(&self, node: &Value, zone: &Rc<str>) {
+        let world = &self.context.world;
+        if world.has_fast_paths()
+            && world.idle.is_renewing(node.name())
+            && self.nodes.get("", node.name()).is_some_and(|cached| cached.same(node))
+        {
+            self.roster.borrow_mut().rest(node.name(), zone);
+        }
+    }
+
     async fn monitor(&self) {
         let leases = self.leases.changes();
         let are_renewed = self.leases_seen.replace(leases) != leases;
-        let nodes = self.nodes.list();
-        let names: BTreeSet<&str> = nodes.iter().map(ObjectExt::name).collect();
-        self.health.borrow_mut().retain(|name, _| names.contains(name.as_str()));
-        let mut observed: Vec<(Rc<str>, bool)> = Vec::new();
+        let nodes = self.nodes_to_monitor();
+        let resting = |(zone, nodes): (&str, usize)| (zone.into(), true, nodes);
+        let mut observed: Vec<(Rc<str>, bool, usize)> = self.roster.borrow().resting().map(resting).collect();
         for node in &nodes {
             if !are_renewed && let Some(zone) = self.zone_if_healthy(node) {
-                observed.push((zone, true));
+                self.let_rest(node, &zone);
+                observed.push((zone, true, 1));
                 continue;
             }
             match self.evaluate(node).await {
@@ -227,7 +270,10 @@ impl Lifecycle {
                     if let Some(health) = self.health.borrow_mut().get_mut(node.name()) {
                         health.well = is_well.then(|| (node.clone(), zone.clone()));
                     }
-                    observed.push((zone, after == "True"));
+                    if is_well {
+                        self.let_rest(node, &zone);
+                    }
+                    observed.push((zone, after == "True", 1));
                 }
                 // The next check is in five seconds.
                 Err(error) => {
@@ -235,7 +281,7 @@ impl Lifecycle {
                 }
             }
         }
-        let states = states(observed.iter().map(|(zone, ready)| (&**zone, *ready)));
+        let states = states(observed.iter().map(|(zone, ready, nodes)| (&**zone, *ready, *nodes)));
         let all_full =
             states.values().all(|(state, _)| *state == ZoneState::Full) && !self.context.has_bug("k8s-24200");
         let mut zones = self.zones.borrow_mut();
@@ -386,6 +432,7 @@ impl Lifecycle {
         let is_queued = zone.nodes.iter().any(|name| name == node.name());
         if (is_missing || has_other) && !is_queued {
             zone.nodes.push(node.name().to_owned());
+            self.taint_planned.notify_all();
         }
         is_missing || has_other
     }
@@ -393,6 +440,10 @@ impl Lifecycle {
     async fn taint_regularly(self: Rc<Self>) {
         let ctx = self.context.sim().clone();
         loop {
+            let is_idle = self.zones.borrow().values().all(|zone| zone.nodes.is_empty());
+            if is_idle && self.context.world.has_fast_paths() {
+                self.taint_planned.notified().await;
+            }
             self.context.pause(TAINT_PERIOD).await;
             for name in self.due() {
                 let Some(node) = self.nodes.get("", &name) else { continue };

@@ -3,6 +3,7 @@
 mod eviction;
 mod lifecycle;
 mod podgc;
+mod roster;
 mod ttl;
 mod zones;
 

@@ -4,12 +4,50 @@
 use super::with_condition;
 use crate::constants::{POD_GC_PERIOD, POD_GC_QUARANTINE, POD_GC_THRESHOLD};
 use crate::controllers::ControllerContext;
+use crate::hashed::Map;
 use crate::kinds::{NODES, PODS};
-use crate::machinery::{ApiError, Client, DeleteOptions, Lister, is_pod_terminal};
-use object::{ObjectExt, Value, value};
+use crate::machinery::{ApiError, Client, DeleteOptions, Lister, StoreIndex, is_pod_terminal};
+use object::{ObjectExt, Text, Value, value};
 use sim::Instant;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
+
+/// Counts of the cached pods, which show without a scan that there is nothing to collect.
+#[derive(Default)]
+struct PodCounts {
+    terminal: usize,
+    /// Terminating pods without a node.
+    lost: usize,
+    by_node: Map<Text, usize>,
+}
+
+impl StoreIndex for PodCounts {
+    fn update(&mut self, old: Option<&Value>, new: Option<&Value>) {
+        let change = |count: &mut usize, counts: fn(&Value) -> bool| {
+            *count = *count + usize::from(new.is_some_and(counts)) - usize::from(old.is_some_and(counts));
+        };
+        change(&mut self.terminal, is_pod_terminal);
+        change(&mut self.lost, is_lost);
+        let [before, after] = [old, new].map(|pod| pod.map_or("", ObjectExt::node_name));
+        if before == after {
+            return;
+        }
+        match self.by_node.get_mut(before) {
+            Some(1) => drop(self.by_node.swap_remove(before)),
+            Some(pods) => *pods -= 1,
+            None => {}
+        }
+        match self.by_node.get_mut(after) {
+            Some(pods) => *pods += 1,
+            None if after.is_empty() => {}
+            None => drop(self.by_node.insert(after.into(), 1)),
+        }
+    }
+}
+
+fn is_lost(pod: &Value) -> bool {
+    pod.node_name().is_empty() && pod.is_deleting()
+}
 
 struct Collector {
     context: ControllerContext,
@@ -45,16 +83,28 @@ impl Collector {
         if self.clean_at == Some(changes) {
             return;
         }
+        if self.is_clean() {
+            self.missing.clear();
+            self.clean_at = Some(changes);
+            return;
+        }
         let pods = self.pods.list();
         let has_room = self.collect_terminated(&pods).await;
         self.collect_orphaned(&pods).await;
-        let is_lost = |pod: &&Value| pod.is_deleting() && pod.node_name().is_empty();
-        let lost: Vec<&Value> = pods.iter().filter(is_lost).collect();
+        let lost: Vec<&Value> = pods.iter().filter(|pod| is_lost(pod)).collect();
         let is_clean = lost.is_empty() && self.missing.is_empty() && has_room;
         self.clean_at = is_clean.then_some(changes);
         for pod in lost {
             self.remove(pod, None).await;
         }
+    }
+
+    fn is_clean(&self) -> bool {
+        let counts = self.pods.index::<PodCounts>();
+        let counts = counts.borrow();
+        counts.terminal <= POD_GC_THRESHOLD
+            && counts.lost == 0
+            && counts.by_node.keys().all(|node| self.nodes.get("", node).is_some())
     }
 
     /// Deletes the oldest terminated pods above the threshold. Returns whether the count was within it.

@@ -20,21 +20,21 @@ pub(super) enum ZoneState {
 
 /// Returns the name of a node's zone, with its region.
 pub(super) fn zone_of(node: &Value) -> String {
-    let label = |key: &str| node.label(key).unwrap_or("").to_owned();
+    let label = |key: &str| node.label(key).unwrap_or("");
     format!("{}:{}", label("topology.kubernetes.io/region"), label("topology.kubernetes.io/zone"))
 }
 
-/// Returns the state and size of each zone, given each node's zone and readiness.
+/// Returns the state and size of each zone, given groups of nodes by zone, readiness and size.
 pub(super) fn states<'a>(
-    nodes: impl Iterator<Item = (&'a str, bool)>,
+    nodes: impl Iterator<Item = (&'a str, bool, usize)>,
 ) -> BTreeMap<String, (ZoneState, usize)> {
     let mut counts: BTreeMap<String, (usize, usize)> = BTreeMap::new();
-    for (zone, is_ready) in nodes {
+    for (zone, is_ready, size) in nodes {
         let entry = counts.entry(zone.to_owned()).or_default();
         if is_ready {
-            entry.0 += 1;
+            entry.0 += size;
         } else {
-            entry.1 += 1;
+            entry.1 += size;
         }
     }
     let evaluate = |(ready, not_ready): (usize, usize)| {
@@ -69,7 +69,7 @@ mod tests {
 
     #[test]
     fn a_cluster_without_any_ready_node_stops_evictions() {
-        let states = states([("a", false), ("a", false), ("b", false)].into_iter());
+        let states = states([("a", false, 1), ("a", false, 1), ("b", false, 1)].into_iter());
         let all_full = states.values().all(|(state, _)| *state == ZoneState::Full);
         assert!(all_full);
         assert!(rate(ZoneState::Full, 2, all_full) == 0.0);
@@ -78,7 +78,7 @@ mod tests {
 
     #[test]
     fn a_small_zone_with_most_nodes_gone_stops_and_a_large_one_slows_down() {
-        let three_of_four = [("a", true), ("a", false), ("a", false), ("a", false)];
+        let three_of_four = [("a", true, 1), ("a", false, 3)];
         assert_eq!(states(three_of_four.into_iter())["a"], (ZoneState::Partial, 4));
         assert!(rate(ZoneState::Partial, 4, false) == 0.0);
         assert!(rate(ZoneState::Partial, 51, false) < NODE_EVICTION_QPS);

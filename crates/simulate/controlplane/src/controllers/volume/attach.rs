@@ -22,7 +22,8 @@ use desired::DesiredState;
 use object::{ObjectExt, Text, Value};
 use operations::Operations;
 use sim::sync::Notify;
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
+use std::collections::BTreeSet;
 use std::rc::Rc;
 
 /// The Node annotation that puts its volumes under this controller
@@ -40,6 +41,16 @@ struct Controller {
     attachments: Lister,
     desired: RefCell<DesiredState>,
     actual: RefCell<ActualState>,
+    /// The volumes and nodes for which the two states may disagree.
+    unsettled: RefCell<BTreeSet<(Text, Text)>>,
+    /// The scheduled pods whose volumes are not all in the desired state, because the caches lacked something.
+    unresolved: RefCell<BTreeSet<ObjectKey>>,
+    /// Whether the desired state may still have volumes of a pod that is gone.
+    has_leftovers: Cell<bool>,
+    /// With fast paths, the nodes whose VolumeAttachments changed after the last verification, and the number of
+    /// CSIDriver changes at that time.
+    unverified: RefCell<BTreeSet<Text>>,
+    verified_with: Cell<Option<u64>>,
     operations: Rc<Operations>,
     /// Something changed that the reconciler may have to act on.
     changed: Notify,
@@ -57,6 +68,11 @@ pub(in crate::controllers) async fn run(context: ControllerContext) {
         attachments: context.lister(&ATTACHMENTS),
         desired: RefCell::default(),
         actual: RefCell::default(),
+        unsettled: RefCell::default(),
+        unresolved: RefCell::default(),
+        has_leftovers: Cell::new(false),
+        unverified: RefCell::default(),
+        verified_with: Cell::new(None),
         operations: Operations::new(&ctx),
         changed: Notify::named("attach-detach"),
         context,
@@ -72,6 +88,12 @@ pub(in crate::controllers) async fn run(context: ControllerContext) {
             adding.add(ObjectKey::of(notification.object()));
         }
     });
+    if controller.context.world.has_fast_paths() {
+        let handler = controller.clone();
+        controller.attachments.informer().handle(move |notification| {
+            handler.unverified.borrow_mut().insert(notification.object().node_name().into());
+        });
+    }
     let csi_nodes = controller.context.lister(&CSINODES);
     let all = [
         &controller.pods,
@@ -106,17 +128,32 @@ impl Controller {
     fn pod_changed(&self, notification: &Notification) {
         let pod = notification.object();
         let is_gone = matches!(notification, Notification::Delete(_));
-        self.process_pod(pod, !is_gone && !is_pod_terminal(pod));
-        self.changed.notify_one();
+        if notification.replaced().is_some() {
+            self.has_leftovers.set(true);
+        }
+        let has_volumes = self.process_pod(pod, !is_gone && !is_pod_terminal(pod));
+        if has_volumes || !self.context.world.has_fast_paths() {
+            self.changed.notify_one();
+        }
     }
 
     /// Adds the volumes of a scheduled pod to the desired state, or removes them (`ProcessPodVolumes`).
-    fn process_pod(&self, pod: &Value, is_wanted: bool) {
-        let node: Text = pod.node_name().into();
-        if node.is_empty() || !self.desired.borrow().has_node(&node) {
-            return;
+    /// Returns whether the pod has a node and PVCs.
+    fn process_pod(&self, pod: &Value, is_wanted: bool) -> bool {
+        let claims = claim_names(pod).len();
+        if claims == 0 || pod.node_name().is_empty() {
+            return false;
         }
-        for volume in self.volumes_of(pod) {
+        let node: Text = pod.node_name().into();
+        let volumes = if self.desired.borrow().has_node(&node) { self.volumes_of(pod) } else { Vec::new() };
+        let is_resolved = volumes.len() == claims;
+        if is_wanted && !is_resolved {
+            self.unresolved.borrow_mut().insert(ObjectKey::of(pod));
+        } else {
+            self.unresolved.borrow_mut().remove(&ObjectKey::of(pod));
+            self.has_leftovers.set(self.has_leftovers.get() || !is_resolved);
+        }
+        for volume in volumes {
             let Some(name) = self.attachable_name(&volume) else { continue };
             let mut desired = self.desired.borrow_mut();
             if is_wanted {
@@ -125,6 +162,15 @@ impl Controller {
                 desired.remove(pod.uid(), &name, &node);
             }
         }
+        true
+    }
+
+    /// Returns the unresolved pods, of one namespace or of all.
+    fn unresolved_pods(&self, namespace: Option<&str>) -> Vec<Value> {
+        let unresolved = self.unresolved.borrow();
+        let keys =
+            unresolved.iter().filter(|key| namespace.is_none_or(|namespace| *key.namespace == *namespace));
+        keys.filter_map(|key| self.pods.get_key(key)).collect()
     }
 
     /// Returns the volumes of a pod's bound PVCs, as far as the caches show them.
@@ -152,7 +198,12 @@ impl Controller {
         if claim.phase() != "Bound" || claim["spec"]["volumeName"].str().is_empty() {
             return;
         }
-        for pod in self.pods.list_in(&key.namespace) {
+        let pods = if self.context.world.has_fast_paths() {
+            self.unresolved_pods(Some(&key.namespace))
+        } else {
+            self.pods.list_in(&key.namespace)
+        };
+        for pod in pods {
             if !is_pod_terminal(&pod) && claim_names(&pod).iter().any(|name| **name == *key.name) {
                 self.process_pod(&pod, true);
             }
@@ -212,7 +263,9 @@ impl Controller {
 
     fn populate_desired(&self) {
         for pod in self.pods.list() {
-            self.process_pod(&pod, !is_pod_terminal(&pod));
+            if !self.process_pod(&pod, !is_pod_terminal(&pod)) && claim_names(&pod).is_empty() {
+                continue;
+            }
             let node: Text = pod.node_name().into();
             for volume in self.volumes_of(&pod) {
                 let Some(name) = self.attachable_name(&volume) else { continue };
@@ -229,12 +282,22 @@ impl Controller {
     /// (`populator/desired_state_of_world_populator.go`).
     async fn populate_forever(self: Rc<Self>) {
         let ctx = self.context.sim().clone();
+        let is_fast = self.context.world.has_fast_paths();
         let mut listed = None;
+        // A CSIDriver decides whether volumes are attached at all, so each change needs a full pass.
+        let [mut dropped_with, mut listed_with] = [self.drivers.changes(); 2];
         loop {
-            self.drop_pods_that_are_gone();
+            let drivers = self.drivers.changes();
+            if self.has_leftovers.take() || !is_fast || dropped_with != drivers {
+                dropped_with = drivers;
+                self.drop_pods_that_are_gone();
+            }
             if listed.is_none_or(|at| ctx.now().since(at) >= ATTACH_LIST_PODS_PERIOD) {
                 listed = Some(ctx.now());
-                for pod in self.pods.list().iter().filter(|pod| !is_pod_terminal(pod)) {
+                let is_partial = is_fast && listed_with == drivers;
+                listed_with = drivers;
+                let pods = if is_partial { self.unresolved_pods(None) } else { self.pods.list() };
+                for pod in pods.iter().filter(|pod| !is_pod_terminal(pod)) {
                     self.process_pod(pod, true);
                 }
             }

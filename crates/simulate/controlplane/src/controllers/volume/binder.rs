@@ -15,9 +15,12 @@ mod writes;
 use crate::constants::VOLUME_RESYNC;
 use crate::controllers::ControllerContext;
 use crate::kinds::{CLAIMS, STORAGECLASSES, VOLUMES};
-use crate::machinery::{ApiError, Client, Lister, ObjectKey, WorkQueue};
+use crate::machinery::{ApiError, Client, Lister, Notification, ObjectKey, WorkQueue};
+use object::{ObjectExt, Value};
 use object_cache::ObjectCache;
 use operations::Operations;
+use std::cell::RefCell;
+use std::collections::BTreeSet;
 use std::rc::Rc;
 
 #[derive(Debug, thiserror::Error)]
@@ -39,6 +42,10 @@ struct Binder {
     known_volumes: ObjectCache,
     claim_queue: Rc<WorkQueue<ObjectKey>>,
     volume_queue: Rc<WorkQueue<ObjectKey>>,
+    /// With fast paths, what the next resync covers: objects that are not Bound or failed to sync, and those
+    /// whose other side has changed.
+    due_claims: RefCell<BTreeSet<ObjectKey>>,
+    due_volumes: RefCell<BTreeSet<ObjectKey>>,
     operations: Rc<Operations>,
 }
 
@@ -53,18 +60,23 @@ pub(in crate::controllers) async fn run(context: ControllerContext) {
         known_volumes: ObjectCache::default(),
         claim_queue: WorkQueue::new(&ctx, "claims"),
         volume_queue: WorkQueue::new(&ctx, "volumes"),
+        due_claims: RefCell::default(),
+        due_volumes: RefCell::default(),
         operations: Operations::new(&ctx),
         context,
     });
-    let queue = binder.claim_queue.clone();
-    binder.claims.informer().handle(move |n| queue.add(ObjectKey::of(n.object())));
-    let queue = binder.volume_queue.clone();
-    binder.volumes.informer().handle(move |n| queue.add(ObjectKey::of(n.object())));
+    let handler = binder.clone();
+    binder.claims.informer().handle(move |n| handler.claim_changed(n));
+    let handler = binder.clone();
+    binder.volumes.informer().handle(move |n| handler.volume_changed(n));
     for lister in [&binder.claims, &binder.volumes, &binder.classes] {
         lister.informer().wait_for_sync().await;
     }
     binder.known_claims.fill(&binder.claims.list());
     binder.known_volumes.fill(&binder.volumes.list());
+    // The handlers have queued every object.
+    binder.due_claims.take();
+    binder.due_volumes.take();
     ctx.spawn("volume-worker", binder.clone().work_on_volumes());
     ctx.spawn("claim-worker", binder.clone().work_on_claims());
     loop {
@@ -73,8 +85,39 @@ pub(in crate::controllers) async fn run(context: ControllerContext) {
     }
 }
 
+/// Returns the object of a notification, before and after the change.
+fn versions(notification: &Notification) -> impl Iterator<Item = &Value> {
+    let old = if let Notification::Update(old, _) = notification { Some(old) } else { None };
+    old.into_iter().chain([notification.object()])
+}
+
 impl Binder {
+    fn claim_changed(&self, notification: &Notification) {
+        self.claim_queue.add(ObjectKey::of(notification.object()));
+        for claim in versions(notification) {
+            self.resync_later(&self.due_volumes, "", claim["spec"]["volumeName"].str());
+        }
+    }
+
+    fn volume_changed(&self, notification: &Notification) {
+        self.volume_queue.add(ObjectKey::of(notification.object()));
+        for holder in versions(notification).map(|volume| &volume["spec"]["claimRef"]) {
+            self.resync_later(&self.due_claims, holder["namespace"].str(), holder["name"].str());
+        }
+    }
+
+    fn resync_later(&self, due: &RefCell<BTreeSet<ObjectKey>>, namespace: &str, name: &str) {
+        if self.context.world.has_fast_paths() && !name.is_empty() {
+            due.borrow_mut().insert(ObjectKey::new(namespace, name));
+        }
+    }
+
     fn resync(&self) {
+        if self.context.world.has_fast_paths() {
+            self.due_claims.take().into_iter().for_each(|key| self.claim_queue.add(key));
+            self.due_volumes.take().into_iter().for_each(|key| self.volume_queue.add(key));
+            return;
+        }
         for claim in self.claims.list() {
             self.claim_queue.add(ObjectKey::of(&claim));
         }
@@ -86,7 +129,11 @@ impl Binder {
     async fn work_on_claims(self: Rc<Self>) {
         loop {
             let key = self.claim_queue.get().await;
-            self.record_event(&key, self.process_claim(&key).await);
+            let outcome = self.process_claim(&key).await;
+            if outcome.is_err() || self.claims.get_key(&key).is_some_and(|claim| claim.phase() != "Bound") {
+                self.resync_later(&self.due_claims, &key.namespace, &key.name);
+            }
+            self.record_event(&key, outcome);
             self.claim_queue.done(&key);
         }
     }
@@ -94,7 +141,12 @@ impl Binder {
     async fn work_on_volumes(self: Rc<Self>) {
         loop {
             let key = self.volume_queue.get().await;
-            self.record_event(&key, self.process_volume(&key).await);
+            let outcome = self.process_volume(&key).await;
+            if outcome.is_err() || self.volumes.get_key(&key).is_some_and(|volume| volume.phase() != "Bound")
+            {
+                self.resync_later(&self.due_volumes, "", &key.name);
+            }
+            self.record_event(&key, outcome);
             self.volume_queue.done(&key);
         }
     }

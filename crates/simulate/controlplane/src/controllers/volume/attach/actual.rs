@@ -27,13 +27,6 @@ struct Volume {
     nodes: BTreeMap<Text, OnNode>,
 }
 
-/// The pending value of one node's `status.volumesAttached`.
-#[derive(Default)]
-struct PendingNodeStatus {
-    is_due: bool,
-    volumes: BTreeSet<Text>,
-}
-
 /// One volume on one node.
 #[derive(Clone, Debug)]
 pub(super) struct Attached {
@@ -50,12 +43,17 @@ pub(super) struct Attached {
 pub(super) struct ActualState {
     volumes: BTreeMap<Text, Volume>,
     in_use: BTreeMap<Text, BTreeSet<Text>>,
-    reports: BTreeMap<Text, PendingNodeStatus>,
+    /// What each node's `status.volumesAttached` should show, and the nodes whose status needs an update.
+    reports: BTreeMap<Text, BTreeSet<Text>>,
+    due: BTreeSet<Text>,
+    /// The volumes and nodes whose state has changed since [`Self::take_changed`].
+    changed: BTreeSet<(Text, Text)>,
 }
 
 impl ActualState {
     /// Records that a volume is attached to a node, or that this is uncertain.
     pub(super) fn mark(&mut self, volume: &Text, spec: &Value, node: &Text, is_attached: bool) {
+        self.changed.insert((volume.clone(), node.clone()));
         let entry = self.volumes.entry(volume.clone()).or_default();
         entry.spec = spec.clone();
         match entry.nodes.get_mut(node) {
@@ -75,6 +73,7 @@ impl ActualState {
     /// Forgets a volume on a node.
     pub(super) fn remove(&mut self, volume: &Text, node: &Text) {
         if let Some(entry) = self.volumes.get_mut(volume) {
+            self.changed.insert((volume.clone(), node.clone()));
             entry.nodes.remove(node);
             if entry.nodes.is_empty() {
                 self.volumes.remove(volume);
@@ -97,20 +96,34 @@ impl ActualState {
         nodes.filter(|(_, on_node)| on_node.is_confirmed).map(|(node, _)| node.clone()).collect()
     }
 
+    /// Returns a volume on a node, unless it is detached.
+    pub(super) fn get(&self, volume: &Text, node: &Text) -> Option<Attached> {
+        let entry = self.volumes.get(volume)?;
+        let on_node = entry.nodes.get(node)?;
+        Some(Attached {
+            volume: volume.clone(),
+            spec: entry.spec.clone(),
+            node: node.clone(),
+            is_in_use: self.in_use.get(node).is_some_and(|used| used.contains(volume)),
+            is_confirmed: on_node.is_confirmed,
+            detach_requested: on_node.detach_requested,
+        })
+    }
+
     /// Returns every volume on every node.
     pub(super) fn all(&self) -> Vec<Attached> {
-        let of = |(volume, entry): (&Text, &Volume)| -> Vec<Attached> {
-            let on = |(node, on_node): (&Text, &OnNode)| Attached {
-                volume: volume.clone(),
-                spec: entry.spec.clone(),
-                node: node.clone(),
-                is_in_use: self.in_use.get(node).is_some_and(|used| used.contains(volume)),
-                is_confirmed: on_node.is_confirmed,
-                detach_requested: on_node.detach_requested,
-            };
-            entry.nodes.iter().map(on).collect()
-        };
-        self.volumes.iter().flat_map(of).collect()
+        let pairs =
+            self.volumes.iter().flat_map(|(volume, of)| of.nodes.keys().map(move |node| (volume, node)));
+        pairs.filter_map(|(volume, node)| self.get(volume, node)).collect()
+    }
+
+    /// Returns the volumes that a node's status should show as attached.
+    pub(super) fn reported_on(&self, node: &Text) -> Vec<Attached> {
+        self.reports.get(node).into_iter().flatten().filter_map(|volume| self.get(volume, node)).collect()
+    }
+
+    pub(super) fn take_changed(&mut self) -> BTreeSet<(Text, Text)> {
+        std::mem::take(&mut self.changed)
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -130,6 +143,7 @@ impl ActualState {
     /// attached.
     pub(super) fn request_detach(&mut self, volume: &Text, node: &Text, now: Instant) -> Option<Duration> {
         let on_node = self.volumes.get_mut(volume)?.nodes.get_mut(node)?;
+        self.changed.insert((volume.clone(), node.clone()));
         Some(now.since(*on_node.detach_requested.get_or_insert(now)))
     }
 
@@ -146,38 +160,34 @@ impl ActualState {
         if self.state(volume, node) == AttachState::Detached {
             return;
         }
-        let report = self
-            .reports
-            .entry(node.clone())
-            .or_insert_with(|| PendingNodeStatus { is_due: true, ..PendingNodeStatus::default() });
-        report.is_due |= report.volumes.insert(volume.clone());
+        if self.reports.entry(node.clone()).or_default().insert(volume.clone()) {
+            self.due.insert(node.clone());
+        }
     }
 
     pub(super) fn remove_from_report(&mut self, volume: &Text, node: &Text) {
-        if let Some(report) = self.reports.get_mut(node) {
-            report.is_due |= report.volumes.remove(volume);
+        if self.reports.get_mut(node).is_some_and(|volumes| volumes.remove(volume)) {
+            self.due.insert(node.clone());
         }
     }
 
     /// Marks a node's status for rewriting, unless nothing was ever attached to it.
     pub(super) fn report_again(&mut self, node: &Text) {
-        if let Some(report) = self.reports.get_mut(node) {
-            report.is_due = true;
+        if self.reports.contains_key(node) {
+            self.due.insert(node.clone());
         }
     }
 
     pub(super) fn has_due_reports(&self) -> bool {
-        self.reports.values().any(|report| report.is_due)
+        !self.due.is_empty()
     }
 
     pub(super) fn due_reports(&self) -> Vec<Text> {
-        self.reports.iter().filter(|(_, report)| report.is_due).map(|(node, _)| node.clone()).collect()
+        self.due.iter().cloned().collect()
     }
 
     /// Returns the volumes to report for a node if its status needs an update, and clears that flag.
     pub(super) fn take_report(&mut self, node: &Text) -> Option<Vec<Text>> {
-        let report = self.reports.get_mut(node).filter(|report| report.is_due)?;
-        report.is_due = false;
-        Some(report.volumes.iter().cloned().collect())
+        self.due.remove(node).then(|| self.reports[node].iter().cloned().collect())
     }
 }

@@ -154,7 +154,12 @@ impl Controller {
 
     /// Forgets volumes whose attachments no longer say that they are attached (`GenerateVolumesAreAttachedFunc`).
     pub(super) async fn verify_attachments(self: Rc<Self>) {
-        let held = self.actual.borrow().all();
+        let (nodes, drivers) = (self.unverified.take(), Some(self.drivers.changes()));
+        let held = if self.context.world.has_fast_paths() && self.verified_with.replace(drivers) == drivers {
+            nodes.iter().flat_map(|node| self.actual.borrow().reported_on(node)).collect()
+        } else {
+            self.actual.borrow().all()
+        };
         for attached in held.iter().filter(|a| a.is_confirmed && !a.spec.is_null()) {
             let Some((driver, handle)) = split_unique_name(&attached.volume) else { continue };
             if !needs_attach(self.drivers.get("", driver).as_ref()) {

@@ -2,7 +2,7 @@
 //! (`pkg/controller/volume/attachdetach/cache/desired_state_of_world.go`).
 
 use object::{ObjectExt, Text, Value};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 #[derive(Default)]
 struct DesiredVolume {
@@ -34,6 +34,8 @@ pub(super) struct VolumeUse {
 pub(super) struct DesiredState {
     /// The managed nodes, with the desired volumes of each.
     nodes: BTreeMap<Text, BTreeMap<Text, DesiredVolume>>,
+    /// The volumes and nodes that were added or removed since [`Self::take_changed`].
+    changed: BTreeSet<(Text, Text)>,
 }
 
 impl DesiredState {
@@ -54,7 +56,10 @@ impl DesiredState {
 
     pub(super) fn add(&mut self, pod: &Value, volume: &Text, spec: &Value, node: &Text) {
         let Some(volumes) = self.nodes.get_mut(node) else { return };
-        let fresh = || DesiredVolume { spec: spec.clone(), ..DesiredVolume::default() };
+        let fresh = || {
+            self.changed.insert((volume.clone(), node.clone()));
+            DesiredVolume { spec: spec.clone(), ..DesiredVolume::default() }
+        };
         let wanted = volumes.entry(volume.clone()).or_insert_with(fresh);
         wanted.pods.entry(pod.uid().into()).or_insert_with(|| pod.clone());
     }
@@ -65,6 +70,7 @@ impl DesiredState {
             wanted.pods.remove(pod_uid);
             if wanted.pods.is_empty() {
                 volumes.remove(volume);
+                self.changed.insert((volume.clone(), node.clone()));
             }
         }
     }
@@ -73,18 +79,19 @@ impl DesiredState {
         self.nodes.get(node).is_some_and(|volumes| volumes.contains_key(volume))
     }
 
-    /// Returns every desired volume with its node.
-    pub(super) fn to_attach(&self) -> Vec<VolumeToAttach> {
-        let of = |(node, volumes): (&Text, &BTreeMap<Text, DesiredVolume>)| -> Vec<VolumeToAttach> {
-            let wanted = |(volume, wanted): (&Text, &DesiredVolume)| VolumeToAttach {
-                volume: volume.clone(),
-                spec: wanted.spec.clone(),
-                node: node.clone(),
-                is_multi_attach_reported: wanted.is_multi_attach_reported,
-            };
-            volumes.iter().map(wanted).collect()
-        };
-        self.nodes.iter().flat_map(of).collect()
+    /// Returns a volume on a node, if it is desired there.
+    pub(super) fn get(&self, volume: &Text, node: &Text) -> Option<VolumeToAttach> {
+        let wanted = self.nodes.get(node)?.get(volume)?;
+        Some(VolumeToAttach {
+            volume: volume.clone(),
+            spec: wanted.spec.clone(),
+            node: node.clone(),
+            is_multi_attach_reported: wanted.is_multi_attach_reported,
+        })
+    }
+
+    pub(super) fn take_changed(&mut self) -> BTreeSet<(Text, Text)> {
+        std::mem::take(&mut self.changed)
     }
 
     /// Returns every pod's use of every volume.

@@ -59,12 +59,31 @@ impl Controller {
         }
     }
 
+    /// Returns the attachments, and the desired volumes, for which the two states disagree.
+    fn unsettled(&self) -> (Vec<Attached>, Vec<VolumeToAttach>) {
+        let (mut actual, mut desired) = (self.actual.borrow_mut(), self.desired.borrow_mut());
+        let mut unsettled = self.unsettled.borrow_mut();
+        unsettled.extend(actual.take_changed().into_iter().chain(desired.take_changed()));
+        let (mut all_held, mut all_wanted) = (Vec::new(), Vec::new());
+        unsettled.retain(|(volume, node)| match (actual.get(volume, node), desired.get(volume, node)) {
+            (None, None) => false,
+            (Some(held), Some(_)) if held.is_confirmed && held.detach_requested.is_none() => false,
+            (held, wanted) => {
+                all_held.extend(held);
+                all_wanted.extend(wanted);
+                true
+            }
+        });
+        all_wanted.sort_by(|one, other| one.node.cmp(&other.node));
+        (all_held, all_wanted)
+    }
+
     /// Returns when a tick may have work to do without any notification.
     fn next_due(&self, now: Instant) -> Option<Instant> {
         if self.actual.borrow().has_due_reports() {
             return Some(now);
         }
-        let (held, wanted) = (self.actual.borrow().all(), self.desired.borrow().to_attach());
+        let (held, wanted) = self.unsettled();
         let unwanted = held.iter().filter(|a| !self.desired.borrow().wants(&a.volume, &a.node));
         let detaches = unwanted.filter_map(|attached| {
             let key = key_of(&attached.volume, &attached.spec, &attached.node);
@@ -106,13 +125,17 @@ impl Controller {
 
     async fn reconcile(self: &Rc<Self>) {
         // Detaches come first, so that what is taken from one node can be attached to another.
-        let held = self.actual.borrow().all();
+        let (mut held, _) = self.unsettled();
+        if !held.is_empty() && !self.context.world.has_fast_paths() {
+            // While a detach waits for the API server, other volumes can become unwanted.
+            held = self.actual.borrow().all();
+        }
         for attached in held {
             if !self.desired.borrow().wants(&attached.volume, &attached.node) {
                 self.detach_if_possible(attached).await;
             }
         }
-        let wanted = self.desired.borrow().to_attach();
+        let (_, wanted) = self.unsettled();
         for wanted in wanted {
             self.attach_if_possible(&wanted);
         }
