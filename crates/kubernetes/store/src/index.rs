@@ -8,6 +8,7 @@ use object::{GroupResource, ObjectExt, Text, Value};
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use std::ops::Range;
+use std::sync::{Arc, LazyLock};
 
 /// The attribute by which an index finds objects.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -18,7 +19,11 @@ pub enum IndexBy {
     Label(Text),
     /// The string at a path of field names, such as `["spec", "nodeName"]`; an empty one is not indexed.
     Field(Box<[Text]>),
+    /// The longest value in `spec.selector.matchLabels`, which tends to be the most specific one, or else `""`.
+    Selector,
 }
+
+static NO_LABEL: LazyLock<Text> = LazyLock::new(Text::default);
 
 impl IndexBy {
     pub fn label(key: &str) -> Self {
@@ -37,10 +42,16 @@ impl IndexBy {
             Self::Field(path) => {
                 (&[][..], path.iter().fold(object, |node, step| &node[step.as_ref()]).as_text())
             }
+            Self::Selector if object.is_null() => (&[][..], None),
+            Self::Selector => {
+                let required = object["spec"]["selector"]["matchLabels"].entries();
+                let longest = required.filter_map(|(_, value)| value.as_text()).max_by_key(|text| text.len());
+                (&[][..], Some(longest.unwrap_or(&NO_LABEL)))
+            }
         };
         let uids = owners.iter().filter_map(|owner| owner["uid"].as_text());
         // An empty label value is indexed. An empty owner or field counts as absent.
-        let keeps_empty = matches!(self, Self::Label(_));
+        let keeps_empty = matches!(self, Self::Label(_) | Self::Selector);
         uids.chain(one).filter(move |text| keeps_empty || !text.is_empty())
     }
 
@@ -69,7 +80,8 @@ impl Indexes {
     }
 
     /// Declares the indexes that the built-in controllers and Seaworthy's checks use: objects by owner, Pods
-    /// and VolumeAttachments by node, Events by involved object, and EndpointSlices by Service.
+    /// and VolumeAttachments by node, Events by involved object, EndpointSlices by Service, and PDBs by
+    /// selector.
     pub fn kubernetes() -> Self {
         let node = IndexBy::field(&["spec", "nodeName"]);
         Self::none()
@@ -79,6 +91,7 @@ impl Indexes {
             .with("events", IndexBy::field(&["involvedObject", "uid"]))
             .with("events.events.k8s.io", IndexBy::field(&["regarding", "uid"]))
             .with("endpointslices.discovery.k8s.io", IndexBy::label("kubernetes.io/service-name"))
+            .with("poddisruptionbudgets.policy", IndexBy::Selector)
     }
 
     /// Adds an index to one resource.
@@ -110,7 +123,7 @@ impl Indexes {
 /// One index of one resource: a sorted set of (value, key of the object).
 #[derive(Clone, Debug)]
 pub(crate) struct Index {
-    pub(crate) by: IndexBy,
+    pub(crate) by: Arc<IndexBy>,
     entries: OrdMap<Entry, ()>,
 }
 
@@ -141,7 +154,7 @@ impl Comparable<Entry> for IndexBound<'_> {
 
 impl Index {
     pub(crate) fn new(by: IndexBy) -> Self {
-        Self { by, entries: OrdMap::new() }
+        Self { by: Arc::new(by), entries: OrdMap::new() }
     }
 
     /// Returns whether replacing `old` by `new` changes this index.

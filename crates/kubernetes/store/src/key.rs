@@ -14,7 +14,7 @@ pub struct ObjectKey(Text);
 impl ObjectKey {
     /// Creates a key. The namespace is empty for a cluster-scoped object.
     pub fn new(namespace: &str, name: &str) -> Self {
-        if namespace.is_empty() { Self(name.into()) } else { Self(format!("{namespace}/{name}").into()) }
+        if namespace.is_empty() { Self(name.into()) } else { Self([namespace, "/", name].concat().into()) }
     }
 
     /// Returns the namespace, or `""` for a cluster-scoped object.
@@ -44,39 +44,51 @@ pub(crate) fn can_form_key(namespace: &str, name: &str) -> bool {
     !name.is_empty() && !name.contains('/') && !namespace.contains('/')
 }
 
-/// A position among keys, compared without building the key's text.
+/// The length up to which a key is looked up without an allocation.
+const INLINE_BYTES_MAX: usize = 128;
+
+/// A position among keys: a text, optionally followed by one more byte.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Position<'a>([&'a str; 3]);
+pub(crate) struct Position<'a>(&'a [u8], Option<u8>);
 
 impl<'a> Position<'a> {
-    /// The position of the key of this object.
-    pub(crate) fn of(namespace: &'a str, name: &'a str) -> Self {
-        if namespace.is_empty() { Self([name, "", ""]) } else { Self([namespace, "/", name]) }
+    /// Calls `find` with the position of the key of this object.
+    pub(crate) fn of<T>(namespace: &str, name: &str, find: impl FnOnce(Position<'_>) -> T) -> T {
+        if namespace.is_empty() {
+            return find(Position::text(name));
+        }
+        let mut buffer = [b'/'; INLINE_BYTES_MAX];
+        let Some(text) = buffer.get_mut(..namespace.len() + 1 + name.len()) else {
+            return find(Position::text(ObjectKey::new(namespace, name).as_str()));
+        };
+        text[..namespace.len()].copy_from_slice(namespace.as_bytes());
+        text[namespace.len() + 1..].copy_from_slice(name.as_bytes());
+        find(Position(text, None))
     }
 
     /// The position of the key with this text.
     pub(crate) fn text(text: &'a str) -> Self {
-        Self([text, "", ""])
+        Self(text.as_bytes(), None)
     }
 
     /// The position just after the key with this text.
     pub(crate) fn after(text: &'a str) -> Self {
-        Self([text, "\0", ""])
+        Self(text.as_bytes(), Some(0))
     }
 
     /// The position before every key.
     pub(crate) fn start() -> Self {
-        Self(["", "", ""])
+        Self(&[0], None)
     }
 
     /// The position before the first key of a namespace.
     pub(crate) fn namespace_start(namespace: &'a str) -> Self {
-        Self([namespace, "/", ""])
+        Self(namespace.as_bytes(), Some(b'/'))
     }
 
     /// The position after the last key of a namespace: `0` is the character after `/`.
     pub(crate) fn namespace_end(namespace: &'a str) -> Self {
-        Self([namespace, "0", ""])
+        Self(namespace.as_bytes(), Some(b'0'))
     }
 }
 
@@ -88,17 +100,11 @@ impl Equivalent<ObjectKey> for Position<'_> {
 
 impl Comparable<ObjectKey> for Position<'_> {
     fn compare(&self, key: &ObjectKey) -> Ordering {
-        let mut rest = key.0.as_bytes();
-        for part in self.0 {
-            let shared = part.len().min(rest.len());
-            let (head, tail) = rest.split_at(shared);
-            match part.as_bytes()[..shared].cmp(head) {
-                Ordering::Equal if part.len() > shared => return Ordering::Greater,
-                Ordering::Equal => rest = tail,
-                unequal => return unequal,
-            }
+        let (Self(text, last), key) = (*self, key.0.as_bytes());
+        match (last, key.split_at_checked(text.len())) {
+            (Some(last), Some((head, rest))) => text.cmp(head).then_with(|| [last].iter().cmp(rest)),
+            _ => text.cmp(key),
         }
-        if rest.is_empty() { Ordering::Equal } else { Ordering::Less }
     }
 }
 
@@ -148,19 +154,6 @@ impl std::fmt::Display for ResourceName<'_> {
     }
 }
 
-impl Equivalent<GroupResource> for ResourceName<'_> {
-    fn equivalent(&self, other: &GroupResource) -> bool {
-        self.compare(other).is_eq()
-    }
-}
-
-/// Must match the order of [`GroupResource`]: by group, then by resource.
-impl Comparable<GroupResource> for ResourceName<'_> {
-    fn compare(&self, other: &GroupResource) -> Ordering {
-        self.group.cmp(&other.group).then_with(|| self.resource.cmp(&other.resource))
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -176,13 +169,15 @@ mod tests {
             ("ab", "x"),
             ("a0", "x"),
             ("a", "xy"),
+            ("a", &"x".repeat(INLINE_BYTES_MAX)),
         ];
         for (namespace, name) in places {
             let key = ObjectKey::new(namespace, name);
             assert_eq!((key.namespace(), key.name()), (namespace, name));
             for (other_namespace, other_name) in places {
                 let other = ObjectKey::new(other_namespace, other_name);
-                assert_eq!(Position::of(namespace, name).compare(&other), key.cmp(&other), "{key} {other}");
+                let order = Position::of(namespace, name, |position| position.compare(&other));
+                assert_eq!(order, key.cmp(&other), "{key} {other}");
             }
         }
     }
@@ -195,19 +190,6 @@ mod tests {
             let after_start = Position::namespace_start("a").compare(&key).is_le();
             let before_end = Position::namespace_end("a").compare(&key).is_gt();
             assert_eq!(after_start && before_end, inside, "{key}");
-        }
-    }
-
-    #[test]
-    fn resource_names_order_as_resources_do() {
-        let all =
-            ["pods", "events", "deployments.apps", "events.events.k8s.io", "jobs.batch", "replicasets.apps"];
-        for a in all {
-            for b in all {
-                let right = GroupResource::from(ResourceName::from(b));
-                let left = GroupResource::from(ResourceName::from(a));
-                assert_eq!(ResourceName::from(a).compare(&right), left.cmp(&right), "{a} {b}");
-            }
         }
     }
 }

@@ -33,12 +33,14 @@
 //!   finalizers or time.
 
 mod event;
+mod history;
 mod index;
 mod key;
 mod size;
 mod snapshot;
 mod store;
 mod table;
+mod tables;
 mod transaction;
 
 pub use event::{Event, EventKind};

@@ -1,33 +1,60 @@
 //! Computes the size of an object's JSON without serializing it.
 
-use object::Value;
+use object::{Key, Value};
 
-/// Returns whether the JSON of `value` has at most `limit` bytes.
+/// An upper bound for the size of an object that has not been measured.
+pub(crate) const UNKNOWN: usize = usize::MAX;
+
+/// Returns an upper bound for the size of the JSON of `new` that is within `limit`, or `None` if the JSON is longer.
 ///
-/// Floats count as 24 bytes, the most that their shortest exact form needs; all else is counted exactly.
-pub(crate) fn fits(value: &Value, limit: usize) -> bool {
-    // Nearly every object is far below the limit, so try a cheap upper bound first.
-    remaining(value, limit, longest_string).is_some() || remaining(value, limit, exact_string).is_some()
+/// `old` is an earlier version with its upper bound. Subtrees that both versions share are not counted again. Floats
+/// count as 24 bytes, the most that their shortest exact form needs.
+pub(crate) fn bound(new: &Value, old: Option<(&Value, usize)>, limit: usize) -> Option<usize> {
+    let fits = |bytes: &usize| *bytes <= limit;
+    // Nearly every object is far below the limit, so the cheap bounds come first.
+    old.filter(|(_, bytes)| fits(bytes))
+        .map(|(old, bytes)| bytes.saturating_add(growth(new, old)))
+        .filter(fits)
+        .or_else(|| Some(length(new, longest_string)).filter(fits))
+        .or_else(|| Some(length(new, exact_string)).filter(fits))
 }
 
-/// Subtracts the length of `value` from `budget`; `None` when it is longer.
-fn remaining(value: &Value, budget: usize, string_length: fn(&str) -> usize) -> Option<usize> {
+/// Returns an upper bound for the number of bytes by which `new` is longer than `old`.
+fn growth(new: &Value, old: &Value) -> usize {
+    let added = |item: &Value| 1 + length(item, longest_string);
+    match (new, old) {
+        _ if new.same(old) => 0,
+        (Value::Map(new), Value::Map(old)) => {
+            let entry = |(key, item): (&Key, &Value)| match old.get(key.as_str()) {
+                Some(old) => growth(item, old),
+                None => longest_string(key.as_str()) + 1 + added(item),
+            };
+            new.iter().map(entry).sum()
+        }
+        (Value::List(new), Value::List(old)) => {
+            let changed: usize = new.iter().zip(old.iter()).map(|(new, old)| growth(new, old)).sum();
+            changed + new.iter().skip(old.len()).map(added).sum::<usize>()
+        }
+        _ => length(new, longest_string),
+    }
+}
+
+fn length(value: &Value, string_length: impl Fn(&str) -> usize + Copy) -> usize {
     match value {
-        Value::Null => budget.checked_sub(4),
-        Value::Bool(flag) => budget.checked_sub(if *flag { 4 } else { 5 }),
-        Value::Int(number) => budget.checked_sub(digits(number.unsigned_abs()) + usize::from(*number < 0)),
-        Value::UInt(number) => budget.checked_sub(digits(*number)),
-        Value::Float(_) => budget.checked_sub(24),
-        Value::Str(text) => budget.checked_sub(string_length(text)),
+        Value::Null | Value::Bool(true) => 4,
+        Value::Bool(false) => 5,
+        Value::Int(number) => digits(number.unsigned_abs()) + usize::from(*number < 0),
+        Value::UInt(number) => digits(*number),
+        Value::Float(_) => 24,
+        Value::Str(text) => string_length(text),
         Value::List(list) => {
-            let budget = budget.checked_sub(2 + list.len().saturating_sub(1))?;
-            list.iter().try_fold(budget, |budget, item| remaining(item, budget, string_length))
+            let items: usize = list.iter().map(|item| length(item, string_length)).sum();
+            2 + list.len().saturating_sub(1) + items
         }
         Value::Map(map) => {
-            let budget = budget.checked_sub(2 + map.len().saturating_sub(1))?;
-            map.iter().try_fold(budget, |budget, (key, item)| {
-                remaining(item, budget.checked_sub(string_length(key.as_str()) + 1)?, string_length)
-            })
+            let entry =
+                |(key, item): (&Key, &Value)| string_length(key.as_str()) + 1 + length(item, string_length);
+            2 + map.len().saturating_sub(1) + map.iter().map(entry).sum::<usize>()
         }
     }
 }
@@ -63,14 +90,19 @@ mod tests {
         let cases = [
             (value!(null), "null"),
             (value!({"a": 1, "b": [true, false, null], "c": {}}), r#"{"a":1,"b":[true,false,null],"c":{}}"#),
+            (value!({"a": 1, "b": [true]}), r#"{"a":1,"b":[true]}"#),
             (value!([0, 9, 10, (-10)]), "[0,9,10,-10]"),
+            (value!([0, 9]), "[0,9]"),
             (Value::UInt(u64::MAX), "18446744073709551615"),
             (Value::Int(i64::MIN), "-9223372036854775808"),
             (value!("line\n\"quoted\"\u{1}é"), "\"line\\n\\\"quoted\\\"\\u0001é\""),
         ];
-        for (value, json) in cases {
-            assert!(fits(&value, json.len()), "{json} fits its own length");
-            assert!(!fits(&value, json.len() - 1), "{json} does not fit one byte less");
+        for (value, json) in &cases {
+            let earlier = cases.iter().map(|(old, json)| Some((old, json.len())));
+            for old in earlier.chain([None]) {
+                assert!(bound(value, old, json.len()).is_some(), "{json} fits its own length");
+                assert_eq!(bound(value, old, json.len() - 1), None, "{json} after {old:?}");
+            }
         }
     }
 }

@@ -2,8 +2,9 @@
 
 use crate::index::{IndexBy, Indexes};
 use crate::key::{ObjectKey, Position, ResourceName, can_form_key};
-use crate::table::Table;
-use imbl::OrdMap;
+use crate::table::{Stored, Table};
+use crate::tables::Tables;
+use equivalent::Comparable;
 use object::{GroupResource, ObjectExt, Value};
 use std::sync::{Arc, LazyLock};
 
@@ -16,7 +17,7 @@ static NODE_NAME: LazyLock<IndexBy> = LazyLock::new(|| IndexBy::field(&["spec", 
 #[derive(Clone, Debug)]
 pub struct Snapshot {
     pub(crate) revision: u64,
-    pub(crate) tables: OrdMap<GroupResource, Arc<Table>>,
+    tables: Arc<Tables>,
 }
 
 /// Why an object cannot be inserted into a snapshot.
@@ -33,7 +34,7 @@ pub enum InsertError {
 impl Snapshot {
     /// Returns an empty snapshot at revision 1.
     pub fn empty() -> Self {
-        Self { revision: 1, tables: OrdMap::new() }
+        Self { revision: 1, tables: Arc::default() }
     }
 
     /// Returns an empty snapshot at a revision (at least 1), for importing objects.
@@ -48,7 +49,8 @@ impl Snapshot {
 
     /// Inserts an imported object unchanged, without assigning a new revision.
     ///
-    /// Returns the object that it replaces. The snapshot's revision is raised to the object's.
+    /// Returns the object that it replaces. The snapshot's revision is raised to the object's. This is the way to load
+    /// many objects, because it copies only what another snapshot shares.
     pub fn insert(
         &mut self,
         resource: &GroupResource,
@@ -63,29 +65,65 @@ impl Snapshot {
             return Err(InsertError::Key { namespace: namespace.to_owned(), name: name.to_owned() });
         }
         let key = ObjectKey::new(namespace, name);
-        self.revision = self.revision.max(object.revision());
-        Ok(self.replace(resource, &key, Some(object), indexes))
+        let revision = object.revision();
+        self.revision = self.revision.max(revision);
+        let table = self.table_mut(resource, indexes);
+        table.has_unstamped |= revision == 0;
+        Ok(table.replace(&key, Some(object.into())))
     }
 
-    /// Stores or removes the object at `key`, and returns the previous one.
-    pub(crate) fn replace(
+    /// Removes an object and returns it. The revision does not change.
+    pub fn remove<'a>(
         &mut self,
-        resource: &GroupResource,
-        key: &ObjectKey,
-        object: Option<Value>,
-        indexes: &Indexes,
+        resource: impl Into<ResourceName<'a>>,
+        namespace: &str,
+        name: &str,
     ) -> Option<Value> {
-        if let Some(table) = self.tables.get_mut(resource) {
-            return Arc::make_mut(table).replace(key, object);
+        let resource = GroupResource::from(resource.into());
+        let key = self.entry(&resource, namespace, name)?.0.clone();
+        self.table_mut(&resource, &Indexes::none()).replace(&key, None)
+    }
+
+    /// Adds the objects of `other` whose keys this snapshot lacks. A resource that only `other` has is shared in O(1).
+    #[must_use]
+    pub fn with_resources_of(mut self, other: &Self) -> Self {
+        self.revision = self.revision.max(other.revision);
+        for (resource, theirs) in other.tables.iter() {
+            let is_new = self.table(resource).is_none();
+            let table = Arc::make_mut(&mut self.tables).entry(resource, || theirs.clone());
+            if is_new {
+                continue;
+            }
+            table.has_unstamped |= theirs.has_unstamped;
+            for (key, object) in theirs.range(None, None) {
+                if table.get(key.namespace(), key.name()).is_none() {
+                    table.replace(key, Some(object.clone().into()));
+                }
+            }
         }
-        let mut table = Table::new(resource, indexes);
-        let old = table.replace(key, object);
-        self.tables.insert(resource.clone(), Arc::new(table));
-        old
+        self
+    }
+
+    /// Gives the snapshot's revision to the objects that have none.
+    pub(crate) fn stamp_all(&mut self) {
+        let (before, revision) = (self.clone(), Value::from(self.revision.to_string()));
+        for (resource, unstamped) in before.tables.iter().filter(|(_, table)| table.has_unstamped) {
+            let table = self.table_mut(resource, &Indexes::none());
+            table.has_unstamped = false;
+            for (key, object) in unstamped.range(None, None).filter(|(_, object)| object.revision() == 0) {
+                let object = object.clone().with(&["metadata", "resourceVersion"], &revision);
+                table.replace(key, Some(object.into()));
+            }
+        }
+    }
+
+    /// Returns the table of a resource. A new one gets its indexes from `indexes`.
+    pub(crate) fn table_mut(&mut self, resource: &GroupResource, indexes: &Indexes) -> &mut Table {
+        Arc::make_mut(&mut self.tables).entry(resource, || Table::new(resource, indexes))
     }
 
     fn table<'a>(&self, resource: impl Into<ResourceName<'a>>) -> Option<&Table> {
-        self.tables.get(&resource.into()).map(Arc::as_ref)
+        self.tables.get(resource.into())
     }
 
     /// Returns one object; `namespace` is empty for a cluster-scoped one.
@@ -95,7 +133,7 @@ impl Snapshot {
         namespace: &str,
         name: &str,
     ) -> Option<&Value> {
-        self.table(resource)?.get(Position::of(namespace, name))
+        self.table(resource)?.get(namespace, name).map(|(_, stored)| &stored.object)
     }
 
     pub(crate) fn entry(
@@ -103,8 +141,8 @@ impl Snapshot {
         resource: &GroupResource,
         namespace: &str,
         name: &str,
-    ) -> Option<(&ObjectKey, &Value)> {
-        self.table(resource)?.get_entry(Position::of(namespace, name))
+    ) -> Option<(&ObjectKey, &Stored)> {
+        self.table(resource)?.get(namespace, name)
     }
 
     /// Returns the objects of a resource in one or all namespaces, in key order.
@@ -135,14 +173,16 @@ impl Snapshot {
         namespace: Option<&str>,
         after: &str,
     ) -> impl Iterator<Item = (&ObjectKey, &Value)> {
-        let (low, high) = match namespace {
-            None | Some("") => (String::new(), None),
-            Some(namespace) => (format!("{namespace}/"), Some(format!("{namespace}0"))),
-        };
-        let start = if after < low.as_str() { Position::text(&low) } else { Position::after(after) };
-        let beyond = high.is_some_and(|high| after >= high.as_str());
-        let table = self.table(resource).filter(|_| !beyond);
-        table.map(|table| table.range(namespace, Some(start))).into_iter().flatten()
+        let key = ObjectKey::new("", after);
+        let namespace_of_keys = namespace.filter(|namespace| !namespace.is_empty());
+        let is_before = after.is_empty()
+            || namespace_of_keys
+                .is_some_and(|namespace| Position::namespace_start(namespace).compare(&key).is_gt());
+        let is_beyond = namespace_of_keys
+            .is_some_and(|namespace| Position::namespace_end(namespace).compare(&key).is_le());
+        let start = (!is_before).then(|| Position::after(after));
+        let table = self.table(resource).filter(|_| !is_beyond);
+        table.map(|table| table.range(namespace, start)).into_iter().flatten()
     }
 
     /// Counts the objects of a resource.
@@ -150,9 +190,14 @@ impl Snapshot {
         self.table(resource).map_or(0, Table::len)
     }
 
+    /// Counts the objects of a resource in one namespace, without visiting them.
+    pub fn count_in<'a>(&self, resource: impl Into<ResourceName<'a>>, namespace: &str) -> usize {
+        self.table(resource).map_or(0, |table| table.count_in(namespace))
+    }
+
     /// Counts all objects.
     pub fn len(&self) -> usize {
-        self.tables.values().map(|table| table.len()).sum()
+        self.tables.iter().map(|(_, table)| table.len()).sum()
     }
 
     pub fn is_empty(&self) -> bool {
@@ -206,10 +251,29 @@ impl Snapshot {
         self.table(resource).into_iter().flat_map(move |table| table.find(by.clone(), value, None))
     }
 
+    /// Returns the objects in a namespace whose `spec.selector` may match `labels`, in key order. The caller must
+    /// evaluate their selectors.
+    pub fn selecting<'a>(
+        &'a self,
+        resource: impl Into<ResourceName<'a>>,
+        namespace: &'a str,
+        labels: &'a Value,
+    ) -> Vec<&'a Value> {
+        let Some(table) = self.table(resource).filter(|table| table.count_in(namespace) > 0) else {
+            return Vec::new();
+        };
+        let values = labels.entries().map(|(_, value)| value.str()).chain([""]);
+        let mut found: Vec<&Value> =
+            values.flat_map(|value| table.find(IndexBy::Selector, value, Some(namespace))).collect();
+        found.sort_by_key(|object| object.name());
+        found.dedup_by(|one, other| one.same(other));
+        found
+    }
+
     /// Checks consistency, for tests, and returns the first problem. Keys must match their objects, revisions
     /// must not exceed the snapshot's, and indexes must match the objects exactly.
     pub fn problem(&self) -> Option<String> {
-        for (resource, table) in &self.tables {
+        for (resource, table) in self.tables.iter() {
             for (key, object) in table.range(None, None) {
                 if (key.namespace(), key.name()) != (object.namespace(), object.name()) {
                     return Some(format!("{resource} {key} holds {}", object.full_name()));

@@ -1,13 +1,15 @@
 //! The store: the current state, its history, and commits.
 
 use crate::event::{Event, EventKind};
+use crate::history::History;
 use crate::index::Indexes;
 use crate::key::{ObjectKey, can_form_key};
 use crate::size;
 use crate::snapshot::Snapshot;
+use crate::table::Stored;
 use crate::transaction::{CommitError, Committed, Conflict, Op, Transaction};
 use object::{ObjectExt, Value};
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::BTreeSet;
 
 /// Size limits of a store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -66,10 +68,7 @@ pub enum Error {
 #[derive(Clone, Debug)]
 pub struct Store {
     head: Snapshot,
-    /// The states of the retained revisions, without gaps. The newest is `head`.
-    states: VecDeque<Snapshot>,
-    /// The events after the oldest kept revision, ascending by revision.
-    events: VecDeque<Event>,
+    history: History,
     compacted: u64,
     indexes: Indexes,
     limits: Limits,
@@ -90,38 +89,19 @@ impl Store {
 
     /// Creates an empty store.
     pub fn with(indexes: Indexes, limits: Limits) -> Self {
-        let head = Snapshot::empty();
-        let states = VecDeque::from([head.clone()]);
-        let statistics = Statistics::default();
-        Self { head, states, events: VecDeque::new(), compacted: 0, indexes, limits, statistics }
+        Self { compacted: 0, ..Self::from_snapshot(Snapshot::empty(), indexes, limits) }
     }
 
     /// Creates a store with the objects and revision of `snapshot`, and no history.
     ///
     /// Objects without a revision get the snapshot's. Existing resources keep the snapshot's indexes, and
-    /// `indexes` applies to resources that are added later.
+    /// `indexes` applies to resources that are added later. Only resources that lack a revision in some
+    /// object are visited.
     pub fn from_snapshot(snapshot: Snapshot, indexes: Indexes, limits: Limits) -> Self {
         let mut head = snapshot;
-        let unstamped: Vec<_> = head
-            .iter()
-            .filter(|(_, object)| object.revision() == 0)
-            .map(|(resource, object)| (resource.clone(), object.clone()))
-            .collect();
-        for (resource, mut object) in unstamped {
-            stamp(&mut object, head.revision);
-            let key = ObjectKey::new(object.namespace(), object.name());
-            head.replace(&resource, &key, Some(object), &indexes);
-        }
-        let (compacted, states) = (head.revision, VecDeque::from([head.clone()]));
-        Self {
-            head,
-            states,
-            events: VecDeque::new(),
-            compacted,
-            indexes,
-            limits,
-            statistics: Statistics::default(),
-        }
+        head.stamp_all();
+        let (compacted, history) = (head.revision, History::starting_at(head.clone()));
+        Self { head, history, compacted, indexes, limits, statistics: Statistics::default() }
     }
 
     /// Returns the revision of the last write that changed something.
@@ -153,21 +133,19 @@ impl Store {
         &self.head
     }
 
-    /// Returns the state at a retained revision, in O(1).
+    /// Returns the state at a retained revision. An older state than the current one is rebuilt from a few events.
     pub fn snapshot_at(&self, revision: u64) -> Result<Snapshot, Error> {
-        let oldest = self.oldest();
-        self.check_kept(revision, oldest)?;
-        let at = usize::try_from(revision - oldest).expect("no more states are kept than fit in memory");
-        let state = &self.states[at];
-        assert_eq!(state.revision, revision, "kept states are contiguous");
-        Ok(state.clone())
+        self.check_kept(revision, self.oldest())?;
+        if revision == self.head.revision {
+            return Ok(self.snapshot());
+        }
+        Ok(self.history.state_at(revision, &self.indexes))
     }
 
     /// Returns the events after `revision`, oldest first.
     pub fn events_after(&self, revision: u64) -> Result<impl ExactSizeIterator<Item = &Event>, Error> {
         self.check_kept(revision, self.compacted)?;
-        let first = self.events.partition_point(|event| event.revision <= revision);
-        Ok(self.events.range(first..))
+        Ok(self.history.events.range(self.history.first_after(revision)..))
     }
 
     /// Commits one write. On an error, nothing changes.
@@ -180,7 +158,7 @@ impl Store {
         let write = self
             .prepare(transaction, self.head.revision + 1)
             .inspect_err(|_| self.statistics.refused += 1)?;
-        let (object, changed) = (write.object.clone(), write.change.is_some());
+        let (object, changed) = (write.stored.object.clone(), write.change.is_some());
         self.apply([write]);
         Ok(Committed { revision: self.head.revision, object, changed })
     }
@@ -198,7 +176,7 @@ impl Store {
             transactions.into_iter().map(|one| self.prepare(one, revision)).collect();
         let writes = prepared.and_then(refuse_duplicates).inspect_err(|_| self.statistics.refused += 1)?;
         let results: Vec<_> =
-            writes.iter().map(|write| (write.object.clone(), write.change.is_some())).collect();
+            writes.iter().map(|write| (write.stored.object.clone(), write.change.is_some())).collect();
         self.apply(writes);
         let revision = self.head.revision;
         Ok(results.into_iter().map(|(object, changed)| Committed { revision, object, changed }).collect())
@@ -221,10 +199,7 @@ impl Store {
     /// revisions for different content.
     pub fn restore_to(&mut self, revision: u64) -> Result<(), Error> {
         self.head = self.snapshot_at(revision)?;
-        while self.states.back().is_some_and(|state| state.revision > revision) {
-            self.states.pop_back();
-        }
-        self.events.truncate(self.events.partition_point(|event| event.revision <= revision));
+        self.history.drop_after(revision);
         self.assert_consistent();
         Ok(())
     }
@@ -249,36 +224,18 @@ impl Store {
         state.revision = revision;
         self.head = state;
         self.compacted = revision;
-        self.states = VecDeque::from([self.head.clone()]);
-        self.events.clear();
+        self.history = History::starting_at(self.head.clone());
     }
 
     /// Checks consistency, for tests, and returns the first problem. In addition to [`Snapshot::problem`],
     /// states and events must have no gaps, and each state must equal the previous one with its events
     /// applied.
     pub fn problem(&self) -> Option<String> {
-        let mut events = self.events.iter().peekable();
-        let mut replayed = self.states.front().expect("the newest state is always kept").clone();
-        for state in &self.states {
-            while let Some(event) = events.next_if(|event| event.revision == state.revision) {
-                let object = (event.kind != EventKind::Deleted).then(|| event.object.clone());
-                let before = replayed.replace(&event.resource, &event.key, object, &self.indexes);
-                if before != event.previous || event.object.revision() != event.revision {
-                    return Some(format!("event {event:?} does not follow from the state before it"));
-                }
-            }
-            replayed.revision = state.revision;
-            if !replayed.iter().eq(state.iter()) {
-                return Some(format!("the state at {} is not what its events make", state.revision));
-            }
-        }
-        let leftover = events.next().map(|event| format!("event {event:?} belongs to no kept state"));
-        leftover.or_else(|| self.head.problem())
+        self.history.problem(&self.head, &self.indexes).or_else(|| self.head.problem())
     }
 
-    /// Returns the oldest revision whose state is kept.
     fn oldest(&self) -> u64 {
-        self.states.front().expect("the newest state is always kept").revision
+        self.history.oldest()
     }
 
     fn check_kept(&self, revision: u64, oldest: u64) -> Result<(), Error> {
@@ -298,7 +255,7 @@ impl Store {
             return Err(CommitError::BadKey { namespace, name });
         }
         let entry = self.head.entry(&resource, &namespace, &name);
-        let current = entry.map(|(_, object)| object);
+        let current = entry.map(|(_, stored)| &stored.object);
         let unmet = precondition.unmet(current).or_else(|| op.unmet(current));
         if let Some(unmet) = unmet {
             let (current, revision) = (current.cloned(), self.head.revision);
@@ -307,70 +264,74 @@ impl Store {
         }
         let previous = current.cloned();
         let key = entry.map_or_else(|| ObjectKey::new(&namespace, &name), |(key, _)| key.clone());
-        let (kind, object) = match op {
+        let (kind, stored) = match op {
             Op::Put(object) => {
                 assert_eq!(
                     (object.namespace(), object.name()),
                     (&*namespace, &*name),
                     "an object lies where it says"
                 );
-                self.prepare_put(object, previous.as_ref(), revision)?
+                self.prepare_put(object, entry.map(|(_, stored)| stored), revision)?
             }
             Op::Delete { final_object } => {
                 let mut last = final_object.or_else(|| previous.clone()).expect("a delete needs an object");
                 stamp(&mut last, revision);
-                (Some(EventKind::Deleted), last)
+                (Some(EventKind::Deleted), last.into())
             }
         };
         let change =
-            kind.map(|kind| Event { revision, kind, resource, key, object: object.clone(), previous });
-        Ok(PreparedWrite { object, change })
+            kind.map(|kind| Event { revision, kind, resource, key, object: stored.object.clone(), previous });
+        Ok(PreparedWrite { stored, change })
     }
 
     /// Returns the object as it will be stored, and what kind of change that is, if any.
     fn prepare_put(
         &self,
         mut object: Value,
-        previous: Option<&Value>,
+        previous: Option<&Stored>,
         revision: u64,
-    ) -> Result<(Option<EventKind>, Value), CommitError> {
+    ) -> Result<(Option<EventKind>, Stored), CommitError> {
         let limit = self.limits.object_bytes_max;
         if let Some(previous) = previous {
             // With the same resourceVersion, the objects can be compared as a whole, which skips shared
             // subtrees.
-            object.set(&["metadata", "resourceVersion"], &previous["metadata"]["resourceVersion"]);
-            if object == *previous {
+            let stored_at = &previous.object["metadata"]["resourceVersion"];
+            if object["metadata"].get("resourceVersion") != Some(stored_at) {
+                object.set(&["metadata", "resourceVersion"], stored_at);
+            }
+            if object == previous.object {
                 return Ok((None, previous.clone()));
             }
         }
         stamp(&mut object, revision);
-        if !size::fits(&object, limit) {
-            return Err(CommitError::TooLarge { limit });
-        }
-        Ok((Some(if previous.is_some() { EventKind::Updated } else { EventKind::Created }), object))
+        let measured = previous.map(|previous| (&previous.object, previous.bytes_max));
+        let bytes_max = size::bound(&object, measured, limit).ok_or(CommitError::TooLarge { limit })?;
+        let kind = if previous.is_some() { EventKind::Updated } else { EventKind::Created };
+        Ok((Some(kind), Stored { object, bytes_max }))
     }
 
     /// Applies a transaction's changes as a new revision, unless there are none.
     fn apply(&mut self, writes: impl IntoIterator<Item = PreparedWrite>) {
-        let mut events = writes.into_iter().filter_map(|write| write.change).peekable();
+        let mut events =
+            writes.into_iter().filter_map(|write| Some((write.change?, write.stored))).peekable();
         if events.peek().is_none() {
             self.statistics.unchanged += 1;
             return;
         }
         self.head.revision += 1;
-        for event in events {
+        for (event, stored) in events {
             assert_eq!(event.revision, self.head.revision, "a commit makes the next revision");
-            let object = (event.kind != EventKind::Deleted).then(|| event.object.clone());
-            let old = self.head.replace(&event.resource, &event.key, object, &self.indexes);
+            let stored = (event.kind != EventKind::Deleted).then_some(stored);
+            let old = self.head.table_mut(&event.resource, &self.indexes).replace(&event.key, stored);
             assert_eq!(
                 old.is_some(),
                 event.previous.is_some(),
                 "{} was there when the write was checked",
                 event.key
             );
-            self.events.push_back(event);
+            self.history.events.push_back(event);
         }
-        self.states.push_back(self.head.clone());
+        self.history.reach(&self.head);
         self.statistics.commits += 1;
         self.keep_limit();
         self.assert_consistent();
@@ -378,45 +339,37 @@ impl Store {
 
     /// Compacts the oldest history away while there are too many events.
     fn keep_limit(&mut self) {
-        let kept = self.events.len();
+        let kept = self.history.events.len();
         let Some(last_excess) =
-            kept.checked_sub(self.limits.events_max + 1).map(|at| self.events[at].revision)
+            kept.checked_sub(self.limits.events_max + 1).map(|at| self.history.events[at].revision)
         else {
             return;
         };
         self.drop_before(last_excess);
-        self.statistics.compacted_by_limit += (kept - self.events.len()) as u64;
+        self.statistics.compacted_by_limit += (kept - self.history.events.len()) as u64;
     }
 
     fn drop_before(&mut self, revision: u64) {
-        while self.oldest() < revision {
-            self.states.pop_front();
-        }
-        while self.events.front().is_some_and(|event| event.revision <= revision) {
-            self.events.pop_front();
-        }
+        self.history.drop_before(revision, &self.indexes);
         self.compacted = revision;
         self.assert_consistent();
     }
 
     /// Asserts the cheap invariants, also in release builds.
     fn assert_consistent(&self) {
-        let newest = self.states.back().map(|state| state.revision);
-        assert_eq!(newest, Some(self.head.revision), "the newest kept state is the current one");
-        let (oldest, span) = (self.oldest(), self.states.len() as u64);
-        assert_eq!(oldest + span, self.head.revision + 1, "kept states are contiguous");
+        let (oldest, events) = (self.oldest(), &self.history.events);
+        let newest = events.back().map_or(oldest, |event| event.revision);
+        assert_eq!(newest, self.head.revision, "the kept events lead to the current state");
         assert!(self.compacted <= oldest, "a state before the compacted revision is kept");
-        assert!(self.events.len() <= self.limits.events_max, "more events are kept than allowed");
-        assert!(
-            self.events.front().is_none_or(|event| event.revision > oldest),
-            "an event before the oldest state"
-        );
+        assert!(events.len() <= self.limits.events_max, "more events are kept than allowed");
+        let first = events.front().map(|event| event.revision);
+        assert!(first.is_none_or(|first| first == oldest + 1), "the kept events follow the oldest state");
     }
 }
 
 /// A validated write: the object to return, and the event if anything changes.
 struct PreparedWrite {
-    object: Value,
+    stored: Stored,
     change: Option<Event>,
 }
 

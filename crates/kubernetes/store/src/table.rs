@@ -2,34 +2,53 @@
 
 use crate::index::{Index, IndexBy, Indexes};
 use crate::key::{ObjectKey, Position};
+use crate::size;
 use imbl::OrdMap;
-use object::{GroupResource, Value};
+use object::{GroupResource, Text, Value};
 use std::borrow::Borrow;
 use std::ops::Bound;
 use std::sync::Arc;
 
-/// The objects of one resource; cloning costs two reference counts.
+/// The objects of one resource; cloning costs three reference counts.
 #[derive(Clone, Debug)]
 pub(crate) struct Table {
-    objects: OrdMap<ObjectKey, Value>,
+    objects: OrdMap<ObjectKey, Stored>,
+    /// The number of objects in each namespace.
+    counts: OrdMap<Text, usize>,
     indexes: Arc<[Index]>,
+    /// Whether an object may lack a resourceVersion.
+    pub(crate) has_unstamped: bool,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Stored {
+    pub(crate) object: Value,
+    /// An upper bound for the size of the object's JSON.
+    pub(crate) bytes_max: usize,
+}
+
+impl From<Value> for Stored {
+    fn from(object: Value) -> Self {
+        Self { object, bytes_max: size::UNKNOWN }
+    }
 }
 
 impl Table {
     pub(crate) fn new(resource: &GroupResource, indexes: &Indexes) -> Self {
-        Self { objects: OrdMap::new(), indexes: indexes.of(resource).cloned().map(Index::new).collect() }
+        let indexes = indexes.of(resource).cloned().map(Index::new).collect();
+        Self { objects: OrdMap::new(), counts: OrdMap::new(), indexes, has_unstamped: false }
     }
 
     pub(crate) fn len(&self) -> usize {
         self.objects.len()
     }
 
-    pub(crate) fn get(&self, at: Position<'_>) -> Option<&Value> {
-        self.objects.get(&at)
+    pub(crate) fn count_in(&self, namespace: &str) -> usize {
+        self.counts.get(namespace).copied().unwrap_or(0)
     }
 
-    pub(crate) fn get_entry(&self, at: Position<'_>) -> Option<(&ObjectKey, &Value)> {
-        self.objects.get_key_value(&at)
+    pub(crate) fn get(&self, namespace: &str, name: &str) -> Option<(&ObjectKey, &Stored)> {
+        Position::of(namespace, name, |at| self.objects.get_key_value(&at))
     }
 
     /// Returns the objects of one or all namespaces from `start` on, in key order.
@@ -49,7 +68,8 @@ impl Table {
             ),
         };
         let only_without = namespace == Some("");
-        let found = self.objects.range((Bound::Included(low), high));
+        let found =
+            self.objects.range((Bound::Included(low), high)).map(|(key, stored)| (key, &stored.object));
         found.filter(move |(key, _)| !only_without || key.namespace().is_empty())
     }
 
@@ -60,9 +80,9 @@ impl Table {
         value: &'a str,
         namespace: Option<&'a str>,
     ) -> impl Iterator<Item = &'a Value> {
-        let index = self.indexes.iter().find(|index| index.by == *by.borrow() && namespace != Some(""));
+        let index = self.indexes.iter().find(|index| *index.by == *by.borrow() && namespace != Some(""));
         let indexed = index.into_iter().flat_map(move |index| index.keys(value, namespace)).map(|key| {
-            let object = self.objects.get(key);
+            let object = self.objects.get(key).map(|stored| &stored.object);
             assert!(object.is_some(), "index names {key}, which is not stored");
             object.expect("just asserted")
         });
@@ -72,21 +92,33 @@ impl Table {
     }
 
     /// Stores `object` at `key`, or removes the entry if it is `None`. Returns the previous object.
-    pub(crate) fn replace(&mut self, key: &ObjectKey, object: Option<Value>) -> Option<Value> {
-        let old = match &object {
-            Some(object) => self.objects.insert(key.clone(), object.clone()),
+    pub(crate) fn replace(&mut self, key: &ObjectKey, stored: Option<Stored>) -> Option<Value> {
+        let new = stored.as_ref().map(|stored| stored.object.clone());
+        let old = match stored {
+            Some(stored) => self.objects.insert(key.clone(), stored),
             None => self.objects.remove(key),
         };
-        let (before, after) = (old.as_ref().unwrap_or(&Value::Null), object.as_ref().unwrap_or(&Value::Null));
+        let old = old.map(|stored| stored.object);
+        if old.is_some() != new.is_some() {
+            self.count(key.namespace(), new.is_some());
+        }
+        let (before, after) = (old.as_ref().unwrap_or(&Value::Null), new.as_ref().unwrap_or(&Value::Null));
         // Most writes affect no index, so the indexes stay shared with the previous revision.
-        if self.indexes.iter().any(|index| index.is_touched(before, after)) {
-            for index in Arc::make_mut(&mut self.indexes) {
-                if index.is_touched(before, after) {
-                    index.replace(key, before, after);
-                }
+        for at in 0..self.indexes.len() {
+            if self.indexes[at].is_touched(before, after) {
+                Arc::make_mut(&mut self.indexes)[at].replace(key, before, after);
             }
         }
         old
+    }
+
+    fn count(&mut self, namespace: &str, is_added: bool) {
+        match self.counts.get_mut(namespace) {
+            Some(count) if is_added => *count += 1,
+            Some(count) if *count > 1 => *count -= 1,
+            Some(_) => _ = self.counts.remove(namespace),
+            None => _ = self.counts.insert(namespace.into(), 1),
+        }
     }
 
     /// Checks that the indexes match the objects exactly, and returns the first problem.
@@ -95,7 +127,7 @@ impl Table {
             let mut wanted: Vec<(&str, &ObjectKey)> = self
                 .objects
                 .iter()
-                .flat_map(|(key, object)| index.by.values(object).map(move |value| (&**value, key)))
+                .flat_map(|(key, stored)| index.by.values(&stored.object).map(move |value| (&**value, key)))
                 .collect();
             wanted.sort();
             wanted.dedup();
@@ -104,6 +136,10 @@ impl Table {
                 return Some(format!("index {:?} holds {held:?}, not {wanted:?}", index.by));
             }
         }
-        None
+        let is_counted =
+            |(namespace, count): (&Text, &usize)| self.range(Some(namespace), None).count() == *count;
+        let is_right =
+            self.counts.iter().all(is_counted) && self.counts.values().sum::<usize>() == self.len();
+        (!is_right).then(|| format!("the counts by namespace are {:?}", self.counts))
     }
 }

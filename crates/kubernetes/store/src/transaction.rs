@@ -96,11 +96,15 @@ pub struct Transaction {
 impl Transaction {
     /// Stores `object` unconditionally, under the namespace and name in its metadata.
     pub fn put<'a>(resource: impl Into<ResourceName<'a>>, object: Value) -> Self {
-        let text =
-            |field: &str| object["metadata"][field].as_text().cloned().unwrap_or_else(|| Text::from(""));
+        Self::put_in(resource.into().into(), object)
+    }
+
+    /// Like [`Transaction::put`], without copying the name of the resource.
+    pub fn put_in(resource: GroupResource, object: Value) -> Self {
+        let text = |field: &str| object["metadata"][field].as_text().cloned().unwrap_or_default();
         let (namespace, name) = (text("namespace"), text("name"));
         let precondition = Precondition::none();
-        Self { resource: resource.into().into(), namespace, name, op: Op::Put(object), precondition }
+        Self { resource, namespace, name, op: Op::Put(object), precondition }
     }
 
     /// Stores `object`, which must not exist yet.

@@ -256,3 +256,76 @@ fn a_list_is_continued_after_any_text() {
     assert_eq!(rest(Some("shop"), "zoo/a"), [""; 0]);
     assert_eq!(ObjectKey::new("shop", "a").to_string(), "shop/a");
 }
+
+#[test]
+fn every_retained_revision_of_a_long_history_can_be_read() {
+    let mut store = small(Limits { events_max: 200, ..Limits::default() });
+    let mut states = vec![store.snapshot()];
+    for round in 0..400 {
+        let name = format!("p{}", round % 7);
+        let changed = pod(&name).with(&["spec", "nodeName"], format!("n{round}"));
+        let deletes = round % 5 == 4 && store.current().get("pods", "shop", &name).is_some();
+        let write = if deletes {
+            Transaction::delete("pods", "shop", &name)
+        } else {
+            Transaction::put("pods", changed)
+        };
+        store.commit(write).unwrap();
+        states.push(store.snapshot());
+    }
+    store.compact(260).unwrap();
+    store.restore_to(383).unwrap();
+    assert_eq!(store.problem(), None);
+    for state in &states {
+        let read = store.snapshot_at(state.revision());
+        assert_eq!(read.is_ok(), (260..=383).contains(&state.revision()));
+        assert!(read.into_iter().all(|read| read.iter().eq(state.iter()) && read.problem().is_none()));
+    }
+}
+
+#[test]
+fn an_object_cannot_grow_beyond_the_size_limit_in_small_steps() {
+    let mut store = small(Limits { object_bytes_max: 2_000, ..Limits::default() });
+    let mut stored = store.commit(Transaction::create("pods", pod("a"))).unwrap().object;
+    let grown = |stored: &Value| {
+        let mut object = stored.clone();
+        object.push(&["spec", "args"], "1234567");
+        Transaction::put("pods", object)
+    };
+    for _ in 0..300 {
+        stored = store.commit(grown(&stored)).map_or(stored, |committed| committed.object);
+    }
+    assert!((1_989..=2_000).contains(&object::json::to_vec(&stored).len()));
+}
+
+#[test]
+fn the_budgets_that_may_select_a_pod_are_found_without_the_others() {
+    let mut store = Store::new();
+    let selectors = [
+        ("web", value!({"matchLabels": {"app": "frontend", "tier": "a"}})),
+        ("db", value!({"matchLabels": {"app": "database", "tier": "a"}})),
+        ("any", value!({"matchExpressions": [{"key": "app", "operator": "Exists"}]})),
+    ];
+    for (name, selector) in selectors {
+        let budget = pod(name).with(&["spec", "selector"], selector);
+        store.commit(Transaction::create("poddisruptionbudgets.policy", budget)).unwrap();
+    }
+    let labels = value!({"app": "frontend", "name": "frontend", "tier": "a"});
+    let found = store.current().selecting("poddisruptionbudgets.policy", "shop", &labels);
+    assert_eq!(found.into_iter().map(ObjectExt::name).collect::<Vec<_>>(), ["any", "web"]);
+    assert_eq!(store.problem(), None);
+}
+
+#[test]
+fn snapshots_can_be_combined() {
+    let (mut ours, mut theirs) = (Store::new(), Store::new());
+    ours.commit(Transaction::create("pods", pod("a").with(&["status", "phase"], "Running"))).unwrap();
+    for (resource, name) in [("pods", "a"), ("pods", "b"), ("secrets", "c")] {
+        theirs.commit(Transaction::create(resource, pod(name))).unwrap();
+    }
+    let mut both = ours.snapshot().with_resources_of(theirs.current());
+    let found: Vec<_> = both.iter().map(|(_, object)| (object.name(), object.phase())).collect();
+    assert_eq!(found, [("a", "Running"), ("b", ""), ("c", "")]);
+    assert!(both.remove("pods", "shop", "b").is_some());
+    assert_eq!((both.count_in("pods", "shop"), both.problem()), (1, None));
+}
