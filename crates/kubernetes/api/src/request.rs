@@ -3,7 +3,7 @@
 use crate::body::BodySource;
 use crate::options::Options;
 use crate::user::User;
-use object::{GroupResource, GroupVersionResource, ObjectExt, Text, Value};
+use object::{GroupResource, GroupVersionResource, Text, Value};
 pub use schema::Verb;
 
 /// The format of a patch.
@@ -71,6 +71,10 @@ pub struct Request {
     pub user: User,
 }
 
+fn metadata_text(object: &Value, field: &str) -> Text {
+    object["metadata"][field].as_text().cloned().unwrap_or_default()
+}
+
 impl Request {
     /// Creates a request without a name, options or body.
     pub fn new(verb: Verb, resource: &GroupVersionResource, namespace: &str) -> Self {
@@ -79,14 +83,14 @@ impl Request {
             group: resource.group.clone(),
             version: resource.version.clone(),
             resource: resource.resource.clone(),
-            namespace: namespace.into(),
-            name: "".into(),
-            subresource: "".into(),
+            namespace: if namespace.is_empty() { Text::default() } else { namespace.into() },
+            name: Text::default(),
+            subresource: Text::default(),
             options: Options::default(),
             body: None,
             source: BodySource::default(),
             patch_type: None,
-            user_agent: "".into(),
+            user_agent: Text::default(),
             upgrade: None,
             user: User::default(),
         }
@@ -109,12 +113,14 @@ impl Request {
 
     /// Creates an object in the namespace from its metadata.
     pub fn create(resource: &GroupVersionResource, object: Value) -> Self {
-        Self::new(Verb::Create, resource, object.namespace()).with_body(object)
+        let namespace = metadata_text(&object, "namespace");
+        Self { namespace, ..Self::new(Verb::Create, resource, "") }.with_body(object)
     }
 
     /// Replaces the object identified by the metadata of `object`.
     pub fn update(resource: &GroupVersionResource, object: Value) -> Self {
-        Self::new(Verb::Update, resource, object.namespace()).named(object.name()).with_body(object)
+        let (namespace, name) = (metadata_text(&object, "namespace"), metadata_text(&object, "name"));
+        Self { namespace, name, ..Self::new(Verb::Update, resource, "") }.with_body(object)
     }
 
     /// Replaces the status of the object identified by the metadata of `object`.

@@ -2,42 +2,61 @@
 
 use object::{Key, Quantity, QuantityError, Value};
 
-/// Sets `path` where it is absent.
+/// Sets `path` where it is absent or null.
 pub fn default_to(value: &mut Value, path: &[&str], default: impl Into<Value>) {
-    if value.at(path).is_null() {
-        value.set(path, default);
+    match path.iter().try_fold(&*value, |node, key| node.get(key)) {
+        None => value.set(path, default),
+        Some(Value::Null) => {
+            let default = default.into();
+            if !default.is_null() {
+                value.set(path, default);
+            }
+        }
+        Some(_) => {}
     }
 }
 
-/// Changes every item of the list at `path`, if there is one.
+/// Changes every item of the list at `path`, if there is one. If no item changes, the list stays shared.
 pub fn each(value: &mut Value, path: &[&str], mut change: impl FnMut(&mut Value)) {
-    if value.at(path).items().is_empty() {
-        return;
+    let items = value.at(path).items();
+    let mut changed: Option<Vec<Value>> = None;
+    for (at, item) in items.iter().enumerate() {
+        let mut new = item.clone();
+        change(&mut new);
+        if !new.same(item) {
+            changed.get_or_insert_with(|| items.to_vec())[at] = new;
+        }
     }
-    if let Some(items) = value.slot(path).items_mut() {
-        items.iter_mut().for_each(&mut change);
+    if let Some(changed) = changed {
+        value.set(path, changed);
     }
 }
 
 /// Changes every item of the list at `path`, if there is one, until a change fails.
+///
+/// The list and its parents are always copied. An update thus normalizes them again, and an older server drops the
+/// fields of a pod spec that it does not know.
 pub fn try_each<E>(
     value: &mut Value,
     path: &[&str],
-    mut change: impl FnMut(&mut Value) -> Result<(), E>,
+    change: impl FnMut(&mut Value) -> Result<(), E>,
 ) -> Result<(), E> {
-    let mut outcome = Ok(());
-    each(value, path, |item| {
-        if outcome.is_ok() {
-            outcome = change(item);
-        }
-    });
-    outcome
+    if value.at(path).items().is_empty() {
+        return Ok(());
+    }
+    value.slot(path).items_mut().into_iter().flatten().try_for_each(change)
 }
 
-/// Changes the map at `path`, if there is one.
+/// Changes the map at `path`, if there is one. If it does not change, its parents stay shared.
 pub fn inside(value: &mut Value, path: &[&str], change: impl FnOnce(&mut Value)) {
-    if value.at(path).as_map().is_some() {
-        change(value.slot(path));
+    let found = value.at(path);
+    if found.as_map().is_none() {
+        return;
+    }
+    let mut new = found.clone();
+    change(&mut new);
+    if !new.same(found) {
+        value.set(path, new);
     }
 }
 
@@ -70,11 +89,7 @@ pub fn keep(new: &mut Value, old: &Value, path: &[&str]) {
 pub fn canonical_quantities(value: &mut Value, path: &[&str]) -> Result<(), QuantityError> {
     let mut changed: Vec<(Key, String)> = Vec::new();
     for (key, found) in value.at(path).entries() {
-        let text = match found {
-            Value::Str(text) => text.to_string(),
-            other => object::json::to_string(other),
-        };
-        let stored = Quantity::stored_form(&text)?;
+        let stored = stored_quantity(found)?;
         if *found != stored.as_str() {
             changed.push((key.clone(), stored));
         }
@@ -94,10 +109,16 @@ pub fn canonical_quantity(value: &mut Value, path: &[&str]) -> Result<(), Quanti
     if found.is_null() {
         return Ok(());
     }
-    let text = found.as_str().map_or_else(|| object::json::to_string(found), str::to_owned);
-    let stored = Quantity::stored_form(&text)?;
+    let stored = stored_quantity(found)?;
     if *found != stored.as_str() {
         value.set(path, stored);
     }
     Ok(())
+}
+
+fn stored_quantity(found: &Value) -> Result<String, QuantityError> {
+    match found {
+        Value::Str(text) => Quantity::stored_form(text),
+        other => Quantity::stored_form(&object::json::to_string(other)),
+    }
 }

@@ -115,6 +115,12 @@ fn current_name<'a>(resource: &GroupResource, field: &'a str) -> &'a str {
     }
 }
 
+/// Returns the only node whose pods can match a selector, if there is one.
+pub fn only_node<'a>(resource: &GroupResource, selector: &'a FieldSelector) -> Option<&'a str> {
+    let is_pods = resource.group.is_empty() && &*resource.resource == "pods";
+    selector.exact("spec.nodeName").filter(|node| is_pods && !node.is_empty())
+}
+
 /// Returns whether an object matches a field selector.
 pub fn matches(resource: &GroupResource, selector: &FieldSelector, object: &Value) -> bool {
     selector.requirements().iter().all(|requirement| {
@@ -125,6 +131,9 @@ pub fn matches(resource: &GroupResource, selector: &FieldSelector, object: &Valu
 
 fn read<'a>(field: &str, object: &'a Value) -> Cow<'a, str> {
     match field {
+        // The scheduler and the kubelets select every pod event by these two fields.
+        "spec.nodeName" if let Some(node) = object["spec"]["nodeName"].as_str() => return node.into(),
+        "status.phase" if let Some(phase) = object["status"]["phase"].as_str() => return phase.into(),
         // Older event recorders set `source.component` instead of the reporting controller.
         "source" => {
             let source = object["source"]["component"].str();

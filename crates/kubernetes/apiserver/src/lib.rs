@@ -31,7 +31,7 @@
 //! | `server`, `restore`, `response`, `watch` | Configuration, served resources and results |
 //! | `custom` | Schemas and CEL rules of CRDs |
 //! | `kinds` | Defaulting and validation of built-in kinds |
-//! | `decode`, `protobuf`, `status`, `driver` | Decoders, errors and the driver interface |
+//! | `decode`, `protobuf`, `status`, `driver`, `resources` | Decoders, errors and the driver interface |
 //!
 //! # Usage
 //!
@@ -46,6 +46,8 @@
 //!
 //! - The crate has no clock, randomness or network access. Two drivers that return the same results produce
 //!   the same response.
+//! - A subtree that a request shares with the stored object ([`object::Value::same`]) is not decoded or validated
+//!   again, and stays shared. A copy of a valid subtree gives the same result.
 //! - A rejected request yields a response whose `Status` has the real server's wording. [`Server::handle`]
 //!   does not return a Rust error.
 
@@ -72,6 +74,7 @@ pub mod protobuf;
 pub mod quota;
 mod registry;
 mod resource_traits;
+mod resources;
 mod response;
 mod restore;
 mod server;

@@ -3,9 +3,11 @@
 //! Upstream: `rest.BeforeCreate`, `rest.BeforeUpdate`, `ValidateObjectMeta` and `ValidateObjectMetaUpdate`.
 
 use crate::edit::keep;
-use crate::field_error::{Exemption, FieldError, FieldPath};
+use crate::field_error::{Exemption, FieldError};
+use crate::kinds::annotation_key_errors;
 use crate::resource_traits::{MetadataChecks, NameRule};
-use object::{GroupVersion, Value, names, value};
+use object::{Value, names, value};
+use std::fmt::{self, Display};
 
 /// The maximum total size of an object's annotations.
 const ANNOTATION_BYTES_MAX: usize = 256 * 1024;
@@ -15,59 +17,72 @@ pub const ORPHAN: &str = "orphan";
 /// The finalizer of the `Foreground` propagation policy.
 pub const FOREGROUND: &str = "foregroundDeletion";
 
+/// The path of a field below another path. It is formatted only for an error.
+struct Child<'a, P>(&'a P, &'a str);
+
+impl<P: Display> Display for Child<'_, P> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}.{}", self.0, self.1)
+    }
+}
+
 /// Validates the metadata of a new object.
 pub fn validate(object: &Value, rule: NameRule, errors: &mut Vec<FieldError>) {
-    let path = FieldPath::new("metadata");
+    let path = &"metadata";
     let metadata = &object["metadata"];
     let base = &metadata["generateName"];
     if !base.is_empty() {
         for fault in rule.prefix_errors(base.str()) {
-            errors.push(FieldError::invalid(&path.child("generateName"), base, &fault));
+            errors.push(FieldError::invalid(&Child(path, "generateName"), base, &fault));
         }
     }
     let name = &metadata["name"];
     if name.is_empty() {
-        errors.push(FieldError::required(&path.child("name"), "name or generateName is required"));
+        errors.push(FieldError::required(&Child(path, "name"), "name or generateName is required"));
     } else {
         for fault in rule.messages(name.str()) {
-            errors.push(FieldError::invalid(&path.child("name"), name, &fault));
+            errors.push(FieldError::invalid(&Child(path, "name"), name, &fault));
         }
     }
-    validate_maps(metadata, &Value::Null, &path, errors);
+    validate_maps(metadata, &Value::Null, path, errors);
 }
 
 /// Validates the metadata of an embedded object.
-pub fn validate_embedded(metadata: &Value, path: &FieldPath, errors: &mut Vec<FieldError>) {
+pub fn validate_embedded(metadata: &Value, path: &impl Display, errors: &mut Vec<FieldError>) {
     let name = &metadata["name"];
     if matches!(name.str(), "." | "..") {
-        errors.push(FieldError::invalid(&path.child("name"), name, &format!("may not be '{}'", name.str())));
+        errors.push(FieldError::invalid(&Child(path, "name"), name, &format!("may not be '{}'", name.str())));
     }
     for sign in ["/", "%"] {
         if name.str().contains(sign) {
-            errors.push(FieldError::invalid(&path.child("name"), name, &format!("may not contain '{sign}'")));
+            errors.push(FieldError::invalid(
+                &Child(path, "name"),
+                name,
+                &format!("may not contain '{sign}'"),
+            ));
         }
     }
     validate_maps(metadata, &Value::Null, path, errors);
 }
 
 /// Validates labels, annotations, owner references and finalizers, skipping those unchanged from `old`.
-fn validate_maps(new: &Value, old: &Value, path: &FieldPath, errors: &mut Vec<FieldError>) {
+fn validate_maps(new: &Value, old: &Value, path: &impl Display, errors: &mut Vec<FieldError>) {
     let is_new = |field: &str| !new[field].is_null() && !new[field].same(&old[field]);
     if is_new("labels") {
-        validate_labels(&new["labels"], &path.child("labels"), errors);
+        validate_labels(&new["labels"], &Child(path, "labels"), errors);
     }
     if is_new("annotations") {
-        validate_annotations(&new["annotations"], &path.child("annotations"), errors);
+        validate_annotations(&new["annotations"], &Child(path, "annotations"), errors);
     }
     if is_new("ownerReferences") {
-        validate_owners(&new["ownerReferences"], &path.child("ownerReferences"), errors);
+        validate_owners(&new["ownerReferences"], &Child(path, "ownerReferences"), errors);
     }
     if is_new("finalizers") {
-        validate_finalizers(&new["finalizers"], &path.child("finalizers"), errors);
+        validate_finalizers(&new["finalizers"], &Child(path, "finalizers"), errors);
     }
 }
 
-fn validate_labels(labels: &Value, path: &FieldPath, errors: &mut Vec<FieldError>) {
+fn validate_labels(labels: &Value, path: &impl Display, errors: &mut Vec<FieldError>) {
     for (key, text) in labels.entries() {
         for fault in names::qualified_name_errors(key.as_str()) {
             errors.push(FieldError::invalid(path, key.as_str(), &fault));
@@ -78,11 +93,11 @@ fn validate_labels(labels: &Value, path: &FieldPath, errors: &mut Vec<FieldError
     }
 }
 
-fn validate_annotations(annotations: &Value, path: &FieldPath, errors: &mut Vec<FieldError>) {
+fn validate_annotations(annotations: &Value, path: &impl Display, errors: &mut Vec<FieldError>) {
     let mut bytes = 0;
     for (key, text) in annotations.entries() {
         bytes += key.as_str().len() + text.str().len();
-        for fault in names::qualified_name_errors(&key.as_str().to_lowercase()) {
+        for fault in annotation_key_errors(key.as_str()) {
             errors.push(FieldError::invalid(path, key.as_str(), &fault));
         }
     }
@@ -91,19 +106,19 @@ fn validate_annotations(annotations: &Value, path: &FieldPath, errors: &mut Vec<
     }
 }
 
-fn validate_owners(owners: &Value, path: &FieldPath, errors: &mut Vec<FieldError>) {
+fn validate_owners(owners: &Value, path: &impl Display, errors: &mut Vec<FieldError>) {
     let mut controller: Option<&Value> = None;
     for owner in owners.items() {
-        let version = GroupVersion::parse(owner["apiVersion"].str()).ok();
-        if version.is_none_or(|version| version.version.is_empty()) {
-            let path = path.child("apiVersion");
+        let (_, version) = schema::split_api_version(owner["apiVersion"].str());
+        if version.is_empty() || version.contains('/') {
+            let path = Child(path, "apiVersion");
             errors.push(FieldError::invalid(&path, &text(&owner["apiVersion"]), "version must not be empty"));
         }
         for (field, detail) in
             [("kind", "must not be empty"), ("name", "must not be empty"), ("uid", "must not be empty")]
         {
             if owner[field].is_empty() {
-                errors.push(FieldError::invalid(&path.child(field), &text(&owner[field]), detail));
+                errors.push(FieldError::invalid(&Child(path, field), &text(&owner[field]), detail));
             }
         }
         if !owner["controller"].bool() {
@@ -131,7 +146,7 @@ pub fn drop_errors_exempt_for_custom_resources(errors: &mut Vec<FieldError>) {
     errors.retain(|error| !error.has_exemption(Exemption::UnqualifiedFinalizer));
 }
 
-fn validate_finalizers(finalizers: &Value, path: &FieldPath, errors: &mut Vec<FieldError>) {
+fn validate_finalizers(finalizers: &Value, path: &impl Display, errors: &mut Vec<FieldError>) {
     let has = |name: &str| finalizers.items().iter().any(|finalizer| *finalizer == name);
     for finalizer in finalizers.items() {
         for fault in names::qualified_name_errors(finalizer.str()) {
@@ -177,29 +192,29 @@ pub fn validate_update(new: &Value, old: &Value, checks: MetadataChecks, errors:
     if now.same(before) {
         return;
     }
-    let (path, first) = (FieldPath::new("metadata"), errors.len());
-    validate_change(now, before, &path, errors);
+    let (path, first) = (&"metadata", errors.len());
+    validate_change(now, before, path, errors);
     if errors.len() == first {
         return;
     }
     for _ in 1..checks.of_change {
-        validate_change(now, before, &path, errors);
+        validate_change(now, before, path, errors);
     }
     for _ in 0..checks.of_whole {
-        validate_maps(now, before, &path, errors);
+        validate_maps(now, before, path, errors);
     }
 }
 
-fn validate_change(now: &Value, before: &Value, path: &FieldPath, errors: &mut Vec<FieldError>) {
+fn validate_change(now: &Value, before: &Value, path: &impl Display, errors: &mut Vec<FieldError>) {
     for field in ["name", "namespace", "uid", "deletionTimestamp"] {
         if now[field] != before[field] {
-            errors.push(FieldError::invalid(&path.child(field), &now[field], "field is immutable"));
+            errors.push(FieldError::invalid(&Child(path, field), &now[field], "field is immutable"));
         }
     }
     let grace = "deletionGracePeriodSeconds";
     if now[grace] != before[grace] {
         let detail = "field is immutable; may only be changed via deletion";
-        errors.push(FieldError::invalid(&path.child(grace), &now[grace], detail));
+        errors.push(FieldError::invalid(&Child(path, grace), &now[grace], detail));
     }
     if !before["deletionTimestamp"].is_null() {
         validate_no_new_finalizers(now, before, path, errors);
@@ -207,7 +222,12 @@ fn validate_change(now: &Value, before: &Value, path: &FieldPath, errors: &mut V
     validate_maps(now, before, path, errors);
 }
 
-fn validate_no_new_finalizers(now: &Value, before: &Value, path: &FieldPath, errors: &mut Vec<FieldError>) {
+fn validate_no_new_finalizers(
+    now: &Value,
+    before: &Value,
+    path: &impl Display,
+    errors: &mut Vec<FieldError>,
+) {
     let known = before["finalizers"].items();
     let mut added: Vec<&str> = now["finalizers"]
         .items()
@@ -223,7 +243,7 @@ fn validate_no_new_finalizers(now: &Value, before: &Value, path: &FieldPath, err
     let detail = format!(
         "no new finalizers can be added if the object is being deleted, found new finalizers []string{{{list}}}"
     );
-    errors.push(FieldError::forbidden(&path.child("finalizers"), &detail));
+    errors.push(FieldError::forbidden(&Child(path, "finalizers"), &detail));
 }
 
 /// Truncates a `generateName` if necessary and appends the suffix.

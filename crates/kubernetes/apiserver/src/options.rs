@@ -79,7 +79,7 @@ fn check_dry_run(options: &Options, errors: &mut Vec<FieldError>) {
 }
 
 fn check_write(options: &Options, errors: &mut Vec<FieldError>) {
-    let manager = FieldPath::new("fieldManager");
+    let manager = "fieldManager";
     if options.field_manager.len() > MANAGER_BYTES_MAX {
         errors.push(FieldError::too_long(&manager, MANAGER_BYTES_MAX));
     }
@@ -107,7 +107,7 @@ fn check_patch(options: &Options, patch_type: Option<PatchType>, errors: &mut Ve
 }
 
 fn check_delete(options: &Options, errors: &mut Vec<FieldError>) {
-    let path = FieldPath::new("propagationPolicy");
+    let path = "propagationPolicy";
     if let Some(policy) = &options.propagation_policy {
         let found = value!(policy);
         if options.orphan_dependents.is_some() {
@@ -123,7 +123,7 @@ fn check_delete(options: &Options, errors: &mut Vec<FieldError>) {
 }
 
 fn check_list(options: &Options, errors: &mut Vec<FieldError>) {
-    let path = FieldPath::new("resourceVersionMatch");
+    let path = "resourceVersionMatch";
     let mut forbid = |why: &str| errors.push(FieldError::forbidden(&path, why));
     if !options.resource_version_match.is_empty() {
         if options.resource_version.is_empty() {
@@ -147,7 +147,7 @@ fn check_list(options: &Options, errors: &mut Vec<FieldError>) {
 }
 
 fn check_watch(options: &Options, errors: &mut Vec<FieldError>) {
-    let path = FieldPath::new("resourceVersionMatch");
+    let path = "resourceVersionMatch";
     let mut forbid = |why: &str| errors.push(FieldError::forbidden(&path, why));
     let matched = &*options.resource_version_match;
     if options.send_initial_events.is_some() && matched != "NotOlderThan" {

@@ -10,6 +10,7 @@ pub use evaluate::{Usage, amounts, counts, in_scope, is_alive, is_terminating, u
 
 use crate::call::{AdmissionRequest, Call, commit_error_status};
 use crate::driver::{CommitError, Driver, ReadAt};
+use crate::resources::QUOTAS;
 use crate::status::StatusError;
 use object::{GroupResource, ObjectExt, Quantity, Value};
 use std::collections::BTreeMap;
@@ -25,32 +26,32 @@ impl<D: Driver> Call<'_, D> {
         admission: AdmissionRequest<'_>,
         object: &Value,
     ) -> Result<(), StatusError> {
-        let quotas = GroupResource::new("", "resourcequotas");
+        let quotas = &*QUOTAS;
         let namespace = &*self.request.namespace;
         if namespace.is_empty() || !self.may_use_more(admission, object) {
             return Ok(());
         }
-        let held = self.list_other(&quotas, ReadAt::Any).await?;
-        if held.list(&quotas, Some(namespace)).next().is_none() {
+        let held = self.list_other(quotas, ReadAt::Any).await?;
+        if held.count_in(quotas, namespace) == 0 {
             return Ok(());
         }
         let usage = usage_of(&self.storage, object, self.driver.now());
         for attempt in 1..=ATTEMPTS_MAX {
-            let present = self.list_other(&quotas, ReadAt::Latest).await?;
+            let present = self.list_other(quotas, ReadAt::Latest).await?;
             let mut charged = Vec::new();
-            for quota in present.list(&quotas, Some(namespace)) {
+            for quota in present.list(quotas, Some(namespace)) {
                 charged.extend(self.charged(admission, quota, object, &usage)?);
             }
             if self.request.options.is_dry_run() {
                 return Ok(());
             }
-            match self.store_charges(&quotas, charged).await? {
+            match self.store_charges(quotas, charged).await? {
                 true => return Ok(()),
                 false if attempt == ATTEMPTS_MAX => break,
                 false => {}
             }
         }
-        Err(StatusError::conflict(&quotas, object.name(), crate::status::OPTIMISTIC_LOCK))
+        Err(StatusError::conflict(quotas, object.name(), crate::status::OPTIMISTIC_LOCK))
     }
 
     /// Returns whether the write can increase usage (`Handles` of upstream's evaluators).

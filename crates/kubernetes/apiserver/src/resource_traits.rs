@@ -34,6 +34,8 @@ pub struct ResourceTraits {
     pub tracks_generation: bool,
     /// Whether the status has its own subresource and is ignored in other writes.
     pub splits_status: bool,
+    /// Whether defaulting treats absent and zero status fields alike, so that decoding can complete the status.
+    pub completes_status: bool,
     /// Whether an update may omit the resourceVersion.
     pub unconditional_update: bool,
     /// Whether an update creates a missing object.
@@ -170,6 +172,10 @@ impl ResourceTraits {
         Self {
             tracks_generation: (is_in(WITH_GENERATION) || decides) && (name != "pods" || since_1_33),
             splits_status: resource.subresource("status").is_some(),
+            completes_status: matches!(
+                name.as_str(),
+                "pods" | "nodes" | "apps/deployments" | "apps/replicasets"
+            ),
             unconditional_update: !is_in(CONDITIONAL_UPDATE) && !decides,
             create_on_update: is_in(CREATE_ON_UPDATE),
             // A deleted Namespace remains while it terminates, and the response shows it.
@@ -221,6 +227,7 @@ impl ResourceTraits {
         Self {
             tracks_generation: true,
             splits_status: resource.subresource("status").is_some(),
+            completes_status: false,
             unconditional_update: false,
             create_on_update: false,
             returns_deleted: false,

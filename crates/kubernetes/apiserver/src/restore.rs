@@ -11,9 +11,8 @@ use crate::decode::{diagnose, former_groups};
 use crate::edit::default_to;
 use crate::kinds;
 use crate::registry;
-use crate::resource_traits::ResourceTraits;
-use crate::server::Server;
-use object::{ObjectExt, Selector, SelectorError, Text, Time, Value, fnv, value};
+use crate::server::{BuiltIn, Server};
+use object::{ObjectExt, Selector, SelectorError, Time, Value, fnv, value};
 use schema::{KubernetesVersion, Resource, TypeRef, split_api_version};
 
 /// Why an object cannot be restored.
@@ -61,26 +60,50 @@ impl Server {
     ///
     /// `now` is the creation time of an object that has none. A missing UID is derived from the name.
     pub fn restored(&self, object: Value, now: Time) -> Result<Value, RestoreError> {
-        let (resource, object) = self.in_served_version(object)?;
-        let api_version = Text::from(resource.api_version());
-        let unreadable = |error| RestoreError::Undecodable(DecodeError::Quantity(error));
-        let ty = self.schema().type_for_kind(&resource.group, &resource.version, &resource.kind);
-        let object = match ty {
+        self.restored_after(object, &Value::Null, now)
+    }
+
+    /// Like [`Self::restored`], but skips the subtrees that the object shares with `previous`, an earlier result of
+    /// this server. The result shares subtrees with both.
+    pub fn restored_after(&self, object: Value, previous: &Value, now: Time) -> Result<Value, RestoreError> {
+        let (resource, given) = self.in_served_version(object)?;
+        let built_in = BuiltIn::find(self.schema(), &resource.group, &resource.version, &resource.plural);
+        let built_in = built_in.ok_or(RestoreError::NotServed(self.version()))?;
+        let is_alike = previous["kind"] == *resource.kind && previous["apiVersion"] == *built_in.api_version;
+        let mut known = if is_alike { previous.clone() } else { Value::Null };
+        let completes_status = built_in.traits.completes_status;
+        let object = match built_in.object_type {
             // Drop unknown fields. Pods created from a template would lack them and never match it.
-            Some(ty) => in_form(&object, ty, Normalizer::default())?,
-            None => object,
+            Some(ty) => {
+                in_form(&given, ty, &known, Normalizer { completes_status, ..Normalizer::default() })?
+            }
+            None => given.clone(),
         };
-        let mut object = kinds::to_stored(object, &api_version);
-        let strategy = registry::strategy(&resource.group_resource());
+        if completes_status {
+            known.set(&["status"], &object["status"]);
+        }
+        let mut object = kinds::to_stored(object, &built_in.api_version);
+        let unreadable = |error| RestoreError::Undecodable(DecodeError::Quantity(error));
+        let strategy = registry::strategy(resource);
         strategy.default(&mut object).map_err(unreadable)?;
         strategy.normalize_status(&mut object).map_err(unreadable)?;
-        complete_metadata(&mut object, resource, self.version(), now);
+        complete_metadata(&mut object, built_in, now);
         complete_workload(&mut object, resource, now)?;
         let (group, version) = split_api_version(object.api_version());
-        match self.schema().type_for_kind(group, version, &resource.kind) {
-            Some(ty) => in_form(&object, ty, Normalizer { completes: true, ..Normalizer::default() }),
-            None => Ok(object),
+        let (ty, known) = if object["apiVersion"] == *built_in.api_version {
+            (built_in.object_type, &known)
+        } else {
+            (self.schema().type_for_kind(group, version, &resource.kind), &Value::Null)
+        };
+        if !known["spec"].is_null() && object["spec"] != given["spec"] {
+            // The pods of one template got the same defaults.
+            let spec = object["spec"].clone().shared_with(&known["spec"]);
+            object.set(&["spec"], spec);
         }
+        if let Some(ty) = ty {
+            object = in_form(&object, ty, known, Normalizer { completes: true, ..Normalizer::default() })?;
+        }
+        Ok(if object == given { given } else { object })
     }
 
     /// Returns the paths, without list indexes, of the fields that this Kubernetes version would drop as
@@ -88,8 +111,14 @@ impl Server {
     pub fn unknown_fields(&self, object: &Value) -> Vec<String> {
         let (group, version) = split_api_version(object.api_version());
         let ty = self.schema().type_for_kind(group, version, object.kind());
-        let strict_errors =
-            ty.and_then(|ty| diagnose::explain(&Node::from(object), ty).ok()).unwrap_or_default();
+        let has_unknown = |ty: &TypeRef<'_>| {
+            let mut conform = Normalizer::default();
+            conform.object(object, *ty, &Value::Null).is_err() || conform.has_unknown
+        };
+        let strict_errors = ty
+            .filter(has_unknown)
+            .and_then(|ty| diagnose::explain(&Node::from(object), ty).ok())
+            .unwrap_or_default();
         let fields = strict_errors.iter().filter_map(|complaint| match complaint {
             StrictError::UnknownField { path } => Some(patch::go::quoted(path)),
             _ => None,
@@ -133,15 +162,21 @@ fn without_indexes(path: &str) -> String {
 }
 
 /// Normalizes an object and reports a wrong type as a [`RestoreError`].
-fn in_form(object: &Value, ty: TypeRef<'_>, mut conform: Normalizer) -> Result<Value, RestoreError> {
-    conform.object(object, ty, &Value::Null).map_err(|_| {
+fn in_form(
+    object: &Value,
+    ty: TypeRef<'_>,
+    known: &Value,
+    mut conform: Normalizer,
+) -> Result<Value, RestoreError> {
+    conform.object(object, ty, known).map_err(|_| {
         diagnose::explain(&Node::from(object), ty)
             .err()
             .map_or(RestoreError::WrongType, RestoreError::Undecodable)
     })
 }
 
-fn complete_metadata(object: &mut Value, resource: &Resource, version: KubernetesVersion, now: Time) {
+fn complete_metadata(object: &mut Value, built_in: &BuiltIn, now: Time) {
+    let resource = built_in.resource;
     if !resource.namespaced {
         object.remove(&["metadata", "namespace"]);
     } else if object.namespace().is_empty() {
@@ -153,10 +188,7 @@ fn complete_metadata(object: &mut Value, resource: &Resource, version: Kubernete
     }
     default_to(object, &["metadata", "creationTimestamp"], now);
     // Pods had no generation until 1.33.
-    if ResourceTraits::of(resource, version).tracks_generation
-        && &*resource.plural != "pods"
-        && object.generation() == 0
-    {
+    if built_in.traits.tracks_generation && &*resource.plural != "pods" && object.generation() == 0 {
         let seen = object["status"]["observedGeneration"].int();
         object.set(&["metadata", "generation"], seen.max(1));
     }
@@ -170,7 +202,7 @@ fn complete_metadata(object: &mut Value, resource: &Resource, version: Kubernete
 
 /// Ensures that a workload has a selector that matches its pods.
 fn complete_workload(object: &mut Value, resource: &Resource, now: Time) -> Result<(), RestoreError> {
-    let strategy = registry::strategy(&resource.group_resource());
+    let strategy = registry::strategy(resource);
     match &*resource.group {
         "apps" if !object["spec"]["template"].is_null() => {
             let labels = object["spec"]["template"]["metadata"]["labels"].clone();

@@ -140,8 +140,7 @@ impl WatchFilter {
     /// Returns the only node whose pods can match, if the field selector has one. Each of thousands of
     /// kubelets has such a watch.
     pub fn node(&self) -> Option<&str> {
-        let is_pods = self.resource.group.is_empty() && &*self.resource.resource == "pods";
-        self.fields.exact("spec.nodeName").filter(|node| is_pods && !node.is_empty())
+        field_selectors::only_node(&self.resource, &self.fields)
     }
 
     /// Returns whether an object matches the namespace and selectors.
@@ -229,7 +228,7 @@ impl WatchFilter {
             return object;
         }
         let object = in_version(object, &self.api_version, &self.kind);
-        self.custom.as_ref().map_or_else(|| object.clone(), |custom| custom.0.completed(&object))
+        self.custom.as_ref().map(|custom| custom.0.completed(&object)).unwrap_or(object)
     }
 }
 
@@ -241,5 +240,5 @@ pub(crate) fn in_version(mut object: Value, api_version: &Text, kind: &Text) -> 
     if object["kind"] != **kind {
         object.set(&["kind"], kind);
     }
-    crate::kinds::to_version(object)
+    crate::kinds::to_version(object, api_version, kind)
 }

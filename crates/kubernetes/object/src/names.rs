@@ -13,9 +13,9 @@ const QUALIFIED_RULE: &str = "must consist of alphanumeric characters, '-', '_' 
 /// Checks a label key: a name of at most 63 characters after an optional DNS subdomain and a slash.
 pub fn qualified_name_errors(text: &str) -> Vec<String> {
     let mut errors = Vec::new();
-    let name = match text.split('/').collect::<Vec<_>>()[..] {
-        [name] => name,
-        [prefix, name] => {
+    let name = match text.bytes().position(|byte| byte == b'/').map(|at| (&text[..at], &text[at + 1..])) {
+        None => text,
+        Some((prefix, name)) if name.bytes().all(|byte| byte != b'/') => {
             if prefix.is_empty() {
                 errors.push("prefix part must be non-empty".to_owned());
             } else {
@@ -25,7 +25,7 @@ pub fn qualified_name_errors(text: &str) -> Vec<String> {
             }
             name
         }
-        _ => {
+        Some(_) => {
             let rule = described(QUALIFIED_RULE, &["MyName", "my.name", "123-abc"], QUALIFIED_PATTERN);
             let prefix = "with an optional DNS subdomain prefix and '/' (e.g. 'example.com/MyName')";
             return vec![format!("a valid label key {rule} {prefix}")];
@@ -66,9 +66,12 @@ pub fn dns1123_label_errors(text: &str) -> Vec<String> {
     if text.len() > LABEL_LENGTH_MAX {
         errors.push(too_long(LABEL_LENGTH_MAX, "characters"));
     }
-    if is_subdomain(text) && text.contains('.') {
+    if is_dns_label(text.as_bytes()) {
+        return errors;
+    }
+    if is_subdomain(text) {
         errors.push("must not contain dots".to_owned());
-    } else if !is_dns_label(text) {
+    } else {
         errors.push(described(
             "a lowercase RFC 1123 label must consist of lower case alphanumeric characters or '-', and must start and \
              end with an alphanumeric character",
@@ -85,7 +88,7 @@ pub fn dns1035_label_errors(text: &str) -> Vec<String> {
     if text.len() > LABEL_LENGTH_MAX {
         errors.push(too_long(LABEL_LENGTH_MAX, "characters"));
     }
-    if !is_dns_label(text) || !text.starts_with(|letter: char| letter.is_ascii_lowercase()) {
+    if !is_dns_label(text.as_bytes()) || !text.starts_with(|letter: char| letter.is_ascii_lowercase()) {
         errors.push(described(
             "a DNS-1035 label must consist of lower case alphanumeric characters or '-', start with an alphabetic \
              character, and end with an alphanumeric character",
@@ -133,16 +136,15 @@ fn is_word(text: &str) -> bool {
     let bytes = text.as_bytes();
     let ends = [bytes.first(), bytes.last()];
     ends.iter().all(|end| end.is_some_and(u8::is_ascii_alphanumeric))
-        && bytes.iter().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(byte))
+        && bytes.iter().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_' | b'.'))
 }
 
 fn is_subdomain(text: &str) -> bool {
-    text.split('.').all(is_dns_label)
+    text.as_bytes().split(|byte| *byte == b'.').all(is_dns_label)
 }
 
-fn is_dns_label(text: &str) -> bool {
+fn is_dns_label(bytes: &[u8]) -> bool {
     let alphanumeric = |byte: &u8| byte.is_ascii_lowercase() || byte.is_ascii_digit();
-    let bytes = text.as_bytes();
     [bytes.first(), bytes.last()].iter().all(|end| end.is_some_and(alphanumeric))
         && bytes.iter().all(|byte| alphanumeric(byte) || *byte == b'-')
 }

@@ -110,7 +110,9 @@ impl Time {
 
     /// Writes the time to the microsecond, as `metav1.MicroTime` does: `2026-01-31T09:30:00.000000Z`.
     pub fn rfc3339_micros(self) -> String {
-        self.write(&format!(".{:06}", self.nanos / 1_000))
+        let mut fraction = *b".000000";
+        write_digits(&mut fraction[1..], i64::from(self.nanos / 1_000));
+        self.write(ascii(&fraction))
     }
 
     /// Writes the time with as many fractional digits as it needs, as Go's `time.RFC3339Nano` does.
@@ -125,17 +127,29 @@ impl Time {
         const LAST: i64 = 253_402_300_799;
         let seconds = self.unix_seconds.clamp(FIRST, LAST);
         let (days, second) = (seconds.div_euclid(SECONDS_PER_DAY), seconds.rem_euclid(SECONDS_PER_DAY));
-        let date = EPOCH + jiff::Span::new().days(days);
-        format!(
-            "{:04}-{:02}-{:02}T{:02}:{:02}:{:02}{fraction}Z",
-            date.year(),
-            date.month(),
-            date.day(),
-            second / 3_600,
-            second / 60 % 60,
-            second % 60
-        )
+        let date = EPOCH + jiff::SignedDuration::from_secs(days * SECONDS_PER_DAY);
+        let mut text = *b"0000-00-00T00:00:00";
+        write_digits(&mut text[..4], date.year().into());
+        let parts = [date.month().into(), date.day().into(), second / 3_600, second / 60 % 60, second % 60];
+        for (at, part) in [5, 8, 11, 14, 17].into_iter().zip(parts) {
+            write_digits(&mut text[at..at + 2], part);
+        }
+        let mut whole = String::with_capacity(text.len() + fraction.len() + 1);
+        whole.extend([ascii(&text), fraction, "Z"]);
+        whole
     }
+}
+
+/// Fills `digits` with a number that is not negative, padded with zeros.
+fn write_digits(digits: &mut [u8], mut number: i64) {
+    for digit in digits.iter_mut().rev() {
+        *digit = b'0' + (number % 10) as u8;
+        number /= 10;
+    }
+}
+
+fn ascii(text: &[u8]) -> &str {
+    str::from_utf8(text).expect("a time is written in ASCII")
 }
 
 /// Reads `YYYY-MM-DDThh:mm:ss[.fraction](Z|±hh:mm)`.
@@ -153,8 +167,8 @@ fn read(text: &[u8]) -> Option<Time> {
         return None;
     }
     let (nanos, zone) = fraction(rest)?;
-    let days = i64::from(date.since(EPOCH).ok()?.get_days());
-    let local = days * SECONDS_PER_DAY + hour * 3_600 + minute * 60 + second;
+    let midnight = date.duration_since(EPOCH).as_secs();
+    let local = midnight + hour * 3_600 + minute * 60 + second;
     Some(Time { unix_seconds: local - offset_seconds(zone)?, nanos })
 }
 

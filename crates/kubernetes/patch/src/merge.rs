@@ -10,6 +10,10 @@ pub fn merge(target: &Value, patch: &Value) -> Value {
     let Value::Map(changes) = patch else { return patch.clone() };
     let mut merged = match target {
         Value::Map(map) => map.clone(),
+        // Every object that gets this patch shares the new map.
+        _ if changes.iter().all(|(_, change)| !matches!(change, Value::Null | Value::Map(_))) => {
+            return patch.clone();
+        }
         _ => Map::from_pairs(Vec::new()),
     };
     for (key, change) in changes.iter() {

@@ -6,13 +6,13 @@ use super::matching::MatchedResource;
 use crate::access::{Attributes, ResourceAttributes, Roles};
 use crate::call::{AdmissionRequest, Call};
 use crate::driver::Driver;
+use crate::server::Server;
 use crate::status::StatusError;
 use api::User;
-use cel::{
-    AccessRequest, Authorizer, COST_MAX, Check, Decision, Environment, EvalError, Issues, Program, Scope, Val,
-};
+use cel::{AccessRequest, Authorizer, COST_MAX, Check, Decision, EvalError, Issues, Program, Scope, Val};
 use object::{ObjectExt, Text, Value};
 use std::fmt;
+use std::rc::Rc;
 
 /// The values of the CEL variables.
 #[derive(Debug, Default)]
@@ -129,7 +129,7 @@ impl Scope for EmptyScope {
 /// An expression and its program or compile errors.
 pub(super) struct CompiledExpression {
     source: String,
-    program: Result<Program, Issues>,
+    program: Rc<Result<Program, Issues>>,
 }
 
 /// An expression that does not compile or fails at runtime.
@@ -157,9 +157,8 @@ impl fmt::Display for ConditionErrors {
 }
 
 impl CompiledExpression {
-    pub fn new(environment: &Environment, source: &str) -> Self {
-        let program = environment.compile(source);
-        Self { source: source.to_owned(), program }
+    pub fn new(server: &Server, source: &str) -> Self {
+        Self { source: source.to_owned(), program: server.program(source) }
     }
 
     /// Returns whether the expression uses the authorizer.
@@ -168,7 +167,7 @@ impl CompiledExpression {
     }
 
     fn evaluate<'a>(&'a self, inputs: &'a [Option<Val<'a>>]) -> Result<Val<'a>, ExpressionError> {
-        let program = self.program.as_ref().map_err(|issues| ExpressionError::Compile(issues.clone()))?;
+        let program = (*self.program).as_ref().map_err(|issues| ExpressionError::Compile(issues.clone()))?;
         let outcome = program.evaluate(inputs, COST_MAX);
         outcome.value.map_err(|source| ExpressionError::Evaluate { expression: self.source.clone(), source })
     }
@@ -256,21 +255,20 @@ impl ExpressionValue {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::kinds::admission_environment;
     use object::value;
 
     fn check(expression: &str, expected: Result<ExpressionValue, &str>) {
-        let environment = admission_environment();
+        let server = Server::new(schema::KubernetesVersion::LATEST);
         let inputs = ExpressionInputs {
             object: value!({"data": {"a": "b", "c": "d"}}),
             request: value!({"userInfo": {"username": "alice"}}),
             ..ExpressionInputs::default()
         };
         let variables = [
-            ("n".into(), CompiledExpression::new(&environment, "object.data.size()")),
-            ("m".into(), CompiledExpression::new(&environment, "variables.n + 1")),
+            ("n".into(), CompiledExpression::new(&server, "object.data.size()")),
+            ("m".into(), CompiledExpression::new(&server, "variables.n + 1")),
         ];
-        let found = inputs.evaluate_all(&variables, &[CompiledExpression::new(&environment, expression)]);
+        let found = inputs.evaluate_all(&variables, &[CompiledExpression::new(&server, expression)]);
         let found: Vec<_> =
             found.into_iter().map(|result| result.map_err(|error| error.to_string())).collect();
         assert_eq!(found, [expected.map_err(str::to_owned)], "{expression}");

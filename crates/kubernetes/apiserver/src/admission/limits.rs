@@ -4,8 +4,9 @@ use crate::call::{AdmissionRequest, Call};
 use crate::driver::{Driver, ReadAt};
 use crate::edit::each;
 use crate::quota::pod_amounts;
+use crate::resources::LIMIT_RANGES;
 use crate::status::StatusError;
-use object::{GroupResource, Quantity, Value};
+use object::{Quantity, Value};
 use std::collections::BTreeMap;
 
 const UNITS_MAX: i64 = i64::MAX / 1000;
@@ -49,9 +50,9 @@ impl<D: Driver> Call<'_, D> {
     }
 
     async fn limit_ranges(&self) -> Result<Vec<Value>, StatusError> {
-        let ranges = GroupResource::new("", "limitranges");
-        let snapshot = self.list_other(&ranges, ReadAt::Any).await?;
-        Ok(snapshot.list(&ranges, Some(&self.request.namespace)).cloned().collect())
+        let ranges = &*LIMIT_RANGES;
+        let snapshot = self.list_other(ranges, ReadAt::Any).await?;
+        Ok(snapshot.list(ranges, Some(&self.request.namespace)).cloned().collect())
     }
 }
 

@@ -4,10 +4,11 @@
 
 use crate::call::{AdmissionRequest, Call, Operation};
 use crate::driver::{Driver, ReadAt};
+use crate::resources::NAMESPACES;
 use crate::status::StatusError;
 use crate::watch::in_version;
 use api::{Request, Verb};
-use object::{GroupResource, ObjectExt, Selector, Text, Value, value};
+use object::{ObjectExt, Selector, Text, Value, value};
 use schema::Resource;
 
 /// The resource version that a rule matched. Objects are converted to it.
@@ -58,12 +59,12 @@ impl<'c, D: Driver> Call<'c, D> {
     }
 
     pub(super) async fn namespace_object(&self) -> Result<Value, StatusError> {
-        let (namespaces, name) = (GroupResource::new("", "namespaces"), &*self.request.namespace);
+        let (namespaces, name) = (&*NAMESPACES, &*self.request.namespace);
         if name.is_empty() {
             return Ok(Value::Null);
         }
-        let held = self.read_other(&namespaces, "", name, ReadAt::Any).await?;
-        held.ok_or_else(|| StatusError::not_found(&namespaces, name))
+        let held = self.read_other(namespaces, "", name, ReadAt::Any).await?;
+        held.ok_or_else(|| StatusError::not_found(namespaces, name))
     }
 
     /// Finds the first rule that matches the request or, unless `exactly`, an equivalent version of it.
@@ -84,8 +85,8 @@ impl<'c, D: Driver> Call<'c, D> {
         }
         let schema = self.server.schema();
         let others = schema.resources().iter().filter(|other| {
-            other.group == self.resource.group
-                && other.plural == self.resource.plural
+            other.plural == self.resource.plural
+                && other.group == self.resource.group
                 && other.version != self.resource.version
                 && self.server.resource(&other.group, &other.version, &other.plural).is_some()
         });

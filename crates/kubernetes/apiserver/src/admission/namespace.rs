@@ -2,8 +2,9 @@
 
 use crate::call::{AdmissionRequest, Call, Operation};
 use crate::driver::{Driver, ReadAt};
+use crate::resources::NAMESPACES;
 use crate::status::StatusError;
-use object::{GroupResource, ObjectExt, Value, value};
+use object::{ObjectExt, Value, value};
 
 /// The namespaces that cannot be deleted.
 const IMMORTAL: [&str; 3] = ["default", "kube-system", "kube-public"];
@@ -30,15 +31,15 @@ impl<D: Driver> Call<'_, D> {
 
     /// Checks that the request's namespace exists and is not terminating. `object` is only used in the error.
     pub async fn check_namespace(&self, object: &Value) -> Result<(), StatusError> {
-        let namespaces = GroupResource::new("", "namespaces");
+        let namespaces = &*NAMESPACES;
         let asked = &*self.request.namespace;
-        let held = self.read_other(&namespaces, "", asked, ReadAt::Any).await?;
+        let held = self.read_other(namespaces, "", asked, ReadAt::Any).await?;
         // Released run keys depend on this second read after an etcd outage.
-        let found = match held.filter(|_| !self.driver.is_unconfirmed(&namespaces)) {
+        let found = match held.filter(|_| !self.driver.is_unconfirmed(namespaces)) {
             Some(found) => found,
             None => {
-                let read = self.read_other(&namespaces, "", asked, ReadAt::Latest).await?;
-                read.ok_or_else(|| StatusError::not_found(&namespaces, asked))?
+                let read = self.read_other(namespaces, "", asked, ReadAt::Latest).await?;
+                read.ok_or_else(|| StatusError::not_found(namespaces, asked))?
             }
         };
         if !found.is_deleting() && found.phase() != "Terminating" {

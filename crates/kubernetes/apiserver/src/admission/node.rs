@@ -2,8 +2,9 @@
 
 use crate::call::{AdmissionRequest, Call};
 use crate::driver::{Driver, ReadAt};
+use crate::resources::NODES;
 use crate::status::StatusError;
-use object::{GroupResource, ObjectExt, Value, value};
+use object::{ObjectExt, Value, value};
 
 /// The node labels that are copied to pods.
 const TOPOLOGY_LABELS: [&str; 2] = ["topology.kubernetes.io/zone", "topology.kubernetes.io/region"];
@@ -39,8 +40,8 @@ impl<D: Driver> Call<'_, D> {
         if node.is_empty() {
             return Ok(());
         }
-        let nodes = GroupResource::new("", "nodes");
-        let found = self.read_other(&nodes, "", node.str(), ReadAt::Any).await?.unwrap_or_default();
+        let nodes = &*NODES;
+        let found = self.read_other(nodes, "", node.str(), ReadAt::Any).await?.unwrap_or_default();
         for key in TOPOLOGY_LABELS {
             if !found.labels()[key].is_null() {
                 object.set(&["metadata", "labels", key], &found.labels()[key]);

@@ -7,11 +7,11 @@ use super::conditions::{CompiledExpression, ExpressionValue};
 use super::matching::MatchedResource;
 use crate::call::{AdmissionRequest, Call};
 use crate::driver::{Driver, ReadAt};
-use crate::kinds::admission_environment;
+use crate::resources::{POLICIES, POLICY_BINDINGS};
+use crate::server::Server;
 use crate::status::StatusError;
 use object::{GroupResource, ObjectExt, Selector, SelectorError, Text, Value, value};
-
-const GROUP: &str = "admissionregistration.k8s.io";
+use store::Snapshot;
 
 /// The maximum length of the result of a `messageExpression`.
 const MESSAGE_BYTES_MAX: usize = 5 * 1024;
@@ -46,17 +46,17 @@ enum ParamError {
 }
 
 impl CompiledPolicy {
-    fn of(policy: &Value) -> Self {
-        let (environment, spec) = (admission_environment(), &policy["spec"]);
+    fn of(server: &Server, policy: &Value) -> Self {
+        let spec = &policy["spec"];
         let compiled = |list: &str, field: &str| {
             let items = spec[list].items().iter();
-            items.map(|item| CompiledExpression::new(&environment, item[field].str())).collect::<Vec<_>>()
+            items.map(|item| CompiledExpression::new(server, item[field].str())).collect::<Vec<_>>()
         };
         let names =
             spec["variables"].items().iter().map(|v| v["name"].as_text().cloned().unwrap_or_default());
         let messages = spec["validations"].items().iter().map(|validation| {
             let source = validation["messageExpression"].str();
-            CompiledExpression::new(&environment, if source.is_empty() { "''" } else { source })
+            CompiledExpression::new(server, if source.is_empty() { "''" } else { source })
         });
         Self {
             conditions: compiled("matchConditions", "expression"),
@@ -77,19 +77,27 @@ impl<D: Driver> Call<'_, D> {
         if self.configures_admission() {
             return Ok(());
         }
-        let policies = GroupResource::new(GROUP, "validatingadmissionpolicies");
-        let snapshot = self.list_other(&policies, ReadAt::Any).await?;
-        if snapshot.list(&policies, None).next().is_none() {
+        let snapshot = self.list_other(&POLICIES, ReadAt::Any).await?;
+        if snapshot.count(&*POLICIES) == 0 {
             return Ok(());
         }
-        let bindings = GroupResource::new(GROUP, "validatingadmissionpolicybindings");
-        let bound = self.list_other(&bindings, ReadAt::Any).await?;
+        Box::pin(self.evaluate_policies(admission, object, &snapshot)).await
+    }
+
+    async fn evaluate_policies(
+        &self,
+        admission: AdmissionRequest<'_>,
+        object: &Value,
+        snapshot: &Snapshot,
+    ) -> Result<(), StatusError> {
+        let bindings = &*POLICY_BINDINGS;
+        let bound = self.list_other(bindings, ReadAt::Any).await?;
         let mut refusal = None;
-        for policy in snapshot.list(&policies, None) {
+        for policy in snapshot.list(&*POLICIES, None) {
             let constraints = &policy["spec"]["matchConstraints"];
             let Some(matched) = self.constrained(admission, object, constraints).await? else { continue };
-            let program = CompiledPolicy::of(policy);
-            for binding in bound.list(&bindings, None) {
+            let program = CompiledPolicy::of(self.server, policy);
+            for binding in bound.list(bindings, None) {
                 let resources = &binding["spec"]["matchResources"];
                 let applies = binding["spec"]["policyName"] == policy.name()
                     && (resources.is_null()

@@ -3,8 +3,9 @@
 use crate::call::{AdmissionRequest, Call};
 use crate::driver::{Driver, ReadAt};
 use crate::edit::keep;
+use crate::resources::PRIORITY_CLASSES;
 use crate::status::StatusError;
-use object::{GroupResource, ObjectExt, Value, value};
+use object::{ObjectExt, Value, value};
 
 impl<D: Driver> Call<'_, D> {
     pub(super) async fn set_priority(
@@ -30,11 +31,11 @@ impl<D: Driver> Call<'_, D> {
         let class = if name.is_empty() {
             self.default_priority_class().await?
         } else {
-            let classes = priority_classes();
+            let classes = &*PRIORITY_CLASSES;
             let found =
-                self.read_other(&classes, "", &name, ReadAt::Any).await?.or_else(|| system_class(&name));
-            let why = format!("no PriorityClass with name {name} was found");
-            Some(found.ok_or_else(|| self.forbidden(pod, &why))?)
+                self.read_other(classes, "", &name, ReadAt::Any).await?.or_else(|| system_class(&name));
+            let refuse = || self.forbidden(pod, &format!("no PriorityClass with name {name} was found"));
+            Some(found.ok_or_else(refuse)?)
         };
         let (priority, policy) = match &class {
             Some(class) => (class["value"].int(), class["preemptionPolicy"].str()),
@@ -72,9 +73,9 @@ impl<D: Driver> Call<'_, D> {
 
     /// Returns the default PriorityClass. If there are several, the lowest value wins.
     async fn default_priority_class(&self) -> Result<Option<Value>, StatusError> {
-        let classes = priority_classes();
-        let snapshot = self.list_other(&classes, ReadAt::Any).await?;
-        let defaults = snapshot.list(&classes, None).filter(|class| class["globalDefault"].bool());
+        let classes = &*PRIORITY_CLASSES;
+        let snapshot = self.list_other(classes, ReadAt::Any).await?;
+        let defaults = snapshot.list(classes, None).filter(|class| class["globalDefault"].bool());
         Ok(defaults.min_by_key(|class| class["value"].int()).cloned())
     }
 
@@ -102,10 +103,6 @@ impl<D: Driver> Call<'_, D> {
             _ => Ok(()),
         }
     }
-}
-
-fn priority_classes() -> GroupResource {
-    GroupResource::new("scheduling.k8s.io", "priorityclasses")
 }
 
 /// Returns one of the two system PriorityClasses, which a real server creates at startup.

@@ -3,8 +3,10 @@
 use crate::call::{AdmissionRequest, Call};
 use crate::driver::{Driver, ReadAt};
 use crate::edit::each;
+use crate::resources::SERVICE_ACCOUNTS;
 use crate::status::StatusError;
-use object::{GroupResource, ObjectExt, Value, value};
+use object::{ObjectExt, Value, value};
+use std::sync::LazyLock;
 use std::time::Duration;
 
 const DEFAULT: &str = "default";
@@ -60,9 +62,9 @@ impl<D: Driver> Call<'_, D> {
     }
 
     async fn service_account(&self, pod: &Value, name: &str) -> Result<Value, StatusError> {
-        let accounts = GroupResource::new("", "serviceaccounts");
+        let accounts = &*SERVICE_ACCOUNTS;
         let namespace = &*self.request.namespace;
-        let held = self.read_other(&accounts, namespace, name, ReadAt::Any).await?;
+        let held = self.read_other(accounts, namespace, name, ReadAt::Any).await?;
         if let Some(held) = held {
             return Ok(held);
         }
@@ -72,7 +74,7 @@ impl<D: Driver> Call<'_, D> {
             if attempt > 0 {
                 self.driver.sleep(RETRY_AFTER).await;
             }
-            if let Some(found) = self.read_other(&accounts, namespace, name, ReadAt::Latest).await? {
+            if let Some(found) = self.read_other(accounts, namespace, name, ReadAt::Latest).await? {
                 return Ok(found);
             }
         }
@@ -104,12 +106,11 @@ impl<D: Driver> Call<'_, D> {
     fn mount_token(&self, pod: &mut Value) {
         let has_prefix = |volume: &&Value| volume["name"].str().starts_with("kube-api-access-");
         let existing = pod["spec"]["volumes"].items().iter().find(has_prefix);
-        let existing = existing.map(|volume| volume["name"].str().to_owned());
-        let name = match &existing {
-            Some(name) => name.clone(),
-            None => format!("kube-api-access-{}", self.driver.name_suffix()),
-        };
-        let mount = value!({"name": &name, "readOnly": true, "mountPath": MOUNT_PATH});
+        let existing = existing.map(|volume| volume["name"].clone());
+        let name = existing
+            .clone()
+            .unwrap_or_else(|| ["kube-api-access-", &*self.driver.name_suffix()].concat().into());
+        let mount = TOKEN_MOUNT.clone().with(&["name"], &name);
         let mut is_needed = false;
         for list in ["initContainers", "containers"] {
             each(pod, &["spec", list], |container| {
@@ -121,20 +122,24 @@ impl<D: Driver> Call<'_, D> {
             });
         }
         if is_needed && existing.is_none() {
-            pod.push(&["spec", "volumes"], token_volume(&name));
+            pod.push(&["spec", "volumes"], TOKEN_VOLUME.clone().with(&["name"], name));
         }
     }
 }
 
-fn token_volume(name: &str) -> Value {
-    value!({"name": name, "projected": {"defaultMode": 420, "sources": [
+static TOKEN_MOUNT: LazyLock<Value> =
+    LazyLock::new(|| value!({"name": "", "readOnly": true, "mountPath": MOUNT_PATH}));
+
+/// The token volume without its name. All pods share its source.
+static TOKEN_VOLUME: LazyLock<Value> = LazyLock::new(|| {
+    value!({"name": "", "projected": {"defaultMode": 420, "sources": [
         {"serviceAccountToken": {"expirationSeconds": 3607, "path": "token"}},
         {"configMap": {"name": "kube-root-ca.crt", "items": [{"key": "ca.crt", "path": "ca.crt"}]}},
         {"downwardAPI": {"items": [
             {"path": "namespace", "fieldRef": {"apiVersion": "v1", "fieldPath": "metadata.namespace"}},
         ]}},
     ]}})
-}
+});
 
 /// Returns whether a pod references a Secret in its volumes, environment or image pull secrets.
 fn has_secrets(pod: &Value) -> bool {

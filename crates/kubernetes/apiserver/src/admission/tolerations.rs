@@ -4,24 +4,29 @@
 use crate::call::{AdmissionRequest, Call};
 use crate::driver::Driver;
 use object::{Value, value};
+use std::sync::LazyLock;
 
 const SECONDS: i64 = 300;
+
+/// The default tolerations, which all pods share.
+static DEFAULTS: LazyLock<[Value; 2]> = LazyLock::new(|| {
+    ["node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable"].map(
+        |key| value!({"key": key, "operator": "Exists", "effect": "NoExecute", "tolerationSeconds": SECONDS}),
+    )
+});
 
 impl<D: Driver> Call<'_, D> {
     pub(super) fn set_tolerations(&self, admission: AdmissionRequest<'_>, pod: &mut Value) {
         if !(admission.creates() || admission.updates()) || !self.is_for_resource("", "pods") {
             return;
         }
-        for key in ["node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable"] {
+        for default in &*DEFAULTS {
             let covers = |toleration: &Value| {
                 matches!(toleration["effect"].str(), "" | "NoExecute")
-                    && (toleration["key"].is_empty() || toleration["key"] == key)
+                    && (toleration["key"].is_empty() || toleration["key"] == default["key"])
             };
             if !pod["spec"]["tolerations"].items().iter().any(covers) {
-                let toleration = value!({
-                    "key": key, "operator": "Exists", "effect": "NoExecute", "tolerationSeconds": SECONDS,
-                });
-                pod.push(&["spec", "tolerations"], toleration);
+                pod.push(&["spec", "tolerations"], default);
             }
         }
     }

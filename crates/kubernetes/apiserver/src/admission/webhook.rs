@@ -6,7 +6,7 @@ use super::conditions::CompiledExpression;
 use super::matching::MatchedResource;
 use crate::call::{AdmissionRequest, Call};
 use crate::driver::{Driver, ReadAt, WebhookError};
-use crate::kinds::admission_environment;
+use crate::resources::{MUTATING_WEBHOOKS, VALIDATING_WEBHOOKS};
 use crate::status::StatusError;
 use crate::webhook_client::{ANSWER_ANNOTATION, webhook_call};
 use base64ct::{Base64, Encoding};
@@ -14,8 +14,6 @@ use object::{GroupResource, ObjectExt, Text, Value, json, value};
 use std::future::poll_fn;
 use std::pin::Pin;
 use std::task::Poll;
-
-const GROUP: &str = "admissionregistration.k8s.io";
 
 /// Tracks which webhooks were called and which must be reinvoked because the object changed afterwards.
 #[derive(Default)]
@@ -94,10 +92,20 @@ impl<D: Driver> Call<'_, D> {
         object: &mut Value,
         rounds: &mut ReinvocationState,
     ) -> Result<bool, StatusError> {
-        let hooks = self.webhooks("mutatingwebhookconfigurations").await?;
+        let hooks = self.webhooks(&MUTATING_WEBHOOKS).await?;
         if hooks.is_empty() {
             return Ok(false);
         }
+        Box::pin(self.mutate_with(hooks, admission, object, rounds)).await
+    }
+
+    async fn mutate_with(
+        &self,
+        hooks: Vec<(String, Value)>,
+        admission: AdmissionRequest<'_>,
+        object: &mut Value,
+        rounds: &mut ReinvocationState,
+    ) -> Result<bool, StatusError> {
         if rounds.is_second && rounds.left != *object {
             rounds.schedule_reinvocation();
         }
@@ -130,10 +138,13 @@ impl<D: Driver> Call<'_, D> {
         object: &Value,
     ) -> Result<(), StatusError> {
         let mut meant = Vec::new();
-        for (_, hook) in self.webhooks("validatingwebhookconfigurations").await? {
-            if let Some(matched) = self.match_webhook(admission, object, &hook).await? {
+        for (_, hook) in self.webhooks(&VALIDATING_WEBHOOKS).await? {
+            if let Some(matched) = Box::pin(self.match_webhook(admission, object, &hook)).await? {
                 meant.push((hook, matched));
             }
+        }
+        if meant.is_empty() {
+            return Ok(());
         }
         let judged = |(hook, matched)| async move {
             let [object, old] = self.convert_to_matched(&matched, object, admission.old).await?;
@@ -146,14 +157,16 @@ impl<D: Driver> Call<'_, D> {
     }
 
     /// Lists webhooks with a unique ID each, sorted by configuration name.
-    async fn webhooks(&self, plural: &str) -> Result<Vec<(String, Value)>, StatusError> {
+    async fn webhooks(&self, configurations: &GroupResource) -> Result<Vec<(String, Value)>, StatusError> {
         if self.configures_admission() {
             return Ok(Vec::new());
         }
-        let configurations = GroupResource::new(GROUP, plural);
-        let snapshot = self.list_other(&configurations, ReadAt::Any).await?;
+        let snapshot = self.list_other(configurations, ReadAt::Any).await?;
+        if snapshot.count(configurations) == 0 {
+            return Ok(Vec::new());
+        }
         let is_asked = |configuration: &&Value| configuration.annotation(ANSWER_ANNOTATION) != Some("allow");
-        let asked = snapshot.list(&configurations, None).filter(is_asked);
+        let asked = snapshot.list(configurations, None).filter(is_asked);
         let hooks = asked.flat_map(|configuration| {
             let hooks = configuration["webhooks"].items().iter();
             hooks.map(|hook| (format!("{}/{}", configuration.name(), hook["name"].str()), hook.clone()))
@@ -173,9 +186,8 @@ impl<D: Driver> Call<'_, D> {
             return Ok(None);
         }
         let conditions = hook["matchConditions"].items().iter();
-        let environment = admission_environment();
         let conditions: Vec<CompiledExpression> = conditions
-            .map(|condition| CompiledExpression::new(&environment, condition["expression"].str()))
+            .map(|condition| CompiledExpression::new(self.server, condition["expression"].str()))
             .collect();
         if conditions.is_empty() {
             return Ok(Some(matched));

@@ -16,7 +16,7 @@ impl<D: Driver> Call<'_, D> {
     /// Converts objects to the requested version if that requires a webhook.
     pub async fn convert(&self, objects: &mut [Value]) -> Result<(), StatusError> {
         let Some(converter) = self.converter() else { return Ok(()) };
-        converter.convert(self.driver, objects, &self.api_version).await?;
+        Box::pin(converter.convert(self.driver, objects, &self.api_version)).await?;
         for object in objects {
             *object = self.shown(object.clone());
         }
@@ -31,7 +31,12 @@ impl<D: Driver> Call<'_, D> {
         if let (Some(converter), Some(custom), Op::Put(object)) =
             (self.converter(), self.custom, &mut transaction.op)
         {
-            converter.convert(self.driver, std::slice::from_mut(object), &converter.storage_version).await?;
+            Box::pin(converter.convert(
+                self.driver,
+                std::slice::from_mut(object),
+                &converter.storage_version,
+            ))
+            .await?;
             *object = custom.pruned_for_storage(object);
         }
         let mut outcome = self.driver.commit(transaction).await;

@@ -61,6 +61,9 @@ impl<D: Driver> Call<'_, D> {
 
     /// Checks that the `kind` and `apiVersion` of a custom resource match the request.
     pub fn check_sent_type(&self, object: &Value) -> Result<(), StatusError> {
+        if self.custom.is_none() {
+            return Ok(());
+        }
         let wanted = [("kind", &self.resource.kind), ("apiVersion", &self.api_version)];
         let wrong = wanted.into_iter().filter(|(field, wanted)| object[*field] != ***wanted);
         let errors: Vec<FieldError> = wrong
@@ -68,7 +71,7 @@ impl<D: Driver> Call<'_, D> {
                 FieldError::invalid(&FieldPath::new(field), &object[field], &format!("must be {wanted}"))
             })
             .collect();
-        if self.custom.is_none() || errors.is_empty() {
+        if errors.is_empty() {
             return Ok(());
         }
         Err(StatusError::invalid(&GroupKind::new(&self.storage.group, object.kind()), object.name(), &errors))

@@ -1,7 +1,7 @@
 //! Decodes a request body as an object of the requested kind.
 
 use crate::call::Call;
-use crate::decode::conform::Normalizer;
+use crate::decode::conform::{Normalizer, WrongType};
 use crate::decode::document::Node;
 use crate::decode::error::{DecodeError, StrictError};
 use crate::decode::{diagnose, former_groups};
@@ -145,16 +145,16 @@ impl<D: Driver> Call<'_, D> {
             api_version => split_api_version(api_version),
         };
         let is_same = (group, version, kind) == (target.group, target.version, target.kind);
-        if is_same && target.ty.is_none() {
+        if is_same {
+            if let Some(ty) = target.ty {
+                return self.conformed(undecoded, ty, known);
+            }
             let strict_errors =
                 if undecoded.repeats { diagnose::duplicates(&(undecoded.document)()) } else { Vec::new() };
             self.apply_field_validation(strict_errors)?;
             return Ok(tree.clone());
         }
-        let ty = target
-            .ty
-            .filter(|_| is_same)
-            .or_else(|| self.server.schema().type_for_kind(group, version, kind));
+        let ty = self.server.schema().type_for_kind(group, version, kind);
         let api_version = schema::api_version(group, version);
         let other_version = || DecodeError::WrongVersion {
             found: api_version.clone(),
@@ -164,10 +164,7 @@ impl<D: Driver> Call<'_, D> {
             kind == target.kind && former_groups::group(group, version, kind) == Some(target.group);
         match ty {
             Some(ty) => {
-                let object = self.conformed(undecoded, ty, known)?;
-                if is_same {
-                    return Ok(object);
-                }
+                self.conformed(undecoded, ty, known)?;
                 if converts || (kind == target.kind && group == target.group) {
                     return Err(other_version());
                 }
@@ -193,16 +190,31 @@ impl<D: Driver> Call<'_, D> {
         known: &Value,
     ) -> Result<Value, DecodeError> {
         let validation = FieldValidation::of(&self.request.options);
-        let mut conform = Normalizer::default();
-        let outcome = conform.object(undecoded.tree, ty, known);
+        let (outcome, has_unknown) = self.normalized(undecoded.tree, ty, known);
         let mut strict_errors = undecoded.strict_errors;
-        let has_strict_errors = conform.has_unknown || undecoded.repeats;
+        let has_strict_errors = has_unknown || undecoded.repeats;
         if outcome.is_err() || (has_strict_errors && validation != FieldValidation::Ignore) {
             strict_errors.extend(diagnose::explain(&(undecoded.document)(), ty)?);
         }
         let object = outcome.map_err(|_| DecodeError::WrongType)?;
         self.apply_field_validation(strict_errors)?;
         Ok(object)
+    }
+
+    /// Runs the first pass over a body, and also returns whether it has unknown fields. `known` is the stored object.
+    pub(super) fn normalized(
+        &self,
+        body: &Value,
+        ty: TypeRef<'_>,
+        known: &Value,
+    ) -> (Result<Value, WrongType>, bool) {
+        let completes_status = self.traits.completes_status && !known.is_null();
+        let mut conform = Normalizer { completes_status, ..Normalizer::default() };
+        let outcome = conform.object(body, ty, known);
+        let status =
+            outcome.as_ref().ok().filter(|_| completes_status).map(|object| object["status"].clone());
+        self.completed_status.replace(status.unwrap_or_default());
+        (outcome, conform.has_unknown)
     }
 
     /// Reports unknown and duplicate fields as the `fieldValidation` option requires.
@@ -249,13 +261,17 @@ impl<D: Driver> Call<'_, D> {
         let outcome =
             outcome.and_then(|()| if status_known { Ok(()) } else { strategy.normalize_status(&mut object) });
         outcome?;
-        Ok(self.completed(object, old.unwrap_or(&Value::Null)))
+        let (old, status) = (old.unwrap_or(&Value::Null), self.completed_status.take());
+        if status_known || !object["status"].same(&status) || status.is_null() {
+            return Ok(self.completed(object, old));
+        }
+        Ok(self.completed(object, &old.clone().with(&["status"], status)))
     }
 
     /// Returns an object as Go serializes it. Subtrees shared with `known` are already in that form and are
     /// skipped.
     pub fn completed(&self, object: Value, known: &Value) -> Value {
-        if self.custom.is_some() {
+        if self.custom.is_some() || object.same(&self.completed_object.borrow()) {
             return object;
         }
         let ty = if object["apiVersion"] == *self.api_version {
@@ -267,7 +283,9 @@ impl<D: Driver> Call<'_, D> {
         };
         let Some(ty) = ty else { return object };
         let mut conform = Normalizer { completes: true, ..Normalizer::default() };
-        conform.object(&object, ty, known).unwrap_or(object)
+        let object = conform.object(&object, ty, known).unwrap_or(object);
+        self.completed_object.replace(object.clone());
+        object
     }
 
     /// Checks that `kind` and `apiVersion` can be read, which precedes all other decoding.
@@ -286,7 +304,7 @@ impl<D: Driver> Call<'_, D> {
             let text = text.map_or_else(|| body.to_string(), String::from);
             return Err(self.unrecognized(&format!("Object 'Kind' is missing in '{text}'")));
         }
-        if api_version.matches('/').count() < 2 {
+        if api_version.split('/').nth(2).is_none() {
             return Ok(());
         }
         Err(self.unrecognized(&format!("unexpected GroupVersion string: {api_version}")))

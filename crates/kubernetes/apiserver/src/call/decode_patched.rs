@@ -2,7 +2,6 @@
 
 use super::decode::{BodyError, FieldValidation, RawObject};
 use crate::call::Call;
-use crate::decode::conform::Normalizer;
 use crate::decode::convert::convert;
 use crate::decode::diagnose;
 use crate::decode::document::Node;
@@ -62,17 +61,16 @@ impl<D: Driver> Call<'_, D> {
     /// through JSON.
     fn converted(&self, patched: &Value, ty: Option<TypeRef<'_>>, old: &Value) -> Result<Value, StatusError> {
         let Some(ty) = ty else { return Ok(patched.clone()) };
-        let mut conform = Normalizer::default();
-        let outcome = conform.object(patched, ty, old);
+        let (outcome, has_unknown) = self.normalized(patched, ty, old);
         let mut strict_errors = self.strict_errors_in_body();
-        if outcome.is_err() || conform.has_unknown {
+        if outcome.is_err() || has_unknown {
             strict_errors.extend(convert(patched, ty).map_err(|error| self.invalid_patch(None, error))?);
         }
         let judged = self.apply_field_validation(strict_errors);
         judged.map_err(|error| self.invalid_patch(None, error))?;
         // The converter accepts some values that JSON decoding rejects, such as `3.0` for an integer.
         outcome
-            .or_else(|_| conform.object(&whole_numbers(patched), ty, old))
+            .or_else(|_| self.normalized(&whole_numbers(patched), ty, old).0)
             .map_err(|_| self.invalid_patch(None, "cannot convert a value of another type"))
     }
 

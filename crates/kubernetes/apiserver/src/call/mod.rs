@@ -14,7 +14,7 @@ use crate::driver::{CommitError, Driver, ReadAt, ReadError};
 use crate::kinds::{Strategy, stored_resource};
 use crate::registry::strategy;
 use crate::resource_traits::ResourceTraits;
-use crate::server::Server;
+use crate::server::{BuiltIn, Server};
 use crate::status::StatusError;
 use crate::watch::in_version;
 use api::Request;
@@ -22,7 +22,7 @@ use object::{GroupKind, GroupResource, Text, Value};
 use schema::{Resource, TypeRef};
 use std::cell::RefCell;
 use std::sync::Arc;
-use store::Snapshot;
+use store::{Precondition, Snapshot, Transaction};
 
 /// A request, its resolved resource and the driver to execute it with.
 pub(crate) struct Call<'a, D> {
@@ -41,14 +41,36 @@ pub(crate) struct Call<'a, D> {
     pub strategy: &'a dyn Strategy,
     /// The `Warning` headers of the response.
     warnings: RefCell<Vec<String>>,
+    /// The status of the last decoded body, if decoding has already completed it.
+    completed_status: RefCell<Value>,
+    /// The last result of [`Call::completed`].
+    completed_object: RefCell<Value>,
 }
 
 impl<'a, D: Driver> Call<'a, D> {
     /// Creates the context of a request for a built-in resource.
-    pub fn built_in(server: &'a Server, driver: &'a D, request: &'a Request, resource: &'a Resource) -> Self {
-        let object_type = server.schema().type_for_kind(&resource.group, &resource.version, &resource.kind);
-        let strategy = strategy(&resource.group_resource());
-        Self::new(server, driver, request, resource, object_type, strategy)
+    pub fn built_in(
+        server: &'a Server,
+        driver: &'a D,
+        request: &'a Request,
+        built_in: &'static BuiltIn,
+    ) -> Self {
+        let resource = built_in.resource;
+        Self {
+            server,
+            driver,
+            request,
+            resource,
+            object_type: built_in.object_type,
+            custom: None,
+            storage: built_in.storage.clone(),
+            api_version: built_in.api_version.clone(),
+            traits: built_in.traits,
+            strategy: strategy(resource),
+            warnings: RefCell::default(),
+            completed_status: RefCell::default(),
+            completed_object: RefCell::default(),
+        }
     }
 
     /// Creates the context of a request for a custom resource.
@@ -58,33 +80,21 @@ impl<'a, D: Driver> Call<'a, D> {
         request: &'a Request,
         custom: &'a Arc<CustomResource>,
     ) -> Self {
-        let object_type = Some(custom.object_type());
-        let call = Self::new(server, driver, request, &custom.resource, object_type, &**custom);
-        Self { custom: Some(custom), traits: ResourceTraits::custom(&custom.resource), ..call }
-    }
-
-    fn new(
-        server: &'a Server,
-        driver: &'a D,
-        request: &'a Request,
-        resource: &'a Resource,
-        object_type: Option<TypeRef<'a>>,
-        strategy: &'a dyn Strategy,
-    ) -> Self {
-        let storage = stored_resource(resource.group_resource());
-        let api_version = resource.api_version().into();
+        let resource = &custom.resource;
         Self {
             server,
             driver,
             request,
             resource,
-            object_type,
-            custom: None,
-            storage,
-            api_version,
-            traits: ResourceTraits::of(resource, server.version()),
-            strategy,
+            object_type: Some(custom.object_type()),
+            custom: Some(custom),
+            storage: stored_resource(resource.group_resource()),
+            api_version: resource.api_version().into(),
+            traits: ResourceTraits::custom(resource),
+            strategy: &**custom,
             warnings: RefCell::default(),
+            completed_status: RefCell::default(),
+            completed_object: RefCell::default(),
         }
     }
 
@@ -108,7 +118,15 @@ impl<'a, D: Driver> Call<'a, D> {
     /// Converts a stored object to the requested version.
     pub fn shown(&self, object: Value) -> Value {
         let object = in_version(object, &self.api_version, &self.resource.kind);
-        self.custom.map_or_else(|| object.clone(), |custom| custom.completed(&object))
+        match self.custom {
+            Some(custom) => custom.completed(&object),
+            None => object,
+        }
+    }
+
+    /// Returns the write of an object of the requested resource.
+    pub fn put(&self, object: Value, precondition: Precondition) -> Transaction {
+        Transaction::put_in(self.storage.clone(), object).when(precondition)
     }
 
     /// Returns the NotFound error for the requested object.

@@ -19,6 +19,8 @@ pub struct Normalizer {
     /// Whether to add the zero values that Go always serializes. Must be false before defaulting, which
     /// treats only absent fields as unset.
     pub completes: bool,
+    /// Whether to add those zero values to the status anyway, which spares it a second pass.
+    pub completes_status: bool,
     /// Whether unknown fields were dropped.
     pub has_unknown: bool,
 }
@@ -79,6 +81,7 @@ impl Normalizer {
 
     fn entries(&mut self, map: &Map, ty: TypeRef<'_>, known: &Value) -> Result<Normalized, WrongType> {
         let mut changed: Vec<(Key, Value)> = Vec::new();
+        let known = if ty.scalar().is_some() { &Value::Null } else { known };
         for (key, value) in map.iter() {
             match self.value(value, ty, &known[key.as_str()])? {
                 Normalized::Same => {}
@@ -100,19 +103,35 @@ impl Normalizer {
     /// Walks an object's fields and its type's fields in step. Both are sorted by name.
     fn fields(&mut self, map: &Map, ty: TypeRef<'_>, known: &Value) -> Result<Normalized, WrongType> {
         let mut form = NormalizedFields { map, kept: None, passed: 0 };
-        let mut declared = ty.fields().peekable();
+        let completes_status = std::mem::take(&mut self.completes_status);
+        let mut declared = ty.fields();
+        let mut next = declared.next();
         for (key, value) in map.iter() {
-            while let Some(absent) = declared.next_if(|field| field.key() < key) {
-                self.absent(absent, &mut form);
+            let mut found = None;
+            while let Some(field) = next {
+                let order = field.key().cmp(key);
+                if order.is_gt() {
+                    break;
+                }
+                next = declared.next();
+                if order.is_eq() {
+                    found = Some(field);
+                    break;
+                }
+                self.absent(field, &mut form);
             }
-            let Some(field) = declared.next_if(|field| field.key() == key) else {
+            let Some(field) = found else {
                 self.has_unknown = true;
                 form.drop_next();
                 continue;
             };
-            let outcome = match schema_type(field).filter(|_| value.as_map().is_some()) {
-                Some(schema) => self.schema(value, schema, &known[key.as_str()])?,
-                None => self.value(value, field.ty(), &known[key.as_str()])?,
+            let outcome = if completes_status && key.as_str() == "status" {
+                let completes = std::mem::replace(&mut self.completes, true);
+                let outcome = self.field(value, field, known);
+                self.completes = completes;
+                outcome?
+            } else {
+                self.field(value, field, known)?
             };
             let new = match &outcome {
                 Normalized::Same => Some(value),
@@ -121,19 +140,34 @@ impl Normalizer {
             };
             let is_zero = |new: &Value| !field.is_pointer() && is_zero(new);
             match (new.filter(|new| !is_zero(new)), &outcome) {
-                (Some(_), Normalized::Same) => form.keep_next(),
+                (Some(_), Normalized::Same) => form.keep_next(key, value),
                 (Some(new), _) => form.replace_next(key, new.clone()),
                 (None, _) if self.completes && field.is_always_written() => {
                     let zero = field.zero();
-                    if *value == zero { form.keep_next() } else { form.replace_next(key, zero) }
+                    if *value == zero { form.keep_next(key, value) } else { form.replace_next(key, zero) }
                 }
                 (None, _) => form.drop_next(),
             }
         }
-        for absent in declared {
-            self.absent(absent, &mut form);
+        if self.completes {
+            for absent in next.into_iter().chain(declared) {
+                self.absent(absent, &mut form);
+            }
         }
         Ok(form.finish())
+    }
+
+    /// Normalizes the value of a field. `known` is the counterpart of the object that has the field.
+    #[inline]
+    fn field(&mut self, value: &Value, field: Field<'_>, known: &Value) -> Result<Normalized, WrongType> {
+        match (field.ty().scalar(), value) {
+            (Some(Scalar::String), Value::Str(_)) => Ok(Normalized::Same),
+            (Some(_), Value::Map(_)) if let Some(schema) = schema_type(field) => {
+                self.schema(value, schema, &known[field.name()])
+            }
+            (Some(_), _) => self.value(value, field.ty(), &Value::Null),
+            (None, _) => self.value(value, field.ty(), &known[field.name()]),
+        }
     }
 
     /// Normalizes a schema in a union field. Its unknown fields are dropped silently.
@@ -175,14 +209,14 @@ impl NormalizedFields<'_> {
     fn changed(&mut self) -> &mut Vec<(Key, Value)> {
         let (map, passed) = (self.map, self.passed);
         self.kept.get_or_insert_with(|| {
-            map.iter().take(passed).map(|(key, value)| (key.clone(), value.clone())).collect()
+            let mut kept = Vec::with_capacity(map.len() + 4);
+            kept.extend(map.iter().take(passed).map(|(key, value)| (key.clone(), value.clone())));
+            kept
         })
     }
 
-    fn keep_next(&mut self) {
-        if let Some(kept) = &mut self.kept
-            && let Some((key, value)) = self.map.iter().nth(self.passed)
-        {
+    fn keep_next(&mut self, key: &Key, value: &Value) {
+        if let Some(kept) = &mut self.kept {
             kept.push((key.clone(), value.clone()));
         }
         self.passed += 1;
@@ -203,7 +237,7 @@ impl NormalizedFields<'_> {
     }
 
     fn finish(self) -> Normalized {
-        self.kept.map_or(Normalized::Same, |kept| Normalized::New(kept.into_iter().collect()))
+        self.kept.map_or(Normalized::Same, |kept| Normalized::New(Map::from_pairs(kept).into()))
     }
 }
 
@@ -241,15 +275,26 @@ fn conform_scalar(value: &Value, scalar: Scalar) -> Result<Normalized, WrongType
         }
         (Scalar::Time, Value::Str(text)) => {
             let time = Time::parse(text).map_err(|_| WrongType)?;
-            return Ok(if time == ZERO { Normalized::Gone } else { canonical(text, time.rfc3339()) });
+            return Ok(conform_time(time, text, "2006-01-02T15:04:05Z", Time::rfc3339));
         }
         (Scalar::MicroTime, Value::Str(text)) if go_time::has_micros(text) => {
             let time = Time::parse(text).map_err(|_| WrongType)?;
-            return Ok(if time == ZERO { Normalized::Gone } else { canonical(text, time.rfc3339_micros()) });
+            return Ok(conform_time(time, text, "2006-01-02T15:04:05.000000Z", Time::rfc3339_micros));
         }
         _ => false,
     };
     if fits { Ok(Normalized::Same) } else { Err(WrongType) }
+}
+
+/// Normalizes the `text` of a time to the `layout` that `write` produces.
+fn conform_time(time: Time, text: &str, layout: &str, write: fn(Time) -> String) -> Normalized {
+    // A valid time of this length can differ from the layout only in its fraction separator and its zone.
+    let has_layout = text.len() == layout.len() && text.ends_with('Z') && text.as_bytes()[19] != b',';
+    match time {
+        ZERO => Normalized::Gone,
+        _ if has_layout => Normalized::Same,
+        _ => Normalized::New(write(time).into()),
+    }
 }
 
 /// Go's zero time, the start of the year 1.

@@ -6,7 +6,7 @@ use crate::object_meta;
 use crate::response::Response;
 use crate::status::StatusError;
 use object::{ObjectExt, Value};
-use store::{ConflictReason, Transaction};
+use store::{ConflictReason, Precondition};
 
 /// The maximum number of attempts to generate an unused name.
 const NAME_ATTEMPTS_MAX: usize = 8;
@@ -88,12 +88,12 @@ impl<D: Driver> Call<'_, D> {
         self.reject_if_invalid(errors, object.name())?;
         self.add_warnings(&object, None);
         self.run_validating_admission(AdmissionRequest::CREATE, &object).await?;
-        let object = self.custom.map_or_else(|| object.clone(), |custom| custom.stored(&object));
+        let object = self.custom.map(|custom| custom.stored(&object)).unwrap_or(object);
         if self.request.options.is_dry_run() {
             let taken = self.read_named(object.name(), crate::driver::ReadAt::Latest).await?.is_some();
             return Ok((!taken).then_some(object));
         }
-        match self.commit(Transaction::create(&self.storage, object)).await? {
+        match self.commit(self.put(object, Precondition::absent())).await? {
             Ok(committed) => Ok(Some(committed.object)),
             Err(CommitError::Conflict(conflict)) if conflict.unmet == ConflictReason::Exists => Ok(None),
             Err(error) => Err(commit_error_status(error)),

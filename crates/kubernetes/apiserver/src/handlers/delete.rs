@@ -290,8 +290,7 @@ impl<D: Driver> Call<'_, D> {
 
     /// Stores the marked object. After a conflict, returns the currently stored object instead.
     async fn mark(&self, object: &Value, marked: Value) -> Result<Result<Value, Option<Value>>, StatusError> {
-        let transaction =
-            Transaction::put(&self.storage, marked).when(Precondition::revision(object.revision()));
+        let transaction = self.put(marked, Precondition::revision(object.revision()));
         match self.commit(transaction).await? {
             Ok(committed) => Ok(Ok(committed.object)),
             Err(CommitError::Conflict(conflict)) => Ok(Err(conflict.current)),

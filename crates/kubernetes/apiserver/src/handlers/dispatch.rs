@@ -7,7 +7,7 @@ use crate::custom::CustomResource;
 use crate::driver::Driver;
 use crate::options;
 use crate::response::Response;
-use crate::server::Server;
+use crate::server::{BuiltIn, Server};
 use crate::status::StatusError;
 use api::{Request, Verb};
 use object::ObjectExt;
@@ -17,7 +17,7 @@ use std::sync::Arc;
 /// The resource that a request refers to.
 #[derive(Clone, Debug)]
 pub(crate) enum ResolvedResource {
-    BuiltIn(&'static Resource),
+    BuiltIn(&'static BuiltIn),
     Custom(Arc<CustomResource>),
     Unknown,
 }
@@ -27,16 +27,21 @@ impl Server {
     ///
     /// Client errors, conflicts and server errors are all returned as responses.
     pub async fn handle(&self, driver: &impl Driver, request: Request) -> Response {
-        let subject = self.subject(driver, &request).await;
+        self.respond(driver, &request).await
+    }
+
+    /// Like [`Self::handle`], for a caller that keeps the request.
+    pub async fn respond(&self, driver: &impl Driver, request: &Request) -> Response {
+        let subject = self.subject(driver, request).await;
         self.handle_resolved(driver, request, subject).await
     }
 
     /// Resolves the resource of a request.
     pub(crate) async fn subject(&self, driver: &impl Driver, request: &Request) -> ResolvedResource {
         let (group, version, plural) = (&*request.group, &*request.version, &*request.resource);
-        match self.resource(group, version, plural) {
+        match self.built_in(group, version, plural) {
             Some(resource) => ResolvedResource::BuiltIn(resource),
-            None => match self.custom_resource(driver, group, version, plural).await {
+            None => match Box::pin(self.custom_resource(driver, group, version, plural)).await {
                 Some(custom) => ResolvedResource::Custom(custom),
                 None => ResolvedResource::Unknown,
             },
@@ -47,32 +52,29 @@ impl Server {
     pub(crate) async fn handle_resolved(
         &self,
         driver: &impl Driver,
-        request: Request,
+        request: &Request,
         subject: ResolvedResource,
     ) -> Response {
-        match &subject {
-            ResolvedResource::BuiltIn(resource)
-                if &*resource.plural == "bindings" && request.verb == Verb::Create =>
+        let call = match &subject {
+            ResolvedResource::BuiltIn(built_in)
+                if &*built_in.resource.plural == "bindings" && request.verb == Verb::Create =>
             {
                 let name = request.body.as_ref().map_or("", ObjectExt::name).into();
                 let (resource, subresource) = ("pods".into(), "binding".into());
                 // The legacy `bindings` resource has the pod's name only in the body (`LegacyBindingREST`).
-                let request = Request { resource, name, subresource, ..request };
-                Box::pin(self.handle(driver, request)).await
+                let request = Request { resource, name, subresource, ..request.clone() };
+                return Box::pin(self.handle(driver, request)).await;
             }
-            ResolvedResource::BuiltIn(resource) => {
-                self.answer(&Call::built_in(self, driver, &request, resource)).await
-            }
-            ResolvedResource::Custom(custom) => {
-                self.answer(&Call::custom(self, driver, &request, custom)).await
-            }
+            ResolvedResource::BuiltIn(built_in) => Call::built_in(self, driver, request, built_in),
+            ResolvedResource::Custom(custom) => Call::custom(self, driver, request, custom),
             ResolvedResource::Unknown if &*request.group == metrics::GROUP => {
-                let measured = metrics::answer(driver, &request).await;
-                measured
-                    .map_or_else(|| self.unknown(&request), |answer| answer.unwrap_or_else(Response::from))
+                let measured = Box::pin(metrics::answer(driver, request)).await;
+                return measured
+                    .map_or_else(|| self.unknown(request), |answer| answer.unwrap_or_else(Response::from));
             }
-            ResolvedResource::Unknown => self.unknown(&request),
-        }
+            ResolvedResource::Unknown => return self.unknown(request),
+        };
+        self.answer(&call).await
     }
 
     async fn answer<D: Driver>(&self, call: &Call<'_, D>) -> Response {
@@ -81,10 +83,15 @@ impl Server {
             call.warn(text);
         }
         let mut response = self.dispatch(call).await.unwrap_or_else(Response::from);
-        response.warnings.splice(0..0, call.take_warnings());
+        let warnings = call.take_warnings();
+        if !warnings.is_empty() {
+            response.warnings.splice(0..0, warnings);
+        }
         response
     }
 
+    /// Calls the handler of the request. Each one but `get` is boxed, so that a request does not pay for the size of
+    /// the others.
     async fn dispatch<D: Driver>(&self, call: &Call<'_, D>) -> Result<Response, StatusError> {
         let (request, resource) = (call.request, call.resource);
         self.check_route(request, resource).map_err(|refusal| match call.custom {
@@ -98,10 +105,10 @@ impl Server {
         })?;
         if matches!(&*resource.group, "authentication.k8s.io" | "authorization.k8s.io") {
             options::validate(request)?;
-            return call.review().await;
+            return Box::pin(call.review()).await;
         }
         if &*resource.plural == "componentstatuses" {
-            return call.component_statuses().await;
+            return Box::pin(call.component_statuses()).await;
         }
         if !request.subresource.is_empty() {
             options::validate(request)?;
@@ -113,13 +120,13 @@ impl Server {
         options::validate(request)?;
         match request.verb {
             Verb::Get => call.get().await,
-            Verb::List => call.list().await,
+            Verb::List => Box::pin(call.list()).await,
             Verb::Watch => call.watch(),
-            Verb::Create => call.create().await,
-            Verb::Update => call.update(UpdateScope::Main).await,
-            Verb::Patch => call.patch(UpdateScope::Main).await,
-            Verb::Delete => call.delete().await,
-            Verb::DeleteCollection => call.delete_collection().await,
+            Verb::Create => Box::pin(call.create()).await,
+            Verb::Update => Box::pin(call.update(UpdateScope::Main)).await,
+            Verb::Patch => Box::pin(call.patch(UpdateScope::Main)).await,
+            Verb::Delete => Box::pin(call.delete()).await,
+            Verb::DeleteCollection => Box::pin(call.delete_collection()).await,
         }
     }
 

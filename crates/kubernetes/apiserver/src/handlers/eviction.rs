@@ -5,6 +5,7 @@
 use crate::call::{AdmissionRequest, Call, commit_error_status};
 use crate::driver::{CommitError, Driver, ReadAt};
 use crate::kinds::{pod_is_ready, set_pod_condition};
+use crate::resources::BUDGETS;
 use crate::response::Response;
 use crate::status::{OPTIMISTIC_LOCK, StatusError};
 use api::Options;
@@ -126,14 +127,18 @@ impl<D: Driver> Call<'_, D> {
 
     /// Returns the PDBs that select a pod.
     async fn budgets_of(&self, pod: &Value) -> Result<Vec<Value>, StatusError> {
-        let resource = budgets();
-        let snapshot = self.list_other(&resource, ReadAt::Latest).await?;
+        let snapshot = self.list_other(&BUDGETS, ReadAt::Latest).await?;
         let selects = |budget: &&Value| {
             let selector = Selector::from_label_selector(&budget["spec"]["selector"]);
             // An empty selector selects every pod in policy/v1; an absent one selects none.
             selector.is_ok_and(|selector| selector.matches(pod.labels()))
         };
-        Ok(snapshot.list(&resource, Some(pod.namespace())).filter(selects).cloned().collect())
+        Ok(snapshot
+            .selecting(&*BUDGETS, pod.namespace(), pod.labels())
+            .into_iter()
+            .filter(selects)
+            .cloned()
+            .collect())
     }
 
     /// Checks and decrements the PDB. Returns whether the deletion requires that the pod is unchanged.
@@ -148,30 +153,26 @@ impl<D: Driver> Call<'_, D> {
             }
             let charged = charged(&budget, pod.name(), self.driver.now());
             let transaction =
-                Transaction::put(&budgets(), charged).when(Precondition::revision(budget.revision()));
+                Transaction::put_in(BUDGETS.clone(), charged).when(Precondition::revision(budget.revision()));
             match self.driver.commit(transaction).await {
                 Ok(_) => return Ok(false),
                 Err(CommitError::Conflict(conflict)) => {
-                    let absent = || StatusError::not_found(&budgets(), budget.name());
+                    let absent = || StatusError::not_found(&BUDGETS, budget.name());
                     let current = conflict.current.ok_or_else(absent)?;
                     if attempt < ATTEMPTS_MAX {
                         self.driver.sleep(RETRY_AFTER).await;
                         let (namespace, name) = (current.namespace(), current.name());
                         budget = self
-                            .read_other(&budgets(), namespace, name, ReadAt::Latest)
+                            .read_other(&BUDGETS, namespace, name, ReadAt::Latest)
                             .await?
-                            .ok_or_else(|| StatusError::not_found(&budgets(), name))?;
+                            .ok_or_else(|| StatusError::not_found(&BUDGETS, name))?;
                     }
                 }
                 Err(error) => return Err(commit_error_status(error)),
             }
         }
-        Err(StatusError::conflict(&budgets(), budget.name(), OPTIMISTIC_LOCK))
+        Err(StatusError::conflict(&BUDGETS, budget.name(), OPTIMISTIC_LOCK))
     }
-}
-
-fn budgets() -> GroupResource {
-    GroupResource::new("policy", "poddisruptionbudgets")
 }
 
 fn revision_of(object: &Value) -> Option<Text> {

@@ -13,7 +13,7 @@ use patch::{JsonPatchError, StrategicError};
 impl<D: Driver> Call<'_, D> {
     pub async fn patch(&self, half: UpdateScope) -> Result<Response, StatusError> {
         if self.request.patch_type == Some(PatchType::Apply) {
-            return self.apply(half).await;
+            return Box::pin(self.apply(half)).await;
         }
         let ranges = if half == UpdateScope::Main { self.ranges().await? } else { None };
         let patched = self.change(None, async |old| {

@@ -7,8 +7,8 @@ use crate::field_selectors;
 use crate::response::{Body, List, Response};
 use crate::status::StatusError;
 use crate::watch::{WatchFilter, WatchFrom, WatchStart};
-use object::{FieldSelector, Selector, Value};
-use store::Snapshot;
+use object::{FieldSelector, ObjectExt, Selector, Value};
+use store::{ObjectKey, Snapshot};
 
 impl<D: Driver> Call<'_, D> {
     pub async fn get(&self) -> Result<Response, StatusError> {
@@ -83,7 +83,7 @@ impl<D: Driver> Call<'_, D> {
         let snapshot = self.driver.list(&self.storage, plan.at).await;
         let snapshot = snapshot.map_err(|error| self.list_error_status(error, &plan))?;
         let mut list = List {
-            kind: format!("{}List", self.resource.kind).into(),
+            kind: [&*self.resource.kind, "List"].concat().into(),
             api_version: self.api_version.clone(),
             revision: snapshot.revision(),
             continue_token: String::new(),
@@ -97,7 +97,7 @@ impl<D: Driver> Call<'_, D> {
                 || (labels.matches(&object["metadata"]["labels"])
                     && field_selectors::matches(&self.storage, &fields, object))
         };
-        self.fill(&mut list, &snapshot, &plan, fields.exact("metadata.name"), everything, pass);
+        self.fill(&mut list, &snapshot, &plan, &fields, everything, pass);
         self.convert(&mut list.items).await?;
         list.items = list.items.into_iter().map(|object| self.shown(object)).collect();
         Ok(list)
@@ -108,34 +108,45 @@ impl<D: Driver> Call<'_, D> {
         list: &mut List,
         snapshot: &Snapshot,
         plan: &ListPlan,
-        only_name: Option<&str>,
+        fields: &FieldSelector,
         everything: bool,
         pass: impl Fn(&Value) -> bool,
     ) {
         let namespace = Some(&*self.request.namespace).filter(|namespace| !namespace.is_empty());
         if let (Some(name), true, "") =
-            (only_name, namespace.is_some() || !self.resource.namespaced, plan.after())
+            (fields.exact("metadata.name"), namespace.is_some() || !self.resource.namespaced, plan.after())
         {
             // A name selector within one scope matches at most one object, so look it up directly.
             let found = snapshot.get(&self.storage, &self.request.namespace, name);
             list.items.extend(found.filter(|object| pass(object)).cloned());
             return;
         }
-        let mut entries = snapshot.entries_after(&self.storage, namespace, plan.after());
-        for (key, object) in entries.by_ref() {
-            if !pass(object) {
-                continue;
+        let limit = if plan.limit > 0 { plan.limit } else { usize::MAX };
+        let passes = |object: &&Value| pass(object);
+        match field_selectors::only_node(&self.storage, fields).filter(|_| plan.token.is_none()) {
+            Some(node) => {
+                let in_scope = |pod: &&Value| namespace.is_none_or(|namespace| pod.namespace() == namespace);
+                list.items
+                    .extend(snapshot.on_node(node).filter(in_scope).filter(passes).take(limit).cloned());
             }
-            list.items.push(object.clone());
-            if plan.limit > 0 && list.items.len() == plan.limit {
-                let remaining = entries.count();
-                if remaining > 0 {
-                    list.continue_token = ContinueToken::new(snapshot.revision(), key.as_str()).encode();
-                    list.remaining = everything.then_some(remaining);
-                }
-                return;
+            None => {
+                let objects =
+                    snapshot.entries_after(&self.storage, namespace, plan.after()).map(|(_, object)| object);
+                list.items.extend(objects.filter(passes).take(limit).cloned());
             }
         }
+        let Some(last) = list.items.last().filter(|_| list.items.len() == limit) else { return };
+        let key = ObjectKey::new(last.namespace(), last.name());
+        let mut rest = snapshot.entries_after(&self.storage, namespace, key.as_str());
+        if rest.next().is_none() {
+            return;
+        }
+        list.continue_token = ContinueToken::new(snapshot.revision(), key.as_str()).encode();
+        list.remaining = everything.then(|| match (&plan.token, namespace) {
+            (None, Some(namespace)) => snapshot.count_in(&self.storage, namespace) - limit,
+            (None, None) => snapshot.count(&self.storage) - limit,
+            (Some(_), _) => 1 + rest.count(),
+        });
     }
 
     /// Parses the label and field selectors.

@@ -16,27 +16,29 @@ impl<D: Driver> Call<'_, D> {
         if self.request.verb == Verb::Patch && self.request.patch_type.is_none() {
             return Err(StatusError::unsupported_patch_type());
         }
-        match (&*self.request.subresource, self.request.verb) {
-            ("status", Verb::Get) => self.get().await,
-            ("status", Verb::Update) => self.update(UpdateScope::Status).await,
-            ("status", Verb::Patch) => self.patch(UpdateScope::Status).await,
-            ("approval", Verb::Get) => self.get().await,
-            ("approval", Verb::Update) => self.update(UpdateScope::Approval).await,
-            ("approval", Verb::Patch) => self.patch(UpdateScope::Approval).await,
-            ("finalize", Verb::Update) => self.update(UpdateScope::Finalize).await,
-            ("ephemeralcontainers" | "resize", Verb::Get) => self.get().await,
-            ("ephemeralcontainers", Verb::Update) => self.update(UpdateScope::Debug).await,
-            ("ephemeralcontainers", Verb::Patch) => self.patch(UpdateScope::Debug).await,
-            ("resize", Verb::Update) => self.update(UpdateScope::Resize).await,
-            ("resize", Verb::Patch) => self.patch(UpdateScope::Resize).await,
-            ("log" | "exec" | "attach" | "portforward" | "proxy", _) => self.handle_connect().await,
-            ("scale", Verb::Get) => {
+        let (name, verb) = (&*self.request.subresource, self.request.verb);
+        let scope = match name {
+            "status" => Some(UpdateScope::Status),
+            "approval" => Some(UpdateScope::Approval),
+            "ephemeralcontainers" => Some(UpdateScope::Debug),
+            "resize" => Some(UpdateScope::Resize),
+            "finalize" if verb == Verb::Update => Some(UpdateScope::Finalize),
+            _ => None,
+        };
+        match (scope, name, verb) {
+            (Some(_), _, Verb::Get) => self.get().await,
+            (Some(scope), _, Verb::Update) => Box::pin(self.update(scope)).await,
+            (Some(scope), _, Verb::Patch) => Box::pin(self.patch(scope)).await,
+            (_, "log" | "exec" | "attach" | "portforward" | "proxy", _) => {
+                Box::pin(self.handle_connect()).await
+            }
+            (_, "scale", Verb::Get) => {
                 Ok(Response::object(200, self.scale_of(&self.read_present(ReadAt::Latest).await?)?))
             }
-            ("scale", Verb::Update | Verb::Patch) => self.rescale().await,
-            ("binding", Verb::Create) => self.bind().await,
-            ("eviction", Verb::Create) => self.evict().await,
-            ("token", Verb::Create) => self.issue_token().await,
+            (_, "scale", Verb::Update | Verb::Patch) => Box::pin(self.rescale()).await,
+            (_, "binding", Verb::Create) => Box::pin(self.bind()).await,
+            (_, "eviction", Verb::Create) => Box::pin(self.evict()).await,
+            (_, "token", Verb::Create) => Box::pin(self.issue_token()).await,
             _ => Err(StatusError::no_such_resource()),
         }
     }
@@ -93,12 +95,12 @@ impl<D: Driver> Call<'_, D> {
         self.run_mutating_admission(AdmissionRequest::CREATE, &mut binding).await?;
         check_target(&binding)?;
         self.run_validating_admission(AdmissionRequest::CREATE, &binding).await?;
-        let node = binding["target"]["name"].str();
+        let node = &binding["target"]["name"];
         let uid = binding["metadata"]["uid"].as_text().filter(|uid| !uid.is_empty());
         let now = self.driver.now();
         let bound = self.change(uid, async |old| {
-            let bindings = GroupResource::new("", "pods/binding");
-            let refuse = |why: String| Err(StatusError::conflict(&bindings, old.name(), &why));
+            let bindings = || GroupResource::new("", "pods/binding");
+            let refuse = |why: String| Err(StatusError::conflict(&bindings(), old.name(), &why));
             let name = old.name();
             if old.is_deleting() {
                 return refuse(format!("pod {name} is being deleted, cannot be assigned to a host"));
@@ -130,14 +132,13 @@ impl<D: Driver> Call<'_, D> {
 }
 
 fn check_target(binding: &Value) -> Result<(), StatusError> {
-    let path = FieldPath::new("target");
     let target = &binding["target"];
     let mut errors = Vec::new();
     if !matches!(target["kind"].str(), "" | "Node") {
-        errors.push(FieldError::not_supported(&path.child("kind"), &target["kind"], &["Node", "<empty>"]));
+        errors.push(FieldError::not_supported(&"target.kind", &target["kind"], &["Node", "<empty>"]));
     }
     if target["name"].is_empty() {
-        errors.push(FieldError::required(&path.child("name"), ""));
+        errors.push(FieldError::required(&"target.name", ""));
     }
     // The real server reports these as internal errors.
     if errors.is_empty() { Ok(()) } else { Err(StatusError::internal(aggregate(&errors))) }

@@ -55,7 +55,7 @@ impl<D: Driver> Call<'_, D> {
             self.ensure_namespace(&mut object)?;
             self.track(&mut object, None, &body["metadata"]["managedFields"]);
             object.remove(&["metadata", "resourceVersion"]);
-            match self.create_object(object).await {
+            match Box::pin(self.create_object(object)).await {
                 Ok(created) => return Ok(Response::object(201, self.shown(created))),
                 // The object was created concurrently, so update it instead.
                 Err(refusal) if refusal.reason() == "AlreadyExists" => {}
@@ -149,7 +149,7 @@ impl<D: Driver> Call<'_, D> {
         if half == UpdateScope::Main {
             self.add_warnings(&new, Some(old));
         }
-        Ok(self.custom.map_or_else(|| new.clone(), |custom| custom.stored(&new)))
+        Ok(self.custom.map(|custom| custom.stored(&new)).unwrap_or(new))
     }
 
     /// Fails with Invalid if any errors remain after exemptions.
@@ -197,8 +197,7 @@ impl<D: Driver> Call<'_, D> {
         uid: Option<&Text>,
         make: impl AsyncFnMut(&Value) -> Result<Value, StatusError>,
     ) -> Result<Value, StatusError> {
-        let name = self.request.name.clone();
-        self.change_named(&name, uid, make).await
+        self.change_named(&self.request.name, uid, make).await
     }
 
     /// Like [`Call::change`], for an object with the given name.
@@ -231,14 +230,13 @@ impl<D: Driver> Call<'_, D> {
                 continue;
             }
             let new = outcome?;
-            if new == old || self.request.options.is_dry_run() {
+            if unfinished || self.request.options.is_dry_run() {
                 return Ok(new);
             }
             if self.is_end(&new, &old) {
                 return self.remove_changed(new, uid).await;
             }
-            let transaction =
-                Transaction::put(&self.storage, new).when(Precondition::revision(old.revision()));
+            let transaction = self.put(new, Precondition::revision(old.revision()));
             match self.commit(transaction).await? {
                 Ok(committed) => return Ok(committed.object),
                 Err(CommitError::Conflict(conflict)) => {

@@ -49,6 +49,6 @@ impl Server {
         let subject = self.subject(driver, &request).await;
         let form = ResponseEncoder::choose(http, &request, &subject)?.of(self.schema());
         let request = self.with_body(request, content_type, &http.body)?;
-        Ok(form.write(self.handle_resolved(driver, request, subject).await, http, driver.now()))
+        Ok(form.write(self.handle_resolved(driver, &request, subject).await, http, driver.now()))
     }
 }

@@ -136,7 +136,7 @@ impl ResponseEncoder {
         let printer = match subject {
             _ if accepted.form == OutputForm::Whole => return Ok(Self { accepted, ..Self::default() }),
             ResolvedResource::BuiltIn(_) if &*request.subresource == "scale" => Printer::of_kind("Scale"),
-            ResolvedResource::BuiltIn(resource) => Printer::of_kind(&resource.kind),
+            ResolvedResource::BuiltIn(built_in) => Printer::of_kind(&built_in.resource.kind),
             ResolvedResource::Custom(resource) => &resource.printer,
             ResolvedResource::Unknown => return Ok(Self::default()),
         };
@@ -268,8 +268,8 @@ fn endpoint(request: &Request, subject: &ResolvedResource) -> Option<Endpoint> {
             return None;
         }
         (ResolvedResource::Custom(_), _) => Endpoint::Custom,
-        (ResolvedResource::BuiltIn(resource), _)
-            if matches!(&*resource.group, "authentication.k8s.io" | "authorization.k8s.io") =>
+        (ResolvedResource::BuiltIn(built_in), _)
+            if matches!(&*built_in.resource.group, "authentication.k8s.io" | "authorization.k8s.io") =>
         {
             Endpoint::Action
         }

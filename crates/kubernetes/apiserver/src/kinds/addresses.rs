@@ -27,19 +27,16 @@ pub fn parse(text: &str) -> Option<Address> {
             mapped: inner.is_some(),
         });
     }
-    let parts: Vec<&str> = text.split('.').collect();
-    let mut bytes = [0_u8; 4];
-    if parts.len() != bytes.len() {
-        return None;
-    }
-    for (byte, part) in bytes.iter_mut().zip(&parts) {
+    let (mut parts, mut bytes, mut padded) = (text.split('.'), [0_u8; 4], false);
+    for byte in &mut bytes {
+        let part = parts.next()?;
         if part.is_empty() || !part.bytes().all(|b| b.is_ascii_digit()) {
             return None;
         }
         *byte = part.parse().ok()?;
+        padded |= part.len() > 1 && part.starts_with('0');
     }
-    let padded = parts.iter().any(|part| part.len() > 1 && part.starts_with('0'));
-    Some(Address { ip: Ipv4Addr::from(bytes).into(), padded, mapped: false })
+    parts.next().is_none().then(|| Address { ip: Ipv4Addr::from(bytes).into(), padded, mapped: false })
 }
 
 /// A CIDR.

@@ -33,8 +33,8 @@ pub(crate) fn to_stored(object: Value, api_version: &Text) -> Value {
 }
 
 /// Converts the fields of a stored object whose `kind` and `apiVersion` are already the requested ones.
-pub(crate) fn to_version(object: Value) -> Value {
-    match (object.api_version(), object.kind()) {
+pub(crate) fn to_version(object: Value, api_version: &str, kind: &str) -> Value {
+    match (api_version, kind) {
         ("autoscaling/v1", "HorizontalPodAutoscaler") => hpa::to_v1(object),
         ("events.k8s.io/v1", "Event") => events::from_core(object),
         _ => object,

@@ -33,7 +33,7 @@ mod strategy;
 mod template;
 mod workload;
 
-use object::GroupResource;
+use schema::Resource;
 
 pub(crate) use addresses::canonical_address_errors as address_errors;
 pub(crate) use admission::environment as admission_environment;
@@ -44,6 +44,7 @@ pub(crate) use cluster::validate_finalizers as validate_namespace_finalizers;
 pub(crate) use conversion::{from_removed_version, stored_resource, to_stored, to_version};
 pub(crate) use pod::update::{part_of_pod, validate_ephemeral_containers, validate_resize};
 pub(crate) use pod::{is_ready as pod_is_ready, set_condition as set_pod_condition};
+pub(crate) use rules::annotation_key_errors;
 pub(crate) use service::{needs_health_port, settle_families};
 pub(crate) use strategy::Strategy;
 
@@ -53,8 +54,8 @@ struct Plain;
 impl Strategy for Plain {}
 
 /// Returns the strategy of a built-in resource other than CustomResourceDefinitions.
-pub(crate) fn built_in_strategy(resource: &GroupResource) -> &'static dyn Strategy {
-    match (&*resource.group, &*resource.resource) {
+pub(crate) fn built_in_strategy(resource: &Resource) -> &'static dyn Strategy {
+    match (&*resource.group, &*resource.plural) {
         ("", core) => core_strategy(core),
         ("admissionregistration.k8s.io", "mutatingadmissionpolicies") => &admission::MutatingPolicy,
         ("admissionregistration.k8s.io", "mutatingadmissionpolicybindings") => {

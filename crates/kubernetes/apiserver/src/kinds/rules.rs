@@ -207,11 +207,17 @@ pub fn labels(labels: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     }
 }
 
+/// Returns the errors of an annotation key, whose case does not matter.
+pub fn annotation_key_errors(key: &str) -> Vec<String> {
+    let errors = names::qualified_name_errors(key);
+    if errors.is_empty() { errors } else { names::qualified_name_errors(&key.to_lowercase()) }
+}
+
 pub fn annotations(annotations: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let mut bytes = 0;
     for (key, text) in annotations.entries() {
         bytes += key.as_str().len() + text.str().len();
-        at.messages(errors, key.as_str(), names::qualified_name_errors(&key.as_str().to_lowercase()));
+        at.messages(errors, key.as_str(), annotation_key_errors(key.as_str()));
     }
     if bytes > ANNOTATION_BYTES_MAX {
         errors.push(FieldError::too_long(at, ANNOTATION_BYTES_MAX));

@@ -1,16 +1,21 @@
 //! The server's configuration and the resources that it serves.
 
 mod admission_plugin;
+mod built_in;
+mod programs;
 mod token_table;
 
 pub use admission_plugin::AdmissionPlugin;
+pub(crate) use built_in::BuiltIn;
 pub use token_table::TokenTable;
 
 use crate::custom::{CustomResource, CustomResourceCache, definitions};
 use crate::driver::{Driver, ReadAt};
 use object::Text;
+use programs::ProgramCache;
 use schema::{KubernetesVersion, Resource, Schema};
 use std::collections::BTreeSet;
+use std::rc::Rc;
 use std::sync::Arc;
 
 /// An API server of one Kubernetes version.
@@ -22,6 +27,7 @@ pub struct Server {
     switched_on: BTreeSet<(String, String)>,
     options: ServerOptions,
     custom_resources: CustomResourceCache,
+    programs: ProgramCache,
 }
 
 /// The startup configuration of a server.
@@ -86,6 +92,7 @@ impl Server {
             switched_on: BTreeSet::new(),
             options: ServerOptions::default(),
             custom_resources: CustomResourceCache::default(),
+            programs: ProgramCache::default(),
         }
     }
 
@@ -129,6 +136,17 @@ impl Server {
     /// Finds a built-in resource that is served.
     pub fn resource(&self, group: &str, version: &str, plural: &str) -> Option<&'static Resource> {
         self.schema.resource(group, version, plural).filter(|_| self.serves(group, version))
+    }
+
+    /// Like [`Self::resource`], with what requests need to know about the resource.
+    pub(crate) fn built_in(&self, group: &str, version: &str, plural: &str) -> Option<&'static BuiltIn> {
+        BuiltIn::find(self.schema, group, version, plural)
+            .filter(|found| found.is_served_by_default || self.serves(group, version))
+    }
+
+    /// Compiles a CEL expression of an admission policy or webhook.
+    pub(crate) fn program(&self, source: &str) -> Rc<Result<cel::Program, cel::Issues>> {
+        self.programs.get(source)
     }
 
     /// Finds a custom resource among the stored CRDs.

@@ -1,6 +1,7 @@
 //! Integration tests of `apiserver`.
 
 mod fuzz;
+mod incremental;
 mod real_objects;
 mod recordings;
 mod replay;

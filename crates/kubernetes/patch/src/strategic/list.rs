@@ -64,7 +64,7 @@ fn merge_objects(
     for item in directives {
         match item[DIRECTIVE].str() {
             "delete" => {
-                gone.insert(key_of(item, key)?.to_string());
+                gone.insert(identity(key_of(item, key)?, ""));
             }
             "replace" => replaces = true,
             "merge" => return Err(StrategicError::MergesList),

@@ -228,9 +228,21 @@ fn without(map: &Map, key: &str) -> Map {
         .collect()
 }
 
+/// Returns whether a map at any depth has a field that is `wanted`.
+fn has_field(value: &Value, wanted: fn(&str, &Value) -> bool) -> bool {
+    match value {
+        Value::Map(map) => {
+            map.iter().any(|(key, field)| wanted(key.as_str(), field) || has_field(field, wanted))
+        }
+        Value::List(list) => list.iter().any(|item| has_field(item, wanted)),
+        _ => false,
+    }
+}
+
 /// Removes the nulls from a newly added value, because there is nothing for them to delete.
 fn without_nulls(value: &Value) -> Cow<'_, Value> {
     match value {
+        _ if !has_field(value, |_, field| field.is_null()) => Cow::Borrowed(value),
         Value::Map(map) => {
             let kept = map.iter().filter(|(_, value)| !value.is_null());
             Cow::Owned(kept.map(|(key, value)| (key.clone(), without_nulls(value).into_owned())).collect())
@@ -244,6 +256,7 @@ fn without_nulls(value: &Value) -> Cow<'_, Value> {
 /// map.
 fn without_directives(value: &Value) -> Option<Value> {
     match value {
+        _ if !has_field(value, |key, _| key == DIRECTIVE) => Some(value.clone()),
         Value::Map(map) if map.contains(DIRECTIVE) => None,
         Value::Map(map) => {
             let kept = map.iter().filter_map(|(key, value)| Some((key.clone(), without_directives(value)?)));

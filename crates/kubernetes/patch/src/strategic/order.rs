@@ -3,19 +3,30 @@
 
 use super::list::{holds_maps, key_of, merge_field};
 use super::{DIRECTIVE, PatchMeta, StrategicError, without_directives};
-use object::Value;
+use object::{Text, Value};
 use std::collections::BTreeMap;
 
 /// The indexes of a list's items, by identity.
 #[derive(Clone)]
 pub(super) struct Positions<'k> {
     key: &'k str,
-    places: BTreeMap<String, usize>,
+    places: BTreeMap<Identity, usize>,
+}
+
+/// What tells the items of a list apart.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Identity {
+    Text(Text),
+    /// Any other value, as JSON.
+    Json(String),
 }
 
 /// Returns an item's identity: the value of its merge key, or the item itself if there is no merge key.
-pub(super) fn identity(item: &Value, key: &str) -> String {
-    if key.is_empty() { item.to_string() } else { item[key].to_string() }
+pub(super) fn identity(item: &Value, key: &str) -> Identity {
+    match if key.is_empty() { item } else { &item[key] } {
+        Value::Str(text) => Identity::Text(text.clone()),
+        other => Identity::Json(other.to_string()),
+    }
 }
 
 impl<'k> Positions<'k> {

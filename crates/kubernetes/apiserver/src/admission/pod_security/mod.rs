@@ -12,6 +12,7 @@ use self::checks::Violation;
 use self::policy::{Level, LevelVersion, Policy};
 use crate::call::{AdmissionRequest, Call};
 use crate::driver::{Driver, ReadAt};
+use crate::resources::NAMESPACES;
 use crate::status::StatusError;
 use object::{GroupResource, ObjectExt, Value};
 use std::collections::BTreeMap;
@@ -35,7 +36,7 @@ impl<D: Driver> Call<'_, D> {
         }
         let of = &*self.storage.resource;
         let template = match (&*self.storage.group, of) {
-            ("", "namespaces") => return self.validate_namespace_labels(admission, object).await,
+            ("", "namespaces") => return Box::pin(self.validate_namespace_labels(admission, object)).await,
             ("", "pods") => object,
             ("", "podtemplates") => &object["template"],
             ("", "replicationcontrollers")
@@ -50,9 +51,9 @@ impl<D: Driver> Call<'_, D> {
         if is_ignored || template.is_null() {
             return Ok(());
         }
-        let namespaces = GroupResource::new("", "namespaces");
+        let namespaces = &*NAMESPACES;
         let name = &*self.request.namespace;
-        let namespace = self.read_other(&namespaces, "", name, ReadAt::Any).await?.unwrap_or_default();
+        let namespace = self.read_other(namespaces, "", name, ReadAt::Any).await?.unwrap_or_default();
         let (policy, _) = Policy::of(namespace.labels());
         let is_free =
             policy.warn.level == Level::Privileged && (!is_pod || policy.enforce.level == Level::Privileged);
@@ -65,7 +66,7 @@ impl<D: Driver> Call<'_, D> {
             let why = format!("violates PodSecurity \"{}\": {}", policy.enforce, detailed(&violations));
             return Err(StatusError::forbidden(&self.storage, object.name(), &why));
         }
-        let warnings = found(policy.warn);
+        let warnings = if is_pod && policy.warn == policy.enforce { violations } else { found(policy.warn) };
         if !warnings.is_empty() {
             self.warn(format!("would violate PodSecurity \"{}\": {}", policy.warn, detailed(&warnings)));
         }

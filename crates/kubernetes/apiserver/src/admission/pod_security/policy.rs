@@ -47,9 +47,13 @@ impl Policy {
     /// Upstream: `PolicyToEvaluate` in `api/helpers.go`.
     pub fn of(labels: &Value) -> (Self, Vec<FieldError>) {
         let mut errors = Vec::new();
+        let unlabeled = LevelVersion { level: Level::Privileged, version: None };
+        if !labels.entries().any(|(key, _)| key.as_str().starts_with("pod-security.kubernetes.io/")) {
+            return (Self { enforce: unlabeled, warn: unlabeled }, errors);
+        }
         let mut read = |mode: &str, if_wrong: Level| {
-            let mut found = LevelVersion { level: Level::Privileged, version: None };
-            let label = format!("pod-security.kubernetes.io/{mode}");
+            let mut found = unlabeled;
+            let label = ["pod-security.kubernetes.io/", mode].concat();
             let level = &labels[label.as_str()];
             if let Some(text) = level.as_str() {
                 found.level = parse_level(text).unwrap_or_else(|| {
@@ -57,7 +61,7 @@ impl Policy {
                     if_wrong
                 });
             }
-            let label = format!("{label}-version");
+            let label = label + "-version";
             let version = &labels[label.as_str()];
             if let Some(text) = version.as_str() {
                 found.version = parse_version(text).unwrap_or_else(|()| {

@@ -27,6 +27,16 @@ pub fn containers<'a>(spec: &'a Value, at: &'a PathRef<'a>, mut visit: impl FnMu
     }
 }
 
+/// Returns the key and value of the annotation that consists of a prefix and the name of a container.
+pub fn of_container<'a>(
+    annotations: &'a Value,
+    prefix: &str,
+    container: &Value,
+) -> Option<(&'a str, &'a Value)> {
+    let mut entries = annotations.entries().map(|(key, text)| (key.as_str(), text));
+    entries.find(|(key, _)| key.strip_prefix(prefix).is_some_and(|name| name == container["name"].str()))
+}
+
 /// Validates the annotations that the server interprets.
 ///
 /// Upstream: `ValidatePodSpecificAnnotations`.
@@ -96,8 +106,7 @@ pub fn match_fields(annotations: &Value, spec: &Value, at: &PathRef<'_>, errors:
         same(annotation.str(), whole, "seccomp", &at.field("seccompProfile"), errors);
     }
     containers(spec, at, |container, at| {
-        let key = format!("{CONTAINER_SECCOMP}{}", container["name"].str());
-        if let Some(annotation) = annotations.get(&key) {
+        if let Some((_, annotation)) = of_container(annotations, CONTAINER_SECCOMP, container) {
             let at = at.field("securityContext");
             let profile = &container["securityContext"]["seccompProfile"];
             same(annotation.str(), profile, "seccomp", &at.field("seccompProfile"), errors);
@@ -109,8 +118,7 @@ pub fn match_fields(annotations: &Value, spec: &Value, at: &PathRef<'_>, errors:
     containers(spec, at, |container, at| {
         let own = &container["securityContext"]["appArmorProfile"];
         let profile = if own.is_null() { &spec["securityContext"]["appArmorProfile"] } else { own };
-        let key = format!("{APP_ARMOR}{}", container["name"].str());
-        if let Some(annotation) = annotations.get(&key) {
+        if let Some((_, annotation)) = of_container(annotations, APP_ARMOR, container) {
             let at = at.field("securityContext");
             same(annotation.str(), profile, "apparmor", &at.field("appArmorProfile"), errors);
         }
@@ -193,8 +201,7 @@ pub fn warn_app_armor(new: &Value, warnings: &mut Vec<String>) {
         return;
     }
     for container in VISITED.iter().flat_map(|list| spec[*list].items()) {
-        let key = format!("{APP_ARMOR}{}", container["name"].str());
-        let Some(annotation) = annotations.get(&key) else { continue };
+        let Some((key, annotation)) = of_container(annotations, APP_ARMOR, container) else { continue };
         let own = &container["securityContext"]["appArmorProfile"];
         let meant = app_armor_field(annotation.str());
         if own.is_null() && meant.is_none() || meant.is_some_and(|profile| profile == *own) {

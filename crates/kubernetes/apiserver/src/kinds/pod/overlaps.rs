@@ -1,18 +1,32 @@
 //! Warnings about overlapping file paths in volumes.
 
 use object::Value;
+use std::fmt::{self, Display};
 
-#[derive(Clone, Debug, PartialEq, Eq)]
-struct File {
-    path: String,
-    source: String,
+/// A kind of volume source, with the name of its object if it has one.
+#[derive(Clone, Copy)]
+struct Source<'a>(&'static str, Option<&'a str>);
+
+impl Display for Source<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self(kind, Some(name)) => write!(f, "{kind} {name:?}"),
+            Self(kind, None) => f.write_str(kind),
+        }
+    }
 }
 
-impl std::fmt::Display for File {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        match self.source.as_str() {
-            "" => write!(f, "{:?}", self.path),
-            source => write!(f, "{:?} ({source})", self.path),
+struct File<'a> {
+    path: &'a str,
+    /// The source within a projected volume.
+    source: Option<Source<'a>>,
+}
+
+impl Display for File<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.source {
+            None => write!(f, "{:?}", self.path),
+            Some(source) => write!(f, "{:?} ({source})", self.path),
         }
     }
 }
@@ -21,57 +35,49 @@ impl std::fmt::Display for File {
 pub fn warn(volumes: &Value, warnings: &mut Vec<String>) {
     for volume in volumes.items() {
         let name = volume["name"].str();
-        for (kind, shown, field) in [
-            ("configMap", "ConfigMap", "name"),
-            ("secret", "Secret", "secretName"),
-            ("downwardAPI", "DownwardAPI", ""),
-        ] {
-            let source = &volume[kind];
-            let what = if field.is_empty() {
-                shown.to_owned()
-            } else {
-                format!("{shown} {:?}", source[field].str())
-            };
-            check_overlaps(name, &what, files(&source["items"], ""), warnings);
+        for (found, source) in sources(volume, "secretName") {
+            let all: Vec<File<'_>> = files(found["items"].items(), None).collect();
+            check_overlaps(name, source, &all, warnings);
         }
         let mut all = Vec::new();
-        for source in volume["projected"]["sources"].items() {
-            if source.is_empty() {
+        for projection in volume["projected"]["sources"].items() {
+            if projection.is_empty() {
                 warnings.push(format!("volume {name:?} (Projected) has no sources provided"));
             }
-            let token = &source["serviceAccountToken"];
-            if !source["configMap"]["items"].is_null() {
-                let what = format!("ConfigMap {:?}", source["configMap"]["name"].str());
-                all.extend(files(&source["configMap"]["items"], &what));
-            } else if !source["secret"]["items"].is_null() {
-                let what = format!("Secret {:?}", source["secret"]["name"].str());
-                all.extend(files(&source["secret"]["items"], &what));
-            } else if !source["downwardAPI"]["items"].is_null() {
-                all.extend(files(&source["downwardAPI"]["items"], "DownwardAPI"));
-            } else if !token.is_null() {
-                all.push(File {
-                    path: token["path"].str().to_owned(),
-                    source: "ServiceAccountToken".to_owned(),
-                });
-            }
+            let listed = sources(projection, "name").into_iter().find(|(found, _)| !found["items"].is_null());
+            let token = (
+                std::slice::from_ref(&projection["serviceAccountToken"]),
+                Source("ServiceAccountToken", None),
+            );
+            let (items, source) = listed.map_or(token, |(found, source)| (found["items"].items(), source));
+            all.extend(files(items, Some(source)));
         }
-        check_overlaps(name, "Projected", all, warnings);
+        check_overlaps(name, Source("Projected", None), &all, warnings);
     }
 }
 
-fn files(items: &Value, source: &str) -> Vec<File> {
-    let file = |item: &Value| File { path: item["path"].str().to_owned(), source: source.to_owned() };
-    items.items().iter().map(file).collect()
+/// Returns the sources of a volume or projection that list their files. `secret_name` is the field that names a Secret.
+fn sources<'a>(volume: &'a Value, secret_name: &str) -> [(&'a Value, Source<'a>); 3] {
+    let (config_map, secret) = (&volume["configMap"], &volume["secret"]);
+    [
+        (config_map, Source("ConfigMap", Some(config_map["name"].str()))),
+        (secret, Source("Secret", Some(secret[secret_name].str()))),
+        (&volume["downwardAPI"], Source("DownwardAPI", None)),
+    ]
 }
 
-fn check_overlaps(volume: &str, what: &str, mut files: Vec<File>, warnings: &mut Vec<String>) {
-    for file in &mut files {
-        file.path.truncate(file.path.trim_end_matches('/').len());
-    }
-    let within = |inner: &str, outer: &str| format!("{inner}/").starts_with(&format!("{outer}/"));
-    for (place, file) in files.iter().enumerate().filter(|(_, file)| !file.path.is_empty()) {
-        for other in files[..place].iter().filter(|other| !other.path.is_empty()) {
-            if within(&other.path, &file.path) || within(&file.path, &other.path) {
+fn files<'a>(items: &'a [Value], source: Option<Source<'a>>) -> impl Iterator<Item = File<'a>> {
+    let paths = items.iter().map(|item| item["path"].str().trim_end_matches('/'));
+    paths.filter(|path| !path.is_empty()).map(move |path| File { path, source })
+}
+
+fn check_overlaps(volume: &str, what: Source<'_>, files: &[File<'_>], warnings: &mut Vec<String>) {
+    let within = |inner: &str, outer: &str| {
+        inner.strip_prefix(outer).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+    };
+    for (place, file) in files.iter().enumerate() {
+        for other in &files[..place] {
+            if within(other.path, file.path) || within(file.path, other.path) {
                 warnings.push(format!("volume {volume:?} ({what}): overlapping paths: {file} with {other}"));
             }
         }

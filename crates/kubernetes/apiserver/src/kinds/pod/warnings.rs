@@ -130,17 +130,20 @@ fn all(spec: &Value, metadata: &Value, is_template: bool, at: &PathRef<'_>, warn
     }
     annotations::containers(spec, &spec_at, |container, at| {
         let context = &container["securityContext"];
-        let key = format!("{CONTAINER_SECCOMP}{}", container["name"].str());
-        if context["seccompProfile"].is_null() && annotations.get(&key).is_some() {
-            let at = annotations_at.key(&key);
+        if let Some((key, _)) = annotations::of_container(annotations, CONTAINER_SECCOMP, container)
+            && context["seccompProfile"].is_null()
+        {
+            let at = annotations_at.key(key);
             warnings
                 .push(format!("{at}: non-functional in v1.27+; use the \"seccompProfile\" field instead"));
         }
-        let key = format!("{APP_ARMOR}{}", container["name"].str());
         let unset =
             context["appArmorProfile"].is_null() && spec["securityContext"]["appArmorProfile"].is_null();
-        if is_template && unset && annotations.get(&key).is_some() {
-            let at = annotations_at.key(&key);
+        if is_template
+            && unset
+            && let Some((key, _)) = annotations::of_container(annotations, APP_ARMOR, container)
+        {
+            let at = annotations_at.key(key);
             warnings.push(format!("{at}: deprecated since v1.30; use the \"appArmorProfile\" field instead"));
         }
         let resources_at = at.field("resources");
@@ -226,6 +229,11 @@ fn repeated(list: &Value, field: &str, at: &PathRef<'_>, warnings: &mut Vec<Stri
 
 /// Warns about duplicate ports.
 fn ports(spec: &Value, at: &PathRef<'_>, warnings: &mut Vec<String>) {
+    let mut count = 0;
+    annotations::containers(spec, at, |container, _| count += container["ports"].items().len());
+    if count < 2 {
+        return;
+    }
     let mut seen: Vec<(&Value, String)> = Vec::new();
     annotations::containers(spec, at, |container, at| {
         let at = at.field("ports");
