@@ -4,6 +4,7 @@
 use super::ControllerContext;
 use super::start::ControllerRunner;
 use crate::constants::CLUSTER_ROLE_AGGREGATION_WORKERS;
+use crate::indexes::Grouping;
 use crate::kinds::CLUSTERROLES;
 use crate::machinery::{ApiError, Client, Lister, WorkQueue};
 use apiserver::{PatchType, Request};
@@ -12,6 +13,15 @@ use std::rc::Rc;
 
 /// The field manager of aggregated rules.
 const MANAGER: &str = "clusterrole-aggregation-controller";
+
+/// The roles with an `aggregationRule`, as the group `""`.
+struct Aggregated;
+
+impl Grouping for Aggregated {
+    fn group_of(role: &Value) -> Option<impl AsRef<str>> {
+        (!role["aggregationRule"].is_null()).then_some("")
+    }
+}
 
 struct Aggregator {
     client: Rc<Client>,
@@ -29,8 +39,8 @@ pub(super) async fn run(context: ControllerContext) {
     ControllerRunner::of(&ctx, &aggregator)
         // A change can affect any aggregated role, and there are few, so all are enqueued.
         .on_event(&aggregator.roles, |aggregator, _| {
-            for role in aggregator.roles.list().iter().filter(|role| !role["aggregationRule"].is_null()) {
-                aggregator.queue.add(role.name().into());
+            for role in aggregator.roles.grouped::<Aggregated>("").keys() {
+                aggregator.queue.add(role.name.clone());
             }
         })
         .wait_for_caches([&aggregator.roles])
@@ -66,8 +76,7 @@ impl Aggregator {
         for selector in role["aggregationRule"]["clusterRoleSelectors"].items() {
             // The API server rejects invalid selectors.
             let selector = Selector::from_label_selector(selector).unwrap_or_else(|_| Selector::nothing());
-            let mut chosen = self.roles.select("", &selector);
-            chosen.sort_by(|a, b| a.name().cmp(b.name()));
+            let chosen = self.roles.matching("", &selector);
             for other in chosen.iter().filter(|other| other.name() != role.name()) {
                 for rule in other["rules"].items() {
                     if !rules.contains(rule) {

@@ -173,6 +173,11 @@ impl ControllerContext {
         self.mutants
     }
 
+    /// Returns whether controllers may take shortcuts that change the trace.
+    pub(super) fn has_fast_paths(&self) -> bool {
+        self.world.has_fast_paths()
+    }
+
     /// Returns whether this run has one of [`crate::BUGS`].
     pub(super) fn has_bug(&self, name: &str) -> bool {
         crate::bugs::has(&self.ctx, name)

@@ -9,6 +9,7 @@ mod schedule;
 use super::start::ControllerRunner;
 use super::{ControllerContext, controller_reference};
 use crate::constants::CRONJOB_WORKERS;
+use crate::indexes::Grouping;
 use crate::kinds::{CRONJOBS, JOBS};
 use crate::machinery::{ApiError, Client, EventType, Lister, Notification, ObjectKey, WorkQueue};
 use history::{has_condition, is_finished};
@@ -53,6 +54,15 @@ pub(super) async fn run(context: ControllerContext) {
         .workers(&controller.queue, CRONJOB_WORKERS, CronJobController::sync)
         .run_forever()
         .await;
+}
+
+/// Jobs by the namespace and name of their controller.
+struct ByOwnerName;
+
+impl Grouping for ByOwnerName {
+    fn group_of(job: &Value) -> Option<impl AsRef<str>> {
+        job.controller_of().map(|owner| [job.namespace(), owner.name].join("/"))
+    }
 }
 
 /// The CronJob being synced, and whether its status needs to be written.
@@ -150,8 +160,7 @@ impl CronJobController {
 
     async fn sync(&self, key: ObjectKey) -> Result<(), SyncError> {
         let Some(cronjob) = self.cronjobs.get_key(&key) else { return Ok(()) };
-        let mut jobs = self.jobs.list_in(&key.namespace);
-        jobs.retain(|job| job.controller_of().is_some_and(|owner| owner.name == cronjob.name()));
+        let jobs: Vec<Value> = self.jobs.grouped::<ByOwnerName>(&key.to_string()).values().cloned().collect();
         let mut work = CronJobSync { written: cronjob, reread: None, is_dirty: false };
         self.clean_up(&mut work, &jobs).await;
         let outcome = self.sync_cronjob(&mut work, &jobs).await;

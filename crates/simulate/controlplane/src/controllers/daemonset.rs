@@ -8,21 +8,26 @@ mod history;
 mod manage;
 mod placement;
 mod rolling;
+mod survey;
 
-use super::start::ControllerRunner;
+use super::start::{ControllerRunner, concerns_only_others};
 use super::{ControllerContext, PodControl, RefManager};
 use crate::constants::DAEMONSET_WORKERS;
+use crate::hashed::Map;
+use crate::indexes::Group;
 use crate::kinds::{DAEMONSETS, NODES, PODS, REVISIONS};
 use crate::machinery::{
     ApiError, Client, ConsistencyError, ConsistencyStore, Expectations, Lister, Notification, ObjectKey,
-    WorkQueue, is_pod_ready, is_pod_terminal,
+    WorkQueue, is_pod_ready,
 };
 use backoff::FailedPodBackoff;
 use object::{ObjectExt, Selector, Value, value};
-use placement::{is_updated, placement, target_node};
+use placement::{is_updated, placement};
+use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
+use survey::{AllNodes, Survey};
 
 /// Why a sync failed. The key is requeued with backoff.
 #[derive(Debug, thiserror::Error)]
@@ -42,7 +47,7 @@ type ByNode = BTreeMap<String, Vec<Value>>;
 struct DaemonSetSync<'a> {
     ds: &'a Value,
     selector: &'a Selector,
-    nodes: &'a [Value],
+    nodes: &'a Group,
     /// The hash of the current template.
     hash: &'a str,
 }
@@ -61,6 +66,7 @@ struct DaemonSetController {
     node_queue: Rc<WorkQueue<ObjectKey>>,
     expectations: Expectations,
     failed_pods: FailedPodBackoff,
+    surveys: RefCell<Map<ObjectKey, Survey>>,
     consistency: Rc<ConsistencyStore>,
 }
 
@@ -79,6 +85,7 @@ pub(super) async fn run(context: ControllerContext) {
         node_queue: WorkQueue::new(&ctx, "daemonset-node-updates"),
         expectations: context.expectations(),
         failed_pods: FailedPodBackoff::default(),
+        surveys: RefCell::default(),
         client,
         sets,
         pods,
@@ -88,8 +95,8 @@ pub(super) async fn run(context: ControllerContext) {
     ControllerRunner::of(&ctx, &controller)
         .on_event(&controller.sets, DaemonSetController::set_changed)
         .on_event(&controller.revisions, DaemonSetController::revision_changed)
-        .on_event(&controller.pods, DaemonSetController::pod_changed)
-        .on_event(&controller.nodes, DaemonSetController::node_changed)
+        .on_related_event(&controller.pods, DaemonSetController::pod_changed)
+        .on_related_event(&controller.nodes, DaemonSetController::node_changed)
         .wait_for_caches([&controller.sets, &controller.revisions, &controller.pods, &controller.nodes])
         .await
         .workers(&controller.queue, DAEMONSET_WORKERS, DaemonSetController::sync)
@@ -142,6 +149,9 @@ impl DaemonSetController {
     }
 
     fn pod_changed(&self, notification: &Notification) {
+        if self.sets.is_empty() || concerns_only_others(notification, "DaemonSet") {
+            return;
+        }
         match notification {
             // After a restart, a pod may already be terminating when it is first observed.
             Notification::Add(pod) if pod.is_deleting() => self.pod_deleted(pod),
@@ -220,20 +230,20 @@ impl DaemonSetController {
     }
 
     fn enqueue_matching(&self, object: &Value) {
-        for ds in self.sets.selecting(object) {
-            self.queue.add(ObjectKey::of(&ds));
+        for key in self.sets.keys_selecting(object) {
+            self.queue.add(key);
         }
     }
 
     /// Enqueues the DaemonSets affected by a node change.
     fn sync_node(&self, name: &str) {
-        let Some(node) = self.nodes.get("", name) else { return };
-        let pods = self.pods.on_node(name);
+        let Some(node) = self.nodes.get("", name).filter(|_| !self.sets.is_empty()) else { return };
+        let mut pods = self.pods.on_node(name);
+        pods.retain(|pod| pod.controller_of().is_some_and(|owner| owner.kind == "DaemonSet"));
         for ds in self.sets.list() {
             let placement = placement(&ds, &node);
             let is_owned = |pod: &Value| {
-                let owner = pod.controller_of().filter(|owner| owner.kind == "DaemonSet");
-                pod.namespace() == ds.namespace() && owner.is_some_and(|owner| owner.name == ds.name())
+                pod.namespace() == ds.namespace() && crate::indexes::controller(pod)["name"] == ds.name()
             };
             let is_there = pods.iter().any(is_owned);
             let is_misplaced = ds["status"]["numberMisscheduled"].int() > 0;
@@ -253,9 +263,10 @@ impl DaemonSetController {
         let Some(ds) = self.sets.get_key(&key) else {
             self.expectations.forget(&key);
             self.consistency.clear(&key, "");
+            self.surveys.borrow_mut().swap_remove(&key);
             return Ok(());
         };
-        let nodes = self.nodes.list();
+        let nodes = self.nodes.grouped::<AllNodes>("");
         // A retry cannot fix an invalid selector.
         let Ok(selector) = Selector::from_label_selector(&ds["spec"]["selector"]) else { return Ok(()) };
         // It is uncertain which pods a terminating DaemonSet still owns, so its status is left unchanged.
@@ -284,35 +295,21 @@ impl DaemonSetController {
         if is_rolling && self.expectations.satisfied(key, self.context.sim().now()) {
             self.roll(sync).await?;
         }
-        self.truncate_history(sync.ds, sync.selector, history).await
+        self.truncate_history(sync, history).await
     }
 
     async fn pods_of(&self, ds: &Value, selector: &Selector) -> Result<Vec<Value>, ApiError> {
-        self.refs.claim(self.pods.owned_or_orphaned(ds), ds, selector).await
-    }
-
-    /// Returns the pods by node. Unless `all` is set, terminal pods that are being deleted are omitted.
-    async fn pods_by_node(&self, ds: &Value, selector: &Selector, all: bool) -> Result<ByNode, ApiError> {
-        let mut by_node = ByNode::new();
-        for pod in self.pods_of(ds, selector).await? {
-            if !all && is_pod_terminal(&pod) && pod.is_deleting() {
-                continue;
-            }
-            if let Some(node) = target_node(&pod) {
-                by_node.entry(node.to_owned()).or_default().push(pod);
-            }
-        }
-        Ok(by_node)
+        self.refs.claim(self.pods.claimable(ds, selector), ds, selector).await
     }
 
     async fn update_status(&self, sync: &DaemonSetSync<'_>, observed: bool) -> Result<(), SyncError> {
-        let mut by_node = self.pods_by_node(sync.ds, sync.selector, false).await?;
+        let mut open = self.open_nodes(sync).await?;
         let now = self.context.now();
-        let (mut desired, mut current, mut misplaced, mut ready, mut updated, mut available) =
-            (0, 0, 0, 0, 0, 0);
-        for node in sync.nodes {
-            let pods = by_node.get_mut(node.name());
-            if !placement(sync.ds, node).should_run {
+        let [mut desired, mut current, mut ready, mut available] = [open.serving; 4];
+        let (mut misplaced, mut updated) = (0, open.updated);
+        for (name, placement) in &open.nodes {
+            let pods = open.by_node.get_mut(&**name);
+            if !placement.should_run {
                 misplaced += i64::from(pods.is_some());
                 continue;
             }

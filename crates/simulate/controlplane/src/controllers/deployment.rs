@@ -18,6 +18,7 @@ use std::rc::Rc;
 struct DeploymentController {
     context: ControllerContext,
     client: Rc<Client>,
+    refs: RefManager,
     deployments: Lister,
     replicasets: Lister,
     pods: Lister,
@@ -26,8 +27,10 @@ struct DeploymentController {
 
 pub(super) async fn run(context: ControllerContext) {
     let ctx = context.sim().clone();
+    let client = context.client("deployment-controller");
     let controller = Rc::new(DeploymentController {
-        client: context.client("deployment-controller"),
+        refs: RefManager::new(&client, &REPLICASETS, &DEPLOYMENTS, |_, _| {}),
+        client,
         deployments: context.lister(&DEPLOYMENTS),
         replicasets: context.lister(&REPLICASETS),
         pods: context.lister(&PODS),
@@ -36,7 +39,7 @@ pub(super) async fn run(context: ControllerContext) {
     });
     ControllerRunner::of(&ctx, &controller)
         .on_event(&controller.deployments, |controller, n| controller.queue.add(ObjectKey::of(n.object())))
-        .on_event(&controller.replicasets, DeploymentController::replicaset_changed)
+        .on_related_event(&controller.replicasets, DeploymentController::replicaset_changed)
         .on_event(&controller.pods, |controller, notification| {
             if let Notification::Delete(pod) = notification {
                 controller.pod_deleted(pod);
@@ -60,8 +63,8 @@ struct Rollout {
 }
 
 impl Rollout {
-    fn all(&self) -> Vec<Value> {
-        self.old.iter().chain(&self.new).cloned().collect()
+    fn all(&self) -> impl Iterator<Item = &Value> {
+        self.old.iter().chain(&self.new)
     }
 
     /// Replaces a ReplicaSet with its updated version.
@@ -78,15 +81,15 @@ fn replicas(object: &Value) -> i64 {
 }
 
 /// Returns the ReplicaSets with more than zero desired replicas.
-fn active(sets: &[Value]) -> Vec<Value> {
-    sets.iter().filter(|rs| replicas(rs) > 0).cloned().collect()
+fn active<'a>(sets: impl IntoIterator<Item = &'a Value>) -> Vec<Value> {
+    sets.into_iter().filter(|rs| replicas(rs) > 0).cloned().collect()
 }
 
 fn by_age(sets: &mut [Value]) {
-    sets.sort_by(|a, b| {
-        let key = |rs: &Value| rs["metadata"]["creationTimestamp"].str().to_owned();
-        key(a).cmp(&key(b)).then_with(|| a.name().cmp(b.name()))
-    });
+    fn key(rs: &Value) -> (&str, &str) {
+        (rs["metadata"]["creationTimestamp"].str(), rs.name())
+    }
+    sets.sort_by(|a, b| key(a).cmp(&key(b)));
 }
 
 impl DeploymentController {
@@ -144,8 +147,8 @@ impl DeploymentController {
     }
 
     fn enqueue_matching(&self, rs: &Value) {
-        for deployment in self.deployments.selecting(rs) {
-            self.queue.add(ObjectKey::of(&deployment));
+        for key in self.deployments.keys_selecting(rs) {
+            self.queue.add(key);
         }
     }
 
@@ -173,9 +176,9 @@ impl DeploymentController {
         if selector.is_everything() {
             return Ok(());
         }
-        let candidates = self.replicasets.owned_or_orphaned(&deployment);
-        let refs = RefManager::new(&self.client, &REPLICASETS, &DEPLOYMENTS, |_, _| {});
-        let sets = refs.claim(candidates, &deployment, &selector).await?;
+        let candidates = self.replicasets.claimable(&deployment, &selector);
+        let mut sets = self.refs.claim(candidates, &deployment, &selector).await?;
+        by_age(&mut sets);
         if deployment.is_deleting() {
             let rollout = self.split(deployment, &sets, false).await?;
             return self.write_status(&rollout, progress::status(&rollout, self.context.now())).await;
@@ -247,9 +250,11 @@ impl DeploymentController {
     /// Deletes the oldest empty ReplicaSets beyond the history limit.
     async fn clean_up(&self, rollout: &Rollout) -> Result<(), ApiError> {
         let Some(limit) = rollout.deployment["spec"]["revisionHistoryLimit"].as_i64() else { return Ok(()) };
-        let mut sets: Vec<Value> = rollout.old.iter().filter(|rs| !rs.is_deleting()).cloned().collect();
+        let mut sets: Vec<&Value> = rollout.old.iter().filter(|rs| !rs.is_deleting()).collect();
         let surplus = sets.len().saturating_sub(usize::try_from(limit).unwrap_or(0));
-        sets.sort_by_key(history::revision_of);
+        if surplus > 0 {
+            sets.sort_by_key(|rs| history::revision_of(rs));
+        }
         for rs in sets.iter().take(surplus) {
             let is_spent = rs["status"]["replicas"].int() == 0
                 && replicas(rs) == 0

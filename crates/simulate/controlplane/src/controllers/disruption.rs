@@ -4,11 +4,13 @@
 use super::ControllerContext;
 use super::start::ControllerRunner;
 use crate::constants::{DISRUPTED_POD_TIMEOUT, STALE_DISRUPTION_TIMEOUT};
+use crate::indexes::controller;
 use crate::kinds::{BUDGETS, DEPLOYMENTS, PODS, REPLICASETS, STATEFULSETS};
 use crate::machinery::{
     ApiError, Client, Lister, Notification, ObjectKey, WorkQueue, is_pod_ready, is_pod_terminal,
 };
 use object::{ObjectExt, Selector, Time, Value, int_or_percent, value};
+use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
@@ -35,6 +37,7 @@ struct DisruptionController {
     queue: Rc<WorkQueue<ObjectKey>>,
     /// Pods whose condition `DisruptionTarget` may be stale.
     stale: Rc<WorkQueue<ObjectKey>>,
+    is_started: Cell<bool>,
 }
 
 pub(super) async fn run(context: ControllerContext) {
@@ -48,6 +51,7 @@ pub(super) async fn run(context: ControllerContext) {
         statefulsets: context.lister(&STATEFULSETS),
         queue: WorkQueue::new(&ctx, "disruption"),
         stale: WorkQueue::new(&ctx, "stale_pod_disruption"),
+        is_started: Cell::new(false),
         context,
     });
     let all = [
@@ -57,11 +61,13 @@ pub(super) async fn run(context: ControllerContext) {
         &controller.deployments,
         &controller.statefulsets,
     ];
-    ControllerRunner::of(&ctx, &controller)
+    let runner = ControllerRunner::of(&ctx, &controller)
         .on_event(&controller.pods, DisruptionController::pod_changed)
         .on_event(&controller.budgets, |controller, n| controller.queue.add(ObjectKey::of(n.object())))
         .wait_for_caches(all)
-        .await
+        .await;
+    controller.is_started.set(true);
+    runner
         .workers(&controller.queue, 1, DisruptionController::sync)
         .workers(&controller.stale, 1, DisruptionController::clear_stale)
         .run_forever()
@@ -77,21 +83,21 @@ struct PodCounts {
 impl DisruptionController {
     fn pod_changed(&self, notification: &Notification) {
         let pod = notification.object();
-        if let Some(budget) = self.budget_of(pod) {
-            self.queue.add(ObjectKey::of(&budget));
+        let matters = match notification {
+            _ if !self.context.has_fast_paths() => true,
+            Notification::Update(old, new) => counted_as(old) != counted_as(new),
+            // Every PDB is synced at startup.
+            Notification::Add(_) => self.is_started.get(),
+            Notification::Delete(_) => true,
+        };
+        if matters && let Some(budget) = self.budgets.keys_selecting(pod).into_iter().next() {
+            self.queue.add(budget);
         }
         if !matches!(notification, Notification::Delete(_))
             && let Some(wait) = self.stale_after(pod)
         {
             self.stale.add_after(ObjectKey::of(pod), wait);
         }
-    }
-
-    fn budget_of(&self, pod: &Value) -> Option<Value> {
-        self.budgets.list_in(pod.namespace()).into_iter().find(|budget| {
-            let selector = Selector::from_label_selector(&budget["spec"]["selector"]);
-            selector.is_ok_and(|selector| selector.matches(pod.labels()))
-        })
     }
 
     async fn sync(&self, key: ObjectKey) -> Result<(), ApiError> {
@@ -105,7 +111,7 @@ impl DisruptionController {
 
     async fn try_sync(&self, budget: &Value) -> Result<(), SyncError> {
         let selector = Selector::from_label_selector(&budget["spec"]["selector"])?;
-        let pods = self.pods.select(budget.namespace(), &selector);
+        let pods = self.pods.matching(budget.namespace(), &selector);
         let numbers = self.numbers(budget, &pods)?;
         let now = self.context.now();
         let (disrupted, recheck) = still_disrupted(budget, &pods, now);
@@ -140,7 +146,8 @@ impl DisruptionController {
     /// Adds up the sizes of the controllers of the pods; pods without one are not counted.
     fn expected_scale(&self, pods: &[Value]) -> Result<i64, SyncError> {
         let mut scales: BTreeMap<String, i64> = BTreeMap::new();
-        for pod in pods.iter().filter(|pod| pod.controller_of().is_some()) {
+        let siblings = pods.chunk_by(|a, b| controller(a) == controller(b));
+        for pod in siblings.map(|pods| &pods[0]).filter(|pod| !controller(pod).is_null()) {
             let owner =
                 self.scaled_owner(pod).ok_or_else(|| SyncError::NoController(pod.name().to_owned()))?;
             scales.insert(owner.uid().to_owned(), owner["spec"]["replicas"].as_i64().unwrap_or(1));
@@ -223,7 +230,7 @@ impl DisruptionController {
     fn stale_after(&self, pod: &Value) -> Option<Duration> {
         let condition = pod.condition("DisruptionTarget");
         let by_kubelet = condition["reason"] == "TerminationByKubelet";
-        if pod.is_deleting() || is_pod_terminal(pod) || condition["status"] != "True" || by_kubelet {
+        if condition["status"] != "True" || by_kubelet || pod.is_deleting() || is_pod_terminal(pod) {
             return None;
         }
         let since = Time::parse(condition["lastTransitionTime"].str()).ok()?;
@@ -252,12 +259,18 @@ impl DisruptionController {
     }
 }
 
-/// Returns the pods whose eviction was granted but that are not yet deleted, and when to recheck.
+/// Returns all that the status of a PDB takes from a pod.
+fn counted_as(pod: &Value) -> impl PartialEq {
+    (pod.uid(), pod.labels(), controller(pod), pod.is_deleting(), is_pod_ready(pod))
+}
+
+/// Returns the pods whose eviction was granted but that are not yet deleted, and when to recheck. `pods` are ordered by name.
 fn still_disrupted(budget: &Value, pods: &[Value], now: Time) -> (Value, Option<Duration>) {
     let mut kept = Value::map();
     let mut recheck: Option<Duration> = None;
-    for pod in pods.iter().filter(|pod| !pod.is_deleting()) {
-        let since = &budget["status"]["disruptedPods"][pod.name()];
+    for (name, since) in budget["status"]["disruptedPods"].entries() {
+        let at = pods.binary_search_by(|pod| pod.name().cmp(name.as_str()));
+        let Some(pod) = at.ok().map(|at| &pods[at]).filter(|pod| !pod.is_deleting()) else { continue };
         let Ok(granted) = Time::parse(since.str()) else { continue };
         let due = granted + DISRUPTED_POD_TIMEOUT;
         if due >= now {

@@ -1,16 +1,16 @@
 //! The endpoints controller, which keeps one legacy Endpoints object per Service (`pkg/controller/endpoint`).
 
 use super::ControllerContext;
-use super::endpointslice::{TriggerTimes, serving_ports};
+use super::endpointslice::{ServingPorts, TriggerTimes, endpoint_changed, has_texts, refers_to};
 use super::start::ControllerRunner;
 use crate::constants::{ENDPOINTS_MAX, WORKERS};
+use crate::hashed::Map;
 use crate::kinds::{ENDPOINTS, PODS, SERVICES};
 use crate::machinery::{
     ApiError, Client, DeleteOptions, Lister, Notification, ObjectKey, WorkQueue, is_pod_ready,
     is_pod_terminal,
 };
-use object::{ObjectExt, Selector, Text, Time, Value, value};
-use std::collections::BTreeMap;
+use object::{ObjectExt, Selector, Time, Value, value};
 use std::rc::Rc;
 
 const MANAGED_BY: &str = "endpoints.kubernetes.io/managed-by";
@@ -19,6 +19,7 @@ const TRIGGER: &str = "endpoints.kubernetes.io/last-change-trigger-time";
 const OVER_CAPACITY: &str = "endpoints.kubernetes.io/over-capacity";
 
 struct EndpointsController {
+    context: ControllerContext,
     client: Rc<Client>,
     services: Lister,
     pods: Lister,
@@ -36,15 +37,11 @@ pub(super) async fn run(context: ControllerContext) {
         endpoints: context.lister(&ENDPOINTS),
         queue: WorkQueue::new(&ctx, "endpoint"),
         triggers: TriggerTimes::default(),
+        context,
     });
     ControllerRunner::of(&ctx, &controller)
         .on_event(&controller.services, |controller, n| controller.queue.add(ObjectKey::of(n.object())))
-        .on_event(&controller.pods, |controller, notification| {
-            if let Notification::Update(old, _) = notification {
-                controller.enqueue_services_of(old);
-            }
-            controller.enqueue_services_of(notification.object());
-        })
+        .on_related_event(&controller.pods, EndpointsController::pod_changed)
         .on_event(&controller.endpoints, |controller, notification| {
             if matches!(notification, Notification::Delete(_)) {
                 controller.queue.add(ObjectKey::of(notification.object()));
@@ -58,12 +55,26 @@ pub(super) async fn run(context: ControllerContext) {
 }
 
 impl EndpointsController {
-    fn enqueue_services_of(&self, pod: &Value) {
-        for service in self.services.list_in(pod.namespace()) {
-            let selector = &service["spec"]["selector"];
-            if !selector.is_empty() && Selector::from_map(selector).matches(pod.labels()) {
-                self.queue.add(ObjectKey::of(&service));
+    fn pod_changed(&self, notification: &Notification) {
+        let new = notification.object();
+        let old = if let Notification::Update(old, _) = notification { old } else { new };
+        if self.services.is_empty() {
+            return;
+        }
+        let is_relabelled = old.labels() != new.labels();
+        if self.context.has_fast_paths() {
+            let (old_ip, new_ip) = (&old["status"]["podIP"], &new["status"]["podIP"]);
+            let is_same = matches!(notification, Notification::Update(..))
+                && !is_relabelled
+                && old_ip == new_ip
+                && old.uid() == new.uid()
+                && !endpoint_changed(old, new);
+            if is_same || old_ip.is_empty() && new_ip.is_empty() {
+                return;
             }
+        }
+        for pod in [old].into_iter().chain(is_relabelled.then_some(new)) {
+            self.services.keys_selecting(pod).into_iter().for_each(|key| self.queue.add(key));
         }
     }
 
@@ -83,36 +94,43 @@ impl EndpointsController {
         if service["spec"]["type"] == "ExternalName" || selector.is_empty() {
             return Ok(());
         }
-        let pods = self.pods.select(&key.namespace, &Selector::from_map(selector));
+        let pods = self.pods.matching(&key.namespace, &Selector::from_map(selector));
         let trigger = self.triggers.note(&key, &service, &pods);
         let held = self.endpoints.get_key(&key);
-        let wanted = wanted(&service, &pods, held.as_ref(), trigger);
-        let Some(held) = held else {
+        let (subsets, is_cut) =
+            subsets(&service, &pods, held.as_ref().map_or(&[], |held| held["subsets"].items()));
+        let (subsets, labels) = (Value::from((!subsets.is_empty()).then_some(subsets)), labels(&service));
+        if held.as_ref().is_some_and(|held| held["subsets"] == subsets && *held.labels() == labels) {
+            return Ok(());
+        }
+        let exists = held.is_some();
+        let mut wanted = held.unwrap_or_else(|| {
+            let metadata = value!({"name": service.name(), "namespace": service.namespace()});
+            value!({"apiVersion": "v1", "kind": "Endpoints", "metadata": metadata})
+        });
+        wanted.set(&["metadata", "labels"], labels);
+        wanted.set_or_omit(&["subsets"], subsets);
+        annotate(&mut wanted, trigger, is_cut);
+        if !exists {
             return match self.client.create(&ENDPOINTS, &wanted).await {
                 Err(error) if !error.is_namespace_terminating() => Err(error),
                 _ => Ok(()),
             };
-        };
-        if held["subsets"] == wanted["subsets"] && held.labels() == wanted.labels() {
-            return Ok(());
         }
         self.client.update(&ENDPOINTS, &wanted).await.map(drop)
     }
 }
 
-/// Builds the desired Endpoints object of a Service.
-fn wanted(service: &Value, pods: &[Value], held: Option<&Value>, trigger: Option<Time>) -> Value {
-    let (subsets, is_cut) = subsets(service, pods);
-    let mut endpoints = held.cloned().unwrap_or_else(|| {
-        let metadata = value!({"name": service.name(), "namespace": service.namespace()});
-        value!({"apiVersion": "v1", "kind": "Endpoints", "metadata": metadata})
-    });
+fn labels(service: &Value) -> Value {
     let mut labels = service.labels().clone();
     labels.set(&[MANAGED_BY], "endpoint-controller");
     if matches!(service["spec"]["clusterIP"].str(), "" | "None") {
         labels.set(&[HEADLESS], "");
     }
-    endpoints.set(&["metadata", "labels"], labels);
+    labels
+}
+
+fn annotate(endpoints: &mut Value, trigger: Option<Time>, is_cut: bool) {
     let trigger = trigger.map(Time::rfc3339_nanos);
     for (name, text) in [(TRIGGER, trigger), (OVER_CAPACITY, is_cut.then(|| "truncated".to_owned()))] {
         endpoints.set_or_omit(&["metadata", "annotations", name], text);
@@ -120,64 +138,73 @@ fn wanted(service: &Value, pods: &[Value], held: Option<&Value>, trigger: Option
     if endpoints["metadata"]["annotations"].is_empty() {
         endpoints.remove(&["metadata", "annotations"]);
     }
-    endpoints.set_or_omit(&["subsets"], subsets);
-    endpoints
 }
 
-/// Pods by IP address and UID, which together identify an address.
-type Addresses<'a> = BTreeMap<(Text, Text), &'a Value>;
-
-/// Groups addresses by their ports (`RepackSubsets`). Also returns whether the list was truncated.
-fn subsets(service: &Value, pods: &[Value]) -> (Vec<Value>, bool) {
+/// Groups addresses by their ports (`RepackSubsets`), reusing those of the `held` subsets. Also returns whether the list was
+/// truncated.
+fn subsets(service: &Value, pods: &[Value], held: &[Value]) -> (Vec<Value>, bool) {
     let publishes = service["spec"]["publishNotReadyAddresses"].bool();
     let counts = |pod: &&Value| {
         let is_up = !is_pod_terminal(pod) && (publishes || !pod.is_deleting());
         is_up && !pod["status"]["podIP"].is_empty()
     };
-    let serving: Vec<&Value> = pods.iter().filter(counts).collect();
-    // By port: its addresses, each with whether it is ready. Ports with the same addresses share a subset.
-    let mut by_port: BTreeMap<String, (Value, Addresses<'_>)> = BTreeMap::new();
-    for pod in serving.iter().take(ENDPOINTS_MAX) {
-        let ports = serving_ports(pod, service);
-        let none = [Value::Null];
-        let is_portless = service["spec"]["ports"].is_empty() && service["spec"]["clusterIP"] == "None";
-        let ports = if is_portless { &none[..] } else { ports.items() };
-        for port in ports {
-            let entry = by_port
-                .entry(object::json::to_string(port))
-                .or_insert_with(|| (port.clone(), BTreeMap::new()));
-            entry.1.insert((pod["status"]["podIP"].str().into(), pod.uid().into()), pod);
+    let mut serving: Vec<&Value> = pods.iter().filter(counts).collect();
+    let is_cut = serving.len() > ENDPOINTS_MAX;
+    serving.truncate(ENDPOINTS_MAX);
+    serving.sort_by_cached_key(|pod| (pod["status"]["podIP"].str(), pod.uid()));
+    // Each port with the positions of its pods. Ports with the same pods share a subset.
+    let mut by_port: Vec<(Value, Vec<usize>)> = Vec::new();
+    let (mut ports, none) = (ServingPorts::new(service), [Value::Null]);
+    let is_portless = service["spec"]["ports"].is_empty() && service["spec"]["clusterIP"] == "None";
+    for (at, pod) in serving.iter().enumerate() {
+        for port in if is_portless { &none[..] } else { ports.of(pod).items() } {
+            match by_port.iter_mut().find(|(known, _)| known == port) {
+                Some((_, members)) if members.last() == Some(&at) => {}
+                Some((_, members)) => members.push(at),
+                None => by_port.push((port.clone(), vec![at])),
+            }
         }
     }
-    let mut subsets: Vec<(Vec<(Text, Text)>, Value)> = Vec::new();
-    for (port, addresses) in by_port.into_values() {
-        let keys: Vec<_> = addresses.keys().cloned().collect();
-        let known = subsets.iter_mut().find(|(known, _)| *known == keys);
-        if let Some((_, subset)) = known {
+    by_port.sort_by_cached_key(|(port, _)| object::json::to_string(port));
+    const LISTS: [(&str, bool); 2] = [("addresses", true), ("notReadyAddresses", false)];
+    let held = held.iter().flat_map(|subset| LISTS.iter().flat_map(|(list, _)| subset[*list].items()));
+    let held: Map<&str, &Value> = held.map(|address| (address["targetRef"]["uid"].str(), address)).collect();
+    let mut subsets: Vec<(Vec<usize>, Value)> = Vec::new();
+    for (port, members) in by_port {
+        if let Some((_, subset)) = subsets.iter_mut().find(|(known, _)| *known == members) {
             subset.push(&["ports"], port);
             continue;
         }
         let mut subset = Value::map();
-        for pod in addresses.into_values() {
-            let list = if publishes || is_pod_ready(pod) { "addresses" } else { "notReadyAddresses" };
-            subset.push(&[list], address(pod, service));
+        for (list, is_ready) in LISTS {
+            let pods = members
+                .iter()
+                .map(|at| serving[*at])
+                .filter(|pod| (publishes || is_pod_ready(pod)) == is_ready);
+            let addresses: Value =
+                pods.map(|pod| address(pod, service, held.get(pod.uid()).copied())).collect();
+            subset.set_or_omit(&[list], addresses);
         }
         if !port.is_null() {
             subset.push(&["ports"], port);
         }
-        subsets.push((keys, subset));
+        subsets.push((members, subset));
     }
-    (subsets.into_iter().map(|(_, subset)| subset).collect(), serving.len() > ENDPOINTS_MAX)
+    (subsets.into_iter().map(|(_, subset)| subset).collect(), is_cut)
 }
 
-fn address(pod: &Value, service: &Value) -> Value {
+fn address(pod: &Value, service: &Value, held: Option<&Value>) -> Value {
+    let spec = &pod["spec"];
+    let hostname = if spec["subdomain"] == service.name() { spec["hostname"].str() } else { "" };
+    let texts = [("ip", pod["status"]["podIP"].str()), ("nodeName", pod.node_name()), ("hostname", hostname)];
+    if let Some(held) = held.filter(|held| has_texts(held, &texts, 1) && refers_to(&held["targetRef"], pod)) {
+        return held.clone();
+    }
     let mut address = value!({
-        "ip": &pod["status"]["podIP"],
         "targetRef": {"kind": "Pod", "namespace": pod.namespace(), "name": pod.name(), "uid": pod.uid()},
     });
-    address.set_or_omit(&["nodeName"], &pod["spec"]["nodeName"]);
-    if pod["spec"]["subdomain"] == service.name() {
-        address.set_or_omit(&["hostname"], &pod["spec"]["hostname"]);
+    for (field, text) in texts {
+        address.set_or_omit(&[field], text);
     }
     address
 }
@@ -200,7 +227,7 @@ mod tests {
             "spec": {"clusterIP": "10.0.0.1", "ports": [{"port": 80, "targetPort": "web"}, {"port": 9090}]},
         });
         let pods = [pod("a", "1", "True", 80), pod("b", "2", "False", 80), pod("c", "3", "True", 8080)];
-        let (subsets, is_cut) = subsets(&service, &pods);
+        let (subsets, is_cut) = subsets(&service, &pods, &[]);
         let ips = |subset: &Value, list: &str| {
             subset[list]
                 .items()

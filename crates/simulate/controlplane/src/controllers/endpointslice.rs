@@ -8,6 +8,7 @@ use super::start::ControllerRunner;
 use crate::constants::{
     ENDPOINTSLICE_BACKOFF_MAX, ENDPOINTSLICE_BACKOFF_MIN, ENDPOINTSLICE_RETRIES_MAX, WORKERS,
 };
+use crate::indexes::Grouping;
 use crate::kinds::{ENDPOINTSLICES, NODES, PODS, SERVICES};
 use crate::machinery::{ApiError, Client, DeleteOptions, Lister, Notification, ObjectKey, WorkQueue};
 use object::{ObjectExt, Selector, Value};
@@ -15,13 +16,25 @@ use reconcile::SliceChanges;
 use std::rc::Rc;
 use tracker::SliceTracker;
 
-pub(super) use reconcile::serving_ports;
+pub(super) use reconcile::{ServingPorts, endpoint_changed, has_texts, refers_to};
 pub(super) use tracker::TriggerTimes;
 
 /// The value of the managed-by label on this controller's slices.
 const MANAGED_BY: &str = "endpointslice-controller.k8s.io";
 const SERVICE_LABEL: &str = "kubernetes.io/service-name";
 const MANAGER_LABEL: &str = "endpointslice.kubernetes.io/managed-by";
+const ZONE: &str = "topology.kubernetes.io/zone";
+
+/// This controller's slices by the namespace and name of their Service.
+struct ByService;
+
+impl Grouping for ByService {
+    fn group_of(slice: &Value) -> Option<impl AsRef<str>> {
+        let service =
+            slice.label(SERVICE_LABEL).filter(|_| slice.label(MANAGER_LABEL) == Some(MANAGED_BY))?;
+        Some([slice.namespace(), service].join("/"))
+    }
+}
 
 #[derive(Debug, thiserror::Error)]
 enum SyncError {
@@ -63,9 +76,9 @@ pub(super) async fn run(context: ControllerContext) {
     let awaited = if controller.context.has_bug("k8s-94086") { 2 } else { listers.len() };
     ControllerRunner::of(&ctx, &controller)
         .on_event(&controller.services, |controller, n| controller.queue.add(ObjectKey::of(n.object())))
-        .on_event(&controller.pods, EndpointSliceController::pod_changed)
+        .on_related_event(&controller.pods, EndpointSliceController::pod_changed)
         .on_event(&controller.slices, EndpointSliceController::slice_changed)
-        .on_event(&controller.nodes, EndpointSliceController::node_changed)
+        .on_related_event(&controller.nodes, EndpointSliceController::node_changed)
         .wait_for_caches(listers.into_iter().take(awaited))
         .await;
     for _ in 0..WORKERS {
@@ -93,6 +106,9 @@ impl EndpointSliceController {
     // ----- handlers -----
 
     fn pod_changed(&self, notification: &Notification) {
+        if self.services.is_empty() {
+            return;
+        }
         match notification {
             Notification::Update(old, new) => {
                 let labels_changed = old.labels() != new.labels();
@@ -100,7 +116,7 @@ impl EndpointSliceController {
                     return;
                 }
                 self.enqueue_services_of(new);
-                if labels_changed {
+                if labels_changed || new["status"]["podIP"].is_empty() {
                     self.enqueue_services_of(old);
                 }
             }
@@ -109,11 +125,12 @@ impl EndpointSliceController {
     }
 
     fn enqueue_services_of(&self, pod: &Value) {
-        for service in self.services.list_in(pod.namespace()) {
-            let selector = &service["spec"]["selector"];
-            if !selector.is_empty() && Selector::from_map(selector).matches(pod.labels()) {
-                self.queue.add(ObjectKey::of(&service));
-            }
+        // A pod without an IP address is in no slice.
+        if self.context.has_fast_paths() && pod["status"]["podIP"].is_empty() {
+            return;
+        }
+        for key in self.services.keys_selecting(pod) {
+            self.queue.add(key);
         }
     }
 
@@ -137,13 +154,12 @@ impl EndpointSliceController {
 
     /// Endpoints contain the zone of their node.
     fn node_changed(&self, notification: &Notification) {
-        let zone = |node: &Value| node.label("topology.kubernetes.io/zone").map(str::to_owned);
         let node = notification.object();
         let matters = match notification {
-            Notification::Update(old, new) => zone(old) != zone(new),
+            Notification::Update(old, new) => old.label(ZONE) != new.label(ZONE),
             Notification::Add(_) | Notification::Delete(_) => true,
         };
-        if matters {
+        if matters && !self.services.is_empty() {
             for pod in self.pods.on_node(node.name()) {
                 self.enqueue_services_of(&pod);
             }
@@ -162,19 +178,15 @@ impl EndpointSliceController {
         if service["spec"]["type"] == "ExternalName" || selector.is_empty() {
             return Ok(());
         }
-        let pods = self.pods.select(&key.namespace, &Selector::from_map(selector));
-        let mut slices = self.slices.select(
-            &key.namespace,
-            &Selector::from_map(&object::value!({SERVICE_LABEL: &key.name, MANAGER_LABEL: MANAGED_BY})),
-        );
-        slices.retain(|slice| !slice.is_deleting());
+        let pods = self.pods.matching(&key.namespace, &Selector::from_map(selector));
+        let slices = self.slices.grouped::<ByService>(&key.to_string());
+        let slices: Vec<Value> = slices.values().filter(|slice| !slice.is_deleting()).cloned().collect();
         if self.tracker.is_stale(key, &slices) && !self.context.has_bug("k8s-93374") {
             return Err(SyncError::Stale);
         }
         let trigger = self.triggers.note(key, &service, &pods);
-        let zone = |node: &str| {
-            self.nodes.get("", node).and_then(|n| n.label("topology.kubernetes.io/zone").map(str::to_owned))
-        };
+        let zone =
+            |node: &str| self.nodes.get("", node).map_or(Value::Null, |node| node.labels()[ZONE].clone());
         let plan = reconcile::plan(&service, &pods, &slices, trigger, &zone);
         self.carry_out(key, plan).await
     }

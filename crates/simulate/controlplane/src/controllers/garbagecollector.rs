@@ -122,12 +122,23 @@ fn watch_definitions(context: &ControllerContext, changes: &UnboundedSender<Grap
 fn watch(context: &ControllerContext, resource: &Resource, changes: &UnboundedSender<GraphEvent>) -> Lister {
     let lister = context.lister(&resource.group_version_resource());
     let (api_version, kind) = (Text::from(resource.api_version()), resource.kind.clone());
-    let changes = changes.clone();
+    let (changes, has_fast_paths) = (changes.clone(), context.has_fast_paths());
     lister.informer().handle(move |notification| {
+        if has_fast_paths && leaves_graph_unchanged(notification) {
+            return;
+        }
         let sent = changes.send(GraphEvent::of(&api_version, &kind, notification));
         assert!(sent.is_ok(), "the garbage collector's graph is too far behind");
     });
     lister
+}
+
+fn leaves_graph_unchanged(notification: &Notification) -> bool {
+    let Notification::Update(old, new) = notification else { return false };
+    let (old, new) = (&old["metadata"], &new["metadata"]);
+    ["uid", "ownerReferences", "deletionTimestamp", "finalizers"]
+        .iter()
+        .all(|field| old[*field] == new[*field])
 }
 
 impl GarbageCollector {

@@ -13,7 +13,7 @@ mod state;
 mod sync;
 mod track;
 
-use super::start::ControllerRunner;
+use super::start::{ControllerRunner, concerns_only_others};
 use super::{ControllerContext, PodControl, RefManager};
 use crate::constants::{JOB_API_BACKOFF_MAX, JOB_API_BACKOFF_MIN, JOB_SYNC_BATCH_PERIOD, WORKERS};
 use crate::kinds::{JOBS, PODS};
@@ -139,6 +139,9 @@ impl JobController {
     }
 
     fn pod_changed(&self, notification: &Notification) {
+        if concerns_only_others(notification, "Job") && !notification.object().has_finalizer(FINALIZER) {
+            return;
+        }
         match notification {
             // After a restart, a pod may already be terminating when it is first observed.
             Notification::Add(pod) if pod.is_deleting() => self.pod_deleted(pod, false),
@@ -208,8 +211,8 @@ impl JobController {
     }
 
     fn enqueue_matching(&self, pod: &Value) {
-        for job in self.jobs.selecting(pod) {
-            self.enqueue_batched(&job);
+        for key in self.jobs.keys_selecting(pod) {
+            self.queue.add_after(key, JOB_SYNC_BATCH_PERIOD);
         }
     }
 

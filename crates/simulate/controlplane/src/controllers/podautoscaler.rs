@@ -203,7 +203,7 @@ impl Autoscaler {
             return Err(RecommendError::MissingSelector);
         }
         let selector = Selector::parse(text)?;
-        let pods = self.pods.select(autoscaler.namespace(), &selector);
+        let pods = self.pods.matching(autoscaler.namespace(), &selector);
         let (world, now) = (self.context.sim().world::<crate::World>(), self.context.now());
         let source = metrics::MetricInputs {
             pods: &pods,

@@ -6,20 +6,26 @@
 
 mod rank;
 mod status;
+mod tally;
 
 use super::start::ControllerRunner;
 use super::{ControllerContext, PodControl, RefManager, pod_from_template};
 use crate::constants::{REPLICASET_BURST, WORKERS};
+use crate::hashed::Map;
+use crate::indexes::controller;
 use crate::kinds::{PODS, REPLICASETS, REPLICATIONCONTROLLERS};
 use crate::machinery::{
     ApiError, Client, ConsistencyError, ConsistencyStore, Expectations, Lister, Notification, ObjectKey,
-    WorkQueue, selector_of, slow_start,
+    WorkQueue, is_pod_ready, selector_of, slow_start,
 };
 use futures_util::future::join_all;
 use object::{GroupVersionResource, ObjectExt, Value};
-use std::cmp::Ordering;
+use sim::Instant;
+use status::PodCounts;
+use std::cell::RefCell;
 use std::rc::Rc;
 use std::sync::LazyLock;
+use tally::Tallies;
 
 /// Why a sync failed. The key is requeued with backoff.
 #[derive(Debug, thiserror::Error)]
@@ -64,6 +70,10 @@ struct ReplicaSetController {
     queue: Rc<WorkQueue<ObjectKey>>,
     expectations: Rc<Expectations>,
     consistency: Rc<ConsistencyStore>,
+    /// Whether the status has `terminatingReplicas`.
+    tells_terminating: bool,
+    /// Since when each status that is not written yet has been out of date.
+    postponed: RefCell<Map<ObjectKey, Instant>>,
 }
 
 /// Runs the controller of ReplicaSets.
@@ -90,6 +100,9 @@ async fn run_for(context: ControllerContext, kind: ReplicaKind) {
         queue: WorkQueue::new(&ctx, kind.queue),
         expectations: Rc::new(context.expectations()),
         consistency,
+        tells_terminating: kind.name == REPLICA_SET.name
+            && context.gates.enabled("DeploymentReplicaSetTerminatingReplicas"),
+        postponed: RefCell::default(),
         replicasets,
         pods,
         context,
@@ -98,7 +111,7 @@ async fn run_for(context: ControllerContext, kind: ReplicaKind) {
     let pods = (!controller.context.has_bug("k8s-10147")).then_some(&controller.pods);
     ControllerRunner::of(&ctx, &controller)
         .on_event(&controller.replicasets, ReplicaSetController::replicaset_changed)
-        .on_event(&controller.pods, ReplicaSetController::pod_changed)
+        .on_related_event(&controller.pods, ReplicaSetController::pod_changed)
         .wait_for_caches([&controller.replicasets].into_iter().chain(pods))
         .await
         .workers(&controller.queue, WORKERS, ReplicaSetController::sync)
@@ -134,6 +147,9 @@ impl ReplicaSetController {
     }
 
     fn pod_changed(&self, notification: &Notification) {
+        if self.replicasets.is_empty() {
+            return;
+        }
         match notification {
             // After a restart, a pod may already be terminating when it is first observed.
             Notification::Add(pod) if pod.is_deleting() => self.pod_deleted(pod),
@@ -151,7 +167,7 @@ impl ReplicaSetController {
     }
 
     fn pod_updated(&self, old: &Value, new: &Value) {
-        if old.revision() == new.revision() {
+        if old["metadata"]["resourceVersion"] == new["metadata"]["resourceVersion"] {
             return;
         }
         if new.is_deleting() {
@@ -161,20 +177,19 @@ impl ReplicaSetController {
             }
             return;
         }
-        let owner_changed = old.controller_of() != new.controller_of();
+        let owner_changed =
+            !controller(old).same(controller(new)) && old.controller_of() != new.controller_of();
         if owner_changed && let Some(key) = self.owner_key(old) {
             self.queue.add(key);
         }
-        if new.controller_of().is_some() {
-            if let Some(key) = self.owner_key(new) {
-                self.queue.add(key.clone());
-                let became_ready =
-                    !crate::machinery::is_pod_ready(old) && crate::machinery::is_pod_ready(new);
-                let wait_s =
-                    self.replicasets.get_key(&key).map_or(0, |rs| rs["spec"]["minReadySeconds"].int());
-                if became_ready && wait_s > 0 {
+        if !controller(new).is_null() {
+            if let Some(rs) = self.replicasets.controller_of(new, self.kind.name) {
+                self.queue.add(ObjectKey::of(&rs));
+                let wait_s = rs["spec"]["minReadySeconds"].int();
+                if wait_s > 0 && !is_pod_ready(old) && is_pod_ready(new) {
                     // One extra second, because the compared timestamps have no fractions.
-                    self.queue.add_after(key, std::time::Duration::from_secs(wait_s.unsigned_abs() + 1));
+                    let wait = std::time::Duration::from_secs(wait_s.unsigned_abs() + 1);
+                    self.queue.add_after(ObjectKey::of(&rs), wait);
                 }
             }
         } else if owner_changed || old.labels() != new.labels() {
@@ -194,8 +209,8 @@ impl ReplicaSetController {
     }
 
     fn enqueue_matching(&self, pod: &Value) {
-        for rs in self.replicasets.selecting(pod) {
-            self.queue.add(ObjectKey::of(&rs));
+        for key in self.replicasets.keys_selecting(pod) {
+            self.queue.add(key);
         }
     }
 
@@ -209,26 +224,35 @@ impl ReplicaSetController {
         let Some(rs) = self.replicasets.get_key(&key) else {
             self.expectations.forget(&key);
             self.consistency.clear(&key, "");
+            self.postponed.borrow_mut().swap_remove(&key);
             return Ok(());
         };
-        let needs_sync = self.expectations.satisfied(&key, self.context.sim().now());
+        let may_act = self.expectations.satisfied(&key, self.context.sim().now()) && !rs.is_deleting();
         let selector = selector_of(&rs)?;
-        let candidates = self.pods.owned_or_orphaned(&rs);
-        let terminating = candidates
-            .iter()
-            .filter(|pod| status::is_terminating(pod) && selector.matches(pod.labels()))
-            .count();
-        let pods = self.refs.claim_active_pods(candidates, &rs, &selector).await?;
-        let managed = if needs_sync && !rs.is_deleting() {
-            self.manage_replicas(&key, &rs, &pods).await
-        } else {
+        let wanted = usize::try_from(rs["spec"]["replicas"].as_i64().unwrap_or(1)).unwrap_or(0);
+        // The pods themselves are needed only to adopt, release or delete some.
+        let tallied = self.pods.index::<Tallies>().borrow().counts(&rs, &selector).filter(|counts| {
+            !(may_act && counts.active > wanted) && self.pods.orphans(rs.namespace(), &selector).is_empty()
+        });
+        let (mut pods, mut terminating) = (Vec::new(), 0);
+        if tallied.is_none() {
+            let candidates = self.pods.claimable(&rs, &selector);
+            let is_leaving = |pod: &&Value| status::is_terminating(pod) && selector.matches(pod.labels());
+            terminating = candidates.iter().filter(is_leaving).count();
+            pods = self.refs.claim_active_pods(candidates, &rs, &selector).await?;
+        }
+        let active = tallied.map_or(pods.len(), |counts| counts.active);
+        let change = active.abs_diff(wanted).min(REPLICASET_BURST);
+        let managed = if !may_act || change == 0 {
             Ok(())
+        } else if active < wanted {
+            self.create_pods(&key, &rs, change).await
+        } else {
+            self.delete_pods(&key, &rs, &pods, change).await
         };
         let now = self.context.now();
-        let tells_terminating = self.kind.name == REPLICA_SET.name
-            && self.context.gates.enabled("DeploymentReplicaSetTerminatingReplicas");
-        let terminating = tells_terminating.then_some(terminating);
-        let fresh = status::compute(&rs, &pods, terminating, managed.as_ref().err(), now);
+        let counts = tallied.unwrap_or_else(|| PodCounts::of(&rs, &pods, terminating, now));
+        let fresh = status::compute(&rs, counts, self.tells_terminating, managed.as_ref().err(), now);
         let updated = self.update_status(&key, &rs, fresh).await?;
         managed.map_err(|failure| failure.error)?;
         let wanted = updated["spec"]["replicas"].int();
@@ -240,22 +264,6 @@ impl ReplicaSetController {
             self.queue.add_after(key, std::time::Duration::from_secs(wait_s));
         }
         Ok(())
-    }
-
-    async fn manage_replicas(
-        &self,
-        key: &ObjectKey,
-        rs: &Value,
-        pods: &[Value],
-    ) -> Result<(), status::ReplicaFailure> {
-        let wanted = usize::try_from(rs["spec"]["replicas"].as_i64().unwrap_or(1)).unwrap_or(0);
-        match pods.len().cmp(&wanted) {
-            Ordering::Less => self.create_pods(key, rs, (wanted - pods.len()).min(REPLICASET_BURST)).await,
-            Ordering::Greater => {
-                self.delete_pods(key, rs, pods, (pods.len() - wanted).min(REPLICASET_BURST)).await
-            }
-            Ordering::Equal => Ok(()),
-        }
     }
 
     async fn create_pods(
@@ -314,9 +322,25 @@ impl ReplicaSetController {
         siblings.iter().flat_map(|sibling| self.pods.controlled_by(sibling.uid())).collect()
     }
 
+    /// Requeues a ReplicaSet whose status has been out of date for less than `limit`, and returns whether it did.
+    fn postpone(&self, key: &ObjectKey, limit: std::time::Duration) -> bool {
+        let (now, mut postponed) = (self.context.sim().now(), self.postponed.borrow_mut());
+        let left = limit.saturating_sub(now.since(*postponed.entry(key.clone()).or_insert(now)));
+        if left.is_zero() {
+            postponed.swap_remove(key);
+        } else {
+            self.queue.add_after(key.clone(), left);
+        }
+        !left.is_zero()
+    }
+
     async fn update_status(&self, key: &ObjectKey, rs: &Value, fresh: Value) -> Result<Value, ApiError> {
         if rs["status"] == fresh && rs["status"]["observedGeneration"].int() == rs.generation() {
+            self.postponed.borrow_mut().swap_remove(key);
             return Ok(rs.clone());
+        }
+        if self.context.has_fast_paths() && self.postpone(key, status::may_wait(rs, &fresh)) {
+            return Ok(rs.clone().with(&["status"], fresh));
         }
         let mut next = rs.clone();
         for attempt in 0..2 {

@@ -15,6 +15,7 @@ use apiserver::quota::{amounts, counts};
 use object::{GroupResource, ObjectExt, Text, Value, value};
 use schema::Verb;
 use sim::sync::{Receiver, UnboundedSender, unbounded};
+use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
@@ -29,6 +30,7 @@ struct QuotaController {
     client: Rc<Client>,
     quotas: Lister,
     monitors: BTreeMap<GroupResource, Lister>,
+    ledgers: RefCell<BTreeMap<ObjectKey, usage::Ledger>>,
     queue: Rc<WorkQueue<ObjectKey>>,
     /// Quotas without a status come first, because they block admission.
     priority_queue: Rc<WorkQueue<ObjectKey>>,
@@ -43,6 +45,7 @@ pub(super) async fn run(context: ControllerContext) {
         client: context.client("resourcequota-controller"),
         quotas: context.lister(&QUOTAS),
         monitors,
+        ledgers: RefCell::default(),
         queue: WorkQueue::new(&ctx, "resourcequota_primary"),
         priority_queue: WorkQueue::new(&ctx, "resourcequota_priority"),
         context,
@@ -76,10 +79,16 @@ fn watch_quotable(
         }
         let lister = context.lister(&resource.group_version_resource());
         let (name, changes, context) = (resource.group_resource(), changes.clone(), context.clone());
-        let handled = name.clone();
+        let (handled, quotas) = (name.clone(), OnceCell::new());
         lister.informer().handle(move |notification| {
             let matters = match notification {
                 Notification::Add(_) => false,
+                // A quota that is added later is computed anyway.
+                _ if context.has_fast_paths()
+                    && quotas.get_or_init(|| context.lister(&QUOTAS)).is_empty() =>
+                {
+                    false
+                }
                 Notification::Update(old, new) => usage::may_fall(&handled, old, new, context.now()),
                 Notification::Delete(_) => true,
             };
@@ -129,10 +138,17 @@ impl QuotaController {
 
     /// Updates `status.hard` and `status.used` if they changed.
     async fn sync(&self, key: ObjectKey) -> Result<(), ApiError> {
-        let Some(quota) = self.quotas.get_key(&key) else { return Ok(()) };
+        let Some(quota) = self.quotas.get_key(&key) else {
+            self.ledgers.borrow_mut().remove(&key);
+            return Ok(());
+        };
         let (hard, status) = (&quota["spec"]["hard"], &quota["status"]);
         let mut used = amounts(&status["used"]);
-        used.extend(usage::compute(&quota, &self.monitors, self.context.now()));
+        used.extend(self.ledgers.borrow_mut().entry(key).or_default().compute(
+            &quota,
+            &self.monitors,
+            self.context.now(),
+        ));
         used.retain(|name, _| !hard[name.as_str()].is_null());
         let is_dirty = status["hard"].is_null()
             || status["used"].is_null()

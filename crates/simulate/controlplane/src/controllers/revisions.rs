@@ -3,7 +3,7 @@
 
 use crate::kinds::REVISIONS;
 use crate::machinery::{ApiError, Client, DeleteOptions};
-use object::{ObjectExt, Value, value};
+use object::{Key, ObjectExt, Value, value};
 
 /// Returns a revision's data: a patch that restores the owner's template.
 pub(super) fn data_of(owner: &Value) -> Value {
@@ -20,18 +20,19 @@ pub(super) fn restored(owner: &Value, revision: &Value) -> Value {
 /// Returns whether two revisions have the same data. Versions before 1.34 wrote unset fields as null; later
 /// ones omit them (kubernetes#134773).
 pub(super) fn is_same(a: &Value, b: &Value) -> bool {
-    a == b || without_nulls(a) == without_nulls(b)
-}
-
-fn without_nulls(value: &Value) -> Value {
-    match value {
-        Value::Map(map) => {
-            let set = map.iter().filter(|(_, field)| !field.is_null());
-            set.map(|(key, field)| (key.clone(), without_nulls(field))).collect()
+    let is_set = |(_, field): &(&Key, &Value)| !field.is_null();
+    a.same(b)
+        || match (a, b) {
+            (Value::Map(a), Value::Map(b)) => {
+                let (mut a, mut b) = (a.iter().filter(is_set), b.iter().filter(is_set));
+                a.all(|(key, field)| b.next().is_some_and(|other| key == other.0 && is_same(field, other.1)))
+                    && b.next().is_none()
+            }
+            (Value::List(a), Value::List(b)) => {
+                a.len() == b.len() && a.iter().zip(b.iter()).all(|(a, b)| is_same(a, b))
+            }
+            _ => false,
         }
-        Value::List(list) => list.iter().map(without_nulls).collect(),
-        other => other.clone(),
-    }
 }
 
 /// Returns the number of a revision.
@@ -42,10 +43,11 @@ pub(super) fn number_of(revision: &Value) -> i64 {
 /// Orders revisions by number, then by age, then by name.
 pub(super) fn sort(revisions: &mut [Value]) {
     revisions.sort_by(|a, b| {
-        let created = |revision: &Value| revision["metadata"]["creationTimestamp"].str().to_owned();
         number_of(a)
             .cmp(&number_of(b))
-            .then_with(|| created(a).cmp(&created(b)))
+            .then_with(|| {
+                a["metadata"]["creationTimestamp"].str().cmp(b["metadata"]["creationTimestamp"].str())
+            })
             .then_with(|| a.name().cmp(b.name()))
     });
 }

@@ -10,7 +10,7 @@ mod pods;
 mod rollout;
 mod status;
 
-use super::start::ControllerRunner;
+use super::start::{ControllerRunner, concerns_only_others};
 use super::{ControllerContext, PodControl, RefManager};
 use crate::constants::WORKERS;
 use crate::kinds::{CLAIMS, PODS, REVISIONS, STATEFULSETS};
@@ -70,7 +70,7 @@ pub(super) async fn run(context: ControllerContext) {
         context,
     });
     ControllerRunner::of(&ctx, &controller)
-        .on_event(&controller.pods, StatefulSetController::pod_changed)
+        .on_related_event(&controller.pods, StatefulSetController::pod_changed)
         .on_event(&controller.sets, |controller, n| controller.queue.add(ObjectKey::of(n.object())))
         .wait_for_caches([&controller.sets, &controller.pods, &controller.claims, &controller.revisions])
         .await
@@ -83,6 +83,9 @@ impl StatefulSetController {
     // ----- handlers -----
 
     fn pod_changed(&self, notification: &Notification) {
+        if self.sets.is_empty() || concerns_only_others(notification, "StatefulSet") {
+            return;
+        }
         match notification {
             Notification::Add(pod) if !pod.is_deleting() && pod.controller_of().is_none() => {
                 self.enqueue_matching(pod);
@@ -126,8 +129,8 @@ impl StatefulSetController {
     }
 
     fn enqueue_matching(&self, pod: &Value) {
-        for set in self.sets.selecting(pod) {
-            self.queue.add(ObjectKey::of(&set));
+        for key in self.sets.keys_selecting(pod) {
+            self.queue.add(key);
         }
     }
 
@@ -145,7 +148,7 @@ impl StatefulSetController {
         // A retry cannot fix an invalid selector.
         let Ok(selector) = Selector::from_label_selector(&set["spec"]["selector"]) else { return Ok(()) };
         self.adopt_revisions(&set, &selector).await?;
-        let candidates = self.pods.owned_or_orphaned(&set);
+        let candidates = self.pods.claimable(&set, &selector);
         let is_member = |pod: &Value| selector.matches(pod.labels()) && identity::is_member(&set, pod);
         let pods = self.refs.claim_if(candidates, &set, is_member).await?;
         let now = self.context.now();

@@ -1,136 +1,249 @@
 //! Inter-pod affinity (`interpodaffinity`).
 
-use super::cache::NodeInfo;
+use super::cache::SchedulerCache;
 use super::filter::Rejection;
-use object::{ObjectExt, Selector, Value};
-use std::collections::BTreeMap;
-
-/// A pod affinity term.
-#[derive(Clone)]
-pub(super) struct Term {
-    selector: Selector,
-    namespaces: Vec<String>,
-    every_namespace: bool,
-    pub(super) topology_key: String,
-}
-
-impl Term {
-    fn read(term: &Value, pod: &Value) -> Self {
-        let mut namespaces: Vec<String> =
-            term["namespaces"].items().iter().map(|n| n.str().to_owned()).collect();
-        let by_selector = &term["namespaceSelector"];
-        if namespaces.is_empty() && by_selector.is_null() {
-            namespaces.push(pod.namespace().to_owned());
-        }
-        Self {
-            selector: Selector::from_label_selector(&term["labelSelector"])
-                .unwrap_or_else(|_| Selector::nothing()),
-            namespaces,
-            // An empty selector matches every namespace; namespace labels are not evaluated.
-            every_namespace: by_selector.as_map().is_some_and(object::Map::is_empty),
-            topology_key: term["topologyKey"].str().to_owned(),
-        }
-    }
-
-    pub(super) fn matches(&self, pod: &Value) -> bool {
-        (self.every_namespace || self.namespaces.iter().any(|n| n == pod.namespace()))
-            && self.selector.matches(pod.labels())
-    }
-}
+use super::node::NodeId;
+use super::topology::{DomainCounts, Topology};
+use crate::by_labels::{BySelector, LabelSet};
+use crate::hashed::Map;
+use crate::indexes::text;
+use object::{ObjectExt, Selector, Text, Value};
+use std::rc::Rc;
 
 const REQUIRED: &str = "requiredDuringSchedulingIgnoredDuringExecution";
 const PREFERRED: &str = "preferredDuringSchedulingIgnoredDuringExecution";
+/// The weight of a required term of an existing pod (`hardPodAffinityWeight`).
+const HARD_WEIGHT: i64 = 1;
 
-pub(super) fn required(pod: &Value, kind: &str) -> Vec<Term> {
-    pod.at(&["spec", "affinity", kind, REQUIRED]).items().iter().map(|term| Term::read(term, pod)).collect()
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Effect {
+    /// Required affinity.
+    Joins,
+    /// Required anti-affinity.
+    Avoids,
+    /// Preferred affinity, or anti-affinity with a negative weight.
+    Prefers(i64),
 }
 
-pub(super) fn preferred(pod: &Value, kind: &str) -> Vec<(i64, Term)> {
-    let terms = pod.at(&["spec", "affinity", kind, PREFERRED]).items();
-    terms.iter().map(|term| (term["weight"].int(), Term::read(&term["podAffinityTerm"], pod))).collect()
+/// A pod affinity term.
+struct Term {
+    effect: Effect,
+    selector: Selector,
+    /// Without duplicates; only `None` if the term applies to every namespace.
+    namespaces: Vec<Option<Text>>,
+    topology_key: Text,
 }
 
-/// A topology's key and value.
-type Domain = (String, String);
+impl Term {
+    fn read(term: &Value, effect: Effect, pod: &Value) -> Self {
+        let mut namespaces: Vec<_> = term["namespaces"].items().iter().map(|name| Some(text(name))).collect();
+        namespaces.sort_unstable();
+        namespaces.dedup();
+        let by_selector = &term["namespaceSelector"];
+        // An empty selector matches every namespace; namespace labels are not evaluated.
+        if by_selector.as_map().is_some_and(object::Map::is_empty) {
+            namespaces = vec![None];
+        } else if namespaces.is_empty() && by_selector.is_null() {
+            namespaces.push(Some(text(&pod["metadata"]["namespace"])));
+        }
+        let selector = Selector::from_label_selector(&term["labelSelector"]);
+        Self {
+            effect,
+            selector: selector.unwrap_or_else(|_| Selector::nothing()),
+            namespaces,
+            topology_key: text(&term["topologyKey"]),
+        }
+    }
 
-fn domain(node: &NodeInfo, key: &str) -> Option<Domain> {
-    node.label(key).map(|value| (key.to_owned(), value.to_owned()))
+    fn matches(&self, namespace: &str, labels: &Value) -> bool {
+        self.namespaces.iter().any(|own| own.as_deref().is_none_or(|own| own == namespace))
+            && self.selector.matches(labels)
+    }
+
+    /// Visits the number of matching pods on each node.
+    fn each_count(&self, cache: &SchedulerCache, mut visit: impl FnMut(&LabelSet, NodeId, i64)) {
+        for namespace in &self.namespaces {
+            cache.each_count(namespace.as_deref(), &self.selector, |set, node, count| {
+                visit(set, node, count.all)
+            });
+        }
+    }
+
+    /// Returns the namespaces under which the term is indexed, with `*` for all.
+    fn scopes(&self) -> impl Iterator<Item = &str> {
+        self.namespaces.iter().map(|namespace| namespace.as_deref().unwrap_or("*"))
+    }
 }
 
-/// The required affinity and anti-affinity of a pod, counted over all nodes.
+fn terms(pod: &Value) -> Vec<Term> {
+    let mut terms = Vec::new();
+    for (kind, effect, sign) in [("podAffinity", Effect::Joins, 1), ("podAntiAffinity", Effect::Avoids, -1)] {
+        let of_kind = &pod["spec"]["affinity"][kind];
+        terms.extend(of_kind[REQUIRED].items().iter().map(|term| Term::read(term, effect, pod)));
+        terms.extend(of_kind[PREFERRED].items().iter().map(|term| {
+            Term::read(&term["podAffinityTerm"], Effect::Prefers(sign * term["weight"].int()), pod)
+        }));
+    }
+    terms
+}
+
+/// The terms of the pods on nodes, to be found by the pod that they match.
+#[derive(Default)]
+pub(super) struct PlacedTerms {
+    /// The terms and how many pods have them on each node, by their namespace and text.
+    groups: Map<Text, (Vec<Term>, Map<NodeId, i64>)>,
+    /// Each term as its group and its position there.
+    index: BySelector<(Text, usize)>,
+    /// The pod that was counted last and its group. The next one is often of the same workload.
+    last: (Value, Text),
+}
+
+impl PlacedTerms {
+    /// Adds the terms of a pod on a node, or removes them if `times` is negative.
+    pub(super) fn count(&mut self, pod: &Value, node: NodeId, times: i64) {
+        let affinity = &pod["spec"]["affinity"];
+        let (near, far) = (&affinity["podAffinity"], &affinity["podAntiAffinity"]);
+        if near.is_null() && far.is_null() {
+            return;
+        }
+        if self.last.0["spec"]["affinity"] != *affinity || self.last.0.namespace() != pod.namespace() {
+            self.last = (pod.clone(), format!("{} {near} {far}", pod.namespace()).into());
+        }
+        let name = &self.last.1;
+        let (terms, on_nodes) =
+            self.groups.entry(name.clone()).or_insert_with(|| (terms(pod), Map::default()));
+        let was_unused = on_nodes.is_empty();
+        let count = on_nodes.entry(node).or_default();
+        *count += times;
+        if *count == 0 {
+            on_nodes.swap_remove(&node);
+        }
+        for (at, term) in terms.iter().enumerate() {
+            for scope in term.scopes() {
+                if was_unused {
+                    self.index.insert(scope, &term.selector, &(name.clone(), at));
+                } else if on_nodes.is_empty() {
+                    self.index.remove(scope, &term.selector, &(name.clone(), at));
+                }
+            }
+        }
+        if on_nodes.is_empty() {
+            self.groups.swap_remove(name);
+        }
+    }
+
+    /// Returns the terms that match a pod, each with the number of its pods by node.
+    fn matching(&self, pod: &Value) -> impl Iterator<Item = (&Term, &Map<NodeId, i64>)> {
+        let found =
+            [pod.namespace(), "*"].into_iter().flat_map(|scope| self.index.matching(scope, pod.labels()));
+        found.map(|(name, at)| (&self.groups[name].0[*at], &self.groups[name].1))
+    }
+}
+
+/// The affinity of a pod and that of other pods to it, counted over all nodes.
+#[derive(Default)]
 pub(super) struct PodAffinity {
-    affinity: Vec<Term>,
-    anti_affinity: Vec<Term>,
-    wanted: BTreeMap<Domain, i64>,
-    repelled: BTreeMap<Domain, i64>,
+    joins: Vec<(Term, Rc<Topology>)>,
+    avoids: Vec<(Term, Rc<Topology>)>,
+    wanted: DomainCounts,
+    repelled: DomainCounts,
     /// The domains in which the anti-affinity of existing pods excludes this one.
-    refused: BTreeMap<Domain, i64>,
+    refused: DomainCounts,
     matches_itself: bool,
+    /// The weights of preferred affinity, of the pod's own terms and of those of the pods already there.
+    pub(super) weights: DomainCounts,
 }
 
 impl PodAffinity {
-    pub(super) fn new<'n>(pod: &Value, nodes: impl Iterator<Item = &'n NodeInfo>) -> Self {
-        let (affinity, anti_affinity) = (required(pod, "podAffinity"), required(pod, "podAntiAffinity"));
-        let matches_itself = affinity.iter().all(|term| term.matches(pod));
-        let mut counted = Self {
-            affinity,
-            anti_affinity,
-            wanted: BTreeMap::new(),
-            repelled: BTreeMap::new(),
-            refused: BTreeMap::new(),
-            matches_itself,
-        };
-        let has_terms = !counted.affinity.is_empty() || !counted.anti_affinity.is_empty();
-        for node in nodes {
-            for other in node.pods_for(has_terms) {
-                counted.count(pod, node, other);
+    pub(super) fn new(pod: &Value, cache: &SchedulerCache) -> Self {
+        let mut counted = Self::default();
+        for term in terms(pod) {
+            let topology = cache.topology(&term.topology_key);
+            match term.effect {
+                Effect::Joins => counted.joins.push((term, topology)),
+                Effect::Avoids => {
+                    term.each_count(cache, |_, node, count| counted.repelled.add(&topology, node, count));
+                    counted.avoids.push((term, topology));
+                }
+                Effect::Prefers(weight) => {
+                    term.each_count(cache, |_, node, count| {
+                        counted.weights.add(&topology, node, weight * count)
+                    });
+                }
             }
+        }
+        let Self { joins, wanted, .. } = &mut counted;
+        if let Some((first, _)) = joins.first() {
+            first.each_count(cache, |set, node, count| {
+                count_joined(joins, wanted, (set.namespace(), set.labels()), node, count);
+            });
+        }
+        counted.matches_itself = joins.iter().all(|(term, _)| term.matches(pod.namespace(), pod.labels()));
+        for (term, on_nodes) in cache.terms.matching(pod) {
+            let topology = cache.topology(&term.topology_key);
+            let (counts, weight) = match term.effect {
+                Effect::Joins => (&mut counted.weights, HARD_WEIGHT),
+                Effect::Avoids => (&mut counted.refused, 1),
+                Effect::Prefers(weight) => (&mut counted.weights, weight),
+            };
+            on_nodes.iter().for_each(|(node, count)| counts.add(&topology, *node, weight * count));
         }
         counted
     }
 
-    fn count(&mut self, pod: &Value, node: &NodeInfo, other: &Value) {
-        let note = |into: &mut BTreeMap<Domain, i64>, key: &str| {
-            if let Some(domain) = domain(node, key) {
-                *into.entry(domain).or_default() += 1;
-            }
-        };
-        // A pod matches the affinity only when it matches all its terms.
-        if !self.affinity.is_empty() && self.affinity.iter().all(|term| term.matches(other)) {
-            for term in &self.affinity {
-                note(&mut self.wanted, &term.topology_key);
-            }
+    /// Changes the required terms' counts as if `other` were added to a node, or removed if `times` is negative.
+    pub(super) fn suppose(
+        &mut self,
+        pod: &Value,
+        cache: &SchedulerCache,
+        other: &Value,
+        node: NodeId,
+        times: i64,
+    ) {
+        count_joined(&self.joins, &mut self.wanted, (other.namespace(), other.labels()), node, times);
+        for (_, topology) in
+            self.avoids.iter().filter(|(term, _)| term.matches(other.namespace(), other.labels()))
+        {
+            self.repelled.add(topology, node, times);
         }
-        for term in &self.anti_affinity {
-            if term.matches(other) {
-                note(&mut self.repelled, &term.topology_key);
-            }
-        }
-        for term in required(other, "podAntiAffinity") {
-            if term.matches(pod) {
-                note(&mut self.refused, &term.topology_key);
+        for term in other["spec"]["affinity"]["podAntiAffinity"][REQUIRED].items() {
+            let term = Term::read(term, Effect::Avoids, other);
+            if term.matches(pod.namespace(), pod.labels()) {
+                self.refused.add(&cache.topology(&term.topology_key), node, times);
             }
         }
     }
 
-    pub(super) fn check(&self, node: &NodeInfo) -> Result<(), Rejection> {
-        let has = |counts: &BTreeMap<Domain, i64>, key: &str| {
-            domain(node, key).is_some_and(|domain| counts.get(&domain).is_some_and(|count| *count > 0))
-        };
-        let missing = self.affinity.iter().any(|term| node.label(&term.topology_key).is_none());
-        let unmet = self.affinity.iter().any(|term| !has(&self.wanted, &term.topology_key));
+    pub(super) fn check(&self, node: NodeId) -> Result<(), Rejection> {
         // The first pod of a group with affinity to itself has no pod to join.
-        let may_be_first = self.wanted.is_empty() && self.matches_itself;
-        if missing || (unmet && !may_be_first) {
-            return Err(Rejection::for_good("node(s) didn't match pod affinity rules"));
+        let may_be_first = self.wanted.total == 0 && self.matches_itself;
+        let is_met = |(_, topology): &(Term, Rc<Topology>)| {
+            topology.domain(node).is_some() && (may_be_first || self.wanted.get(topology, node) > 0)
+        };
+        if !self.joins.iter().all(is_met) {
+            return Err(Rejection::ForGood("node(s) didn't match pod affinity rules"));
         }
-        if self.anti_affinity.iter().any(|term| has(&self.repelled, &term.topology_key)) {
-            return Err(Rejection::now("node(s) didn't match pod anti-affinity rules"));
+        if self.repelled.sum(node) > 0 {
+            return Err(Rejection::Now("node(s) didn't match pod anti-affinity rules"));
         }
-        let refuses = |((key, value), count): (&Domain, &i64)| *count > 0 && node.label(key) == Some(value);
-        if self.refused.iter().any(refuses) {
-            return Err(Rejection::now("node(s) didn't satisfy existing pods anti-affinity rules"));
+        if self.refused.sum(node) > 0 {
+            return Err(Rejection::Now("node(s) didn't satisfy existing pods anti-affinity rules"));
         }
         Ok(())
+    }
+}
+
+/// Counts pods for the required affinity, which they match only if they match all its terms.
+fn count_joined(
+    joins: &[(Term, Rc<Topology>)],
+    wanted: &mut DomainCounts,
+    (namespace, labels): (&str, &Value),
+    node: NodeId,
+    count: i64,
+) {
+    if joins.iter().all(|(term, _)| term.matches(namespace, labels)) {
+        for (_, topology) in joins {
+            wanted.add(topology, node, count);
+        }
     }
 }

@@ -1,225 +1,222 @@
 //! The scheduler's cache of nodes with their bound and assumed pods (`pkg/scheduler/backend/cache`).
 
+use super::affinity::PlacedTerms;
+use super::node::{NodeId, NodeInfo, PodInfo};
 use super::order::NodeTree;
-use super::resources::non_zero_requests;
-use object::{ObjectExt, Selector, Text, Value, json};
-use std::collections::{BTreeMap, BTreeSet};
+use super::resources::Requests;
+use super::topology::Topology;
+use crate::by_labels::{ByLabels, LabelSet};
+use crate::hashed::Map;
+use crate::indexes::text;
+use object::{ObjectExt, Selector, Text, Value};
+use std::cell::RefCell;
 use std::rc::Rc;
-use view::placement::{Resources, requests};
+use view::placement::matches_node;
 
-/// A pod as the scheduler accounts for it.
-#[derive(Clone, Debug)]
-pub(super) struct PodInfo {
-    pub(super) pod: Value,
-    weight: Rc<PodFootprint>,
+/// How many topologies, and how many node affinities, keep their table of nodes.
+const TABLES_MAX: usize = 128;
+
+/// The number of equally labelled pods on one node.
+#[derive(Clone, Copy, Default)]
+pub(super) struct PodCount {
+    pub(super) all: i64,
+    /// Those that are not terminating.
+    pub(super) staying: i64,
 }
 
-/// The properties of a pod that affect other pods. Most pod updates do not change them.
-#[derive(Debug)]
-struct PodFootprint {
-    requests: Resources,
-    non_zero: Resources,
-    /// Whether it has pod affinity or anti-affinity.
-    has_affinity: bool,
-    /// The key under which it is counted with equally labelled pods; `None` once it is terminating.
-    labels: Option<LabelKey>,
+/// What follows from the labels of all nodes. It is computed on demand, and dropped when they change.
+#[derive(Default)]
+struct NodeTables {
+    order: Option<Rc<[NodeId]>>,
+    topologies: Map<Text, Rc<Topology>>,
+    /// Which nodes match, by `nodeSelector` and required node affinity.
+    matching: Vec<([Value; 2], Rc<[bool]>)>,
 }
 
-/// A namespace, and labels as JSON.
-type LabelKey = (Text, Text);
-
-/// The pods of a namespace that have the same labels.
-struct LabelGroup {
-    labels: Value,
-    /// How many there are on each node.
-    on_nodes: BTreeMap<Text, i64>,
-}
-
-impl PodInfo {
-    pub(super) fn new(pod: &Value) -> Rc<Self> {
-        let affinity = &pod["spec"]["affinity"];
-        let labels = || json::to_string(pod.labels()).into();
-        let weight = PodFootprint {
-            requests: requests(pod),
-            non_zero: non_zero_requests(pod),
-            has_affinity: !affinity["podAffinity"].is_null() || !affinity["podAntiAffinity"].is_null(),
-            labels: (!pod.is_deleting()).then(|| (pod.namespace().into(), labels())),
-        };
-        Rc::new(Self { pod: pod.clone(), weight: Rc::new(weight) })
-    }
-
-    /// Returns the updated pod if its footprint is unchanged.
-    fn renewed(&self, pod: &Value) -> Option<Rc<Self>> {
-        let is_same = self.pod.is_deleting() == pod.is_deleting()
-            && self.pod.labels() == pod.labels()
-            && self.pod["spec"] == pod["spec"];
-        is_same.then(|| Rc::new(Self { pod: pod.clone(), weight: self.weight.clone() }))
-    }
-
-    pub(super) fn priority(&self) -> i64 {
-        self.pod["spec"]["priority"].int()
-    }
-}
-
-/// One node and what runs there.
-#[derive(Clone, Debug, Default)]
-pub(super) struct NodeInfo {
-    /// The Node; null while only its pods are known.
-    pub(super) node: Value,
-    pub(super) allocatable: Resources,
-    pub(super) pods: BTreeMap<Text, Rc<PodInfo>>,
-    /// The UIDs of the pods with pod affinity or anti-affinity.
-    with_affinity: BTreeSet<Text>,
-    pub(super) requested: Resources,
-    pub(super) non_zero: Resources,
-}
-
-impl NodeInfo {
-    pub(super) fn add(&mut self, info: Rc<PodInfo>) {
-        self.requested.add(&info.weight.requests);
-        self.non_zero.add(&info.weight.non_zero);
-        if info.weight.has_affinity {
-            self.with_affinity.insert(info.pod.uid().into());
-        }
-        let before = self.pods.insert(info.pod.uid().into(), info);
-        assert!(before.is_none(), "a pod is counted once on its node");
-    }
-
-    /// Returns the node with additional pods.
-    pub(super) fn with(&self, others: &[Value]) -> Self {
-        let mut fuller = self.clone();
-        for other in others {
-            fuller.add(PodInfo::new(other));
-        }
-        fuller
-    }
-
-    pub(super) fn remove(&mut self, uid: &str) {
-        if let Some(info) = self.pods.remove(uid) {
-            self.requested.subtract(&info.weight.requests);
-            self.non_zero.subtract(&info.weight.non_zero);
-            self.with_affinity.remove(uid);
-        }
-    }
-
-    /// Returns the pods that matter to the affinity of another one: all if it has terms of its own, else
-    /// those that have some.
-    pub(super) fn pods_for(&self, has_terms: bool) -> impl Iterator<Item = &Value> {
-        let all = has_terms.then(|| self.pods.values()).into_iter().flatten();
-        let some = (!has_terms).then(|| self.with_affinity.iter().map(|uid| &self.pods[uid]));
-        all.chain(some.into_iter().flatten()).map(|info| &info.pod)
-    }
-
-    pub(super) fn name(&self) -> &str {
-        self.node.name()
-    }
-
-    pub(super) fn label(&self, key: &str) -> Option<&str> {
-        self.node.label(key)
-    }
-}
-
-/// All nodes, by name.
 #[derive(Default)]
 pub(super) struct SchedulerCache {
-    nodes: BTreeMap<Text, NodeInfo>,
+    nodes: Vec<NodeInfo>,
+    ids: Map<Text, NodeId>,
+    unused_ids: Vec<NodeId>,
     tree: NodeTree,
-    /// Where each pod is counted.
-    places: BTreeMap<Text, Text>,
-    /// All pods by their labels, so that one workload's pods can be counted without scanning all.
-    by_labels: BTreeMap<LabelKey, LabelGroup>,
+    tables: RefCell<NodeTables>,
+    /// The pods by UID until [`Self::count_pods`] is called, which a cluster at rest never needs.
+    uncounted: Map<Text, Value>,
+    is_counting: bool,
+    /// The counted pods by UID.
+    pods: Map<Text, (NodeId, Rc<PodInfo>)>,
+    by_labels: ByLabels<Map<NodeId, PodCount>>,
+    pub(super) terms: PlacedTerms,
+    /// The pod that was seen last. The next one is often of the same workload.
+    last_requests: RefCell<(Value, Rc<Requests>)>,
 }
 
 impl SchedulerCache {
+    fn id_for(&mut self, name: &Value) -> NodeId {
+        if let Some(id) = self.ids.get(name.str()) {
+            return *id;
+        }
+        let id = self.unused_ids.pop().unwrap_or(self.nodes.len());
+        if id == self.nodes.len() {
+            self.nodes.push(NodeInfo { id, ..NodeInfo::default() });
+        }
+        self.ids.insert(text(name), id);
+        id
+    }
+
+    /// Pods may outlive their Node's object for a while; they are counted until they go.
+    fn release_if_unused(&mut self, id: NodeId, name: &str) {
+        if self.nodes[id].node.is_null() && self.nodes[id].pods.is_empty() {
+            self.ids.swap_remove(name);
+            self.unused_ids.push(id);
+        }
+    }
+
     pub(super) fn put_node(&mut self, node: &Value) {
-        let info = self.nodes.entry(node.name().into()).or_default();
-        info.node = node.clone();
-        info.allocatable = Resources::of(&node["status"]["allocatable"]);
-        self.tree.put(node);
+        let id = self.id_for(&node["metadata"]["name"]);
+        let info = &mut self.nodes[id];
+        if info.node.is_null() || info.node.labels() != node.labels() {
+            self.tables.take();
+            self.tree.put(node);
+        }
+        info.set_node(node);
     }
 
     pub(super) fn remove_node(&mut self, name: &str) {
         self.tree.remove(name);
-        let Some(info) = self.nodes.get_mut(name) else { return };
-        // Pods may outlive their Node's object for a while; they are counted until they go.
-        info.node = Value::Null;
-        if info.pods.is_empty() {
-            self.nodes.remove(name);
+        self.tables.take();
+        if let Some(&id) = self.ids.get(name) {
+            self.nodes[id].set_node(&Value::Null);
+            self.release_if_unused(id, name);
         }
     }
 
-    /// Counts a pod on the node it names, wherever it was counted before.
-    pub(super) fn put_pod(&mut self, pod: &Value) {
-        let known = self.places.get(pod.uid()).and_then(|node| self.nodes.get_mut(node));
-        if let Some(known) = known.and_then(|node| node.pods.get_mut(pod.uid()))
-            && let Some(renewed) = known.renewed(pod)
-        {
-            *known = renewed;
-            return;
+    /// Accounts for all pods on their nodes. It must be called before nodes are evaluated.
+    pub(super) fn count_pods(&mut self) {
+        self.is_counting = true;
+        for pod in std::mem::take(&mut self.uncounted).into_values() {
+            self.put_pod(&pod);
         }
-        self.remove_pod(pod.uid());
-        let node: Text = pod.node_name().into();
-        let info = PodInfo::new(pod);
-        if let Some(key) = &info.weight.labels {
-            let new = || LabelGroup { labels: pod.labels().clone(), on_nodes: BTreeMap::new() };
-            let labelled = self.by_labels.entry(key.clone()).or_insert_with(new);
-            *labelled.on_nodes.entry(node.clone()).or_default() += 1;
-        }
-        self.nodes.entry(node.clone()).or_default().add(info);
-        self.places.insert(pod.uid().into(), node);
     }
 
-    pub(super) fn remove_pod(&mut self, uid: &str) {
-        let Some(node) = self.places.remove(uid) else { return };
-        if let Some(info) = self.nodes.get_mut(&node) {
-            if let Some(key) = info.pods.get(uid).and_then(|info| info.weight.labels.clone())
-                && let Some(labelled) = self.by_labels.get_mut(&key)
-            {
-                let count = labelled.on_nodes.entry(node.clone()).or_default();
-                *count -= 1;
-                if *count == 0 {
-                    labelled.on_nodes.remove(&node);
-                }
-                if labelled.on_nodes.is_empty() {
-                    self.by_labels.remove(&key);
-                }
+    /// Puts a pod on the node it names, wherever it was before. Returns whether it is new.
+    pub(super) fn put_pod(&mut self, pod: &Value) -> bool {
+        let uid = &pod["metadata"]["uid"];
+        if !self.is_counting {
+            return self.uncounted.insert(text(uid), pod.clone()).is_none();
+        }
+        let known = self.pods.get(uid.str());
+        if known.is_some_and(|(_, info)| info.renew(pod)) {
+            return false;
+        }
+        let is_new = known.is_none() || !self.remove_pod(uid.str());
+        let (id, info) = (self.id_for(&pod["spec"]["nodeName"]), PodInfo::new(pod, self.requests(pod)));
+        self.nodes[id].add(&info);
+        self.count(pod, id, 1);
+        self.pods.insert(text(uid), (id, info));
+        is_new
+    }
+
+    /// Removes a pod, and returns whether it was known.
+    pub(super) fn remove_pod(&mut self, uid: &str) -> bool {
+        let Some((id, info)) = self.pods.swap_remove(uid) else {
+            return self.uncounted.swap_remove(uid).is_some();
+        };
+        let pod = info.pod();
+        self.nodes[id].remove(&info);
+        self.count(&pod, id, -1);
+        self.release_if_unused(id, pod.node_name());
+        true
+    }
+
+    fn count(&mut self, pod: &Value, node: NodeId, times: i64) {
+        self.terms.count(pod, node, times);
+        self.by_labels.change(&LabelSet::of(pod), |on_nodes| {
+            let count = on_nodes.entry(node).or_default();
+            count.all += times;
+            count.staying += if pod.is_deleting() { 0 } else { times };
+            if count.all == 0 {
+                on_nodes.swap_remove(&node);
             }
-            info.remove(uid);
-            if info.node.is_null() && info.pods.is_empty() {
-                self.nodes.remove(&node);
-            }
-        }
+            !on_nodes.is_empty()
+        });
     }
 
-    /// Returns whether a pod is counted somewhere.
+    pub(super) fn requests(&self, pod: &Value) -> Rc<Requests> {
+        let mut last = self.last_requests.borrow_mut();
+        if !Requests::are_equal(&last.0, pod) {
+            *last = (pod.clone(), Rc::new(Requests::of(pod)));
+        }
+        last.1.clone()
+    }
+
+    /// Returns whether a pod is on some node.
     pub(super) fn has_pod(&self, uid: &str) -> bool {
-        self.places.contains_key(uid)
+        self.pods.contains_key(uid) || self.uncounted.contains_key(uid)
     }
 
-    /// Returns the nodes whose object is known, by name.
-    pub(super) fn nodes(&self) -> impl Iterator<Item = &NodeInfo> + Clone {
-        self.nodes.values().filter(|info| !info.node.is_null())
+    /// Visits the counts of the pods that a selector matches in a namespace, or in all, by node.
+    pub(super) fn each_count(
+        &self,
+        namespace: Option<&str>,
+        selector: &Selector,
+        mut visit: impl FnMut(&LabelSet, NodeId, PodCount),
+    ) {
+        self.by_labels.each(namespace, selector, |set, on_nodes| {
+            on_nodes.iter().for_each(|(node, count)| visit(set, *node, *count));
+        });
     }
 
-    /// Returns the names of the same nodes in evaluation order.
-    pub(super) fn in_order(&self) -> Rc<[Text]> {
-        self.tree.names()
+    /// Returns the nodes whose object is known, in evaluation order.
+    pub(super) fn in_order(&self) -> Rc<[NodeId]> {
+        let order = &mut self.tables.borrow_mut().order;
+        order.get_or_insert_with(|| self.tree.names().map(|name| self.ids[name]).collect()).clone()
     }
 
-    /// Counts the matching, non-terminating pods of a namespace by node.
-    pub(super) fn count(&self, namespace: &str, selector: &Selector) -> BTreeMap<&str, i64> {
-        let from = (Text::from(namespace), Text::from(""));
-        let here = self.by_labels.range(from..).take_while(|((of, _), _)| **of == *namespace);
-        let mut counts = BTreeMap::new();
-        for (_, labelled) in here.filter(|(_, labelled)| selector.matches(&labelled.labels)) {
-            for (node, count) in &labelled.on_nodes {
-                *counts.entry(&**node).or_default() += count;
-            }
+    pub(super) fn topology(&self, key: &str) -> Rc<Topology> {
+        let known = &mut self.tables.borrow_mut().topologies;
+        known.get(key).cloned().unwrap_or_else(|| {
+            let topology = Rc::new(Topology::new(key, &self.nodes));
+            known.truncate(TABLES_MAX - 1);
+            known.insert(key.into(), topology.clone());
+            topology
+        })
+    }
+
+    /// Returns, for each node, whether it is known and satisfies a pod's `nodeSelector` and node affinity.
+    pub(super) fn matching(&self, pod: &Value) -> Rc<[bool]> {
+        let required =
+            &pod["spec"]["affinity"]["nodeAffinity"]["requiredDuringSchedulingIgnoredDuringExecution"];
+        let matches = |info: &NodeInfo| !info.node.is_null() && matches_node(pod, &info.node);
+        if let Some(name) = only_node(required) {
+            let only = self.node(name).filter(|info| matches(info)).map(|info| info.id);
+            return (0..self.nodes.len()).map(|id| Some(id) == only).collect();
         }
-        counts
+        let demands = [pod["spec"]["nodeSelector"].clone(), required.clone()];
+        let known = &mut self.tables.borrow_mut().matching;
+        let at = known.iter().position(|(of, _)| *of == demands).unwrap_or_else(|| {
+            known.truncate(TABLES_MAX - 1);
+            known.push((demands, self.nodes.iter().map(matches).collect()));
+            known.len() - 1
+        });
+        known[..=at].rotate_right(1);
+        known[0].1.clone()
     }
 
     pub(super) fn node(&self, name: &str) -> Option<&NodeInfo> {
-        self.nodes.get(name).filter(|info| !info.node.is_null())
+        self.ids.get(name).map(|id| &self.nodes[*id]).filter(|info| !info.node.is_null())
     }
+
+    /// Returns all entries by [`NodeId`], also those without a Node.
+    pub(super) fn entries(&self) -> &[NodeInfo] {
+        &self.nodes
+    }
+}
+
+/// Returns the one node that a node affinity names, as that of a daemon pod does.
+fn only_node(required: &Value) -> Option<&str> {
+    let [term] = required["nodeSelectorTerms"].items() else { return None };
+    let field = &term["matchFields"][0];
+    let [name] = field["values"].items() else { return None };
+    (field["key"] == "metadata.name" && field["operator"] == "In").then(|| name.str())
 }

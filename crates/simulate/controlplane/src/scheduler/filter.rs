@@ -1,147 +1,201 @@
 //! Which nodes a pod may run on: the filter plugins of the default profile, in their order
 //! (`pkg/scheduler/framework/plugins`).
 
-use super::affinity;
-use super::cache::NodeInfo;
-use super::spread;
+use super::affinity::PodAffinity;
+use super::cache::SchedulerCache;
+use super::node::{NodeId, NodeInfo};
+use super::resources::Requests;
+use super::spread::{HardConstraints, Incoming};
 use super::volumes::VolumeView;
-use object::{ObjectExt, Value};
-use view::placement::{Resources, matches_node, requests, tolerated};
+use object::{ObjectExt, Value, value};
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+use std::rc::Rc;
+use std::sync::LazyLock;
+use view::placement::tolerated;
 
 /// Rejection messages of the plugins that kubelets also run.
 pub(crate) const NO_MATCH: &str = "node(s) didn't match Pod's node affinity/selector";
 pub(crate) const NO_PORTS: &str = "node(s) didn't have free ports for the requested pod ports";
 
-/// Why a node is not feasible.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Rejection {
-    pub(super) reasons: Vec<String>,
-    /// Whether preemption cannot help.
-    pub(super) for_good: bool,
+static CORDON: LazyLock<Value> =
+    LazyLock::new(|| value!({"key": "node.kubernetes.io/unschedulable", "effect": "NoSchedule"}));
+
+/// Why a node is not feasible. The text is only needed if no node is: see [`PreFilter::explain`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Rejection {
+    /// Preemption may help.
+    Now(&'static str),
+    /// Preemption cannot help.
+    ForGood(&'static str),
+    /// The position of the first taint that is not tolerated.
+    Taint(usize),
+    Resources,
 }
 
-impl Rejection {
-    pub(super) fn now(reason: impl Into<String>) -> Self {
-        Self { reasons: vec![reason.into()], for_good: false }
-    }
+/// The number of nodes that were rejected, by message.
+#[derive(Default)]
+pub(super) struct Reasons(BTreeMap<Cow<'static, str>, usize>);
 
-    pub(super) fn for_good(reason: impl Into<String>) -> Self {
-        Self { reasons: vec![reason.into()], for_good: true }
+impl Reasons {
+    pub(super) fn add(&mut self, reason: impl Into<Cow<'static, str>>, nodes: usize) {
+        *self.0.entry(reason.into()).or_default() += nodes;
+    }
+}
+
+/// Formats the reasons with their counts, sorted (`FitError.Error`).
+impl std::fmt::Display for Reasons {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let mut lines: Vec<String> =
+            self.0.iter().map(|(reason, count)| format!("{count} {reason}")).collect();
+        lines.sort();
+        f.write_str(&lines.join(", "))
     }
 }
 
 /// What is computed once for a pod, over all nodes.
 pub(super) struct PreFilter<'a> {
-    pub(super) pod: &'a Value,
-    requests: Resources,
-    pub(super) spread: spread::HardConstraints,
-    pub(super) affinity: affinity::PodAffinity,
-    pub(super) volumes: &'a VolumeView,
+    pub(super) incoming: Incoming<'a>,
+    pub(super) requests: Rc<Requests>,
+    pub(super) tolerations: &'a Value,
+    tolerates_cordon: bool,
+    node_name: &'a str,
+    ports: Vec<HostPort<'a>>,
+    spread: HardConstraints,
+    pub(super) affinity: PodAffinity,
+    volumes: &'a VolumeView,
 }
 
 impl<'a> PreFilter<'a> {
-    pub(super) fn new<'n>(
+    /// `matching` is what [`SchedulerCache::matching`] returns for the pod.
+    pub(super) fn new(
         pod: &'a Value,
-        nodes: impl Iterator<Item = &'n NodeInfo> + Clone,
+        cache: &'a SchedulerCache,
+        matching: &'a [bool],
         volumes: &'a VolumeView,
     ) -> Self {
+        let (incoming, tolerations) = (Incoming { pod, cache, matching }, &pod["spec"]["tolerations"]);
         Self {
-            pod,
-            requests: requests(pod),
-            spread: spread::HardConstraints::new(pod, nodes.clone()),
-            affinity: affinity::PodAffinity::new(pod, nodes),
+            incoming,
+            requests: cache.requests(pod),
+            tolerations,
+            tolerates_cordon: tolerated(tolerations, &CORDON),
+            node_name: pod.node_name(),
+            ports: host_ports(pod).collect(),
+            spread: HardConstraints::new(incoming),
+            affinity: PodAffinity::new(pod, cache),
             volumes,
         }
     }
 
     /// Returns whether the pod may run on a node.
     pub(super) fn check(&self, node: &NodeInfo) -> Result<(), Rejection> {
-        let pod = self.pod;
-        unschedulable(pod, node)?;
-        let wanted = pod.node_name();
-        if !wanted.is_empty() && wanted != node.name() {
-            return Err(Rejection::for_good("node(s) didn't match the requested node name"));
+        if node.is_unschedulable && !self.tolerates_cordon {
+            return Err(Rejection::ForGood("node(s) were unschedulable"));
         }
-        tainted(pod, node)?;
-        if !matches_node(pod, &node.node) {
-            return Err(Rejection::for_good(NO_MATCH));
+        if !self.node_name.is_empty() && self.node_name != node.name() {
+            return Err(Rejection::ForGood("node(s) didn't match the requested node name"));
         }
-        if ports_clash(pod, node.pods.values().map(|info| &info.pod)) {
-            return Err(Rejection::now(NO_PORTS));
+        let repels = |taint: &Value| {
+            matches!(taint["effect"].str(), "NoSchedule" | "NoExecute") && !tolerated(self.tolerations, taint)
+        };
+        if let Some(at) = node.taints.items().iter().position(repels) {
+            return Err(Rejection::Taint(at));
         }
-        fits(&self.requests, node)?;
+        if !self.incoming.matching[node.id] {
+            return Err(Rejection::ForGood(NO_MATCH));
+        }
+        if !self.ports.is_empty() && node.pods.iter().any(|other| uses_any(&other.pod(), &self.ports)) {
+            return Err(Rejection::Now(NO_PORTS));
+        }
+        let mut fits = has_room(node);
+        self.each_shortage(node, |_, _| fits = false);
+        if !fits {
+            return Err(Rejection::Resources);
+        }
         self.volumes.check(node)?;
-        self.spread.check(node)?;
-        self.affinity.check(node)
+        self.spread.check(node.id)?;
+        self.affinity.check(node.id)
     }
-}
 
-fn unschedulable(pod: &Value, node: &NodeInfo) -> Result<(), Rejection> {
-    if !node.node["spec"]["unschedulable"].bool() {
-        return Ok(());
+    /// Visits each requested resource that a node lacks, with whether even the empty node does
+    /// (`noderesources/fit.go`).
+    fn each_shortage(&self, node: &NodeInfo, mut visit: impl FnMut(&str, bool)) {
+        let (asked, has, used) = (&self.requests.stated, &node.allocatable, &node.requested.stated);
+        let mut compare = |name: &str, asked: i64, has: i64, used: i64| {
+            if asked != 0 && asked > has - used {
+                visit(name, asked > has);
+            }
+        };
+        compare("cpu", asked.cpu, has.cpu, used.cpu);
+        compare("memory", asked.memory, has.memory, used.memory);
+        for (name, asked) in &asked.others {
+            compare(name.as_str(), *asked, has.other(name.as_str()), used.other(name.as_str()));
+        }
     }
-    let taint = object::value!({"key": "node.kubernetes.io/unschedulable", "effect": "NoSchedule"});
-    let may = tolerated(&pod["spec"]["tolerations"], &taint);
-    if may { Ok(()) } else { Err(Rejection::for_good("node(s) were unschedulable")) }
-}
 
-fn tainted(pod: &Value, node: &NodeInfo) -> Result<(), Rejection> {
-    let repels = |taint: &&Value| {
-        matches!(taint["effect"].str(), "NoSchedule" | "NoExecute")
-            && !tolerated(&pod["spec"]["tolerations"], taint)
-    };
-    match node.node["spec"]["taints"].items().iter().find(repels) {
-        None => Ok(()),
-        Some(taint) => {
-            let (key, value) = (taint["key"].str(), taint["value"].str());
-            // 1.36 writes the taint without its value when it has none.
-            Err(Rejection::for_good(format!("node(s) had untolerated taint(s) {{{key}: {value}}}")))
+    /// Counts the messages of a rejection, and returns whether preemption may help.
+    pub(super) fn explain(&self, node: &NodeInfo, rejection: Rejection, reasons: &mut Reasons) -> bool {
+        let mut may_help = matches!(rejection, Rejection::Now(_) | Rejection::Resources);
+        match rejection {
+            Rejection::Now(reason) | Rejection::ForGood(reason) => reasons.add(reason, 1),
+            Rejection::Taint(at) => {
+                let (key, value) = (node.taints[at]["key"].str(), node.taints[at]["value"].str());
+                // 1.36 writes the taint without its value when it has none.
+                reasons.add(format!("node(s) had untolerated taint(s) {{{key}: {value}}}"), 1);
+            }
+            Rejection::Resources => {
+                if !has_room(node) {
+                    reasons.add("Too many pods", 1);
+                }
+                self.each_shortage(node, |name, is_too_large| {
+                    reasons.add(["Insufficient ", name].concat(), 1);
+                    may_help &= !is_too_large;
+                });
+            }
+        }
+        may_help
+    }
+
+    /// Changes the counts as if pods were added to a node, or removed if `times` is negative.
+    pub(super) fn suppose<'p>(
+        &mut self,
+        others: impl IntoIterator<Item = &'p Value>,
+        node: NodeId,
+        times: i64,
+    ) {
+        for other in others {
+            self.spread.suppose(self.incoming, other, node, times);
+            self.affinity.suppose(self.incoming.pod, self.incoming.cache, other, node, times);
         }
     }
 }
 
-fn host_ports(pod: &Value) -> Vec<(String, String, i64)> {
+fn has_room(node: &NodeInfo) -> bool {
+    (node.pods.len() as i64) < node.pods_max
+}
+
+/// An IP address, a protocol and a port.
+type HostPort<'a> = (&'a str, &'a str, i64);
+
+fn host_ports(pod: &Value) -> impl Iterator<Item = HostPort<'_>> {
     let ports = pod["spec"]["containers"].items().iter().flat_map(|c| c["ports"].items());
-    ports
-        .filter(|port| port["hostPort"].int() > 0)
-        .map(|port| {
-            let protocol = port["protocol"].as_str().unwrap_or("TCP");
-            let ip = port["hostIP"].as_str().filter(|ip| !ip.is_empty()).unwrap_or("0.0.0.0");
-            (ip.to_owned(), protocol.to_owned(), port["hostPort"].int())
+    ports.filter(|port| port["hostPort"].int() > 0).map(|port| {
+        let ip = port["hostIP"].as_str().filter(|ip| !ip.is_empty()).unwrap_or("0.0.0.0");
+        (ip, port["protocol"].as_str().unwrap_or("TCP"), port["hostPort"].int())
+    })
+}
+
+fn uses_any(pod: &Value, wanted: &[HostPort<'_>]) -> bool {
+    host_ports(pod).any(|used| {
+        wanted.iter().any(|&(ip, protocol, port)| {
+            protocol == used.1 && port == used.2 && (ip == used.0 || ip == "0.0.0.0" || used.0 == "0.0.0.0")
         })
-        .collect()
+    })
 }
 
 /// Returns whether a pod's host ports conflict with those of other pods.
 pub(crate) fn ports_clash<'a>(pod: &Value, mut others: impl Iterator<Item = &'a Value>) -> bool {
-    let wanted = host_ports(pod);
-    let clash = |(ip, protocol, port): &(String, String, i64), used: &(String, String, i64)| {
-        *protocol == used.1 && *port == used.2 && (*ip == used.0 || ip == "0.0.0.0" || used.0 == "0.0.0.0")
-    };
-    !wanted.is_empty()
-        && others.any(|other| {
-            let used = host_ports(other);
-            wanted.iter().any(|want| used.iter().any(|have| clash(want, have)))
-        })
-}
-
-/// Checks that a pod's requests fit on the node (`noderesources/fit.go`).
-fn fits(asked: &Resources, node: &NodeInfo) -> Result<(), Rejection> {
-    let mut reasons = Vec::new();
-    let mut for_good = false;
-    if node.pods.len() as i64 + 1 > node.allocatable.get("pods") {
-        reasons.push("Too many pods".to_owned());
-    }
-    for (name, asked) in &asked.0 {
-        let name = name.as_str();
-        if *asked == 0 {
-            continue;
-        }
-        if *asked > node.allocatable.get(name) - node.requested.get(name) {
-            reasons.push(format!("Insufficient {name}"));
-            // More than an empty node has, so preemption cannot help.
-            for_good |= *asked > node.allocatable.get(name);
-        }
-    }
-    if reasons.is_empty() { Ok(()) } else { Err(Rejection { reasons, for_good }) }
+    let wanted: Vec<HostPort<'_>> = host_ports(pod).collect();
+    !wanted.is_empty() && others.any(|other| uses_any(other, &wanted))
 }

@@ -6,12 +6,14 @@
 mod affinity;
 mod cache;
 mod filter;
+mod node;
 mod order;
 mod preempt;
 mod queue;
 mod resources;
 mod score;
 mod spread;
+mod topology;
 mod volumes;
 
 use crate::constants::{NODE_BURST, NODE_QPS, VOLUME_BIND_TIMEOUT};
@@ -23,10 +25,12 @@ use crate::machinery::{
     is_pod_terminal,
 };
 use apiserver::{Request, Verb};
-use cache::{NodeInfo, SchedulerCache};
-use filter::{PreFilter, Rejection};
+use cache::SchedulerCache;
+use filter::{PreFilter, Reasons};
+use node::{NodeId, NodeInfo};
 use object::{GroupVersionResource, ObjectExt, Selector, Time, Value, value};
-use queue::SchedulingQueue;
+use preempt::Candidate;
+use queue::{Change, SchedulingQueue};
 use schema::KubernetesVersion;
 use sim::Ctx;
 use std::cell::{Cell, RefCell};
@@ -53,6 +57,16 @@ enum BindError {
     Volumes(#[source] ApiError),
     #[error("running Bind plugin \"DefaultBinder\": {0}")]
     Pod(#[source] ApiError),
+}
+
+/// Pods that wait for capacity that is reserved for them, by nominated node.
+type Nominated = BTreeMap<NodeId, Vec<Value>>;
+
+/// Why a pod fits on no node, and what preemption can do about it.
+struct Unschedulable {
+    why: String,
+    /// `None` if preemption was not tried.
+    preemption: Option<Result<Candidate, Reasons>>,
 }
 
 struct Scheduler {
@@ -105,7 +119,7 @@ pub async fn run(ctx: Ctx, transport: Rc<Transport>, version: KubernetesVersion,
     scheduler.pods.informer().handle(move |n| handler.pod_changed(n));
     for lister in [&scheduler.claims, &scheduler.volumes, &scheduler.classes] {
         let handler = scheduler.clone();
-        lister.informer().handle(move |_| handler.queue.retry(|pod, _| !claim_names(pod).is_empty()));
+        lister.informer().handle(move |_| handler.queue.retry_after(Change::Storage));
     }
     for lister in [
         &scheduler.pods,
@@ -156,21 +170,15 @@ impl Scheduler {
         let is_gone = matches!(notification, Notification::Delete(_)) || is_pod_terminal(pod);
         if is_gone {
             self.queue.remove(pod.uid());
-            let was_counted = self.cache.borrow().has_pod(pod.uid());
+            let was_counted = self.cache.borrow_mut().remove_pod(pod.uid());
             if was_counted {
-                self.cache.borrow_mut().remove_pod(pod.uid());
                 self.queue.retry(|_, _| true);
             }
         } else if !pod.node_name().is_empty() {
             self.queue.remove(pod.uid());
-            let is_new = !self.cache.borrow().has_pod(pod.uid());
-            self.cache.borrow_mut().put_pod(pod);
+            let is_new = self.cache.borrow_mut().put_pod(pod);
             if is_new {
-                // Only pods that care about their neighbours gain from one more.
-                self.queue.retry(|waiting, _| {
-                    !waiting["spec"]["affinity"].is_null()
-                        || !waiting["spec"]["topologySpreadConstraints"].is_empty()
-                });
+                self.queue.retry_after(Change::Neighbour);
             }
         } else if self.is_responsible_for(pod["spec"]["schedulerName"].as_str().unwrap_or(NAME))
             && pod["spec"]["schedulingGates"].is_empty()
@@ -197,6 +205,7 @@ impl Scheduler {
             return self.queue.remove(pod.uid());
         };
         let volumes = VolumeView::new(&pod, &self.claims, &self.volumes, &self.classes);
+        self.cache.borrow_mut().count_pods();
         match self.place(&pod, &volumes) {
             Ok((node, bindings)) => {
                 let assumed = pod.clone().with(&["spec", "nodeName"], node.as_str());
@@ -204,57 +213,74 @@ impl Scheduler {
                 let scheduler = self.clone();
                 self.ctx.spawn("bind", async move { scheduler.bind(pod, node, bindings, moves).await });
             }
-            Err(rejects) => self.fail(&pod, rejects, &volumes, moves).await,
+            Err(failure) => self.fail(&pod, failure, moves).await,
         }
     }
 
-    /// Chooses a node, or returns why each node is not feasible.
+    /// Chooses a node, or returns why none is feasible.
     fn place(
         &self,
         pod: &Value,
         volumes: &VolumeView,
-    ) -> Result<(String, Vec<VolumeBinding>), BTreeMap<String, Rejection>> {
+    ) -> Result<(String, Vec<VolumeBinding>), Unschedulable> {
         let cache = self.cache.borrow();
-        if volumes.problem().is_some() {
-            return Err(BTreeMap::new());
-        }
         let all = cache.in_order();
-        let filter = PreFilter::new(pod, cache.nodes(), volumes);
+        if let Some(problem) = volumes.problem() {
+            let mut reasons = Reasons::default();
+            reasons.add(preempt::NOT_HELPFUL, all.len());
+            return Err(Unschedulable { why: problem.to_owned(), preemption: Some(Err(reasons)) });
+        }
+        let matching = cache.matching(pod);
+        let mut filter = PreFilter::new(pod, &cache, &matching, volumes);
         let claimed = self.nominated_elsewhere(pod, &cache);
         let check = |node: &NodeInfo| {
             filter.check(node)?;
             // Capacity reserved for a nominated pod of higher priority is not given to another.
-            let Some(others) = claimed.get(node.name()) else { return Ok(()) };
-            PreFilter::new(pod, cache.nodes(), volumes).check(&node.with(others))
+            claimed.get(&node.id).map_or(Ok(()), |others| filter.check(&node.with(others)))
         };
         let nominated = cache.node(pod["status"]["nominatedNodeName"].str());
         if let Some(node) = nominated.filter(|node| check(node).is_ok()) {
             return Ok((node.name().to_owned(), volumes.bindings(node)));
         }
-        let mut rejects = BTreeMap::new();
-        let mut feasible: Vec<&NodeInfo> = Vec::new();
-        let (start, enough) = (self.next_start.get(), order::feasible_enough(all.len()));
-        for at in 0..all.len() {
+        let (start, enough) = (self.next_start.get() % all.len().max(1), order::feasible_enough(all.len()));
+        let (mut feasible, mut evaluated) = (Vec::with_capacity(enough), 0);
+        for &id in all[start..].iter().chain(&all[..start]) {
             if feasible.len() == enough {
                 break;
             }
-            let node = cache.node(&all[(start + at) % all.len()]).expect("what is in order is there");
-            match check(node) {
-                Ok(()) => feasible.push(node),
-                Err(reject) => {
-                    rejects.insert(node.name().to_owned(), reject);
-                }
+            evaluated += 1;
+            if matching[id] && check(&cache.entries()[id]).is_ok() {
+                feasible.push(&cache.entries()[id]);
             }
         }
         // Every node gets the same chance to be evaluated.
-        self.next_start.set((start + feasible.len() + rejects.len()) % all.len().max(1));
+        self.next_start.set((start + evaluated) % all.len().max(1));
         if feasible.is_empty() {
-            return Err(rejects);
+            return Err(self.diagnose(&mut filter, &claimed));
         }
-        let selector = self.default_selector(pod);
-        let scores = score::scores(pod, &feasible, &cache, selector.as_ref());
+        let scores = score::scores(&filter, &feasible, || self.default_selector(pod));
         let node = feasible[self.pick(pod, &scores)];
         Ok((node.name().to_owned(), volumes.bindings(node)))
+    }
+
+    /// Finds out why each node is not feasible, and tries preemption.
+    fn diagnose(&self, filter: &mut PreFilter<'_>, claimed: &Nominated) -> Unschedulable {
+        let (pod, cache) = (filter.incoming.pod, filter.incoming.cache);
+        let (mut reasons, mut promising) = (Reasons::default(), Vec::new());
+        for node in cache.in_order().iter().map(|id| &cache.entries()[*id]) {
+            let others = claimed.get(&node.id).filter(|_| filter.check(node).is_ok());
+            let fuller = others.map(|others| node.with(others));
+            let rejected = fuller.as_ref().unwrap_or(node);
+            if filter
+                .check(rejected)
+                .is_err_and(|rejection| filter.explain(rejected, rejection, &mut reasons))
+            {
+                promising.push(node);
+            }
+        }
+        let may_preempt = pod["spec"]["preemptionPolicy"] != "Never" && !self.victims_are_leaving(pod);
+        let preemption = may_preempt.then(|| preempt::find(filter, &promising, &self.budgets, claimed));
+        Unschedulable { why: reasons.to_string(), preemption }
     }
 
     /// Returns the index of the winning score.
@@ -268,15 +294,15 @@ impl Scheduler {
     }
 
     /// Returns the other nominated pods of at least equal priority, by nominated node.
-    fn nominated_elsewhere(&self, pod: &Value, cache: &SchedulerCache) -> BTreeMap<String, Vec<Value>> {
-        let mut claimed: BTreeMap<String, Vec<Value>> = BTreeMap::new();
+    fn nominated_elsewhere(&self, pod: &Value, cache: &SchedulerCache) -> Nominated {
+        let mut claimed = Nominated::new();
         for other in self.pods.nominated() {
             let node = other["status"]["nominatedNodeName"].str();
             let matters = other.uid() != pod.uid()
                 && other["spec"]["priority"].int() >= pod["spec"]["priority"].int()
                 && !cache.has_pod(other.uid());
-            if matters {
-                claimed.entry(node.to_owned()).or_default().push(other);
+            if let Some(node) = cache.node(node).filter(|_| matters) {
+                claimed.entry(node.id).or_default().push(other);
             }
         }
         claimed
@@ -285,12 +311,9 @@ impl Scheduler {
     /// Returns the selector of the services and the workload a pod belongs to (`helper.DefaultSelector`).
     fn default_selector(&self, pod: &Value) -> Option<Selector> {
         let mut labels = Value::map();
-        for service in self.services.list_in(pod.namespace()) {
-            let selector = &service["spec"]["selector"];
-            if !selector.is_empty() && Selector::from_map(selector).matches(pod.labels()) {
-                for (key, value) in selector.entries() {
-                    labels.set(&[key.as_str()], value);
-                }
+        for service in self.services.keys_selecting(pod).iter().filter_map(|key| self.services.get_key(key)) {
+            for (key, value) in service["spec"]["selector"].entries() {
+                labels.set(&[key.as_str()], value);
             }
         }
         let owner = pod.controller_of();
@@ -406,49 +429,23 @@ impl Scheduler {
 
     // ----- failing -----
 
-    async fn fail(
-        self: &Rc<Self>,
-        pod: &Value,
-        rejects: BTreeMap<String, Rejection>,
-        volumes: &VolumeView,
-        moves: u64,
-    ) {
-        let total = self.cache.borrow().nodes().count();
-        let why = match volumes.problem() {
-            Some(problem) => problem.to_owned(),
-            None => counted(rejects.values().flat_map(|reject| reject.reasons.iter().cloned())),
-        };
+    async fn fail(self: &Rc<Self>, pod: &Value, failure: Unschedulable, moves: u64) {
+        let total = self.cache.borrow().in_order().len();
         let mut message = if total == 0 {
             "no nodes available to schedule pods".to_owned()
         } else {
-            format!("0/{total} nodes are available: {why}.")
-        };
-        let may_preempt = pod["spec"]["preemptionPolicy"] != "Never" && !self.victims_are_leaving(pod);
-        let found = if volumes.problem().is_some() {
-            let all = BTreeMap::from([("Preemption is not helpful for scheduling".to_owned(), total)]);
-            Err(all)
-        } else if may_preempt {
-            let budgets = self.budgets.list();
-            let cache = self.cache.borrow();
-            let claimed = self.nominated_elsewhere(pod, &cache);
-            preempt::find(pod, &cache, &rejects, &budgets, volumes, &claimed)
-        } else {
-            Err(BTreeMap::new())
+            format!("0/{total} nodes are available: {}.", failure.why)
         };
         let mut nominated = None;
-        match found {
-            Ok(candidate) => nominated = Some(candidate),
-            Err(_) if pod["spec"]["preemptionPolicy"] == "Never" => {
+        match failure.preemption {
+            Some(Ok(candidate)) => nominated = Some(candidate),
+            _ if pod["spec"]["preemptionPolicy"] == "Never" => {
                 message.push_str(" preemption: not eligible due to preemptionPolicy=Never.");
             }
-            Err(reasons) if !reasons.is_empty() && total > 0 => {
-                let why =
-                    counted(reasons.iter().flat_map(|(reason, n)| std::iter::repeat_n(reason.clone(), *n)));
-                message.push_str(&format!(
-                    " no new claims to deallocate, preemption: 0/{total} nodes are available: {why}."
-                ));
-            }
-            Err(_) => {}
+            Some(Err(why)) if total > 0 => message.push_str(&format!(
+                " no new claims to deallocate, preemption: 0/{total} nodes are available: {why}."
+            )),
+            _ => {}
         }
         self.queue.park(pod.uid(), moves);
         let target = nominated.as_ref().map(|candidate| candidate.node.as_str());
@@ -480,10 +477,7 @@ impl Scheduler {
         let nominated = pod["status"]["nominatedNodeName"].str();
         let cache = self.cache.borrow();
         let Some(node) = cache.node(nominated) else { return false };
-        let leaving = |info: &Rc<cache::PodInfo>| {
-            info.pod.is_deleting() && info.priority() < pod["spec"]["priority"].int()
-        };
-        node.pods.values().any(leaving)
+        node.pods.iter().any(|info| info.priority < pod["spec"]["priority"].int() && info.pod().is_deleting())
     }
 
     async fn write_failure(&self, pod: &Value, reason: &str, message: &str, nominated: Option<&str>) {
@@ -538,16 +532,4 @@ fn with_condition(pod: &Value, condition: Value) -> Value {
     let replaced =
         present.iter().map(|c| if c["type"] == condition["type"] { condition.clone() } else { c.clone() });
     replaced.chain(is_new.then(|| condition.clone())).collect()
-}
-
-/// Formats the reasons with their counts, sorted (`FitError.Error`).
-fn counted(reasons: impl Iterator<Item = String>) -> String {
-    let mut counts: BTreeMap<String, usize> = BTreeMap::new();
-    for reason in reasons {
-        *counts.entry(reason).or_default() += 1;
-    }
-    let mut lines: Vec<String> =
-        counts.into_iter().map(|(reason, count)| format!("{count} {reason}")).collect();
-    lines.sort();
-    lines.join(", ")
 }

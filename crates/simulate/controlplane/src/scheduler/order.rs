@@ -6,17 +6,13 @@ use crate::constants::{
     SCHEDULER_NODES_PER_PERCENT,
 };
 use object::{ObjectExt, Text, Value};
-use std::cell::RefCell;
 use std::collections::BTreeMap;
-use std::rc::Rc;
 
 /// The names of nodes by zone, both in the order in which they were added.
 #[derive(Default)]
 pub(super) struct NodeTree {
     zones: Vec<(String, Vec<Text>)>,
     zone_of: BTreeMap<Text, String>,
-    /// The names in order; `None` since the last change.
-    list: RefCell<Option<Rc<[Text]>>>,
 }
 
 /// Names the region and zone of a node, `""` when it states neither (`GetZoneKey`).
@@ -45,7 +41,6 @@ impl NodeTree {
 
     /// Removes a node.
     pub(super) fn remove(&mut self, name: &str) {
-        self.list.take();
         let Some(zone) = self.zone_of.remove(name) else { return };
         for (_, names) in self.zones.iter_mut().filter(|(of, _)| *of == zone) {
             names.retain(|one| **one != *name);
@@ -54,15 +49,9 @@ impl NodeTree {
     }
 
     /// Returns the names in evaluation order: round-robin across zones.
-    pub(super) fn names(&self) -> Rc<[Text]> {
-        let mut list = self.list.borrow_mut();
-        let made = list.get_or_insert_with(|| {
-            let most = self.zones.iter().map(|(_, names)| names.len()).max().unwrap_or(0);
-            let rounds =
-                (0..most).flat_map(|at| self.zones.iter().filter_map(move |(_, names)| names.get(at)));
-            rounds.cloned().collect()
-        });
-        made.clone()
+    pub(super) fn names(&self) -> impl Iterator<Item = &str> {
+        let most = self.zones.iter().map(|(_, names)| names.len()).max().unwrap_or(0);
+        (0..most).flat_map(|at| self.zones.iter().filter_map(move |(_, names)| Some(&**names.get(at)?)))
     }
 }
 
@@ -112,8 +101,7 @@ mod tests {
     }
 
     fn check(tree: &NodeTree, expected: &str) {
-        let names = tree.names();
-        let names: Vec<&str> = names.iter().map(|name| &**name).collect();
+        let names: Vec<&str> = tree.names().collect();
         assert_eq!(names.join(" "), expected);
     }
 

@@ -1,12 +1,14 @@
 //! Preemption: evicts lower-priority pods so that a pod fits (`pkg/scheduler/framework/preemption`).
 
-use super::cache::{NodeInfo, PodInfo, SchedulerCache};
-use super::filter::{PreFilter, Rejection};
-use super::volumes::VolumeView;
-use object::{ObjectExt, Selector, Value};
+use super::Nominated;
+use super::filter::{PreFilter, Reasons};
+use super::node::{NodeInfo, PodInfo};
+use crate::machinery::Lister;
+use object::{ObjectExt, Value};
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
 use std::rc::Rc;
+
+pub(super) const NOT_HELPFUL: &str = "Preemption is not helpful for scheduling";
 
 /// A node on which the pod could run, and the victims there.
 pub(super) struct Candidate {
@@ -15,50 +17,46 @@ pub(super) struct Candidate {
     violations: usize,
 }
 
-/// Finds a node on which preemption helps, or else returns the reasons with their node counts. Capacity
+/// Finds the best of the `nodes` on which preemption may help, or else returns why it does not. Capacity
 /// `claimed` by other nominated pods is not available: two pods that counted on the same capacity would wait
 /// for each other.
 pub(super) fn find(
-    pod: &Value,
-    cache: &SchedulerCache,
-    rejects: &BTreeMap<String, Rejection>,
-    budgets: &[Value],
-    volumes: &VolumeView,
-    claimed: &BTreeMap<String, Vec<Value>>,
-) -> Result<Candidate, BTreeMap<String, usize>> {
-    let mut reasons: BTreeMap<String, usize> = BTreeMap::new();
-    let mut best: Option<Candidate> = None;
-    for node in cache.nodes() {
-        if rejects.get(node.name()).is_none_or(|reject| reject.for_good) {
-            *reasons.entry("Preemption is not helpful for scheduling".to_owned()).or_default() += 1;
+    filter: &mut PreFilter<'_>,
+    nodes: &[&NodeInfo],
+    budgets: &Lister,
+    claimed: &Nominated,
+) -> Result<Candidate, Reasons> {
+    let mut reasons = Reasons::default();
+    let hopeless = filter.incoming.cache.in_order().len() - nodes.len();
+    if hopeless > 0 {
+        reasons.add(NOT_HELPFUL, hopeless);
+    }
+    let priority = filter.incoming.pod["spec"]["priority"].int();
+    let mut candidates = Vec::new();
+    for node in nodes {
+        let lower: Vec<_> = node.pods.iter().filter(|info| info.priority < priority).collect();
+        if lower.is_empty() {
+            reasons.add("No preemption victims found for incoming pod", 1);
             continue;
         }
-        let fuller = claimed.get(node.name()).map(|others| node.with(others));
-        match victims(pod, fuller.as_ref().unwrap_or(node), cache, budgets, volumes) {
-            Ok(candidate) => {
-                if best.as_ref().is_none_or(|present| rank(&candidate) < rank(present)) {
-                    best = Some(candidate);
-                }
-            }
-            Err(found) => {
-                for reason in found {
-                    *reasons.entry(reason).or_default() += 1;
-                }
-            }
-        }
+        let others = claimed.get(&node.id).map_or(&[][..], Vec::as_slice);
+        filter.suppose(others, node.id, 1);
+        candidates.extend(victims(filter, node.with(others), lower, budgets, &mut reasons));
+        filter.suppose(others, node.id, -1);
     }
+    let best = candidates.into_iter().min_by(|a, b| rank(a).cmp(&rank(b)).then_with(|| a.node.cmp(&b.node)));
     best.ok_or(reasons)
 }
 
 /// Orders candidates: fewer violated budgets, a lower highest priority, a lower sum, fewer victims, younger victims.
-fn rank(candidate: &Candidate) -> (usize, i64, i64, usize, Reverse<String>) {
+fn rank(candidate: &Candidate) -> (usize, i64, i64, usize, Reverse<&str>) {
     let priorities = || candidate.victims.iter().map(|pod| pod["spec"]["priority"].int());
     let important = priorities().max().unwrap_or(i64::MIN);
     let started = candidate
         .victims
         .iter()
         .filter(|pod| pod["spec"]["priority"].int() == important)
-        .map(|pod| pod["status"]["startTime"].str().to_owned())
+        .map(|pod| pod["status"]["startTime"].str())
         .min()
         .unwrap_or_default();
     // Upstream shifts each priority so that more victims never sum to less.
@@ -66,60 +64,49 @@ fn rank(candidate: &Candidate) -> (usize, i64, i64, usize, Reverse<String>) {
     (candidate.violations, important, sum, candidate.victims.len(), Reverse(started))
 }
 
+/// Chooses the victims among the `lower` pods of a node. It leaves the counts of the filter as they were.
 fn victims(
-    pod: &Value,
-    node: &NodeInfo,
-    cache: &SchedulerCache,
-    budgets: &[Value],
-    volumes: &VolumeView,
-) -> Result<Candidate, Vec<String>> {
-    let priority = pod["spec"]["priority"].int();
-    let mut lower: Vec<Rc<PodInfo>> =
-        node.pods.values().filter(|info| info.priority() < priority).cloned().collect();
-    if lower.is_empty() {
-        return Err(vec!["No preemption victims found for incoming pod".to_owned()]);
+    filter: &mut PreFilter<'_>,
+    mut node: NodeInfo,
+    lower: Vec<&Rc<PodInfo>>,
+    budgets: &Lister,
+    reasons: &mut Reasons,
+) -> Option<Candidate> {
+    let lower: Vec<_> = lower.into_iter().map(|info| (info, info.pod())).collect();
+    for (info, pod) in &lower {
+        node.remove(info);
+        filter.suppose([pod], node.id, -1);
     }
-    let mut bare = node.clone();
-    for info in &lower {
-        bare.remove(info.pod.uid());
+    if let Err(rejection) = filter.check(&node) {
+        filter.explain(&node, rejection, reasons);
+        filter.suppose(lower.iter().map(|(_, pod)| pod), node.id, 1);
+        return None;
     }
-    fits(pod, &bare, cache, volumes).map_err(|reject| reject.reasons)?;
-    // The more important and the longer running are spared first.
-    lower.sort_by_key(|info| (Reverse(info.priority()), info.pod["status"]["startTime"].str().to_owned()));
-    let (guarded, free): (Vec<_>, Vec<_>) =
-        lower.into_iter().partition(|info| is_guarded(&info.pod, budgets));
+    let mut lower: Vec<_> = lower.iter().map(|(info, pod)| (*info, pod, is_guarded(pod, budgets))).collect();
+    // Those that a PDB guards, the more important and the longer running are spared first.
+    lower.sort_by_key(|&(info, pod, is_guarded)| {
+        (!is_guarded, Reverse(info.priority), pod["status"]["startTime"].str(), pod.uid())
+    });
     let (mut victims, mut violations) = (Vec::new(), 0);
-    for (infos, is_violation) in [(guarded, true), (free, false)] {
-        for info in infos {
-            bare.add(info.clone());
-            if fits(pod, &bare, cache, volumes).is_err() {
-                bare.remove(info.pod.uid());
-                violations += usize::from(is_violation);
-                victims.push(info.pod.clone());
-            }
+    for (info, pod, is_guarded) in lower {
+        node.add(info);
+        filter.suppose([pod], node.id, 1);
+        if filter.check(&node).is_err() {
+            node.remove(info);
+            filter.suppose([pod], node.id, -1);
+            violations += usize::from(is_guarded);
+            victims.push(pod.clone());
         }
     }
-    Ok(Candidate { node: node.name().to_owned(), victims, violations })
+    filter.suppose(&victims, node.id, 1);
+    Some(Candidate { node: node.name().to_owned(), victims, violations })
 }
 
-/// Checks a modified node, with all other nodes unchanged.
-fn fits(
-    pod: &Value,
-    changed: &NodeInfo,
-    cache: &SchedulerCache,
-    volumes: &VolumeView,
-) -> Result<(), Rejection> {
-    let others = cache.nodes().filter(|node| node.name() != changed.name());
-    let nodes: Vec<&NodeInfo> = others.chain([changed]).collect();
-    PreFilter::new(pod, nodes.iter().copied(), volumes).check(changed)
-}
-
-/// Returns whether a PDB allows no disruption of a pod.
-fn is_guarded(pod: &Value, budgets: &[Value]) -> bool {
-    budgets.iter().any(|budget| {
-        let selector = Selector::from_label_selector(&budget["spec"]["selector"]);
-        budget.namespace() == pod.namespace()
-            && selector.is_ok_and(|s| !s.is_everything() && s.matches(pod.labels()))
+/// Returns whether a PDB allows no disruption of a pod. A PDB with an empty selector is ignored.
+fn is_guarded(pod: &Value, budgets: &Lister) -> bool {
+    budgets.keys_selecting(pod).iter().filter_map(|key| budgets.get_key(key)).any(|budget| {
+        let selector = &budget["spec"]["selector"];
+        !(selector["matchLabels"].is_empty() && selector["matchExpressions"].is_empty())
             && budget["status"]["disruptionsAllowed"].int() <= 0
     })
 }

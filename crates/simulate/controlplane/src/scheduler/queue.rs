@@ -1,6 +1,7 @@
 //! The scheduling queue with its active, backoff and unschedulable pods
 //! (`pkg/scheduler/backend/queue/scheduling_queue.go`).
 
+use super::claim_names;
 use crate::constants::{
     SCHEDULER_BACKOFF_MAX, SCHEDULER_BACKOFF_MIN, SCHEDULER_FLUSH_AFTER, SCHEDULER_FLUSH_PERIOD,
 };
@@ -10,7 +11,7 @@ use sim::sync::Notify;
 use sim::{Ctx, Instant};
 use std::cell::RefCell;
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 /// The maximum number of pods that may wait.
@@ -29,11 +30,22 @@ struct QueuedPod {
 /// Higher priority first, then the one that has waited longer.
 type Rank = (Reverse<i64>, Instant, u64);
 
+/// A change that can help only some pods.
+#[derive(Clone, Copy)]
+pub(super) enum Change {
+    /// A pod was bound, which matters to pods with affinity or topology spread constraints.
+    Neighbour,
+    /// A PVC, PV or StorageClass changed, which matters to pods with PVCs.
+    Storage,
+}
+
 #[derive(Default)]
 struct State {
     active: BTreeMap<Rank, Text>,
     backing_off: BTreeMap<Text, Instant>,
     unschedulable: BTreeMap<Text, Instant>,
+    /// For each [`Change`], the pods that wait for it, and others that did when they were parked.
+    waiting_for: [BTreeSet<Text>; 2],
     pods: BTreeMap<Text, QueuedPod>,
     next: u64,
     /// Counts move requests, so that a pod whose attempt overlapped one is not parked.
@@ -90,6 +102,9 @@ impl SchedulingQueue {
             state.active.remove(&rank(&waiting));
             state.backing_off.remove(uid);
             state.unschedulable.remove(uid);
+            for pods in &mut state.waiting_for {
+                pods.remove(uid);
+            }
         }
     }
 
@@ -127,10 +142,14 @@ impl SchedulingQueue {
     pub(super) fn park(self: &Rc<Self>, uid: &str, moves: u64) {
         let now = self.ctx.now();
         let mut state = self.state.borrow_mut();
-        if !state.pods.contains_key(uid) {
-            return;
-        }
+        let Some(pod) = state.pods.get(uid).map(|waiting| waiting.pod.clone()) else { return };
         if state.moves == moves {
+            if !pod["spec"]["affinity"].is_null() || !pod["spec"]["topologySpreadConstraints"].is_empty() {
+                state.waiting_for[Change::Neighbour as usize].insert(uid.into());
+            }
+            if !claim_names(&pod).is_empty() {
+                state.waiting_for[Change::Storage as usize].insert(uid.into());
+            }
             state.unschedulable.insert(uid.into(), now);
         } else {
             drop(state);
@@ -159,6 +178,21 @@ impl SchedulingQueue {
                 queue.activate(&mut state, &uid);
             }
         });
+    }
+
+    /// Like [`Self::retry`], without looking at the pods to which the change does not matter.
+    pub(super) fn retry_after(self: &Rc<Self>, change: Change) {
+        let mut state = self.state.borrow_mut();
+        state.moves += 1;
+        if state.waiting_for[change as usize].is_empty() {
+            return;
+        }
+        let mut moved = std::mem::take(&mut state.waiting_for[change as usize]);
+        moved.retain(|uid| state.unschedulable.contains_key(uid));
+        drop(state);
+        for uid in moved {
+            self.back_off(&uid);
+        }
     }
 
     /// Moves the parked pods that a change may affect back for another attempt after their backoff.

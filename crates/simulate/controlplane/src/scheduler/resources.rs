@@ -1,18 +1,82 @@
-//! The default requests used for scoring pods that have none.
+//! Amounts of resources, in a form that is cheap to compare on many nodes.
 
 use object::{Key, Value};
-use view::placement::{Resources, requests_by};
+use view::placement::{Resources, requests, requests_by};
 
 /// The defaults for missing requests (`pkg/scheduler/util/pod_resources.go`).
 const DEFAULT_CPU_MILLI: i64 = 100;
 const DEFAULT_MEMORY_BYTES: i64 = 200 * 1024 * 1024;
 
-/// Returns a pod's requests for scoring, with defaults for missing ones.
-pub(super) fn non_zero_requests(pod: &Value) -> Resources {
-    requests_by(pod, |container| {
-        let mut asked = Resources::of(&container["resources"]["requests"]);
-        asked.0.entry(Key::new("cpu")).or_insert(DEFAULT_CPU_MILLI);
-        asked.0.entry(Key::new("memory")).or_insert(DEFAULT_MEMORY_BYTES);
-        asked
-    })
+/// CPU in millicores, and memory and other resources in whole units.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Amounts {
+    pub(super) cpu: i64,
+    pub(super) memory: i64,
+    pub(super) others: Vec<(Key, i64)>,
+}
+
+impl From<Resources> for Amounts {
+    fn from(resources: Resources) -> Self {
+        let (cpu, memory) = (resources.get("cpu"), resources.get("memory"));
+        let others = resources.0.into_iter().filter(|(name, _)| !matches!(name.as_str(), "cpu" | "memory"));
+        Self { cpu, memory, others: others.collect() }
+    }
+}
+
+impl Amounts {
+    /// Returns the amount of a resource other than CPU and memory.
+    pub(super) fn other(&self, name: &str) -> i64 {
+        self.others.iter().find(|(other, _)| other.as_str() == name).map_or(0, |(_, amount)| *amount)
+    }
+
+    /// Adds a multiple of other amounts.
+    pub(super) fn add(&mut self, more: &Self, times: i64) {
+        self.cpu += more.cpu * times;
+        self.memory += more.memory * times;
+        for (name, amount) in &more.others {
+            match self.others.iter_mut().find(|(other, _)| other == name) {
+                Some((_, sum)) => *sum += amount * times,
+                None => self.others.push((name.clone(), amount * times)),
+            }
+        }
+    }
+}
+
+/// What a pod requests, or all pods of a node.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Requests {
+    pub(super) stated: Amounts,
+    /// CPU and memory for scoring, with defaults for containers that request none.
+    pub(super) non_zero: (i64, i64),
+}
+
+impl Requests {
+    pub(super) fn of(pod: &Value) -> Self {
+        let non_zero = requests_by(pod, |container| {
+            let mut asked = Resources::of(&container["resources"]["requests"]);
+            asked.0.entry(Key::new("cpu")).or_insert(DEFAULT_CPU_MILLI);
+            asked.0.entry(Key::new("memory")).or_insert(DEFAULT_MEMORY_BYTES);
+            asked
+        });
+        Self { stated: requests(pod).into(), non_zero: (non_zero.get("cpu"), non_zero.get("memory")) }
+    }
+
+    /// Returns whether two pods request the same.
+    pub(super) fn are_equal(one: &Value, other: &Value) -> bool {
+        let (one, other) = (&one["spec"], &other["spec"]);
+        let is_equal = |(a, b): (&Value, &Value)| {
+            a.same(b) || a["resources"] == b["resources"] && a["restartPolicy"] == b["restartPolicy"]
+        };
+        let are_equal = |a: &[Value], b: &[Value]| a.len() == b.len() && a.iter().zip(b).all(is_equal);
+        are_equal(one["containers"].items(), other["containers"].items())
+            && are_equal(one["initContainers"].items(), other["initContainers"].items())
+            && one["overhead"] == other["overhead"]
+    }
+
+    /// Adds a multiple of other requests.
+    pub(super) fn add(&mut self, more: &Self, times: i64) {
+        self.stated.add(&more.stated, times);
+        self.non_zero.0 += more.non_zero.0 * times;
+        self.non_zero.1 += more.non_zero.1 * times;
+    }
 }

@@ -1,17 +1,20 @@
 //! Topology spread constraints (`podtopologyspread`).
 
-use super::cache::{NodeInfo, SchedulerCache};
+use super::cache::SchedulerCache;
 use super::filter::Rejection;
+use super::node::{NodeId, NodeInfo};
+use super::topology::Topology;
 use object::{ObjectExt, Selector, Value};
-use std::collections::{BTreeMap, BTreeSet};
-use view::placement::{matches_node, tolerated};
+use std::rc::Rc;
+use view::placement::tolerated;
 
+const HOSTNAME: &str = "kubernetes.io/hostname";
 /// The constraints that a pod without any gets for scoring (`plugin.go`, `systemDefaultConstraints`).
-const DEFAULTS: [(&str, i64); 2] = [("kubernetes.io/hostname", 3), ("topology.kubernetes.io/zone", 5)];
+const DEFAULTS: [(&str, i64); 2] = [(HOSTNAME, 3), ("topology.kubernetes.io/zone", 5)];
 
-#[derive(Clone)]
-pub(super) struct Constraint {
-    pub(super) key: String,
+struct Constraint {
+    topology: Rc<Topology>,
+    is_by_host: bool,
     max_skew: i64,
     min_domains: i64,
     selector: Selector,
@@ -20,154 +23,218 @@ pub(super) struct Constraint {
 }
 
 impl Constraint {
-    fn read(constraint: &Value, pod: &Value) -> Self {
+    fn new(cache: &SchedulerCache, key: &str, max_skew: i64, selector: Selector) -> Self {
+        Self {
+            topology: cache.topology(key),
+            is_by_host: key == HOSTNAME,
+            max_skew,
+            min_domains: 1,
+            selector,
+            honours_affinity: true,
+            honours_taints: false,
+        }
+    }
+
+    fn read(constraint: &Value, pod: &Value, cache: &SchedulerCache) -> Self {
         let mut selector = constraint["labelSelector"].clone();
         for key in constraint["matchLabelKeys"].items() {
             if let Some(value) = pod.label(key.str()) {
                 selector.set(&["matchLabels", key.str()], value);
             }
         }
+        let selector = Selector::from_label_selector(&selector).unwrap_or_else(|_| Selector::nothing());
         Self {
-            key: constraint["topologyKey"].str().to_owned(),
-            max_skew: constraint["maxSkew"].int(),
             min_domains: constraint["minDomains"].as_i64().unwrap_or(1),
-            selector: Selector::from_label_selector(&selector).unwrap_or_else(|_| Selector::nothing()),
             honours_affinity: constraint["nodeAffinityPolicy"] != "Ignore",
             honours_taints: constraint["nodeTaintsPolicy"] == "Honor",
+            ..Self::new(cache, constraint["topologyKey"].str(), constraint["maxSkew"].int(), selector)
         }
-    }
-
-    /// Returns whether a node counts for this constraint.
-    fn counts(&self, pod: &Value, node: &NodeInfo) -> bool {
-        let affinity = !self.honours_affinity || matches_node(pod, &node.node);
-        let taints = !self.honours_taints
-            || node.node["spec"]["taints"].items().iter().all(|taint| {
-                taint["effect"] == "PreferNoSchedule" || tolerated(&pod["spec"]["tolerations"], taint)
-            });
-        affinity && taints
-    }
-
-    /// Counts the matching, non-terminating pods on a node.
-    fn on_node(&self, pod: &Value, node: &NodeInfo) -> i64 {
-        let matching = node.pods.values().filter(|info| {
-            info.pod.namespace() == pod.namespace()
-                && !info.pod.is_deleting()
-                && self.selector.matches(info.pod.labels())
-        });
-        matching.count() as i64
     }
 }
 
-fn constraints(pod: &Value, when: &str) -> Vec<Constraint> {
-    let all = pod["spec"]["topologySpreadConstraints"].items().iter();
-    all.filter(|c| c["whenUnsatisfiable"] == when).map(|c| Constraint::read(c, pod)).collect()
+/// The pod that is being scheduled, and what decides which nodes count for its constraints.
+#[derive(Clone, Copy)]
+pub(super) struct Incoming<'a> {
+    pub(super) pod: &'a Value,
+    pub(super) cache: &'a SchedulerCache,
+    /// Which nodes satisfy the pod's node affinity.
+    pub(super) matching: &'a [bool],
+}
+
+impl Incoming<'_> {
+    fn constraints(&self, when: &str) -> Vec<Constraint> {
+        let all = self.pod["spec"]["topologySpreadConstraints"].items().iter();
+        all.filter(|c| c["whenUnsatisfiable"] == when)
+            .map(|c| Constraint::read(c, self.pod, self.cache))
+            .collect()
+    }
+
+    /// Returns the domain of a node that counts for a constraint and has the labels of all `required` ones.
+    fn domain(&self, constraint: &Constraint, required: &[Constraint], node: NodeId) -> Option<usize> {
+        let is_tolerated = |taint: &Value| {
+            taint["effect"] == "PreferNoSchedule" || tolerated(&self.pod["spec"]["tolerations"], taint)
+        };
+        constraint.topology.domain(node).filter(|_| {
+            (!constraint.honours_affinity || self.matching[node])
+                && has_labels(required, node)
+                && (!constraint.honours_taints
+                    || self.cache.entries()[node].taints.items().iter().all(is_tolerated))
+        })
+    }
+
+    /// Counts the matching, non-terminating pods in each of `size` places.
+    fn count(
+        &self,
+        constraint: &Constraint,
+        size: usize,
+        place: impl Fn(NodeId) -> Option<usize>,
+    ) -> Vec<i64> {
+        let mut counts = vec![0; size];
+        self.cache.each_count(Some(self.pod.namespace()), &constraint.selector, |_, node, count| {
+            if let Some(place) = place(node) {
+                counts[place] += count.staying;
+            }
+        });
+        counts
+    }
+}
+
+fn has_labels(constraints: &[Constraint], node: NodeId) -> bool {
+    constraints.iter().all(|constraint| constraint.topology.domain(node).is_some())
+}
+
+/// The pods that one DoNotSchedule constraint matches.
+struct Skew {
+    by_domain: Vec<i64>,
+    /// Which domains have a node that counts.
+    is_eligible: Vec<bool>,
+    /// The global minimum; zero with fewer than `minDomains` domains.
+    least: i64,
+    matches_itself: bool,
+}
+
+impl Skew {
+    fn find_least(&mut self, min_domains: i64) {
+        let eligible = self.by_domain.iter().zip(&self.is_eligible).filter(|(_, is_eligible)| **is_eligible);
+        let (domains, least) =
+            eligible.fold((0, i64::MAX), |(n, least), (count, _)| (n + 1, least.min(*count)));
+        self.least = if domains >= min_domains.max(1) { least } else { 0 };
+    }
 }
 
 /// The DoNotSchedule constraints, with pod counts by topology domain.
 pub(super) struct HardConstraints {
-    constraints: Vec<(Constraint, BTreeMap<String, i64>)>,
-    matches_itself: Vec<bool>,
+    constraints: Vec<Constraint>,
+    skews: Vec<Skew>,
 }
 
 impl HardConstraints {
-    pub(super) fn new<'n>(pod: &Value, nodes: impl Iterator<Item = &'n NodeInfo> + Clone) -> Self {
-        let wanted = constraints(pod, "DoNotSchedule");
-        let keys: Vec<String> = wanted.iter().map(|c| c.key.clone()).collect();
-        let has_all = |node: &&NodeInfo| keys.iter().all(|key| node.label(key).is_some());
-        let mut counted = Vec::new();
-        let mut matches_itself = Vec::new();
-        for constraint in wanted {
-            let mut counts: BTreeMap<String, i64> = BTreeMap::new();
-            for node in nodes.clone().filter(has_all).filter(|node| constraint.counts(pod, node)) {
-                let domain = node.label(&constraint.key).expect("has all keys");
-                *counts.entry(domain.to_owned()).or_default() += constraint.on_node(pod, node);
+    pub(super) fn new(incoming: Incoming<'_>) -> Self {
+        let constraints = incoming.constraints("DoNotSchedule");
+        let skew = |constraint: &Constraint| {
+            let domains = constraint.topology.domains;
+            let domain = |node| incoming.domain(constraint, &constraints, node);
+            let mut skew = Skew {
+                by_domain: incoming.count(constraint, domains, domain),
+                is_eligible: vec![false; domains],
+                least: 0,
+                matches_itself: constraint.selector.matches(incoming.pod.labels()),
+            };
+            let mut unseen = domains;
+            for domain in (0..incoming.matching.len()).filter_map(domain) {
+                unseen -= usize::from(!std::mem::replace(&mut skew.is_eligible[domain], true));
+                if unseen == 0 {
+                    break;
+                }
             }
-            matches_itself.push(constraint.selector.matches(pod.labels()));
-            counted.push((constraint, counts));
-        }
-        Self { constraints: counted, matches_itself }
+            skew.find_least(constraint.min_domains);
+            skew
+        };
+        Self { skews: constraints.iter().map(skew).collect(), constraints }
     }
 
-    pub(super) fn check(&self, node: &NodeInfo) -> Result<(), Rejection> {
-        for ((constraint, counts), matches_itself) in self.constraints.iter().zip(&self.matches_itself) {
-            let Some(domain) = node.label(&constraint.key) else {
+    /// Changes the counts as if `other` were added to a node, or removed if `times` is negative.
+    pub(super) fn suppose(&mut self, incoming: Incoming<'_>, other: &Value, node: NodeId, times: i64) {
+        for (constraint, skew) in self.constraints.iter().zip(&mut self.skews) {
+            if other.namespace() == incoming.pod.namespace()
+                && !other.is_deleting()
+                && constraint.selector.matches(other.labels())
+                && let Some(domain) = incoming.domain(constraint, &self.constraints, node)
+            {
+                skew.by_domain[domain] += times;
+                skew.find_least(constraint.min_domains);
+            }
+        }
+    }
+
+    pub(super) fn check(&self, node: NodeId) -> Result<(), Rejection> {
+        for (constraint, skew) in self.constraints.iter().zip(&self.skews) {
+            let Some(domain) = constraint.topology.domain(node) else {
                 let reason = "node(s) didn't match pod topology spread constraints (missing required label)";
-                return Err(Rejection::for_good(reason));
+                return Err(Rejection::ForGood(reason));
             };
-            let enough = counts.len() as i64 >= constraint.min_domains;
-            let least = if enough { counts.values().copied().min().unwrap_or(0) } else { 0 };
-            let here = counts.get(domain).copied().unwrap_or(0) + i64::from(*matches_itself);
-            if here - least > constraint.max_skew {
-                return Err(Rejection::now("node(s) didn't match pod topology spread constraints"));
+            if skew.by_domain[domain] + i64::from(skew.matches_itself) - skew.least > constraint.max_skew {
+                return Err(Rejection::Now("node(s) didn't match pod topology spread constraints"));
             }
         }
         Ok(())
     }
 }
 
-/// Scores nodes by how evenly pods would be spread over them: higher is better, 0 to 100. `default_selector` is that
-/// of the services and workloads the pod belongs to, for pods without constraints of their own.
+/// Scores nodes by how evenly pods would be spread over them: higher is better, 0 to 100; none if all are equal.
+/// `default_selector` is that of the services and workloads the pod belongs to, for pods without constraints of their own.
 pub(super) fn scores(
-    pod: &Value,
+    incoming: Incoming<'_>,
     feasible: &[&NodeInfo],
-    cache: &SchedulerCache,
-    default_selector: Option<&Selector>,
+    default_selector: impl FnOnce() -> Option<Selector>,
 ) -> Vec<i64> {
-    let own = constraints(pod, "ScheduleAnyway");
-    let is_default = pod["spec"]["topologySpreadConstraints"].is_empty();
-    let wanted: Vec<Constraint> = match (own.is_empty(), is_default, default_selector) {
-        (false, _, _) => own,
-        (true, true, Some(selector)) => DEFAULTS
-            .iter()
-            .map(|(key, max_skew)| Constraint {
-                key: (*key).to_owned(),
-                max_skew: *max_skew,
-                min_domains: 1,
-                selector: selector.clone(),
-                honours_affinity: true,
-                honours_taints: false,
-            })
-            .collect(),
-        _ => return vec![0; feasible.len()],
-    };
-    let has_all = |node: &NodeInfo| is_default || wanted.iter().all(|c| node.label(&c.key).is_some());
-    let mut raw = vec![0.0_f64; feasible.len()];
-    for constraint in &wanted {
-        let is_host = constraint.key == "kubernetes.io/hostname";
-        let domains: BTreeSet<&str> =
-            feasible.iter().filter(|n| has_all(n)).filter_map(|node| node.label(&constraint.key)).collect();
-        let size = if is_host { feasible.iter().filter(|n| has_all(n)).count() } else { domains.len() };
-        let weight = ((size + 2) as f64).ln();
-        let on_nodes = cache.count(pod.namespace(), &constraint.selector);
-        let mut counts: BTreeMap<&str, i64> = BTreeMap::new();
-        for (name, count) in on_nodes.iter().filter(|_| !is_host) {
-            let node = cache.node(name).filter(|node| has_all(node) && constraint.counts(pod, node));
-            let domain = node.and_then(|node| node.label(&constraint.key));
-            if let Some(domain) = domain.filter(|domain| domains.contains(domain)) {
-                *counts.entry(domain).or_default() += count;
-            }
+    let mut wanted = incoming.constraints("ScheduleAnyway");
+    let is_default = incoming.pod["spec"]["topologySpreadConstraints"].is_empty();
+    if is_default {
+        let defaults = DEFAULTS.iter().filter(|(key, _)| incoming.cache.topology(key).domains > 0);
+        if let Some(selector) = defaults.clone().next().and_then(|_| default_selector()) {
+            wanted.extend(
+                defaults.map(|(key, skew)| Constraint::new(incoming.cache, key, *skew, selector.clone())),
+            );
         }
-        for (score, node) in raw.iter_mut().zip(feasible) {
-            if let Some(domain) = node.label(&constraint.key) {
-                let count = if is_host { on_nodes.get(node.name()) } else { counts.get(domain) };
-                let count = count.copied().unwrap_or(0);
+    }
+    if wanted.is_empty() {
+        return Vec::new();
+    }
+    let required = if is_default { &[][..] } else { &wanted };
+    let mut raw: Vec<(NodeId, Option<f64>)> =
+        feasible.iter().map(|node| (node.id, has_labels(required, node.id).then_some(0.0))).collect();
+    for constraint in &wanted {
+        let topology = &constraint.topology;
+        let scored = raw.iter().filter(|(_, score)| score.is_some()).map(|(node, _)| *node);
+        let (size, counts) = if constraint.is_by_host {
+            (scored.count(), incoming.count(constraint, incoming.cache.entries().len(), Some))
+        } else {
+            let mut is_seen = vec![false; topology.domains];
+            scored.filter_map(|node| topology.domain(node)).for_each(|domain| is_seen[domain] = true);
+            let domain = |node| incoming.domain(constraint, required, node);
+            (
+                is_seen.iter().filter(|is_seen| **is_seen).count(),
+                incoming.count(constraint, topology.domains, domain),
+            )
+        };
+        let weight = ((size + 2) as f64).ln();
+        for (node, score) in &mut raw {
+            if let Some((score, domain)) = score.as_mut().zip(topology.domain(*node)) {
+                let count = counts[if constraint.is_by_host { *node } else { domain }];
                 *score += count as f64 * weight + (constraint.max_skew - 1) as f64;
             }
         }
     }
-    normalise(&raw, feasible, &has_all)
-}
-
-fn normalise(raw: &[f64], feasible: &[&NodeInfo], counted: &dyn Fn(&NodeInfo) -> bool) -> Vec<i64> {
     let rounded: Vec<Option<i64>> =
-        raw.iter().zip(feasible).map(|(score, node)| counted(node).then(|| score.round() as i64)).collect();
+        raw.iter().map(|(_, score)| score.map(|score| score.round() as i64)).collect();
     let least = rounded.iter().flatten().copied().min().unwrap_or(0);
     let most = rounded.iter().flatten().copied().max().unwrap_or(0);
     rounded
         .into_iter()
         .map(|score| match score {
             None => 0,
-            Some(_) if most == 0 => 100,
+            Some(score) if most == 0 || score == least => 100,
             Some(score) => 100 * (most + least - score) / most,
         })
         .collect()

@@ -1,8 +1,9 @@
 //! Volume binding: which nodes can reach a pod's volumes, and what must be bound before it starts
 //! (`volumebinding`).
 
-use super::cache::NodeInfo;
 use super::filter::Rejection;
+use super::node::NodeInfo;
+use crate::indexes::Grouping;
 use crate::machinery::Lister;
 use object::{ObjectExt, Quantity, Value};
 use view::placement::matches_selector;
@@ -75,8 +76,8 @@ impl VolumeView {
                 view.problem = Some("pod has unbound immediate PersistentVolumeClaims".to_owned());
                 return view;
             }
-            let fits: Vec<Value> =
-                volumes.list().into_iter().filter(|volume| satisfies(volume, &claim)).collect();
+            let available = volumes.grouped::<AvailableByClass>(claim["spec"]["storageClassName"].str());
+            let fits = available.values().filter(|volume| satisfies(volume, &claim)).cloned().collect();
             let can_provision = class.is_some_and(|c| c["provisioner"] != NO_PROVISIONER);
             view.open.push((claim, fits, can_provision));
         }
@@ -90,13 +91,13 @@ impl VolumeView {
 
     pub(super) fn check(&self, node: &NodeInfo) -> Result<(), Rejection> {
         if !self.bound.iter().all(|volume| reaches(volume, node)) {
-            return Err(Rejection::for_good("node(s) didn't match PersistentVolume's node affinity"));
+            return Err(Rejection::ForGood("node(s) didn't match PersistentVolume's node affinity"));
         }
         let has_place = |(_, fits, can_provision): &(Value, Vec<Value>, bool)| {
             *can_provision || fits.iter().any(|volume| reaches(volume, node))
         };
         if !self.open.iter().all(has_place) {
-            return Err(Rejection::for_good("node(s) didn't find available persistent volumes to bind"));
+            return Err(Rejection::ForGood("node(s) didn't find available persistent volumes to bind"));
         }
         Ok(())
     }
@@ -119,7 +120,17 @@ fn capacity(volume: &Value) -> i64 {
     Quantity::of(&volume["spec"]["capacity"]["storage"]).unwrap_or_default().value()
 }
 
-/// Returns whether a free volume satisfies a PVC.
+/// The volumes that can be bound, by StorageClass.
+struct AvailableByClass;
+
+impl Grouping for AvailableByClass {
+    fn group_of(volume: &Value) -> Option<impl AsRef<str>> {
+        let is_available = !volume.is_deleting() && matches!(volume.phase(), "" | "Available");
+        is_available.then(|| volume["spec"]["storageClassName"].str())
+    }
+}
+
+/// Returns whether an available volume of its class satisfies a PVC.
 fn satisfies(volume: &Value, claim: &Value) -> bool {
     let asked = Quantity::of(&claim["spec"]["resources"]["requests"]["storage"]).unwrap_or_default().value();
     let modes = volume["spec"]["accessModes"].items();
@@ -127,9 +138,6 @@ fn satisfies(volume: &Value, claim: &Value) -> bool {
     let is_free =
         holder.is_null() || (holder["name"] == claim.name() && holder["namespace"] == claim.namespace());
     is_free
-        && !volume.is_deleting()
-        && matches!(volume.phase(), "" | "Available")
-        && volume["spec"]["storageClassName"].str() == claim["spec"]["storageClassName"].str()
         && capacity(volume) >= asked
         && claim["spec"]["accessModes"].items().iter().all(|mode| modes.contains(mode))
 }

@@ -3,6 +3,8 @@
 use super::{NamespaceStandIns, PROCESS, StandIns, workload_name};
 use crate::constants::{NODE_BURST, NODE_QPS};
 use crate::controllers::controller_reference;
+use crate::hashed::Map;
+use crate::indexes::{Grouping, text};
 use crate::kinds::{BUDGETS, CLAIMS, NAMESPACES, NODES, PODS};
 use crate::machinery::{
     ApiError, Client, DeleteOptions, Informer, ListScope, Lister, Notification, ObjectKey, Transport,
@@ -19,6 +21,14 @@ const WORKERS: usize = 5;
 const SERVER_POLL: Duration = Duration::from_millis(50);
 /// The disruption controller must see that a pod is gone before another one has its name.
 const RECREATE_AFTER: Duration = Duration::from_secs(1);
+
+struct ByWorkload;
+
+impl Grouping for ByWorkload {
+    fn group_of(pod: &Value) -> Option<impl AsRef<str>> {
+        Some(workload_name(pod))
+    }
+}
 
 struct Controller {
     ctx: Ctx,
@@ -40,25 +50,40 @@ pub(super) async fn run(ctx: Ctx, transport: Rc<Transport>, stand_ins: Arc<Stand
     let controller = Rc::new(Controller { ctx: ctx.clone(), client, stand_ins, pods, nodes, budgets });
     let namespaces: Rc<WorkQueue<Text>> = WorkQueue::new(&ctx, "namespaces");
     let new_pods: Rc<WorkQueue<ObjectKey>> = WorkQueue::new(&ctx, "pods");
-    let (of_namespaces, of_pods) = (namespaces.clone(), new_pods.clone());
+    let has_fast_paths = ctx.world::<crate::World>().has_fast_paths();
+    let to_sync = controller.stand_ins.namespaces.iter();
+    // The sync of a namespace without roles and PDBs does nothing.
+    let to_sync =
+        to_sync.filter(|(_, here)| !(has_fast_paths && here.roles.is_empty() && here.budgets.is_empty()));
+    let to_sync: Vec<Text> = to_sync.map(|(namespace, _)| namespace.clone()).collect();
+    let mut pinned: Map<Text, Vec<ObjectKey>> = Map::default();
+    for pod in controller.stand_ins.namespaces.values().flat_map(|here| here.pods.values()) {
+        pinned.entry(text(&pod["spec"]["nodeName"])).or_default().push(ObjectKey::of(pod));
+    }
+    let (of_namespaces, of_pods, synced) = (namespaces.clone(), new_pods.clone(), to_sync.clone());
     controller.pods.informer().handle(move |notification| {
         let pod = notification.object();
-        of_namespaces.add(pod.namespace().into());
+        let namespace = text(&pod["metadata"]["namespace"]);
+        if !has_fast_paths || synced.binary_search(&namespace).is_ok() {
+            of_namespaces.add(namespace);
+        }
         let is_gone = pod.is_deleting() || matches!(notification, Notification::Delete(_));
         if is_gone || !is_pod_ready(pod) {
             of_pods.add(ObjectKey::of(pod));
         }
     });
-    let (of_namespaces, of_pods, stand_ins) =
-        (namespaces.clone(), new_pods.clone(), controller.stand_ins.clone());
+    let (of_namespaces, of_pods) = (namespaces.clone(), new_pods.clone());
     controller.nodes.informer().handle(move |notification| {
         if !matches!(notification, Notification::Update(old, new) if old["spec"] == new["spec"]) {
-            for (namespace, here) in &stand_ins.namespaces {
+            let pinned = pinned.get(notification.object().name()).map_or(&[][..], Vec::as_slice);
+            let mut pinned = pinned.iter().peekable();
+            for namespace in &to_sync {
                 of_namespaces.add(namespace.clone());
-                let node = &notification.object()["metadata"]["name"];
-                let pinned = here.pods.values().filter(|pod| pod["spec"]["nodeName"] == *node);
-                pinned.for_each(|pod| of_pods.add(ObjectKey::of(pod)));
+                while let Some(pod) = pinned.next_if(|pod| pod.namespace <= *namespace) {
+                    of_pods.add(pod.clone());
+                }
             }
+            pinned.for_each(|pod| of_pods.add(pod.clone()));
         }
     });
     for lister in [&controller.pods, &controller.nodes, &controller.budgets] {
@@ -99,25 +124,33 @@ impl Controller {
 
     async fn sync_namespace(&self, namespace: &str) -> Result<(), ApiError> {
         let Some(here) = self.stand_ins.namespaces.get(namespace) else { return Ok(()) };
-        let pods = self.pods.list_in(namespace);
+        let members: Vec<_> =
+            here.roles.iter().map(|roles| self.pods.grouped::<ByWorkload>(roles.workload())).collect();
+        let guarded = |budget: &Value| {
+            let selector = Selector::from_label_selector(&budget["spec"]["selector"]);
+            selector.map(|selector| self.pods.matching(namespace, &selector)).unwrap_or_default()
+        };
+        let guarded: Vec<Vec<Value>> = here.budgets.iter().map(guarded).collect();
         let mut result = Ok(());
-        for roles in &here.roles {
-            for (pod, role) in roles.changes(&pods, |pod| self.is_cordoned(pod)) {
+        for (roles, pods) in here.roles.iter().zip(&members) {
+            for (pod, role) in roles.changes(pods.values(), |pod| self.is_cordoned(pod)) {
                 let patch = value!({"metadata": {"labels": role}});
                 result = result
                     .and(idempotent(self.client.merge_patch(&PODS, namespace, pod.name(), "", patch).await));
             }
         }
-        result.and(self.release_budgets(here, &pods).await)
+        result.and(self.release_budgets(here, &guarded).await)
     }
 
     /// Returns whether a client has changed or deleted the custom resource that owns a pod. The dump then no longer shows
     /// which pods its operator wants.
     fn has_owner_changed(&self, pod: &Value) -> bool {
         pod.owners().any(|owner| {
-            self.stand_ins.owners.get(owner.uid).is_some_and(|generation| {
+            self.stand_ins.owners.get(owner.uid).is_some_and(|(key, generation)| {
                 let state = self.ctx.world::<crate::World>().snapshot();
-                let now = state.iter().map(|(_, object)| object).find(|object| object.uid() == owner.uid);
+                let custom = state.resources().filter(|resource| resource.group.contains('.'));
+                let mut named = custom.filter_map(|resource| state.get(resource, &key.namespace, &key.name));
+                let now = named.find(|object| object.uid() == owner.uid);
                 now.is_none_or(|now| now.is_deleting() || now["metadata"]["generation"].int() != *generation)
             })
         })
@@ -144,16 +177,16 @@ impl Controller {
     }
 
     /// Deletes an operator's PDB while one of its pods is on a cordoned node, and creates it again afterwards.
-    async fn release_budgets(&self, here: &NamespaceStandIns, pods: &[Value]) -> Result<(), ApiError> {
-        if here.budgets.is_empty() {
-            return Ok(());
-        }
-        let leaving: Vec<&Value> = pods.iter().filter(|pod| self.is_cordoned(pod)).collect();
-        for budget in &here.budgets {
+    /// `guarded` has the pods of each PDB.
+    async fn release_budgets(
+        &self,
+        here: &NamespaceStandIns,
+        guarded: &[Vec<Value>],
+    ) -> Result<(), ApiError> {
+        let blocks: Vec<bool> =
+            guarded.iter().map(|pods| pods.iter().any(|pod| self.is_cordoned(pod))).collect();
+        for (budget, blocks) in here.budgets.iter().zip(blocks) {
             let (namespace, name) = (budget.namespace(), budget.name());
-            let selector = Selector::from_label_selector(&budget["spec"]["selector"]);
-            let blocks =
-                selector.is_ok_and(|selector| leaving.iter().any(|pod| selector.matches(pod.labels())));
             match (blocks, self.budgets.get(namespace, name).is_some()) {
                 (true, true) => {
                     idempotent(

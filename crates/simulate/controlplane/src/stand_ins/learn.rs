@@ -2,6 +2,8 @@
 
 use super::{NamespaceStandIns, Roles, StandIn, StandIns, workload_name};
 use crate::behaviour::{Behaviour, Behaviours, ContainerSelector, RULES_MAX};
+use crate::by_labels::BySelector;
+use crate::hashed::Set;
 use crate::machinery::{ObjectKey, is_pod_active, is_pod_ready};
 use object::{ObjectExt, Selector, Time, Value, value};
 use std::collections::{BTreeMap, BTreeSet};
@@ -41,10 +43,10 @@ impl StandIns {
             dump.readable("serviceaccounts").is_err() || dump.count("serviceaccounts") == 0;
         let (custom, built_in): (Vec<&Value>, Vec<&Value>) =
             objects.iter().partition(|object| is_custom(object));
-        let simulated: BTreeSet<String> = built_in.iter().map(|object| object.uid().to_owned()).collect();
+        let simulated: Set<&str> = built_in.iter().map(|object| object.uid()).collect();
         let owners = custom.iter().filter(|object| dump.owned_by(object.uid()).next().is_some());
         stand_ins.owners =
-            owners.map(|owner| (owner.uid().into(), owner["metadata"]["generation"].int())).collect();
+            owners.map(|owner| (owner.uid().into(), (ObjectKey::of(owner), owner.generation()))).collect();
         let mut pods: BTreeMap<&str, Vec<&Value>> = BTreeMap::new();
         for pod in objects.iter().filter(|object| object.kind() == "Pod" && is_running(object)) {
             pods.entry(pod.namespace()).or_default().push(pod);
@@ -79,7 +81,7 @@ impl StandIns {
         dump: &View,
         namespace: &str,
         pods: &[&Value],
-        simulated: &BTreeSet<String>,
+        simulated: &Set<&str>,
     ) -> Vec<ObjectKey> {
         let budgets: Vec<(&Value, Selector)> = dump
             .list_in(BUDGETS, namespace)
@@ -95,6 +97,11 @@ impl StandIns {
         for roles in &here.roles {
             self.note(StandIn::PodLabels, roles.workload());
         }
+        let mut selecting = BySelector::default();
+        for (at, selector) in selectors.iter().enumerate() {
+            selecting.insert(namespace, selector, &at);
+        }
+        let first_budget = selectors.len() - budgets.len();
         let mut unscalable = Vec::new();
         for pod in pods {
             self.learn_pod(dump, pod, &mut here);
@@ -107,13 +114,16 @@ impl StandIns {
             if !needs_owner || pod.annotation("kubernetes.io/config.mirror").is_some() {
                 continue;
             }
-            let selecting = budgets.iter().filter(|(_, selector)| selector.matches(pod.labels()));
-            unscalable.extend(selecting.map(|(budget, _)| ObjectKey::of(budget)));
+            let selected_by = || selecting.matching(namespace, pod.labels());
+            unscalable.extend(
+                selected_by().filter_map(|at| Some(ObjectKey::of(budgets[at.checked_sub(first_budget)?].0))),
+            );
             // A pod that runs to completion, such as a step of a pipeline, is not recreated.
-            let is_selected = || selectors.iter().any(|selector| selector.matches(pod.labels()));
-            if pod["spec"]["restartPolicy"] == "Always" || is_selected() {
-                self.note(StandIn::PodOwner, workload_name(pod));
-                let stripped = here.roles.iter().fold(pod_to_create(pod), |pod, roles| roles.strip(pod));
+            if pod["spec"]["restartPolicy"] == "Always" || selected_by().next().is_some() {
+                let workload = workload_name(pod);
+                let at = here.roles.binary_search_by(|roles| roles.workload().cmp(&workload));
+                let stripped = at.iter().fold(pod_to_create(pod), |pod, at| here.roles[*at].strip(pod));
+                self.note(StandIn::PodOwner, workload);
                 here.pods.insert(pod.name().to_owned(), stripped);
             }
         }
@@ -179,8 +189,8 @@ impl StandIns {
         if lease.namespace() == "kube-node-lease" {
             // Simulated kubelets renew these, but send no requests while nothing disturbs them.
             let node = dump.get("nodes", "", lease.name());
-            if node.is_none_or(|node| node.condition("Ready")["status"] != "Unknown") {
-                self.leases.insert(ObjectKey::of(lease), lease["spec"]["holderIdentity"].str().into());
+            if node.is_some_and(|node| node.condition("Ready")["status"] == "Unknown") {
+                self.silent_nodes.insert(lease.name().into());
             }
             return;
         }

@@ -19,7 +19,7 @@ pub(super) async fn renew(ctx: Ctx, transport: Rc<Transport>, stand_ins: Arc<Sta
     let client = Client::new(&ctx, &transport, PROCESS, NODE_QPS, NODE_BURST);
     loop {
         ctx.sleep(PERIOD).await;
-        for (key, holder) in stand_ins.leases.iter().filter(|(key, _)| &*key.namespace != "kube-node-lease") {
+        for (key, holder) in &stand_ins.leases {
             let Ok(lease) = client.get(&LEASES, &key.namespace, &key.name).await else { continue };
             if lease["spec"]["holderIdentity"].str() == &**holder {
                 let patch = value!({

@@ -74,8 +74,10 @@ pub struct StandIns {
     is_served: bool,
     /// The Leases that are renewed, each with its holder.
     leases: BTreeMap<ObjectKey, Text>,
-    /// The custom resources that own pods in a served copy, by UID, with their `metadata.generation`.
-    owners: BTreeMap<Text, i64>,
+    /// The nodes whose Leases are not renewed, because they are unreachable in the input.
+    silent_nodes: BTreeSet<Text>,
+    /// The custom resources that own pods in a served copy, by UID, with their keys and `metadata.generation`.
+    owners: BTreeMap<Text, (ObjectKey, i64)>,
     /// Whether ServiceAccounts are missing from the input.
     assumes_service_accounts: bool,
     /// The specs of the HPAs whose status stays as the dump shows it.
@@ -112,7 +114,11 @@ impl StandIns {
 
     /// Returns an object as it is at `now`. Renewals of Leases are a function of time, so that an idle copy writes nothing.
     pub fn at(&self, object: &Value, now: Time) -> Value {
-        if object.kind() == "Lease" && self.leases.contains_key(&ObjectKey::of(object)) {
+        let is_renewed = || match object.namespace() {
+            "kube-node-lease" => !self.silent_nodes.contains(object.name()),
+            _ => self.leases.contains_key(&ObjectKey::of(object)),
+        };
+        if object.kind() == "Lease" && is_renewed() {
             return object.clone().with(&["spec", "renewTime"], now.rfc3339_micros());
         }
         object.clone()

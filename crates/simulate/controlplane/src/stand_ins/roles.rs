@@ -34,7 +34,7 @@ pub(super) struct Roles {
 }
 
 impl Roles {
-    /// Learns the roles among the running pods of a namespace.
+    /// Learns the roles among the running pods of a namespace, ordered by workload.
     pub(super) fn learn(
         dump: &View,
         pods: &[&Value],
@@ -108,26 +108,22 @@ impl Roles {
         self.switchover.as_ref().is_some_and(|labels| budget.matches(labels))
     }
 
-    /// Returns a pod without its role, which it gets when it is Ready.
+    /// Returns a pod of the workload without its role, which it gets when it is Ready.
     pub(super) fn strip(&self, mut pod: Value) -> Value {
-        if workload_name(&pod) == self.workload {
-            for (key, _) in self.follower.entries() {
-                pod.remove(&["metadata", "labels", key.as_str()]);
-            }
+        for (key, _) in self.follower.entries() {
+            pod.remove(&["metadata", "labels", key.as_str()]);
         }
         pod
     }
 
-    /// Returns the pods whose role must change, each with its new role. New leaders come first, so that a Service always
+    /// Returns the pods of the workload whose role must change, each with its new role. New leaders come first, so that a Service always
     /// selects one.
     pub(super) fn changes<'a>(
         &'a self,
-        pods: &'a [Value],
+        pods: impl Iterator<Item = &'a Value>,
         is_cordoned: impl Fn(&Value) -> bool,
     ) -> Vec<(&'a Value, &'a Value)> {
-        let is_member =
-            |pod: &&Value| is_pod_ready(pod) && !pod.is_deleting() && workload_name(pod) == self.workload;
-        let mut members: Vec<&Value> = pods.iter().filter(is_member).collect();
+        let mut members: Vec<&Value> = pods.filter(|pod| is_pod_ready(pod) && !pod.is_deleting()).collect();
         let is_leader = |role: &&Value| self.leader.as_ref().is_some_and(|(leader, _)| leader == *role);
         let mut leaders = 0;
         if let Some((role, count)) = &self.leader {

@@ -4,8 +4,7 @@ use super::{PROCESS, StandIn, StandIns, controller, leases};
 use crate::behaviour::{Behaviour, Behaviours};
 use crate::cluster::{Cluster, ClusterConfig};
 use crate::machinery::Transport;
-use crate::observed_behaviour::infer_behaviours;
-use object::{ObjectExt, Value};
+use crate::observed_behaviour::infer_behaviours_after_init;
 use std::sync::Arc;
 
 impl StandIns {
@@ -30,17 +29,9 @@ impl Cluster {
         // Observed behaviour is matched by image. A completed init container must not make a container with
         // the same image exit, too.
         let state = self.world.snapshot();
-        let initialized = |pod: &Value| {
-            let mut pod = pod.clone();
-            if pod.phase() == "Running" {
-                pod.remove(&["status", "initContainerStatuses"]);
-            }
-            pod
-        };
-        let pods: Vec<Value> = state.list("pods", None).map(initialized).collect();
         let running = stand_ins.running.iter().map(|target| (target.clone(), Behaviour::default()));
         let mut behaviours = Behaviours::default();
-        for (target, behaviour) in running.chain(infer_behaviours(pods.iter())) {
+        for (target, behaviour) in running.chain(infer_behaviours_after_init(state.list("pods", None))) {
             behaviours.add(target, behaviour);
         }
         self.world.behaviours.replace(behaviours);

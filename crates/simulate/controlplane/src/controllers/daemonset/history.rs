@@ -1,7 +1,7 @@
 //! The revisions of a DaemonSet (`pkg/controller/daemon/update.go`).
 
 use super::placement::HASH;
-use super::{DaemonSetController, SyncError};
+use super::{DaemonSetController, DaemonSetSync, SyncError};
 use crate::controllers::{controller_reference, hash, revisions};
 use crate::kinds::{DAEMONSETS, PODS, REVISIONS};
 use crate::machinery::ApiError;
@@ -21,14 +21,11 @@ impl History {
     }
 }
 
-fn matches(ds: &Value, revision: &Value) -> bool {
-    revisions::is_same(&revisions::data_of(ds), &revision["data"])
-}
-
 impl DaemonSetController {
     /// Finds the revision of the current template, creating or renumbering it if necessary.
     pub(super) async fn history(&self, ds: &Value, selector: &Selector) -> Result<History, SyncError> {
-        let mut found = self.revision_refs.claim(self.revisions.owned_or_orphaned(ds), ds, selector).await?;
+        let mut found =
+            self.revision_refs.claim(self.revisions.claimable(ds, selector), ds, selector).await?;
         for revision in &mut found {
             if revision.label(HASH).is_none() {
                 // The name is as unique as the hash.
@@ -36,8 +33,9 @@ impl DaemonSetController {
                 *revision = self.client.update(&REVISIONS, &labelled).await?;
             }
         }
+        let data = revisions::data_of(ds);
         let (present, old): (Vec<Value>, Vec<Value>) =
-            found.into_iter().partition(|revision| matches(ds, revision));
+            found.into_iter().partition(|revision| revisions::is_same(&data, &revision["data"]));
         let next = old.iter().map(revisions::number_of).max().unwrap_or(0) + 1;
         let current = match present.as_slice() {
             [] => self.create_revision(ds, next).await?,
@@ -81,7 +79,7 @@ impl DaemonSetController {
         error: ApiError,
     ) -> Result<Value, SyncError> {
         let present = self.client.get(&REVISIONS, ds.namespace(), revision.name()).await?;
-        if matches(ds, &present) {
+        if revisions::is_same(&revision["data"], &present["data"]) {
             return Ok(present);
         }
         let fresh = self.client.get(&DAEMONSETS, ds.namespace(), ds.name()).await?;
@@ -122,13 +120,17 @@ impl DaemonSetController {
     /// Deletes the oldest revisions beyond the limit that no pod uses.
     pub(super) async fn truncate_history(
         &self,
-        ds: &Value,
-        selector: &Selector,
+        sync: &DaemonSetSync<'_>,
         history: &History,
     ) -> Result<(), SyncError> {
-        let pods = self.pods_of(ds, selector).await?;
+        let ds = sync.ds;
         let limit = usize::try_from(ds["spec"]["revisionHistoryLimit"].as_i64().unwrap_or(10)).unwrap_or(0);
         let surplus = history.old.len().saturating_sub(limit);
+        if surplus == 0 {
+            // Upstream claims the pods here in any case.
+            return Ok(self.open_nodes(sync).await.map(drop)?);
+        }
+        let pods = self.pods_of(ds, sync.selector).await?;
         let live: BTreeSet<&str> = pods.iter().filter_map(|pod| pod.label(HASH)).collect();
         let mut old = history.old.clone();
         revisions::sort(&mut old);

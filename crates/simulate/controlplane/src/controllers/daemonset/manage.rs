@@ -1,14 +1,13 @@
 //! Creates and deletes pods so that each eligible node has exactly one
 //! (`pkg/controller/daemon/daemon_controller.go`).
 
-use super::placement::{HASH, placement, pod_for};
+use super::placement::{HASH, Placement, pod_for};
 use super::rolling::max_surge;
 use super::{DaemonSetController, DaemonSetSync, SyncError, oldest_first};
 use crate::constants::DAEMONSET_BURST;
 use crate::machinery::{ObjectKey, is_pod_ready, slow_start};
 use futures_util::future::join_all;
 use object::{ObjectExt, Time, Value};
-use std::collections::BTreeSet;
 
 /// The pods to create and delete.
 #[derive(Default)]
@@ -20,15 +19,14 @@ struct PodChanges {
 impl DaemonSetController {
     /// Creates missing pods and deletes surplus ones.
     pub(super) async fn manage(&self, sync: &DaemonSetSync<'_>) -> Result<(), SyncError> {
-        let by_node = self.pods_by_node(sync.ds, sync.selector, false).await?;
+        let open = self.open_nodes(sync).await?;
         let now = self.context.now();
         let mut plan = PodChanges::default();
-        for node in sync.nodes {
-            self.plan_node(sync, node, by_node.get(node.name()), now, &mut plan);
+        for (node, placement) in &open.nodes {
+            self.plan_node(sync, (node, *placement), open.by_node.get(&**node), now, &mut plan);
         }
         // An unscheduled pod for a deleted node will never be bound, and no other controller deletes it.
-        let known: BTreeSet<&str> = sync.nodes.iter().map(ObjectExt::name).collect();
-        let elsewhere = by_node.iter().filter(|(name, _)| !known.contains(name.as_str()));
+        let elsewhere = open.by_node.iter().filter(|(name, _)| !open.nodes.contains_key(name.as_str()));
         let waiting = elsewhere.flat_map(|(_, pods)| pods).filter(|pod| pod.node_name().is_empty());
         if !self.context.has_bug("k8s-71349") {
             plan.doomed.extend(waiting.cloned());
@@ -39,15 +37,14 @@ impl DaemonSetController {
     fn plan_node(
         &self,
         sync: &DaemonSetSync<'_>,
-        node: &Value,
+        (node, placement): (&str, Placement),
         pods: Option<&Vec<Value>>,
         now: Time,
         plan: &mut PodChanges,
     ) {
-        let placement = placement(sync.ds, node);
         let staying = |pod: &&Value| !pod.is_deleting();
         match pods {
-            None if placement.should_run => plan.nodes.push(node.name().to_owned()),
+            None if placement.should_run => plan.nodes.push(node.to_owned()),
             Some(pods) if !placement.may_stay => plan.doomed.extend(pods.iter().filter(staying).cloned()),
             None => {}
             Some(pods) => {
@@ -65,7 +62,7 @@ impl DaemonSetController {
                     plan.doomed.extend(running.into_iter().skip(1));
                 } else if running.is_empty() {
                     if placement.should_run {
-                        plan.nodes.push(node.name().to_owned());
+                        plan.nodes.push(node.to_owned());
                     }
                 } else {
                     prune_surge(sync, &running, now, &mut plan.doomed);
@@ -75,9 +72,9 @@ impl DaemonSetController {
     }
 
     /// Returns whether deleting a node's failed pod must wait, to avoid a hot loop with the kubelet.
-    fn waits_to_delete(&self, sync: &DaemonSetSync<'_>, node: &Value) -> bool {
+    fn waits_to_delete(&self, sync: &DaemonSetSync<'_>, node: &str) -> bool {
         let generation = sync.ds["status"]["observedGeneration"].int();
-        let key = format!("{}/{generation}/{}", sync.ds.uid(), node.name());
+        let key = format!("{}/{generation}/{node}", sync.ds.uid());
         let now = self.context.sim().now();
         match self.failed_pods.holding(&key, now) {
             Some(wait) => {

@@ -19,12 +19,17 @@ const TOLERATED: &[(&str, &str)] = &[
     ("node.kubernetes.io/unschedulable", "NoSchedule"),
 ];
 
+/// Returns the keys and effects of the taints that a daemon pod with this spec tolerates by default.
+fn default_tolerations(spec: &Value) -> impl Iterator<Item = (&'static str, &'static str)> + use<> {
+    let network =
+        spec["hostNetwork"].bool().then_some(("node.kubernetes.io/network-unavailable", "NoSchedule"));
+    TOLERATED.iter().copied().chain(network)
+}
+
 /// Adds the default daemon tolerations. An existing toleration of the same taint loses its
 /// `tolerationSeconds`.
 fn add_tolerations(spec: &mut Value) {
-    let network =
-        spec["hostNetwork"].bool().then_some(("node.kubernetes.io/network-unavailable", "NoSchedule"));
-    for (key, effect) in TOLERATED.iter().copied().chain(network) {
+    for (key, effect) in default_tolerations(spec) {
         let wanted = value!({"key": key, "operator": "Exists", "effect": effect});
         let mut tolerations = spec["tolerations"].items().to_vec();
         let same = |present: &Value| {
@@ -55,15 +60,17 @@ pub(super) fn placement(ds: &Value, node: &Value) -> Placement {
     if !named.is_empty() && named != node.name() {
         return no;
     }
-    let mut pod = template.clone();
-    add_tolerations(pod.slot(&["spec"]));
-    if !matches_node(&pod, node) {
+    if !matches_node(template, node) {
         return no;
     }
-    let tolerations = &pod["spec"]["tolerations"];
+    let spec = &template["spec"];
+    let is_tolerated = |taint: &Value| {
+        default_tolerations(spec).any(|(key, effect)| taint["key"] == key && taint["effect"] == effect)
+            || tolerated(&spec["tolerations"], taint)
+    };
     let has_untolerated = |effects: &[&str]| {
         let taints = node["spec"]["taints"].items().iter();
-        taints.filter(|t| effects.contains(&t["effect"].str())).any(|taint| !tolerated(tolerations, taint))
+        taints.filter(|t| effects.contains(&t["effect"].str())).any(|taint| !is_tolerated(taint))
     };
     Placement {
         should_run: !has_untolerated(&["NoSchedule", "NoExecute"]),
@@ -79,8 +86,7 @@ fn template_generation(ds: &Value) -> Option<i64> {
 /// Returns whether a pod was created from the current template.
 pub(super) fn is_updated(pod: &Value, ds: &Value, hash: &str) -> bool {
     let by_hash = !hash.is_empty() && pod.label(HASH) == Some(hash);
-    let generation = template_generation(ds).map(|generation| generation.to_string());
-    by_hash || generation.is_some_and(|generation| pod.label(POD_GENERATION) == Some(&generation))
+    by_hash || template_generation(ds).is_some_and(|own| pod.label(POD_GENERATION) == Some(&own.to_string()))
 }
 
 /// Builds the pod for a node. Its node affinity makes the scheduler bind it there.

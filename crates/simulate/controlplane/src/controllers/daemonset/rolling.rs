@@ -1,11 +1,11 @@
 //! Rolling updates: deletes old pods within `maxUnavailable`, or creates new ones within `maxSurge`
 //! (`pkg/controller/daemon/update.go`).
 
-use super::placement::{is_updated, placement};
+use super::placement::is_updated;
+use super::survey::OpenNodes;
 use super::{ByNode, DaemonSetController, DaemonSetSync, SyncError};
 use crate::machinery::is_pod_available;
 use object::{ObjectExt, Time, Value, int_or_percent};
-use std::collections::BTreeMap;
 
 fn rolling(ds: &Value) -> Option<&Value> {
     let strategy = &ds["spec"]["updateStrategy"];
@@ -42,13 +42,12 @@ fn on_node<'a>(ds: &Value, pods: &'a [Value], hash: &str) -> Option<NodePods<'a>
 
 impl DaemonSetController {
     pub(super) async fn roll(&self, sync: &DaemonSetSync<'_>) -> Result<(), SyncError> {
-        let mut by_node = self.pods_by_node(sync.ds, sync.selector, false).await?;
-        let wanted: Vec<&Value> =
-            sync.nodes.iter().filter(|node| placement(sync.ds, node).should_run).collect();
-        for node in &wanted {
-            by_node.entry(node.name().to_owned()).or_default();
+        let mut open = self.open_nodes(sync).await?;
+        let mut count = open.serving;
+        for (node, _) in open.nodes.iter().filter(|(_, placement)| placement.should_run) {
+            open.by_node.entry(node.to_string()).or_default();
+            count += 1;
         }
-        let count = wanted.len() as i64;
         let (surge, mut unavailable) = (max_surge(sync.ds, count), max_unavailable(sync.ds, count));
         if count > 0 && surge == 0 && unavailable == 0 {
             // With both at zero the update could not proceed.
@@ -56,10 +55,10 @@ impl DaemonSetController {
         }
         let now = self.context.now();
         if surge == 0 {
-            let doomed = pods_to_replace(sync, &by_node, unavailable, now);
+            let doomed = pods_to_replace(sync, &open.by_node, unavailable, now);
             return self.sync_nodes(sync, &doomed, &[]).await;
         }
-        let (doomed, nodes) = self.surge(sync, &by_node, surge, count, now);
+        let (doomed, nodes) = self.surge(sync, &open, surge, count, now);
         self.sync_nodes(sync, &doomed, &nodes).await
     }
 
@@ -67,18 +66,17 @@ impl DaemonSetController {
     fn surge(
         &self,
         sync: &DaemonSetSync<'_>,
-        by_node: &ByNode,
+        open: &OpenNodes,
         max_surge: i64,
         wanted: i64,
         now: Time,
     ) -> (Vec<Value>, Vec<String>) {
-        let known: BTreeMap<&str, &Value> = sync.nodes.iter().map(|node| (node.name(), node)).collect();
-        let should_run = |name: &str| known.get(name).is_some_and(|node| placement(sync.ds, node).should_run);
+        let should_run = |name: &str| open.nodes.get(name).is_some_and(|placement| placement.should_run);
         let is_available = |pod: &Value| sync.is_available(pod, now);
         let (mut doomed, mut leaving) = (Vec::new(), Vec::new());
         let (mut needed, mut candidates) = (Vec::new(), Vec::new());
-        let (mut surging, mut available) = (0, 0);
-        for (name, pods) in by_node {
+        let (mut surging, mut available) = (0, open.serving);
+        for (name, pods) in &open.by_node {
             let Some(NodePods { new, old }) = on_node(sync.ds, pods, sync.hash) else {
                 surging += 1;
                 continue;

@@ -1,10 +1,10 @@
 //! Finds the ReplicaSet of the current template and numbers revisions (`sync.go`, `util/deployment_util.go`).
 
-use super::{DeploymentController, Rollout, by_age, progress, scale};
+use super::{DeploymentController, Rollout, progress, scale};
 use crate::controllers::{controller_reference, hash};
 use crate::kinds::{DEPLOYMENTS, REPLICASETS};
 use crate::machinery::{ApiError, EventType};
-use object::{ObjectExt, Value, value};
+use object::{Key, ObjectExt, Value, value};
 
 pub(super) const REVISION: &str = "deployment.kubernetes.io/revision";
 const HISTORY: &str = "deployment.kubernetes.io/revision-history";
@@ -24,25 +24,30 @@ pub(super) fn revision_of(rs: &Value) -> i64 {
     rs.annotation(REVISION).and_then(|text| text.parse().ok()).unwrap_or(0)
 }
 
-fn without_hash(template: &Value) -> Value {
-    let mut template = template.clone();
-    template.remove(&["metadata", "labels", HASH]);
-    if template["metadata"]["labels"].is_empty() {
-        template.remove(&["metadata", "labels"]);
-    }
-    template
+/// Returns whether two maps are equal apart from one key.
+fn is_equal_without(key: &str, one: &Value, other: &Value) -> bool {
+    let is_compared = |(name, _): &(&Key, &Value)| name.as_str() != key;
+    one.same(other) || one.entries().filter(is_compared).eq(other.entries().filter(is_compared))
+}
+
+/// Returns whether two workloads have the same template, apart from the hash label (`EqualIgnoreHash`).
+fn has_same_template(one: &Value, other: &Value) -> bool {
+    let (one, other) = (&one["spec"]["template"], &other["spec"]["template"]);
+    is_equal_without(HASH, one.labels(), other.labels())
+        && is_equal_without("labels", &one["metadata"], &other["metadata"])
+        && is_equal_without("metadata", one, other)
 }
 
 /// Copies annotations and sets the revision; returns whether that changed the ReplicaSet.
 fn annotate(rs: &mut Value, deployment: &Value, revision: i64) -> bool {
     let before = rs["metadata"]["annotations"].clone();
     for (key, text) in deployment["metadata"]["annotations"].entries() {
-        if !NOT_COPIED.contains(&key.as_str()) {
+        if !NOT_COPIED.contains(&key.as_str()) && before.get(key.as_str()) != Some(text) {
             rs.set(&["metadata", "annotations", key.as_str()], text);
         }
     }
-    let present = rs.annotation(REVISION).map(str::to_owned);
     if revision_of(rs) < revision {
+        let present = rs.annotation(REVISION).map(str::to_owned);
         rs.set(&["metadata", "annotations", REVISION], revision.to_string());
         if let Some(present) = present {
             // A ReplicaSet that is reused by a rollback keeps the list of its earlier revisions.
@@ -56,17 +61,15 @@ fn annotate(rs: &mut Value, deployment: &Value, revision: i64) -> bool {
 
 impl DeploymentController {
     /// Separates the new ReplicaSet from the old ones and sets its revision. Creates it if it is missing and
-    /// `create` is set.
+    /// `create` is set. `sets` are ordered by age.
     pub(super) async fn split(
         &self,
         deployment: Value,
         sets: &[Value],
         create: bool,
     ) -> Result<Rollout, ApiError> {
-        let wanted = without_hash(&deployment["spec"]["template"]);
         let mut sets = sets.to_vec();
-        by_age(&mut sets);
-        let at = sets.iter().position(|rs| without_hash(&rs["spec"]["template"]) == wanted);
+        let at = sets.iter().position(|rs| has_same_template(rs, &deployment));
         let new = at.map(|at| sets.remove(at));
         let mut rollout = Rollout { deployment, new, old: sets };
         let revision = rollout.old.iter().map(revision_of).max().unwrap_or(0) + 1;
@@ -174,7 +177,7 @@ impl DeploymentController {
     ) -> Result<Value, ApiError> {
         let present = self.client.get(&REPLICASETS, rs.namespace(), rs.name()).await?;
         let is_ours = present.controller_of().is_some_and(|owner| owner.uid == deployment.uid())
-            && without_hash(&present["spec"]["template"]) == without_hash(&deployment["spec"]["template"]);
+            && has_same_template(&present, deployment);
         if is_ours {
             return Ok(present);
         }

@@ -1,7 +1,7 @@
 //! The status and the conditions of a Deployment (`sync.go`, `progress.go`, `util/deployment_util.go`).
 
 use super::{Rollout, replicas, scale};
-use object::{ObjectExt, Time, Value, value};
+use object::{Key, ObjectExt, Time, Value, value};
 use std::time::Duration;
 
 pub(super) fn condition(kind: &str, status: &str, reason: &str, message: &str, now: Time) -> Value {
@@ -16,6 +16,9 @@ fn find<'a>(status: &'a Value, kind: &str) -> Option<&'a Value> {
 }
 
 fn remove_condition(status: &mut Value, kind: &str) {
+    if find(status, kind).is_none() {
+        return;
+    }
     let kept: Vec<Value> =
         status["conditions"].items().iter().filter(|c| c["type"] != kind).cloned().collect();
     status.set_or_omit(&["conditions"], Value::from(kept));
@@ -77,42 +80,36 @@ fn deadline(deployment: &Value) -> Duration {
 /// Computes the replica counts and the `Available` condition.
 pub(super) fn status(rollout: &Rollout, now: Time) -> Value {
     let deployment = &rollout.deployment;
-    let all = rollout.all();
-    let sum = |field: &str| all.iter().map(|rs| rs["status"][field].int()).sum::<i64>();
+    let sum = |field: &str| rollout.all().map(|rs| rs["status"][field].int()).sum::<i64>();
     let (total, available) = (sum("replicas"), sum("availableReplicas"));
-    let mut status = value!({"observedGeneration": deployment.generation()});
-    status.set_or_omit(&["replicas"], total);
-    status.set_or_omit(
-        &["updatedReplicas"],
-        rollout.new.as_ref().map_or(0, |rs| rs["status"]["replicas"].int()),
-    );
-    status.set_or_omit(&["readyReplicas"], sum("readyReplicas"));
-    status.set_or_omit(&["availableReplicas"], available);
     // Uses desired and not actual replicas: a pod that a quota rejects is unavailable too.
-    let asked: i64 = all.iter().map(replicas).sum();
-    status.set_or_omit(&["unavailableReplicas"], (asked - available).max(0));
+    let asked: i64 = rollout.all().map(replicas).sum();
     // The number of terminating pods is known only when every ReplicaSet reports its own.
-    if all.iter().all(|rs| !rs["status"]["terminatingReplicas"].is_null()) {
-        status.set(&["terminatingReplicas"], sum("terminatingReplicas"));
+    let knows_terminating = rollout.all().all(|rs| !rs["status"]["terminatingReplicas"].is_null());
+    let non_zero = |count: i64| Value::from((count != 0).then_some(count));
+    let shown = &deployment["status"];
+    let fields = [
+        ("availableReplicas", non_zero(available)),
+        ("collisionCount", shown["collisionCount"].clone()),
+        ("conditions", shown["conditions"].clone()),
+        ("observedGeneration", deployment.generation().into()),
+        ("readyReplicas", non_zero(sum("readyReplicas"))),
+        ("replicas", non_zero(total)),
+        ("terminatingReplicas", knows_terminating.then(|| sum("terminatingReplicas")).into()),
+        ("unavailableReplicas", non_zero((asked - available).max(0))),
+        ("updatedReplicas", non_zero(rollout.new.as_ref().map_or(0, |rs| rs["status"]["replicas"].int()))),
+    ];
+    let set = fields.into_iter().filter(|(_, value)| !value.is_empty());
+    let mut status: Value = set.map(|(key, value)| (Key::new(key), value)).collect();
+    let (is_available, reason, message) =
+        if available >= replicas(deployment) - scale::max_unavailable(deployment) {
+            ("True", "MinimumReplicasAvailable", "Deployment has minimum availability.")
+        } else {
+            ("False", "MinimumReplicasUnavailable", "Deployment does not have minimum availability.")
+        };
+    if !find(&status, "Available").is_some_and(|c| c["status"] == is_available && c["reason"] == reason) {
+        set_condition(&mut status, condition("Available", is_available, reason, message, now));
     }
-    if !deployment["status"]["collisionCount"].is_null() {
-        status.set(&["collisionCount"], &deployment["status"]["collisionCount"]);
-    }
-    status.set_or_omit(&["conditions"], &deployment["status"]["conditions"]);
-    let enough = available >= replicas(deployment) - scale::max_unavailable(deployment);
-    let available = if enough {
-        condition(
-            "Available",
-            "True",
-            "MinimumReplicasAvailable",
-            "Deployment has minimum availability.",
-            now,
-        )
-    } else {
-        let message = "Deployment does not have minimum availability.";
-        condition("Available", "False", "MinimumReplicasUnavailable", message, now)
-    };
-    set_condition(&mut status, available);
     status
 }
 

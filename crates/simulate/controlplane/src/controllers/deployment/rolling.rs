@@ -29,7 +29,7 @@ impl DeploymentController {
             return Ok(false);
         }
         let least = replicas(&rollout.deployment) - scale::max_unavailable(&rollout.deployment);
-        let total: i64 = rollout.all().iter().map(replicas).sum();
+        let total: i64 = rollout.all().map(replicas).sum();
         let new_unavailable = rollout.new.as_ref().map_or(0, |rs| replicas(rs) - available(rs));
         let most = total - least - new_unavailable;
         if most <= 0 {
@@ -46,7 +46,7 @@ impl DeploymentController {
             self.resize(rollout, rs, replicas(rs) - count).await?;
             cleaned += count;
         }
-        let surplus = rollout.all().iter().map(available).sum::<i64>() - least;
+        let surplus = rollout.all().map(available).sum::<i64>() - least;
         let mut shrunk = 0;
         let mut old = active(&rollout.old);
         by_age(&mut old);

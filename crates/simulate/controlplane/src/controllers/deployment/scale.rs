@@ -47,12 +47,14 @@ fn annotated(rs: &Value, key: &str) -> Option<i64> {
 /// Returns whether the Deployment was scaled since its ReplicaSets were sized.
 pub(super) fn is_scaling_event(rollout: &Rollout) -> bool {
     let wanted = replicas(&rollout.deployment);
-    active(&rollout.all()).iter().any(|rs| annotated(rs, DESIRED).is_some_and(|desired| desired != wanted))
+    rollout
+        .all()
+        .any(|rs| replicas(rs) > 0 && annotated(rs, DESIRED).is_some_and(|desired| desired != wanted))
 }
 
 /// Returns the only active ReplicaSet, or the latest when none is; `None` when several are.
 fn active_or_latest(rollout: &Rollout) -> Option<Value> {
-    match active(&rollout.all()).as_slice() {
+    match active(rollout.all()).as_slice() {
         [] => rollout.new.clone().or_else(|| {
             let mut old = rollout.old.clone();
             by_age(&mut old);
@@ -105,7 +107,7 @@ impl DeploymentController {
         if !is_rolling(&rollout.deployment) {
             return Ok(());
         }
-        let mut sets = active(&rollout.all());
+        let mut sets = active(rollout.all());
         let allowed = if wanted > 0 { wanted + max_surge(&rollout.deployment) } else { 0 };
         let to_add = allowed - sets.iter().map(replicas).sum::<i64>();
         // When growing the larger and newer come first, when shrinking the larger and older.
@@ -169,7 +171,7 @@ impl DeploymentController {
         if !is_rolling(&rollout.deployment) {
             return wanted;
         }
-        let total: i64 = rollout.all().iter().map(replicas).sum();
+        let total: i64 = rollout.all().map(replicas).sum();
         let most = wanted + max_surge(&rollout.deployment);
         if total >= most { present } else { present + (most - total).min(wanted - present) }
     }

@@ -3,9 +3,9 @@
 
 use super::{MANAGED_BY, MANAGER_LABEL, SERVICE_LABEL};
 use crate::controllers::controller_reference;
+use crate::hashed::Map;
 use crate::machinery::{is_pod_ready, is_pod_terminal};
 use object::{ObjectExt, Time, Value, value};
-use std::collections::BTreeMap;
 
 /// The maximum number of endpoints of one slice (`--max-endpoints-per-slice`).
 const ENDPOINTS_MAX: usize = 100;
@@ -20,44 +20,87 @@ pub(super) struct SliceChanges {
 }
 
 /// Returns whether a pod changed in a way that affects its endpoint.
-pub(super) fn endpoint_changed(old: &Value, new: &Value) -> bool {
-    let shown = |pod: &Value| {
-        (
-            pod["status"]["podIPs"].clone(),
-            pod["spec"]["nodeName"].clone(),
-            pod["spec"]["hostname"].clone(),
-            is_pod_ready(pod),
-            pod.is_deleting(),
-            is_pod_terminal(pod),
-        )
-    };
-    shown(old) != shown(new)
+pub(in crate::controllers) fn endpoint_changed(old: &Value, new: &Value) -> bool {
+    fn shown(pod: &Value) -> impl PartialEq {
+        let (spec, status) = (&pod["spec"], &pod["status"]);
+        (&status["podIPs"], &spec["nodeName"], &spec["hostname"], is_pod_ready(pod), is_pod_terminal(pod))
+    }
+    let is_untouched = old["status"].same(&new["status"]) && old["spec"].same(&new["spec"]);
+    old.is_deleting() != new.is_deleting() || !is_untouched && shown(old) != shown(new)
+}
+
+/// Returns whether a map has exactly the texts that are not empty, and `others` more fields.
+pub(in crate::controllers) fn has_texts(map: &Value, texts: &[(&str, &str)], others: usize) -> bool {
+    let mut set = texts.iter().filter(|(_, text)| !text.is_empty());
+    map.as_map().is_some_and(|map| map.len() == others + set.clone().count())
+        && set.all(|(key, text)| map[*key] == *text)
+}
+
+/// Returns whether a `targetRef` is exactly that of a pod.
+pub(in crate::controllers) fn refers_to(target: &Value, pod: &Value) -> bool {
+    let fields = [("kind", "Pod"), ("namespace", pod.namespace()), ("name", pod.name()), ("uid", pod.uid())];
+    has_texts(target, &fields, 0)
 }
 
 fn belongs(pod: &Value) -> bool {
     !is_pod_terminal(pod) && !pod["status"]["podIP"].str().is_empty()
 }
 
-fn endpoint(pod: &Value, service: &Value, zone: &dyn Fn(&str) -> Option<String>) -> Value {
+/// Returns the endpoint of a pod: `held` if that is up to date, so that the slice shares it with its predecessor.
+fn endpoint(pod: &Value, service: &Value, zone: &dyn Fn(&str) -> Value, held: &Value) -> Value {
     let (serving, terminating) = (is_pod_ready(pod), pod.is_deleting());
     let publishes = service["spec"]["publishNotReadyAddresses"].bool();
     let ready = publishes || (serving && !terminating);
+    let (ip, zone, spec) = (&pod["status"]["podIP"], zone(pod.node_name()), &pod["spec"]);
+    let hostname = if spec["subdomain"] == service.name() { spec["hostname"].str() } else { "" };
+    let texts = [("nodeName", pod.node_name()), ("zone", zone.str()), ("hostname", hostname)];
+    let conditions = &held["conditions"];
+    if has_texts(held, &texts, 3)
+        && held["addresses"].items() == std::slice::from_ref(ip)
+        && has_texts(conditions, &[], 3)
+        && conditions["ready"] == ready
+        && conditions["serving"] == serving
+        && conditions["terminating"] == terminating
+        && refers_to(&held["targetRef"], pod)
+    {
+        return held.clone();
+    }
     let mut endpoint = value!({
-        "addresses": [&pod["status"]["podIP"]],
+        "addresses": [ip],
         "conditions": {"ready": ready, "serving": serving, "terminating": terminating},
         "targetRef": {"kind": "Pod", "namespace": pod.namespace(), "name": pod.name(), "uid": pod.uid()},
     });
-    let node = pod.node_name();
-    endpoint.set_or_omit(&["nodeName"], node);
-    endpoint.set_or_omit(&["zone"], zone(node));
-    if pod["spec"]["subdomain"] == service.name() {
-        endpoint.set_or_omit(&["hostname"], &pod["spec"]["hostname"]);
+    for (field, text) in texts {
+        endpoint.set_or_omit(&[field], text);
     }
     endpoint
 }
 
+/// Finds the ports by which pods serve one Service. Consecutive pods nearly always have the same.
+pub(in crate::controllers) struct ServingPorts<'a> {
+    service: &'a Value,
+    has_named_targets: bool,
+    /// The containers of the previous pod, and its ports.
+    last: Option<(&'a [Value], Value)>,
+}
+
+impl<'a> ServingPorts<'a> {
+    pub(in crate::controllers) fn new(service: &'a Value) -> Self {
+        let is_named = |port: &Value| port["targetPort"].as_str().is_some();
+        Self { service, has_named_targets: service["spec"]["ports"].items().iter().any(is_named), last: None }
+    }
+
+    pub(in crate::controllers) fn of(&mut self, pod: &'a Value) -> &Value {
+        let containers = if self.has_named_targets { pod["spec"]["containers"].items() } else { &[] };
+        self.last.take_if(|(last, _)| {
+            !last.iter().map(|one| &one["ports"]).eq(containers.iter().map(|one| &one["ports"]))
+        });
+        &self.last.get_or_insert_with(|| (containers, serving_ports(pod, self.service))).1
+    }
+}
+
 /// Returns the ports by which a pod serves a service; a named target port that the pod lacks is left out.
-pub(in crate::controllers) fn serving_ports(pod: &Value, service: &Value) -> Value {
+fn serving_ports(pod: &Value, service: &Value) -> Value {
     let find = |port: &Value| {
         let protocol = port["protocol"].as_str().unwrap_or("TCP");
         let target = &port["targetPort"];
@@ -85,10 +128,7 @@ pub(in crate::controllers) fn serving_ports(pod: &Value, service: &Value) -> Val
 
 fn labels(service: &Value) -> Value {
     let own = [(SERVICE_LABEL, service.name()), (MANAGER_LABEL, MANAGED_BY)];
-    let mut labels = Value::map();
-    for (key, value) in service.labels().entries() {
-        labels.set(&[key.as_str()], value);
-    }
+    let mut labels = service.labels().clone();
     for (key, value) in own {
         labels.set(&[key], value);
     }
@@ -98,54 +138,59 @@ fn labels(service: &Value) -> Value {
     labels
 }
 
-/// Identifies an endpoint among those of a slice.
-fn identity(endpoint: &Value) -> String {
-    endpoint["targetRef"]["uid"].str().to_owned()
-}
-
 /// Plans the writes.
 pub(super) fn plan(
     service: &Value,
     pods: &[Value],
     slices: &[Value],
     trigger: Option<Time>,
-    zone: &dyn Fn(&str) -> Option<String>,
+    zone: &dyn Fn(&str) -> Value,
 ) -> SliceChanges {
-    // Endpoints that serve by the same ports share slices.
-    let mut groups: BTreeMap<String, (Value, BTreeMap<String, Value>)> = BTreeMap::new();
+    // Endpoints that serve by the same ports share slices. The pods of a group are kept by UID.
+    let mut groups: Vec<(Value, Map<&str, &Value>)> = Vec::new();
+    let mut serving = ServingPorts::new(service);
     for pod in pods.iter().filter(|pod| belongs(pod)) {
-        let ports = serving_ports(pod, service);
-        let group = groups.entry(object::json::to_string(&ports)).or_insert_with(|| (ports, BTreeMap::new()));
-        let endpoint = endpoint(pod, service, zone);
-        group.1.insert(identity(&endpoint), endpoint);
+        let ports = serving.of(pod);
+        let at = groups.iter().position(|(known, _)| known == ports).unwrap_or_else(|| {
+            groups.push((ports.clone(), Map::default()));
+            groups.len() - 1
+        });
+        groups[at].1.insert(pod.uid(), pod);
     }
+    groups.sort_by_cached_key(|(ports, _)| object::json::to_string(ports));
     let labels = labels(service);
     let mut plan = SliceChanges::default();
     let mut spare: Vec<Value> = Vec::new();
     let mut used: Vec<Value> = Vec::new();
     for slice in slices {
-        let group = groups.get_mut(&object::json::to_string(&slice["ports"]));
+        let group = groups.iter_mut().find(|(ports, _)| *ports == slice["ports"]);
         let Some((_, wanted)) = group else {
             spare.push(slice.clone());
             continue;
         };
-        let kept: Vec<Value> =
-            slice["endpoints"].items().iter().filter_map(|e| wanted.remove(&identity(e))).collect();
+        let renewed = |held: &Value| {
+            Some(endpoint(wanted.swap_remove(held["targetRef"]["uid"].str())?, service, zone, held))
+        };
+        let kept: Vec<Value> = slice["endpoints"].items().iter().filter_map(renewed).collect();
         if kept.is_empty() {
             spare.push(slice.clone());
+        } else if kept == slice["endpoints"].items() {
+            used.push(slice.clone());
         } else {
             used.push(slice.clone().with(&["endpoints"], kept));
         }
     }
-    for (ports, mut missing) in groups.into_values() {
+    for (ports, mut missing) in groups {
+        missing.sort_unstable_keys();
+        let mut missing = missing.into_values().map(|pod| endpoint(pod, service, zone, &Value::Null));
         for slice in used.iter_mut().filter(|slice| slice["ports"] == ports) {
             while slice["endpoints"].items().len() < ENDPOINTS_MAX
-                && let Some((_, endpoint)) = missing.pop_first()
+                && let Some(endpoint) = missing.next()
             {
                 slice.push(&["endpoints"], endpoint);
             }
         }
-        let endpoints: Vec<Value> = missing.into_values().collect();
+        let endpoints: Vec<Value> = missing.collect();
         for chunk in endpoints.chunks(ENDPOINTS_MAX) {
             // A slice that is no longer needed is reused instead of deleted (slice-reuse-version).
             let base = spare.pop().unwrap_or_else(|| new_slice(service));

@@ -1,6 +1,7 @@
 //! Tracks the controller's own writes, to detect a stale cache, and the last change times of Services and
 //! pods (`k8s.io/endpointslice/util`).
 
+use crate::hashed::Map;
 use crate::machinery::ObjectKey;
 use object::{ObjectExt, Time, Value};
 use std::cell::RefCell;
@@ -61,17 +62,18 @@ impl SliceTracker {
 
 /// When each Service and its pods last changed, for measuring network programming latency.
 #[derive(Default)]
-pub(in crate::controllers) struct TriggerTimes(RefCell<BTreeMap<ObjectKey, ServiceTimes>>);
+pub(in crate::controllers) struct TriggerTimes(RefCell<Map<ObjectKey, ServiceTimes>>);
 
-/// The times of a service and of its pods, by name.
-#[derive(Clone, Default)]
+/// The creation time of a Service, and its pods ordered by name.
+#[derive(Default)]
 struct ServiceTimes {
     service: Option<Time>,
-    pods: BTreeMap<String, Time>,
+    pods: Vec<Value>,
 }
 
 impl TriggerTimes {
-    /// Records the current state and returns the earliest change since the previous call, if any.
+    /// Records the current state and returns the earliest change since the previous call, if any. `pods` are
+    /// ordered by name.
     pub(in crate::controllers) fn note(
         &self,
         key: &ObjectKey,
@@ -79,22 +81,23 @@ impl TriggerTimes {
         pods: &[Value],
     ) -> Option<Time> {
         let mut known = self.0.borrow_mut();
-        let last = known.get(key).cloned().unwrap_or_default();
+        let last = known.entry(key.clone()).or_default();
         let ready_since = |pod: &Value| pod.condition("Ready")["lastTransitionTime"].as_time();
-        let now: BTreeMap<String, Time> = pods
-            .iter()
-            .filter_map(|pod| ready_since(pod).map(|time| (pod.name().to_owned(), time)))
-            .collect();
-        let changed =
-            now.iter().filter(|(name, time)| last.pods.get(*name).is_none_or(|before| *time > before));
+        let mut earlier = last.pods.iter().peekable();
+        let changed = pods.iter().filter_map(|pod| {
+            while earlier.next_if(|before| !before.same(pod) && before.name() < pod.name()).is_some() {}
+            match earlier.next_if(|before| before.same(pod) || before.name() == pod.name()) {
+                Some(before) if before.same(pod) => None,
+                before => ready_since(pod).filter(|time| Some(*time) > before.and_then(ready_since)),
+            }
+        });
         let created = service["metadata"]["creationTimestamp"].as_time();
-        let service_changed = created.filter(|time| last.service.is_none_or(|before| *time > before));
-        let earliest = changed.map(|(_, time)| *time).chain(service_changed).min();
-        known.insert(key.clone(), ServiceTimes { service: created, pods: now });
+        let earliest = changed.chain(created.filter(|time| Some(*time) > last.service)).min();
+        *last = ServiceTimes { service: created, pods: pods.to_vec() };
         earliest
     }
 
     pub(in crate::controllers) fn forget(&self, key: &ObjectKey) {
-        self.0.borrow_mut().remove(key);
+        self.0.borrow_mut().swap_remove(key);
     }
 }

@@ -4,7 +4,7 @@
 use super::graph::{AbsentOwners, Graph, GraphNode, ObjectIdentity, ObservedState, alternate_identity};
 use super::{FOREGROUND, ORPHAN};
 use crate::machinery::{Notification, WorkQueue};
-use object::{ObjectExt, Text, Value, value};
+use object::{ObjectExt, OwnerReference, Text, Value, value};
 use sim::sync::UnboundedSender;
 use std::rc::Rc;
 
@@ -123,7 +123,7 @@ impl GraphBuilder {
         };
         let node = self.graph.make(event.identity(), &seen);
         self.graph.put(&node);
-        self.add_to_owners(&node, object["metadata"]["ownerReferences"].items());
+        self.add_to_owners(&node, object.owners());
         // A create and a delete may arrive as one event.
         self.process_transitions(&node, object, old);
     }
@@ -136,14 +136,14 @@ impl GraphBuilder {
         if was != is {
             let has = |list: &[Value], uid: &Value| list.iter().any(|reference| reference["uid"] == *uid);
             let removed: Vec<&Value> = was.iter().filter(|one| !has(is, &one["uid"])).collect();
-            let added: Vec<Value> = is.iter().filter(|one| !has(was, &one["uid"])).cloned().collect();
+            let added = object.owners().filter(|one| !was.iter().any(|old| old["uid"].str() == one.uid));
             self.enqueue_unblocked(was, is);
-            node.set_owners(object);
-            self.add_to_owners(node, &added);
+            self.add_to_owners(node, added);
             for reference in removed {
                 self.graph.unlink(node, reference["uid"].str());
             }
         }
+        node.set_owners(object);
         if object.is_deleting() {
             node.mark_being_deleted();
         }
@@ -180,12 +180,10 @@ impl GraphBuilder {
 
     /// Adds a node to the dependents of its owners. Unknown owners get virtual nodes, which are looked up. An
     /// invalid reference enqueues the dependent (`addDependentToOwners`).
-    fn add_to_owners(&self, node: &GraphNode, references: &[Value]) {
+    fn add_to_owners<'a>(&self, node: &GraphNode, references: impl Iterator<Item = OwnerReference<'a>>) {
         let mut is_doubtful = false;
         let namespace = &node.identity().namespace;
-        let mut holder = Value::map();
-        holder.set(&["metadata", "ownerReferences"], references.to_vec());
-        for reference in holder.owners() {
+        for reference in references {
             let Some(owner) = self.graph.get(reference.uid) else {
                 let seen = ObservedState {
                     object: &Value::Null,

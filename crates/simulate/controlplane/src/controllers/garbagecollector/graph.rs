@@ -1,5 +1,7 @@
 //! The ownership graph, built from informer events (`pkg/controller/garbagecollector/graph.go`).
 
+use crate::hashed::Map;
+use crate::indexes::text;
 use object::{ObjectExt, OwnerReference, Text, Value};
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -17,13 +19,14 @@ pub(super) struct ObjectIdentity {
 }
 
 impl ObjectIdentity {
-    pub(super) fn of(api_version: &str, kind: &str, object: &Value) -> Self {
+    pub(super) fn of(api_version: &Text, kind: &Text, object: &Value) -> Self {
+        let metadata = &object["metadata"];
         Self {
-            kind: kind.into(),
-            api_version: api_version.into(),
-            namespace: object.namespace().into(),
-            name: object.name().into(),
-            uid: object.uid().into(),
+            kind: kind.clone(),
+            api_version: api_version.clone(),
+            namespace: text(&metadata["namespace"]),
+            name: text(&metadata["name"]),
+            uid: text(&metadata["uid"]),
         }
     }
 
@@ -64,7 +67,7 @@ struct GraphNodeState {
     being_deleted: Cell<bool>,
     /// Whether the object is known only from an owner reference.
     is_virtual: Cell<bool>,
-    /// An object that contains only the owner references, so that the usual accessors work.
+    /// A state of the object that has its current owner references.
     owners: RefCell<Value>,
 }
 
@@ -128,13 +131,13 @@ impl GraphNode {
         self.0.deleting_dependents.set(true);
     }
 
-    /// Returns an object with this one's owners and nothing else.
+    /// Returns an object with this one's owners; its other fields may be outdated.
     pub(super) fn owners(&self) -> Value {
         self.0.owners.borrow().clone()
     }
 
     pub(super) fn set_owners(&self, object: &Value) {
-        *self.0.owners.borrow_mut() = owners_alone(object);
+        *self.0.owners.borrow_mut() = object.clone();
     }
 
     pub(super) fn dependents(&self) -> Vec<Self> {
@@ -182,12 +185,6 @@ impl GraphNode {
     }
 }
 
-fn owners_alone(object: &Value) -> Value {
-    let mut alone = Value::map();
-    alone.set_or_omit(&["metadata", "ownerReferences"], &object["metadata"]["ownerReferences"]);
-    alone
-}
-
 /// The observed state from which a node is created.
 pub(super) struct ObservedState<'a> {
     /// The object, or one with only its owner references.
@@ -200,7 +197,7 @@ pub(super) struct ObservedState<'a> {
 /// All nodes by the UIDs of their objects.
 #[derive(Default)]
 pub(super) struct Graph {
-    nodes: RefCell<BTreeMap<Text, GraphNode>>,
+    nodes: RefCell<Map<Text, GraphNode>>,
     next_serial: Cell<u64>,
 }
 
@@ -216,7 +213,7 @@ impl Graph {
             deleting_dependents: Cell::new(seen.deleting_dependents),
             being_deleted: Cell::new(seen.being_deleted),
             is_virtual: Cell::new(seen.is_virtual),
-            owners: RefCell::new(owners_alone(seen.object)),
+            owners: RefCell::new(seen.object.clone()),
         }))
     }
 
@@ -246,7 +243,7 @@ impl Graph {
 
     /// Removes a node from the graph and from its owners' dependents.
     pub(super) fn remove(&self, node: &GraphNode) {
-        self.nodes.borrow_mut().remove(&node.0.identity.uid);
+        self.nodes.borrow_mut().swap_remove(&node.0.identity.uid);
         for owner in node.owners().owners() {
             self.unlink(node, owner.uid);
         }

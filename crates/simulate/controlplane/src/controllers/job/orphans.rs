@@ -47,7 +47,7 @@ impl JobController {
             },
             OrphanKey::Selector { namespace, selector } => {
                 let Ok(selector) = Selector::parse(&selector) else { return Ok(()) };
-                for pod in self.pods.select(&namespace, &selector) {
+                for pod in self.pods.matching(&namespace, &selector) {
                     // A failed patch must not block the other pods.
                     if let Err(error) = self.release_orphan(&pod).await {
                         let ctx = self.context.sim();

@@ -52,7 +52,7 @@ impl JobController {
     /// Returns the pods that belong to a Job, adopting and releasing; those just adopted have the finalizer.
     async fn pods_of(&self, job: &Value) -> Result<Vec<Value>, SyncError> {
         let selector = Selector::from_label_selector(&job["spec"]["selector"])?;
-        let mut pods = self.refs.claim(self.pods.owned_or_orphaned(job), job, &selector).await?;
+        let mut pods = self.refs.claim(self.pods.claimable(job, &selector), job, &selector).await?;
         for pod in &mut pods {
             let is_new = !pod.owners().any(|owner| owner.uid == job.uid());
             if is_new && !pod.has_finalizer(super::FINALIZER) {

@@ -3,7 +3,7 @@
 
 use crate::machinery::{is_pod_active, is_pod_ready, pod_ready_since};
 use object::{ObjectExt, Time, Value};
-use std::cmp::Ordering;
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 /// Chooses `count` of the pods to delete; `related` are the pods that count when nodes are compared.
@@ -12,43 +12,39 @@ pub(super) fn pods_to_delete(pods: &[Value], related: &[Value], count: usize, no
     for pod in related.iter().filter(|pod| is_pod_active(pod)) {
         *on_node.entry(pod.node_name()).or_default() += 1;
     }
-    let mut ranked: Vec<(&Value, usize)> =
-        pods.iter().map(|pod| (pod, on_node.get(pod.node_name()).copied().unwrap_or(0))).collect();
+    let mut ranked: Vec<&Value> = pods.iter().collect();
     if count < ranked.len() {
-        ranked.sort_by(|a, b| compare(*a, *b, now));
+        ranked.sort_by_cached_key(|pod| rank(pod, on_node.get(pod.node_name()).copied().unwrap_or(0), now));
     }
-    ranked.into_iter().take(count).map(|(pod, _)| pod.clone()).collect()
+    ranked.into_iter().take(count).cloned().collect()
 }
 
-/// Orders two pods: the one that is `Less` goes first.
-fn compare((a, rank_a): (&Value, usize), (b, rank_b): (&Value, usize), now: Time) -> Ordering {
-    let unassigned = |pod: &Value| !pod.node_name().is_empty();
-    let phase = |pod: &Value| match pod.phase() {
+/// Returns the sort key of a pod that shares its node with `neighbours` related pods: the lowest goes first.
+fn rank(pod: &Value, neighbours: usize, now: Time) -> impl Ord {
+    let phase = match pod.phase() {
         "Pending" => 0,
         "Unknown" => 1,
         _ => 2,
     };
-    unassigned(a)
-        .cmp(&unassigned(b))
-        .then_with(|| phase(a).cmp(&phase(b)))
-        .then_with(|| is_pod_ready(a).cmp(&is_pod_ready(b)))
-        .then_with(|| deletion_cost(a).cmp(&deletion_cost(b)))
-        // More pods on the same node go first.
-        .then_with(|| rank_b.cmp(&rank_a))
-        .then_with(|| by_age(pod_ready_since(a), pod_ready_since(b), now))
-        .then_with(|| restarts(b).cmp(&restarts(a)))
-        .then_with(|| by_age(created(a), created(b), now))
-        .then_with(|| a.uid().cmp(b.uid()))
+    (
+        !pod.node_name().is_empty(),
+        phase,
+        is_pod_ready(pod),
+        deletion_cost(pod),
+        Reverse(neighbours),
+        age(pod_ready_since(pod), now),
+        Reverse(restarts(pod)),
+        age(created(pod), now),
+        pod.uid(),
+    )
 }
 
-/// Orders younger pods first, comparing ages on a log2 scale so that the youngest is not always chosen
-/// (KEP-2185). An unknown time comes first.
+/// Returns an age on a log2 scale, so that the youngest is not always chosen (KEP-2185). An unknown time comes first.
 ///
 /// Upstream breaks a tie by UID immediately, but only if the times differ, which is not a total order. Here
 /// the UID is the last criterion.
-fn by_age(a: Option<Time>, b: Option<Time>, now: Time) -> Ordering {
-    let power = |time: Time| (now - time).as_nanos().max(1).ilog2();
-    a.map(power).cmp(&b.map(power))
+fn age(since: Option<Time>, now: Time) -> Option<u32> {
+    since.map(|time| (now - time).as_nanos().max(1).ilog2())
 }
 
 fn created(pod: &Value) -> Option<Time> {

@@ -48,7 +48,7 @@ fn new_revision(set: &Value, number: i64, collisions: i64) -> Value {
 impl StatefulSetController {
     /// Returns the set's own and the orphaned revisions, sorted by number.
     pub(super) fn revisions_of(&self, set: &Value, selector: &Selector) -> Vec<Value> {
-        let mut found = self.revisions.owned_or_orphaned(set);
+        let mut found = self.revisions.claimable(set, selector);
         found.retain(|revision| selector.matches(revision.labels()));
         revisions::sort(&mut found);
         found
@@ -56,8 +56,8 @@ impl StatefulSetController {
 
     /// Adopts orphaned revisions.
     pub(super) async fn adopt_revisions(&self, set: &Value, selector: &Selector) -> Result<(), ApiError> {
-        let mut orphans = self.revisions_of(set, selector);
-        orphans.retain(|revision| revision.controller_of().is_none());
+        let mut orphans = self.revisions.orphans(set.namespace(), selector);
+        revisions::sort(&mut orphans);
         if orphans.is_empty() {
             return Ok(());
         }
@@ -69,7 +69,7 @@ impl StatefulSetController {
     pub(super) async fn find_revisions(&self, set: &Value, known: &[Value]) -> Result<Revisions, ApiError> {
         let mut collisions = set["status"]["collisionCount"].int();
         let next = known.last().map_or(0, revisions::number_of) + 1;
-        let wanted = new_revision(set, next, collisions);
+        let wanted = value!({"data": revisions::data_of(set)});
         let compares_meaning = self.context.gates.enabled("StatefulSetSemanticRevisionComparison");
         let is_same = |a: &Value, b: &Value| {
             if compares_meaning { revisions::is_same(&a["data"], &b["data"]) } else { a["data"] == b["data"] }
@@ -80,7 +80,8 @@ impl StatefulSetController {
             // The template was rolled back: that revision becomes the newest.
             (Some(equal), _) => revisions::renumber(&self.client, equal, next).await?,
             (None, _) => {
-                let (created, count) = self.create_revision(set, wanted, collisions).await?;
+                let (created, count) =
+                    self.create_revision(set, new_revision(set, next, collisions), collisions).await?;
                 collisions = count;
                 created
             }
@@ -124,6 +125,9 @@ impl StatefulSetController {
         else {
             return Ok(());
         };
+        if known.len() <= limit {
+            return Ok(());
+        }
         let is_live = |revision: &Value| {
             let name = revision.name();
             used.is_some_and(|used| used.current.name() == name || used.update.name() == name)

@@ -10,6 +10,7 @@ use super::status::{Status, is_running_and_ready, is_unavailable};
 use super::{StatefulSetController, SyncError};
 use crate::constants::STATEFULSET_BATCH_MAX;
 use crate::controllers::revisions;
+use crate::hashed::Map;
 use crate::machinery::{is_pod_available, is_pod_terminal, slow_start_within};
 use object::{ObjectExt, Time, Value, int_or_percent};
 
@@ -49,9 +50,10 @@ fn partition(
     update: &SetAtRevision,
 ) -> (Vec<Value>, Vec<Value>) {
     let first = first_ordinal(set);
+    // Of several pods with one ordinal, the first counts.
+    let by_ordinal: Map<i64, &Value> = pods.iter().rev().map(|pod| (ordinal(pod), pod)).collect();
     let wanted = (first..first + replicas(set)).map(|n| {
-        let present = pods.iter().find(|pod| ordinal(pod) == n);
-        present.cloned().unwrap_or_else(|| new_versioned_pod(current, update, n))
+        by_ordinal.get(&n).copied().cloned().unwrap_or_else(|| new_versioned_pod(current, update, n))
     });
     let beyond = |pod: &&Value| !is_wanted(set, pod) && ordinal(pod) >= 0;
     let mut condemned: Vec<Value> = pods.iter().filter(beyond).cloned().collect();
