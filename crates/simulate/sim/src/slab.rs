@@ -12,6 +12,8 @@ pub(crate) struct Slab<T> {
     vacant: Vec<u32>,
 }
 
+/// The generation shares a cache line with the first fields of the value.
+#[repr(C)]
 struct Slot<T> {
     generation: u32,
     value: Option<T>,

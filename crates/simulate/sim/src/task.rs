@@ -90,21 +90,23 @@ pub(crate) struct Body {
     pub(crate) waker: Waker,
 }
 
+/// The fields that every wake-up and poll reads come first, so that they share cache lines.
+#[repr(C)]
 pub(crate) struct Task {
-    pub(crate) body: Option<Body>,
-    pub(crate) name: Rc<TaskName>,
-    /// A copy of the name's hash, which saves a cache miss in every poll.
-    pub(crate) name_hash: u64,
-    pub(crate) process: ProcessId,
-    pub(crate) incarnation: u32,
     pub(crate) queued: bool,
+    pub(crate) process: ProcessId,
     /// Key of the task's scheduling draws, and how many were made.
     pub(crate) schedule: u64,
     pub(crate) draws: u64,
-    pub(crate) priority: u64,
+    pub(crate) body: Option<Body>,
+    /// A copy of the name's hash.
+    pub(crate) name_hash: u64,
     pub(crate) polled_at: Instant,
     pub(crate) polls_at_instant: u64,
     pub(crate) waits: Waits,
+    pub(crate) name: Rc<TaskName>,
+    pub(crate) incarnation: u32,
+    pub(crate) priority: u64,
 }
 
 pub(crate) type Tasks = Slab<Task>;

@@ -27,18 +27,17 @@ struct State {
     next: u64,
     /// Ordered by ID. A waiter that is not here any more was notified.
     waiting: VecDeque<(u64, LocalWaker)>,
-    /// Waiters that `notify_one` chose, and that were not polled yet.
-    chosen: VecDeque<u64>,
+    /// Waiters that `notify_all` woke, and that were not polled yet.
+    woken_together: VecDeque<u64>,
 }
 
 impl State {
     #[inline]
     fn notify_one(&mut self) -> Option<LocalWaker> {
-        let Some((id, waker)) = self.waiting.pop_front() else {
+        let Some((_, waker)) = self.waiting.pop_front() else {
             self.kept = true;
             return None;
         };
-        self.chosen.push_back(id);
         Some(waker)
     }
 
@@ -47,10 +46,10 @@ impl State {
         self.waiting.binary_search_by_key(&id, |(id, _)| *id).ok()
     }
 
-    /// Forgets a notified waiter. Returns whether `notify_one` chose it.
+    /// Forgets a notified waiter. Returns whether `notify_all` woke it.
     #[inline]
     fn forget(&mut self, id: u64) -> bool {
-        self.chosen.binary_search(&id).is_ok_and(|place| self.chosen.remove(place).is_some())
+        self.woken_together.binary_search(&id).is_ok_and(|place| self.woken_together.remove(place).is_some())
     }
 }
 
@@ -79,6 +78,7 @@ impl Notify {
             return;
         }
         let waiting = std::mem::take(&mut self.state.borrow_mut().waiting);
+        self.state.borrow_mut().woken_together.extend(waiting.iter().map(|(id, _)| *id));
         for (_, waker) in waiting {
             waker.wake();
         }
@@ -146,7 +146,7 @@ impl Drop for Notified {
         let Some(id) = self.id else { return };
         let mut state = self.notify.state.borrow_mut();
         let waiting = state.place_of(id).and_then(|place| state.waiting.remove(place));
-        let next = if state.forget(id) { state.notify_one() } else { None };
+        let next = if waiting.is_none() && !state.forget(id) { state.notify_one() } else { None };
         drop(state);
         drop(waiting);
         if let Some(next) = next {
