@@ -267,7 +267,9 @@ static CODES: LazyLock<Vec<Definition>> = LazyLock::new(|| {
 
 /// Finds a rule by its name, or by the code of a check.
 pub fn definition(name: &str) -> Option<&'static Definition> {
-    LIBRARY.iter().chain(&*CODES).find(|definition| definition.name == name)
+    // Building `CODES` parses the texts of all codes.
+    let is_named = |definition: &&Definition| definition.name == name;
+    LIBRARY.iter().find(is_named).or_else(|| CODES.iter().find(is_named))
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

@@ -6,6 +6,7 @@ use crate::property::rule::{AffectedSubjects, Change, EvaluationPoint, Explanati
 use crate::property::subject::Subject;
 use object::{ObjectExt, Text, Value};
 use std::collections::{BTreeMap, BTreeSet};
+use store::EventKind;
 
 pub(crate) struct NoOrphans {
     scope: Scope,
@@ -20,9 +21,8 @@ impl NoOrphans {
         Self { scope: Scope::new(arguments), existing: BTreeSet::new(), owners: BTreeMap::new() }
     }
 
-    fn missing<'a>(&'a self, subject: &Subject) -> impl Iterator<Item = &'a Value> + use<'a> {
-        let owners = self.owners.get(&subject.uid).map_or(&[][..], Value::items);
-        owners.iter().filter(|owner| !self.existing.contains(owner["uid"].str()))
+    fn missing<'a>(&'a self, owners: &'a Value) -> impl Iterator<Item = &'a Value> {
+        owners.items().iter().filter(|owner| !self.existing.contains(owner["uid"].str()))
     }
 }
 
@@ -38,18 +38,22 @@ impl Judge for NoOrphans {
 
     fn observe(&mut self, change: &Change<'_>, touched: &mut AffectedSubjects) {
         let Some(uid) = change.object["metadata"]["uid"].as_text() else { return };
-        let came_or_went = match change.present() {
-            Some(_) => self.existing.insert(uid.clone()),
-            None => self.existing.remove(uid),
-        };
         let owners = &change.object["metadata"]["ownerReferences"];
         let has_owners = change.present().is_some() && !owners.items().is_empty();
-        let before = if has_owners {
-            self.owners.insert(uid.clone(), owners.clone())
-        } else {
-            self.owners.remove(uid)
+        let is_unchanged = change.kind == EventKind::Updated
+            && change.previous.is_some_and(|previous| {
+                previous.uid() == &**uid && previous["metadata"]["ownerReferences"] == *owners
+            });
+        let came_or_went = !is_unchanged
+            && match change.present() {
+                Some(_) => self.existing.insert(uid.clone()),
+                None => self.existing.remove(uid),
+            };
+        let had_owners = match (is_unchanged, has_owners) {
+            (true, _) => has_owners,
+            (false, true) => self.owners.insert(uid.clone(), owners.clone()).is_some(),
+            (false, false) => self.owners.remove(uid).is_some(),
         };
-        let had_owners = before.is_some();
         if (had_owners || has_owners) && self.scope.covers(change.object.namespace(), "") {
             touched.add(Subject::of(change.object));
         }
@@ -61,15 +65,19 @@ impl Judge for NoOrphans {
     }
 
     fn judge(&self, subject: &Subject, _moment: &EvaluationPoint<'_>) -> Judgement {
-        if !self.owners.contains_key(&subject.uid) {
-            return Judgement::Idle;
-        }
-        Judgement::when(self.missing(subject).next().is_none())
+        let Some(owners) = self.owners.get(&subject.uid) else { return Judgement::Idle };
+        Judgement::when(self.missing(owners).next().is_none())
     }
 
     fn explain(&self, subject: &Subject, _moment: &EvaluationPoint<'_>) -> Explanation {
         let describe = |owner: &Value| format!("{} {}", owner["kind"].str(), owner["name"].str());
-        let missing: Vec<String> = self.missing(subject).map(describe).collect();
+        let missing: Vec<String> = self
+            .owners
+            .get(&subject.uid)
+            .into_iter()
+            .flat_map(|owners| self.missing(owners))
+            .map(describe)
+            .collect();
         Explanation {
             observed: format!("its owner {} does not exist", missing.join(", ")),
             allowed: "every owner exists".to_owned(),

@@ -6,7 +6,7 @@ use crate::parameters::Arguments;
 use crate::property::rule::{
     AffectedSubjects, Change, EVIDENCE_MAX, EvaluationPoint, Explanation, Judge, Judgement,
 };
-use crate::property::subject::{Subject, controller_reference};
+use crate::property::subject::Subject;
 use object::{ObjectExt, Text, Value};
 use std::collections::{BTreeMap, BTreeSet};
 use store::EventKind;
@@ -21,8 +21,8 @@ pub(crate) struct PodsUndisturbed {
     lost: BTreeMap<Subject, Vec<String>>,
     /// The uids of pods that are being deleted or are gone.
     deleting: BTreeSet<Text>,
-    /// The last initial pod whose workload was looked up.
-    last_initial: Value,
+    /// The [`origin`] of the last initial pod whose workload was looked up.
+    last_origin: [Value; 3],
 }
 
 impl PodsUndisturbed {
@@ -32,17 +32,15 @@ impl PodsUndisturbed {
             changed: BTreeSet::new(),
             lost: BTreeMap::new(),
             deleting: BTreeSet::new(),
-            last_initial: Value::Null,
+            last_origin: Default::default(),
         }
     }
 }
 
-/// Returns whether two pods are known to belong to one workload, without looking it up.
-fn are_siblings(pod: &Value, other: &Value) -> bool {
-    let owners = controller_reference(pod).zip(controller_reference(other));
-    owners.is_some_and(|(one, other)| one["name"] == other["name"] && one["kind"] == other["kind"])
-        && pod.namespace() == other.namespace()
-        && pod.label("pod-template-hash") == other.label("pod-template-hash")
+/// Returns the fields of a pod that determine its workload, if it has one.
+fn origin(pod: &Value) -> [&Value; 3] {
+    let metadata = &pod["metadata"];
+    [&metadata["ownerReferences"], &metadata["namespace"], &metadata["labels"]["pod-template-hash"]]
 }
 
 impl Judge for PodsUndisturbed {
@@ -58,7 +56,7 @@ impl Judge for PodsUndisturbed {
         self.changed.clear();
         self.lost.clear();
         self.deleting.clear();
-        self.last_initial = Value::Null;
+        self.last_origin = Default::default();
     }
 
     fn observe(&mut self, change: &Change<'_>, touched: &mut AffectedSubjects) {
@@ -72,10 +70,10 @@ impl Judge for PodsUndisturbed {
         }
         let goes = object.is_deleting() || change.kind == EventKind::Deleted;
         if !goes {
-            if !change.initial || are_siblings(object, &self.last_initial) {
+            if !change.initial || origin(object) == self.last_origin.each_ref() {
                 return;
             }
-            self.last_initial = object.clone();
+            self.last_origin = origin(object).map(Value::clone);
         }
         let workload = crate::workload_of(change.after, object);
         if !KINDS.contains(&workload.kind.as_str()) || !self.scope.covers(&workload.namespace, &workload.name)
