@@ -2,10 +2,10 @@
 //!
 //! Such a component reacts to its own writes, so the run never settles.
 
+use crate::hashed::Map;
 use crate::world::Commit;
-use object::{GroupResource, Text, Value};
+use object::{GroupResource, Key, Text, Value};
 use sim::Instant;
-use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 use store::{EventKind, ObjectKey, Snapshot};
@@ -62,7 +62,7 @@ impl fmt::Display for HotLoop {
 #[derive(Debug, Default)]
 pub struct HotLoops {
     /// By the objects' UIDs.
-    streaks: BTreeMap<Text, Vec<Streak>>,
+    streaks: Map<Text, Vec<Streak>>,
 }
 
 impl HotLoops {
@@ -73,16 +73,19 @@ impl HotLoops {
             let is_answer = event.kind == EventKind::Updated
                 && event.previous.as_ref().is_some_and(|previous| !has_spec_changed(previous, &event.object));
             if !is_answer {
-                self.streaks.remove(uid);
+                self.streaks.swap_remove(uid);
                 return None;
             }
-            let streaks = self.streaks.entry(uid.clone()).or_default();
+            let known = self.streaks.get_index_of(uid);
+            let at = known.unwrap_or_else(|| self.streaks.insert_full(uid.clone(), Vec::new()).0);
+            let streaks = &mut self.streaks[at];
             let place = streaks.iter().position(|streak| streak.writer == commit.user_agent);
             let place = place.unwrap_or_else(|| {
+                streaks.reserve_exact(1);
                 streaks.push(Streak::new(commit));
                 streaks.len() - 1
             });
-            let within = streaks[place].count(commit, event.key.namespace())?;
+            let within = streaks[place].count(commit, &event.key)?;
             Some(HotLoop {
                 component: commit.user_agent.clone(),
                 resource: event.resource.clone(),
@@ -100,7 +103,7 @@ impl Streak {
     }
 
     /// Counts a write. Returns the streak's duration once it exceeds what a controller could need.
-    fn count(&mut self, commit: &Commit, namespace: &str) -> Option<Duration> {
+    fn count(&mut self, commit: &Commit, object: &ObjectKey) -> Option<Duration> {
         if commit.at.elapsed().saturating_sub(self.last.elapsed()) >= PAUSE {
             *self = Self::new(commit);
         }
@@ -109,7 +112,9 @@ impl Streak {
         if !self.writes.is_multiple_of(LOOK_WRITES) {
             return None;
         }
-        self.pods = self.pods.max(count_pods(&commit.after, namespace));
+        if self.pods < commit.after.count("pods") as u64 {
+            self.pods = self.pods.max(count_pods(&commit.after, object.namespace()));
+        }
         let within = commit.at.elapsed().saturating_sub(self.since.elapsed());
         let seconds = within.as_secs();
         let allowed =
@@ -125,8 +130,13 @@ fn count_pods(state: &Snapshot, namespace: &str) -> u64 {
 
 /// Returns whether an update changed anything beside metadata and status.
 fn has_spec_changed(before: &Value, after: &Value) -> bool {
-    let counts = |key: &str| !matches!(key, "metadata" | "status");
-    let is_new = |key: &str, field: &Value| !before[key].same(field) && before[key] != *field;
-    before.entries().any(|(key, _)| counts(key.as_str()) && after.get(key.as_str()).is_none())
-        || after.entries().any(|(key, field)| counts(key.as_str()) && is_new(key.as_str(), field))
+    fn fields(object: &Value) -> impl Iterator<Item = (&Key, &Value)> {
+        object.entries().filter(|(key, _)| !matches!(key.as_str(), "metadata" | "status"))
+    }
+    // Most updates keep the same fields.
+    if fields(before).eq(fields(after)) {
+        return false;
+    }
+    fields(before).any(|(key, _)| after.get(key.as_str()).is_none())
+        || fields(after).any(|(key, field)| before[key.as_str()] != *field)
 }

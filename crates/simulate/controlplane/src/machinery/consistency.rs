@@ -2,6 +2,7 @@
 //! (`pkg/controller/util/consistency/consistency.go`, Kubernetes 1.36).
 
 use super::ObjectKey;
+use crate::hashed::Map;
 use object::{GroupResource, GroupVersionResource, ObjectExt, Text, Value};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -31,7 +32,7 @@ pub type ReadRevision = Box<dyn Fn() -> Option<u64>>;
 pub struct ConsistencyStore {
     enabled: bool,
     reads: BTreeMap<GroupResource, ReadRevision>,
-    records: RefCell<BTreeMap<ObjectKey, Record>>,
+    records: RefCell<Map<ObjectKey, Record>>,
 }
 
 impl ConsistencyStore {
@@ -78,7 +79,7 @@ impl ConsistencyStore {
                 return Err(ConsistencyError { resource: resource.clone(), wrote: *wrote, read });
             }
         }
-        records.remove(owner);
+        records.swap_remove(owner);
         Ok(())
     }
 
@@ -86,7 +87,7 @@ impl ConsistencyStore {
     pub fn clear(&self, owner: &ObjectKey, uid: &str) {
         let mut records = self.records.borrow_mut();
         if records.get(owner).is_some_and(|record| uid.is_empty() || *record.uid == *uid) {
-            records.remove(owner);
+            records.swap_remove(owner);
         }
     }
 }

@@ -3,9 +3,10 @@
 
 use super::ObjectKey;
 use crate::constants::EXPECTATIONS_TIMEOUT;
+use crate::hashed::Map;
 use sim::Instant;
 use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 struct Record {
@@ -21,7 +22,7 @@ struct Record {
 /// An expectation expires after five minutes. That unblocks a controller that missed an event
 /// (kubernetes#129795, case 2), but also lets it create pods without bound while its informer is stalled.
 pub struct Expectations {
-    records: RefCell<BTreeMap<ObjectKey, Record>>,
+    records: RefCell<Map<ObjectKey, Record>>,
     timeout: Option<Duration>,
 }
 
@@ -91,6 +92,6 @@ impl Expectations {
 
     /// Forgets an owner.
     pub fn forget(&self, key: &ObjectKey) {
-        self.records.borrow_mut().remove(key);
+        self.records.borrow_mut().swap_remove(key);
     }
 }

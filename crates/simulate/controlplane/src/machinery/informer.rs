@@ -2,18 +2,21 @@
 //!
 //! The store is updated first and handlers are called afterwards, from separate tasks, so that the store's revision
 //! can be ahead of what handlers, and therefore expectations, have seen (KEP-5647 depends on the difference).
+//! With fast paths, the reflector's task does both, which is one of the orders that those tasks could have.
 
 use super::ObjectKey;
+use super::contents::{Contents, GroupBy, StoreIndex};
 use super::reflector::{self, Delta};
 use super::{Client, client::ListScope};
 use crate::constants::{FIFO_BATCH_MAX, RESYNC_MIN};
+use crate::world::World;
 use imbl::OrdMap;
-use object::{GroupVersionResource, ObjectExt, Selector, SelectorError, Text, Value};
+use object::{GroupVersionResource, ObjectExt, Selector, SelectorError, Value};
 use sim::Ctx;
 use sim::sync::Notify;
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
-use std::rc::Rc;
+use std::rc::{Rc, Weak};
 
 /// An event for a handler.
 #[derive(Clone, Debug)]
@@ -27,6 +30,13 @@ pub enum Notification {
 }
 
 impl Notification {
+    fn of_put(old: Option<Value>, new: Value) -> Self {
+        match old {
+            Some(old) => Self::Update(old, new),
+            None => Self::Add(new),
+        }
+    }
+
     /// Returns the deletion that an update hides, when a relist shows another object under the same name.
     pub(crate) fn replaced(&self) -> Option<Self> {
         match self {
@@ -43,73 +53,21 @@ impl Notification {
     }
 }
 
-/// The maximum number of notifications or deltas that may be queued. Upstream's queues are unbounded.
+/// The maximum number of deltas, or batches of notifications, that may be queued. Upstream's queues are unbounded.
 pub const PENDING_MAX: usize = 2_000_000;
 
-#[derive(Clone, Default)]
-struct Contents {
-    objects: OrdMap<ObjectKey, Value>,
-    /// Keys by the UID of the managing controller, as upstream's `byPodControllerIndex` has it; "" for none.
-    by_controller: OrdMap<(Text, ObjectKey), ()>,
-    /// Keys by `spec.nodeName`; "" for what has none.
-    by_node: OrdMap<(Text, ObjectKey), ()>,
-    /// Keys of unscheduled pods with `status.nominatedNodeName`.
-    nominated: OrdMap<ObjectKey, ()>,
-    revision: Option<u64>,
-    changes: u64,
-}
-
-impl Contents {
-    fn put(&mut self, key: ObjectKey, object: Value) -> Option<Value> {
-        self.changes += 1;
-        let old = self.objects.insert(key.clone(), object.clone());
-        // Most changes touch no index.
-        for (index, of) in
-            [(&mut self.by_controller, controller_uid as fn(&Value) -> &str), (&mut self.by_node, node_of)]
-        {
-            let (before, now) = (old.as_ref().map(of), of(&object));
-            if before != Some(now) {
-                if let Some(before) = before {
-                    index.remove(&(before.into(), key.clone()));
-                }
-                index.insert((now.into(), key.clone()), ());
-            }
-        }
-        if is_nominated(&object) {
-            self.nominated.insert(key, ());
-        } else if old.as_ref().is_some_and(is_nominated) {
-            self.nominated.remove(&key);
-        }
-        old
-    }
-
-    fn take(&mut self, key: &ObjectKey) -> Option<Value> {
-        let old = self.objects.remove(key)?;
-        self.changes += 1;
-        self.by_controller.remove(&(controller_uid(&old).into(), key.clone()));
-        self.by_node.remove(&(node_of(&old).into(), key.clone()));
-        self.nominated.remove(key);
-        Some(old)
-    }
-}
-
-fn controller_uid(object: &Value) -> &str {
-    object.controller_of().map_or("", |owner| owner.uid)
-}
-
-fn node_of(object: &Value) -> &str {
-    object.node_name()
-}
-
-fn is_nominated(object: &Value) -> bool {
-    !object["status"]["nominatedNodeName"].is_empty() && node_of(object).is_empty()
-}
+type Callback = RefCell<Box<dyn FnMut(&Notification)>>;
 
 struct Handler {
-    queue: RefCell<VecDeque<Notification>>,
+    /// Owned by the handler's task, because the callback usually holds the informer.
+    callback: Weak<Callback>,
+    /// Batches of notifications, which all handlers share.
+    queue: RefCell<VecDeque<Rc<[Notification]>>>,
     filled: Notify,
     /// Whether the handler has received the whole initial list.
     synced: Cell<bool>,
+    /// Whether the reflector's task calls the handler.
+    is_direct: Cell<bool>,
 }
 
 /// A store of one resource, kept up to date, with handlers.
@@ -121,7 +79,9 @@ pub struct Informer {
     filled: Notify,
     synced: Cell<bool>,
     sync_changed: Notify,
-    handlers: RefCell<Vec<Rc<Handler>>>,
+    /// Copied on write, because a handler may add another.
+    handlers: RefCell<Rc<Vec<Rc<Handler>>>>,
+    has_fast_paths: bool,
 }
 
 impl Informer {
@@ -141,9 +101,12 @@ impl Informer {
             synced: Cell::new(false),
             sync_changed: Notify::named("informer-sync"),
             handlers: RefCell::default(),
+            has_fast_paths: ctx.world::<World>().has_fast_paths(),
         });
         ctx.spawn("reflector", reflector::run(ctx.clone(), client.clone(), informer.clone(), scope));
-        ctx.spawn("informer", informer.clone().process());
+        if !informer.has_fast_paths {
+            ctx.spawn("informer", informer.clone().process());
+        }
         let resync = informer.clone();
         ctx.spawn("resync", async move {
             let name = resync.resource.resource.clone();
@@ -166,30 +129,63 @@ impl Informer {
     }
 
     /// [`Self::handle`], compiled once and not for each of the many handlers.
-    fn handle_boxed(self: &Rc<Self>, mut handler: Box<dyn FnMut(&Notification)>) {
+    fn handle_boxed(self: &Rc<Self>, handler: Box<dyn FnMut(&Notification)>) {
+        let callback = Rc::new(RefCell::new(handler));
         let entry = Rc::new(Handler {
+            callback: Rc::downgrade(&callback),
             queue: RefCell::default(),
             filled: Notify::named("informer-handler"),
             synced: Cell::new(false),
+            is_direct: Cell::new(false),
         });
-        let present = self.contents.borrow().objects.clone();
-        entry.queue.borrow_mut().extend(present.values().cloned().map(Notification::Add));
-        entry.filled.notify_one();
-        self.handlers.borrow_mut().push(entry.clone());
+        self.enqueue(&entry, &self.contents.borrow().all().cloned().map(Notification::Add).collect());
+        Rc::make_mut(&mut self.handlers.borrow_mut()).push(entry.clone());
         let informer = self.clone();
         self.ctx.spawn("handler", async move {
             loop {
                 loop {
                     let next = entry.queue.borrow_mut().pop_front();
-                    let Some(notification) = next else { break };
-                    handler(&notification);
+                    let Some(batch) = next else { break };
+                    batch.iter().for_each(&mut **callback.borrow_mut());
                 }
-                if informer.synced.get() && !entry.synced.replace(true) {
-                    informer.sync_changed.notify_all();
-                }
+                informer.caught_up(&entry);
+                entry.is_direct.set(informer.has_fast_paths);
                 entry.filled.notified().await;
             }
         });
+    }
+
+    /// Passes notifications to a handler's task.
+    fn enqueue(&self, handler: &Handler, batch: &Rc<[Notification]>) {
+        let mut queue = handler.queue.borrow_mut();
+        assert!(queue.len() < PENDING_MAX, "a handler of {} is too far behind", self.resource.resource);
+        if !batch.is_empty() {
+            queue.push_back(batch.clone());
+        }
+        handler.filled.notify_one();
+    }
+
+    /// Calls the handlers in the current task, except those whose own task has not run yet.
+    fn call_handlers(&self, notifications: &[Notification]) {
+        let handlers = self.handlers.borrow().clone();
+        let direct = || handlers.iter().filter(|handler| handler.is_direct.get());
+        for handler in handlers.iter().filter(|handler| !handler.is_direct.get()) {
+            self.enqueue(handler, &notifications.into());
+        }
+        // Each object visits all handlers while it is in the CPU's cache.
+        for notification in notifications {
+            for callback in direct().filter_map(|handler| handler.callback.upgrade()) {
+                callback.borrow_mut()(notification);
+            }
+        }
+        direct().for_each(|handler| self.caught_up(handler));
+    }
+
+    /// Records that a handler has seen everything in the store.
+    fn caught_up(&self, handler: &Handler) {
+        if self.synced.get() && !handler.synced.replace(true) {
+            self.sync_changed.notify_all();
+        }
     }
 
     /// Waits until the initial list is in the store and all handlers have seen it (`HandlerSyncedFuncs`).
@@ -210,6 +206,11 @@ impl Informer {
     }
 
     pub(super) fn push(&self, delta: Delta) {
+        if self.has_fast_paths {
+            let mut notifications = Vec::new();
+            self.apply(delta, &mut notifications);
+            return self.call_handlers(&notifications);
+        }
         let mut deltas = self.deltas.borrow_mut();
         assert!(
             deltas.len() < PENDING_MAX,
@@ -222,28 +223,18 @@ impl Informer {
 
     async fn process(self: Rc<Self>) {
         loop {
-            let batch: Vec<Delta> = {
-                let mut deltas = self.deltas.borrow_mut();
-                let count = deltas.len().min(FIFO_BATCH_MAX);
-                deltas.drain(..count).collect()
-            };
-            if batch.is_empty() {
+            let count = self.deltas.borrow().len().min(FIFO_BATCH_MAX);
+            if count == 0 {
                 self.filled.notified().await;
                 continue;
             }
             let mut notifications = Vec::new();
-            for delta in batch {
+            for delta in self.deltas.borrow_mut().drain(..count) {
                 self.apply(delta, &mut notifications);
             }
+            let batch: Rc<[Notification]> = notifications.into();
             for handler in self.handlers.borrow().iter() {
-                let mut queue = handler.queue.borrow_mut();
-                assert!(
-                    queue.len() < PENDING_MAX,
-                    "a handler of {} is too far behind",
-                    self.resource.resource
-                );
-                queue.extend(notifications.iter().cloned());
-                handler.filled.notify_one();
+                self.enqueue(handler, &batch);
             }
             // Handlers run as tasks of their own: between the store's update and their calls others may run.
             self.ctx.yield_now().await;
@@ -254,49 +245,47 @@ impl Informer {
     fn apply(&self, delta: Delta, notifications: &mut Vec<Notification>) {
         let mut contents = self.contents.borrow_mut();
         match delta {
-            Delta::Put(object) => {
-                contents.revision = Some(object.revision());
-                let old = contents.put(ObjectKey::of(&object), object.clone());
-                notifications.push(old.map_or_else(
-                    || Notification::Add(object.clone()),
-                    |old| Notification::Update(old, object.clone()),
-                ));
+            Delta::Put(object, revision) => {
+                contents.revision = Some(revision);
+                notifications.push(Notification::of_put(contents.put(&object), object));
             }
-            Delta::Gone(object) => {
-                contents.revision = Some(object.revision());
-                if contents.take(&ObjectKey::of(&object)).is_some() {
+            Delta::Gone(object, revision) => {
+                contents.revision = Some(revision);
+                if contents.take(&object).is_some() {
                     notifications.push(Notification::Delete(object));
                 }
             }
             Delta::Bookmark(revision) => contents.revision = Some(revision),
             Delta::Replace(objects, revision) => {
-                let mut gone = contents.objects.clone();
                 let count_before = notifications.len();
-                for object in objects {
-                    let key = ObjectKey::of(&object);
-                    gone.remove(&key);
-                    let old = contents.put(key, object.clone());
-                    notifications.push(old.map_or_else(
-                        || Notification::Add(object.clone()),
-                        |old| Notification::Update(old, object.clone()),
-                    ));
-                }
+                notifications.reserve(objects.len());
+                let gone =
+                    contents.replace(objects, |old, new| notifications.push(Notification::of_put(old, new)));
                 if self.synced.get() && crate::bugs::has(&self.ctx, "k8s-86015") {
                     notifications.truncate(count_before);
                 }
-                for (key, object) in gone {
-                    contents.take(&key);
-                    notifications.push(Notification::Delete(object));
-                }
+                notifications.extend(gone.into_iter().map(Notification::Delete));
                 contents.revision = Some(revision);
                 self.synced.set(true);
                 self.sync_changed.notify_all();
             }
             Delta::Resync => {
-                notifications
-                    .extend(contents.objects.values().map(|o| Notification::Update(o.clone(), o.clone())));
+                notifications.extend(contents.all().map(|o| Notification::Update(o.clone(), o.clone())));
             }
         }
+    }
+}
+
+/// All objects of a store in a map that is cheap to clone.
+#[derive(Default)]
+struct SharedMap(OrdMap<ObjectKey, Value>);
+
+impl StoreIndex for SharedMap {
+    fn update(&mut self, old: Option<&Value>, new: Option<&Value>) {
+        match new {
+            Some(new) => self.0.insert(ObjectKey::of(new), new.clone()),
+            None => old.and_then(|old| self.0.remove(&ObjectKey::of(old))),
+        };
     }
 }
 
@@ -316,61 +305,37 @@ pub struct Lister(Rc<Informer>);
 impl Lister {
     /// Returns one object.
     pub fn get(&self, namespace: &str, name: &str) -> Option<Value> {
-        self.0.contents.borrow().objects.get(&ObjectKey::new(namespace, name)).cloned()
+        self.0.contents.borrow().get(namespace, name).cloned()
     }
 
     /// Returns one object by its key.
     pub fn get_key(&self, key: &ObjectKey) -> Option<Value> {
-        self.0.contents.borrow().objects.get(key).cloned()
+        self.get(&key.namespace, &key.name)
     }
 
     /// Returns all objects, ordered by namespace and name.
     pub fn list(&self) -> Vec<Value> {
-        self.0.contents.borrow().objects.values().cloned().collect()
+        self.0.contents.borrow().all().cloned().collect()
     }
 
-    /// Returns all objects as a map, which shares everything with the store and costs nothing.
+    /// Returns all objects as a map, which is built once and then costs nothing.
     pub(crate) fn objects(&self) -> OrdMap<ObjectKey, Value> {
-        self.0.contents.borrow().objects.clone()
+        self.index::<SharedMap>().borrow().0.clone()
+    }
+
+    /// Returns the store's index of a type, and builds it on first use.
+    pub(crate) fn index<I: StoreIndex>(&self) -> Rc<RefCell<I>> {
+        self.0.contents.borrow().index()
     }
 
     /// Returns the objects of a namespace, ordered by name.
     pub fn list_in(&self, namespace: &str) -> Vec<Value> {
-        let contents = self.0.contents.borrow();
-        let from = ObjectKey::new(namespace, "");
-        contents
-            .objects
-            .range(from..)
-            .take_while(|(key, _)| *key.namespace == *namespace)
-            .map(|(_, object)| object.clone())
-            .collect()
-    }
-
-    /// Returns the objects of a namespace whose labels match.
-    pub fn select(&self, namespace: &str, selector: &Selector) -> Vec<Value> {
-        let mut objects = self.list_in(namespace);
-        objects.retain(|object| selector.matches(object.labels()));
-        objects
+        self.group(GroupBy::Namespace, namespace)
     }
 
     /// Returns the objects whose controller has this UID; for `""`, those without a controller.
     pub fn controlled_by(&self, uid: &str) -> Vec<Value> {
-        let contents = self.0.contents.borrow();
-        Self::indexed(&contents, &contents.by_controller, uid)
-    }
-
-    /// Returns the objects that an owner controls, and the orphans in its namespace (`FilterPodsByOwner`).
-    pub fn owned_or_orphaned(&self, owner: &Value) -> Vec<Value> {
-        let contents = self.0.contents.borrow();
-        let mut found = Self::indexed(&contents, &contents.by_controller, owner.uid());
-        let from = (Text::from(""), ObjectKey::new(owner.namespace(), ""));
-        let orphans = contents
-            .by_controller
-            .range(from..)
-            .take_while(|((uid, key), ())| uid.is_empty() && *key.namespace == *owner.namespace())
-            .filter_map(|((_, key), ())| contents.objects.get(key).cloned());
-        found.extend(orphans);
-        found
+        self.group(GroupBy::Controller, uid)
     }
 
     /// Returns the controller of an object, if it is of a kind and is known here under its UID
@@ -380,34 +345,18 @@ impl Lister {
         self.get(object.namespace(), owner.name).filter(|known| known.uid() == owner.uid)
     }
 
-    /// Returns the workloads in an object's namespace whose selectors match it and that might therefore adopt
-    /// it. An empty selector matches nothing here.
-    pub fn selecting(&self, object: &Value) -> impl Iterator<Item = Value> {
-        self.list_in(object.namespace()).into_iter().filter(move |workload| {
-            selector_of(workload)
-                .is_ok_and(|selector| !selector.is_everything() && selector.matches(object.labels()))
-        })
-    }
-
     /// Returns the objects whose `spec.nodeName` is this node; for `""`, those without one.
     pub fn on_node(&self, node: &str) -> Vec<Value> {
-        let contents = self.0.contents.borrow();
-        Self::indexed(&contents, &contents.by_node, node)
+        self.group(GroupBy::Node, node)
     }
 
     /// Returns the unscheduled pods that are nominated for a node.
     pub(crate) fn nominated(&self) -> Vec<Value> {
-        let contents = self.0.contents.borrow();
-        contents.nominated.keys().filter_map(|key| contents.objects.get(key).cloned()).collect()
+        self.group(GroupBy::Nominated, "")
     }
 
-    fn indexed(contents: &Contents, index: &OrdMap<(Text, ObjectKey), ()>, value: &str) -> Vec<Value> {
-        let from = (Text::from(value), ObjectKey::new("", ""));
-        index
-            .range(from..)
-            .take_while(|((v, _), ())| **v == *value)
-            .filter_map(|((_, key), ())| contents.objects.get(key).cloned())
-            .collect()
+    fn group(&self, by: GroupBy, group: &str) -> Vec<Value> {
+        self.0.contents.borrow().group(by, group).cloned().collect()
     }
 
     /// Returns a counter that increases with every change of the store.
@@ -416,7 +365,7 @@ impl Lister {
     }
 
     pub fn len(&self) -> usize {
-        self.0.contents.borrow().objects.len()
+        self.0.contents.borrow().len()
     }
 
     pub fn is_empty(&self) -> bool {

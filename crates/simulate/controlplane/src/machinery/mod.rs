@@ -6,6 +6,7 @@
 
 mod client;
 mod consistency;
+mod contents;
 mod election;
 mod events;
 mod expectations;
@@ -21,6 +22,7 @@ pub use apiserver::ApiError;
 pub(crate) use client::ReadFrom;
 pub use client::{Client, DeleteOptions, ListResponse, ListScope, WatchStream};
 pub use consistency::{ConsistencyError, ConsistencyStore, ReadRevision};
+pub(crate) use contents::StoreIndex;
 pub use election::{Election, LeaderElector};
 pub use events::EventType;
 pub use expectations::Expectations;
@@ -37,7 +39,7 @@ pub use workqueue::WorkQueue;
 pub(crate) use workqueue::run_workers;
 
 /// The namespace and name of an object, as work queues carry it.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ObjectKey {
     /// The namespace; empty for cluster-scoped objects.
     pub namespace: object::Text,
@@ -51,8 +53,9 @@ impl ObjectKey {
 
     /// Returns the key of an object.
     pub fn of(object: &object::Value) -> Self {
-        use object::ObjectExt;
-        Self::new(object.namespace(), object.name())
+        let metadata = &object["metadata"];
+        let text = |field: &object::Value| field.as_text().cloned().unwrap_or_default();
+        Self { namespace: text(&metadata["namespace"]), name: text(&metadata["name"]) }
     }
 }
 

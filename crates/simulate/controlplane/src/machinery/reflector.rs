@@ -16,10 +16,10 @@ use std::time::Duration;
 /// One change on its way to an informer's store.
 #[derive(Clone, Debug)]
 pub(super) enum Delta {
-    /// The object was added or updated.
-    Put(Value),
+    /// The object was added or updated at a revision.
+    Put(Value, u64),
     /// The object is gone; its last state, with the revision of the deletion.
-    Gone(Value),
+    Gone(Value, u64),
     /// Nothing changed up to this revision.
     Bookmark(u64),
     /// The whole list at a revision.
@@ -176,11 +176,11 @@ impl Reflector {
             match event.kind {
                 WatchEventKind::Added | WatchEventKind::Modified => {
                     self.last = event.object.revision();
-                    self.informer.push(Delta::Put(event.object));
+                    self.informer.push(Delta::Put(event.object, self.last));
                 }
                 WatchEventKind::Deleted => {
                     self.last = event.object.revision();
-                    self.informer.push(Delta::Gone(event.object));
+                    self.informer.push(Delta::Gone(event.object, self.last));
                 }
                 WatchEventKind::Bookmark => {
                     self.last = event.object.revision();

@@ -5,20 +5,27 @@ use crate::constants::{WORKQUEUE_BASE_DELAY, WORKQUEUE_BURST, WORKQUEUE_MAX_DELA
 use sim::sync::Notify;
 use sim::{Ctx, Instant};
 use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
 use std::time::Duration;
 
 /// The maximum number of keys a queue may hold.
 pub const QUEUE_MAX: usize = 1_000_000;
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Stage {
+    Ready,
+    Processing,
+    /// The key was added while it was being processed.
+    Again,
+}
+
 struct State<K> {
     /// Keys ready for a worker, in order.
     ready: VecDeque<K>,
-    /// Keys that are queued, or were added while being processed.
-    dirty: BTreeSet<K>,
-    /// Keys being processed.
-    processing: BTreeSet<K>,
+    /// The keys that are ready or being processed.
+    stages: BTreeMap<K, Stage>,
     /// When a delayed key becomes ready; a key waits at most once, for its earliest time.
     delayed: BTreeMap<K, Instant>,
 }
@@ -41,12 +48,7 @@ impl<K: Ord + Clone + std::fmt::Display + 'static> WorkQueue<K> {
 
     /// Creates an empty queue with another per-item backoff.
     pub fn with_backoff(ctx: &Ctx, name: &'static str, base: Duration, max: Duration) -> Rc<Self> {
-        let state = State {
-            ready: VecDeque::new(),
-            dirty: BTreeSet::new(),
-            processing: BTreeSet::new(),
-            delayed: BTreeMap::new(),
-        };
+        let state = State { ready: VecDeque::new(), stages: BTreeMap::new(), delayed: BTreeMap::new() };
         Rc::new(Self {
             ctx: ctx.clone(),
             name,
@@ -59,14 +61,22 @@ impl<K: Ord + Clone + std::fmt::Display + 'static> WorkQueue<K> {
 
     /// Adds a key.
     pub fn add(&self, key: K) {
-        let mut state = self.state.borrow_mut();
-        assert!(state.dirty.len() < QUEUE_MAX, "work queue {} holds more than {QUEUE_MAX} keys", self.name);
-        if !state.dirty.insert(key.clone()) {
+        let State { ready, stages, .. } = &mut *self.state.borrow_mut();
+        assert!(stages.len() < QUEUE_MAX, "work queue {} holds more than {QUEUE_MAX} keys", self.name);
+        // The pods of a workload often change one after another.
+        if ready.back() == Some(&key) {
             return;
         }
-        if !state.processing.contains(&key) {
-            state.ready.push_back(key);
-            self.added.notify_one();
+        match stages.entry(key) {
+            Entry::Vacant(entry) => {
+                ready.push_back(entry.key().clone());
+                entry.insert(Stage::Ready);
+                self.added.notify_one();
+            }
+            Entry::Occupied(mut entry) if *entry.get() == Stage::Processing => {
+                *entry.get_mut() = Stage::Again
+            }
+            Entry::Occupied(_) => {}
         }
     }
 
@@ -133,17 +143,17 @@ impl<K: Ord + Clone + std::fmt::Display + 'static> WorkQueue<K> {
     fn take(&self) -> Option<K> {
         let mut state = self.state.borrow_mut();
         let key = state.ready.pop_front()?;
-        state.dirty.remove(&key);
-        state.processing.insert(key.clone());
+        *state.stages.get_mut(&key).expect("a ready key has a stage") = Stage::Processing;
         Some(key)
     }
 
     /// Ends the processing of a key; if it was added in the meantime, it is ready again.
     pub fn done(&self, key: &K) {
         let mut state = self.state.borrow_mut();
-        let was = state.processing.remove(key);
-        assert!(was, "work queue {}: {key} is done but was not being processed", self.name);
-        if state.dirty.contains(key) {
+        let stage = state.stages.remove(key).unwrap_or(Stage::Ready);
+        assert!(stage != Stage::Ready, "work queue {}: {key} is done but was not being processed", self.name);
+        if stage == Stage::Again {
+            state.stages.insert(key.clone(), Stage::Ready);
             state.ready.push_back(key.clone());
             self.added.notify_one();
         }
