@@ -1,4 +1,4 @@
-//! Map keys: shared strings that are compared by pointer and by an eight-byte prefix first.
+//! Map keys: shared strings that are compared by pointer and by a [`Digest`] first.
 
 use std::cmp::Ordering;
 use std::sync::{Arc, LazyLock};
@@ -37,23 +37,52 @@ const COMMON: &str = "
 /// result depends on the order in which they were created.
 #[derive(Clone)]
 pub struct Key {
-    prefix: Prefix,
+    digest: Digest,
     text: Arc<str>,
 }
 
-/// The first eight bytes of a key as a number that sorts like the text. It decides most comparisons.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Prefix(u64);
+/// The first and the last eight bytes of a key, which decide most comparisons. The compiler computes the digest of a
+/// constant key.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Digest {
+    /// Sorts like the text.
+    first: u64,
+    /// Zero for a key of fewer than eight bytes.
+    last: u64,
+}
 
-impl Prefix {
+impl Digest {
     #[inline]
     pub(crate) fn of(text: &str) -> Self {
         let bytes = text.as_bytes();
-        Self(match bytes.first_chunk::<8>() {
-            Some(chunk) => u64::from_be_bytes(*chunk),
-            None => bytes.iter().rev().fold(0, |number, byte| (number >> 8) | (u64::from(*byte) << 56)),
-        })
+        match (bytes.first_chunk(), bytes.last_chunk()) {
+            (Some(first), Some(last)) => {
+                Self { first: u64::from_be_bytes(*first), last: u64::from_le_bytes(*last) }
+            }
+            _ => Self { first: padded(bytes), last: 0 },
+        }
     }
+
+    /// Returns a hash whose high bits are well mixed.
+    #[inline]
+    pub(crate) fn hash(self) -> u64 {
+        (self.first.swap_bytes() ^ self.last.rotate_left(29)).wrapping_mul(MIX)
+    }
+}
+
+/// An odd multiplier with well-mixed bits, derived from the golden ratio.
+pub(crate) const MIX: u64 = 0x9e37_79b9_7f4a_7c15;
+
+/// Returns fewer than eight bytes as a big-endian number, padded with zeros on the right.
+#[inline]
+fn padded(bytes: &[u8]) -> u64 {
+    // The two halves overlap.
+    if let (Some(first), Some(last)) = (bytes.first_chunk(), bytes.last_chunk()) {
+        let [first, last] = [first, last].map(|half| u64::from(u32::from_be_bytes(*half)));
+        return first << 32 | last << (64 - 8 * bytes.len());
+    }
+    let byte = |at: usize| bytes.get(at).map_or(0, |byte| u64::from(*byte) << (56 - 8 * at));
+    byte(0) | byte(1) | byte(2)
 }
 
 /// A hash table of the common keys. It uses open addressing, so a miss is about as cheap as a hit.
@@ -74,26 +103,24 @@ impl Common {
     /// A power of two, more than twice the number of keys.
     const SLOTS: usize = 2048;
 
-    fn slot(prefix: Prefix, text: &str) -> usize {
-        let last = text.as_bytes().last_chunk::<8>().map_or(0, |chunk| u64::from_le_bytes(*chunk));
-        let mixed = (prefix.0 ^ last.rotate_left(29) ^ text.len() as u64).wrapping_mul(0x9e37_79b9_7f4a_7c15);
-        (mixed >> (64 - Self::SLOTS.ilog2())) as usize
+    fn slot(digest: Digest) -> usize {
+        (digest.hash() >> (64 - Self::SLOTS.ilog2())) as usize
     }
 
     fn add(&mut self, text: &str) {
-        let key = Key::unshared(Prefix::of(text), text);
-        let mut slot = Self::slot(key.prefix, text);
+        let key = Key { digest: Digest::of(text), text: text.into() };
+        let mut slot = Self::slot(key.digest);
         while self.slots[slot].is_some() {
             slot = (slot + 1) % Self::SLOTS;
         }
         self.slots[slot] = Some(key);
     }
 
-    fn get(&self, prefix: Prefix, text: &str) -> Option<Key> {
-        let mut slot = Self::slot(prefix, text);
+    fn get(&self, digest: Digest, text: &str) -> Option<Key> {
+        let mut slot = Self::slot(digest);
         loop {
             let key = self.slots[slot].as_ref()?;
-            if key.prefix == prefix && &*key.text == text {
+            if key.is(digest, text) {
                 return Some(key.clone());
             }
             slot = (slot + 1) % Self::SLOTS;
@@ -104,50 +131,43 @@ impl Common {
 impl Key {
     /// Creates a key; common Kubernetes field names share one allocation for the whole process.
     pub fn new(text: &str) -> Self {
-        let prefix = Prefix::of(text);
-        COMMON_KEYS.get(prefix, text).unwrap_or_else(|| Self::unshared(prefix, text))
-    }
-
-    fn unshared(prefix: Prefix, text: &str) -> Self {
-        Self { prefix, text: Arc::from(text) }
+        let digest = Digest::of(text);
+        COMMON_KEYS.get(digest, text).unwrap_or_else(|| Self { digest, text: text.into() })
     }
 
     /// Returns whether both keys are the same allocation.
+    #[inline]
     pub(crate) fn is_identical(&self, other: &Self) -> bool {
         Arc::ptr_eq(&self.text, &other.text)
     }
 
     #[inline]
-    pub(crate) fn prefix(&self) -> Prefix {
-        self.prefix
+    pub(crate) fn digest(&self) -> Digest {
+        self.digest
     }
 
-    /// Returns a cheap hash: equal for equal keys, and usually different otherwise.
-    pub(crate) fn hint(&self) -> u64 {
-        self.prefix.0 ^ self.text.len() as u64
-    }
-
-    /// Returns whether the key equals `text`, whose prefix is precomputed.
+    /// Returns whether the key equals `text`, whose digest is precomputed.
     #[inline]
-    pub(crate) fn is(&self, prefix: Prefix, text: &str) -> bool {
+    pub(crate) fn is(&self, digest: Digest, text: &str) -> bool {
         let (own, other) = (self.text.as_bytes(), text.as_bytes());
-        self.prefix == prefix
+        // The digest covers a key of up to 16 bytes.
+        self.digest == digest
             && own.len() == other.len()
-            // Up to sixteen bytes, the first eight and the last eight cover the whole key.
-            && (own.len() <= 8
-                || own.last_chunk::<8>() == other.last_chunk::<8>() && (own.len() <= 16 || own == other))
+            && match own.len() {
+                ..=16 => true,
+                17..=24 => own[8..16] == other[8..16],
+                _ => own == other,
+            }
     }
 
-    /// Compares the key with `text`, whose prefix is precomputed.
-    pub(crate) fn compare(&self, prefix: Prefix, text: &str) -> Ordering {
-        // "a" and "a\0" have equal prefixes, so the texts are compared unless both are short and equally
-        // long.
-        self.prefix.cmp(&prefix).then_with(|| {
-            let is_decided = self.text.len() == text.len() && text.len() <= size_of::<Prefix>();
-            if is_decided { Ordering::Equal } else { self.as_str().cmp(text) }
-        })
+    /// Compares the key with `text`, whose digest is precomputed.
+    #[inline]
+    pub(crate) fn compare(&self, digest: Digest, text: &str) -> Ordering {
+        let first = self.digest.first.cmp(&digest.first);
+        first.then_with(|| if self.is(digest, text) { Ordering::Equal } else { self.as_str().cmp(text) })
     }
 
+    #[inline]
     pub fn as_str(&self) -> &str {
         &self.text
     }
@@ -160,22 +180,25 @@ impl From<&str> for Key {
 }
 
 impl PartialEq for Key {
+    #[inline]
     fn eq(&self, other: &Self) -> bool {
-        self.is_identical(other) || (self.prefix == other.prefix && self.text == other.text)
+        self.is_identical(other) || self.is(other.digest, other.as_str())
     }
 }
 
 impl Eq for Key {}
 
 impl PartialOrd for Key {
+    #[inline]
     fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
         Some(self.cmp(other))
     }
 }
 
 impl Ord for Key {
+    #[inline]
     fn cmp(&self, other: &Self) -> Ordering {
-        if self.is_identical(other) { Ordering::Equal } else { self.compare(other.prefix, other.as_str()) }
+        self.compare(other.digest, other.as_str())
     }
 }
 

@@ -1,5 +1,6 @@
 //! Sorted maps. Maps with the same keys share one [`Shape`] and store only their values.
 
+use crate::key::Digest;
 use crate::shape::Shape;
 use crate::tree::NULL;
 use crate::{Key, Value};
@@ -24,6 +25,7 @@ enum Slot {
 const _: () = assert!(size_of::<Slot>() == size_of::<Value>(), "the keys take no room beside each value");
 
 impl Slot {
+    #[inline]
     fn value(&self) -> &Value {
         if let Self::Value(value) = self { value } else { &NULL }
     }
@@ -70,52 +72,69 @@ impl Map {
         Self(once(Slot::Keys(keys)).chain(values.map(Slot::Value)).collect())
     }
 
+    #[inline]
     fn shape(&self) -> Option<&Shape> {
         if let Some(Slot::Keys(shape)) = self.0.first() { Some(shape) } else { None }
     }
 
+    #[inline]
     fn keys(&self) -> &[Key] {
         self.shape().map_or(&[], Shape::keys)
     }
 
+    #[inline]
     fn values(&self) -> &[Slot] {
         self.0.get(1..).unwrap_or_default()
     }
 
+    #[inline]
     pub fn get(&self, key: &str) -> Option<&Value> {
-        let at = self.shape()?.find(key)?;
+        self.find(Digest::of(key), key)
+    }
+
+    /// Returns the value at `key`, whose digest is precomputed.
+    // Callers inline only the digest, which is a constant for a constant key.
+    #[inline(never)]
+    fn find(&self, digest: Digest, key: &str) -> Option<&Value> {
+        let at = self.shape()?.find(digest, key)?;
         self.0.get(at + 1).map(Slot::value)
     }
 
     /// Returns the key and the value at `key`.
     pub(crate) fn entry(&self, key: &str) -> Option<(&Key, &Value)> {
-        let at = self.position(key).ok()?;
+        let at = self.shape()?.find(Digest::of(key), key)?;
         Some((&self.keys()[at], self.0[at + 1].value()))
     }
 
     /// Returns the index of `key`, or the index at which it would be inserted.
     fn position(&self, key: &str) -> Result<usize, usize> {
-        self.shape().map_or(Err(0), |shape| shape.position(key))
+        let shape = self.shape().ok_or(0_usize)?;
+        shape.find(Digest::of(key), key).map_or_else(|| shape.position(key), Ok)
     }
 
+    #[inline]
     pub fn contains(&self, key: &str) -> bool {
         self.get(key).is_some()
     }
 
     /// Iterates over the entries in the order of their keys.
+    #[inline]
     pub fn iter(&self) -> impl DoubleEndedIterator<Item = (&Key, &Value)> + ExactSizeIterator + Clone {
         self.keys().iter().zip(self.values().iter().map(Slot::value))
     }
 
+    #[inline]
     pub fn len(&self) -> usize {
         self.values().len()
     }
 
+    #[inline]
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
     /// Returns whether both maps are the same allocation.
+    #[inline]
     pub(crate) fn is_identical(&self, other: &Self) -> bool {
         Arc::ptr_eq(&self.0, &other.0)
     }
@@ -147,7 +166,7 @@ impl Map {
 
     /// Removes `key` and returns its value.
     pub fn remove(&mut self, key: &str) -> Option<Value> {
-        let at = self.position(key).ok()?;
+        let at = self.shape()?.find(Digest::of(key), key)?;
         let removed = self.0[at + 1].value().clone();
         let others = self.iter().enumerate().filter(|(i, _)| *i != at).map(|(_, pair)| pair);
         let shape = Shape::of(others.clone().map(|(key, _)| key));
@@ -158,12 +177,9 @@ impl Map {
 
 impl PartialEq for Map {
     fn eq(&self, other: &Self) -> bool {
-        let same_keys = || match (self.shape(), other.shape()) {
-            (Some(a), Some(b)) => a.is_identical(b) || a == b,
-            (a, b) => a.is_none() && b.is_none(),
-        };
         let same_values = || self.values().iter().map(Slot::value).eq(other.values().iter().map(Slot::value));
-        self.is_identical(other) || (self.len() == other.len() && same_keys() && same_values())
+        self.is_identical(other)
+            || (self.len() == other.len() && self.shape() == other.shape() && same_values())
     }
 }
 
@@ -182,6 +198,17 @@ impl std::fmt::Debug for Map {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn keys_that_differ_in_one_byte_are_distinct_in_maps_of_every_size() {
+        for length in 1..=2 * 32 {
+            let name = |at: usize| format!("{}b{}", "a".repeat(at), "a".repeat(length - at - 1));
+            let map: Map = (0..length).map(|at| (Key::new(&name(at)), Value::from(at))).collect();
+            assert!(map.iter().map(|(key, _)| key.as_str()).is_sorted() && map.len() == length);
+            assert!((0..length).all(|at| map.get(&name(at)) == Some(&Value::from(at))), "{length}");
+            assert_eq!(map.get(&"a".repeat(length)), None);
+        }
+    }
 
     #[test]
     fn keys_are_found_whatever_they_share() {

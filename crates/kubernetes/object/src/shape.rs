@@ -1,76 +1,107 @@
 //! Shapes: key lists that are shared by all maps with the same keys.
 
 use crate::Key;
-use crate::key::Prefix;
+use crate::key::{Digest, MIX};
 use std::cell::RefCell;
-use std::cmp::Ordering;
 use std::sync::Arc;
 
 /// The keys of a map, strictly ascending by text.
-#[derive(Clone, PartialEq)]
-pub(crate) struct Shape(Arc<[Key]>);
+#[derive(Clone)]
+pub(crate) struct Shape(Arc<IndexedKeys>);
+
+struct IndexedKeys {
+    keys: Box<[Key]>,
+    /// A hash table with linear probing. A slot holds the index of a key plus one, or zero. It is empty if there are more
+    /// than [`INDEXED_MAX`] keys.
+    slots: [u8; SLOTS],
+}
+
+/// A power of two.
+const SLOTS: usize = 64;
+/// A larger map uses a binary search.
+const INDEXED_MAX: usize = SLOTS / 2;
 
 thread_local! {
-    /// A per-thread, direct-mapped cache of recent shapes. A miss only costs a duplicate allocation, which is
+    /// A per-thread cache of recent shapes, with two entries per hash. A miss only costs a duplicate allocation, which is
     /// not observable.
-    static CACHE: RefCell<Vec<Option<Shape>>> = const { RefCell::new(Vec::new()) };
+    static CACHE: RefCell<Vec<[Option<Shape>; 2]>> = const { RefCell::new(Vec::new()) };
 }
 
 /// A power of two, many times the number of shapes that a cluster's objects have.
 const CACHE_SLOTS: usize = 4096;
 
+#[inline]
+fn first_slot(digest: Digest) -> usize {
+    (digest.hash() >> (64 - SLOTS.ilog2())) as usize
+}
+
 impl Shape {
     /// Returns the shape for sorted keys.
     pub(crate) fn of<'k>(keys: impl Iterator<Item = &'k Key> + Clone) -> Self {
-        let hash =
-            keys.clone().fold(0, |hash: u64, key| (hash.rotate_left(9) ^ key.hint()).wrapping_mul(MIX));
-        let place = (hash >> (64 - CACHE_SLOTS.ilog2())) as usize;
-        CACHE.with_borrow_mut(|met| {
-            if met.is_empty() {
-                met.resize(CACHE_SLOTS, None);
+        let mix = |hash: u64, key: &Key| (hash.rotate_left(9) ^ key.digest().hash()).wrapping_mul(MIX);
+        let place = (keys.clone().fold(0, mix) >> (64 - CACHE_SLOTS.ilog2())) as usize;
+        CACHE.with_borrow_mut(|cache| {
+            if cache.is_empty() {
+                cache.resize(CACHE_SLOTS, [None, None]);
             }
-            match &met[place] {
-                Some(shape) if shape.0.iter().eq(keys.clone()) => shape.clone(),
-                _ => met[place].insert(Self(keys.cloned().collect())).clone(),
+            let recent = &mut cache[place];
+            if let Some(shape) = recent.iter().flatten().find(|shape| shape.keys().iter().eq(keys.clone())) {
+                return shape.clone();
             }
+            recent.swap(0, 1);
+            recent[0].insert(Self::unshared(keys.cloned().collect())).clone()
         })
     }
 
+    fn unshared(keys: Box<[Key]>) -> Self {
+        let mut slots = [0; SLOTS];
+        if keys.len() <= INDEXED_MAX {
+            for (key, number) in keys.iter().zip(1..) {
+                let mut slot = first_slot(key.digest());
+                while slots[slot] != 0 {
+                    slot = (slot + 1) % SLOTS;
+                }
+                slots[slot] = number;
+            }
+        }
+        Self(Arc::new(IndexedKeys { keys, slots }))
+    }
+
+    #[inline]
     pub(crate) fn keys(&self) -> &[Key] {
-        &self.0
+        &self.0.keys
     }
 
-    pub(crate) fn is_identical(&self, other: &Self) -> bool {
-        Arc::ptr_eq(&self.0, &other.0)
-    }
-
-    /// Returns the index of `key`.
-    pub(crate) fn find(&self, key: &str) -> Option<usize> {
-        let prefix = Prefix::of(key);
-        // For a few keys, a linear scan is faster than a binary search.
-        let from =
-            if self.0.len() <= 16 { 0 } else { self.0.partition_point(|other| other.prefix() < prefix) };
-        let mut others = self.0[from..].iter().take_while(|other| other.prefix() <= prefix);
-        others.position(|other| other.is(prefix, key)).map(|at| from + at)
+    /// Returns the index of `key`, whose digest is precomputed.
+    #[inline]
+    pub(crate) fn find(&self, digest: Digest, key: &str) -> Option<usize> {
+        let IndexedKeys { keys, slots } = &*self.0;
+        if keys.len() > INDEXED_MAX {
+            return self.position(key).ok();
+        }
+        let mut slot = first_slot(digest);
+        loop {
+            let at = usize::from(slots[slot]).checked_sub(1)?;
+            if keys[at].is(digest, key) {
+                return Some(at);
+            }
+            slot = (slot + 1) % SLOTS;
+        }
     }
 
     /// Returns the index of `key`, or the index at which it would be inserted.
     pub(crate) fn position(&self, key: &str) -> Result<usize, usize> {
-        let prefix = Prefix::of(key);
-        let mut at = self.0.partition_point(|other| other.prefix() < prefix);
-        while let Some(other) = self.0.get(at) {
-            match other.compare(prefix, key) {
-                Ordering::Less => at += 1,
-                Ordering::Equal => return Ok(at),
-                Ordering::Greater => break,
-            }
-        }
-        Err(at)
+        let digest = Digest::of(key);
+        self.keys().binary_search_by(|other| other.compare(digest, key))
     }
 }
 
-/// An odd multiplier with well-mixed bits, derived from the golden ratio.
-const MIX: u64 = 0x9e37_79b9_7f4a_7c15;
+impl PartialEq for Shape {
+    #[inline]
+    fn eq(&self, other: &Self) -> bool {
+        Arc::ptr_eq(&self.0, &other.0) || self.keys() == other.keys()
+    }
+}
 
 #[cfg(test)]
 mod tests {
@@ -80,8 +111,8 @@ mod tests {
     #[test]
     fn maps_are_equal_whether_they_share_their_keys_or_not() {
         let keys = ["a", "b"].map(Key::new);
-        let shapes = [Shape::of(keys.iter()), Shape::of(keys.iter()), Shape(Arc::new(keys))];
-        assert!(shapes[0].is_identical(&shapes[1]) && !shapes[0].is_identical(&shapes[2]));
+        let shapes = [Shape::of(keys.iter()), Shape::of(keys.iter()), Shape::unshared(keys.into())];
+        assert!(Arc::ptr_eq(&shapes[0].0, &shapes[1].0) && !Arc::ptr_eq(&shapes[0].0, &shapes[2].0));
         let [one, same, other] = shapes.map(|shape| Map::of(shape, (1..=2).map(Value::from)));
         assert!(one == same && one == other);
     }

@@ -35,18 +35,22 @@ pub struct List(pub(crate) Arc<[Value]>);
 pub(crate) static NULL: Value = Value::Null;
 
 impl List {
+    #[inline]
     pub fn as_slice(&self) -> &[Value] {
         &self.0
     }
 
+    #[inline]
     pub fn iter(&self) -> std::slice::Iter<'_, Value> {
         self.0.iter()
     }
 
+    #[inline]
     pub fn len(&self) -> usize {
         self.0.len()
     }
 
+    #[inline]
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
@@ -70,6 +74,7 @@ impl Value {
     }
 
     /// Returns the field `key`, or `None` if it is absent or this is not a map.
+    #[inline]
     pub fn get(&self, key: &str) -> Option<&Value> {
         self.as_map().and_then(|map| map.get(key))
     }
@@ -79,52 +84,63 @@ impl Value {
         path.iter().fold(self, |node, key| node.get(key).unwrap_or(&NULL))
     }
 
+    #[inline]
     pub fn as_map(&self) -> Option<&Map> {
         if let Self::Map(map) = self { Some(map) } else { None }
     }
 
+    #[inline]
     pub fn as_list(&self) -> Option<&List> {
         if let Self::List(list) = self { Some(list) } else { None }
     }
 
     /// Returns the items of a list, or an empty slice for any other value.
+    #[inline]
     pub fn items(&self) -> &[Value] {
         self.as_list().map_or(&[], List::as_slice)
     }
 
     /// Returns the entries of a map, or no entries for any other value.
+    #[inline]
     pub fn entries(&self) -> impl DoubleEndedIterator<Item = (&Key, &Value)> + Clone {
         self.as_map().into_iter().flat_map(Map::iter)
     }
 
+    #[inline]
     pub fn as_str(&self) -> Option<&str> {
         if let Self::Str(text) = self { Some(text) } else { None }
     }
 
     /// Returns the string, or Go's zero value `""` for any other value.
+    #[inline]
     pub fn str(&self) -> &str {
         self.as_str().unwrap_or("")
     }
 
+    #[inline]
     pub fn as_text(&self) -> Option<&Text> {
         if let Self::Str(text) = self { Some(text) } else { None }
     }
 
+    #[inline]
     pub fn as_bool(&self) -> Option<bool> {
         if let Self::Bool(flag) = self { Some(*flag) } else { None }
     }
 
     /// Returns the boolean, or Go's zero value `false` for any other value.
+    #[inline]
     pub fn bool(&self) -> bool {
         self.as_bool().unwrap_or(false)
     }
 
     /// Returns the integer, if this is one in the range of `i64`.
+    #[inline]
     pub fn as_i64(&self) -> Option<i64> {
         if let Self::Int(number) = self { Some(*number) } else { None }
     }
 
     /// Returns the integer, or Go's zero value `0` for any other value.
+    #[inline]
     pub fn int(&self) -> i64 {
         self.as_i64().unwrap_or(0)
     }
@@ -140,11 +156,13 @@ impl Value {
     }
 
     /// Returns whether this is null, or an absent field.
+    #[inline]
     pub fn is_null(&self) -> bool {
         matches!(self, Self::Null)
     }
 
     /// Returns whether this is null, an empty string, an empty list or an empty map.
+    #[inline]
     pub fn is_empty(&self) -> bool {
         match self {
             Self::Null => true,
@@ -157,6 +175,7 @@ impl Value {
 
     /// Returns whether both values are the same allocation or equal scalars. This is a fast check that
     /// implies equality.
+    #[inline]
     pub fn same(&self, other: &Self) -> bool {
         match (self, other) {
             (Self::List(a), Self::List(b)) => Arc::ptr_eq(&a.0, &b.0),
@@ -187,24 +206,28 @@ impl PartialEq for Value {
 impl Eq for Value {}
 
 impl PartialEq<str> for Value {
+    #[inline]
     fn eq(&self, other: &str) -> bool {
         self.as_str() == Some(other)
     }
 }
 
 impl PartialEq<&str> for Value {
+    #[inline]
     fn eq(&self, other: &&str) -> bool {
         self.as_str() == Some(*other)
     }
 }
 
 impl PartialEq<i64> for Value {
+    #[inline]
     fn eq(&self, other: &i64) -> bool {
         self.as_i64() == Some(*other)
     }
 }
 
 impl PartialEq<bool> for Value {
+    #[inline]
     fn eq(&self, other: &bool) -> bool {
         self.as_bool() == Some(*other)
     }
@@ -214,6 +237,7 @@ impl PartialEq<bool> for Value {
 impl Index<&str> for Value {
     type Output = Value;
 
+    #[inline]
     fn index(&self, key: &str) -> &Value {
         self.get(key).unwrap_or(&NULL)
     }
@@ -223,6 +247,7 @@ impl Index<&str> for Value {
 impl Index<usize> for Value {
     type Output = Value;
 
+    #[inline]
     fn index(&self, at: usize) -> &Value {
         self.items().get(at).unwrap_or(&NULL)
     }

@@ -1,6 +1,7 @@
 //! Parses quantities with upstream's leniency and error messages.
 
 use super::{Format, NANOS};
+use std::borrow::Cow;
 
 /// An invalid quantity. The messages are upstream's.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -94,7 +95,11 @@ pub(super) fn parse(text: &str) -> Result<Parsed, QuantityError> {
     }
     let parts = split(text)?;
     let (base, exponent, mut format) = interpret(parts.suffix).ok_or(QuantityError::Suffix)?;
-    let digits = [parts.whole, parts.fraction].concat();
+    let digits: Cow<'_, str> = if parts.fraction.is_empty() {
+        parts.whole.into()
+    } else {
+        [parts.whole, parts.fraction].concat().into()
+    };
     let point = i32::try_from(parts.fraction.len()).map_err(|_| QuantityError::Range)?;
     let exact = if base == 10 { exponent - point >= -9 } else { parts.fraction.is_empty() };
     if !exact && !parts.has_number {
