@@ -71,12 +71,12 @@ pub fn test_resilience(
     let (version, substitution) = simulation::version_of(view);
     chapter.prose.extend(substitution);
     let (state, left) = InitialState::of(view, version);
-    let count = state.objects().len();
+    let count = state.stored().len();
     chapter.prose.push(format!(
         "Loaded {} into a simulated Kubernetes {version} control plane.",
         plural(count, "object")
     ));
-    if simulation::needs_bring_up(state.objects()) {
+    if simulation::needs_bring_up(&state) {
         chapter.prose.push("No pod in the input is running, so the workloads were started first.".to_owned());
     }
     let state = match simulation::start_workloads(state, seed) {
@@ -138,8 +138,8 @@ fn stall_watch(
     seed: u64,
     managers: ControllerManagerLookup<'_>,
 ) -> Result<Option<String>, SimulationError> {
-    let Some(subject) = subject(state.objects()) else {
-        let has_any = state.objects().iter().any(|object| object.kind() == "ReplicaSet");
+    let Some(subject) = subject(state) else {
+        let has_any = state.stored().count("replicasets.apps") > 0;
         let why =
             if has_any { "no ReplicaSet has all its desired pods" } else { "the input has no ReplicaSet" };
         return Ok(Some(format!("{why}, so no workload can be scaled up for this test")));
@@ -190,14 +190,14 @@ fn stall_watch(
 
 /// Finds the largest ReplicaSet that has all its pods, and the Deployment that owns it, if any. One that a
 /// quota, an HPA or a paused Deployment may keep from doubling is the last choice.
-fn subject(objects: &[Value]) -> Option<ScaleTarget<'_>> {
-    let of_kind = |kind: &'static str| objects.iter().filter(move |object| object.kind() == kind);
-    let deployments: BTreeMap<&str, &Value> = of_kind("Deployment").map(|of| (of.uid(), of)).collect();
-    let with_quota: BTreeSet<&str> = of_kind("ResourceQuota").map(ObjectExt::namespace).collect();
-    let autoscaled: BTreeSet<(&str, &str)> = of_kind("HorizontalPodAutoscaler")
+fn subject(state: &InitialState) -> Option<ScaleTarget<'_>> {
+    let list = |resource: &'static str| state.stored().list(resource, None);
+    let deployments: BTreeMap<&str, &Value> = list("deployments.apps").map(|of| (of.uid(), of)).collect();
+    let with_quota: BTreeSet<&str> = list("resourcequotas").map(ObjectExt::namespace).collect();
+    let autoscaled: BTreeSet<(&str, &str)> = list("horizontalpodautoscalers.autoscaling")
         .map(|autoscaler| (autoscaler.namespace(), autoscaler["spec"]["scaleTargetRef"]["name"].str()))
         .collect();
-    let candidates = of_kind("ReplicaSet").filter_map(|set| {
+    let candidates = list("replicasets.apps").filter_map(|set| {
         let replicas = set["spec"]["replicas"].int();
         let scaled = set.controller_of().and_then(|owner| deployments.get(owner.uid).copied()).unwrap_or(set);
         let is_whole = replicas > 0 && set["status"]["replicas"].int() == replicas && !set.is_deleting();

@@ -170,6 +170,7 @@ fn with_faults(operator: &Operator<'_>, component: Value, samples: &[Value]) -> 
     let title = format!("{} under faults", samples.last().map_or("", ObjectExt::kind));
     ScenarioBuilder::new(&operator.name, &title)
         .nodes(3)
+        .fast_paths()
         .component(&operator.name, component)
         .plan(&value!([{"name": "create", "at": "20s", "create": samples.to_vec()}]), &faults)
         .property("no-orphans")

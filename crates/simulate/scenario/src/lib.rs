@@ -34,14 +34,14 @@ mod twin;
 pub use campaign::{Campaign, CampaignResult, SEEDS_MAX, for_each, for_each_on};
 pub use format::*;
 pub use history::{History, HistoryEntry, InformerCaches};
-pub use initial_state::{InitialState, LostField, SkippedObjects};
+pub use initial_state::{InitialState, LostField, SkippedObjects, Unreadable};
 pub use key::{Key, KeyError, KeySyntaxError};
 pub use plan::PlannedFault;
 pub use replay::{ReplayError, TraceFilter, prove, replay, replay_with};
 pub use run::{
     FaultReport, Figure, Finding, FindingKind, OutageTracker, RecordOptions, Run, RunError, RunResult,
-    ServiceOutage, SimulatedUser, StepResult, TimeSeries, Writes, check, describe_outcome, run, run_on,
-    set_up,
+    RunningCopy, ServiceOutage, SimulatedUser, StepResult, TimeSeries, Writes, check, describe_outcome, run,
+    run_on, set_up,
 };
 
 pub use twin::{TwinRuns, WriteCounts};

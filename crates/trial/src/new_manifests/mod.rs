@@ -194,7 +194,7 @@ impl Installation {
     /// Sends the manifests to a copy, and returns the copy a while later.
     fn apply(&mut self, state: &InitialState, seed: u64) -> Result<InitialState, SimulationError> {
         let key = |object: &Value| (object.kind().to_owned(), object.full_name());
-        let existing: BTreeSet<_> = state.objects().iter().map(key).collect();
+        let existing: BTreeSet<_> = state.objects().map(key).collect();
         let send = |(resource, object): &(GroupVersionResource, Value)| {
             let exists = existing.contains(&key(object))
                 || object.kind() == "Namespace" && controlplane::SYSTEM_NAMESPACES.contains(&object.name());

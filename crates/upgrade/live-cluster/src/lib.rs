@@ -19,7 +19,7 @@ use api::{ApiError, Request};
 use document::DocumentError;
 use kubeclient::{ClientConfig, OpenError, RequestError};
 use object::Value;
-use rehearse::{Direction, LiveClient, Plan, Progress, Review, UpgradeError, UpgradeResult};
+use rehearse::{Direction, LiveClient, Plan, Review, UpgradeError, UpgradeResult};
 use source::Options;
 use std::cell::Cell;
 use std::time::{Duration, Instant};
@@ -68,7 +68,7 @@ pub async fn upgrade(
     plan: &Plan,
     direction: Direction,
     review: Review<'_>,
-    progress: Progress<'_>,
+    progress: &(dyn Fn(&str) + Sync),
 ) -> Result<UpgradeResult, StartError> {
     let cluster = LiveCluster::new(kubeclient::Client::open(config).await?, resources, plan.command_timeout);
     Ok(rehearse::upgrade(&cluster, plan, direction, review, progress).await?)

@@ -1,12 +1,12 @@
 //! Builds the findings of simulated and live upgrades.
 
-use crate::simulated::runner::{INVARIANTS, UNDISTURBED, Unreadable, violations};
+use crate::simulated::runner::{INVARIANTS, UNDISTURBED, violations};
 use crate::{PlanStep, Release};
 use object::{ObjectExt, Selector, Value};
 use redact::shell_word;
 use report::{Code, Evidence, Finding, Impact, ObjectRef, Outcome, duration, plural};
 use rules::property::{Subject, Violation, is_ready};
-use scenario::{FindingKind, LostField, Run, ServiceOutage};
+use scenario::{FindingKind, LostField, Run, ServiceOutage, Unreadable};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use steps::DrainBlocker;
@@ -47,9 +47,9 @@ impl ControlBaseline {
     }
 
     /// Returns the noticeable Service outages that the control run does not have.
-    pub(crate) fn new_silences(&self, run: &Run) -> Vec<ServiceOutage> {
+    pub(crate) fn new_silences(&self, silences: &[ServiceOutage]) -> Vec<ServiceOutage> {
         let is_new = |of: &&ServiceOutage| of.lasted > SILENCE && !self.0.contains(&service(of).to_string());
-        run.silences.iter().filter(is_new).cloned().collect()
+        silences.iter().filter(is_new).cloned().collect()
     }
 }
 

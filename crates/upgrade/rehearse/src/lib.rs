@@ -23,8 +23,6 @@ pub use live::{Direction, LiveClient, Review, UpgradeError, UpgradeResult, upgra
 pub use lossy::{LossyEviction, lossy_eviction_notice};
 pub use plan::{ClusterPart, Plan, PlanError, PlanStep, SmokeTest};
 pub use scenario::simulation::Release;
+pub use simulated::progress::{Progress, Stage};
 pub use simulated::rehearse;
 pub use simulated::upgrade::{NODE_DRAIN, skipped_drain, upgrade_headline};
-
-/// A callback that receives a description of the next phase.
-pub type Progress<'a> = &'a (dyn Fn(&str) + Sync);

@@ -1,6 +1,6 @@
 //! Smoke tests, which must pass after an upgrade if they passed before it.
 
-use crate::simulated::runner::{ClusterCopy, Runner};
+use crate::simulated::runner::Simulation;
 use crate::{LiveClient, SmokeTest, UpgradeError};
 use document::{Document, DocumentError};
 use object::{ObjectExt, Value, value};
@@ -16,23 +16,6 @@ use view::View;
 const REPLICAS_MAX: i64 = 20;
 /// The timeout of each test.
 const TEST_MAX: Duration = Duration::from_secs(900);
-
-/// Runs the plan's tests on the copies without and with the upgrade, and reports the results.
-pub(crate) fn compare(
-    runner: &Runner<'_>,
-    chapter: &mut Chapter,
-    before: &ClusterCopy,
-    after: &ClusterCopy,
-) -> Result<(), SimulationError> {
-    let tests = &runner.plan.tests;
-    if tests.is_empty() {
-        return Ok(());
-    }
-    let mut results = runner.map_parallel(&[before, after], |copy| run_simulated(runner, copy)).into_iter();
-    let mut next = || results.next().expect("each copy has its results");
-    report_results(chapter, tests, &next()?, &next()?);
-    Ok(())
-}
 
 /// The result of one smoke test.
 pub(crate) enum SmokeTestResult {
@@ -142,9 +125,14 @@ async fn run_and_clean_up<C: LiveClient>(
     Ok(result?)
 }
 
-/// Runs the plan's tests on a copy.
-fn run_simulated(runner: &Runner<'_>, copy: &ClusterCopy) -> Result<Vec<SmokeTestResult>, SimulationError> {
-    let tests = &runner.plan.tests;
+/// Runs tests on a simulated copy.
+pub(crate) fn run_simulated(
+    mut simulation: Simulation<'_>,
+    tests: &[SmokeTest],
+) -> Result<Vec<SmokeTestResult>, SimulationError> {
+    if tests.is_empty() {
+        return Ok(Vec::new());
+    }
     let is_possible =
         |test: &SmokeTest| test.run.is_none() && test.steps.items().iter().all(|step| step["run"].is_null());
     let steps = tests.iter().enumerate().filter(|(_, test)| is_possible(test)).flat_map(|(at, test)| {
@@ -152,7 +140,7 @@ fn run_simulated(runner: &Runner<'_>, copy: &ClusterCopy) -> Result<Vec<SmokeTes
         steps.map(move |(number, step)| step.clone().with(&["name"], format!("test {at}, step {number}")))
     });
     let length = TEST_MAX * u32::try_from(tests.len()).unwrap_or(u32::MAX);
-    let run = runner.run(copy, &steps.collect::<Value>(), &value!([]), length)?;
+    let run = simulation.run(&steps.collect::<Value>(), &value!([]), length)?;
     let failure = |at: usize| -> Option<String> {
         let of = format!("test {at}, ");
         run.steps.iter().filter(|step| step.name.starts_with(&of)).find_map(|step| {

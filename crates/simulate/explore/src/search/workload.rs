@@ -59,7 +59,7 @@ pub fn of_cluster(initial_state: &InitialState) -> ScenarioBuilder {
         let size =
             |it: &Value| it["spec"]["replicas"].as_i64().unwrap_or(it["status"]["numberReady"].int().max(1));
         let mut workloads: Vec<&Value> =
-            initial_state.objects().iter().filter(|it| it.kind() == kind && size(it) > 0).collect();
+            initial_state.objects().filter(|it| it.kind() == kind && size(it) > 0).collect();
         workloads.sort_by_key(|it| -size(it));
         for workload in workloads.into_iter().take(WORKLOADS_MAX) {
             let restart =
@@ -85,7 +85,6 @@ pub fn of_cluster(initial_state: &InitialState) -> ScenarioBuilder {
     let schema = schema::Schema::for_version(initial_state.version());
     let customs: Vec<_> = initial_state
         .objects()
-        .iter()
         .filter(|it| it.kind() == "CustomResourceDefinition")
         .flat_map(steps::crd_resources)
         .collect();
@@ -94,7 +93,7 @@ pub fn of_cluster(initial_state: &InitialState) -> ScenarioBuilder {
     let is_known =
         |it: &&Value| it.kind() != "Event" && known.contains(&(it.api_version().to_owned(), it.kind()));
     let mut without = initial_state.without_controllers().to_vec();
-    if initial_state.objects().iter().any(|it| it.kind() != "Event" && !is_known(&it)) {
+    if initial_state.objects().any(|it| it.kind() != "Event" && !is_known(&it)) {
         without.push("garbage-collector-controller");
     }
     let rules = [
@@ -103,7 +102,7 @@ pub fn of_cluster(initial_state: &InitialState) -> ScenarioBuilder {
         "one-pod-per-statefulset-identity",
         "one-node-per-volume",
     ];
-    let objects = initial_state.objects().iter().filter(is_known).cloned().collect();
+    let objects = initial_state.objects().filter(is_known).cloned().collect();
     let scenario =
         ScenarioBuilder::new("cluster", "The largest workloads of a cluster are scaled and rolled out")
             .version(initial_state.version())

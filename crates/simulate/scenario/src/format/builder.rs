@@ -40,6 +40,11 @@ impl ScenarioBuilder {
             )
     }
 
+    /// Sets `topology.fastPaths`.
+    pub fn fast_paths(self) -> Self {
+        self.set(&["topology", "fastPaths"], true.into())
+    }
+
     /// Sets the number of nodes.
     pub fn nodes(self, count: u32) -> Self {
         self.set(&["topology", "nodes"], count.into())

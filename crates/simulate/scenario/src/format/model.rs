@@ -61,6 +61,8 @@ pub struct Topology {
     pub without_controllers: Vec<String>,
     /// Whether nodes that no fault affects skip their heartbeats.
     pub nodes_rest: bool,
+    /// Whether components take shortcuts that change the trace, but not the outcome.
+    pub fast_paths: bool,
     /// Whether stand-ins are learned from the objects, which come from a cluster.
     pub stand_ins: bool,
     /// The bugs that are enabled in the models.

@@ -86,12 +86,14 @@ pub(crate) struct ObjectImporter {
     server: Server,
     driver: MemoryDriver,
     namespaces: BTreeSet<String>,
+    /// The last restored object. The next one often shares most of its fields, which need no second check.
+    previous: Value,
 }
 
 impl ObjectImporter {
     pub(crate) fn new(version: KubernetesVersion, now: Time) -> Self {
         let server = Server::new(version).with_options(ServerOptions::for_models());
-        Self { server, driver: MemoryDriver::new(now), namespaces: BTreeSet::new() }
+        Self { server, driver: MemoryDriver::new(now), namespaces: BTreeSet::new(), previous: Value::Null }
     }
 
     /// Imports an object from a view: restores it if it was stored in a cluster, and creates it otherwise.
@@ -106,17 +108,21 @@ impl ObjectImporter {
         if is_served && !apiserver::was_stored(&object) {
             self.complete(object)
         } else {
-            self.restore(object)
+            self.restore(&object)
         }
     }
 
     /// Returns an object from a cluster as it was stored there.
-    fn restore(&self, object: Value) -> Result<Value, ObjectError> {
-        let what = format!("{} {}", object.kind(), object.full_name());
-        self.server.restored(object, self.driver.now()).map_err(|error| match error {
+    fn restore(&mut self, object: &Value) -> Result<Value, ObjectError> {
+        let restored = self.server.restored_after(object.clone(), &self.previous, self.driver.now());
+        self.previous = restored.map_err(|error| match error {
             RestoreError::NotServed(_) => ObjectError::NotServed(error),
-            _ => ObjectError::Restore { object: what, source: error },
-        })
+            _ => ObjectError::Restore {
+                object: format!("{} {}", object.kind(), object.full_name()),
+                source: error,
+            },
+        })?;
+        Ok(self.previous.clone())
     }
 
     /// Returns the fields of an object that this release would drop.
@@ -139,7 +145,7 @@ impl ObjectImporter {
     /// Creates an object, or restores it if it has a UID.
     pub(crate) fn complete(&mut self, object: Value) -> Result<Value, ObjectError> {
         if !object.uid().is_empty() {
-            return self.restore(object);
+            return self.restore(&object);
         }
         let namespace = object.namespace().to_owned();
         if !namespace.is_empty() && self.namespaces.insert(namespace.clone()) {

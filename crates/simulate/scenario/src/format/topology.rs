@@ -28,6 +28,7 @@ pub(super) fn default_topology() -> Topology {
         controllers: None,
         without_controllers: Vec::new(),
         nodes_rest: false,
+        fast_paths: false,
         stand_ins: false,
         bugs: Vec::new(),
         costs: None,
@@ -85,6 +86,7 @@ pub(super) fn read_topology(node: &Node<'_>, version: KubernetesVersion, load: L
         without_controllers: fields
             .or("withoutControllers", Vec::new(), |node| read_names(node, "controller", &known))?,
         nodes_rest: fields.or("nodesRest", false, Node::bool)?,
+        fast_paths: fields.or("fastPaths", false, Node::bool)?,
         stand_ins: fields.or("standIns", false, Node::bool)?,
         bugs: fields.or("bugs", Vec::new(), |node| read_names(node, "bug", &bugs))?,
         costs: fields.maybe("costs", read_costs)?,

@@ -229,15 +229,14 @@ pub(super) fn nodes(objects: &[Value], version: KubernetesVersion) -> Vec<Value>
 }
 
 /// Returns the nodes that managed node pools add before they drain nodes: for each pool and zone, as many as are drained at once.
-pub(super) fn surge_nodes(objects: &[Value], waves: &[&[String]]) -> Vec<Value> {
+pub(super) fn surge_nodes<'a>(nodes: impl Iterator<Item = &'a Value>, waves: &[&[String]]) -> Vec<Value> {
     const POOLS: [&str; 4] = [
         "cloud.google.com/gke-nodepool",
         "eks.amazonaws.com/nodegroup",
         "karpenter.sh/nodepool",
         "kubernetes.azure.com/agentpool",
     ];
-    let nodes: BTreeMap<&str, &Value> =
-        objects.iter().filter(|object| object.kind() == "Node").map(|node| (node.name(), node)).collect();
+    let nodes: BTreeMap<&str, &Value> = nodes.map(|node| (node.name(), node)).collect();
     let mut models = BTreeMap::new();
     for wave in waves {
         let mut counts = BTreeMap::new();

@@ -7,17 +7,25 @@ pub(crate) use assumed::DRIVER as ASSUMED_DRIVER;
 
 use crate::format::ObjectImporter;
 use crate::run::Run;
+use apiserver::StorageLocator;
 use controlplane::{ClusterConfig, StandIns};
-use object::{ObjectExt, Text, Time, Value};
+use object::{GroupResource, ObjectExt, Text, Time, Value};
 use schema::{KubernetesVersion, Schema};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use store::{Indexes, Snapshot};
 use view::View;
 
-/// The objects, clock and versions of a cluster.
+/// How much each object of a copy raises the kernel's limits.
+const ROOM_PER_OBJECT: usize = 100;
+
+/// The objects, clock and versions of a cluster. Clones share their objects.
 #[derive(Clone, Debug)]
 pub struct InitialState {
-    objects: Vec<Value>,
+    /// The contents of etcd.
+    stored: Snapshot,
+    /// The contents of etcd when the copy last had another version. That version accepts these objects unchanged.
+    accepted: BTreeMap<KubernetesVersion, Snapshot>,
     now: Time,
     version: KubernetesVersion,
     /// The releases of its API servers.
@@ -33,7 +41,7 @@ struct Origin {
     input: View,
     stand_ins: Arc<StandIns>,
     /// Objects that are not simulated, such as custom resources. Checks see them unchanged.
-    inert: Vec<Value>,
+    inert: Snapshot,
     /// The kinds, namespaces and names of the objects that were assumed to exist.
     assumed: BTreeSet<(String, String, String)>,
     without_controllers: Vec<&'static str>,
@@ -60,6 +68,14 @@ pub struct LostField {
     pub objects: Vec<Value>,
 }
 
+/// The objects and fields that API servers of another version cannot read.
+#[derive(Clone, Debug, Default)]
+pub struct Unreadable {
+    pub objects: Vec<SkippedObjects>,
+    /// Status fields are ignored, because controllers write them again.
+    pub fields: Vec<LostField>,
+}
+
 impl InitialState {
     /// Imports a view. Also returns the objects that an API server of this version would reject.
     ///
@@ -79,10 +95,13 @@ impl InitialState {
         let stand_ins = Arc::new(StandIns::learn(view, &mut objects));
         let without_controllers = blind(view, &objects);
         let assumed = assumed.iter().map(identity).collect();
+        let inert = in_view(view, inert);
+        let stored = with_objects(Snapshot::empty(), version, &objects);
         let origin = Arc::new(Origin { input: view.clone(), stand_ins, inert, assumed, without_controllers });
         (
             Self {
-                objects,
+                stored,
+                accepted: BTreeMap::new(),
                 now: view.now(),
                 version,
                 apiservers: vec![version],
@@ -97,7 +116,7 @@ impl InitialState {
     /// not rule out.
     #[must_use]
     pub fn prepared_for(mut self, new: &[Value]) -> Self {
-        let all = [self.objects.as_slice(), new].concat();
+        let all: Vec<Value> = self.objects().chain(new).cloned().collect();
         let known: BTreeSet<_> = all.iter().map(identity).collect();
         let is_role = |object: &Value| object.kind().ends_with("Role") && !known.contains(&identity(object));
         // A namespace that does not exist yet contains nothing but the new objects.
@@ -107,8 +126,7 @@ impl InitialState {
                 && input.readable("namespaces").is_ok()
                 && input.namespace().is_none()
                 && !self
-                    .objects
-                    .iter()
+                    .objects()
                     .any(|of| of.namespace() == object.name() || identity(of) == identity(object))
         };
         let namespaces: Vec<Text> =
@@ -123,18 +141,20 @@ impl InitialState {
         }
         let mut assumed = assumed::references(&self.origin.input, &all, new);
         assumed.extend(apiserver::initial_objects(self.now).into_iter().filter(is_role));
-        self.objects.extend(take_all(&mut ObjectImporter::new(self.version, self.now), assumed.iter()).0);
-        Arc::make_mut(&mut self.origin).assumed.extend(assumed.iter().map(identity));
-        self
+        self.assuming(&assumed)
     }
 
     /// Returns the copy with the surge nodes that GKE, EKS, AKS and Karpenter add when these nodes are drained, wave by wave.
     #[must_use]
-    pub fn with_surge_nodes(mut self, waves: &[&[String]]) -> Self {
-        let nodes = assumed::surge_nodes(&self.objects, waves);
-        self.objects.extend(take_all(&mut ObjectImporter::new(self.version, self.now), nodes.iter()).0);
-        Arc::make_mut(&mut self.origin).assumed.extend(nodes.iter().map(identity));
-        self
+    pub fn with_surge_nodes(self, waves: &[&[String]]) -> Self {
+        let nodes = assumed::surge_nodes(self.stored.list("nodes", None), waves);
+        self.assuming(&nodes)
+    }
+
+    fn assuming(mut self, objects: &[Value]) -> Self {
+        let (imported, ..) = take_all(&mut ObjectImporter::new(self.version, self.now), objects.iter());
+        Arc::make_mut(&mut self.origin).assumed.extend(objects.iter().map(identity));
+        Self { stored: with_objects(self.stored, self.version, &imported), ..self }
     }
 
     /// Returns the cluster at the end of a run. Its objects were stored by API servers, so they are not
@@ -142,45 +162,70 @@ impl InitialState {
     #[must_use]
     pub fn after(&self, run: &Run) -> Self {
         let now = self.now + run.result.virtual_time;
-        Self {
-            objects: run.state.iter().map(|(_, object)| self.origin.stand_ins.at(object, now)).collect(),
-            now,
-            apiservers: self.apiservers.clone(),
-            origin: self.origin.clone(),
-            ..*self
-        }
+        let renewed = run.state.list("leases.coordination.k8s.io", None).filter_map(|lease| {
+            Some(self.origin.stand_ins.at(lease, now)).filter(|renewed| !renewed.same(lease))
+        });
+        let stored = with_objects(run.state.clone(), self.version, &renewed.collect::<Vec<_>>());
+        Self { stored, now, ..self.clone() }
     }
 
-    /// Converts the cluster to another release. Also returns the objects that this release would reject.
-    pub fn at(&self, version: KubernetesVersion) -> (Self, Vec<SkippedObjects>) {
-        let (objects, _, left) = take_all(&mut ObjectImporter::new(version, self.now), self.objects.iter());
-        let (apiservers, origin) = (vec![version], self.origin.clone());
-        (Self { objects, now: self.now, version, apiservers, components: version, origin }, left)
+    /// Converts the cluster to another release. Also returns what this release cannot read.
+    pub fn at(&self, version: KubernetesVersion) -> (Self, Unreadable) {
+        let mut next = self.clone().amid(&[version], version);
+        next.accepted.insert(self.version, self.stored.clone());
+        next.version = version;
+        let accepted = next.accepted.remove(&version).unwrap_or_else(Snapshot::empty);
+        let mut importer = ObjectImporter::new(version, self.now);
+        let (mut converted, mut rejected) = (Vec::new(), Rejections::default());
+        let mut lost: BTreeMap<(&str, String), Vec<Value>> = BTreeMap::new();
+        for (resource, object) in self.stored.iter() {
+            let (namespace, name) = (object.namespace(), object.name());
+            if accepted.get(resource, namespace, name).is_some_and(|known| known.same(object)) {
+                continue;
+            }
+            match importer.take(object.clone()) {
+                Ok(imported) if imported == *object => continue,
+                Ok(imported) => converted.push(imported),
+                Err(error) => rejected.add(object, &error),
+            }
+            next.stored.remove(resource, namespace, name);
+            let fields = importer.unknown_fields(object).into_iter();
+            for field in fields.filter(|field| !field.starts_with("status")) {
+                lost.entry((object.kind(), field)).or_default().push(object.clone());
+            }
+        }
+        next.stored = with_objects(next.stored, version, &converted);
+        let fields = lost.into_iter();
+        let fields =
+            fields.map(|((kind, field), objects)| LostField { kind: kind.to_owned(), field, objects });
+        (next, Unreadable { objects: rejected.summary(), fields: fields.collect() })
     }
 
     /// Adapts the configuration of a simulated cluster to this copy.
     pub(crate) fn configure(&self, config: &mut ClusterConfig) {
+        config.state = Some(self.stored.clone());
+        // The limits that catch a runaway simulation must leave room for every object.
+        let (limits, room) = (&mut config.sim.limits, ROOM_PER_OBJECT * self.stored.len());
+        for limit in [
+            &mut limits.choice_keys_max,
+            &mut limits.tasks_max,
+            &mut limits.ready_max,
+            &mut limits.messages_per_connection,
+        ] {
+            *limit += room;
+        }
+        limits.events_per_instant_max += room as u64;
+        // No run key can replay a run of a copy.
+        limits.choices_recorded_max = 0;
+        if self.stored.count("replicationcontrollers") > 0 {
+            config.without_controllers.retain(|name| name != controlplane::controllers::REPLICATION);
+        }
         config.nodes_rest = config.programs.is_empty();
         config.api_versions = self.apiservers.clone();
         config.api.assumes_service_accounts = false;
         config.without_controllers.extend(self.without_controllers().iter().map(ToString::to_string));
         self.origin.stand_ins.configure(config);
         config.storage.installed.push(assumed::DRIVER.to_owned());
-    }
-
-    /// Returns the fields that an API server of another release would drop. Status fields are ignored,
-    /// because controllers write them again.
-    pub fn fields_lost_at(&self, version: KubernetesVersion) -> Vec<LostField> {
-        let importer = ObjectImporter::new(version, self.now);
-        let mut lost: BTreeMap<(&str, String), Vec<Value>> = BTreeMap::new();
-        for object in &self.objects {
-            let fields = importer.unknown_fields(object).into_iter();
-            for field in fields.filter(|field| !field.starts_with("status")) {
-                lost.entry((object.kind(), field)).or_default().push(object.clone());
-            }
-        }
-        let lost = lost.into_iter();
-        lost.map(|((kind, field), objects)| LostField { kind: kind.to_owned(), field, objects }).collect()
     }
 
     /// Returns the cluster in the middle of an upgrade or rollback: with API servers of several releases, of
@@ -196,19 +241,29 @@ impl InitialState {
     #[must_use]
     pub fn only(&self, is_kept: impl Fn(&Value) -> bool) -> Self {
         let mut some = self.clone();
-        some.objects.retain(|object| is_kept(object));
+        for (resource, object) in self.stored.iter().filter(|(_, object)| !is_kept(object)) {
+            some.stored.remove(resource, object.namespace(), object.name());
+        }
         some
     }
 
     /// Sets the kubelet version of some nodes.
     #[must_use]
-    pub fn with_kubelets(mut self, version: KubernetesVersion, nodes: &[&str]) -> Self {
-        let release = Schema::for_version(version).patch_version();
-        let is_meant = |object: &&mut Value| object.kind() == "Node" && nodes.contains(&object.name());
-        for node in self.objects.iter_mut().filter(is_meant) {
-            node.set(&["status", "nodeInfo", "kubeletVersion"], release);
-        }
-        self
+    pub(crate) fn with_kubelets<'a>(
+        self,
+        nodes: impl Iterator<Item = (&'a String, &'a KubernetesVersion)>,
+    ) -> Self {
+        let upgraded = nodes.filter_map(|(name, version)| {
+            let release = Schema::for_version(*version).patch_version();
+            Some(
+                self.stored
+                    .get("nodes", "", name)?
+                    .clone()
+                    .with(&["status", "nodeInfo", "kubeletVersion"], release),
+            )
+        });
+        let upgraded: Vec<Value> = upgraded.collect();
+        Self { stored: with_objects(self.stored, self.version, &upgraded), ..self }
     }
 
     /// Returns how many nodes were generated because the input had none.
@@ -238,7 +293,7 @@ impl InitialState {
     /// Returns the copy as a view for checks, with the same coverage as the input.
     pub fn view(&self) -> View {
         let Origin { input, inert, .. } = &*self.origin;
-        let mut view = View::from_objects(self.objects.iter().chain(inert).cloned(), self.now);
+        let mut view = View::new(self.stored.clone().with_resources_of(inert), self.now);
         if let Some(namespace) = input.namespace() {
             view = view.with_namespace(namespace);
         }
@@ -246,8 +301,14 @@ impl InitialState {
         view.with_kubernetes_version(&self.version.to_string())
     }
 
-    pub fn objects(&self) -> &[Value] {
-        &self.objects
+    /// Returns the simulated objects, by resource and name.
+    pub fn objects(&self) -> impl Iterator<Item = &Value> {
+        self.stored.iter().map(|(_, object)| object)
+    }
+
+    /// Returns the contents of etcd.
+    pub fn stored(&self) -> &Snapshot {
+        &self.stored
     }
 
     pub fn now(&self) -> Time {
@@ -274,12 +335,60 @@ fn identity(object: &Value) -> (String, String, String) {
     (object.kind().to_owned(), object.namespace().to_owned(), object.name().to_owned())
 }
 
+/// Writes imported objects to the contents of etcd, each with a new revision.
+fn with_objects(mut stored: Snapshot, version: KubernetesVersion, objects: &[Value]) -> Snapshot {
+    let (locator, indexes) =
+        (StorageLocator::of(Schema::for_version(version), objects), Indexes::kubernetes());
+    for (resource, object) in objects.iter().filter_map(|object| locator.place(object)) {
+        let object = object.with(&["metadata", "resourceVersion"], (stored.revision() + 1).to_string());
+        // Only an assumed object can have a name that is not a valid key, and no API server could have stored it.
+        let _ = stored.insert(&resource, object, &indexes);
+    }
+    stored
+}
+
+/// Returns some objects of a view as a snapshot.
+fn in_view(view: &View, objects: Vec<Value>) -> Snapshot {
+    let mut resources: BTreeMap<(String, String), GroupResource> = BTreeMap::new();
+    let (mut snapshot, indexes) = (Snapshot::empty(), Indexes::kubernetes());
+    for object in objects {
+        let (group, _) = schema::split_api_version(object.api_version());
+        let resource = resources.entry((group.to_owned(), object.kind().to_owned()));
+        let resource = resource.or_insert_with_key(|(group, kind)| view.resource_of(group, kind));
+        // Only an assumed object can have an invalid name, and no check needs it.
+        let _ = snapshot.insert(resource, object, &indexes);
+    }
+    snapshot
+}
+
+/// Counts rejected objects by kind, API version and reason.
+#[derive(Default)]
+struct Rejections(BTreeMap<(String, String, String), usize>);
+
+impl Rejections {
+    fn add(&mut self, object: &Value, why: &impl ToString) {
+        let key = (object.kind().to_owned(), object.api_version().to_owned(), why.to_string());
+        *self.0.entry(key).or_default() += 1;
+    }
+
+    fn summary(self) -> Vec<SkippedObjects> {
+        let skipped = |((kind, api_version, why), count)| SkippedObjects {
+            what: format!("{kind} ({api_version})"),
+            kind,
+            api_version,
+            why,
+            count,
+        };
+        self.0.into_iter().map(skipped).collect()
+    }
+}
+
 /// Returns objects as an API server stores them, the objects that it would not store, and why not.
 fn take_all<'a>(
     importer: &mut ObjectImporter,
     given: impl Iterator<Item = &'a Value>,
 ) -> (Vec<Value>, Vec<Value>, Vec<SkippedObjects>) {
-    let mut left: BTreeMap<(String, String, String), usize> = BTreeMap::new();
+    let mut left = Rejections::default();
     let (mut objects, mut rejected) = (Vec::new(), Vec::new());
     let mut nameless = BTreeSet::new();
     let mut waiting: Vec<&Value> = given.collect();
@@ -295,27 +404,14 @@ fn take_all<'a>(
                 }
                 Err(_) if !is_last => waiting.push(given),
                 Err(error) => {
-                    let key = (given.kind().to_owned(), given.api_version().to_owned(), error.to_string());
-                    *left.entry(key).or_default() += 1;
+                    left.add(given, &error);
                     rejected.push(given.clone());
                 }
             }
         }
     }
     link(&mut objects, &nameless);
-    (
-        objects,
-        rejected,
-        left.into_iter()
-            .map(|((kind, api_version, why), count)| SkippedObjects {
-                what: format!("{kind} ({api_version})"),
-                kind,
-                api_version,
-                why,
-                count,
-            })
-            .collect(),
-    )
+    (objects, rejected, left.summary())
 }
 
 /// Returns the controllers that would delete objects whose owner or referent may merely be missing from the
@@ -403,8 +499,8 @@ mod tests {
         let view = View::from_objects(objects, Time::from_unix_seconds(0));
         let (initial_state, left) = InitialState::of(&view, KubernetesVersion::V1_36);
         assert!(left.is_empty(), "{left:?}");
-        let namespaces = initial_state.objects().iter().filter(|object| object.kind() == "Namespace");
+        let namespaces = initial_state.objects().filter(|object| object.kind() == "Namespace");
         let told: Vec<_> = namespaces.map(|object| (object.name(), object.label("team"))).collect();
-        assert_eq!(told, [("shop", Some("web")), ("bank", None)]);
+        assert_eq!(told, [("bank", None), ("shop", Some("web"))]);
     }
 }

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 /// Checks that a run can start, before its programs are loaded, which can be slow.
 pub fn check(file: &ScenarioFile, settings: &Settings) -> Result<(), RunError> {
-    let scenario = file.resolve(settings)?;
+    let scenario = Rc::new(file.resolve(settings)?);
     let mut settings = settings.clone();
     for process in scenario.topology.components.iter().filter(|(_, what)| *what != MODEL) {
         settings.programs.set(process.0, Some(Arc::new(controlplane::Placeholder)));

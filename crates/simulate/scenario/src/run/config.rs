@@ -29,7 +29,7 @@ pub(super) fn cluster_config(
     config.costs = topology.costs;
     config.bugs = topology.bugs.iter().cloned().collect();
     config.without_controllers = topology.without_controllers.clone();
-    config.nodes_rest = topology.nodes_rest && settings.programs.is_empty();
+    config.nodes_rest = (topology.nodes_rest || topology.fast_paths) && settings.programs.is_empty();
     config.gates = scenario.gates.clone();
     config.apiservers = topology.apiservers;
     config.controller_managers = topology.controller_managers;
@@ -78,7 +78,7 @@ pub(super) fn start_load(scenario: &Scenario, control: &Control) {
 }
 
 /// Returns whether objects of a kind exist initially or are created by a step.
-fn has_kind(scenario: &Scenario, kind: &str) -> bool {
+pub(super) fn has_kind(scenario: &Scenario, kind: &str) -> bool {
     let created = scenario.steps.iter().flat_map(|step| match &step.action {
         Action::Create(objects) | Action::Apply(objects) => objects.as_slice(),
         _ => &[],

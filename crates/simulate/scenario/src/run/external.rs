@@ -29,7 +29,7 @@ pub fn set_up(
         cluster.start_stand_ins(stand_ins);
     }
     let waiting = Faults::default();
-    start_users(&mut cluster, &scenario.steps, &waiting);
+    start_users(&mut cluster, &scenario.steps, &waiting, &super::Users::default());
     set_behaviours(&cluster, &scenario.behaviours);
     let control = cluster.sim.control().clone();
     start_load(&scenario, &control);

@@ -9,6 +9,7 @@ mod inject;
 mod outages;
 mod result;
 mod run_rules;
+mod running_copy;
 mod watchdog;
 mod workload;
 
@@ -16,6 +17,7 @@ pub use external::set_up;
 pub use figures::TimeSeries;
 pub use outages::ServiceOutage;
 pub use result::{FaultReport, Figure, Finding, FindingKind, RunResult, Writes, describe_outcome};
+pub use running_copy::RunningCopy;
 
 use crate::format::{Deadlines, RunRule, Scenario, ScenarioError, ScenarioFile, Settings};
 use crate::history::History;
@@ -159,7 +161,6 @@ pub fn run_on(
 ) -> Result<Run, RunError> {
     let mut scenario = file.resolve(settings)?;
     scenario.version = initial_state.components();
-    scenario.objects = initial_state.objects().iter().cloned().chain(scenario.objects).collect();
     play(file, scenario, Some(initial_state), settings, seed, record)
 }
 
@@ -171,6 +172,7 @@ fn play(
     seed: u64,
     record: &RecordOptions,
 ) -> Result<Run, RunError> {
+    let scenario = Rc::new(scenario);
     let mut stage = PreparedRun::set(file, &scenario, initial_state, settings, seed, record)?;
     let broken_off = stage.play();
     let mut faultless = record.faultless.clone();
@@ -179,7 +181,7 @@ fn play(
         let record = RecordOptions { after_steps: record.after_steps, ..RecordOptions::default() };
         let twin = play(
             file,
-            scenario.clone(),
+            Scenario::clone(&scenario),
             initial_state,
             &Settings { without, ..settings.clone() },
             seed,
@@ -196,8 +198,10 @@ fn is_compared(scenario: &Scenario) -> bool {
 }
 
 /// A run that is set up and ready to execute.
-struct PreparedRun<'a> {
-    scenario: &'a Scenario,
+struct PreparedRun {
+    scenario: Rc<Scenario>,
+    /// When the scenario began. It is zero unless the cluster has run another scenario before.
+    began: Duration,
     cluster: Cluster,
     epoch: Time,
     monitor: Rc<RefCell<Monitor>>,
@@ -210,6 +214,8 @@ struct PreparedRun<'a> {
     log: StepLog,
     /// The write loop that aborted the run, if any.
     hot_loop: Rc<RefCell<Option<HotLoop>>>,
+    /// The user agents whose writes are never a write loop.
+    users: Users,
     seed: u64,
     watchdog: Watchdog,
     /// For a run with a shared prefix: when it switches to its own seed, and that seed.
@@ -217,10 +223,10 @@ struct PreparedRun<'a> {
     after_steps: Option<Duration>,
 }
 
-impl<'a> PreparedRun<'a> {
+impl PreparedRun {
     fn set(
         file: &ScenarioFile,
-        scenario: &'a Scenario,
+        scenario: &Rc<Scenario>,
         initial_state: Option<&InitialState>,
         settings: &Settings,
         seed: u64,
@@ -243,11 +249,16 @@ impl<'a> PreparedRun<'a> {
             .or_else(|| config::stand_ins(scenario, &mut config));
         let in_file = |why| RunError::Cluster { file: file.file().to_owned(), why };
         let mut cluster = Cluster::new(config).map_err(in_file)?;
+        if scenario.topology.fast_paths || initial_state.is_some() {
+            cluster.world.enable_fast_paths();
+        }
+        cluster.world.taken_over_at.set(epoch);
         if let Some(stand_ins) = stand_ins {
             cluster.start_stand_ins(stand_ins);
         }
         let waiting = Faults::default();
-        let log = start_users(&mut cluster, &scenario.steps, &waiting);
+        let users = Users::new(RefCell::new([controlplane::LOAD_AGENT.to_owned()].into()));
+        let log = start_users(&mut cluster, &scenario.steps, &waiting, &users);
         set_behaviours(&cluster, &scenario.behaviours);
         let control = cluster.sim.control().clone();
 
@@ -276,7 +287,7 @@ impl<'a> PreparedRun<'a> {
         });
         start_load(scenario, &control);
         check::check_triggers(file, scenario, &control)?;
-        let hot_loop = watch_for_loops(&cluster, &scenario.steps);
+        let hot_loop = watch_for_loops(&cluster, users.clone());
 
         let choose = |site: &'static str, entity: &str, n: u64| control.choose(site, entity, n);
         let faults = plan::draw(&scenario.faults, &settings.without, scenario.deadlines.faults_stop, &choose);
@@ -304,7 +315,9 @@ impl<'a> PreparedRun<'a> {
         let _ = waiting.set((injector.clone(), control.clone()));
         let fork = settings.past.map(|past| (past.until, seed));
         Ok(Self {
-            scenario,
+            scenario: scenario.clone(),
+            began: Duration::ZERO,
+            users,
             cluster,
             epoch,
             monitor,
@@ -326,6 +339,7 @@ impl<'a> PreparedRun<'a> {
     /// Runs to the end. Returns the reason if the run was aborted.
     fn play(&mut self) -> Option<String> {
         let Deadlines { faults_stop, run_length } = self.scenario.deadlines;
+        let (faults_stop, run_length) = (self.began + faults_stop, self.began + run_length);
         if let Some(broken_off) = self.advance(faults_stop) {
             return Some(broken_off);
         }
@@ -364,7 +378,7 @@ impl<'a> PreparedRun<'a> {
             }
             self.cluster.sim.control().branch(seed);
         }
-        let length = self.scenario.deadlines.run_length;
+        let length = self.began + self.scenario.deadlines.run_length;
         let mut at = self.cluster.sim.now().elapsed();
         while at + watchdog::EVERY < until {
             if let Some(why) = self.watchdog.check(&self.cluster.world, at, length) {
@@ -396,12 +410,12 @@ impl<'a> PreparedRun<'a> {
         self.injector.fired(self.cluster.sim.control()).iter().any(|fault| fault.fired > 0)
     }
 
-    fn finish(self, mut key: Key, broken_off: Option<String>, faultless: Option<&Tally>) -> Run {
+    fn finish(&mut self, mut key: Key, broken_off: Option<String>, faultless: Option<&Tally>) -> Run {
         let (at, view) = self.now();
         let mut monitor = self.monitor.replace(Monitor::new([]));
         let errors = if broken_off.is_none() { monitor.catch_up(at, &view) } else { Vec::new() };
         let mut verdicts = monitor.finish(at, &view);
-        let (world, Scenario { properties, deadlines, .. }) = (&self.cluster.world, self.scenario);
+        let (world, Scenario { properties, deadlines, .. }) = (&self.cluster.world, &*self.scenario);
         let tally = self.tally.as_ref().map(|tally| Arc::new(tally.take().finish(at, view.snapshot())));
         let mut differences = Vec::new();
         for property in properties {
@@ -440,7 +454,7 @@ impl<'a> PreparedRun<'a> {
             key,
             trace_hash: control.trace_hash(),
             broken_off,
-            virtual_time: at,
+            virtual_time: at.saturating_sub(self.began),
             events: control.events(),
             commits: self.commits.get(),
             verdicts,
@@ -449,7 +463,7 @@ impl<'a> PreparedRun<'a> {
             writes: writes(&self.cluster),
             findings: Vec::new(),
         };
-        result.findings = findings(self.scenario, &result, &self.log.borrow(), &errors);
+        result.findings = findings(&self.scenario, &result, &self.log.borrow(), &errors);
         result.findings.extend(self.cluster.world.failures.borrow().iter().map(failure));
         let unfinished =
             self.cluster.world.unfinished.take().into_iter().filter(|_| result.broken_off.is_none());
@@ -465,14 +479,14 @@ impl<'a> PreparedRun<'a> {
         let log = self.log.borrow();
         let steps = self.scenario.steps.iter().zip(log.iter()).map(|(step, progress)| StepResult {
             name: step.name.clone(),
-            at: progress.over_at,
+            at: progress.over_at.map(|at| at.saturating_sub(self.began)),
             failure: progress.failure.clone(),
             drain_blockers: progress.drain_blockers.clone(),
         });
         let steps = steps.collect();
-        let silences = self.answers.map_or(Vec::new(), |answers| answers.take().finish(at));
+        let silences = self.answers.as_ref().map_or(Vec::new(), |answers| answers.take().finish(at));
         let (waits, history) =
-            (run_rules::waits(world), self.history.map(|history| history.borrow_mut().take()));
+            (run_rules::waits(world), self.history.as_ref().map(|history| history.borrow_mut().take()));
         Run {
             result,
             trace: control.trace(),
@@ -489,8 +503,13 @@ impl<'a> PreparedRun<'a> {
     }
 }
 
+/// The user agents of the steps and of the load.
+type Users = Rc<RefCell<BTreeSet<String>>>;
+
 /// Starts one process for each actor, which performs that actor's steps.
-fn start_users(cluster: &mut Cluster, steps: &[Step], faults: &Faults) -> StepLog {
+fn start_users(cluster: &mut Cluster, steps: &[Step], faults: &Faults, users: &Users) -> StepLog {
+    users.borrow_mut().extend(steps.iter().map(|step| step.actor.clone()));
+    let began = cluster.sim.now();
     let log: StepLog = Rc::new(RefCell::new(vec![StepProgress::default(); steps.len()]));
     let mut actors: BTreeMap<&str, Vec<(usize, Step)>> = BTreeMap::new();
     for (index, step) in steps.iter().enumerate() {
@@ -498,7 +517,7 @@ fn start_users(cluster: &mut Cluster, steps: &[Step], faults: &Faults) -> StepLo
     }
     for (actor, steps) in actors {
         let (world, faults) = (cluster.world.clone(), faults.clone());
-        let script = ActorScript { steps: steps.into(), log: log.clone(), world, faults };
+        let script = ActorScript { steps: steps.into(), log: log.clone(), world, faults, began };
         cluster.user(actor, move |ctx, client| script.clone().run(ctx, client));
     }
     log
@@ -532,13 +551,13 @@ fn observe(
 
 /// Aborts the run when a component keeps reacting to its own writes. Writes by the scenario's steps are
 /// exempt.
-fn watch_for_loops(cluster: &Cluster, steps: &[Step]) -> Rc<RefCell<Option<HotLoop>>> {
-    let actors: BTreeSet<String> =
-        steps.iter().map(|step| step.actor.clone()).chain([controlplane::LOAD_AGENT.to_owned()]).collect();
+fn watch_for_loops(cluster: &Cluster, users: Users) -> Rc<RefCell<Option<HotLoop>>> {
     let (found, control) = (Rc::new(RefCell::new(None)), cluster.sim.control().clone());
     let (telling, mut loops) = (found.clone(), HotLoops::default());
     cluster.world.observe(Box::new(move |commit| {
-        if let Some(hot_loop) = loops.observe(commit).filter(|found| !actors.contains(&*found.component)) {
+        if let Some(hot_loop) =
+            loops.observe(commit).filter(|found| !users.borrow().contains(&*found.component))
+        {
             telling.borrow_mut().get_or_insert(hot_loop);
             control.stop();
         }

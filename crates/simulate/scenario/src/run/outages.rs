@@ -1,9 +1,9 @@
 //! Tracks how long each Service had no ready pod.
 
 use controlplane::Commit;
-use object::{ObjectExt, Selector, Text, Value};
+use object::{Key, ObjectExt, Text, Value};
 use rules::property::is_ready;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 use store::{Event, EventKind, Snapshot};
 
@@ -18,13 +18,19 @@ pub struct ServiceOutage {
 
 /// Tracks the ready pods of all Services.
 #[derive(Default)]
-pub struct OutageTracker(BTreeMap<Text, Vec<Service>>);
+pub struct OutageTracker {
+    services: Vec<Service>,
+    /// The indexes of the Services, by namespace, by the keys of their selector, and by its values.
+    selectors: BTreeMap<Text, BTreeMap<Vec<Key>, ServicesByValues>>,
+}
+
+type ServicesByValues = BTreeMap<Vec<Text>, Vec<usize>>;
 
 struct Service {
+    namespace: Text,
     name: Text,
-    selector: Selector,
-    /// The UIDs of its ready pods.
-    ready: BTreeSet<Text>,
+    /// The number of its ready pods.
+    ready: usize,
     silent_since: Option<Duration>,
     longest: Duration,
 }
@@ -32,60 +38,82 @@ struct Service {
 impl OutageTracker {
     /// Starts from the initial state of a run.
     pub fn begin(state: &Snapshot) -> Self {
-        let mut services: BTreeMap<Text, Vec<Service>> = BTreeMap::new();
+        let mut tracker = Self::default();
         for service in state.list("services", None).filter(|service| !service["spec"]["selector"].is_empty())
         {
-            services.entry(service.namespace().into()).or_default().push(Service {
-                name: service.name().into(),
-                selector: Selector::from_map(&service["spec"]["selector"]),
-                ready: BTreeSet::new(),
+            let selector = service["spec"]["selector"].entries();
+            let (keys, values) = selector.map(|(key, value)| (key.clone(), Text::from(value.str()))).unzip();
+            let (namespace, name) = (Text::from(service.namespace()), service.name().into());
+            let by_values = tracker.selectors.entry(namespace.clone()).or_default().entry(keys).or_default();
+            by_values.entry(values).or_default().push(tracker.services.len());
+            tracker.services.push(Service {
+                namespace,
+                name,
+                ready: 0,
                 silent_since: None,
                 longest: Duration::ZERO,
             });
         }
-        let mut answers = Self(services);
-        for pod in state.list("pods", None) {
-            answers.note(pod, is_ready(pod), Duration::ZERO);
+        for namespace in tracker.selectors.keys().cloned().collect::<Vec<_>>() {
+            for pod in state.list("pods", Some(&namespace)) {
+                tracker.note(None, Some(pod), Duration::ZERO);
+            }
         }
-        answers
+        tracker
     }
 
     pub(crate) fn observe(&mut self, commit: &Commit) {
-        for event in &commit.events {
-            let Event { kind, object, previous, .. } = event;
-            let is_answering = *kind != EventKind::Deleted && is_ready(object);
-            let has_changed = previous.as_ref().is_some_and(is_ready) != is_answering
-                || previous.as_ref().is_some_and(|previous| previous.labels() != object.labels());
-            if object.kind() == "Pod" && has_changed {
-                self.note(object, is_answering, commit.at.elapsed());
+        for Event { kind, object, previous, .. } in &commit.events {
+            if !self.services.is_empty() && object.kind() == "Pod" {
+                self.note(
+                    previous.as_ref(),
+                    (*kind != EventKind::Deleted).then_some(object),
+                    commit.at.elapsed(),
+                );
             }
         }
     }
 
-    /// Records whether a pod is ready.
-    pub fn note(&mut self, pod: &Value, is_answering: bool, at: Duration) {
-        let services = self.0.get_mut(pod.namespace()).map_or(&mut [][..], Vec::as_mut_slice);
-        for service in services {
-            if is_answering && service.selector.matches(pod.labels()) {
-                service.ready.insert(pod.uid().into());
-                service.end_silence(at);
-            } else if service.ready.remove(pod.uid()) && service.ready.is_empty() {
-                service.silent_since = Some(at);
-            }
+    /// Records that a pod was created, changed or deleted.
+    pub fn note(&mut self, before: Option<&Value>, after: Option<&Value>, at: Duration) {
+        let [before, after] = [before, after].map(|pod| pod.filter(|pod| is_ready(pod)));
+        if before.map(ObjectExt::labels) == after.map(ObjectExt::labels) {
+            return;
         }
+        for index in after.map(|pod| self.services_of(pod)).unwrap_or_default() {
+            self.services[index].ready += 1;
+            self.services[index].end_silence(at);
+        }
+        for index in before.map(|pod| self.services_of(pod)).unwrap_or_default() {
+            let service = &mut self.services[index];
+            service.ready = service.ready.saturating_sub(1);
+            service.silent_since = (service.ready == 0).then_some(at);
+        }
+    }
+
+    /// Returns the indexes of the Services that select a pod.
+    fn services_of(&self, pod: &Value) -> Vec<usize> {
+        let labels = pod.labels();
+        let selecting =
+            self.selectors.get(pod.namespace()).into_iter().flatten().filter_map(|(keys, by_values)| {
+                let values = keys.iter().map(|key| labels[key.as_str()].as_text().cloned());
+                by_values.get(&values.collect::<Option<Vec<Text>>>()?)
+            });
+        selecting.flatten().copied().collect()
     }
 
     /// Returns the outages at the end of the run.
     pub fn finish(self, end: Duration) -> Vec<ServiceOutage> {
-        let all = self.0.into_iter().flat_map(|(namespace, services)| {
-            services.into_iter().map(move |service| (namespace.to_string(), service))
-        });
-        all.filter_map(|(namespace, mut service)| {
+        let outages = self.services.into_iter().filter_map(|mut service| {
             service.end_silence(end);
-            let (service, lasted) = (service.name.to_string(), service.longest);
-            (!lasted.is_zero()).then_some(ServiceOutage { namespace, service, lasted })
-        })
-        .collect()
+            let Service { namespace, name, longest: lasted, .. } = service;
+            (!lasted.is_zero()).then(|| ServiceOutage {
+                namespace: namespace.to_string(),
+                service: name.to_string(),
+                lasted,
+            })
+        });
+        outages.collect()
     }
 }
 

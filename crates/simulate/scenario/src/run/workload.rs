@@ -34,6 +34,8 @@ pub(crate) struct ActorScript {
     pub(crate) log: StepLog,
     pub(crate) world: Rc<World>,
     pub(crate) faults: Faults,
+    /// The time from which the times of the steps count.
+    pub(crate) began: Instant,
 }
 
 /// The faults that steps can start. Set when the run starts.
@@ -44,7 +46,7 @@ impl ActorScript {
         let mut repeating = Vec::new();
         for (index, step) in self.steps.iter() {
             if let Some(at) = step.at {
-                ctx.sleep_until(Instant::START + at).await;
+                ctx.sleep_until(self.began + at).await;
             }
             let (world, faults) = (self.world.clone(), self.faults.clone());
             let user = SimulatedUser { faults, ..SimulatedUser::new(ctx.clone(), client.clone(), world) };
@@ -66,7 +68,7 @@ impl ActorScript {
     }
 
     async fn repeat(self, user: SimulatedUser, step: Step, repeat: Repeat, index: usize) {
-        let end = Instant::START + repeat.until;
+        let end = self.began + repeat.until;
         let mut next = user.ctx.now();
         for count in 0.. {
             if next > end {

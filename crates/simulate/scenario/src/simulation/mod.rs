@@ -8,7 +8,7 @@ pub use release::Release;
 pub use user_rules::RuleComparison;
 
 use crate::{InitialState, RecordOptions, Run, RunError, ScenarioBuilder, ScenarioError, Settings, run_on};
-use object::{ObjectExt, Value};
+use object::ObjectExt;
 use report::{Chapter, CheckResult, Finding, ObjectRef, Outcome, Table};
 use rules::{Parameters, RuleSet};
 use schema::KubernetesVersion;
@@ -85,15 +85,15 @@ pub fn initial_state(view: &View, seed: u64) -> Result<InitialState, SimulationE
 }
 
 /// Returns whether there are workloads and no pod is on a node: manifests, or an export of a few kinds.
-pub fn needs_bring_up(objects: &[Value]) -> bool {
-    let makes_pods = |object: &Value| matches!(object.kind(), "Deployment" | "ReplicaSet");
-    let runs = |object: &Value| object.kind() == "Pod" && !object.node_name().is_empty();
-    objects.iter().any(makes_pods) && !objects.iter().any(runs)
+pub fn needs_bring_up(state: &InitialState) -> bool {
+    let stored = state.stored();
+    stored.count("deployments.apps") + stored.count("replicasets.apps") > 0
+        && stored.list("pods", None).all(|pod| pod.node_name().is_empty())
 }
 
 /// Lets the controllers create the pods of a copy that has none.
 pub fn start_workloads(state: InitialState, seed: u64) -> Result<InitialState, SimulationError> {
-    if needs_bring_up(state.objects()) { run_idle(&state, BRING_UP, seed) } else { Ok(state) }
+    if needs_bring_up(&state) { run_idle(&state, BRING_UP, seed) } else { Ok(state) }
 }
 
 /// Runs a scenario on a copy.

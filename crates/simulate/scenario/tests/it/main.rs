@@ -18,6 +18,7 @@ mod overload;
 mod pinned_keys;
 mod reading;
 mod replaced;
+mod running_copy;
 mod runs;
 mod storm;
 

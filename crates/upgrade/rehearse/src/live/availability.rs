@@ -2,7 +2,6 @@
 
 use futures_util::future::{Either, select};
 use object::{GroupVersionResource, ObjectExt, Text, Value};
-use rules::property::is_ready;
 use scenario::{OutageTracker, ServiceOutage};
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -72,10 +71,10 @@ impl AvailabilityMonitor {
         let listed = list["items"].items().iter().map(|pod| (pod.uid().into(), pod.clone()));
         let listed: BTreeMap<Text, Value> = listed.collect();
         for (_, gone) in self.pods.iter().filter(|(uid, _)| !listed.contains_key(*uid)) {
-            self.answers.note(gone, false, now);
+            self.answers.note(Some(gone), None, now);
         }
-        for pod in listed.values() {
-            self.answers.note(pod, is_ready(pod), now);
+        for (uid, pod) in &listed {
+            self.answers.note(self.pods.get(uid), Some(pod), now);
         }
         self.pods = listed;
     }

@@ -9,7 +9,7 @@ pub use error::UpgradeError;
 
 use crate::findings::{self, BlockedDrains};
 use crate::simulated::upgrade::step_name;
-use crate::{ClusterPart, Plan, PlanStep, Progress, format, smoke_tests};
+use crate::{ClusterPart, Plan, PlanStep, format, smoke_tests};
 use availability::AvailabilityMonitor;
 use futures_util::future::join_all;
 use logs::KnownLogErrors;
@@ -99,7 +99,7 @@ pub async fn upgrade<C: LiveClient>(
     plan: &Plan,
     direction: Direction,
     review: Review<'_>,
-    progress: Progress<'_>,
+    progress: &(dyn Fn(&str) + Sync),
 ) -> Result<UpgradeResult, UpgradeError> {
     let (whole, is_rollback) = (plan, matches!(direction, Direction::Back { .. }));
     // The steps keep the numbers that they have in the plan, so that either direction can be resumed.

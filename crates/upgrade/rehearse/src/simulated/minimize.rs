@@ -19,13 +19,13 @@ impl Runner<'_> {
     /// [`LENGTH`].
     pub(crate) fn culprits(&self, copy: &ClusterCopy, failure: &scenario::Finding) -> Vec<ObjectRef> {
         let why = exit_reason(&failure.message);
-        let objects = copy.state.objects().iter().filter(|object| !ALWAYS.contains(&object.kind()));
+        let objects = copy.state.objects().filter(|object| !ALWAYS.contains(&object.kind()));
         let objects: Vec<ObjectRef> = objects.map(ObjectRef::of).collect();
         let fails = |needed: &[ObjectRef], others: &[ObjectRef]| {
             let kept: BTreeSet<&ObjectRef> = needed.iter().chain(others).collect();
             let state =
                 copy.state.only(|of| ALWAYS.contains(&of.kind()) || kept.contains(&ObjectRef::of(of)));
-            let run = self.run(&ClusterCopy { state, ..*copy }, &value!([]), &value!([]), LENGTH);
+            let run = self.start(&ClusterCopy { state, ..*copy }).run(&value!([]), &value!([]), LENGTH);
             run.is_ok_and(|run| failures(&run).any(|other| exit_reason(&other.message) == why))
         };
         let mut needed = Vec::new();

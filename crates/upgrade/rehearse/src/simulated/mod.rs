@@ -4,12 +4,15 @@
 //! no findings.
 
 mod minimize;
+mod minor_upgrade;
+pub(crate) mod progress;
 mod rollback;
 pub(crate) mod runner;
 pub(crate) mod upgrade;
 mod user_rules;
 
 use crate::{ClusterPart, Plan, PlanError, Progress, Release, format};
+use progress::ProgressCounter;
 use report::{Chapter, Evidence};
 use runner::{ClusterCopy, Runner};
 use scenario::simulation::{self, initial_state};
@@ -50,6 +53,7 @@ pub fn rehearse(
     let copy = ClusterCopy { state, apis: plan.from, components: plan.from };
     let seeds: Vec<u64> = seeds.collect();
     let settle = runner::settle(view);
+    let progress = &ProgressCounter::new(progress, seeds.len() * upgrade::parts(plan));
     let runs = scenario::for_each(&seeds, |seed| {
         let runner =
             Runner { plan, managers: &managers, seed: *seed, settle, may_use_all_cores: seeds.len() == 1 };

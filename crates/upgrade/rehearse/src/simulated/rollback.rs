@@ -1,6 +1,6 @@
 //! Simulates and times a rollback from a step, followed by a second upgrade.
 
-use crate::findings::{ControlBaseline, rollback_losses, undo_failed};
+use crate::findings::{rollback_losses, undo_failed};
 use crate::plan::duration_text;
 use crate::simulated::runner::{ClusterCopy, Runner, UNDISTURBED, took, violations};
 use crate::{PlanStep, Release};
@@ -46,32 +46,31 @@ impl Runner<'_> {
     /// Rolls back a step and all earlier ones, monitors the cluster, and upgrades it again.
     pub(crate) fn roll_back(&self, point: &RollbackPoint) -> Result<RollbackResult, SimulationError> {
         let RollbackPoint { step, copy, waves, addons, to } = point;
-        let (mut present, mut drained) = (copy.clone(), Duration::ZERO);
+        let (mut present, mut drained) = (self.start(copy), Duration::ZERO);
         for (at, (nodes, there)) in waves.iter().enumerate() {
             // Only the first wave is simulated. The others are assumed to take as long as their upgrade did.
             if at == 0 {
-                let run = self.drain(&present, nodes, &value!([]))?;
-                drained += took(&run);
-                present = present.after(&run);
+                drained += took(&present.drain(nodes, &value!([]))?);
             } else {
                 drained += *there;
             }
-            present = present.with_kubelets(*to, nodes);
+            present.set_kubelets(*to, nodes);
         }
         let mut findings = Vec::new();
         // Add-ons are rolled back while the new API servers still serve all their fields.
         for addon in addons.iter().rev().filter(|addon| !addon.back.is_empty()) {
-            let (run, failed) = self.run_steps(&present, &addon.back, &value!([]))?;
+            let (_, failed) = present.run_steps(&addon.back, &value!([]))?;
             findings.extend(failed.iter().map(|why| undo_failed(addon, step, why)));
-            present = present.after(&run);
         }
-        let (old, unread) = present.served_by(*to, *to);
+        let (old, unread) = present.copy().served_by(*to, *to);
         findings.extend(rollback_losses(&unread, step));
-        let back = self.soak(&old, &value!([]))?;
-        let ended_on = old.after(&back);
+        present = self.start(&old);
+        let back = present.soak(&value!([]))?;
+        let ended_on = present.copy();
         let (again, _) = ended_on.served_by(copy.apis, copy.components);
         let steps: Value = addons.iter().flat_map(|addon| addon.steps.items()).cloned().collect();
-        let (forward, _) = self.run_steps(&again, &steps, &value!([]))?;
+        present = self.start(&again);
+        let (forward, _) = present.run_steps(&steps, &value!([]))?;
         Ok(RollbackResult {
             step: step.clone(),
             drained: (!waves.is_empty()).then_some(drained),
@@ -82,11 +81,10 @@ impl Runner<'_> {
     }
 
     /// Upgrades `nodes`, then restores etcd from a snapshot taken before the upgrade. Returns the resulting
-    /// copy and the new Service outages.
+    /// copy and the Service outages.
     pub(crate) fn restore_etcd(
         &self,
         before: &ClusterCopy,
-        baseline: &ControlBaseline,
         nodes: &[String],
     ) -> Result<(ClusterCopy, Vec<ServiceOutage>), SimulationError> {
         let timeout = duration_text(self.plan.drain_timeout);
@@ -107,8 +105,9 @@ impl Runner<'_> {
         let faults: Value = STOPPED.into_iter().map(stop).chain([restore]).collect();
         let nodes = u32::try_from(nodes.len()).unwrap_or(u32::MAX);
         let length = self.plan.drain_timeout * nodes + 2 * self.settle + self.plan.soak;
-        let run = self.run(before, &steps.collect(), &faults, length)?;
-        Ok((before.after(&run), baseline.new_silences(&run)))
+        let mut simulation = self.start(before);
+        let run = simulation.run(&steps.collect(), &faults, length)?;
+        Ok((simulation.copy(), run.silences))
     }
 }
 

@@ -5,10 +5,10 @@ use crate::{Plan, Release};
 use controlplane::{Component, Programs};
 use object::{Value, value};
 use rules::property::Violation;
-use scenario::simulation::RealControllerManager;
-use scenario::simulation::{self, SimulationError};
-use scenario::{InitialState, LostField, RecordOptions, Run, ScenarioBuilder, Settings, SkippedObjects};
+use scenario::simulation::{RealControllerManager, SimulationError};
+use scenario::{InitialState, Run, RunningCopy, ScenarioBuilder, Settings, Unreadable};
 use std::collections::BTreeMap;
+use std::num::NonZeroUsize;
 use std::time::Duration;
 use view::View;
 
@@ -36,10 +36,12 @@ pub(crate) struct ClusterCopy {
     pub(crate) components: Release,
 }
 
-/// The objects and fields that API servers of another version cannot read.
-pub(crate) struct Unreadable {
-    pub(crate) objects: Vec<SkippedObjects>,
-    pub(crate) fields: Vec<LostField>,
+/// A simulated copy with fixed versions of its control plane. Each run starts where the previous one ended.
+pub(crate) struct Simulation<'a> {
+    runner: &'a Runner<'a>,
+    running: RunningCopy,
+    apis: Release,
+    components: Release,
 }
 
 /// The settings that all runs of one rehearsal share.
@@ -55,108 +57,21 @@ pub(crate) struct Runner<'a> {
 }
 
 impl ClusterCopy {
-    /// Returns the copy in the final state of a run.
-    pub(crate) fn after(&self, run: &Run) -> Self {
-        Self { state: self.state.after(run), ..*self }
-    }
-
     /// Returns the copy with API servers of another version, and what they cannot read.
     pub(crate) fn served_by(&self, apis: Release, components: Release) -> (Self, Unreadable) {
-        let (state, objects) = self.state.at(apis.minor);
-        let fields = self.state.fields_lost_at(apis.minor);
-        let state = state.amid(&[apis.minor], components.minor);
-        (Self { state, apis, components }, Unreadable { objects, fields })
-    }
-
-    /// Returns the copy with another kubelet version on some nodes.
-    pub(crate) fn with_kubelets(&self, release: Release, nodes: &[String]) -> Self {
-        let names: Vec<&str> = nodes.iter().map(String::as_str).collect();
-        Self { state: self.state.clone().with_kubelets(release.minor, &names), ..*self }
+        let (state, unreadable) = self.state.at(apis.minor);
+        (Self { state: state.amid(&[apis.minor], components.minor), apis, components }, unreadable)
     }
 }
 
 impl Runner<'_> {
-    /// Maps items, in parallel if this rehearsal may use all cores.
-    pub(crate) fn map_parallel<I: Sync, T: Send>(
-        &self,
-        items: &[I],
-        work: impl Fn(&I) -> T + Sync,
-    ) -> Vec<T> {
-        if self.may_use_all_cores {
-            scenario::for_each(items, work)
-        } else {
-            items.iter().map(work).collect()
-        }
+    /// Runs independent jobs, in parallel if this rehearsal may use all cores.
+    pub(crate) fn run_all(&self, jobs: &[Box<dyn Fn() + Sync + '_>]) {
+        scenario::for_each_on((!self.may_use_all_cores).then_some(NonZeroUsize::MIN), jobs, |job| job());
     }
 
-    /// Runs a copy for the plan's soak time.
-    pub(crate) fn soak(&self, copy: &ClusterCopy, faults: &Value) -> Result<Run, SimulationError> {
-        self.run(copy, &value!([]), faults, self.plan.soak)
-    }
-
-    /// Drains nodes concurrently, then uncordons them.
-    pub(crate) fn drain(
-        &self,
-        copy: &ClusterCopy,
-        nodes: &[String],
-        faults: &Value,
-    ) -> Result<Run, SimulationError> {
-        let timeout = duration_text(self.plan.drain_timeout);
-        let steps = nodes.iter().flat_map(|node| {
-            let node = node.as_str();
-            let drain = value!({"node": node, "timeout": timeout.as_str()});
-            let step =
-                |what: &str| value!({"name": format!("{what} {node}"), "as": format!("upgrade-{node}")});
-            let uncordon =
-                step("uncordon").with(&["uncordon"], node).with(&["at"], duration_text(CORDON_MIN));
-            [step("drain").with(&["drain"], drain), uncordon]
-        });
-        let length = self.plan.drain_timeout + self.settle;
-        self.run(copy, &steps.collect(), faults, length)
-    }
-
-    /// Runs steps of the plan for the soak time. Also returns a message for each step that failed or did not
-    /// finish.
-    pub(crate) fn run_steps(
-        &self,
-        copy: &ClusterCopy,
-        steps: &Value,
-        faults: &Value,
-    ) -> Result<(Run, Vec<String>), SimulationError> {
-        let steps = steps.items().iter().filter(|step| step["run"].is_null());
-        // Shell commands only run on a live cluster.
-        let steps: Value = steps.cloned().collect();
-        let run = self.run(copy, &steps, faults, self.plan.soak)?;
-        let failed = run.steps.iter().filter_map(|step| match (&step.failure, step.at) {
-            (Some(why), _) => Some(why.clone()),
-            (None, None) => Some(format!(
-                "step \"{}\" did not finish within {}",
-                step.name,
-                duration_text(self.plan.soak)
-            )),
-            _ => None,
-        });
-        let failed = failed.collect();
-        Ok((run, failed))
-    }
-
-    /// Runs a copy with steps and faults.
-    pub(crate) fn run(
-        &self,
-        copy: &ClusterCopy,
-        steps: &Value,
-        faults: &Value,
-        length: Duration,
-    ) -> Result<Run, SimulationError> {
-        let mut scenario =
-            ScenarioBuilder::new("rehearsal", "A step of an upgrade").run_length(length).plan(steps, faults);
-        scenario = [UNDISTURBED].into_iter().chain(INVARIANTS).fold(scenario, ScenarioBuilder::property);
-        if steps.items().iter().any(|step| !step["check"].is_null()) {
-            scenario = scenario.rules(self.plan.parameters.rules());
-        }
-        if faults.items().iter().any(|fault| fault["at"] == "step") {
-            scenario = scenario.faults_stop(length);
-        }
+    /// Starts a control plane on a copy.
+    pub(crate) fn start(&self, copy: &ClusterCopy) -> Simulation<'_> {
         let mut settings = Settings::default();
         match self.managers.get(&copy.components) {
             Some(manager) => {
@@ -169,9 +84,84 @@ impl Runner<'_> {
             }
             None => {}
         }
-        let after_steps = (!steps.is_empty()).then_some(self.settle);
-        let record = RecordOptions { silences: true, after_steps, ..RecordOptions::default() };
-        simulation::run_scenario(&copy.state, scenario, &settings, self.seed, &record)
+        let running = RunningCopy::new(copy.state.clone(), settings, self.seed);
+        Simulation { runner: self, running, apis: copy.apis, components: copy.components }
+    }
+}
+
+impl Simulation<'_> {
+    /// Returns the copy after the last run.
+    pub(crate) fn copy(&self) -> ClusterCopy {
+        ClusterCopy { state: self.running.state().clone(), apis: self.apis, components: self.components }
+    }
+
+    /// Sets the kubelet version of some nodes.
+    pub(crate) fn set_kubelets(&mut self, release: Release, nodes: &[String]) {
+        self.running.set_kubelets(release.minor, nodes);
+    }
+
+    /// Runs for the plan's soak time.
+    pub(crate) fn soak(&mut self, faults: &Value) -> Result<Run, SimulationError> {
+        self.run(&value!([]), faults, self.runner.plan.soak)
+    }
+
+    /// Drains nodes concurrently, then uncordons them.
+    pub(crate) fn drain(&mut self, nodes: &[String], faults: &Value) -> Result<Run, SimulationError> {
+        let timeout = duration_text(self.runner.plan.drain_timeout);
+        let steps = nodes.iter().flat_map(|node| {
+            let node = node.as_str();
+            let drain = value!({"node": node, "timeout": timeout.as_str()});
+            let step =
+                |what: &str| value!({"name": format!("{what} {node}"), "as": format!("upgrade-{node}")});
+            let uncordon =
+                step("uncordon").with(&["uncordon"], node).with(&["at"], duration_text(CORDON_MIN));
+            [step("drain").with(&["drain"], drain), uncordon]
+        });
+        let length = self.runner.plan.drain_timeout + self.runner.settle;
+        self.run(&steps.collect(), faults, length)
+    }
+
+    /// Runs steps of the plan for the soak time. Also returns a message for each step that failed or did not
+    /// finish.
+    pub(crate) fn run_steps(
+        &mut self,
+        steps: &Value,
+        faults: &Value,
+    ) -> Result<(Run, Vec<String>), SimulationError> {
+        let steps = steps.items().iter().filter(|step| step["run"].is_null());
+        // Shell commands only run on a live cluster.
+        let steps: Value = steps.cloned().collect();
+        let run = self.run(&steps, faults, self.runner.plan.soak)?;
+        let failed = run.steps.iter().filter_map(|step| match (&step.failure, step.at) {
+            (Some(why), _) => Some(why.clone()),
+            (None, None) => Some(format!(
+                "step \"{}\" did not finish within {}",
+                step.name,
+                duration_text(self.runner.plan.soak)
+            )),
+            _ => None,
+        });
+        let failed = failed.collect();
+        Ok((run, failed))
+    }
+
+    /// Runs with steps and faults.
+    pub(crate) fn run(
+        &mut self,
+        steps: &Value,
+        faults: &Value,
+        length: Duration,
+    ) -> Result<Run, SimulationError> {
+        let mut scenario =
+            ScenarioBuilder::new("rehearsal", "A step of an upgrade").run_length(length).plan(steps, faults);
+        scenario = [UNDISTURBED].into_iter().chain(INVARIANTS).fold(scenario, ScenarioBuilder::property);
+        if steps.items().iter().any(|step| !step["check"].is_null()) {
+            scenario = scenario.rules(self.runner.plan.parameters.rules());
+        }
+        if faults.items().iter().any(|fault| fault["at"] == "step") {
+            scenario = scenario.faults_stop(length);
+        }
+        self.running.run(scenario, (!steps.is_empty()).then_some(self.runner.settle))
     }
 }
 

@@ -1,16 +1,18 @@
 //! Simulates the steps of a plan in order, and builds the chapters.
 
-use super::rollback::{RollbackPoint, rollback_table};
+use super::minor_upgrade::{ControlRun, MinorUpgrade};
+use super::progress::ProgressCounter;
+use super::rollback::{RollbackPoint, RollbackResult, rollback_table};
 use super::user_rules;
-use crate::findings::{self, BlockedDrains, ControlBaseline};
-use crate::simulated::runner::{ClusterCopy, INVARIANTS, Runner, UNDISTURBED, took};
-use crate::{ClusterPart, PlanStep, Progress, Release, format, smoke_tests};
-use object::{ObjectExt, Value, value};
+use crate::simulated::runner::{ClusterCopy, Runner, took};
+use crate::{ClusterPart, Plan, PlanStep, Release, findings, format, smoke_tests};
+use object::{ObjectExt, Value};
 use report::{Chapter, CheckResult, Code, Figure, Finding, Outcome, Table, duration};
+use scenario::ServiceOutage;
 use scenario::simulation::{self, RuleComparison, SimulationError};
-use scenario::{FindingKind, Run, ServiceOutage};
 use schema::{KubernetesVersion, Resource, Schema};
 use std::collections::BTreeSet;
+use std::sync::OnceLock;
 use std::time::Duration;
 use view::View;
 use view::externally_managed::is_virtual_node;
@@ -35,53 +37,28 @@ pub const NODE_DRAIN: &str = "node-drain";
 pub(crate) struct Rehearsal<'a> {
     view: &'a View,
     runner: Runner<'a>,
-    progress: Progress<'a>,
+    progress: &'a ProgressCounter<'a>,
     /// The identities of reported findings. A problem that affects several versions is reported once.
     reported: BTreeSet<String>,
 }
 
-/// The progress of the upgrade to one minor version.
-struct MinorUpgrade<'a> {
-    runner: &'a Runner<'a>,
-    /// The copy before the first step.
-    before: ClusterCopy,
-    copy: ClusterCopy,
-    /// The copy at the start of the latest control plane step.
-    began_on: ClusterCopy,
-    /// The upgraded waves of nodes, each with its drain time.
-    waves: Vec<(Vec<String>, Duration)>,
-    /// The steps that upgraded add-ons.
-    addons: Vec<PlanStep>,
-    blocked: BlockedDrains,
-    silences: Vec<ServiceOutage>,
-    findings: Vec<Finding>,
-    errors: Vec<String>,
-}
-
-/// A simulated step, which is evaluated once the control run is known.
-struct SimulatedStep<'a> {
-    step: &'a PlanStep,
-    name: String,
-    run: Run,
-    began_on: ClusterCopy,
-    ended_on: ClusterCopy,
-}
-
-/// The copy without the upgrade, after as much time as the upgrade took.
-struct ControlRun {
-    copy: ClusterCopy,
-    baseline: ControlBaseline,
+/// The simulations that start from the states of an upgrade and do not depend on each other.
+struct SideRuns {
+    control: Result<ControlRun, SimulationError>,
+    rollbacks: Result<Vec<RollbackResult>, SimulationError>,
+    /// The copy after an etcd restore and its Service outages, if nodes were upgraded.
+    restore: Option<Result<(ClusterCopy, Vec<ServiceOutage>), SimulationError>>,
 }
 
 impl<'a> Rehearsal<'a> {
-    pub(crate) fn new(view: &'a View, runner: Runner<'a>, progress: Progress<'a>) -> Self {
+    pub(crate) fn new(view: &'a View, runner: Runner<'a>, progress: &'a ProgressCounter<'a>) -> Self {
         Self { view, runner, progress, reported: BTreeSet::new() }
     }
 
     /// Simulates the whole plan.
     pub(crate) fn run(mut self, mut copy: ClusterCopy) -> Vec<Chapter> {
         let mut chapters = Vec::new();
-        for steps in self.runner.plan.steps.chunk_by(|one, next| one.to.minor == next.to.minor) {
+        for steps in by_minor(self.runner.plan) {
             let (from, to) = (copy.apis, steps.iter().map(|step| step.to).max().unwrap_or(copy.apis));
             let is_idle = from.minor == to.minor && (from == to || to.patch.is_none());
             let title = match from.minor == to.minor {
@@ -188,24 +165,23 @@ impl<'a> Rehearsal<'a> {
         copy: &ClusterCopy,
     ) -> Result<ClusterCopy, SimulationError> {
         let from = copy.apis;
-        (self.progress)(&format!("starting a simulated copy on {from}"));
-        let mut minor = MinorUpgrade::begin(&self.runner, copy)?;
+        let begin = || MinorUpgrade::begin(&self.runner, copy);
+        let (mut minor, mut simulation) =
+            self.progress.count(&format!("starting a simulated copy on {from}"), begin)?;
         let (mut done, mut rollback_points) = (Vec::new(), Vec::new());
-        for (at, step) in steps.iter().enumerate() {
+        for (step, is_rolled_back) in steps.iter().zip(rolled_back(from, steps)) {
             let name = step_name(step, minor.waves.is_empty());
-            (self.progress)(&format!("step {} of {}: {name}", at + 1, steps.len()));
-            let run = minor.run_step(step)?;
-            let (began_on, ended_on) = (minor.began_on.clone(), minor.copy.clone());
-            done.push(SimulatedStep { step, name: name.clone(), run, began_on, ended_on });
-            // A rollback is simulated after the first wave and after the last. Those in between would add
-            // nothing.
-            if from.minor != step.to.minor && (minor.waves.len() < 2 || at + 1 == steps.len()) {
+            done.push(self.progress.count(&name, || minor.run_step(&mut simulation, step, name.clone()))?);
+            if is_rolled_back {
                 let (copy, waves, addons) = (minor.copy.clone(), minor.waves.clone(), minor.addons.clone());
                 rollback_points.push(RollbackPoint { step: name, copy, waves, addons, to: from });
             }
         }
-        (self.progress)(&format!("control run on {from}, without the upgrade"));
-        let control = minor.control()?;
+        let tests = &self.runner.plan.tests;
+        let tests_after =
+            self.progress.count("running smoke tests", || smoke_tests::run_simulated(simulation, tests));
+        let SideRuns { control, rollbacks, restore } = self.side_runs(&minor, &rollback_points);
+        let control = control?;
         let unchanged = [&minor.before, &control.copy].into_iter().map(|copy| copy.state.view());
         let mut comparison = RuleComparison::new(&self.runner.plan.parameters, unchanged);
         let states =
@@ -231,14 +207,12 @@ impl<'a> Rehearsal<'a> {
                 forward.prose.push(note.to_owned());
             }
         }
-        (self.progress)("simulating the rollback");
-        let returns = self.runner.map_parallel(&rollback_points, |point| self.runner.roll_back(point));
-        let returns: Vec<_> = returns.into_iter().collect::<Result<_, SimulationError>>()?;
+        let returns = rollbacks?;
         let states =
             returns.iter().map(|of| (format!("after a rollback from step \"{}\"", of.step), &of.ended_on));
         user_rules::report(back, &mut comparison, "rollback", states);
-        if let Some((nodes, _)) = minor.waves.first().filter(|_| !returns.is_empty()) {
-            let restored = self.restore_etcd(back, &minor, &control, nodes)?;
+        if let Some((restored, silences)) = restore.transpose()? {
+            report_restore(back, &minor, &control, &restored, &silences);
             user_rules::report(
                 back,
                 &mut comparison,
@@ -253,41 +227,45 @@ impl<'a> Rehearsal<'a> {
         let after = minor.copy.clone();
         forward.errors.append(&mut minor.errors);
         forward.findings.extend(minor.finish(&control));
-        (self.progress)("running smoke tests");
-        smoke_tests::compare(&self.runner, forward, &control.copy, &after)?;
+        smoke_tests::report_results(forward, tests, &control.tests?, &tests_after?);
         Ok(after)
     }
 
-    /// Simulates a rollback by an etcd restore, the only option if the old version cannot read the stored
-    /// objects. Returns the restored copy.
-    fn restore_etcd(
-        &self,
-        back: &mut Chapter,
-        minor: &MinorUpgrade<'_>,
-        control: &ControlRun,
-        nodes: &[String],
-    ) -> Result<ClusterCopy, SimulationError> {
-        (self.progress)("restoring etcd from a snapshot");
-        let (after, silences) = self.runner.restore_etcd(&minor.before, &control.baseline, nodes)?;
-        let longest = silences.iter().max_by_key(|silence| silence.lasted).map(|silence| {
-            format!(
-                "{} had no ready endpoints for {}",
-                findings::service(silence),
-                duration::rounded_up(silence.lasted)
-            )
+    /// Runs the control run, the rollbacks and the etcd restore.
+    fn side_runs(&self, minor: &MinorUpgrade<'_>, points: &[RollbackPoint]) -> SideRuns {
+        fn job<'j, T: Send + Sync>(
+            progress: &'j ProgressCounter<'j>,
+            name: String,
+            result: &'j OnceLock<T>,
+            work: impl Fn() -> T + Sync + 'j,
+        ) -> Box<dyn Fn() + Sync + 'j> {
+            Box::new(move || {
+                result.get_or_init(|| progress.count(&name, &work));
+            })
+        }
+        let Self { runner, progress, .. } = self;
+        let (control, restore) = (OnceLock::new(), OnceLock::new());
+        let rollbacks: Vec<_> = points.iter().map(|_| OnceLock::new()).collect();
+        // The later a step, the longer its rollback takes. The longest jobs start first.
+        let roll_back = points.iter().zip(&rollbacks).rev().map(|(point, result)| {
+            job(progress, format!("rollback from step \"{}\"", point.step), result, || {
+                runner.roll_back(point)
+            })
         });
-        back.prose.push(format!(
-            "A second rollback method was also simulated: after the upgrade of {}, etcd was restored from an earlier snapshot. \
-             Pods returned to their previous nodes, and {}. Use this method only as a last resort, because it discards \
-             everything that was written after the snapshot.",
-            nodes.join(", "),
-            longest.as_deref().unwrap_or("every Service kept its ready endpoints"),
-        ));
-        let broken = minor.new_failures(control, &after);
-        back.findings.extend(broken.into_iter().map(|finding| {
-            finding.because("this problem appears when you roll back by restoring etcd from a snapshot")
-        }));
-        Ok(after)
+        let mut jobs: Vec<_> = roll_back.collect();
+        let name = format!("control run on {}, without the upgrade", minor.before.apis);
+        jobs.push(job(progress, name, &control, || minor.control()));
+        if let Some((nodes, _)) = minor.waves.first().filter(|_| !points.is_empty()) {
+            let name = "restoring etcd from a snapshot".to_owned();
+            jobs.push(job(progress, name, &restore, || runner.restore_etcd(&minor.before, nodes)));
+        }
+        runner.run_all(&jobs);
+        drop(jobs);
+        SideRuns {
+            control: control.into_inner().expect("every job has run"),
+            rollbacks: rollbacks.into_iter().filter_map(OnceLock::into_inner).collect(),
+            restore: restore.into_inner(),
+        }
     }
 
     /// Returns notes on whether real or simulated controllers ran, and on the limits of the simulation.
@@ -318,138 +296,62 @@ impl<'a> Rehearsal<'a> {
     }
 }
 
-impl<'a> MinorUpgrade<'a> {
-    /// Lets the copy settle: its controllers first create what the input lacks.
-    fn begin(runner: &'a Runner<'a>, copy: &ClusterCopy) -> Result<Self, SimulationError> {
-        let before = copy.after(&runner.soak(copy, &value!([]))?);
-        Ok(Self {
-            runner,
-            copy: before.clone(),
-            began_on: before.clone(),
-            before,
-            waves: Vec::new(),
-            addons: Vec::new(),
-            blocked: BlockedDrains::default(),
-            silences: Vec::new(),
-            findings: Vec::new(),
-            errors: Vec::new(),
-        })
-    }
+/// Returns the steps of a plan, grouped by minor version.
+fn by_minor(plan: &Plan) -> impl Iterator<Item = &[PlanStep]> {
+    plan.steps.chunk_by(|one, next| one.to.minor == next.to.minor)
+}
 
-    /// Runs the copy from before the first step for as long as the steps took, without them.
-    fn control(&self) -> Result<ControlRun, SimulationError> {
-        let length = self.copy.state.now().since(self.before.state.now());
-        let run = self.runner.run(&self.before, &value!([]), &value!([]), length)?;
-        Ok(ControlRun { copy: self.before.after(&run), baseline: ControlBaseline::of(&run) })
-    }
+/// Returns for each step whether a rollback from it is simulated. Among the waves of nodes, only the first and the last
+/// are rolled back, because those in between would add nothing.
+fn rolled_back(from: Release, steps: &[PlanStep]) -> impl Iterator<Item = bool> {
+    let mut waves = 0;
+    steps.iter().enumerate().map(move |(at, step)| {
+        waves += usize::from(matches!(step.part, ClusterPart::Nodes(_)));
+        from.minor != step.to.minor && (waves < 2 || at + 1 == steps.len())
+    })
+}
 
-    /// Returns the failures of a copy that neither the control run nor the copy before the upgrade has.
-    fn new_failures(&self, control: &ControlRun, after: &ClusterCopy) -> Vec<Finding> {
-        let unchanged = [&self.before.state.view(), &control.copy.state.view()];
-        let mut failures =
-            simulation::new_failures(&unchanged, &after.state.view(), &self.runner.plan.parameters);
-        failures.retain(|finding| !simulation::is_about_assumed(&after.state, finding));
-        failures
-    }
+/// Returns the number of parts that the progress of one rehearsal counts.
+pub(super) fn parts(plan: &Plan) -> usize {
+    let mut from = plan.from;
+    let of_minor = |steps: &[PlanStep]| {
+        let rollbacks = rolled_back(from, steps).filter(|is_rolled_back| *is_rolled_back).count();
+        let has_restore =
+            rollbacks > 0 && steps.iter().any(|step| matches!(step.part, ClusterPart::Nodes(_)));
+        from = steps.last().map_or(from, |step| step.to);
+        // The other three are the start, the smoke tests and the control run.
+        steps.len() + rollbacks + usize::from(has_restore) + 3
+    };
+    by_minor(plan).map(of_minor).sum()
+}
 
-    fn run_step(&mut self, step: &PlanStep) -> Result<Run, SimulationError> {
-        let run = match &step.part {
-            // Clients only see the served APIs, which emulation leaves unchanged.
-            ClusterPart::ApiServers if step.emulate.is_some() => {
-                self.began_on = self.copy.clone();
-                self.runner.soak(&self.copy, &step.faults)?
-            }
-            ClusterPart::ApiServers | ClusterPart::Apis => {
-                let old = self.copy.apis.minor;
-                let (next, unread) = self.copy.served_by(step.to, self.copy.components);
-                self.findings.extend(findings::lost(&unread));
-                // During the rolling replacement, both versions serve requests.
-                let mut mixed = next.clone();
-                if old != step.to.minor {
-                    mixed.state = mixed.state.amid(&[step.to.minor, old], next.components.minor);
-                }
-                self.copy = next;
-                self.began_on = mixed;
-                self.runner.soak(&self.began_on, &step.faults)?
-            }
-            ClusterPart::Controllers => {
-                self.copy.components = step.to;
-                self.copy.state = self.copy.state.clone().amid(&[self.copy.apis.minor], step.to.minor);
-                self.began_on = self.copy.clone();
-                self.runner.soak(&self.copy, &step.faults)?
-            }
-            ClusterPart::AddOns => {
-                self.began_on = self.copy.clone();
-                let (run, failed) = self.runner.run_steps(&self.copy, &step.steps, &step.faults)?;
-                self.findings.extend(failed.iter().map(|why| findings::step_failed(step, None, why)));
-                self.addons.push(step.clone());
-                run
-            }
-            ClusterPart::Nodes(nodes) => {
-                let run = self.runner.drain(&self.copy, nodes, &step.faults)?;
-                self.waves.push((nodes.clone(), took(&run)));
-                run
-            }
-        };
-        self.copy = self.copy.after(&run);
-        if let ClusterPart::Nodes(nodes) = &step.part {
-            self.copy = self.copy.with_kubelets(step.to, nodes);
-        }
-        Ok(run)
-    }
-
-    /// Collects the findings of a step, and returns its summary for the table.
-    fn judge(&mut self, done: &SimulatedStep<'_>, baseline: &ControlBaseline) -> String {
-        let SimulatedStep { step, name, run, ended_on, .. } = done;
-        let idle = run.result.findings.iter().filter(|finding| finding.kind == FindingKind::NeverFired);
-        self.errors.extend(idle.map(|finding| format!("{name}: {}", finding.message)));
-        for property in INVARIANTS {
-            let broken = baseline.new_violations(run, property);
-            self.findings.extend(broken.iter().map(|of| findings::broken(property, of, name)));
-        }
-        let seen = match &step.part {
-            ClusterPart::Nodes(nodes) => match self.blocked.note(run, &ended_on.state.view(), nodes) {
-                0 => "drained and uncordoned".to_owned(),
-                _ if nodes.len() == 1 => "could not be drained".to_owned(),
-                stuck => format!("{stuck} of {} nodes could not be drained", nodes.len()),
-            },
-            _ => self.judge_control_plane(done, baseline),
-        };
-        let silences = baseline.new_silences(run);
-        let longest = silences.iter().map(|silence| silence.lasted).max();
-        self.silences.extend(silences);
-        match longest {
-            Some(longest) => format!("{seen}; {}", format::outage(longest)),
-            None => seen,
-        }
-    }
-
-    /// Collects the crashes and restarts of a control plane step, and returns their summary.
-    fn judge_control_plane(&mut self, done: &SimulatedStep<'_>, baseline: &ControlBaseline) -> String {
-        let (run, release) = (&done.run, done.step.to.to_string());
-        let failed = baseline.new_failures(run).into_iter().map(|failure| {
-            findings::program_failed(failure, self.runner.culprits(&done.began_on, failure), &release)
-        });
-        let failed: Vec<Finding> = failed.collect();
-        let lost = baseline.new_violations(run, UNDISTURBED);
-        let seen = match failed.len() {
-            0 => format::restarted(lost.len()),
-            _ => "a component crashed".to_owned(),
-        };
-        self.findings.extend(failed);
-        if !lost.is_empty() {
-            let view = self.before.state.view();
-            self.findings.extend(lost.iter().map(|lost| findings::restarted(lost, &view, run, &release)));
-        }
-        seen
-    }
-
-    /// Returns all findings.
-    fn finish(self, control: &ControlRun) -> Vec<Finding> {
-        let new = self.new_failures(control, &self.copy);
-        let silent = findings::silent(self.silences, &self.copy.state.view());
-        self.findings.into_iter().chain(self.blocked.findings()).chain(silent).chain(new).collect()
-    }
+/// Reports a rollback by an etcd restore, the only option if the old version cannot read the stored objects.
+fn report_restore(
+    back: &mut Chapter,
+    minor: &MinorUpgrade<'_>,
+    control: &ControlRun,
+    after: &ClusterCopy,
+    silences: &[ServiceOutage],
+) {
+    let silences = control.baseline.new_silences(silences);
+    let longest = silences.iter().max_by_key(|silence| silence.lasted).map(|silence| {
+        format!(
+            "{} had no ready endpoints for {}",
+            findings::service(silence),
+            duration::rounded_up(silence.lasted)
+        )
+    });
+    back.prose.push(format!(
+        "A second rollback method was also simulated: after the upgrade of {}, etcd was restored from an earlier snapshot. \
+         Pods returned to their previous nodes, and {}. Use this method only as a last resort, because it discards \
+         everything that was written after the snapshot.",
+        minor.waves[0].0.join(", "),
+        longest.as_deref().unwrap_or("every Service kept its ready endpoints"),
+    ));
+    let broken = minor.new_failures(control, after);
+    back.findings.extend(broken.into_iter().map(|finding| {
+        finding.because("this problem appears when you roll back by restoring etcd from a snapshot")
+    }));
 }
 
 /// Returns the entry for drains that were not rehearsed, with the reason.

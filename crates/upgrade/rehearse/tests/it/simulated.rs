@@ -6,6 +6,7 @@ use report::{Chapter, Finding, Outcome};
 use scenario::simulation::RealControllerManager;
 use std::pin::Pin;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use view::View;
 
 /// Two nodes and a StatefulSet of two pods, as kube-controller-manager 1.33 leaves it: its ControllerRevision
@@ -185,6 +186,50 @@ fn a_component_that_does_not_bear_what_is_stored_is_named_with_its_log() {
     assert_eq!(dies[0].title, title);
     assert_eq!(dies[0].affected.len(), 1);
     assert_eq!(found(value!(["IPv4"])), []);
+}
+
+/// A controller manager that only counts how often it is started.
+struct CountingManager(Arc<AtomicUsize>);
+
+impl controlplane::Program for CountingManager {
+    fn run(&self, _: sim::Ctx, _: controlplane::ProgramContext) -> Pin<Box<dyn Future<Output = ()>>> {
+        self.0.fetch_add(1, Ordering::Relaxed);
+        Box::pin(std::future::pending())
+    }
+
+    fn remembering(&self, _: sim::Instant) -> Option<Arc<dyn controlplane::Program>> {
+        None
+    }
+}
+
+#[test]
+fn the_waves_of_nodes_share_one_control_plane() {
+    let starts = Arc::new(AtomicUsize::new(0));
+    let managers = |release: Release| {
+        let program = Arc::new(CountingManager(starts.clone()));
+        (release.to_string() == "1.36.2")
+            .then(|| RealControllerManager { release: release.to_string(), program })
+    };
+    let view = view(cluster());
+    let mut plan = Plan::new(&view, Some("1.36.1"), "1.36.2").unwrap();
+    plan.tests.clear();
+    assert_eq!(plan.steps.iter().filter(|step| matches!(step.part, ClusterPart::Nodes(_))).count(), 2);
+    rehearse(&view, &plan, 1..2, &managers, &|_| {}).unwrap();
+    assert_eq!(starts.load(Ordering::Relaxed), 1);
+}
+
+#[test]
+fn the_progress_counts_every_part_of_every_seed() {
+    let view = view(cluster());
+    let plan = Plan::new(&view, Some("1.35"), "1.37").unwrap();
+    let (begun, total) = (AtomicUsize::new(0), AtomicUsize::new(0));
+    let progress = |stage: &rehearse::Stage<'_>| {
+        assert!(stage.done <= begun.fetch_add(1, Ordering::SeqCst), "{}", stage.name);
+        total.store(stage.total, Ordering::SeqCst);
+    };
+    rehearse(&view, &plan, 1..3, &|_| None, &progress).unwrap();
+    assert!(total.load(Ordering::SeqCst) > 2 * plan.steps.len());
+    assert_eq!(begun.into_inner(), total.into_inner());
 }
 
 #[test]

@@ -1,0 +1,195 @@
+//! The forward steps of the upgrade to one minor version, and their comparison with a control run.
+
+use super::runner::{ClusterCopy, INVARIANTS, Runner, Simulation, UNDISTURBED, took};
+use crate::findings::{self, BlockedDrains, ControlBaseline};
+use crate::smoke_tests::{self, SmokeTestResult};
+use crate::{ClusterPart, PlanStep, format};
+use object::value;
+use report::Finding;
+use scenario::simulation::{self, SimulationError};
+use scenario::{FindingKind, Run, ServiceOutage};
+use std::time::Duration;
+
+/// The progress of the upgrade to one minor version.
+pub(super) struct MinorUpgrade<'a> {
+    runner: &'a Runner<'a>,
+    /// The copy before the first step.
+    pub(super) before: ClusterCopy,
+    /// The copy after the latest step.
+    pub(super) copy: ClusterCopy,
+    /// The upgraded waves of nodes, each with its drain time.
+    pub(super) waves: Vec<(Vec<String>, Duration)>,
+    /// The steps that upgraded add-ons.
+    pub(super) addons: Vec<PlanStep>,
+    blocked: BlockedDrains,
+    silences: Vec<ServiceOutage>,
+    findings: Vec<Finding>,
+    pub(super) errors: Vec<String>,
+}
+
+/// A simulated step, which is evaluated once the control run is known.
+pub(super) struct SimulatedStep<'a> {
+    pub(super) step: &'a PlanStep,
+    pub(super) name: String,
+    pub(super) run: Run,
+    began_on: ClusterCopy,
+    pub(super) ended_on: ClusterCopy,
+}
+
+/// The copy without the upgrade, after as much time as the upgrade took.
+pub(super) struct ControlRun {
+    pub(super) copy: ClusterCopy,
+    pub(super) baseline: ControlBaseline,
+    /// The results of the smoke tests, which run afterwards.
+    pub(super) tests: Result<Vec<SmokeTestResult>, SimulationError>,
+}
+
+impl<'a> MinorUpgrade<'a> {
+    /// Lets the copy settle: its controllers first create what the input lacks. Also returns its simulation.
+    pub(super) fn begin(
+        runner: &'a Runner<'a>,
+        copy: &ClusterCopy,
+    ) -> Result<(Self, Simulation<'a>), SimulationError> {
+        let mut simulation = runner.start(copy);
+        simulation.soak(&value!([]))?;
+        let before = simulation.copy();
+        let upgrade = Self {
+            runner,
+            copy: before.clone(),
+            before,
+            waves: Vec::new(),
+            addons: Vec::new(),
+            blocked: BlockedDrains::default(),
+            silences: Vec::new(),
+            findings: Vec::new(),
+            errors: Vec::new(),
+        };
+        Ok((upgrade, simulation))
+    }
+
+    /// Runs the copy from before the first step for as long as the steps took, without them.
+    pub(super) fn control(&self) -> Result<ControlRun, SimulationError> {
+        let length = self.copy.state.now().since(self.before.state.now());
+        let mut simulation = self.runner.start(&self.before);
+        let baseline = ControlBaseline::of(&simulation.run(&value!([]), &value!([]), length)?);
+        let copy = simulation.copy();
+        Ok(ControlRun {
+            copy,
+            baseline,
+            tests: smoke_tests::run_simulated(simulation, &self.runner.plan.tests),
+        })
+    }
+
+    /// Returns the failures of a copy that neither the control run nor the copy before the upgrade has.
+    pub(super) fn new_failures(&self, control: &ControlRun, after: &ClusterCopy) -> Vec<Finding> {
+        let unchanged = [&self.before.state.view(), &control.copy.state.view()];
+        let mut failures =
+            simulation::new_failures(&unchanged, &after.state.view(), &self.runner.plan.parameters);
+        failures.retain(|finding| !simulation::is_about_assumed(&after.state, finding));
+        failures
+    }
+
+    /// Runs a step. Only a step that replaces a part of the control plane starts a new simulation.
+    pub(super) fn run_step<'s>(
+        &mut self,
+        simulation: &mut Simulation<'a>,
+        step: &'s PlanStep,
+        name: String,
+    ) -> Result<SimulatedStep<'s>, SimulationError> {
+        let mut began_on = self.copy.clone();
+        let run = match &step.part {
+            // Clients only see the served APIs, which emulation leaves unchanged.
+            ClusterPart::ApiServers if step.emulate.is_some() => {
+                *simulation = self.runner.start(&began_on);
+                simulation.soak(&step.faults)?
+            }
+            ClusterPart::ApiServers | ClusterPart::Apis => {
+                let old = self.copy.apis.minor;
+                let (next, unread) = self.copy.served_by(step.to, self.copy.components);
+                self.findings.extend(findings::lost(&unread));
+                // During the rolling replacement, both versions serve requests.
+                began_on = next.clone();
+                if old != step.to.minor {
+                    began_on.state = began_on.state.amid(&[step.to.minor, old], next.components.minor);
+                }
+                *simulation = self.runner.start(&began_on);
+                let run = simulation.soak(&step.faults)?;
+                *simulation = self.runner.start(&ClusterCopy { state: next.state.after(&run), ..next });
+                run
+            }
+            ClusterPart::Controllers => {
+                began_on.components = step.to;
+                began_on.state = began_on.state.amid(&[began_on.apis.minor], step.to.minor);
+                *simulation = self.runner.start(&began_on);
+                simulation.soak(&step.faults)?
+            }
+            ClusterPart::AddOns => {
+                let (run, failed) = simulation.run_steps(&step.steps, &step.faults)?;
+                self.findings.extend(failed.iter().map(|why| findings::step_failed(step, None, why)));
+                self.addons.push(step.clone());
+                run
+            }
+            ClusterPart::Nodes(nodes) => {
+                let run = simulation.drain(nodes, &step.faults)?;
+                simulation.set_kubelets(step.to, nodes);
+                self.waves.push((nodes.clone(), took(&run)));
+                run
+            }
+        };
+        self.copy = simulation.copy();
+        Ok(SimulatedStep { step, name, run, began_on, ended_on: self.copy.clone() })
+    }
+
+    /// Collects the findings of a step, and returns its summary for the table.
+    pub(super) fn judge(&mut self, done: &SimulatedStep<'_>, baseline: &ControlBaseline) -> String {
+        let SimulatedStep { step, name, run, ended_on, .. } = done;
+        let idle = run.result.findings.iter().filter(|finding| finding.kind == FindingKind::NeverFired);
+        self.errors.extend(idle.map(|finding| format!("{name}: {}", finding.message)));
+        for property in INVARIANTS {
+            let broken = baseline.new_violations(run, property);
+            self.findings.extend(broken.iter().map(|of| findings::broken(property, of, name)));
+        }
+        let seen = match &step.part {
+            ClusterPart::Nodes(nodes) => match self.blocked.note(run, &ended_on.state.view(), nodes) {
+                0 => "drained and uncordoned".to_owned(),
+                _ if nodes.len() == 1 => "could not be drained".to_owned(),
+                stuck => format!("{stuck} of {} nodes could not be drained", nodes.len()),
+            },
+            _ => self.judge_control_plane(done, baseline),
+        };
+        let silences = baseline.new_silences(&run.silences);
+        let longest = silences.iter().map(|silence| silence.lasted).max();
+        self.silences.extend(silences);
+        match longest {
+            Some(longest) => format!("{seen}; {}", format::outage(longest)),
+            None => seen,
+        }
+    }
+
+    /// Collects the crashes and restarts of a control plane step, and returns their summary.
+    fn judge_control_plane(&mut self, done: &SimulatedStep<'_>, baseline: &ControlBaseline) -> String {
+        let (run, release) = (&done.run, done.step.to.to_string());
+        let failed = baseline.new_failures(run).into_iter().map(|failure| {
+            findings::program_failed(failure, self.runner.culprits(&done.began_on, failure), &release)
+        });
+        let failed: Vec<Finding> = failed.collect();
+        let lost = baseline.new_violations(run, UNDISTURBED);
+        let seen = match failed.len() {
+            0 => format::restarted(lost.len()),
+            _ => "a component crashed".to_owned(),
+        };
+        self.findings.extend(failed);
+        if !lost.is_empty() {
+            let view = self.before.state.view();
+            self.findings.extend(lost.iter().map(|lost| findings::restarted(lost, &view, run, &release)));
+        }
+        seen
+    }
+
+    /// Returns all findings.
+    pub(super) fn finish(self, control: &ControlRun) -> Vec<Finding> {
+        let new = self.new_failures(control, &self.copy);
+        let silent = findings::silent(self.silences, &self.copy.state.view());
+        self.findings.into_iter().chain(self.blocked.findings()).chain(silent).chain(new).collect()
+    }
+}
