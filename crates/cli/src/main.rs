@@ -17,6 +17,7 @@ mod help;
 mod impersonation;
 mod inputs;
 mod logging;
+mod memory;
 mod notify;
 mod output;
 mod panics;
@@ -26,6 +27,10 @@ mod sources;
 mod waivers;
 
 use std::process::ExitCode;
+
+/// Simulations allocate many small objects, which mimalloc handles faster than the system allocator.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
     panics::install();
