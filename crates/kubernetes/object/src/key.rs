@@ -78,7 +78,7 @@ pub(crate) const MIX: u64 = 0x9e37_79b9_7f4a_7c15;
 fn padded(bytes: &[u8]) -> u64 {
     // The two halves overlap.
     if let (Some(first), Some(last)) = (bytes.first_chunk(), bytes.last_chunk()) {
-        let [first, last] = [first, last].map(|half| u64::from(u32::from_be_bytes(*half)));
+        let (first, last) = (u64::from(u32::from_be_bytes(*first)), u64::from(u32::from_be_bytes(*last)));
         return first << 32 | last << (64 - 8 * bytes.len());
     }
     let byte = |at: usize| bytes.get(at).map_or(0, |byte| u64::from(*byte) << (56 - 8 * at));

@@ -120,7 +120,16 @@ impl Map {
     /// Iterates over the entries in the order of their keys.
     #[inline]
     pub fn iter(&self) -> impl DoubleEndedIterator<Item = (&Key, &Value)> + ExactSizeIterator + Clone {
-        self.keys().iter().zip(self.values().iter().map(Slot::value))
+        Self::entries(Some(self))
+    }
+
+    /// Iterates over the entries of a map, if there is one.
+    #[inline]
+    pub(crate) fn entries(
+        map: Option<&Self>,
+    ) -> impl DoubleEndedIterator<Item = (&Key, &Value)> + ExactSizeIterator + Clone {
+        let (keys, values) = map.map_or((&[][..], &[][..]), |map| (map.keys(), map.values()));
+        keys.iter().zip(values.iter().map(Slot::value))
     }
 
     #[inline]

@@ -103,7 +103,7 @@ impl Value {
     /// Returns the entries of a map, or no entries for any other value.
     #[inline]
     pub fn entries(&self) -> impl DoubleEndedIterator<Item = (&Key, &Value)> + Clone {
-        self.as_map().into_iter().flat_map(Map::iter)
+        Map::entries(self.as_map())
     }
 
     #[inline]
