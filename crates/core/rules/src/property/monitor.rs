@@ -54,18 +54,22 @@ struct Tracked {
 }
 
 const VIOLATIONS_MAX: usize = 1_000;
+/// A longer time without commits is a silence. A kubelet that does not rest renews its Lease every ten seconds.
+const PAUSE_MAX: Duration = Duration::from_secs(15);
 
 /// Follows a run and evaluates its properties.
 pub struct Monitor {
     tracked: Vec<Tracked>,
     /// The state after the last commit.
     last: Option<View>,
+    /// When the rules last had the chance to run.
+    last_at: Duration,
 }
 
 impl Monitor {
     pub fn new(properties: impl IntoIterator<Item = Property>) -> Self {
         let tracked = properties.into_iter().map(Tracked::new).collect();
-        Self { tracked, last: None }
+        Self { tracked, last: None, last_at: Duration::ZERO }
     }
 
     /// Starts from the initial state of a run.
@@ -87,9 +91,11 @@ impl Monitor {
             tracked.judge(subjects, &moment);
         }
         self.last = Some(view.clone());
+        self.last_at = at;
     }
 
     pub fn commit(&mut self, commit: &Commit<'_>) {
+        self.end_silence(commit.at, commit.now);
         let after = View::new(commit.after.clone(), commit.now);
         let moment = EvaluationPoint { at: commit.at, view: &after };
         for tracked in &mut self.tracked {
@@ -103,6 +109,22 @@ impl Monitor {
             tracked.judge(touched.into_sorted(), &moment);
         }
         self.last = Some(after);
+    }
+
+    /// Lets periodic rules see a state that has lasted without commits, which would have triggered them.
+    fn end_silence(&mut self, at: Duration, now: Time) {
+        let pause = at.saturating_sub(std::mem::replace(&mut self.last_at, at));
+        let Some(last) = self.last.as_ref().filter(|_| pause > PAUSE_MAX) else { return };
+        let view = View::new(last.snapshot().clone(), now);
+        let moment = EvaluationPoint { at, view: &view };
+        // An overdue `eventually` is decided as of its deadline.
+        for tracked in
+            self.tracked.iter_mut().filter(|tracked| tracked.deadline().is_none_or(|deadline| deadline >= at))
+        {
+            let mut touched = AffectedSubjects::default();
+            tracked.property.rule_mut().end_silence(&moment, &mut touched);
+            tracked.judge(touched.into_sorted(), &moment);
+        }
     }
 
     pub fn learn(&mut self, at: Duration, fact: &Fact<'_>) {
@@ -129,6 +151,7 @@ impl Monitor {
 
     /// Evaluates time-dependent rules, and every `eventually` whose deadline has passed.
     pub fn pass_time(&mut self, at: Duration, view: &View) {
+        self.end_silence(at, view.now());
         for tracked in &mut self.tracked {
             tracked.pass_time(&EvaluationPoint { at, view });
         }

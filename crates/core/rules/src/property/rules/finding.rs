@@ -8,6 +8,7 @@ use crate::{Check, find_rule};
 use report::{Code, Outcome};
 use std::collections::BTreeMap;
 use std::time::Duration;
+use view::View;
 
 pub(crate) struct CheckFinding {
     check: &'static Check,
@@ -37,6 +38,21 @@ impl CheckFinding {
             has_looked: false,
         }
     }
+
+    fn run(&mut self, view: &View, touched: &mut AffectedSubjects) {
+        let result = self.check.run(view, None, &self.parameters);
+        self.has_looked = result.outcome != Outcome::Skip;
+        let found = result.findings.into_iter().filter(|finding| finding.code == self.code);
+        let found = found.filter_map(|finding| {
+            let about = finding.owner.as_ref().unwrap_or(&finding.object);
+            let is_meant = self.scope.covers(&about.namespace, &about.name);
+            is_meant.then(|| (Subject::named(&about.kind, &about.namespace, &about.name), finding.title))
+        });
+        let before = std::mem::replace(&mut self.found, found.collect());
+        touched.extend(before.into_keys());
+        touched.extend(self.found.keys().cloned());
+        touched.add(Subject::cluster());
+    }
 }
 
 impl Judge for CheckFinding {
@@ -59,18 +75,13 @@ impl Judge for CheckFinding {
         }
         // The initial objects trigger only one run.
         self.next = change.at + self.every.max(Duration::from_nanos(1));
-        let result = self.check.run(change.after, None, &self.parameters);
-        self.has_looked = result.outcome != Outcome::Skip;
-        let found = result.findings.into_iter().filter(|finding| finding.code == self.code);
-        let found = found.filter_map(|finding| {
-            let about = finding.owner.as_ref().unwrap_or(&finding.object);
-            let is_meant = self.scope.covers(&about.namespace, &about.name);
-            is_meant.then(|| (Subject::named(&about.kind, &about.namespace, &about.name), finding.title))
-        });
-        let before = std::mem::replace(&mut self.found, found.collect());
-        touched.extend(before.into_keys());
-        touched.extend(self.found.keys().cloned());
-        touched.add(Subject::cluster());
+        self.run(change.after, touched);
+    }
+
+    fn end_silence(&mut self, moment: &EvaluationPoint<'_>, touched: &mut AffectedSubjects) {
+        if moment.at >= self.next {
+            self.run(moment.view, touched);
+        }
     }
 
     fn judge(&self, subject: &Subject, _moment: &EvaluationPoint<'_>) -> Judgement {

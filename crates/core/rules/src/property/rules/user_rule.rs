@@ -112,6 +112,12 @@ impl Judge for UserRule {
         }
     }
 
+    fn end_silence(&mut self, moment: &EvaluationPoint<'_>, touched: &mut AffectedSubjects) {
+        if moment.at >= self.next {
+            self.run(moment, self.startup, touched);
+        }
+    }
+
     fn catch_up(&mut self, moment: &EvaluationPoint<'_>, touched: &mut AffectedSubjects) {
         self.run(moment, Duration::ZERO, touched);
     }

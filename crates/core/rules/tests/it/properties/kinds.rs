@@ -122,3 +122,21 @@ fn verdicts_are_written_for_machines() {
     });
     assert_eq!(json, expected);
 }
+
+#[test]
+fn a_finding_that_appears_while_nothing_is_written_is_seen() {
+    let stuck = value!({
+        "apiVersion": "v1", "kind": "Pod",
+        "metadata": {
+            "namespace": "shop", "name": "a", "uid": "a",
+            "creationTimestamp": "2026-01-01T00:00:00Z", "deletionTimestamp": "2026-01-01T00:00:00Z",
+        },
+        "status": {"phase": "Pending"},
+    });
+    for (seconds, is_violated) in [(20, false), (3600, true)] {
+        let mut run = Run::new("POD_TERMINATING_STUCK", Value::Null, None, &[("pods", stuck.clone())]);
+        run.skip(seconds);
+        run.delete("pods", "shop", "a");
+        assert_eq!(run.verdict().outcome == Outcome::Violated, is_violated, "after {seconds} s");
+    }
+}
