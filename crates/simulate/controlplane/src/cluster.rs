@@ -391,6 +391,9 @@ impl Cluster {
 
     /// Activates an API fault.
     pub fn fault(&self, fault: Fault) -> FaultId {
+        if matches!(&*fault.target().resource, "*" | "pods") {
+            self.world.idle.require_watches(&[&fault.target().client]);
+        }
         let state = self.world.snapshot();
         self.world.faults.borrow_mut().add(fault, state)
     }

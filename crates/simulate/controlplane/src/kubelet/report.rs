@@ -11,6 +11,21 @@ use std::time::Duration;
 /// The longest time for which a brief kubelet leaves the status of a starting pod unreported.
 const UNREPORTED_MAX: Duration = Duration::from_secs(2);
 
+/// A status, with the version of the pod and the time for which it was computed.
+struct Report {
+    pod: Value,
+    wall: Time,
+    status: Value,
+}
+
+fn shows(pod: &Value, status: &Value) -> bool {
+    status.entries().all(|(key, value)| pod["status"][key.as_str()] == *value)
+}
+
+fn has_same_spec(old: &Value, new: &Value) -> bool {
+    old["spec"].same(&new["spec"]) && old.generation() == new.generation()
+}
+
 impl PodWorker {
     pub(super) fn phase(&self) -> &'static str {
         let containers = self.containers.borrow();
@@ -54,37 +69,33 @@ impl PodWorker {
 
     /// Writes the status if it differs from what the API server has.
     pub(super) async fn report(&self) {
-        while let Some((pod, status)) = self.unreported() {
+        while let Some(report) = self.unreported() {
             // Boxed, so that a worker that only waits is small.
-            if Box::pin(self.write_status(&pod, status)).await {
+            if Box::pin(self.write_status(report)).await {
                 return;
             }
             self.kubelet.ctx.sleep(WRITE_PAUSE).await;
         }
     }
 
-    /// Returns the pod and its true status, if the pod shows another.
-    fn unreported(&self) -> Option<(Value, Value)> {
+    /// Returns the true status, if the pod shows another.
+    fn unreported(&self) -> Option<Report> {
         let (pod, wall) = (self.pod(), self.wall());
-        if self.is_still_shown(&pod) {
+        if self.agreed.borrow().as_ref().is_some_and(|agreed| self.has_same_status(agreed, &pod)) {
             return None;
         }
         let status = self.status_of(&pod, wall);
-        if status.entries().all(|(key, value)| pod["status"][key.as_str()] == *value) {
+        if shows(&pod, &status) {
             self.agreed.replace(Some(pod));
             return None;
         }
-        (!self.is_forgotten.get()).then_some((pod, status))
+        (!self.is_forgotten.get()).then_some(Report { pod, wall, status })
     }
 
-    /// Returns whether nothing that determines the status has changed since the pod last showed the true one.
-    fn is_still_shown(&self, pod: &Value) -> bool {
-        let is_same = |agreed: &Value| {
-            agreed["status"].same(&pod["status"])
-                && agreed["spec"].same(&pod["spec"])
-                && agreed.generation() == pod.generation()
-        };
-        self.agreed.borrow().as_ref().is_some_and(is_same)
+    /// Returns whether the status that was last computed, for one version of the pod, holds for another.
+    fn has_same_status(&self, old: &Value, new: &Value) -> bool {
+        old["status"].same(&new["status"])
+            && has_same_spec(old, new)
             && self.evicted.borrow().is_none()
             && self.shows_containers()
     }
@@ -97,18 +108,30 @@ impl PodWorker {
     }
 
     /// Tries to write the status once. Returns false if it must be tried again.
-    async fn write_status(&self, pod: &Value, mut status: Value) -> bool {
+    async fn write_status(&self, Report { mut pod, wall, mut status }: Report) -> bool {
         let client = &self.kubelet.client;
         if !self.kubelet.is_current() {
             // The live object has the conditions that other components wrote in the meantime.
-            match client.get(&PODS, pod.namespace(), pod.name()).await {
-                Ok(live) if live.uid() == pod.uid() => status = self.status_of(&live, self.wall()),
-                _ => return true,
+            let Ok(live) = client.get(&PODS, pod.namespace(), pod.name()).await else { return true };
+            if live.uid() != pod.uid() {
+                return true;
             }
+            // Timestamps in a status have whole seconds. The phase of an adopted pod can follow the cached one.
+            let now = self.wall();
+            if now.unix_seconds() != wall.unix_seconds()
+                || !self.has_same_status(&pod, &live)
+                || self.is_adopted
+            {
+                status = self.status_of(&live, now);
+            }
+            pod = live;
         }
-        let patch = value!({"metadata": {"uid": pod.uid()}, "status": status});
+        let patch = value!({"metadata": {"uid": pod.uid()}, "status": &status});
         match client.merge_patch(&PODS, pod.namespace(), pod.name(), "status", patch).await {
             Ok(updated) => {
+                if !self.is_adopted && has_same_spec(&pod, &updated) && shows(&updated, &status) {
+                    self.agreed.replace(Some(updated.clone()));
+                }
                 if updated.revision() > self.pod.borrow().revision() {
                     *self.pod.borrow_mut() = updated;
                 }

@@ -1,7 +1,7 @@
 //! The pod status that a kubelet reports (`pkg/kubelet/kubelet_pods.go`, `status/generate.go`).
 
 use super::container::{Container, ContainerState, ShownStatus};
-use object::{Key, ObjectExt, Time, Value, value};
+use object::{Key, Map, ObjectExt, Time, Value, value};
 use sim::Instant;
 
 /// The conditions that a kubelet owns; all others are left as they are.
@@ -145,36 +145,40 @@ pub(super) fn compute(report: &StatusInputs<'_>) -> Value {
         } else {
             report.wall.into()
         };
-        let mut condition = value!({
-            "type": *kind, "status": status, "lastProbeTime": null, "lastTransitionTime": since,
-            "observedGeneration": generation,
-        });
-        condition.set_or_omit(&["reason"], reason);
-        condition.set_or_omit(&["message"], message);
-        condition
+        let text = |text: &str| (!text.is_empty()).then(|| Value::from(text));
+        let fields = [
+            ("lastProbeTime", Some(Value::Null)),
+            ("lastTransitionTime", Some(since)),
+            ("message", text(message)),
+            ("observedGeneration", Some(generation.into())),
+            ("reason", text(reason)),
+            ("status", text(status)),
+            ("type", text(kind)),
+        ];
+        map_of(fields)
     });
     let foreign = pod.conditions().iter().filter(|c| !OWNED.iter().any(|kind| c["type"] == *kind));
     let statuses = |of: &[&Container]| of.iter().map(|c| container_status(c, *now)).collect::<Value>();
-    let mut fields: Vec<(Key, Value)> = Vec::with_capacity(11);
-    let mut add = |field: &str, value: Value| fields.push((field.into(), value));
-    add("conditions", conditions.chain(foreign.cloned()).collect());
-    add("containerStatuses", statuses(&main));
-    if !ephemeral.is_empty() {
-        add("ephemeralContainerStatuses", statuses(&ephemeral));
-    }
-    if let Some(first) = report.host_ips.items().first() {
-        add("hostIP", first["ip"].clone());
-        add("hostIPs", report.host_ips.clone());
-    }
-    if !init.is_empty() {
-        add("initContainerStatuses", statuses(&init));
-    }
-    add("observedGeneration", generation.into());
-    add("phase", (*phase).into());
-    if report.sandbox {
-        add("podIP", report.pod_ips[0]["ip"].clone());
-        add("podIPs", report.pod_ips.clone());
-    }
-    add("startTime", report.start_time.clone());
-    fields.into_iter().collect()
+    let optional = |of: &[&Container]| (!of.is_empty()).then(|| statuses(of));
+    let host = report.host_ips.items().first();
+    map_of([
+        ("conditions", Some(conditions.chain(foreign.cloned()).collect())),
+        ("containerStatuses", Some(statuses(&main))),
+        ("ephemeralContainerStatuses", optional(&ephemeral)),
+        ("hostIP", host.map(|first| first["ip"].clone())),
+        ("hostIPs", host.map(|_| report.host_ips.clone())),
+        ("initContainerStatuses", optional(&init)),
+        ("observedGeneration", Some(generation.into())),
+        ("phase", Some((*phase).into())),
+        ("podIP", report.sandbox.then(|| report.pod_ips[0]["ip"].clone())),
+        ("podIPs", report.sandbox.then(|| report.pod_ips.clone())),
+        ("startTime", Some(report.start_time.clone())),
+    ])
+}
+
+/// Builds a map of the fields that are present.
+fn map_of<const N: usize>(fields: [(&str, Option<Value>); N]) -> Value {
+    let mut pairs = Vec::with_capacity(N);
+    pairs.extend(fields.into_iter().filter_map(|(key, value)| Some((Key::from(key), value?))));
+    Map::from_pairs(pairs).into()
 }

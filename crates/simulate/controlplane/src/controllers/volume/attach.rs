@@ -45,7 +45,7 @@ struct Controller {
     unsettled: RefCell<BTreeSet<(Text, Text)>>,
     /// The scheduled pods whose volumes are not all in the desired state, because the caches lacked something.
     unresolved: RefCell<BTreeSet<ObjectKey>>,
-    /// Whether the desired state may still have volumes of a pod that is gone.
+    /// Whether the desired state may have volumes of a pod that is gone, or volumes that need no attachment.
     has_leftovers: Cell<bool>,
     /// With fast paths, the nodes whose VolumeAttachments changed after the last verification, and the number of
     /// CSIDriver changes at that time.
@@ -70,7 +70,8 @@ pub(in crate::controllers) async fn run(context: ControllerContext) {
         actual: RefCell::default(),
         unsettled: RefCell::default(),
         unresolved: RefCell::default(),
-        has_leftovers: Cell::new(false),
+        // The handlers run before all caches have synced.
+        has_leftovers: Cell::new(true),
         unverified: RefCell::default(),
         verified_with: Cell::new(None),
         operations: Operations::new(&ctx),
@@ -262,10 +263,16 @@ impl Controller {
     }
 
     fn populate_desired(&self) {
-        for pod in self.pods.list() {
-            if !self.process_pod(&pod, !is_pod_terminal(&pod)) && claim_names(&pod).is_empty() {
-                continue;
-            }
+        let pods = if self.context.world.has_fast_paths() {
+            // The handler has seen every pod.
+            let uses = self.desired.borrow().uses();
+            let users = uses.iter().filter_map(|used| self.pods.get(used.pod.namespace(), used.pod.name()));
+            users.chain(self.unresolved_pods(None)).collect()
+        } else {
+            self.pods.list()
+        };
+        for pod in pods {
+            self.process_pod(&pod, !is_pod_terminal(&pod));
             let node: Text = pod.node_name().into();
             for volume in self.volumes_of(&pod) {
                 let Some(name) = self.attachable_name(&volume) else { continue };
