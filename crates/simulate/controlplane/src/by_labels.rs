@@ -90,7 +90,7 @@ impl<T: Default> ByLabels<T> {
         selector: &Selector,
         mut visit: impl FnMut(&LabelSet, &'a T),
     ) {
-        if selector.is_nothing() {
+        if selector.is_nothing() || self.groups.is_empty() {
             return;
         }
         let filed = |bucket: Bucket| self.buckets.get(&bucket).map_or(&[][..], Vec::as_slice);

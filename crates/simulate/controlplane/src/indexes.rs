@@ -32,8 +32,12 @@ impl StoreIndex for Labelled {
 
 impl Labelled {
     fn select(&self, namespace: &str, selector: &Selector) -> Vec<Value> {
-        let mut found = Vec::new();
-        self.0.each(Some(namespace), selector, |_, group| found.extend(group));
+        let mut groups = Vec::new();
+        self.0.each(Some(namespace), selector, |_, group| groups.push(group));
+        if let [group] = groups[..] {
+            return group.values().cloned().collect();
+        }
+        let mut found: Vec<_> = groups.into_iter().flatten().collect();
         found.sort_by_key(|(name, _)| *name);
         found.into_iter().map(|(_, object)| object.clone()).collect()
     }

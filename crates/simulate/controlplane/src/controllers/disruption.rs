@@ -3,14 +3,16 @@
 
 use super::ControllerContext;
 use super::start::ControllerRunner;
+use super::summaries::Summaries;
 use crate::constants::{DISRUPTED_POD_TIMEOUT, STALE_DISRUPTION_TIMEOUT};
+use crate::hashed::Map;
 use crate::indexes::controller;
 use crate::kinds::{BUDGETS, DEPLOYMENTS, PODS, REPLICASETS, STATEFULSETS};
 use crate::machinery::{
     ApiError, Client, Lister, Notification, ObjectKey, WorkQueue, is_pod_ready, is_pod_terminal,
 };
 use object::{ObjectExt, Selector, Time, Value, int_or_percent, value};
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
@@ -26,6 +28,14 @@ enum SyncError {
     NoController(String),
 }
 
+struct PodSummary {
+    /// The reference to its controller.
+    owner: Value,
+    is_healthy: bool,
+}
+
+type Selected = (Value, PodSummary);
+
 struct DisruptionController {
     context: ControllerContext,
     client: Rc<Client>,
@@ -38,6 +48,8 @@ struct DisruptionController {
     /// Pods whose condition `DisruptionTarget` may be stale.
     stale: Rc<WorkQueue<ObjectKey>>,
     is_started: Cell<bool>,
+    /// The pods of each PDB at its last sync.
+    selected: RefCell<Map<ObjectKey, Summaries<PodSummary>>>,
 }
 
 pub(super) async fn run(context: ControllerContext) {
@@ -52,6 +64,7 @@ pub(super) async fn run(context: ControllerContext) {
         queue: WorkQueue::new(&ctx, "disruption"),
         stale: WorkQueue::new(&ctx, "stale_pod_disruption"),
         is_started: Cell::new(false),
+        selected: RefCell::default(),
         context,
     });
     let all = [
@@ -101,7 +114,10 @@ impl DisruptionController {
     }
 
     async fn sync(&self, key: ObjectKey) -> Result<(), ApiError> {
-        let Some(budget) = self.budgets.get_key(&key) else { return Ok(()) };
+        let Some(budget) = self.budgets.get_key(&key) else {
+            self.selected.borrow_mut().swap_remove(&key);
+            return Ok(());
+        };
         match self.try_sync(&budget).await {
             Err(SyncError::Api(error)) if error.is_conflict() => Err(error),
             Err(error) => self.fail_safe(&budget, &error).await,
@@ -111,13 +127,24 @@ impl DisruptionController {
 
     async fn try_sync(&self, budget: &Value) -> Result<(), SyncError> {
         let selector = Selector::from_label_selector(&budget["spec"]["selector"])?;
-        let pods = self.pods.matching(budget.namespace(), &selector);
-        let numbers = self.numbers(budget, &pods)?;
-        let now = self.context.now();
-        let (disrupted, recheck) = still_disrupted(budget, &pods, now);
-        let is_healthy =
-            |pod: &&Value| !pod.is_deleting() && disrupted[pod.name()].is_null() && is_pod_ready(pod);
-        let healthy = pods.iter().filter(is_healthy).count() as i64;
+        let (numbers, healthy, disrupted, recheck) = {
+            let mut all = self.selected.borrow_mut();
+            let pods = all.entry(ObjectKey::of(budget)).or_default();
+            let mut owner = Value::Null;
+            pods.refresh(self.pods.matching(budget.namespace(), &selector), false, |pod, _| {
+                // Siblings share the value, which makes them cheap to compare.
+                if owner != *controller(pod) {
+                    owner = controller(pod).clone();
+                }
+                PodSummary { owner: owner.clone(), is_healthy: !pod.is_deleting() && is_pod_ready(pod) }
+            });
+            let pods = pods.entries();
+            let (disrupted, recheck) = still_disrupted(budget, pods, self.context.now());
+            let evicted = disrupted.entries().filter_map(|(name, _)| find(pods, name.as_str()));
+            let is_healthy = |(_, pod): &&Selected| pod.is_healthy;
+            let healthy = pods.iter().filter(is_healthy).count() - evicted.filter(is_healthy).count();
+            (self.numbers(budget, pods)?, healthy as i64, disrupted, recheck)
+        };
         self.write_status(budget, &numbers, healthy, disrupted).await?;
         if let Some(wait) = recheck {
             // An entry expires after its deadline, so the next sync must not happen at the same instant.
@@ -127,7 +154,7 @@ impl DisruptionController {
     }
 
     /// Returns the expected and the desired healthy pod counts.
-    fn numbers(&self, budget: &Value, pods: &[Value]) -> Result<PodCounts, SyncError> {
+    fn numbers(&self, budget: &Value, pods: &[Selected]) -> Result<PodCounts, SyncError> {
         let spec = &budget["spec"];
         if !spec["maxUnavailable"].is_null() {
             let expected = self.expected_scale(pods)?;
@@ -144,10 +171,10 @@ impl DisruptionController {
     }
 
     /// Adds up the sizes of the controllers of the pods; pods without one are not counted.
-    fn expected_scale(&self, pods: &[Value]) -> Result<i64, SyncError> {
+    fn expected_scale(&self, pods: &[Selected]) -> Result<i64, SyncError> {
         let mut scales: BTreeMap<String, i64> = BTreeMap::new();
-        let siblings = pods.chunk_by(|a, b| controller(a) == controller(b));
-        for pod in siblings.map(|pods| &pods[0]).filter(|pod| !controller(pod).is_null()) {
+        let siblings = pods.chunk_by(|(_, a), (_, b)| a.owner == b.owner);
+        for (pod, _) in siblings.map(|pods| &pods[0]).filter(|(_, pod)| !pod.owner.is_null()) {
             let owner =
                 self.scaled_owner(pod).ok_or_else(|| SyncError::NoController(pod.name().to_owned()))?;
             scales.insert(owner.uid().to_owned(), owner["spec"]["replicas"].as_i64().unwrap_or(1));
@@ -259,18 +286,23 @@ impl DisruptionController {
     }
 }
 
+fn find<'a>(pods: &'a [Selected], name: &str) -> Option<&'a Selected> {
+    pods.binary_search_by(|(pod, _)| pod.name().cmp(name)).ok().map(|at| &pods[at])
+}
+
 /// Returns all that the status of a PDB takes from a pod.
 fn counted_as(pod: &Value) -> impl PartialEq {
     (pod.uid(), pod.labels(), controller(pod), pod.is_deleting(), is_pod_ready(pod))
 }
 
 /// Returns the pods whose eviction was granted but that are not yet deleted, and when to recheck. `pods` are ordered by name.
-fn still_disrupted(budget: &Value, pods: &[Value], now: Time) -> (Value, Option<Duration>) {
+fn still_disrupted(budget: &Value, pods: &[Selected], now: Time) -> (Value, Option<Duration>) {
     let mut kept = Value::map();
     let mut recheck: Option<Duration> = None;
     for (name, since) in budget["status"]["disruptedPods"].entries() {
-        let at = pods.binary_search_by(|pod| pod.name().cmp(name.as_str()));
-        let Some(pod) = at.ok().map(|at| &pods[at]).filter(|pod| !pod.is_deleting()) else { continue };
+        let Some((pod, _)) = find(pods, name.as_str()).filter(|(pod, _)| !pod.is_deleting()) else {
+            continue;
+        };
         let Ok(granted) = Time::parse(since.str()) else { continue };
         let due = granted + DISRUPTED_POD_TIMEOUT;
         if due >= now {

@@ -1,22 +1,24 @@
 //! The endpoints controller, which keeps one legacy Endpoints object per Service (`pkg/controller/endpoint`).
 
 use super::ControllerContext;
-use super::endpointslice::{ServingPorts, TriggerTimes, endpoint_changed, has_texts, refers_to};
+use super::backends::{Backend, Backends, endpoint_changed, has_texts, refers_to};
 use super::start::ControllerRunner;
 use crate::constants::{ENDPOINTS_MAX, WORKERS};
 use crate::hashed::Map;
 use crate::kinds::{ENDPOINTS, PODS, SERVICES};
-use crate::machinery::{
-    ApiError, Client, DeleteOptions, Lister, Notification, ObjectKey, WorkQueue, is_pod_ready,
-    is_pod_terminal,
-};
+use crate::machinery::{ApiError, Client, DeleteOptions, Lister, Notification, ObjectKey, WorkQueue};
 use object::{ObjectExt, Selector, Time, Value, value};
+use std::cell::RefCell;
 use std::rc::Rc;
+use std::time::Duration;
 
 const MANAGED_BY: &str = "endpoints.kubernetes.io/managed-by";
 const HEADLESS: &str = "service.kubernetes.io/headless";
 const TRIGGER: &str = "endpoints.kubernetes.io/last-change-trigger-time";
 const OVER_CAPACITY: &str = "endpoints.kubernetes.io/over-capacity";
+/// With fast paths, how long changes of pods are collected (`--endpoint-updates-batch-period`). Traffic follows the
+/// EndpointSlices, which do not wait.
+const BATCH_PERIOD: Duration = Duration::from_secs(5);
 
 struct EndpointsController {
     context: ControllerContext,
@@ -25,7 +27,7 @@ struct EndpointsController {
     pods: Lister,
     endpoints: Lister,
     queue: Rc<WorkQueue<ObjectKey>>,
-    triggers: TriggerTimes,
+    backends: RefCell<Map<ObjectKey, Backends>>,
 }
 
 pub(super) async fn run(context: ControllerContext) {
@@ -36,7 +38,7 @@ pub(super) async fn run(context: ControllerContext) {
         pods: context.lister(&PODS),
         endpoints: context.lister(&ENDPOINTS),
         queue: WorkQueue::new(&ctx, "endpoint"),
-        triggers: TriggerTimes::default(),
+        backends: RefCell::default(),
         context,
     });
     ControllerRunner::of(&ctx, &controller)
@@ -73,14 +75,15 @@ impl EndpointsController {
                 return;
             }
         }
+        let wait = if self.context.has_fast_paths() { BATCH_PERIOD } else { Duration::ZERO };
         for pod in [old].into_iter().chain(is_relabelled.then_some(new)) {
-            self.services.keys_selecting(pod).into_iter().for_each(|key| self.queue.add(key));
+            self.services.keys_selecting(pod).into_iter().for_each(|key| self.queue.add_after(key, wait));
         }
     }
 
     async fn sync(&self, key: ObjectKey) -> Result<(), ApiError> {
         let Some(service) = self.services.get_key(&key) else {
-            self.triggers.forget(&key);
+            self.backends.borrow_mut().swap_remove(&key);
             if self.endpoints.get_key(&key).is_none() {
                 return Ok(());
             }
@@ -95,10 +98,9 @@ impl EndpointsController {
             return Ok(());
         }
         let pods = self.pods.matching(&key.namespace, &Selector::from_map(selector));
-        let trigger = self.triggers.note(&key, &service, &pods);
         let held = self.endpoints.get_key(&key);
-        let (subsets, is_cut) =
-            subsets(&service, &pods, held.as_ref().map_or(&[], |held| held["subsets"].items()));
+        let (subsets, is_cut, trigger) =
+            subsets(self.backends.borrow_mut().entry(key).or_default(), &service, pods, held.as_ref());
         let (subsets, labels) = (Value::from((!subsets.is_empty()).then_some(subsets)), labels(&service));
         if held.as_ref().is_some_and(|held| held["subsets"] == subsets && *held.labels() == labels) {
             return Ok(());
@@ -140,24 +142,28 @@ fn annotate(endpoints: &mut Value, trigger: Option<Time>, is_cut: bool) {
     }
 }
 
-/// Groups addresses by their ports (`RepackSubsets`), reusing those of the `held` subsets. Also returns whether the list was
-/// truncated.
-fn subsets(service: &Value, pods: &[Value], held: &[Value]) -> (Vec<Value>, bool) {
+/// Groups addresses by their ports (`RepackSubsets`). Also returns whether the list was truncated, and the trigger time.
+fn subsets(
+    backends: &mut Backends,
+    service: &Value,
+    pods: Vec<Value>,
+    held: Option<&Value>,
+) -> (Vec<Value>, bool, Option<Time>) {
+    const LISTS: [(&str, bool); 2] = [("addresses", true), ("notReadyAddresses", false)];
+    let held = held.into_iter().flat_map(|held| held["subsets"].items());
+    let held = held.flat_map(|subset| LISTS.iter().flat_map(|(list, _)| subset[*list].items()));
+    let trigger = backends.refresh((service, 0), pods, held, |pod, held| address(pod, service, held));
     let publishes = service["spec"]["publishNotReadyAddresses"].bool();
-    let counts = |pod: &&Value| {
-        let is_up = !is_pod_terminal(pod) && (publishes || !pod.is_deleting());
-        is_up && !pod["status"]["podIP"].is_empty()
-    };
-    let mut serving: Vec<&Value> = pods.iter().filter(counts).collect();
+    let mut serving: Vec<&Backend> = backends.iter().filter(|pod| publishes || !pod.is_deleting).collect();
     let is_cut = serving.len() > ENDPOINTS_MAX;
     serving.truncate(ENDPOINTS_MAX);
-    serving.sort_by_cached_key(|pod| (pod["status"]["podIP"].str(), pod.uid()));
+    serving.sort_unstable_by_key(|pod| (&pod.ip, &pod.uid));
     // Each port with the positions of its pods. Ports with the same pods share a subset.
     let mut by_port: Vec<(Value, Vec<usize>)> = Vec::new();
-    let (mut ports, none) = (ServingPorts::new(service), [Value::Null]);
+    let none = [Value::Null];
     let is_portless = service["spec"]["ports"].is_empty() && service["spec"]["clusterIP"] == "None";
     for (at, pod) in serving.iter().enumerate() {
-        for port in if is_portless { &none[..] } else { ports.of(pod).items() } {
+        for port in if is_portless { &none[..] } else { pod.ports.items() } {
             match by_port.iter_mut().find(|(known, _)| known == port) {
                 Some((_, members)) if members.last() == Some(&at) => {}
                 Some((_, members)) => members.push(at),
@@ -166,9 +172,6 @@ fn subsets(service: &Value, pods: &[Value], held: &[Value]) -> (Vec<Value>, bool
         }
     }
     by_port.sort_by_cached_key(|(port, _)| object::json::to_string(port));
-    const LISTS: [(&str, bool); 2] = [("addresses", true), ("notReadyAddresses", false)];
-    let held = held.iter().flat_map(|subset| LISTS.iter().flat_map(|(list, _)| subset[*list].items()));
-    let held: Map<&str, &Value> = held.map(|address| (address["targetRef"]["uid"].str(), address)).collect();
     let mut subsets: Vec<(Vec<usize>, Value)> = Vec::new();
     for (port, members) in by_port {
         if let Some((_, subset)) = subsets.iter_mut().find(|(known, _)| *known == members) {
@@ -177,12 +180,9 @@ fn subsets(service: &Value, pods: &[Value], held: &[Value]) -> (Vec<Value>, bool
         }
         let mut subset = Value::map();
         for (list, is_ready) in LISTS {
-            let pods = members
-                .iter()
-                .map(|at| serving[*at])
-                .filter(|pod| (publishes || is_pod_ready(pod)) == is_ready);
-            let addresses: Value =
-                pods.map(|pod| address(pod, service, held.get(pod.uid()).copied())).collect();
+            let pods =
+                members.iter().map(|at| serving[*at]).filter(|pod| (publishes || pod.is_ready) == is_ready);
+            let addresses: Value = pods.map(|pod| pod.entry.clone()).collect();
             subset.set_or_omit(&[list], addresses);
         }
         if !port.is_null() {
@@ -190,14 +190,14 @@ fn subsets(service: &Value, pods: &[Value], held: &[Value]) -> (Vec<Value>, bool
         }
         subsets.push((members, subset));
     }
-    (subsets.into_iter().map(|(_, subset)| subset).collect(), is_cut)
+    (subsets.into_iter().map(|(_, subset)| subset).collect(), is_cut, trigger)
 }
 
-fn address(pod: &Value, service: &Value, held: Option<&Value>) -> Value {
+fn address(pod: &Value, service: &Value, held: &Value) -> Value {
     let spec = &pod["spec"];
     let hostname = if spec["subdomain"] == service.name() { spec["hostname"].str() } else { "" };
     let texts = [("ip", pod["status"]["podIP"].str()), ("nodeName", pod.node_name()), ("hostname", hostname)];
-    if let Some(held) = held.filter(|held| has_texts(held, &texts, 1) && refers_to(&held["targetRef"], pod)) {
+    if has_texts(held, &texts, 1) && refers_to(&held["targetRef"], pod) {
         return held.clone();
     }
     let mut address = value!({
@@ -227,7 +227,7 @@ mod tests {
             "spec": {"clusterIP": "10.0.0.1", "ports": [{"port": 80, "targetPort": "web"}, {"port": 9090}]},
         });
         let pods = [pod("a", "1", "True", 80), pod("b", "2", "False", 80), pod("c", "3", "True", 8080)];
-        let (subsets, is_cut) = subsets(&service, &pods, &[]);
+        let (subsets, is_cut, _) = subsets(&mut Backends::default(), &service, pods.into(), None);
         let ips = |subset: &Value, list: &str| {
             subset[list]
                 .items()

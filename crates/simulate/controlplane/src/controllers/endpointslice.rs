@@ -4,20 +4,22 @@ mod reconcile;
 mod tracker;
 
 use super::ControllerContext;
+use super::backends::{Backends, endpoint_changed};
 use super::start::ControllerRunner;
 use crate::constants::{
     ENDPOINTSLICE_BACKOFF_MAX, ENDPOINTSLICE_BACKOFF_MIN, ENDPOINTSLICE_RETRIES_MAX, WORKERS,
 };
+use crate::hashed::Map;
 use crate::indexes::Grouping;
 use crate::kinds::{ENDPOINTSLICES, NODES, PODS, SERVICES};
-use crate::machinery::{ApiError, Client, DeleteOptions, Lister, Notification, ObjectKey, WorkQueue};
+use crate::machinery::{
+    ApiError, Client, DeleteOptions, Lister, Notification, ObjectKey, StoreIndex, WorkQueue,
+};
 use object::{ObjectExt, Selector, Value};
 use reconcile::SliceChanges;
+use std::cell::RefCell;
 use std::rc::Rc;
 use tracker::SliceTracker;
-
-pub(super) use reconcile::{ServingPorts, endpoint_changed, has_texts, refers_to};
-pub(super) use tracker::TriggerTimes;
 
 /// The value of the managed-by label on this controller's slices.
 const MANAGED_BY: &str = "endpointslice-controller.k8s.io";
@@ -33,6 +35,16 @@ impl Grouping for ByService {
         let service =
             slice.label(SERVICE_LABEL).filter(|_| slice.label(MANAGER_LABEL) == Some(MANAGED_BY))?;
         Some([slice.namespace(), service].join("/"))
+    }
+}
+
+/// How often the zone of a node has changed, which includes the arrival and departure of nodes.
+#[derive(Default)]
+struct ZoneChanges(u64);
+
+impl StoreIndex for ZoneChanges {
+    fn update(&mut self, old: Option<&Value>, new: Option<&Value>) {
+        self.0 += u64::from(old.and_then(|node| node.label(ZONE)) != new.and_then(|node| node.label(ZONE)));
     }
 }
 
@@ -54,7 +66,7 @@ struct EndpointSliceController {
     slices: Lister,
     queue: Rc<WorkQueue<ObjectKey>>,
     tracker: SliceTracker,
-    triggers: TriggerTimes,
+    backends: RefCell<Map<ObjectKey, Backends>>,
 }
 
 pub(super) async fn run(context: ControllerContext) {
@@ -69,7 +81,7 @@ pub(super) async fn run(context: ControllerContext) {
         slices: context.lister(&ENDPOINTSLICES),
         queue,
         tracker: SliceTracker::default(),
-        triggers: TriggerTimes::default(),
+        backends: RefCell::default(),
         context,
     });
     let listers = [&controller.services, &controller.pods, &controller.nodes, &controller.slices];
@@ -112,7 +124,7 @@ impl EndpointSliceController {
         match notification {
             Notification::Update(old, new) => {
                 let labels_changed = old.labels() != new.labels();
-                if !labels_changed && !reconcile::endpoint_changed(old, new) {
+                if !labels_changed && !endpoint_changed(old, new) {
                     return;
                 }
                 self.enqueue_services_of(new);
@@ -170,7 +182,7 @@ impl EndpointSliceController {
 
     async fn sync(&self, key: &ObjectKey) -> Result<(), SyncError> {
         let Some(service) = self.services.get_key(key) else {
-            self.triggers.forget(key);
+            self.backends.borrow_mut().swap_remove(key);
             self.tracker.forget_service(key);
             return Ok(());
         };
@@ -184,11 +196,20 @@ impl EndpointSliceController {
         if self.tracker.is_stale(key, &slices) && !self.context.has_bug("k8s-93374") {
             return Err(SyncError::Stale);
         }
-        let trigger = self.triggers.note(key, &service, &pods);
-        let zone =
-            |node: &str| self.nodes.get("", node).map_or(Value::Null, |node| node.labels()[ZONE].clone());
-        let plan = reconcile::plan(&service, &pods, &slices, trigger, &zone);
+        let plan = self.plan(&service, pods, &slices);
         self.carry_out(key, plan).await
+    }
+
+    fn plan(&self, service: &Value, pods: Vec<Value>, slices: &[Value]) -> SliceChanges {
+        let mut all = self.backends.borrow_mut();
+        let backends = all.entry(ObjectKey::of(service)).or_default();
+        let epoch = self.nodes.index::<ZoneChanges>().borrow().0;
+        let held = slices.iter().flat_map(|slice| slice["endpoints"].items());
+        let trigger = backends.refresh((service, epoch), pods, held, |pod, held| {
+            let node = self.nodes.get("", pod.node_name()).unwrap_or_default();
+            reconcile::endpoint(pod, service, &node.labels()[ZONE], held)
+        });
+        reconcile::plan(service, backends, slices, trigger)
     }
 
     async fn carry_out(&self, key: &ObjectKey, plan: SliceChanges) -> Result<(), SyncError> {

@@ -3,6 +3,7 @@
 //! Each is an `async fn run(context)` that lives and dies with its process. It knows only its informer caches
 //! and the responses to its requests.
 
+mod backends;
 mod clusterroleaggregation;
 mod context;
 mod cronjob;
@@ -26,6 +27,7 @@ mod revisions;
 mod serviceaccount;
 mod start;
 mod statefulset;
+mod summaries;
 mod ttlafterfinished;
 mod volume;
 

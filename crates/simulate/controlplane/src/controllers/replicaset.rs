@@ -231,9 +231,13 @@ impl ReplicaSetController {
         let selector = selector_of(&rs)?;
         let wanted = usize::try_from(rs["spec"]["replicas"].as_i64().unwrap_or(1)).unwrap_or(0);
         // The pods themselves are needed only to adopt, release or delete some.
-        let tallied = self.pods.index::<Tallies>().borrow().counts(&rs, &selector).filter(|counts| {
-            !(may_act && counts.active > wanted) && self.pods.orphans(rs.namespace(), &selector).is_empty()
-        });
+        let tallied =
+            self.pods.index::<Tallies>().borrow().counts(&rs, &selector, self.context.now()).filter(
+                |counts| {
+                    !(may_act && counts.active > wanted)
+                        && self.pods.orphans(rs.namespace(), &selector).is_empty()
+                },
+            );
         let (mut pods, mut terminating) = (Vec::new(), 0);
         if tallied.is_none() {
             let candidates = self.pods.claimable(&rs, &selector);

@@ -2,9 +2,10 @@
 //! (`k8s.io/endpointslice/reconciler.go`).
 
 use super::{MANAGED_BY, MANAGER_LABEL, SERVICE_LABEL};
+use crate::controllers::backends::{Backend, Backends, has_texts, refers_to};
 use crate::controllers::controller_reference;
 use crate::hashed::Map;
-use crate::machinery::{is_pod_ready, is_pod_terminal};
+use crate::machinery::is_pod_ready;
 use object::{ObjectExt, Time, Value, value};
 
 /// The maximum number of endpoints of one slice (`--max-endpoints-per-slice`).
@@ -19,39 +20,12 @@ pub(super) struct SliceChanges {
     pub(super) delete: Vec<Value>,
 }
 
-/// Returns whether a pod changed in a way that affects its endpoint.
-pub(in crate::controllers) fn endpoint_changed(old: &Value, new: &Value) -> bool {
-    fn shown(pod: &Value) -> impl PartialEq {
-        let (spec, status) = (&pod["spec"], &pod["status"]);
-        (&status["podIPs"], &spec["nodeName"], &spec["hostname"], is_pod_ready(pod), is_pod_terminal(pod))
-    }
-    let is_untouched = old["status"].same(&new["status"]) && old["spec"].same(&new["spec"]);
-    old.is_deleting() != new.is_deleting() || !is_untouched && shown(old) != shown(new)
-}
-
-/// Returns whether a map has exactly the texts that are not empty, and `others` more fields.
-pub(in crate::controllers) fn has_texts(map: &Value, texts: &[(&str, &str)], others: usize) -> bool {
-    let mut set = texts.iter().filter(|(_, text)| !text.is_empty());
-    map.as_map().is_some_and(|map| map.len() == others + set.clone().count())
-        && set.all(|(key, text)| map[*key] == *text)
-}
-
-/// Returns whether a `targetRef` is exactly that of a pod.
-pub(in crate::controllers) fn refers_to(target: &Value, pod: &Value) -> bool {
-    let fields = [("kind", "Pod"), ("namespace", pod.namespace()), ("name", pod.name()), ("uid", pod.uid())];
-    has_texts(target, &fields, 0)
-}
-
-fn belongs(pod: &Value) -> bool {
-    !is_pod_terminal(pod) && !pod["status"]["podIP"].str().is_empty()
-}
-
 /// Returns the endpoint of a pod: `held` if that is up to date, so that the slice shares it with its predecessor.
-fn endpoint(pod: &Value, service: &Value, zone: &dyn Fn(&str) -> Value, held: &Value) -> Value {
+pub(super) fn endpoint(pod: &Value, service: &Value, zone: &Value, held: &Value) -> Value {
     let (serving, terminating) = (is_pod_ready(pod), pod.is_deleting());
     let publishes = service["spec"]["publishNotReadyAddresses"].bool();
     let ready = publishes || (serving && !terminating);
-    let (ip, zone, spec) = (&pod["status"]["podIP"], zone(pod.node_name()), &pod["spec"]);
+    let (ip, spec) = (&pod["status"]["podIP"], &pod["spec"]);
     let hostname = if spec["subdomain"] == service.name() { spec["hostname"].str() } else { "" };
     let texts = [("nodeName", pod.node_name()), ("zone", zone.str()), ("hostname", hostname)];
     let conditions = &held["conditions"];
@@ -76,56 +50,6 @@ fn endpoint(pod: &Value, service: &Value, zone: &dyn Fn(&str) -> Value, held: &V
     endpoint
 }
 
-/// Finds the ports by which pods serve one Service. Consecutive pods nearly always have the same.
-pub(in crate::controllers) struct ServingPorts<'a> {
-    service: &'a Value,
-    has_named_targets: bool,
-    /// The containers of the previous pod, and its ports.
-    last: Option<(&'a [Value], Value)>,
-}
-
-impl<'a> ServingPorts<'a> {
-    pub(in crate::controllers) fn new(service: &'a Value) -> Self {
-        let is_named = |port: &Value| port["targetPort"].as_str().is_some();
-        Self { service, has_named_targets: service["spec"]["ports"].items().iter().any(is_named), last: None }
-    }
-
-    pub(in crate::controllers) fn of(&mut self, pod: &'a Value) -> &Value {
-        let containers = if self.has_named_targets { pod["spec"]["containers"].items() } else { &[] };
-        self.last.take_if(|(last, _)| {
-            !last.iter().map(|one| &one["ports"]).eq(containers.iter().map(|one| &one["ports"]))
-        });
-        &self.last.get_or_insert_with(|| (containers, serving_ports(pod, self.service))).1
-    }
-}
-
-/// Returns the ports by which a pod serves a service; a named target port that the pod lacks is left out.
-fn serving_ports(pod: &Value, service: &Value) -> Value {
-    let find = |port: &Value| {
-        let protocol = port["protocol"].as_str().unwrap_or("TCP");
-        let target = &port["targetPort"];
-        match target.as_str() {
-            Some(name) => {
-                let all = pod["spec"]["containers"].items().iter().flat_map(|c| c["ports"].items());
-                let mut matching =
-                    all.filter(|p| p["name"] == name && p["protocol"].as_str().unwrap_or("TCP") == protocol);
-                matching.next().map(|p| p["containerPort"].int())
-            }
-            None => Some(target.as_i64().filter(|n| *n > 0).unwrap_or(port["port"].int())),
-        }
-    };
-    let shown = service["spec"]["ports"].items().iter().filter_map(|port| {
-        find(port).map(|number| {
-            let mut shown = value!({
-                "name": port["name"].str(), "protocol": port["protocol"].as_str().unwrap_or("TCP"), "port": number,
-            });
-            shown.set_or_omit(&["appProtocol"], &port["appProtocol"]);
-            shown
-        })
-    });
-    shown.collect()
-}
-
 fn labels(service: &Value) -> Value {
     let own = [(SERVICE_LABEL, service.name()), (MANAGER_LABEL, MANAGED_BY)];
     let mut labels = service.labels().clone();
@@ -141,21 +65,18 @@ fn labels(service: &Value) -> Value {
 /// Plans the writes.
 pub(super) fn plan(
     service: &Value,
-    pods: &[Value],
+    backends: &Backends,
     slices: &[Value],
     trigger: Option<Time>,
-    zone: &dyn Fn(&str) -> Value,
 ) -> SliceChanges {
-    // Endpoints that serve by the same ports share slices. The pods of a group are kept by UID.
+    // Endpoints that serve by the same ports share slices. The endpoints of a group are kept by UID.
     let mut groups: Vec<(Value, Map<&str, &Value>)> = Vec::new();
-    let mut serving = ServingPorts::new(service);
-    for pod in pods.iter().filter(|pod| belongs(pod)) {
-        let ports = serving.of(pod);
+    for Backend { uid, ports, entry, .. } in backends.iter() {
         let at = groups.iter().position(|(known, _)| known == ports).unwrap_or_else(|| {
             groups.push((ports.clone(), Map::default()));
             groups.len() - 1
         });
-        groups[at].1.insert(pod.uid(), pod);
+        groups[at].1.insert(uid, entry);
     }
     groups.sort_by_cached_key(|(ports, _)| object::json::to_string(ports));
     let labels = labels(service);
@@ -168,21 +89,19 @@ pub(super) fn plan(
             spare.push(slice.clone());
             continue;
         };
-        let renewed = |held: &Value| {
-            Some(endpoint(wanted.swap_remove(held["targetRef"]["uid"].str())?, service, zone, held))
-        };
-        let kept: Vec<Value> = slice["endpoints"].items().iter().filter_map(renewed).collect();
+        let renewed = |held: &Value| wanted.swap_remove(held["targetRef"]["uid"].str());
+        let kept: Vec<&Value> = slice["endpoints"].items().iter().filter_map(renewed).collect();
         if kept.is_empty() {
             spare.push(slice.clone());
-        } else if kept == slice["endpoints"].items() {
+        } else if kept.iter().copied().eq(slice["endpoints"].items()) {
             used.push(slice.clone());
         } else {
-            used.push(slice.clone().with(&["endpoints"], kept));
+            used.push(slice.clone().with(&["endpoints"], kept.into_iter().cloned().collect::<Value>()));
         }
     }
     for (ports, mut missing) in groups {
         missing.sort_unstable_keys();
-        let mut missing = missing.into_values().map(|pod| endpoint(pod, service, zone, &Value::Null));
+        let mut missing = missing.into_values().cloned();
         for slice in used.iter_mut().filter(|slice| slice["ports"] == ports) {
             while slice["endpoints"].items().len() < ENDPOINTS_MAX
                 && let Some(endpoint) = missing.next()

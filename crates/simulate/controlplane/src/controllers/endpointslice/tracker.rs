@@ -1,9 +1,7 @@
-//! Tracks the controller's own writes, to detect a stale cache, and the last change times of Services and
-//! pods (`k8s.io/endpointslice/util`).
+//! Tracks the controller's own writes, to detect a stale cache (`k8s.io/endpointslice/util`).
 
-use crate::hashed::Map;
 use crate::machinery::ObjectKey;
-use object::{ObjectExt, Time, Value};
+use object::{ObjectExt, Value};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
@@ -57,47 +55,5 @@ impl SliceTracker {
 
     pub(super) fn forget_service(&self, service: &ObjectKey) {
         self.0.borrow_mut().remove(service);
-    }
-}
-
-/// When each Service and its pods last changed, for measuring network programming latency.
-#[derive(Default)]
-pub(in crate::controllers) struct TriggerTimes(RefCell<Map<ObjectKey, ServiceTimes>>);
-
-/// The creation time of a Service, and its pods ordered by name.
-#[derive(Default)]
-struct ServiceTimes {
-    service: Option<Time>,
-    pods: Vec<Value>,
-}
-
-impl TriggerTimes {
-    /// Records the current state and returns the earliest change since the previous call, if any. `pods` are
-    /// ordered by name.
-    pub(in crate::controllers) fn note(
-        &self,
-        key: &ObjectKey,
-        service: &Value,
-        pods: &[Value],
-    ) -> Option<Time> {
-        let mut known = self.0.borrow_mut();
-        let last = known.entry(key.clone()).or_default();
-        let ready_since = |pod: &Value| pod.condition("Ready")["lastTransitionTime"].as_time();
-        let mut earlier = last.pods.iter().peekable();
-        let changed = pods.iter().filter_map(|pod| {
-            while earlier.next_if(|before| !before.same(pod) && before.name() < pod.name()).is_some() {}
-            match earlier.next_if(|before| before.same(pod) || before.name() == pod.name()) {
-                Some(before) if before.same(pod) => None,
-                before => ready_since(pod).filter(|time| Some(*time) > before.and_then(ready_since)),
-            }
-        });
-        let created = service["metadata"]["creationTimestamp"].as_time();
-        let earliest = changed.chain(created.filter(|time| Some(*time) > last.service)).min();
-        *last = ServiceTimes { service: created, pods: pods.to_vec() };
-        earliest
-    }
-
-    pub(in crate::controllers) fn forget(&self, key: &ObjectKey) {
-        self.0.borrow_mut().swap_remove(key);
     }
 }
