@@ -18,7 +18,7 @@ rolling-update, load, demo and peer.
   --binary FILE         the program to measure, instead of a release build of this directory
   --baseline FILE       a release build of a49b962, instead of building it into target/baseline
   --time-limit SECONDS  the limit of each run of seaworthy (1800)
-  --kubernetes DIR      the peer's etcd and kube-* programs, instead of those that cargo xtask reference builds
+  --kubernetes DIR      the peer's kube-* programs and etcd, instead of those that cargo xtask reference builds
   --kwok FILE           the peer's kwok, instead of the one in PATH";
 
 #[derive(Default)]

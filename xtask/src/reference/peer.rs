@@ -22,6 +22,8 @@ const STAGES: [&str; 4] = [
 ];
 /// The flags of the controller manager and the scheduler. KWOK has no rate limit, and the API server exempts admins.
 const RATE_LIMITS: &str = "--kube-api-qps=5000 --kube-api-burst=10000";
+/// With this feature and an old etcd, such as 3.4.16, the API server rejects KWOK's watches.
+const NO_WATCH_LIST: &str = "--feature-gates=WatchList=false";
 const DEPLOYMENTS: &str = "/apis/apps/v1/namespaces/default/deployments";
 const TIMEOUT: Duration = Duration::from_secs(600);
 const POLL: Duration = Duration::from_millis(500);
@@ -46,11 +48,12 @@ pub(crate) fn run(kubernetes: Option<PathBuf>, kwok: Option<PathBuf>) -> Result<
     };
     let version = output(&bin.join("kube-apiserver"), &["--version"]).unwrap_or_default();
     println!("upstream with KWOK: {PODS} pods on {NODES} nodes; {version}; {kwok_version}");
-    let mut plane = ControlPlane::real_with(&bin, RATE_LIMITS)?;
+    let mut plane = ControlPlane::real_with(&bin, NO_WATCH_LIST, RATE_LIMITS)?;
     plane.start_kwok(&kwok, &stages)?;
-    add_nodes(&plane.endpoint)?;
+    let with_logs = |failure: Failure| plane.failure(&failure.message);
+    add_nodes(&plane.endpoint).map_err(with_logs)?;
     let (before, start) = (usage(&plane)?, Instant::now());
-    roll_out(&plane.endpoint)?;
+    roll_out(&plane.endpoint).map_err(with_logs)?;
     let (after, wall) = (usage(&plane)?, start.elapsed().as_secs_f64());
     let (mut all_cpu, mut all_mb) = (0.0, 0.0);
     for (before, after) in before.iter().zip(&after) {

@@ -113,7 +113,7 @@ impl ControlPlane {
     }
 
     /// Returns a failure that includes the last log lines of each program.
-    fn failure(&self, what: &str) -> Failure {
+    pub(super) fn failure(&self, what: &str) -> Failure {
         let mut message = format!("{}: {what}", self.name);
         for entry in fs::read_dir(&self.directory).into_iter().flatten().flatten() {
             if entry.path().extension().is_some_and(|extension| extension == "log") {
@@ -128,11 +128,11 @@ impl ControlPlane {
 
     /// Starts upstream's control plane from its programs.
     pub(super) fn real(bin: &Path) -> Result<Self, Failure> {
-        Self::real_with(bin, "")
+        Self::real_with(bin, "", "")
     }
 
-    /// Like [`Self::real`], with more flags for the controller manager and the scheduler.
-    pub(super) fn real_with(bin: &Path, flags: &str) -> Result<Self, Failure> {
+    /// Like [`Self::real`], with more flags for the API server, and for the controller manager and the scheduler.
+    pub(super) fn real_with(bin: &Path, server_flags: &str, client_flags: &str) -> Result<Self, Failure> {
         let [port, client, peer] = free_ports()?;
         let mut plane = Self::new("kube-apiserver", port, "certs/apiserver.crt")?;
         let etcd = format!("http://127.0.0.1:{client}");
@@ -151,7 +151,7 @@ impl ControlPlane {
                 "--etcd-servers={etcd} --service-account-key-file=sa.pub --service-account-signing-key-file=sa.key \
                  --service-account-issuer=https://kubernetes.default.svc --service-cluster-ip-range=10.96.0.0/16 \
                  --cert-dir=certs --bind-address=127.0.0.1 --advertise-address=127.0.0.1 --secure-port={port} \
-                 --token-auth-file=tokens --authorization-mode=RBAC"
+                 --token-auth-file=tokens --authorization-mode=RBAC {server_flags}"
             ),
         )?;
         plane.wait_for("/readyz", "ok")?;
@@ -160,12 +160,12 @@ impl ControlPlane {
             &bin.join("kube-controller-manager"),
             &format!(
                 "--kubeconfig=kubeconfig --service-account-private-key-file=sa.key --root-ca-file=certs/apiserver.crt \
-                 --leader-elect=false --use-service-account-credentials=false --secure-port=0 {flags}"
+                 --leader-elect=false --use-service-account-credentials=false --secure-port=0 {client_flags}"
             ),
         )?;
         plane.start(
             &bin.join("kube-scheduler"),
-            &format!("--kubeconfig=kubeconfig --leader-elect=false --secure-port=0 {flags}"),
+            &format!("--kubeconfig=kubeconfig --leader-elect=false --secure-port=0 {client_flags}"),
         )?;
         plane.wait_for("/api/v1/namespaces/default/serviceaccounts/default", "\"uid\"")?;
         Ok(plane)
