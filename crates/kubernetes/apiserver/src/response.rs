@@ -5,6 +5,7 @@ use crate::status::StatusError;
 use crate::watch::WatchStart;
 use api::ApiError;
 use object::{Text, Value, value};
+use std::sync::LazyLock;
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct Response {
@@ -88,8 +89,10 @@ impl Response {
 
     /// Creates a response with a success `Status`.
     pub fn success(code: u16) -> Self {
-        let status = value!({"kind": "Status", "apiVersion": "v1", "metadata": {}, "status": "Success"});
-        Self::object(code, status.with(&["code"], u32::from(code)))
+        static SUCCESS: LazyLock<Value> = LazyLock::new(
+            || value!({"kind": "Status", "apiVersion": "v1", "metadata": {}, "status": "Success", "code": 0}),
+        );
+        Self::object(code, SUCCESS.clone().with(&["code"], u32::from(code)))
     }
 
     /// Returns whether the status code is below 400.

@@ -103,6 +103,7 @@ impl<'a> TypeRef<'a> {
         Self { graph, shape }
     }
 
+    #[inline]
     pub fn form(self) -> Form<'a> {
         match self.shape {
             Shape::Scalar(scalar) => Form::Scalar(*scalar),
@@ -112,10 +113,12 @@ impl<'a> TypeRef<'a> {
         }
     }
 
+    #[inline]
     fn to(self, shape: &'a Shape) -> Self {
         Self { graph: self.graph, shape }
     }
 
+    #[inline]
     fn object(self) -> Option<&'a ObjectData> {
         match self.shape {
             Shape::Object { index, .. } => Some(&self.graph.objects[*index]),
@@ -188,6 +191,7 @@ impl<'a> TypeRef<'a> {
         }
     }
 
+    #[inline]
     pub fn scalar(self) -> Option<Scalar> {
         match self.shape {
             Shape::Scalar(scalar) => Some(*scalar),
@@ -203,6 +207,7 @@ impl<'a> TypeRef<'a> {
     }
 
     /// Lists the fields of an object type, sorted by name. Other types have none.
+    #[inline]
     pub fn fields(self) -> impl ExactSizeIterator<Item = Field<'a>> {
         let fields = self.object().map_or(&[][..], |object| &object.fields);
         fields.iter().map(move |data| Field { graph: self.graph, data })
@@ -285,15 +290,18 @@ impl<'a> TypeRef<'a> {
 }
 
 impl<'a> Field<'a> {
+    #[inline]
     pub fn name(self) -> &'a str {
         self.data.name.as_str()
     }
 
     /// Returns the field's name as a map key.
+    #[inline]
     pub fn key(self) -> &'a Key {
         &self.data.name
     }
 
+    #[inline]
     pub fn ty(self) -> TypeRef<'a> {
         TypeRef { graph: self.graph, shape: &self.data.shape }
     }
@@ -333,6 +341,7 @@ impl<'a> Field<'a> {
     }
 
     /// Returns whether the Go field is a pointer, so that its zero value differs from unset.
+    #[inline]
     pub fn is_pointer(self) -> bool {
         self.data.go.pointer
     }
@@ -343,6 +352,7 @@ impl<'a> Field<'a> {
     }
 
     /// Returns whether Go's encoder writes the field even if it is zero or unset.
+    #[inline]
     pub fn is_always_written(self) -> bool {
         self.data.go.kept
     }

@@ -159,7 +159,13 @@ impl Index {
 
     /// Returns whether replacing `old` by `new` changes this index.
     pub(crate) fn is_touched(&self, old: &Value, new: &Value) -> bool {
-        !self.by.values(old).eq(self.by.values(new))
+        let is_shared = match &*self.by {
+            IndexBy::Owner => old["metadata"]["ownerReferences"].same(&new["metadata"]["ownerReferences"]),
+            IndexBy::Label(_) => old.labels().same(new.labels()),
+            IndexBy::Field(path) => path.first().is_some_and(|step| old[&**step].same(&new[&**step])),
+            IndexBy::Selector => false,
+        };
+        !is_shared && !self.by.values(old).eq(self.by.values(new))
     }
 
     /// Replaces the entries of `old` with those of `new`. [`Value::Null`] has no entries.

@@ -25,11 +25,17 @@ fn growth(new: &Value, old: &Value) -> usize {
     match (new, old) {
         _ if new.same(old) => 0,
         (Value::Map(new), Value::Map(old)) => {
-            let entry = |(key, item): (&Key, &Value)| match old.get(key.as_str()) {
-                Some(old) => growth(item, old),
-                None => longest_string(key.as_str()) + 1 + added(item),
-            };
-            new.iter().map(entry).sum()
+            let (mut bytes, mut in_step) = (0, old.iter());
+            for (key, item) in new.iter() {
+                // Most versions have the same keys.
+                let before = in_step.next().filter(|(other, _)| *other == key).map(|(_, before)| before);
+                bytes += match before.or_else(|| old.get(key.as_str())) {
+                    Some(before) if item.same(before) => 0,
+                    Some(before) => growth(item, before),
+                    None => longest_string(key.as_str()) + 1 + added(item),
+                };
+            }
+            bytes
         }
         (Value::List(new), Value::List(old)) => {
             let changed: usize = new.iter().zip(old.iter()).map(|(new, old)| growth(new, old)).sum();

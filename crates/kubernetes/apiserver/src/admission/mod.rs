@@ -19,13 +19,43 @@ mod tolerations;
 mod webhook;
 
 use self::webhook::ReinvocationState;
-use crate::call::{AdmissionRequest, Call};
+use crate::call::{AdmissionRequest, Call, Operation};
 use crate::driver::Driver;
 use crate::server::AdmissionPlugin;
 use crate::status::StatusError;
 use object::{ObjectExt, Value};
 
+/// The plugins that a cluster configures, which can apply to any request.
+const CONFIGURED: &[AdmissionPlugin] = &[
+    AdmissionPlugin::MutatingAdmissionWebhook,
+    AdmissionPlugin::ValidatingAdmissionPolicy,
+    AdmissionPlugin::ValidatingAdmissionWebhook,
+];
+
+/// The plugins that can apply to an update of a pod or workload.
+const FOR_POD_UPDATES: &[AdmissionPlugin] = &[
+    AdmissionPlugin::PodSecurity,
+    AdmissionPlugin::Priority,
+    AdmissionPlugin::DefaultTolerationSeconds,
+    AdmissionPlugin::MutatingAdmissionWebhook,
+    AdmissionPlugin::ValidatingAdmissionPolicy,
+    AdmissionPlugin::ValidatingAdmissionWebhook,
+    AdmissionPlugin::ResourceQuota,
+];
+
 impl<D: Driver> Call<'_, D> {
+    /// Returns the enabled plugins in order. For the most frequent requests, it omits those that would do nothing.
+    fn plugins(&self, admission: AdmissionRequest<'_>) -> impl Iterator<Item = AdmissionPlugin> {
+        let plugins = match (admission.operation, &*self.storage.resource, &*self.request.subresource) {
+            (Operation::Update, "pods" | "replicasets" | "deployments", "") => FOR_POD_UPDATES,
+            (Operation::Update, "pods" | "replicasets" | "deployments" | "nodes", "status")
+            | (Operation::Update, "leases" | "nodes" | "endpointslices", "")
+            | (Operation::Delete, "pods", _) => CONFIGURED,
+            _ => &AdmissionPlugin::ALL,
+        };
+        plugins.iter().copied().filter(|plugin| self.server.is_enabled(*plugin))
+    }
+
     /// Runs the mutating phase. If a webhook changes the object, the phase runs a second time.
     pub async fn run_mutating_admission(
         &self,
@@ -35,7 +65,7 @@ impl<D: Driver> Call<'_, D> {
         let mut rounds = ReinvocationState::default();
         if self.run_mutating_plugins(admission, object, &mut rounds).await? {
             rounds.begin_reinvocation();
-            self.run_mutating_plugins(admission, object, &mut rounds).await?;
+            Box::pin(self.run_mutating_plugins(admission, object, &mut rounds)).await?;
         }
         self.check_escalation(admission, object).await
     }
@@ -48,7 +78,7 @@ impl<D: Driver> Call<'_, D> {
         rounds: &mut ReinvocationState,
     ) -> Result<bool, StatusError> {
         let mut changed = false;
-        for plugin in self.server.admission_plugins() {
+        for plugin in self.plugins(admission) {
             match plugin {
                 AdmissionPlugin::NamespaceLifecycle => self.admit_namespace(admission, object).await?,
                 AdmissionPlugin::LimitRanger => self.set_limits(admission, object).await?,
@@ -76,7 +106,7 @@ impl<D: Driver> Call<'_, D> {
         admission: AdmissionRequest<'_>,
         object: &Value,
     ) -> Result<(), StatusError> {
-        for plugin in self.server.admission_plugins() {
+        for plugin in self.plugins(admission) {
             match plugin {
                 AdmissionPlugin::LimitRanger => self.validate_limit_ranges(admission, object).await?,
                 AdmissionPlugin::PodSecurity => self.validate_pod_security(admission, object).await?,

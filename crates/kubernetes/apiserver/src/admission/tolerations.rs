@@ -21,9 +21,11 @@ impl<D: Driver> Call<'_, D> {
             return;
         }
         for default in &*DEFAULTS {
+            let key = &default["key"];
             let covers = |toleration: &Value| {
-                matches!(toleration["effect"].str(), "" | "NoExecute")
-                    && (toleration["key"].is_empty() || toleration["key"] == default["key"])
+                toleration.same(default)
+                    || matches!(toleration["effect"].str(), "" | "NoExecute")
+                        && (toleration["key"].is_empty() || toleration["key"] == *key)
             };
             if !pod["spec"]["tolerations"].items().iter().any(covers) {
                 pod.push(&["spec", "tolerations"], default);

@@ -126,6 +126,8 @@ impl<'a, D: Driver> Call<'a, D> {
 
     /// Returns the write of an object of the requested resource.
     pub fn put(&self, object: Value, precondition: Precondition) -> Transaction {
+        // The store sets the resourceVersion in place if nothing else refers to the object.
+        self.completed_object.take();
         Transaction::put_in(self.storage.clone(), object).when(precondition)
     }
 

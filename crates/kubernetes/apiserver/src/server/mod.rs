@@ -120,12 +120,8 @@ impl Server {
         self.schema
     }
 
-    /// Returns the enabled admission plugins, in order.
-    pub(crate) fn admission_plugins(&self) -> impl Iterator<Item = AdmissionPlugin> {
-        let is_on = |plugin: &AdmissionPlugin| {
-            plugin.is_in(self.version()) && !self.options.without_plugins.contains(plugin)
-        };
-        AdmissionPlugin::ALL.into_iter().filter(is_on)
+    pub(crate) fn is_enabled(&self, plugin: AdmissionPlugin) -> bool {
+        plugin.is_in(self.version()) && !self.options.without_plugins.contains(&plugin)
     }
 
     pub(crate) fn serves(&self, group: &str, version: &str) -> bool {

@@ -38,30 +38,31 @@ impl Strategy for Pod {
 
     fn normalize_status(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["status"], value!({}));
+        let status = object.slot(&["status"]);
         let lacks_time = |condition: &Value| {
             condition.get("lastProbeTime").is_none() || condition.get("lastTransitionTime").is_none()
         };
-        if object["status"]["conditions"].items().iter().any(lacks_time) {
-            each(object, &["status", "conditions"], |condition| {
+        if status["conditions"].items().iter().any(lacks_time) {
+            each(status, &["conditions"], |condition| {
                 // Go serializes these two times even when unset.
                 default_to(condition, &["lastProbeTime"], Value::Null);
                 default_to(condition, &["lastTransitionTime"], Value::Null);
             });
         }
-        let first = object["status"]["podIP"].clone();
-        if !first.is_empty() {
-            default_to(object, &["status", "podIPs"], value!([{"ip": first}]));
+        if !status["podIP"].is_empty() && status["podIPs"].is_null() {
+            let first = status["podIP"].clone();
+            status.set(&["podIPs"], value!([{"ip": first}]));
         }
         for list in ["containerStatuses", "initContainerStatuses", "ephemeralContainerStatuses"] {
             let bare = |status: &Value| status["state"].is_null() || status["lastState"].is_null();
-            if object["status"][list].items().iter().any(bare) {
-                each(object, &["status", list], |status| {
+            if status[list].items().iter().any(bare) {
+                each(status, &[list], |status| {
                     default_to(status, &["state"], value!({}));
                     default_to(status, &["lastState"], value!({}));
                 });
             }
         }
-        omit_zeros(object.slot(&["status"]), &["reason", "message", "nominatedNodeName", "podIP", "hostIP"]);
+        omit_zeros(status, &["reason", "message", "nominatedNodeName", "podIP", "hostIP"]);
         Ok(())
     }
 
