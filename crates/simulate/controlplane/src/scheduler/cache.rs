@@ -13,8 +13,8 @@ use std::cell::RefCell;
 use std::rc::Rc;
 use view::placement::matches_node;
 
-/// How many topologies, and how many node affinities, keep their table of nodes.
-const TABLES_MAX: usize = 128;
+/// How many topologies, node affinities and lists of taints are remembered.
+pub(super) const TABLES_MAX: usize = 128;
 
 /// The number of equally labelled pods on one node.
 #[derive(Clone, Copy, Default)]
@@ -39,6 +39,8 @@ pub(super) struct SchedulerCache {
     ids: Map<Text, NodeId>,
     unused_ids: Vec<NodeId>,
     tree: NodeTree,
+    /// The lists of taints that nodes share.
+    taints: Vec<Value>,
     tables: RefCell<NodeTables>,
     /// The pods by UID until [`Self::count_pods`] is called, which a cluster at rest never needs.
     uncounted: Map<Text, Value>,
@@ -78,6 +80,9 @@ impl SchedulerCache {
         if info.node.is_null() || info.node.labels() != node.labels() {
             self.tables.take();
             self.tree.put(node);
+        }
+        if info.node["spec"]["taints"] != node["spec"]["taints"] || info.node.is_null() {
+            info.taints = shared_taints(&mut self.taints, node);
         }
         info.set_node(node);
     }
@@ -211,6 +216,21 @@ impl SchedulerCache {
     pub(super) fn entries(&self) -> &[NodeInfo] {
         &self.nodes
     }
+}
+
+/// Returns the taints of a node without their times, as the equal list among the `known` if there is one.
+fn shared_taints(known: &mut Vec<Value>, node: &Value) -> Value {
+    let mut taints = node["spec"]["taints"].clone();
+    for taint in taints.items_mut().unwrap_or_default() {
+        taint.remove(&["timeAdded"]);
+    }
+    known.iter().find(|other| **other == taints).cloned().unwrap_or_else(|| {
+        if known.len() == TABLES_MAX {
+            known.clear();
+        }
+        known.push(taints.clone());
+        taints
+    })
 }
 
 /// Returns the one node that a node affinity names, as that of a daemon pod does.

@@ -2,13 +2,14 @@
 //! (`pkg/scheduler/framework/plugins`).
 
 use super::affinity::PodAffinity;
-use super::cache::SchedulerCache;
+use super::cache::{SchedulerCache, TABLES_MAX};
 use super::node::{NodeId, NodeInfo};
 use super::resources::Requests;
 use super::spread::{HardConstraints, Incoming};
 use super::volumes::VolumeView;
 use object::{ObjectExt, Value, value};
 use std::borrow::Cow;
+use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::sync::LazyLock;
@@ -59,6 +60,8 @@ pub(super) struct PreFilter<'a> {
     pub(super) requests: Rc<Requests>,
     pub(super) tolerations: &'a Value,
     tolerates_cordon: bool,
+    /// The results of [`Self::repelling_taint`], because a whole node pool has the same taints.
+    known_taints: RefCell<Vec<(Value, Option<usize>)>>,
     node_name: &'a str,
     ports: Vec<HostPort<'a>>,
     spread: HardConstraints,
@@ -80,6 +83,7 @@ impl<'a> PreFilter<'a> {
             requests: cache.requests(pod),
             tolerations,
             tolerates_cordon: tolerated(tolerations, &CORDON),
+            known_taints: RefCell::default(),
             node_name: pod.node_name(),
             ports: host_ports(pod).collect(),
             spread: HardConstraints::new(incoming),
@@ -96,10 +100,7 @@ impl<'a> PreFilter<'a> {
         if !self.node_name.is_empty() && self.node_name != node.name() {
             return Err(Rejection::ForGood("node(s) didn't match the requested node name"));
         }
-        let repels = |taint: &Value| {
-            matches!(taint["effect"].str(), "NoSchedule" | "NoExecute") && !tolerated(self.tolerations, taint)
-        };
-        if let Some(at) = node.taints.items().iter().position(repels) {
+        if let Some(at) = self.repelling_taint(&node.taints) {
             return Err(Rejection::Taint(at));
         }
         if !self.incoming.matching[node.id] {
@@ -116,6 +117,20 @@ impl<'a> PreFilter<'a> {
         self.volumes.check(node)?;
         self.spread.check(node.id)?;
         self.affinity.check(node.id)
+    }
+
+    /// Returns the position of the first taint that keeps the pod away.
+    fn repelling_taint(&self, taints: &Value) -> Option<usize> {
+        let (list, mut known) = (taints.as_list()?, self.known_taints.borrow_mut());
+        if let Some((_, at)) = known.iter().find(|(other, _)| other.same(taints)) {
+            return *at;
+        }
+        let at = list.iter().position(|taint| {
+            matches!(taint["effect"].str(), "NoSchedule" | "NoExecute") && !tolerated(self.tolerations, taint)
+        });
+        known.truncate(TABLES_MAX - 1);
+        known.push((taints.clone(), at));
+        at
     }
 
     /// Visits each requested resource that a node lacks, with whether even the empty node does

@@ -47,6 +47,7 @@ pub(super) struct NodeInfo {
     /// The Node; null while only its pods are known.
     pub(super) node: Value,
     pub(super) is_unschedulable: bool,
+    /// Without their times, and the same allocation as on other nodes with equal ones.
     pub(super) taints: Value,
     pub(super) allocatable: Amounts,
     pub(super) pods_max: i64,
@@ -61,7 +62,6 @@ impl NodeInfo {
             self.pods_max = self.allocatable.other("pods");
         }
         self.is_unschedulable = node["spec"]["unschedulable"].bool();
-        self.taints = node["spec"]["taints"].clone();
         self.node = node.clone();
     }
 
