@@ -6,8 +6,8 @@ use crate::parameters::Arguments;
 use crate::property::rule::{
     AffectedSubjects, Change, EVIDENCE_MAX, EvaluationPoint, Explanation, Judge, Judgement,
 };
-use crate::property::subject::Subject;
-use object::{ObjectExt, Text, Value};
+use crate::property::subject::{Subject, controller_reference};
+use object::{ObjectExt, Value};
 use std::collections::{BTreeMap, BTreeSet};
 use store::EventKind;
 
@@ -19,10 +19,8 @@ pub(crate) struct PodsUndisturbed {
     changed: BTreeSet<Subject>,
     /// The deleted pods of each workload, and the client that deleted them.
     lost: BTreeMap<Subject, Vec<String>>,
-    /// The uids of pods that are being deleted or are gone.
-    deleting: BTreeSet<Text>,
     /// The [`origin`] of the last initial pod whose workload was looked up.
-    last_origin: [Value; 3],
+    last_origin: [Value; 2],
 }
 
 impl PodsUndisturbed {
@@ -31,16 +29,15 @@ impl PodsUndisturbed {
             scope: Scope::new(arguments),
             changed: BTreeSet::new(),
             lost: BTreeMap::new(),
-            deleting: BTreeSet::new(),
             last_origin: Default::default(),
         }
     }
 }
 
-/// Returns the fields of a pod that determine its workload, if it has one.
-fn origin(pod: &Value) -> [&Value; 3] {
-    let metadata = &pod["metadata"];
-    [&metadata["ownerReferences"], &metadata["namespace"], &metadata["labels"]["pod-template-hash"]]
+/// Returns the UID of a pod's controller, and the pod's namespace. Pods of the same origin have the same workload.
+fn origin(pod: &Value) -> [&Value; 2] {
+    static NONE: Value = Value::Null;
+    [controller_reference(pod).map_or(&NONE, |owner| &owner["uid"]), &pod["metadata"]["namespace"]]
 }
 
 impl Judge for PodsUndisturbed {
@@ -55,7 +52,6 @@ impl Judge for PodsUndisturbed {
     fn forget(&mut self) {
         self.changed.clear();
         self.lost.clear();
-        self.deleting.clear();
         self.last_origin = Default::default();
     }
 
@@ -68,12 +64,18 @@ impl Judge for PodsUndisturbed {
             }
             return;
         }
-        let goes = object.is_deleting() || change.kind == EventKind::Deleted;
-        if !goes {
-            if !change.initial || origin(object) == self.last_origin.each_ref() {
+        if change.initial {
+            let origin = origin(object);
+            if origin == self.last_origin.each_ref() && !origin[0].is_null() {
                 return;
             }
-            self.last_origin = origin(object).map(Value::clone);
+            self.last_origin = origin.map(Value::clone);
+        } else {
+            // A pod counts once, and not at all if it was terminating from the start.
+            let goes = object.is_deleting() || change.kind == EventKind::Deleted;
+            if !goes || change.previous.is_some_and(ObjectExt::is_deleting) {
+                return;
+            }
         }
         let workload = crate::workload_of(change.after, object);
         if !KINDS.contains(&workload.kind.as_str()) || !self.scope.covers(&workload.namespace, &workload.name)
@@ -81,21 +83,13 @@ impl Judge for PodsUndisturbed {
             return;
         }
         let subject = Subject::named(&workload.kind, &workload.namespace, &workload.name);
-        if change.initial {
-            // A pod that was already terminating does not count.
-            if object.is_deleting() {
-                self.deleting.insert(object.uid().into());
-            }
-            touched.add(subject);
-            return;
-        }
-        if self.deleting.insert(object.uid().into()) {
+        if !change.initial {
             let at = change.at.as_secs_f64();
             let who = if change.writer.is_empty() { "an unknown client" } else { change.writer };
             let taken = format!("{at:.1}s: pod {} deleted by {who}", object.name());
             self.lost.entry(subject.clone()).or_default().push(taken);
-            touched.add(subject);
         }
+        touched.add(subject);
     }
 
     fn judge(&self, subject: &Subject, _moment: &EvaluationPoint<'_>) -> Judgement {
