@@ -61,6 +61,7 @@ struct GateRun {
 /// available.
 pub fn test_resilience(
     view: &View,
+    state: &InitialState,
     origin: ClusterOrigin,
     parameters: &rules::Parameters,
     seed: u64,
@@ -70,16 +71,15 @@ pub fn test_resilience(
     chapter.errors.extend(simulation::read_errors(view));
     let (version, substitution) = simulation::version_of(view);
     chapter.prose.extend(substitution);
-    let (state, left) = InitialState::of(view, version);
     let count = state.stored().len();
     chapter.prose.push(format!(
         "Loaded {} into a simulated Kubernetes {version} control plane.",
         plural(count, "object")
     ));
-    if simulation::needs_bring_up(&state) {
+    if simulation::needs_bring_up(state) {
         chapter.prose.push("No pod in the input is running, so the workloads were started first.".to_owned());
     }
-    let state = match simulation::start_workloads(state, seed) {
+    let state = match simulation::start_workloads(state.clone(), seed) {
         Ok(state) => state,
         Err(error) => {
             chapter.errors.push(format!("the workloads could not be started: {error}"));
@@ -93,7 +93,7 @@ pub fn test_resilience(
             state.without_controllers().join(", ")
         ));
     }
-    report_left_out(&mut chapter, &left);
+    report_left_out(&mut chapter, state.skipped());
     let stalled_watch = simulation::check_entry(
         "stalled-watch",
         "a stalled pod watch does not multiply the pods of a ReplicaSet",

@@ -2,9 +2,10 @@
 
 use crate::demo::run::DemoCluster;
 use object::{Selector, Value};
-use rehearse::{NODE_DRAIN, Plan, PlanError, Progress, rehearse, skipped_drain, upgrade_headline};
+use rehearse::{NODE_DRAIN, Plan, PlanError, Progress, rehearse_copy, skipped_drain, upgrade_headline};
 use report::{Chapter, Code, Finding, ObjectRef, Standing, Table, plural};
 use rules::Parameters;
+use scenario::InitialState;
 use scenario::simulation::{self, ControllerManagerLookup, STAND_INS, affected_objects};
 use schema::{ClusterVersion, KubernetesVersion};
 use std::collections::BTreeSet;
@@ -16,6 +17,7 @@ const IDS: [&str; 2] = ["rehearse", "way-back"];
 /// Rehearses the next minor version and the rollback on a copy of a cluster.
 pub fn rehearse_next(
     view: &View,
+    copy: &InitialState,
     parameters: &Parameters,
     seed: u64,
     managers: ControllerManagerLookup<'_>,
@@ -25,11 +27,11 @@ pub fn rehearse_next(
         return vec![skipped(PlanError::UnknownVersion.to_string())];
     };
     let Some((from, to)) = runs.supported().and_then(|from| Some((from, from.next()?))) else {
-        return vec![drain_only(view, runs, parameters, seed, progress)];
+        return vec![drain_only(view, copy, runs, parameters, seed, progress)];
     };
     let plan = Plan::new(view, Some(&from.to_string()), &to.to_string());
     let plan = plan.map(|plan| Plan { parameters: parameters.clone(), ..plan });
-    let chapters = plan.and_then(|plan| rehearse(view, &plan, seed..seed + 1, managers, progress));
+    let chapters = plan.and_then(|plan| rehearse_copy(view, copy, &plan, seed..seed + 1, managers, progress));
     let mut chapters = match chapters {
         Ok(chapters) => chapters,
         Err(error) => return vec![failed(&error)],
@@ -77,6 +79,7 @@ fn failed(error: &PlanError) -> Chapter {
 /// version. The newest version has no upgrade.
 fn drain_only(
     view: &View,
+    copy: &InitialState,
     runs: ClusterVersion,
     parameters: &Parameters,
     seed: u64,
@@ -90,7 +93,7 @@ fn drain_only(
     }
     let plan = Plan { parameters: parameters.clone(), ..Plan::of_drains(view, simulated) };
     let to = format!("1.{}", runs.minor + 1);
-    let mut chapter = match rehearse(view, &plan, seed..seed + 1, &|_| None, progress) {
+    let mut chapter = match rehearse_copy(view, copy, &plan, seed..seed + 1, &|_| None, progress) {
         Ok(mut chapters) => chapters.pop().unwrap_or_else(|| Chapter::new(IDS[0], TITLE)),
         Err(error) => return failed(&error),
     };
@@ -175,7 +178,8 @@ pub fn rehearse_demo(
             || behind.len() == 1
             || behind.iter().any(|pod| unhealthy.contains(&rules::workload_of(view, pod)))
     };
-    let mut chapters = rehearse_next(view, &Parameters::default(), seed, managers, progress);
+    let mut chapters =
+        rehearse_next(view, &simulation::import(view), &Parameters::default(), seed, managers, progress);
     for chapter in &mut chapters {
         let (mut planned, mut own) = (0, 0);
         for finding in chapter.all_findings_mut() {

@@ -3,12 +3,13 @@
 use super::{CommandOutput, programs};
 use crate::args::EXIT_CODES;
 use crate::config::{Config, ConfigArgs};
-use crate::console::Console;
+use crate::console::{Console, show_stage};
 use crate::failure::Failure;
 use crate::output::{Format, Output};
 use crate::sources::{SourceArgs, draft};
 use crate::waivers::WaiverArgs;
 use clap::Args;
+use indicatif::ProgressBar;
 use object::Value;
 use report::{Draft, Headline, Source};
 use rules::Parameters;
@@ -175,35 +176,37 @@ fn of_source(args: &TrialArgs, config: &Config, console: &Console) -> Result<Dra
         draft.unread.clear();
         return Ok(draft);
     }
+    crate::memory::warn_if_short(loaded.view.snapshot(), 1, console);
     let bar = console.progress("trial");
-    bar.set_length(if new_manifests.is_empty() { 3 } else { 4 });
-    bar.set_message("running checks");
+    let begin = parts(&bar, "trial", if new_manifests.is_empty() { 3 } else { 4 });
+    begin(1, "running checks");
     draft.chapters.push(trial::validate(
         &loaded.view,
         &config.parameters,
         crate::sources::manifests(&loaded),
     ));
-    bar.inc(1);
-    bar.set_message("simulating failures");
+    begin(2, "simulating failures");
+    let copy = scenario::simulation::import(&loaded.view);
     draft.chapters.push(trial::test_resilience(
         &loaded.view,
+        &copy,
         ClusterOrigin::User,
         &config.parameters,
         seed,
         &programs::built_manager,
     ));
-    bar.inc(1);
-    let progress = |what: &str| bar.set_message(format!("rehearsing the upgrade: {what}"));
+    begin(3, "rehearsing the upgrade");
+    let progress = |stage: &rehearse::Stage<'_>| show_stage(&bar, stage);
     draft.chapters.extend(trial::rehearse_next(
         &loaded.view,
+        &copy,
         &config.parameters,
         seed,
         &programs::built_manager,
         &progress,
     ));
-    bar.inc(1);
     if !new_manifests.is_empty() {
-        bar.set_message("applying the new manifests");
+        begin(4, "applying the new manifests");
         draft.chapters.push(trial::try_manifests(&loaded.view, &new_manifests, &config.parameters, seed));
     }
     trial::merge_repeats(&loaded.view, &mut draft.chapters);
@@ -211,6 +214,17 @@ fn of_source(args: &TrialArgs, config: &Config, console: &Console) -> Result<Dra
     loaded.origins.locate(&mut draft.chapters);
     bar.finish_and_clear();
     Ok(draft)
+}
+
+/// Returns a function that shows which part of the command begins. The parts differ too much for one estimate of the
+/// remaining time, so each has its own count.
+fn parts(bar: &ProgressBar, command: &str, parts: usize) -> impl Fn(usize, &str) {
+    move |part, what| {
+        bar.unset_length();
+        bar.set_position(0);
+        bar.set_message("");
+        bar.set_prefix(format!("{command}, part {part} of {parts}: {what}"));
+    }
 }
 
 /// Reads the manifests of `--with`. An unreadable file is an error, because a partial result would mislead.
@@ -233,15 +247,14 @@ fn new_manifests(paths: &[PathBuf]) -> Result<Vec<Value>, Failure> {
 fn of_demo(command: &str, args: &RunArgs, console: &Console) -> Result<Draft, Failure> {
     sim::quiet_panics();
     let bar = console.progress(command);
-    bar.set_length(4);
-    bar.set_message("simulating the demo cluster");
+    let begin = parts(&bar, command, 4);
+    begin(1, "simulating the demo cluster");
     let without: BTreeSet<String> = args.without.iter().cloned().collect();
     let demo = trial::run_demo(args.seed, &without).map_err(|error| match error {
         DemoError::UnknownFault { .. } => Failure::usage(format!("--without: {error}")),
         _ => Failure::internal(error.to_string()),
     })?;
-    bar.inc(1);
-    bar.set_message("running checks");
+    begin(2, "running checks");
     let mut source = Source::new("simulation", format!("demo cluster, seed {}", args.seed));
     source = source.objects(demo.view.snapshot().len());
     if let Some(version) = demo.view.kubernetes_version() {
@@ -255,17 +268,17 @@ fn of_demo(command: &str, args: &RunArgs, console: &Console) -> Result<Draft, Fa
         .passed(trial::self_test_summary(&demo, &health))
         .failed("Demo self-test failed: this is a bug in Seaworthy");
     draft.chapters.push(health);
-    bar.inc(1);
-    bar.set_message("simulating a stalled watch");
+    begin(3, "simulating a stalled watch");
     draft.chapters.push(trial::test_resilience(
         &demo.view,
+        &scenario::simulation::import(&demo.view),
         ClusterOrigin::Demo,
         &Parameters::default(),
         args.seed,
         &programs::built_manager,
     ));
-    bar.inc(1);
-    let progress = |what: &str| bar.set_message(format!("rehearsing the upgrade: {what}"));
+    begin(4, "rehearsing the upgrade");
+    let progress = |stage: &rehearse::Stage<'_>| show_stage(&bar, stage);
     draft.chapters.extend(trial::rehearse_demo(&demo, args.seed, &programs::built_manager, &progress));
     bar.finish_and_clear();
     draft.next = [

@@ -84,6 +84,7 @@ fn report(seed: u64) -> Report {
     draft.chapters.push(chapter);
     draft.chapters.push(test_resilience(
         &demo.view,
+        &scenario::simulation::import(&demo.view),
         ClusterOrigin::Demo,
         &rules::Parameters::default(),
         seed,

@@ -17,13 +17,15 @@ fn objects(manifests: &str) -> Vec<Value> {
 /// Starts `manifests`, adds `late` to the resulting objects, and returns the resilience chapter.
 fn lose(manifests: &str, late: &str) -> Chapter {
     let view = View::from_objects(objects(manifests), Time::parse("2026-03-02T12:00:00Z").expect("a time"));
-    let state = InitialState::of(&view, KubernetesVersion::V1_36).0;
+    let state = InitialState::of(&view, KubernetesVersion::V1_36);
     let file = ScenarioFile::parse("up.yaml", BRING_UP, &scenario::no_files).expect("a scenario");
     let up = run_on(&state, &file, &Settings::default(), 1, &RecordOptions::default()).expect("a run");
     let now = view.now() + up.result.virtual_time;
     let there = up.state.iter().map(|(_, object)| object.clone()).chain(objects(late));
+    let view = View::from_objects(there, now);
     let chapter = test_resilience(
-        &View::from_objects(there, now),
+        &view,
+        &scenario::simulation::import(&view),
         ClusterOrigin::User,
         &rules::Parameters::default(),
         1,

@@ -24,5 +24,5 @@ pub use lossy::{LossyEviction, lossy_eviction_notice};
 pub use plan::{ClusterPart, Plan, PlanError, PlanStep, SmokeTest};
 pub use scenario::simulation::Release;
 pub use simulated::progress::{Progress, Stage};
-pub use simulated::rehearse;
 pub use simulated::upgrade::{NODE_DRAIN, skipped_drain, upgrade_headline};
+pub use simulated::{rehearse, rehearse_copy};

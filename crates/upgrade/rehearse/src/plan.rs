@@ -19,8 +19,11 @@ const SOAK: Duration = Duration::from_secs(600);
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(300);
 /// The maximum of any duration in a plan.
 const SPAN_MAX: Duration = Duration::from_secs(24 * 3600);
-/// The maximum number of waves of nodes after the canary node.
+/// The number of waves of nodes after the canary node, unless a wave would evict more than [`WAVE_PODS_MAX`] pods.
 const WAVES: usize = 10;
+/// The controller manager replaces about ten pods per second. In a larger wave, a pod with a PDB could wait for its replacement
+/// until the drain times out.
+const WAVE_PODS_MAX: usize = 1_000;
 /// The oldest value of `--emulated-version` (KEP-4330).
 const EMULATED_MIN: KubernetesVersion = KubernetesVersion::V1_31;
 const ZONE: &str = "topology.kubernetes.io/zone";
@@ -566,7 +569,8 @@ fn waves(view: &View) -> Vec<Vec<String>> {
         nodes.iter().enumerate().max_by_key(|(at, node)| (movable(view, node), std::cmp::Reverse(*at)));
     let Some((canary, _)) = most.filter(|_| nodes.len() > 1) else { return Vec::new() };
     let canary = nodes.remove(canary);
-    let size = nodes.len().div_ceil(WAVES);
+    let pods: usize = nodes.iter().map(|node| movable(view, node)).sum();
+    let size = nodes.len().div_ceil(WAVES.max(pods.div_ceil(WAVE_PODS_MAX)));
     let names = |nodes: &[&Value]| nodes.iter().map(|node| node.name().to_owned()).collect::<Vec<String>>();
     [names(&[canary])].into_iter().chain(nodes.chunks(size).map(names)).collect()
 }

@@ -42,6 +42,7 @@ struct Origin {
     stand_ins: Arc<StandIns>,
     /// Objects that are not simulated, such as custom resources. Checks see them unchanged.
     inert: Snapshot,
+    skipped: Vec<SkippedObjects>,
     /// The kinds, namespaces and names of the objects that were assumed to exist.
     assumed: BTreeSet<(String, String, String)>,
     without_controllers: Vec<&'static str>,
@@ -77,16 +78,16 @@ pub struct Unreadable {
 }
 
 impl InitialState {
-    /// Imports a view. Also returns the objects that an API server of this version would reject.
+    /// Imports a view.
     ///
     /// Objects from a cluster are restored as they were stored, and other manifests are created. Dependencies
     /// that the view does not list are assumed to exist, and whatever does not run in the simulator gets a
     /// stand-in.
-    pub fn of(view: &View, version: KubernetesVersion) -> (Self, Vec<SkippedObjects>) {
+    pub fn of(view: &View, version: KubernetesVersion) -> Self {
         let mut importer = ObjectImporter::new(version, view.now());
         let given: Vec<Value> = view.snapshot().iter().map(|(_, object)| object.clone()).collect();
         let mut assumed = assumed::references(view, &given, &given);
-        let (mut objects, inert, left) = take_all(&mut importer, assumed.iter().chain(&given));
+        let (mut objects, inert, skipped) = take_all(&mut importer, assumed.iter().chain(&given));
         let surroundings = [assumed::namespaces(&objects), assumed::nodes(&objects, version)].concat();
         objects.extend(take_all(&mut importer, surroundings.iter()).0);
         assumed.extend(surroundings);
@@ -97,19 +98,10 @@ impl InitialState {
         let assumed = assumed.iter().map(identity).collect();
         let inert = in_view(view, inert);
         let stored = with_objects(Snapshot::empty(), version, &objects);
-        let origin = Arc::new(Origin { input: view.clone(), stand_ins, inert, assumed, without_controllers });
-        (
-            Self {
-                stored,
-                accepted: BTreeMap::new(),
-                now: view.now(),
-                version,
-                apiservers: vec![version],
-                components: version,
-                origin,
-            },
-            left,
-        )
+        let origin =
+            Arc::new(Origin { input: view.clone(), stand_ins, inert, skipped, assumed, without_controllers });
+        let (now, apiservers, accepted) = (view.now(), vec![version], BTreeMap::new());
+        Self { stored, accepted, now, version, apiservers, components: version, origin }
     }
 
     /// Adds what new objects may rely on: the built-in roles, and any referenced objects that the input does
@@ -279,6 +271,11 @@ impl InitialState {
     /// Returns the kind and the name of every object that was assumed to exist.
     pub fn assumed(&self) -> impl Iterator<Item = (&str, &str)> {
         self.origin.assumed.iter().map(|(kind, _, name)| (kind.as_str(), name.as_str()))
+    }
+
+    /// Returns the objects of the input that are not simulated, with the reasons.
+    pub fn skipped(&self) -> &[SkippedObjects] {
+        &self.origin.skipped
     }
 
     pub fn stand_ins(&self) -> &Arc<StandIns> {
@@ -485,8 +482,8 @@ mod tests {
         let status =
             |name: &str| value!({"apiVersion": "v1", "kind": "ComponentStatus", "metadata": {"name": name}});
         let view = View::from_objects([status("etcd-0"), status("scheduler")], Time::from_unix_seconds(0));
-        let (_, left) = InitialState::of(&view, KubernetesVersion::V1_36);
-        let told: Vec<(&str, usize)> = left.iter().map(|left| (&*left.what, left.count)).collect();
+        let state = InitialState::of(&view, KubernetesVersion::V1_36);
+        let told: Vec<(&str, usize)> = state.skipped().iter().map(|left| (&*left.what, left.count)).collect();
         assert_eq!(told, [("ComponentStatus (v1)", 2)]);
     }
 
@@ -497,8 +494,8 @@ mod tests {
         // Resources are sorted by name, so the ConfigMap comes before its namespace.
         let objects = [object("ConfigMap", "shop", "a"), object("ConfigMap", "bank", "b"), given];
         let view = View::from_objects(objects, Time::from_unix_seconds(0));
-        let (initial_state, left) = InitialState::of(&view, KubernetesVersion::V1_36);
-        assert!(left.is_empty(), "{left:?}");
+        let initial_state = InitialState::of(&view, KubernetesVersion::V1_36);
+        assert_eq!(initial_state.skipped(), []);
         let namespaces = initial_state.objects().filter(|object| object.kind() == "Namespace");
         let told: Vec<_> = namespaces.map(|object| (object.name(), object.label("team"))).collect();
         assert_eq!(told, [("bank", None), ("shop", Some("web"))]);

@@ -1,5 +1,6 @@
 //! A single run: builds the cluster for a scenario and a seed, executes it, and evaluates the result.
 
+mod backlog;
 mod check;
 mod config;
 mod external;
@@ -24,6 +25,7 @@ use crate::history::History;
 use crate::initial_state::InitialState;
 use crate::key::Key;
 use crate::plan;
+use backlog::Backlog;
 pub use check::check;
 use check::check_names;
 use config::{cluster_config, set_behaviours, start_at, start_load};
@@ -58,7 +60,8 @@ pub struct RecordOptions {
     pub trace_entries_max: usize,
     /// Record Service outages.
     pub silences: bool,
-    /// End the run this long after its last step, if that is before its scheduled end.
+    /// End the run this long after its last step, if that is before its scheduled end. Time in which the controllers
+    /// work through a backlog does not count.
     pub after_steps: Option<Duration>,
     /// Record the history and the tally.
     pub history: bool,
@@ -345,13 +348,7 @@ impl PreparedRun {
         }
         self.monitor.borrow_mut().faults_stopped(faults_stop);
         if let Some(rest) = self.after_steps {
-            while self.cluster.sim.now().elapsed() < run_length && !self.has_rested(rest) {
-                let until = self.cluster.sim.now().elapsed() + STRIDE;
-                if let Some(broken_off) = self.advance(until.min(run_length)) {
-                    return Some(broken_off);
-                }
-            }
-            return None;
+            return self.play_until_rested(rest, run_length);
         }
         loop {
             let next = self.monitor.borrow().next_deadline().filter(|at| *at <= run_length);
@@ -364,10 +361,22 @@ impl PreparedRun {
         }
     }
 
-    /// Returns whether all steps finished at least `rest` ago.
-    fn has_rested(&self, rest: Duration) -> bool {
-        let now = self.cluster.sim.now().elapsed();
-        self.log.borrow().iter().all(|step| step.over_at.is_some_and(|at| at + rest <= now))
+    /// Runs until the steps and the controllers' backlog have been over for `rest`. The backlog also postpones the `end`.
+    fn play_until_rested(&mut self, rest: Duration, end: Duration) -> Option<String> {
+        let mut now = self.cluster.sim.now().elapsed();
+        let mut backlog = Backlog::begin(&self.cluster.world, now);
+        loop {
+            let is_past = |at: Duration| at + rest <= now;
+            let has_rested = self.log.borrow().iter().all(|step| step.over_at.is_some_and(is_past));
+            if now >= end + backlog.extension || has_rested && is_past(backlog.busy_until) {
+                return None;
+            }
+            now = (now + STRIDE).min(end + backlog.extension);
+            if let Some(broken_off) = self.advance(now) {
+                return Some(broken_off);
+            }
+            backlog.sample(&self.cluster.world, now);
+        }
     }
 
     /// Runs until a time. Returns the reason if the run was aborted.

@@ -79,9 +79,14 @@ pub fn version_of(view: &View) -> (KubernetesVersion, Option<String>) {
     (simulated, note)
 }
 
+/// Returns a copy of a cluster as it is.
+pub fn import(view: &View) -> InitialState {
+    InitialState::of(view, version_of(view).0)
+}
+
 /// Returns a copy of a cluster with its workloads running.
 pub fn initial_state(view: &View, seed: u64) -> Result<InitialState, SimulationError> {
-    start_workloads(InitialState::of(view, version_of(view).0).0, seed)
+    start_workloads(import(view), seed)
 }
 
 /// Returns whether there are workloads and no pod is on a node: manifests, or an export of a few kinds.
@@ -93,7 +98,12 @@ pub fn needs_bring_up(state: &InitialState) -> bool {
 
 /// Lets the controllers create the pods of a copy that has none.
 pub fn start_workloads(state: InitialState, seed: u64) -> Result<InitialState, SimulationError> {
-    if needs_bring_up(&state) { run_idle(&state, BRING_UP, seed) } else { Ok(state) }
+    if !needs_bring_up(&state) {
+        return Ok(state);
+    }
+    let scenario = ScenarioBuilder::new("bring-up", "The workloads start").run_length(BRING_UP);
+    let record = RecordOptions { after_steps: Some(BRING_UP), ..RecordOptions::default() };
+    Ok(state.after(&run_scenario(&state, scenario, &Settings::default(), seed, &record)?))
 }
 
 /// Runs a scenario on a copy.
@@ -122,6 +132,11 @@ pub fn findings(view: &View, parameters: &Parameters) -> Vec<Finding> {
 
 /// Returns the failures that a change caused: those about objects that fail in none of the `unchanged` views.
 pub fn new_failures(unchanged: &[&View], changed: &View, parameters: &Parameters) -> Vec<Finding> {
+    let mut found = findings(changed, parameters);
+    found.retain(|finding| finding.outcome == Outcome::Fail);
+    if found.is_empty() {
+        return found;
+    }
     let (mut identities, mut failing) = (BTreeSet::new(), BTreeSet::new());
     for view in unchanged {
         for finding in findings(view, parameters) {
@@ -131,11 +146,8 @@ pub fn new_failures(unchanged: &[&View], changed: &View, parameters: &Parameters
             identities.insert(finding.identity);
         }
     }
-    let mut found = findings(changed, parameters);
     found.retain(|finding| {
-        finding.outcome == Outcome::Fail
-            && !identities.contains(&finding.identity)
-            && affected_objects(changed, finding).is_disjoint(&failing)
+        !identities.contains(&finding.identity) && affected_objects(changed, finding).is_disjoint(&failing)
     });
     found
 }

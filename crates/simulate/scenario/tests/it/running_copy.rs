@@ -64,3 +64,17 @@ fn a_kubelet_keeps_its_new_version_in_later_scenarios() {
     scale(&mut copy, &[3]);
     assert!(node(&copy)["status"]["nodeInfo"]["kubeletVersion"].str().starts_with("v1.37."));
 }
+
+#[test]
+fn a_scenario_lasts_until_the_controllers_have_worked_through_their_backlog() {
+    let mut copy = copy();
+    let scale_to = |copy: &mut RunningCopy, replicas: i64| {
+        let step = value!({"scale": {"kind": "Deployment", "name": "web", "replicas": replicas}});
+        let scenario = ScenarioBuilder::new("scale", "").run_length(Duration::from_secs(10));
+        copy.run(scenario.plan(&value!([step]), &value!([])), Some(Duration::from_secs(5))).unwrap();
+        copy.state().stored().count("pods")
+    };
+    // The ReplicaSet controller creates 20 pods per second. The first scenario begins with one desired pod, which allows no delay.
+    assert!(scale_to(&mut copy, 700) < 300);
+    assert_eq!(scale_to(&mut copy, 700), 700);
+}

@@ -15,8 +15,8 @@ use crate::{ClusterPart, Plan, PlanError, Progress, Release, format};
 use progress::ProgressCounter;
 use report::{Chapter, Evidence};
 use runner::{ClusterCopy, Runner};
-use scenario::simulation::{self, initial_state};
 use scenario::simulation::{ControllerManagerLookup, RealControllerManager};
+use scenario::{InitialState, simulation};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use upgrade::Rehearsal;
@@ -31,7 +31,19 @@ pub fn rehearse(
     managers: ControllerManagerLookup<'_>,
     progress: Progress<'_>,
 ) -> Result<Vec<Chapter>, PlanError> {
-    let copy = match initial_state(view, seeds.start) {
+    rehearse_copy(view, &simulation::import(view), plan, seeds, managers, progress)
+}
+
+/// Like [`rehearse()`], for a cluster that is already imported.
+pub fn rehearse_copy(
+    view: &View,
+    imported: &InitialState,
+    plan: &Plan,
+    seeds: Range<u64>,
+    managers: ControllerManagerLookup<'_>,
+    progress: Progress<'_>,
+) -> Result<Vec<Chapter>, PlanError> {
+    let copy = match simulation::start_workloads(imported.clone(), seeds.start) {
         Ok(copy) => copy,
         Err(why) => {
             let mut chapter = Chapter::new("rehearse", "Upgrade");
