@@ -1,6 +1,7 @@
 //! The terminal: colours, width, progress.
 
 use crate::args::Cli;
+use crate::output::{print_stderr, print_stderr_with_label};
 use clap::ValueEnum;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressState, ProgressStyle};
 use std::ffi::OsString;
@@ -12,6 +13,9 @@ const WIDTH_ELSEWHERE: usize = 100;
 
 /// The interval of progress lines when stderr is not a terminal.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(15);
+
+/// The time before which the remaining time is not estimated.
+const ESTIMATE_AFTER: Duration = Duration::from_secs(3);
 
 /// Lines longer than this are hard to read, however wide the terminal.
 const WIDTH_MAX: usize = 120;
@@ -92,7 +96,16 @@ impl Console {
         if columns == 0 { WIDTH_ELSEWHERE } else { usize::from(columns).min(WIDTH_MAX) }
     }
 
-    /// Starts a progress display on stderr: a bar on a terminal, and periodic lines otherwise.
+    /// Prints a warning and what to do about it on stderr.
+    pub(crate) fn warn(&self, message: &str, hint: &str) {
+        if !self.quiet {
+            print_stderr_with_label(&label("1;33", "warning:", self.colours_errors()), message);
+            print_stderr_with_label(&label("1;36", "help:", self.colours_errors()), hint);
+        }
+    }
+
+    /// Starts a progress display on stderr: a bar on a terminal, and periodic lines otherwise. If the bar has a length,
+    /// the display includes the remaining time, so the counted parts should take similar times.
     pub(crate) fn progress(&self, what: &str) -> ProgressBar {
         if !self.shows_progress {
             let bar = ProgressBar::hidden();
@@ -103,12 +116,16 @@ impl Console {
             return bar;
         }
         let bar = ProgressBar::with_draw_target(None, ProgressDrawTarget::stderr());
-        let style = ProgressStyle::with_template("{spinner} {prefix}{count} {wide_msg}");
+        let style = ProgressStyle::with_template("{spinner} {prefix}{count} {wide_msg}{remaining}");
+        // Writing to a string cannot fail.
         let write_count = |state: &ProgressState, out: &mut dyn std::fmt::Write| {
-            // Writing to a string cannot fail.
             let _ = out.write_str(&count(state.pos(), state.len()));
         };
-        bar.set_style(style.unwrap_or_else(|_| ProgressStyle::default_bar()).with_key("count", write_count));
+        let write_remaining = |state: &ProgressState, out: &mut dyn std::fmt::Write| {
+            let _ = out.write_str(&remaining(state.pos(), state.len(), state.elapsed()));
+        };
+        let style = style.unwrap_or_else(|_| ProgressStyle::default_bar());
+        bar.set_style(style.with_key("count", write_count).with_key("remaining", write_remaining));
         bar.set_prefix(what.to_owned());
         bar.enable_steady_tick(Duration::from_millis(120));
         bar
@@ -122,15 +139,51 @@ fn print_progress(bar: &ProgressBar) {
         loop {
             std::thread::sleep(PROGRESS_INTERVAL);
             let Some(bar) = bar.upgrade().filter(|bar| !bar.is_finished()) else { return };
-            let count = count(bar.position(), bar.length());
-            crate::output::print_stderr(&format!("{}{count} {}", bar.prefix(), bar.message()));
+            print_stderr(&progress_line(&bar));
         }
     });
+}
+
+fn progress_line(bar: &ProgressBar) -> String {
+    let (done, total) = (bar.position(), bar.length());
+    let line = format!("{}{} {}", bar.prefix(), count(done, total), bar.message());
+    format!("{}{}", line.trim_end(), remaining(done, total, bar.elapsed()))
+}
+
+/// Shows a stage of a rehearsal on a bar that has no length before the first stage.
+pub(crate) fn show_stage(bar: &ProgressBar, stage: &rehearse::Stage<'_>) {
+    if bar.length().is_none() {
+        // Earlier work, such as building the real controllers, says nothing about the remaining time.
+        bar.reset_elapsed();
+    }
+    bar.set_length(stage.total as u64);
+    // Stages that run in parallel may report out of order.
+    bar.set_position(bar.position().max(stage.done as u64));
+    bar.set_message(stage.name.to_owned());
+}
+
+/// Formats the prefix of a message on stderr, such as `error:`. The style is an ANSI code.
+pub(crate) fn label(style: &str, text: &str, is_coloured: bool) -> String {
+    if is_coloured { format!("\x1b[{style}m{text}\x1b[0m ") } else { format!("{text} ") }
 }
 
 /// Formats ` 3/10`, or nothing while the total is unknown.
 fn count(done: u64, total: Option<u64>) -> String {
     total.filter(|total| *total > 0).map_or(String::new(), |total| format!(" {done}/{total}"))
+}
+
+/// Formats ` (about 3 min left)` from the average pace so far, or nothing while that is unknown.
+fn remaining(done: u64, total: Option<u64>, elapsed: Duration) -> String {
+    let left = total.unwrap_or_default().saturating_sub(done);
+    if done == 0 || left == 0 || elapsed < ESTIMATE_AFTER {
+        return String::new();
+    }
+    let seconds = (elapsed.as_millis().saturating_mul(left.into()) / u128::from(done)).div_ceil(1_000);
+    match seconds {
+        ..90 => format!(" (about {seconds} s left)"),
+        90..5_400 => format!(" (about {} min left)", (seconds + 30) / 60),
+        _ => format!(" (about {} h left)", (seconds + 1_800) / 3_600),
+    }
 }
 
 fn is_dumb() -> bool {
@@ -139,10 +192,35 @@ fn is_dumb() -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::count;
+    use super::*;
 
     #[test]
     fn progress_shows_a_count_only_if_the_total_is_known() {
         assert_eq!([count(3, Some(10)), count(0, Some(0)), count(0, None)], [" 3/10", "", ""]);
+    }
+
+    #[test]
+    fn the_remaining_time_follows_the_pace_so_far() {
+        let after = |seconds, done, total| remaining(done, total, Duration::from_secs(seconds));
+        assert_eq!(after(10, 5, Some(20)), " (about 30 s left)");
+        assert_eq!(after(60, 10, Some(40)), " (about 3 min left)");
+        assert_eq!(after(600, 1, Some(13)), " (about 2 h left)");
+        for unknown in
+            [after(60, 0, Some(9)), after(60, 9, Some(9)), after(60, 3, None), after(1, 3, Some(9))]
+        {
+            assert_eq!(unknown, "");
+        }
+    }
+
+    #[test]
+    fn the_log_line_of_a_rehearsal_has_its_count_and_its_own_pace() {
+        let bar = ProgressBar::hidden().with_prefix("rehearse").with_elapsed(Duration::from_secs(600));
+        let show = |name, done| show_stage(&bar, &rehearse::Stage { name, done, total: 40 });
+        show("API servers to 1.37", 0);
+        assert!(bar.elapsed() < Duration::from_secs(600), "building the controllers does not count");
+        show("node a", 10);
+        show("node b", 9);
+        bar.set_elapsed(Duration::from_secs(600));
+        assert_eq!(progress_line(&bar), "rehearse 10/40 node b (about 30 min left)");
     }
 }

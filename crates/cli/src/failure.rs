@@ -1,5 +1,6 @@
 //! Errors that end a command. Each becomes a problem kind, a message and hints.
 
+use crate::console::label;
 use crate::output::print_stderr_with_label;
 use host::tls::HandshakeError;
 use kubeclient::{ConnectError, OpenError};
@@ -46,12 +47,9 @@ impl Failure {
 
     /// Prints the message and the hints on stderr.
     pub(crate) fn print(&self, is_coloured: bool) {
-        let label = |style: &str, text: &str| {
-            if is_coloured { format!("\x1b[{style}m{text}\x1b[0m ") } else { format!("{text} ") }
-        };
-        print_stderr_with_label(&label("1;31", "error:"), &self.message);
+        print_stderr_with_label(&label("1;31", "error:", is_coloured), &self.message);
         for hint in &self.hints {
-            print_stderr_with_label(&label("1;36", "help:"), hint);
+            print_stderr_with_label(&label("1;36", "help:", is_coloured), hint);
         }
     }
 

@@ -5,7 +5,7 @@ use super::programs::{self, Controllers};
 use super::simulate::seeds;
 use crate::args::EXIT_CODES;
 use crate::config::{Config, ConfigArgs};
-use crate::console::Console;
+use crate::console::{Console, show_stage};
 use crate::failure::Failure;
 use crate::files;
 use crate::notify::NotifyArgs;
@@ -206,8 +206,14 @@ pub(super) fn run(args: &RehearseArgs, console: &Console) -> Result<CommandOutpu
         Controllers::Real => programs::manager(release, console, &mut notes.borrow_mut()),
         Controllers::Model => None,
     };
+    let cores = std::thread::available_parallelism().map_or(1, |cores| cores.get() as u64);
+    crate::memory::warn_if_short(
+        loaded.view.snapshot(),
+        cores.min(args.seeds.end - args.seeds.start),
+        console,
+    );
     let bar = console.progress("rehearse");
-    let progress = |what: &str| bar.set_message(what.to_owned());
+    let progress = |stage: &rehearse::Stage<'_>| show_stage(&bar, stage);
     let chapters = rehearse::rehearse(&loaded.view, &plan, args.seeds.clone(), &managers, &progress);
     bar.finish_and_clear();
     draft.chapters = chapters.map_err(refuse)?;

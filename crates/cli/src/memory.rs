@@ -1,0 +1,172 @@
+//! Warns before a simulation that will probably not fit in memory.
+
+use crate::console::Console;
+use object::{ObjectExt, Value};
+use std::path::Path;
+use store::Snapshot;
+
+/// The memory that a rehearsal needs in addition to its input. The four numbers are fitted to the clusters of
+/// `cargo xtask bench-scale`, on two cores.
+const BYTES_FIXED: u64 = 50_000_000;
+const BYTES_PER_POD_OR_NODE: u64 = 24_000;
+const BYTES_PER_OTHER_OBJECT: u64 = 2_000;
+const BYTES_PER_VALUE: u64 = 20;
+
+/// The files of cgroup v2 and of cgroup v1.
+const CGROUPS: [CgroupFiles; 2] = [
+    CgroupFiles { controller: "", limit: "memory.max", used: "memory.current", cache: "inactive_file" },
+    CgroupFiles {
+        controller: "memory",
+        limit: "memory.limit_in_bytes",
+        used: "memory.usage_in_bytes",
+        cache: "total_inactive_file",
+    },
+];
+
+struct CgroupFiles {
+    /// The name in `/proc/self/cgroup`, which is also the directory in `/sys/fs/cgroup`.
+    controller: &'static str,
+    limit: &'static str,
+    used: &'static str,
+    /// The key in `memory.stat` of the page cache that the kernel frees before it kills a process.
+    cache: &'static str,
+}
+
+/// Prints a warning if `parallel` rehearsals of these objects probably need more memory than is available.
+pub(crate) fn warn_if_short(objects: &Snapshot, parallel: u64, console: &Console) {
+    if let Some(message) = shortage(Path::new("/"), objects, parallel) {
+        let seeds = if parallel > 1 { "pass fewer --seeds, " } else { "" };
+        console.warn(
+            &message,
+            &format!(
+                "use a machine or container with more memory, {seeds}or simulate one namespace with -n NAME; \
+                 `seaworthy check` simulates nothing and needs no further memory"
+            ),
+        );
+    }
+}
+
+/// Describes the shortage. A system without `/proc` has none.
+fn shortage(root: &Path, objects: &Snapshot, parallel: u64) -> Option<String> {
+    let (available, place) = available(root)?;
+    let one = BYTES_FIXED + objects.iter().map(|(_, object)| bytes(object)).sum::<u64>();
+    let needed = one.saturating_mul(parallel);
+    (needed > available).then(|| {
+        format!(
+            "the simulation of {} objects will probably run out of memory: it needs about {} MiB, and {} MiB are \
+             available {place}",
+            objects.len(),
+            needed >> 20,
+            available >> 20
+        )
+    })
+}
+
+fn bytes(object: &Value) -> u64 {
+    let is_running = matches!(object.kind(), "Pod" | "Node");
+    BYTES_PER_VALUE * values(object) + if is_running { BYTES_PER_POD_OR_NODE } else { BYTES_PER_OTHER_OBJECT }
+}
+
+fn values(value: &Value) -> u64 {
+    1 + value.items().iter().chain(value.entries().map(|(_, field)| field)).map(values).sum::<u64>()
+}
+
+/// Returns the bytes that this process can still use, and what limits them.
+fn available(root: &Path) -> Option<(u64, &'static str)> {
+    let machine = number(&root.join("proc/meminfo"), "MemAvailable:");
+    let machine = machine.map(|kib| (kib.saturating_mul(1024), "on this machine"));
+    let memberships = std::fs::read_to_string(root.join("proc/self/cgroup")).unwrap_or_default();
+    let cgroups = CGROUPS.iter().filter_map(|files| files.available(root, &memberships));
+    cgroups.map(|bytes| (bytes, "within the memory limit of this container (cgroup)")).chain(machine).min()
+}
+
+impl CgroupFiles {
+    /// Returns the least room in the process's cgroup and its ancestors. A container may see only the topmost one.
+    fn available(&self, root: &Path, memberships: &str) -> Option<u64> {
+        let own = memberships.lines().find_map(|line| {
+            let (controllers, path) = line.split_once(':')?.1.split_once(":/")?;
+            controllers.split(',').any(|name| name == self.controller).then_some(path)
+        })?;
+        let room = |cgroup: &Path| {
+            let directory = root.join("sys/fs/cgroup").join(self.controller).join(cgroup);
+            let limit = number(&directory.join(self.limit), "")?;
+            let used = number(&directory.join(self.used), "").unwrap_or_default();
+            let cache = number(&directory.join("memory.stat"), self.cache).unwrap_or_default();
+            Some(limit.saturating_sub(used.saturating_sub(cache)))
+        };
+        Path::new(own).ancestors().filter_map(room).min()
+    }
+}
+
+/// Reads the number after `key` at the start of a line.
+fn number(file: &Path, key: &str) -> Option<u64> {
+    let text = std::fs::read_to_string(file).ok()?;
+    text.lines().find_map(|line| line.strip_prefix(key))?.split_whitespace().next()?.parse().ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use object::{Time, value};
+    use testkit::TestDir;
+    use view::View;
+
+    const PLENTY: (&str, &str) = ("proc/meminfo", "MemTotal: 9000000 kB\nMemAvailable:   8000000 kB\n");
+
+    /// Returns the warning for 1,000 pods with so many values each, on a system with these files.
+    fn check(files: &[(&str, &str)], values: usize, parallel: u64) -> Option<String> {
+        let root = TestDir::new();
+        for (name, content) in files {
+            root.write(name, content);
+        }
+        let items: Value = std::iter::repeat_n(Value::from("x"), values).collect();
+        let objects = (0..1_000).map(|number| {
+            let metadata = value!({"name": format!("pod-{number}"), "namespace": "shop"});
+            value!({"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "items": &items})
+        });
+        let view = View::from_objects(objects.collect::<Vec<_>>(), Time::from_nanos(0));
+        shortage(root.path(), view.snapshot(), parallel)
+    }
+
+    #[test]
+    fn there_is_no_warning_if_memory_is_sufficient_or_unknown() {
+        assert_eq!(check(&[], 0, 1), None);
+        let unlimited = [PLENTY, ("proc/self/cgroup", "0::/\n"), ("sys/fs/cgroup/memory.max", "max\n")];
+        assert_eq!(check(&unlimited, 0, 1), None);
+    }
+
+    #[test]
+    fn large_objects_and_parallel_seeds_need_more_memory() {
+        let small = [("proc/meminfo", "MemAvailable: 102400 kB\n")];
+        assert_eq!(check(&small, 0, 1), None);
+        for warning in [check(&small, 5_000, 1), check(&small, 0, 64)] {
+            let warning = warning.expect("it does not fit");
+            assert!(warning.starts_with("the simulation of 1000 objects"), "{warning}");
+            assert!(warning.ends_with("100 MiB are available on this machine"), "{warning}");
+        }
+    }
+
+    #[test]
+    fn the_limit_of_a_cgroup_or_its_parent_counts_without_the_page_cache() {
+        let v2 = [
+            PLENTY,
+            ("proc/self/cgroup", "0::/pod/container\n"),
+            ("sys/fs/cgroup/pod/container/memory.max", "max\n"),
+            ("sys/fs/cgroup/pod/memory.max", "104857600\n"),
+            ("sys/fs/cgroup/pod/memory.current", "103809024\n"),
+            ("sys/fs/cgroup/pod/memory.stat", "anon 1\ninactive_file 1048576\n"),
+        ];
+        // Docker shows the host's path, but mounts the container's cgroup at the top.
+        let v1 = [
+            PLENTY,
+            ("proc/self/cgroup", "5:cpu,cpuacct:/other\n4:memory:/docker/1f\n0::/\n"),
+            ("sys/fs/cgroup/memory/memory.limit_in_bytes", "104857600\n"),
+            ("sys/fs/cgroup/memory/memory.usage_in_bytes", "103809024\n"),
+            ("sys/fs/cgroup/memory/memory.stat", "inactive_file 0\ntotal_inactive_file 1048576\n"),
+        ];
+        for files in [&v2[..], &v1[..]] {
+            let warning = check(files, 0, 1).expect("it does not fit");
+            assert!(warning.contains(" 2 MiB are available within the memory limit"), "{warning}");
+        }
+    }
+}
