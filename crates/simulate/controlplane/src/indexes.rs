@@ -31,21 +31,21 @@ impl StoreIndex for Labelled {
 }
 
 impl Labelled {
-    fn select(&self, namespace: &str, selector: &Selector) -> Vec<Value> {
+    fn select(&self, namespace: &str, selector: &Selector) -> Vec<&Value> {
         let mut groups = Vec::new();
         self.0.each(Some(namespace), selector, |_, group| groups.push(group));
         if let [group] = groups[..] {
-            return group.values().cloned().collect();
+            return group.values().collect();
         }
         let mut found: Vec<_> = groups.into_iter().flatten().collect();
         found.sort_by_key(|(name, _)| *name);
-        found.into_iter().map(|(_, object)| object.clone()).collect()
+        found.into_iter().map(|(_, object)| object).collect()
     }
 }
 
 /// The objects without a controller.
 #[derive(Default)]
-struct Orphans(Labelled);
+pub(crate) struct Orphans(Labelled);
 
 impl StoreIndex for Orphans {
     fn update(&mut self, old: Option<&Value>, new: Option<&Value>) {
@@ -150,12 +150,22 @@ pub(crate) fn controller_uid(object: &Value) -> &str {
 impl Lister {
     /// Returns the objects of a namespace whose labels match, ordered by name.
     pub(crate) fn matching(&self, namespace: &str, selector: &Selector) -> Vec<Value> {
-        self.index::<Labelled>().borrow().select(namespace, selector)
+        self.read_matching(namespace, selector, |objects| objects.iter().copied().cloned().collect())
+    }
+
+    /// Like [`Self::matching`], but lends the objects, which saves touching each of them.
+    pub(crate) fn read_matching<T>(
+        &self,
+        namespace: &str,
+        selector: &Selector,
+        read: impl FnOnce(&[&Value]) -> T,
+    ) -> T {
+        read(&self.index::<Labelled>().borrow().select(namespace, selector))
     }
 
     /// Returns the matching objects of a namespace that have no controller, ordered by name.
     pub(crate) fn orphans(&self, namespace: &str, selector: &Selector) -> Vec<Value> {
-        self.index::<Orphans>().borrow().0.select(namespace, selector)
+        self.index::<Orphans>().borrow().0.select(namespace, selector).into_iter().cloned().collect()
     }
 
     /// Returns the objects that an owner controls, and then the orphans that it may adopt.

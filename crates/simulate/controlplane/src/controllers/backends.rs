@@ -6,6 +6,10 @@ use crate::indexes::text;
 use crate::machinery::{is_pod_ready, is_pod_terminal};
 use object::{ObjectExt, Text, Time, Value, value};
 use std::cell::LazyCell;
+use std::time::Duration;
+
+/// With fast paths, how long changes that do not affect traffic are collected (`--endpoint-updates-batch-period`).
+pub(super) const BATCH_PERIOD: Duration = Duration::from_secs(5);
 
 /// A pod that has an IP address and has not finished.
 pub(super) struct Backend {
@@ -37,7 +41,7 @@ impl Backends {
     pub(super) fn refresh<'a>(
         &mut self,
         (service, epoch): (&Value, u64),
-        pods: Vec<Value>,
+        pods: &[&Value],
         held: impl Iterator<Item = &'a Value>,
         entry: impl Fn(&Value, &Value) -> Value,
     ) -> Option<Time> {

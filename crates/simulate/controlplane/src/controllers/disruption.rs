@@ -131,13 +131,14 @@ impl DisruptionController {
             let mut all = self.selected.borrow_mut();
             let pods = all.entry(ObjectKey::of(budget)).or_default();
             let mut owner = Value::Null;
-            pods.refresh(self.pods.matching(budget.namespace(), &selector), false, |pod, _| {
+            let summarize = |pod: &Value, _| {
                 // Siblings share the value, which makes them cheap to compare.
                 if owner != *controller(pod) {
                     owner = controller(pod).clone();
                 }
                 PodSummary { owner: owner.clone(), is_healthy: !pod.is_deleting() && is_pod_ready(pod) }
-            });
+            };
+            self.pods.read_matching(budget.namespace(), &selector, |now| pods.refresh(now, false, summarize));
             let pods = pods.entries();
             let (disrupted, recheck) = still_disrupted(budget, pods, self.context.now());
             let evicted = disrupted.entries().filter_map(|(name, _)| find(pods, name.as_str()));

@@ -1,7 +1,7 @@
 //! The endpoints controller, which keeps one legacy Endpoints object per Service (`pkg/controller/endpoint`).
 
 use super::ControllerContext;
-use super::backends::{Backend, Backends, endpoint_changed, has_texts, refers_to};
+use super::backends::{BATCH_PERIOD, Backend, Backends, endpoint_changed, has_texts, refers_to};
 use super::start::ControllerRunner;
 use crate::constants::{ENDPOINTS_MAX, WORKERS};
 use crate::hashed::Map;
@@ -16,10 +16,6 @@ const MANAGED_BY: &str = "endpoints.kubernetes.io/managed-by";
 const HEADLESS: &str = "service.kubernetes.io/headless";
 const TRIGGER: &str = "endpoints.kubernetes.io/last-change-trigger-time";
 const OVER_CAPACITY: &str = "endpoints.kubernetes.io/over-capacity";
-/// With fast paths, how long changes of pods are collected (`--endpoint-updates-batch-period`). Traffic follows the
-/// EndpointSlices, which do not wait.
-const BATCH_PERIOD: Duration = Duration::from_secs(5);
-
 struct EndpointsController {
     context: ControllerContext,
     client: Rc<Client>,
@@ -75,6 +71,7 @@ impl EndpointsController {
                 return;
             }
         }
+        // Traffic follows the EndpointSlices.
         let wait = if self.context.has_fast_paths() { BATCH_PERIOD } else { Duration::ZERO };
         for pod in [old].into_iter().chain(is_relabelled.then_some(new)) {
             self.services.keys_selecting(pod).into_iter().for_each(|key| self.queue.add_after(key, wait));
@@ -97,10 +94,11 @@ impl EndpointsController {
         if service["spec"]["type"] == "ExternalName" || selector.is_empty() {
             return Ok(());
         }
-        let pods = self.pods.matching(&key.namespace, &Selector::from_map(selector));
         let held = self.endpoints.get_key(&key);
         let (subsets, is_cut, trigger) =
-            subsets(self.backends.borrow_mut().entry(key).or_default(), &service, pods, held.as_ref());
+            self.pods.read_matching(service.namespace(), &Selector::from_map(selector), |pods| {
+                subsets(self.backends.borrow_mut().entry(key).or_default(), &service, pods, held.as_ref())
+            });
         let (subsets, labels) = (Value::from((!subsets.is_empty()).then_some(subsets)), labels(&service));
         if held.as_ref().is_some_and(|held| held["subsets"] == subsets && *held.labels() == labels) {
             return Ok(());
@@ -146,7 +144,7 @@ fn annotate(endpoints: &mut Value, trigger: Option<Time>, is_cut: bool) {
 fn subsets(
     backends: &mut Backends,
     service: &Value,
-    pods: Vec<Value>,
+    pods: &[&Value],
     held: Option<&Value>,
 ) -> (Vec<Value>, bool, Option<Time>) {
     const LISTS: [(&str, bool); 2] = [("addresses", true), ("notReadyAddresses", false)];
@@ -227,7 +225,7 @@ mod tests {
             "spec": {"clusterIP": "10.0.0.1", "ports": [{"port": 80, "targetPort": "web"}, {"port": 9090}]},
         });
         let pods = [pod("a", "1", "True", 80), pod("b", "2", "False", 80), pod("c", "3", "True", 8080)];
-        let (subsets, is_cut, _) = subsets(&mut Backends::default(), &service, pods.into(), None);
+        let (subsets, is_cut, _) = subsets(&mut Backends::default(), &service, &pods.each_ref(), None);
         let ips = |subset: &Value, list: &str| {
             subset[list]
                 .items()

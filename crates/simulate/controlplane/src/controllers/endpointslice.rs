@@ -4,7 +4,7 @@ mod reconcile;
 mod tracker;
 
 use super::ControllerContext;
-use super::backends::{Backends, endpoint_changed};
+use super::backends::{BATCH_PERIOD, Backends, endpoint_changed};
 use super::start::ControllerRunner;
 use crate::constants::{
     ENDPOINTSLICE_BACKOFF_MAX, ENDPOINTSLICE_BACKOFF_MIN, ENDPOINTSLICE_RETRIES_MAX, WORKERS,
@@ -13,12 +13,13 @@ use crate::hashed::Map;
 use crate::indexes::Grouping;
 use crate::kinds::{ENDPOINTSLICES, NODES, PODS, SERVICES};
 use crate::machinery::{
-    ApiError, Client, DeleteOptions, Lister, Notification, ObjectKey, StoreIndex, WorkQueue,
+    ApiError, Client, DeleteOptions, Lister, Notification, ObjectKey, StoreIndex, WorkQueue, is_pod_ready,
 };
 use object::{ObjectExt, Selector, Value};
 use reconcile::SliceChanges;
 use std::cell::RefCell;
 use std::rc::Rc;
+use std::time::Duration;
 use tracker::SliceTracker;
 
 /// The value of the managed-by label on this controller's slices.
@@ -127,22 +128,30 @@ impl EndpointSliceController {
                 if !labels_changed && !endpoint_changed(old, new) {
                     return;
                 }
-                self.enqueue_services_of(new);
+                let serves = is_pod_ready(old) || is_pod_ready(new);
+                self.enqueue_services_of(new, serves);
                 if labels_changed || new["status"]["podIP"].is_empty() {
-                    self.enqueue_services_of(old);
+                    self.enqueue_services_of(old, serves);
                 }
             }
-            Notification::Add(pod) | Notification::Delete(pod) => self.enqueue_services_of(pod),
+            Notification::Add(pod) | Notification::Delete(pod) => {
+                self.enqueue_services_of(pod, is_pod_ready(pod))
+            }
         }
     }
 
-    fn enqueue_services_of(&self, pod: &Value) {
+    /// `serves` is whether the pod is ready, or was before the event.
+    fn enqueue_services_of(&self, pod: &Value, serves: bool) {
         // A pod without an IP address is in no slice.
         if self.context.has_fast_paths() && pod["status"]["podIP"].is_empty() {
             return;
         }
         for key in self.services.keys_selecting(pod) {
-            self.queue.add(key);
+            let publishes = |service: Value| service["spec"]["publishNotReadyAddresses"].bool();
+            let may_wait = self.context.has_fast_paths()
+                && !serves
+                && !self.services.get_key(&key).is_some_and(publishes);
+            self.queue.add_after(key, if may_wait { BATCH_PERIOD } else { Duration::ZERO });
         }
     }
 
@@ -173,7 +182,7 @@ impl EndpointSliceController {
         };
         if matters && !self.services.is_empty() {
             for pod in self.pods.on_node(node.name()) {
-                self.enqueue_services_of(&pod);
+                self.enqueue_services_of(&pod, true);
             }
         }
     }
@@ -190,17 +199,18 @@ impl EndpointSliceController {
         if service["spec"]["type"] == "ExternalName" || selector.is_empty() {
             return Ok(());
         }
-        let pods = self.pods.matching(&key.namespace, &Selector::from_map(selector));
         let slices = self.slices.grouped::<ByService>(&key.to_string());
         let slices: Vec<Value> = slices.values().filter(|slice| !slice.is_deleting()).cloned().collect();
         if self.tracker.is_stale(key, &slices) && !self.context.has_bug("k8s-93374") {
             return Err(SyncError::Stale);
         }
-        let plan = self.plan(&service, pods, &slices);
+        let plan = self.pods.read_matching(&key.namespace, &Selector::from_map(selector), |pods| {
+            self.plan(&service, pods, &slices)
+        });
         self.carry_out(key, plan).await
     }
 
-    fn plan(&self, service: &Value, pods: Vec<Value>, slices: &[Value]) -> SliceChanges {
+    fn plan(&self, service: &Value, pods: &[&Value], slices: &[Value]) -> SliceChanges {
         let mut all = self.backends.borrow_mut();
         let backends = all.entry(ObjectKey::of(service)).or_default();
         let epoch = self.nodes.index::<ZoneChanges>().borrow().0;

@@ -12,7 +12,7 @@ use super::start::ControllerRunner;
 use super::{ControllerContext, PodControl, RefManager, pod_from_template};
 use crate::constants::{REPLICASET_BURST, WORKERS};
 use crate::hashed::Map;
-use crate::indexes::controller;
+use crate::indexes::{Orphans, controller};
 use crate::kinds::{PODS, REPLICASETS, REPLICATIONCONTROLLERS};
 use crate::machinery::{
     ApiError, Client, ConsistencyError, ConsistencyStore, Expectations, Lister, Notification, ObjectKey,
@@ -91,6 +91,9 @@ async fn run_for(context: ControllerContext, kind: ReplicaKind) {
     let client = context.client(kind.agent);
     let (replicasets, pods) = (context.lister(kind.resource), context.lister(&PODS));
     let consistency = context.consistency("StaleControllerConsistencyReplicaSet", &[&replicasets, &pods]);
+    // Nearly every cluster needs them, and they are cheaper to fill while the informer stores each pod.
+    pods.index::<Tallies>();
+    pods.index::<Orphans>();
     let control = PodControl::new(&client, consistency.noting(&PODS));
     let refs = RefManager::new(&client, &PODS, kind.resource, consistency.noting(&PODS));
     let controller = Rc::new(ReplicaSetController {

@@ -16,18 +16,17 @@ impl<T> Summaries<T> {
     /// and the previous entry with its name.
     pub(super) fn refresh(
         &mut self,
-        pods: Vec<Value>,
+        pods: &[&Value],
         is_outdated: bool,
         mut summarize: impl FnMut(&Value, Option<(Value, T)>) -> T,
     ) {
         let mut earlier = std::mem::take(&mut self.0).into_iter().peekable();
-        let summarized = pods.into_iter().map(|pod| {
-            while earlier.next_if(|(old, _)| !old.same(&pod) && old.name() < pod.name()).is_some() {}
-            let summary = match earlier.next_if(|(old, _)| old.same(&pod) || old.name() == pod.name()) {
-                Some((old, summary)) if old.same(&pod) && !is_outdated => summary,
-                previous => summarize(&pod, previous),
-            };
-            (pod, summary)
+        let summarized = pods.iter().map(|&pod| {
+            while earlier.next_if(|(old, _)| !old.same(pod) && old.name() < pod.name()).is_some() {}
+            match earlier.next_if(|(old, _)| old.same(pod) || old.name() == pod.name()) {
+                Some((old, summary)) if old.same(pod) && !is_outdated => (old, summary),
+                previous => (pod.clone(), summarize(pod, previous)),
+            }
         });
         self.0 = summarized.collect();
     }

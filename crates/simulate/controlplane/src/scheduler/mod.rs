@@ -87,6 +87,8 @@ struct Scheduler {
     next_start: Cell<usize>,
     /// Whether ties between the best nodes are broken randomly, as before 1.35.
     draws: bool,
+    /// With fast paths, the cache takes the bound pods from the informer when the first pod is scheduled.
+    ignores_bound_pods: Cell<bool>,
 }
 
 pub async fn run(ctx: Ctx, transport: Rc<Transport>, version: KubernetesVersion, watch_list: bool) {
@@ -111,6 +113,7 @@ pub async fn run(ctx: Ctx, transport: Rc<Transport>, version: KubernetesVersion,
         cache: RefCell::default(),
         next_start: Cell::new(0),
         draws: version < KubernetesVersion::V1_35,
+        ignores_bound_pods: Cell::new(ctx.world::<crate::World>().has_fast_paths()),
         client,
     });
     let handler = scheduler.clone();
@@ -167,6 +170,9 @@ impl Scheduler {
             self.pod_changed(&gone);
         }
         let pod = notification.object();
+        if self.ignores_bound_pods.get() && !pod.node_name().is_empty() {
+            return self.queue.remove(pod.uid());
+        }
         let is_gone = matches!(notification, Notification::Delete(_)) || is_pod_terminal(pod);
         if is_gone {
             self.queue.remove(pod.uid());
@@ -206,6 +212,16 @@ impl Scheduler {
         };
         let volumes = VolumeView::new(&pod, &self.claims, &self.volumes, &self.classes);
         self.cache.borrow_mut().count_pods();
+        if self.ignores_bound_pods.take() {
+            for bound in
+                self.pods.list().iter().filter(|pod| !pod.node_name().is_empty() && !is_pod_terminal(pod))
+            {
+                self.cache.borrow_mut().put_pod(bound);
+            }
+            if self.cache.borrow().has_pod(pod.uid()) {
+                return self.queue.remove(pod.uid());
+            }
+        }
         match self.place(&pod, &volumes) {
             Ok((node, bindings)) => {
                 let assumed = pod.clone().with(&["spec", "nodeName"], node.as_str());
