@@ -109,7 +109,11 @@ pub async fn run(ctx: Ctx, world: Rc<World>, transport: Rc<Transport>, config: N
     // The first kubelet of a restored node stands for one that has run all along, and knows what is stored.
     let takes_over = world.has_fast_paths() && ctx.incarnation() == 1;
     let stored = takes_over.then(|| world.snapshot().get("nodes", "", &config.name).cloned()).flatten();
-    let registered = stored.filter(|node| node::is_registered(node, &machine, &pressure));
+    let registered = match stored {
+        Some(node) if node::is_registered(&node, &machine, &pressure) => Some(node),
+        Some(node) => Box::pin(node::complete(&ctx, &client, node, &machine, &pressure)).await,
+        None => None,
+    };
     let was_registered = registered.is_some();
     let node = match registered {
         Some(node) => node,

@@ -94,6 +94,22 @@ pub(super) fn is_registered(node: &Value, machine: &MachineInfo, pressure: &Pres
         && added_resources(node).is_empty()
 }
 
+/// Registers a Node that is known to exist, and returns it; `None` if a request fails.
+pub(super) async fn complete(
+    ctx: &Ctx,
+    client: &Rc<Client>,
+    mut node: Value,
+    machine: &MachineInfo,
+    pressure: &Pressure,
+) -> Option<Value> {
+    // The API servers do not listen yet in the first moments of a run.
+    ctx.sleep(REGISTER_PAUSE_MIN).await;
+    if node.annotation(MANAGED_ATTACH) != Some("true") {
+        node = manage(client, node.name()).await?;
+    }
+    update_status(ctx, client, &node, pressure, (Some(machine), None)).await
+}
+
 /// Creates the Node or adopts the existing one, and returns it.
 pub(super) async fn register(
     ctx: &Ctx,
@@ -116,7 +132,7 @@ pub(super) async fn register(
         });
         match client.create(&NODES, &node).await {
             Ok(_) => break,
-            Err(error) if error.is_already_exists() && manage(client, config).await => break,
+            Err(error) if error.is_already_exists() && manage(client, &config.name).await.is_some() => break,
             Err(_) => {
                 ctx.sleep(pause).await;
                 pause = (pause * 2).min(REGISTER_PAUSE_MAX);
@@ -142,20 +158,20 @@ fn added_resources(node: &Value) -> Value {
 
 /// Annotates an existing Node so that the controller attaches its volumes
 /// (`reconcileCMADAnnotationWithExistingNode`).
-async fn manage(client: &Rc<Client>, config: &NodeConfig) -> bool {
+async fn manage(client: &Rc<Client>, name: &str) -> Option<Value> {
     let patch = value!({"metadata": {"annotations": {MANAGED_ATTACH: "true"}}});
-    client.merge_patch(&NODES, "", &config.name, "", patch).await.is_ok()
+    client.merge_patch(&NODES, "", name, "", patch).await.ok()
 }
 
 /// Writes the status. Machine information is included only if it may have changed, and the volumes in use
-/// only if they are known. Returns whether the write succeeded.
+/// only if they are known. Returns the Node if the write succeeded.
 async fn update_status(
     ctx: &Ctx,
     client: &Rc<Client>,
     node: &Value,
     pressure: &Pressure,
     (machine, in_use): (Option<&MachineInfo>, Option<&BTreeSet<Text>>),
-) -> bool {
+) -> Option<Value> {
     let mut status = machine.map_or_else(Value::map, MachineInfo::status);
     status.set(&["conditions"], conditions(ctx, node, pressure));
     let added = added_resources(node);
@@ -169,7 +185,7 @@ async fn update_status(
         patch.set(&["status", "volumesInUse"], volumes);
     }
     let written = client.merge_patch(&NODES, "", node.name(), "status", patch).await;
-    written.inspect_err(|error| ctx.trace("node-status-failed", node.name(), || error.to_string())).is_ok()
+    written.inspect_err(|error| ctx.trace("node-status-failed", node.name(), || error.to_string())).ok()
 }
 
 fn volumes_in_use(node: &Value) -> BTreeSet<Text> {
@@ -199,7 +215,8 @@ pub(super) async fn report_status(kubelet: Rc<Kubelet>, was_registered: bool) {
         let rests = world.has_fast_paths() && world.idle.is_undisturbed(idle);
         if !is_true || !rests && ctx.now().since(reported) >= NODE_STATUS_REPORT {
             reported = ctx.now();
-            if !Box::pin(update_status(ctx, client, &node, pressure, (None, in_use.as_ref()))).await {
+            if Box::pin(update_status(ctx, client, &node, pressure, (None, in_use.as_ref()))).await.is_none()
+            {
                 continue;
             }
         }
@@ -212,13 +229,16 @@ pub(super) async fn report_status(kubelet: Rc<Kubelet>, was_registered: bool) {
 /// Renews the node's Lease every ten seconds.
 pub(super) async fn renew_lease(kubelet: Rc<Kubelet>, was_registered: bool) {
     let Kubelet { ctx, world, client, config, idle, .. } = &*kubelet;
-    let mut is_at_rest = was_registered
-        && world.idle.is_allowed()
-        && world.idle.is_undisturbed(idle)
-        && world.snapshot().get("leases.coordination.k8s.io", "kube-node-lease", &config.name).is_some();
+    let mut is_fresh = was_registered && world.idle.is_allowed() && world.idle.is_undisturbed(idle);
+    if is_fresh
+        && world.snapshot().get("leases.coordination.k8s.io", "kube-node-lease", &config.name).is_none()
+    {
+        let lease = new_lease(&kubelet.node.borrow(), &lease_spec(ctx, config));
+        is_fresh = Box::pin(client.create(&LEASES, &lease)).await.is_ok();
+    }
     loop {
         let turn = idle.begin_iteration(KubeletLoop::Lease);
-        let is_renewed = std::mem::take(&mut is_at_rest) || Box::pin(renew(ctx, client, config)).await;
+        let is_renewed = std::mem::take(&mut is_fresh) || Box::pin(renew(ctx, client, config)).await;
         let _renewing = if is_renewed { ImplicitRenewal::begin(ctx, &world.idle, idle) } else { None };
         turn.end(ctx, world, is_renewed, NODE_LEASE_RENEW).await;
     }
@@ -226,10 +246,7 @@ pub(super) async fn renew_lease(kubelet: Rc<Kubelet>, was_registered: bool) {
 
 /// Renews the Lease, or creates it if it is missing. Returns whether it was renewed.
 async fn renew(ctx: &Ctx, client: &Rc<Client>, config: &NodeConfig) -> bool {
-    let spec = value!({
-        "holderIdentity": &config.name, "leaseDurationSeconds": NODE_LEASE_DURATION.as_secs(),
-        "renewTime": now(ctx).rfc3339_micros(),
-    });
+    let spec = lease_spec(ctx, config);
     let patch = value!({"spec": &spec});
     let patched = client.merge_patch(&LEASES, "kube-node-lease", &config.name, "", patch).await;
     let is_renewed = patched.is_ok();
@@ -245,11 +262,21 @@ async fn renew(ctx: &Ctx, client: &Rc<Client>, config: &NodeConfig) -> bool {
 /// `pkg/kubelet/util/nodelease.go`).
 async fn make_lease(client: &Rc<Client>, config: &NodeConfig, spec: Value) -> Result<(), ApiError> {
     let node = client.get(&NODES, "", &config.name).await?;
-    let owner = value!({"apiVersion": "v1", "kind": "Node", "name": &config.name, "uid": node.uid()});
-    let lease = value!({
+    client.create(&LEASES, &new_lease(&node, &spec)).await.map(drop)
+}
+
+fn lease_spec(ctx: &Ctx, config: &NodeConfig) -> Value {
+    value!({
+        "holderIdentity": &config.name, "leaseDurationSeconds": NODE_LEASE_DURATION.as_secs(),
+        "renewTime": now(ctx).rfc3339_micros(),
+    })
+}
+
+fn new_lease(node: &Value, spec: &Value) -> Value {
+    let owner = value!({"apiVersion": "v1", "kind": "Node", "name": node.name(), "uid": node.uid()});
+    value!({
         "apiVersion": "coordination.k8s.io/v1", "kind": "Lease",
-        "metadata": {"name": &config.name, "namespace": "kube-node-lease", "ownerReferences": [owner]},
+        "metadata": {"name": node.name(), "namespace": "kube-node-lease", "ownerReferences": [owner]},
         "spec": spec,
-    });
-    client.create(&LEASES, &lease).await.map(drop)
+    })
 }

@@ -146,6 +146,26 @@ fn only_the_kubelets_that_something_concerns_send_requests() {
 }
 
 #[test]
+fn a_node_from_a_sparse_dump_is_registered() {
+    for has_fast_paths in [false, true] {
+        let mut config = config();
+        config.objects = vec![value!({
+            "apiVersion": "v1", "kind": "Node", "metadata": {"name": "n0", "uid": "1"},
+            "status": {"allocatable": {"cpu": "4", "pods": "10"}, "conditions": [{"type": "Ready", "status": "True"}]},
+        })];
+        let mut cluster = Cluster::new(config).expect("a cluster");
+        if has_fast_paths {
+            cluster.world.enable_fast_paths();
+        }
+        pass(&mut cluster, 300);
+        let state = cluster.world.snapshot();
+        assert_eq!(describe(&cluster), "n0 True 0/0");
+        assert_eq!(state.get("nodes", "", "n0").map(|node| node.conditions().len()), Some(4));
+        assert!(state.get("leases.coordination.k8s.io", "kube-node-lease", "n0").is_some());
+    }
+}
+
+#[test]
 fn a_volume_follows_its_pod_to_another_node() {
     let moves = |cluster: &mut Cluster| {
         act(cluster, 120, async |client| {
