@@ -482,7 +482,11 @@ fn what_a_check_finds_can_be_forbidden_awaited_and_asked_to_go() {
     check(with_a_lost_node(Some(Kind::Sometimes), false), Outcome::DidNotHappen, "");
 
     let healed = Some(Kind::Eventually { within: Duration::from_secs(60) });
-    check(after_a_minute(with_a_lost_node(healed, true)), Outcome::Violated, told);
+    check(
+        after_a_minute(with_a_lost_node(healed, true)),
+        Outcome::Violated,
+        "node has been NotReady for 10m",
+    );
     let mut run = with_a_lost_node(healed, true);
     run.skip(20);
     run.put("nodes", node("True"));
