@@ -265,8 +265,16 @@ fn a_service_whose_only_pod_moves_does_not_answer() {
             "spec": {"selector": selector, "clusterIP": "None", "ports": [{"port": 80}]},
         }));
     }
-    let silent = ("UPGRADE_SERVICE_SILENT".to_owned(), "Service shop/one".to_owned());
-    assert_eq!(found(objects, "1.35", "1.36", Outcome::Warn), [silent]);
+    let chapters = play(objects, "1.35", "1.36").unwrap();
+    let found: Vec<&Finding> = chapters.iter().flat_map(Chapter::all_findings).collect();
+    let [finding] = found.as_slice() else { panic!("{found:?}") };
+    assert_eq!((finding.code.as_str(), finding.outcome), ("UPGRADE_SERVICE_SILENT", Outcome::Warn));
+    // Both pods are on one node after the first drain, so the second drain affects both Services.
+    assert!(
+        finding.title.contains("shop/one for") && finding.title.contains("shop/both for"),
+        "{}",
+        finding.title
+    );
 }
 
 #[test]
