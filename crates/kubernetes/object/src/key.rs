@@ -63,7 +63,7 @@ impl Digest {
         }
     }
 
-    /// Returns a hash whose high bits are well mixed.
+    /// Returns a hash with evenly distributed high bits.
     #[inline]
     pub(crate) fn hash(self) -> u64 {
         (self.first.swap_bytes() ^ self.last.rotate_left(29)).wrapping_mul(MIX)

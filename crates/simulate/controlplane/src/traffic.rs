@@ -79,8 +79,8 @@ impl Traffic {
             GroupVersionResource::new(group, version, self.resource.split('.').next().unwrap_or_default());
         match self.verb {
             Verb::Get => Request::get(&resource, object.namespace(), object.name()),
-            // Nobody reads the items, and the server charges for all of them whatever the limit. Only custom
-            // resources, whose groups contain a dot, may need a webhook for each.
+            // The generator ignores the items, and the server charges for all of them whatever the limit. Only
+            // custom resources, whose groups contain a dot, may need a webhook for each.
             Verb::List => {
                 Request::list(&resource, "").with(|options| options.limit = usize::from(!group.contains('.')))
             }

@@ -55,8 +55,8 @@ impl PodCounts {
     }
 }
 
-/// Returns how long a new status may wait. A rollout must learn of lost pods at once, and so must whoever waits for the
-/// first or the last pod.
+/// Returns how long a new status may wait. A rollout must learn of lost pods at once, and so must a client that waits
+/// for the first or the last pod.
 pub(super) fn may_wait(rs: &Value, fresh: &Value) -> Duration {
     let shown = &rs["status"];
     if shown["observedGeneration"].int() != rs.generation() || shown["conditions"] != fresh["conditions"] {
