@@ -19,13 +19,13 @@ const NODES: usize = 5_000;
 type Trees = BTreeMap<(String, String), Value>;
 type Json = BTreeMap<(String, String), serde_json::Value>;
 
-static STORE: LazyLock<Store> = LazyLock::new(|| {
+static STATE: LazyLock<Snapshot> = LazyLock::new(|| {
     let mut snapshot = Snapshot::empty();
     let (pods, indexes) = (store::ResourceName::from("pods").into(), store::Indexes::kubernetes());
     for pod in pods_of_a_cluster() {
         snapshot.insert(&pods, pod, &indexes).expect("pods have names");
     }
-    Store::from_snapshot(snapshot, indexes, Limits::default())
+    Store::from_snapshot(snapshot, indexes, Limits::default()).snapshot()
 });
 static TREES: LazyLock<Trees> = LazyLock::new(|| pods_of_a_cluster().map(|pod| (key(&pod), pod)).collect());
 static JSON: LazyLock<Json> =
@@ -33,8 +33,12 @@ static JSON: LazyLock<Json> =
 
 fn main() {
     // Built before anything is measured, or the first sample of a table would contain it.
-    assert_eq!((STORE.current().len(), TREES.len(), JSON.len()), (PODS, PODS, PODS));
+    assert_eq!((STATE.len(), TREES.len(), JSON.len()), (PODS, PODS, PODS));
     divan::main();
+}
+
+fn full_store() -> Store {
+    Store::from_snapshot(STATE.clone(), store::Indexes::kubernetes(), Limits::default())
 }
 
 fn key(pod: &Value) -> (String, String) {
@@ -116,13 +120,15 @@ mod snapshot {
 
     #[divan::bench]
     fn store(bencher: Bencher<'_, '_>) {
-        bencher.bench(|| STORE.snapshot());
+        let store = full_store();
+        bencher.bench_local(|| store.snapshot());
     }
 
     #[divan::bench]
     fn at_a_kept_revision(bencher: Bencher<'_, '_>) {
-        let revision = STORE.revision();
-        bencher.bench(|| STORE.snapshot_at(black_box(revision)));
+        let store = full_store();
+        let revision = store.revision();
+        bencher.bench_local(|| store.snapshot_at(black_box(revision)));
     }
 
     #[divan::bench(sample_count = 10)]
@@ -141,9 +147,8 @@ mod get {
 
     #[divan::bench]
     fn store(bencher: Bencher<'_, '_>) {
-        let find = |(namespace, name): &(String, String)| {
-            black_box(STORE.current().get("pods", namespace, name)).is_some()
-        };
+        let find =
+            |(namespace, name): &(String, String)| black_box(STATE.get("pods", namespace, name)).is_some();
         bencher.with_inputs(places()).bench_refs(|place| assert!(find(place)));
     }
 
@@ -166,7 +171,7 @@ mod put {
 
     #[divan::bench(sample_count = 1000, sample_size = 20)]
     fn store(bencher: Bencher<'_, '_>) {
-        let (store, next, mut count) = (RefCell::new(STORE.clone()), places(), 0_i64);
+        let (store, next, mut count) = (RefCell::new(full_store()), places(), 0_i64);
         let update = || {
             count += 1;
             let (namespace, name) = next();
@@ -199,7 +204,7 @@ mod list_one_namespace {
     /// Every namespace holds 1,500 of the pods.
     #[divan::bench]
     fn store(bencher: Bencher<'_, '_>) {
-        bencher.bench(|| STORE.current().list("pods", black_box(Some("team-7"))).map(black_box).count());
+        bencher.bench(|| STATE.list("pods", black_box(Some("team-7"))).map(black_box).count());
     }
 
     #[divan::bench]
@@ -215,14 +220,14 @@ mod find_by_index {
     /// A node runs 30 of the pods.
     #[divan::bench]
     fn pods_of_one_node(bencher: Bencher<'_, '_>) {
-        bencher.bench(|| STORE.current().on_node(black_box("node-77")).map(black_box).count());
+        bencher.bench(|| STATE.on_node(black_box("node-77")).map(black_box).count());
     }
 
     /// A ReplicaSet owns 500 of the pods.
     #[divan::bench]
     fn pods_of_one_owner(bencher: Bencher<'_, '_>) {
         let uid = "11111111-0000-4000-8000-000000000077";
-        bencher.bench(|| STORE.current().owned_by(black_box(uid)).map(black_box).count());
+        bencher.bench(|| STATE.owned_by(black_box(uid)).map(black_box).count());
     }
 }
 
@@ -239,6 +244,8 @@ mod watch {
                 .commit(Transaction::put("nodes", node.clone().with(&["count"], count)))
                 .expect("small enough");
         }
-        bencher.bench(|| store.events_after(black_box(50_000)).unwrap().next().map(|event| event.revision));
+        bencher.bench_local(|| {
+            store.events_after(black_box(50_000)).unwrap().next().map(|event| event.revision)
+        });
     }
 }
