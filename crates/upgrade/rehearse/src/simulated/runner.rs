@@ -107,6 +107,11 @@ impl Simulation<'_> {
 
     /// Drains nodes concurrently, then uncordons them.
     pub(crate) fn drain(&mut self, nodes: &[String], faults: &Value) -> Result<Run, SimulationError> {
+        // The replacement of a webhook's own pod races with the end of that pod. Controllers that have just started are
+        // a second late, as busy ones are, and can lose the race.
+        if has_pod_webhook(self.running.state()) {
+            *self = self.runner.start(&self.copy());
+        }
         let timeout = duration_text(self.runner.plan.drain_timeout);
         let steps = nodes.iter().flat_map(|node| {
             let node = node.as_str();
@@ -163,6 +168,16 @@ impl Simulation<'_> {
         }
         self.running.run(scenario, (!steps.is_empty()).then_some(self.runner.settle))
     }
+}
+
+/// Returns whether an admission webhook can block the creation of pods.
+fn has_pod_webhook(state: &InitialState) -> bool {
+    let resources = [
+        "mutatingwebhookconfigurations.admissionregistration.k8s.io",
+        "validatingwebhookconfigurations.admissionregistration.k8s.io",
+    ];
+    let configurations = resources.into_iter().flat_map(|resource| state.stored().list(resource, None));
+    configurations.flat_map(|configuration| configuration["webhooks"].items()).any(rules::guards_pods)
 }
 
 /// Returns how long pods may take to become Ready again. A pod that is not Ready when a run ends never is in the next one.
