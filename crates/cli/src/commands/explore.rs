@@ -119,12 +119,6 @@ pub(crate) struct ExploreArgs {
 }
 
 impl ExploreArgs {
-    /// Returns the directory of the search in a scenario of this name.
-    fn directory(&self, scenario: &str) -> PathBuf {
-        let default = Path::new(DIRECTORY).join(scenario);
-        self.output_in(&default).folder().unwrap_or(&default).to_owned()
-    }
-
     pub(crate) fn output(&self) -> Output {
         self.output_in(Path::new(DIRECTORY)).on_terminal()
     }
@@ -159,8 +153,9 @@ pub(super) fn run(args: &ExploreArgs, console: &Console) -> Result<CommandOutput
     let bar = console.progress(file.name()).with_finish(indicatif::ProgressFinish::AndClear);
     bar.set_message("running without faults");
     let search = Search::new(&file, &settings, options)?;
-    let path = args.directory(file.name());
-    let output = args.output_in(&path);
+    let default = Path::new(DIRECTORY).join(file.name());
+    let output = args.output_in(&default);
+    let path = output.folder().unwrap_or(&default).to_owned();
     let (directory, mut progress) = SearchDirectory::open(&path, &file, &settings, &search.written)?;
     if args.job.job {
         return job::write(args, &directory, &search.written).map(CommandOutput::Text);

@@ -93,14 +93,7 @@ fn a_cluster_is_searched_and_the_damage_of_a_field_is_replayed() {
         "{metadata: {labels: {app: web}}, spec: {containers: [{name: web, image: web, args: ['${HOME}']}]}}";
     let spec = format!("{{replicas: 2, selector: {{matchLabels: {{app: web}}}}, template: {template}}}");
     cli.write("web.yaml", format!("{{apiVersion: apps/v1, kind: Deployment, metadata: {{name: web, namespace: shop}}, spec: {spec}}}"));
-    run(&cli, "explore -f web.yaml --at 2026-03-02T12:00:00Z --faults pause --runs 8 -o calm", 0);
-    // A search that began without fast paths continues without them.
-    let generated = cli.read("calm/scenario.yaml");
-    assert!(generated.contains("fastPaths: true"));
-    cli.write("old.yaml", generated.replace("  fastPaths: true\n", ""));
-    run(&cli, "explore old.yaml --faults pause --runs 8 -o old", 0);
-    run(&cli, "explore -f web.yaml --at 2026-03-02T12:00:00Z --faults pause --runs 8 -o old", 0);
-    assert!(!cli.read("old/scenario.yaml").contains("fastPaths"));
+    run(&cli, "explore -f web.yaml --faults pause --runs 8 -o calm", 0);
     let said =
         run(&cli, "explore -f web.yaml --faults changeField --runs 16 --stop-at-violation -o fields", 1);
     assert!(progress(&cli, "fields")["bugs"][0]["damage"].as_u64() > Some(0));

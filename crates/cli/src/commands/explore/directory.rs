@@ -27,12 +27,6 @@ pub(super) struct SearchDirectory {
     _lock: File,
 }
 
-/// Returns whether a directory contains a search whose scenario does not set `topology.fastPaths`.
-pub(super) fn has_search_without_fast_paths(path: &Path) -> bool {
-    let text = std::fs::read_to_string(path.join(SCENARIO_FILE));
-    text.is_ok_and(|text| !text.contains("fastPaths: true"))
-}
-
 impl SearchDirectory {
     /// Opens or creates the directory, and returns it with the stored state.
     pub(super) fn open(

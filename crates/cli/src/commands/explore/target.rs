@@ -1,6 +1,6 @@
 //! Turns the target of a search into a scenario. It can be a file, an operator or a cluster.
 
-use super::{ExploreArgs, directory};
+use super::ExploreArgs;
 use crate::commands::programs::simulated_as;
 use crate::commands::scenario_input;
 use crate::console::Console;
@@ -34,12 +34,7 @@ pub(super) fn read(
             ));
         }
     };
-    let build = |written: ScenarioBuilder| written.build().map_err(|error| Failure::usage(error.to_string()));
-    let mut file = build(written.clone().fast_paths())?;
-    // A saved search can only continue with the scenario that it began with.
-    if directory::has_search_without_fast_paths(&args.directory(file.name())) {
-        file = build(written)?;
-    }
+    let file = written.build().map_err(|error| Failure::usage(error.to_string()))?;
     Ok((file.with_rules(rules), true))
 }
 
