@@ -30,10 +30,11 @@ pub fn rehearse_next(
         return vec![drain_only(view, copy, runs, parameters, seed, progress)];
     };
     let plan = Plan::new(view, Some(&from.to_string()), &to.to_string());
-    let plan = plan.map(|plan| Plan { parameters: parameters.clone(), ..plan });
-    let chapters = plan.and_then(|plan| rehearse_copy(view, copy, &plan, seed..seed + 1, managers, progress));
-    let mut chapters = match chapters {
-        Ok(chapters) => chapters,
+    let plan = plan.and_then(|plan| plan.with_parameters(view, parameters.clone()));
+    let rehearsed =
+        plan.and_then(|plan| rehearse_copy(view, copy, &plan, seed..seed + 1, managers, progress));
+    let mut chapters = match rehearsed {
+        Ok(rehearsed) => rehearsed.chapters,
         Err(error) => return vec![failed(&error)],
     };
     let titles = [format!("{TITLE} to {to}"), format!("Rollback to {from}")];
@@ -91,10 +92,13 @@ fn drain_only(
             "the cluster runs {runs}, and {simulated} is the newest version that Seaworthy supports"
         ));
     }
-    let plan = Plan { parameters: parameters.clone(), ..Plan::of_drains(view, simulated) };
+    let plan = match Plan::of_drains(view, simulated).with_parameters(view, parameters.clone()) {
+        Ok(plan) => plan,
+        Err(error) => return failed(&error),
+    };
     let to = format!("1.{}", runs.minor + 1);
     let mut chapter = match rehearse_copy(view, copy, &plan, seed..seed + 1, &|_| None, progress) {
-        Ok(mut chapters) => chapters.pop().unwrap_or_else(|| Chapter::new(IDS[0], TITLE)),
+        Ok(mut rehearsed) => rehearsed.chapters.pop().unwrap_or_else(|| Chapter::new(IDS[0], TITLE)),
         Err(error) => return failed(&error),
     };
     (chapter.id, chapter.title) = (IDS[0].to_owned(), format!("{TITLE} to {to}"));

@@ -65,6 +65,9 @@ pub(crate) struct RehearseArgs {
     #[arg(long, value_name = "VERSION", help_heading = "Upgrade")]
     from: Option<String>,
 
+    /// How the nodes are upgraded: kubeadm, eks, fargate, gke, aks, karpenter or openshift [default: detected from the node labels]
+    #[arg(long, value_name = "NAME", conflicts_with = "plan", help_heading = "Upgrade")]
+    platform: Option<String>,
     /// Read the upgrade steps from this plan file. To create a plan file, use --plan-only
     #[arg(long, value_name = "FILE", conflicts_with_all = ["to", "from"], help_heading = "Upgrade")]
     plan: Option<PathBuf>,
@@ -159,7 +162,13 @@ pub(super) fn run(args: &RehearseArgs, console: &Console) -> Result<CommandOutpu
         None => {
             let to = args.to.as_deref().unwrap_or_default();
             let plan = Plan::new(&loaded.view, args.from.as_deref(), to).map_err(refuse)?;
-            let plan = Plan { parameters: config.parameters.clone(), ..plan };
+            let mut parameters = config.parameters.clone();
+            if let Some(platform) = &args.platform {
+                parameters
+                    .set(rehearse::PLATFORM_PARAMETER, platform)
+                    .expect("the parameter exists, and is a text");
+            }
+            let plan = plan.with_parameters(&loaded.view, parameters).map_err(refuse)?;
             if args.emulate { plan.emulating() } else { plan }
         }
     };
@@ -214,9 +223,9 @@ pub(super) fn run(args: &RehearseArgs, console: &Console) -> Result<CommandOutpu
     );
     let bar = console.progress("rehearse");
     let progress = |stage: &rehearse::Stage<'_>| show_stage(&bar, stage);
-    let chapters = rehearse::rehearse(&loaded.view, &plan, args.seeds.clone(), &managers, &progress);
+    let rehearsed = rehearse::rehearse(&loaded.view, &plan, args.seeds.clone(), &managers, &progress);
     bar.finish_and_clear();
-    draft.chapters = chapters.map_err(refuse)?;
+    draft.chapters = rehearsed.map_err(refuse)?.chapters;
     config.apply(&mut draft, &loaded.view);
     loaded.origins.locate(&mut draft.chapters);
     draft.notes.extend(notes.take());

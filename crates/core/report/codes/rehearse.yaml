@@ -69,7 +69,7 @@ UPGRADE_NO_WAY_BACK:
     - After the upgrade, a controller or an add-on writes a kind or a field that the old API server does not know.
     - The `back` steps of an `addOns` step in the plan fail.
   fix:
-    - Take an etcd snapshot before the step that the finding names.
+    - If you manage etcd yourself, take a snapshot before the step that the finding names.
     - Do not use new kinds and fields until you no longer need a rollback. Test this with `seaworthy rehearse --emulate`.
     - Correct the `back` steps in the plan.
 
@@ -85,7 +85,7 @@ UPGRADE_STEP_FAILED:
     - Resume a live upgrade with `--start-at N`, or roll it back with `--back-from N`. The report prints both commands.
 
 UPGRADE_POD_LOST:
-  meaning: a cluster upgrade evicted a pod, and no controller will recreate the pod
+  meaning: a cluster upgrade evicts a pod, and no controller will recreate the pod
   example: 'Pod shop/debug: was evicted from node worker-1: the pod has no controller and is not recreated'
   causes:
     - The pod was created directly, for example with `kubectl run`. By default, `rehearse --live` evicts such pods.
@@ -94,7 +94,7 @@ UPGRADE_POD_LOST:
     - 'To stop before such an eviction, set `unmanagedPods: stop` in the plan.'
 
 UPGRADE_DATA_LOST:
-  meaning: a cluster upgrade evicted a pod, and the data in the pod's emptyDir volumes was lost
+  meaning: a cluster upgrade evicts a pod, and the data in the pod's emptyDir volumes is lost
   example: 'Pod shop/cache-0: was evicted from node worker-1: the data in its emptyDir volumes is deleted (scratch)'
   causes:
     - An emptyDir volume is deleted with its pod. By default, `rehearse --live` evicts such pods.
@@ -120,3 +120,12 @@ UPGRADE_NEW_ERRORS:
   fix:
     - Read the log lines with `-v`. They come from the `logs` command of the plan.
     - Search the release notes for the messages before you upgrade production.
+
+UPGRADE_JOB_INTERRUPTED:
+  meaning: a drain would evict the pod of a running Job that has no retry left
+  example: 'Job ml/train-ranker: is running and has no retry left, so it fails if a drain evicts its pod'
+  causes:
+    - An evicted pod counts as a failure, and the Job has reached its `backoffLimit`.
+  fix:
+    - Wait until the Job has finished before you drain its node.
+    - In future Jobs, add a `podFailurePolicy` that ignores the condition `DisruptionTarget`.

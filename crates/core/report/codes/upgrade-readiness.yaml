@@ -93,6 +93,141 @@ UPGRADE_WEBHOOK_ALONE:
   example: 'ValidatingWebhookConfiguration policy: pod creation depends on webhook "policy.example.com" (failurePolicy: Fail), whose ready pods are all on node worker-1'
   causes:
     - The webhook has one replica, or all of its replicas were scheduled on the same node.
+    - The finding is a failure if the webhook also applies to its own pods, and a warning otherwise.
   fix:
     - Run at least 2 replicas, spread them with `topologySpreadConstraints`, and add a PodDisruptionBudget.
     - Exclude the webhook's own namespace with `webhooks[].namespaceSelector`, so that its pods can always be recreated.
+
+UPGRADE_ADDON_UNKNOWN:
+  meaning: it is unknown whether the installed version of an add-on supports the target Kubernetes version
+  example: 'Deployment istio-system/istiod: Seaworthy does not know which Kubernetes versions Istio 1.99.0 supports'
+  causes:
+    - The add-on's version is newer or older than Seaworthy's data.
+    - The image has no version tag, for example because it is pinned by digest.
+  fix:
+    - Look up the supported Kubernetes versions in the add-on's documentation.
+    - Pass a file of kind `UpgradeData` with a newer row to `--rules`.
+  parameters: [target]
+
+UPGRADE_ADDON_UNSUPPORTED:
+  meaning: the installed version of an add-on does not support the target Kubernetes version
+  example: 'Deployment kube-system/karpenter: Karpenter 1.5.0 supports Kubernetes only up to 1.33, not 1.34'
+  causes:
+    - The add-on was not upgraded with the cluster.
+    - No release of the add-on supports the target version yet.
+  fix:
+    - Upgrade the add-on to a version that supports both the current and the target Kubernetes version.
+  parameters: [target]
+
+UPGRADE_ETCD_TOO_OLD:
+  meaning: etcd needs a patch upgrade before kubeadm upgrades it to its next minor version
+  example: 'Pod kube-system/etcd: etcd is older than 3.5.26, but kubeadm upgrades it to 3.6 with Kubernetes 1.34'
+  causes:
+    - The etcd version that kubeadm installed is older than etcd's upgrade guide requires.
+  fix:
+    - Take a snapshot with `etcdctl snapshot save`, then change the image in `/etc/kubernetes/manifests/etcd.yaml`, one member at a time.
+  parameters: [target]
+
+UPGRADE_FEATURE_REMOVED:
+  meaning: the cluster uses a volume type or a feature that the target Kubernetes version removes or deprecates
+  example: 'Deployment docs/handbook: uses a gitRepo volume, which cannot be enabled from Kubernetes 1.36'
+  causes:
+    - A pod template or a PersistentVolume has a removed volume type.
+    - kube-proxy runs in a deprecated mode. This is only a warning.
+  fix:
+    - Switch to the replacement that the finding names before you upgrade.
+  parameters: [target]
+
+UPGRADE_FLAG_REMOVED:
+  meaning: a control plane component sets a flag that the target Kubernetes version removes
+  example: 'Pod kube-system/kube-apiserver-control-1: kube-apiserver sets --cloud-provider, which was removed; it will not start in Kubernetes 1.33'
+  causes:
+    - The component's static pod manifest or kubeadm's `extraArgs` has the flag.
+  fix:
+    - Remove the flag from the manifest in `/etc/kubernetes/manifests`, and from the ConfigMap `kube-system/kubeadm-config`.
+  parameters: [target]
+
+UPGRADE_IMAGE_UNAVAILABLE:
+  meaning: a running pod uses an image that new nodes can no longer pull
+  example: 'StatefulSet cache/sessions: uses docker.io/bitnami/redis:7.2.4, but Bitnami has removed its versioned tags from docker.io/bitnami'
+  causes:
+    - The publisher has deleted the image, and only the current nodes still have it.
+  fix:
+    - Switch to an image that exists, or copy the image to your own registry. If your nodes pull through a mirror that has the image, waive the finding.
+  parameters: [platform]
+
+UPGRADE_KNOWN_REGRESSION:
+  meaning: the target patch version of Kubernetes has a known regression
+  example: 'Kubernetes 1.34.0: known regression, fixed in 1.34.2: StatefulSets that an older version created restart all their pods'
+  causes:
+    - The target is a patch version that was released before the fix.
+  fix:
+    - Upgrade to the newest patch version of the target minor version.
+  parameters: [target]
+
+UPGRADE_LOCAL_DATA_LOST:
+  meaning: a workload keeps data on nodes that the upgrade replaces
+  example: 'StatefulSet data/ringstore: the data in its local PersistentVolumes is lost when the upgrade replaces their nodes (data-ringstore-0)'
+  causes:
+    - EKS, GKE, AKS and Karpenter upgrade a node by replacing or reimaging its machine.
+    - A `hostPath` volume is only a warning, because it often holds a cache.
+  fix:
+    - Move the data to network storage.
+    - If the application replicates its data, replace one node at a time, and delete the PVC of each replaced node.
+  parameters: [platform]
+
+UPGRADE_NODE_LABEL_LOST:
+  meaning: a workload selects nodes by a label that new nodes will not have
+  example: 'Deployment shop/search: selects nodes by disk=fast, which was set with kubectl; new nodes will not have it'
+  causes:
+    - Someone ran `kubectl label node`, and the node pool's definition lacks the label. Seaworthy finds this in the `managedFields` of the nodes.
+  fix:
+    - Add the label to the definition of the node pool.
+  parameters: [platform]
+
+UPGRADE_NODE_UNSUPPORTED:
+  meaning: the target Kubernetes version does not support a node's operating system, cgroup version or container runtime
+  example: 'Node worker-1: uses cgroup v1, on which the kubelet does not start from Kubernetes 1.35'
+  causes:
+    - The node has an old operating system or an old version of containerd.
+  fix:
+    - Upgrade or replace the nodes before you upgrade Kubernetes.
+  parameters: [target]
+
+UPGRADE_NOT_UPGRADEABLE:
+  meaning: OpenShift reports that the cluster must not be upgraded to the next minor version
+  example: 'ClusterVersion version: reports Upgradeable=False (IncompatibleOperatorsInstalled): an installed operator supports at most 4.20'
+  causes:
+    - An installed operator does not support the next version.
+    - An administrator has not yet acknowledged an API removal.
+  fix:
+    - Run `oc adm upgrade`, and resolve each reason that it prints.
+
+UPGRADE_OBJECT_INVALID:
+  meaning: an object has a value that the stricter validation of the target Kubernetes version rejects
+  example: 'NetworkPolicy shop/from-office: has a CIDR with host bits or leading zeros, which Kubernetes 1.36 rejects (172.20.14.9/24)'
+  causes:
+    - An IP address has leading zeros, or a CIDR has bits set after its prefix.
+  fix:
+    - Correct the value in the cluster and in your manifests.
+  parameters: [target]
+
+UPGRADE_POD_PINNED:
+  meaning: a workload can run only on named nodes, which the upgrade replaces
+  example: 'Deployment media/transcoder: can run only on ip-10-20-2-17, which the upgrade replaces with a node of another name'
+  causes:
+    - The pod template has `nodeName`, or selects the label `kubernetes.io/hostname`.
+  fix:
+    - Select the nodes by a label of their node pool.
+  parameters: [platform]
+
+UPGRADE_REPLACEMENT_BLOCKED:
+  meaning: something keeps the platform from replacing a node
+  example: 'Deployment stream/aggregator: has the annotation karpenter.sh/do-not-disrupt, so Karpenter does not replace the node'
+  causes:
+    - A Karpenter NodePool has a permanent disruption budget of 0 nodes.
+    - A pod or node has the annotation `karpenter.sh/do-not-disrupt`. This is only a warning.
+    - On EKS, a pod tolerates every taint and returns to the drained node. This is only a warning.
+  fix:
+    - Remove the budget, the annotation or the toleration for the duration of the upgrade.
+  parameters: [platform]

@@ -74,5 +74,8 @@ pub use operators::{OPERATOR_FILES, not_checked};
 pub use parameters::{Arguments, Parameter, ParameterError, ParameterType, Parameters};
 pub use report::Rule;
 pub use rule_file::{FileRule, Grace, KindName, RuleSet, TestResult, USER_RULES};
-pub use upgrade::{ClusterVersion, cluster_version, guards_pods, needs_releases, release_of};
+pub use upgrade::{
+    AfterTimeout, ClusterVersion, NodePlatforms, NodeUpgrade, Platform, Regression, Row, UnknownPlatform,
+    UpgradeData, cluster_version, guards_pods, needs_releases, release_of,
+};
 pub use workload::of_pod as workload_of;

@@ -29,6 +29,7 @@ struct ViewMetadata {
     kubernetes_version: Option<Text>,
     namespace: Option<Text>,
     plurals: Plurals,
+    converted: Vec<(Text, Value)>,
 }
 
 static NOTHING: LazyLock<Arc<ViewMetadata>> = LazyLock::new(Arc::default);
@@ -98,6 +99,18 @@ impl View {
     pub fn with_namespace(mut self, namespace: &str) -> Self {
         Arc::make_mut(&mut self.about).namespace = Some(namespace.into());
         self
+    }
+
+    /// Records the manifests that were converted from a removed API version, each with that version.
+    #[must_use]
+    pub fn with_converted_manifests(mut self, converted: Vec<(Text, Value)>) -> Self {
+        Arc::make_mut(&mut self.about).converted = converted;
+        self
+    }
+
+    /// Returns what [`View::with_converted_manifests`] recorded.
+    pub fn converted_manifests(&self) -> &[(Text, Value)] {
+        &self.about.converted
     }
 
     /// Sets the current time.

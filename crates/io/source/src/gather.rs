@@ -65,7 +65,7 @@ pub(crate) fn gather(mut batch: Batch, origin: Origin, options: &Options<'_>) ->
         &mut troubles,
     );
     notes.extend(gathering.notes());
-    let Collector { kinds, mut kept, places, .. } = gathering;
+    let Collector { kinds, mut kept, places, mut converted, .. } = gathering;
     let origins = Origins::new(&files, places, &kept);
 
     let given = InputCoverage::of(&kept, &lists, &kinds, &files);
@@ -79,12 +79,15 @@ pub(crate) fn gather(mut batch: Batch, origin: Origin, options: &Options<'_>) ->
     };
     if let Some(namespace) = options.namespace {
         restrict(&mut kept, namespace, &origin)?;
+        converted.retain(|(_, object)| ["", namespace].contains(&object.namespace()));
     }
 
     let (places, values): (Vec<Location>, Vec<Value>) =
         kept.into_iter().map(|given| (given.place, given.object)).unzip();
     let objects = values.len();
-    let mut view = View::from_objects_with(values, now, kinds.plurals.clone()).up_to(latest);
+    let mut view = View::from_objects_with(values, now, kinds.plurals.clone())
+        .up_to(latest)
+        .with_converted_manifests(converted);
     if let Some(namespace) = options.namespace {
         view = view.with_namespace(namespace);
     }
@@ -184,6 +187,8 @@ struct Collector<'a> {
     defaulted: Vec<String>,
     not_for_clusters: Vec<String>,
     renewed: Vec<String>,
+    /// The manifests among `renewed`, each with its original API version.
+    converted: Vec<(Text, Value)>,
     unnamed: Vec<String>,
     conflicts: Vec<LoadProblem>,
 }
@@ -240,6 +245,7 @@ impl<'a> Collector<'a> {
         let wrong = |error: ObjectError| given.place.trouble(self.files, error.to_string());
         let text = |value: &Value| value.as_text().cloned().unwrap_or_default();
         let kind = (text(&object["apiVersion"]), text(&object["kind"]));
+        let mut removed_version = None;
         let group = match self.groups.get(&kind) {
             Some(group) => group.clone(),
             None => {
@@ -249,6 +255,7 @@ impl<'a> Collector<'a> {
                 let group = group_of(object).map_err(wrong)?;
                 if is_renewed {
                     self.renewed.push(named(object));
+                    removed_version = Some(kind.0).filter(|_| !is_stored(object));
                 } else if may_be_old {
                     self.groups.insert(kind, group.clone());
                 }
@@ -273,6 +280,7 @@ impl<'a> Collector<'a> {
                 self.defaulted.push(named(object));
             }
         }
+        self.converted.extend(removed_version.map(|version| (version, object.clone())));
         let key = (group, text(&object["kind"]), namespace, text(&object["metadata"]["name"]));
         match self.places.get(&key) {
             None => {

@@ -118,6 +118,17 @@ pub(crate) fn restarted(lost: &Violation, before: &View, run: &Run, release: &st
     finding
 }
 
+/// Returns the finding for a workload that restarts again on a rollback. `source` documents the regression.
+pub(crate) fn restarted_by_rollback(restart: &Finding, release: Release, source: &str) -> Finding {
+    let title = format!("a rollback from {release} restarts the pods a second time");
+    let subject = restart.object.to_string();
+    Finding::new(Code::UPGRADE_RESTARTS_PODS, Outcome::Warn, restart.object.clone(), title)
+        .about([&*subject, "rollback"])
+        .because("the regression also affects the rollback; this is known from real clusters, and is not counted in the table")
+        .evidence(Evidence::new("source", source))
+        .remedy("upgrade to a patch version that has the fix, instead of rolling back")
+}
+
 fn restarts(object: ObjectRef, gone: Vec<ObjectRef>, of: usize, release: &str, written: &str) -> Finding {
     let colon = if written.is_empty() { "" } else { ": " };
     let title = format!(
@@ -183,7 +194,14 @@ pub(crate) fn broken(property: &str, of: &Violation, step: &str) -> Finding {
 
 /// The nodes that could not be drained, by the blocking workload and the reason.
 #[derive(Default)]
-pub(crate) struct BlockedDrains(BTreeMap<(ObjectRef, String), Vec<ObjectRef>>);
+pub(crate) struct BlockedDrains(BTreeMap<(ObjectRef, String), Blockage>);
+
+#[derive(Default)]
+struct Blockage {
+    nodes: Vec<ObjectRef>,
+    /// The names of the PDBs that select the blocking pods.
+    budgets: BTreeSet<String>,
+}
 
 impl BlockedDrains {
     /// Records the failed drains of a run, and returns their number.
@@ -203,8 +221,16 @@ impl BlockedDrains {
     /// Records one failed drain. `why` is its error message.
     pub(crate) fn add(&mut self, why: &str, blockers: &[DrainBlocker], end: &View, node: &str) {
         let node = ObjectRef::new("v1", "Node", "", node);
-        for (subject, why) in blocking_workloads(why, blockers, end, &node) {
-            let nodes = self.0.entry((subject, why.to_owned())).or_default();
+        for (subject, why, pod) in blocking_workloads(why, blockers, end, &node) {
+            let Blockage { nodes, budgets } = self.0.entry((subject, why.to_owned())).or_default();
+            if let Some(pod) = pod {
+                let selects = |budget: &&Value| {
+                    Selector::from_label_selector(&budget["spec"]["selector"])
+                        .is_ok_and(|of| of.matches(pod.labels()))
+                };
+                let selecting = end.list_in("poddisruptionbudgets.policy", pod.namespace()).filter(selects);
+                budgets.extend(selecting.map(|budget| budget.name().to_owned()));
+            }
             if nodes.last() != Some(&node) {
                 nodes.push(node.clone());
             }
@@ -212,42 +238,45 @@ impl BlockedDrains {
     }
 
     pub(crate) fn findings(self) -> impl Iterator<Item = Finding> {
-        self.0.into_iter().map(|((subject, why), nodes)| blocked(subject, &why, nodes))
+        self.0.into_iter().map(|((subject, why), blockage)| blocked(subject, &why, blockage))
     }
 }
 
-/// Returns the workloads that block a drain, each with the reason. Without blocking pods, returns the node
+/// Returns the workloads that block a drain, each with the reason and its pod. Without blocking pods, returns the node
 /// itself.
 fn blocking_workloads<'a>(
     why: &'a str,
     blockers: &'a [DrainBlocker],
-    end: &View,
+    end: &'a View,
     node: &ObjectRef,
-) -> Vec<(ObjectRef, &'a str)> {
+) -> Vec<(ObjectRef, &'a str, Option<&'a Value>)> {
     if blockers.is_empty() {
-        return vec![(node.clone(), why)];
+        return vec![(node.clone(), why, None)];
     }
-    let workload =
-        |DrainBlocker { namespace, name, .. }: &DrainBlocker| match end.get("pods", namespace, name) {
-            Some(pod) => rules::workload_of(end, pod),
-            None => ObjectRef::new("v1", "Pod", namespace, name),
-        };
-    blockers.iter().map(|blocker| (workload(blocker), blocker.reason())).collect()
+    let of = |blocker: &'a DrainBlocker| {
+        let DrainBlocker { namespace, name, .. } = blocker;
+        let pod = end.get("pods", namespace, name);
+        let workload = pod
+            .map_or_else(|| ObjectRef::new("v1", "Pod", namespace, name), |pod| rules::workload_of(end, pod));
+        (workload, blocker.reason(), pod)
+    };
+    blockers.iter().map(of).collect()
 }
 
-fn blocked(subject: ObjectRef, why: &str, nodes: Vec<ObjectRef>) -> Finding {
+fn blocked(subject: ObjectRef, why: &str, Blockage { nodes, budgets }: Blockage) -> Finding {
     let title = match nodes.as_slice() {
         [node] if *node == subject => format!("cannot be drained: {why}"),
         [node] => format!("blocks the drain of node {}: {why}", node.name),
         nodes => format!("blocks the drain of {} nodes: {why}", nodes.len()),
     };
     let list_budgets = format!("kubectl get pdb -n {}", shell_word(&subject.namespace));
+    let named: String = budgets.iter().map(|name| format!(" {name}")).collect::<Vec<_>>().join(",");
     let remedy = if subject.kind == "Node" {
         vec![format!("kubectl describe node {}", redact::name_argument(&subject.name))]
     } else if why.contains("more than one PodDisruptionBudget") {
-        vec!["change or delete PDBs until only one selects these pods".to_owned(), list_budgets]
+        vec![format!("change or delete the PDBs{named} until only one selects these pods"), list_budgets]
     } else if why.contains("disruption budget") {
-        vec!["add a replica, or set maxUnavailable: 1 in the PDB".to_owned(), list_budgets]
+        vec![format!("add a replica, or set maxUnavailable: 1 in the PDB{named}"), list_budgets]
     } else {
         let advice = "check the finalizers and terminationGracePeriodSeconds of the pods, or raise drainTimeout in the plan";
         vec![advice.to_owned()]
@@ -363,8 +392,10 @@ pub(crate) fn rollback_losses(unread: &Unreadable, step: &str) -> Vec<Finding> {
     let fields = unread.fields.iter().map(|lost| of_field(lost, Code::UPGRADE_NO_WAY_BACK, &dropped));
     let explain = |finding: Finding| {
         finding
-            .because("the old API server does not know this kind or field, so the data is gone after a rollback")
-            .remedy("take an etcd snapshot before this step, and do not use the new kind or field until you no longer need a rollback")
+            .because(
+                "the old API server does not know this kind or field, so the data is gone after a rollback",
+            )
+            .remedy("do not use the new kind or field until you no longer need a rollback")
     };
     objects.chain(fields).map(explain).collect()
 }

@@ -12,17 +12,22 @@
 
 mod addons;
 mod findings;
+mod forecast;
 mod format;
 mod live;
 mod lossy;
 mod plan;
+mod platform;
 mod simulated;
 mod smoke_tests;
+mod waves;
 
+pub use forecast::{DurationRange, Forecast, ServiceDowntime, StepForecast};
 pub use live::{Direction, LiveClient, Review, UpgradeError, UpgradeResult, upgrade};
 pub use lossy::{LossyEviction, lossy_eviction_notice};
 pub use plan::{ClusterPart, Plan, PlanError, PlanStep, SmokeTest};
+pub use platform::PLATFORM_PARAMETER;
 pub use scenario::simulation::Release;
 pub use simulated::progress::{Progress, Stage};
 pub use simulated::upgrade::{NODE_DRAIN, skipped_drain, upgrade_headline};
-pub use simulated::{rehearse, rehearse_copy};
+pub use simulated::{RehearsalResult, rehearse, rehearse_copy};

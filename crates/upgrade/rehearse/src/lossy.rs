@@ -1,9 +1,11 @@
 //! Evictions that lose something: those that `kubectl drain` refuses without `--force` or `--delete-emptydir-data`.
 
-use crate::{ClusterPart, Direction, Plan};
+use crate::{ClusterPart, Direction, Plan, PlanStep};
 use object::{ObjectExt, Value};
-use report::{Code, Finding, ObjectRef, Outcome};
+use report::{Chapter, Code, Finding, ObjectRef, Outcome, plural};
+use std::collections::{BTreeMap, BTreeSet};
 use view::View;
+use view::externally_managed::is_per_node_pod;
 
 /// A pod that nothing recreates after an eviction, or whose emptyDir data an eviction deletes.
 #[derive(Clone, Debug)]
@@ -91,12 +93,76 @@ impl Plan {
             Direction::Forward { from } => &self.steps[from - 1..],
             Direction::Back { from } => &self.steps[..from],
         };
-        let nodes = steps
-            .iter()
-            .flat_map(|step| if let ClusterPart::Nodes(nodes) = &step.part { nodes.as_slice() } else { &[] });
-        let nodes: std::collections::BTreeSet<&String> = nodes.collect();
-        nodes.into_iter().flat_map(|node| view.pods_on_node(node)).filter_map(LossyEviction::of).collect()
+        drained_pods(view, steps).filter_map(LossyEviction::of).collect()
     }
+}
+
+fn drained_pods<'a>(view: &'a View, steps: &'a [PlanStep]) -> impl Iterator<Item = &'a Value> {
+    let nodes = steps
+        .iter()
+        .flat_map(|step| if let ClusterPart::Nodes(nodes) = &step.part { nodes.as_slice() } else { &[] });
+    nodes.collect::<BTreeSet<&String>>().into_iter().flat_map(|node| view.pods_on_node(node))
+}
+
+/// Adds what the drains of some steps would lose to the chapter of a simulated upgrade.
+pub(crate) fn predict(chapter: &mut Chapter, view: &View, steps: &[PlanStep]) {
+    let (mut unmanaged, mut with_data) = (BTreeMap::<ObjectRef, Vec<ObjectRef>>::new(), BTreeSet::new());
+    for eviction in drained_pods(view, steps).filter_map(LossyEviction::of) {
+        let workload = rules::workload_of(view, &eviction.pod);
+        if eviction.is_unmanaged() && !is_per_node_pod(&eviction.pod) {
+            unmanaged.entry(workload).or_default().push(eviction.reference());
+        } else if !eviction.volumes.is_empty() {
+            with_data.insert(workload);
+        }
+    }
+    let why = "a rollback does not restore what an eviction deleted";
+    chapter.findings.extend(unmanaged.into_iter().map(|(workload, pods)| {
+        Finding::new(
+            Code::UPGRADE_POD_LOST,
+            Outcome::Warn,
+            workload,
+            "has no controller, so it is not recreated after a drain",
+        )
+        .because(why)
+        .affecting(pods)
+        .remedy("run the pod as a Deployment, or keep its manifest so that you can recreate it")
+    }));
+    // Most emptyDir volumes are scratch space, so one finding covers all of them.
+    if let Some(first) = with_data.first().cloned() {
+        let others = match with_data.len() - 1 {
+            0 => String::new(),
+            count => format!(", and in those of {}", plural(count, "other workload")),
+        };
+        let title = format!("the drains delete the data in its emptyDir volumes{others}");
+        let finding = Finding::new(Code::UPGRADE_DATA_LOST, Outcome::Warn, first, title)
+            .about(["emptyDir"])
+            .because(why);
+        chapter
+            .findings
+            .push(finding.affecting(with_data).remedy("use a PVC for data that must survive a drain"));
+    }
+    let jobs: BTreeSet<ObjectRef> =
+        drained_pods(view, steps).filter_map(|pod| job_without_retry(view, pod)).collect();
+    // Whether such a Job is still running at the drain is unknown, so its simulated failure proves nothing.
+    chapter.findings.retain(|finding| finding.code != Code::JOB_FAILED || !jobs.contains(&finding.object));
+    chapter.findings.extend(jobs.into_iter().map(|job| {
+        let title = "is running and has no retry left, so it fails if a drain evicts its pod";
+        Finding::new(Code::UPGRADE_JOB_INTERRUPTED, Outcome::Warn, job, title)
+            .because("an evicted pod counts towards the Job's backoffLimit")
+            .remedy("wait until the Job has finished, or give future Jobs a podFailurePolicy that ignores DisruptionTarget")
+    }));
+}
+
+/// Returns the Job of a running pod, if one more failure makes it fail.
+fn job_without_retry(view: &View, pod: &Value) -> Option<ObjectRef> {
+    let owner = pod.controller_of().filter(|owner| owner.kind == "Job" && pod.phase() == "Running")?;
+    let job = view.get("jobs.batch", pod.namespace(), owner.name)?;
+    let ignores_evictions = job["spec"]["podFailurePolicy"]["rules"].items().iter().any(|rule| {
+        rule["action"] == "Ignore"
+            && rule["onPodConditions"].items().iter().any(|of| of["type"] == "DisruptionTarget")
+    });
+    let retries = job["spec"]["backoffLimit"].as_i64()?.saturating_sub(job["status"]["failed"].int());
+    (retries <= 0 && !ignores_evictions).then(|| ObjectRef::of(job))
 }
 
 /// Returns the notice that lists the evictions. It is empty if there are none.

@@ -2,37 +2,33 @@
 //!
 //! A plan is generated from two versions. Users can print it as YAML, edit it and pass it back.
 
+use crate::waves::waves;
 use crate::{Release, addons};
 use document::{Document, DocumentError, Node, Read};
 use object::{ObjectExt, Value, value, yaml};
-use rules::{Parameters, RuleSet};
+use rules::{Parameters, RuleSet, UpgradeData};
 use schema::{ClusterVersion, KubernetesVersion};
 use std::collections::BTreeSet;
 use std::time::Duration;
 use view::View;
-use view::externally_managed::is_virtual_node;
 
 const KIND: &str = "UpgradePlan";
 /// The default of `soak`.
 const SOAK: Duration = Duration::from_secs(600);
 /// The default of `drainTimeout`.
-const DRAIN_TIMEOUT: Duration = Duration::from_secs(300);
+pub(crate) const DRAIN_TIMEOUT: Duration = Duration::from_secs(300);
 /// The maximum of any duration in a plan.
 const SPAN_MAX: Duration = Duration::from_secs(24 * 3600);
-/// The number of waves of nodes after the canary node, unless a wave would evict more than [`WAVE_PODS_MAX`] pods.
-const WAVES: usize = 10;
-/// The controller manager replaces about ten pods per second. In a larger wave, a pod with a PDB could wait for its replacement
-/// until the drain times out.
-const WAVE_PODS_MAX: usize = 1_000;
 /// The oldest value of `--emulated-version` (KEP-4330).
 const EMULATED_MIN: KubernetesVersion = KubernetesVersion::V1_31;
-const ZONE: &str = "topology.kubernetes.io/zone";
 
 /// A document of kind `UpgradePlan`.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Plan {
     /// The version before the upgrade.
     pub from: Release,
+    /// The platform of all nodes; `None` to detect it for each node.
+    pub platform: Option<String>,
     /// How long the cluster is monitored after each step.
     pub soak: Duration,
     /// The timeout of one drain.
@@ -100,6 +96,8 @@ pub struct SmokeTest {
 pub enum PlanError {
     #[error(transparent)]
     Version(#[from] schema::VersionError),
+    #[error(transparent)]
+    Platform(#[from] rules::UnknownPlatform),
     #[error(
         "the cluster runs Kubernetes {0}, but Seaworthy supports upgrade tests only for versions {oldest} to {latest}",
         oldest = KubernetesVersion::OLDEST_SUPPORTED, latest = KubernetesVersion::LATEST
@@ -142,6 +140,7 @@ impl Plan {
     fn with_defaults(from: Release, steps: Vec<PlanStep>, tests: Vec<SmokeTest>) -> Self {
         Self {
             from,
+            platform: None,
             soak: SOAK,
             drain_timeout: DRAIN_TIMEOUT,
             command_timeout: Self::COMMAND_TIMEOUT,
@@ -192,7 +191,7 @@ impl Plan {
             steps.extend(waves.iter().cloned().map(|nodes| PlanStep::new(ClusterPart::Nodes(nodes), to)));
         }
         let tests = crate::smoke_tests::tests(view);
-        Ok(Self::with_defaults(from, steps, tests))
+        Self::with_defaults(from, steps, tests).with_parameters(view, Parameters::default())
     }
 
     /// Plans only the drains of an upgrade, with a control plane that stays at one version.
@@ -257,9 +256,8 @@ impl Plan {
             "steps": self.steps.iter().map(step).collect::<Value>(),
             "tests": self.tests.iter().map(test).collect::<Value>(),
         });
-        if let Some(logs) = &self.logs {
-            plan.set(&["logs"], logs.as_str());
-        }
+        plan.set_or_omit(&["platform"], self.platform.as_ref());
+        plan.set_or_omit(&["logs"], self.logs.as_ref());
         yaml::to_string(&plan)
     }
 
@@ -301,12 +299,21 @@ impl Plan {
     }
 
     /// Parses a plan whose `check` steps may name the user's rules in `parameters`.
-    pub fn parse_with(file: &str, text: &str, parameters: Parameters) -> Read<Self> {
+    pub fn parse_with(file: &str, text: &str, mut parameters: Parameters) -> Read<Self> {
         let (document, value) = Document::parse(file, text)?;
         let mut fields = document.root(&value).fields()?;
         fields.header(KIND)?;
         fields.get("metadata");
         let from = release(&fields.require("from")?)?;
+        let platform = fields.maybe("platform", |node| {
+            let known = UpgradeData::of(parameters.rules()).platforms();
+            let names: Vec<(&str, &str)> =
+                known.iter().map(|row| (row.name.as_str(), row.name.as_str())).collect();
+            node.word(&names).map(str::to_owned)
+        })?;
+        if let Some(platform) = &platform {
+            parameters.set(crate::PLATFORM_PARAMETER, platform).expect("the parameter exists, and is a text");
+        }
         let soak = fields.or("soak", SOAK, span)?;
         let drain_timeout = fields.or("drainTimeout", DRAIN_TIMEOUT, span)?;
         let command_timeout = fields.or("commandTimeout", Self::COMMAND_TIMEOUT, span)?;
@@ -329,6 +336,7 @@ impl Plan {
         fields.finish()?;
         Ok(Self {
             from,
+            platform,
             soak,
             drain_timeout,
             command_timeout,
@@ -549,28 +557,4 @@ pub(crate) fn duration_text(duration: Duration) -> String {
         seconds if seconds > 0 && seconds % 60 == 0 => format!("{}m", seconds / 60),
         seconds => format!("{seconds}s"),
     }
-}
-
-/// Counts the pods that a drain of the node moves.
-fn movable(view: &View, node: &Value) -> usize {
-    let is_daemon = |pod: &&Value| pod.controller_of().is_some_and(|owner| owner.kind == "DaemonSet");
-    view.pods_on_node(node.name()).filter(|pod| !is_daemon(pod)).count()
-}
-
-/// Groups nodes into waves: first the node with the most movable pods as a canary, then the others by zone.
-/// NotReady nodes cannot be upgraded and are skipped. A single node gets no wave, because its pods could not
-/// move.
-fn waves(view: &View) -> Vec<Vec<String>> {
-    let is_lost = |node: &&Value| matches!(node.condition("Ready")["status"].str(), "False" | "Unknown");
-    let mut nodes: Vec<&Value> =
-        view.list("nodes").filter(|node| !is_lost(node) && !is_virtual_node(node)).collect();
-    nodes.sort_by_key(|node| (node.label(ZONE), node.name()));
-    let most =
-        nodes.iter().enumerate().max_by_key(|(at, node)| (movable(view, node), std::cmp::Reverse(*at)));
-    let Some((canary, _)) = most.filter(|_| nodes.len() > 1) else { return Vec::new() };
-    let canary = nodes.remove(canary);
-    let pods: usize = nodes.iter().map(|node| movable(view, node)).sum();
-    let size = nodes.len().div_ceil(WAVES.max(pods.div_ceil(WAVE_PODS_MAX)));
-    let names = |nodes: &[&Value]| nodes.iter().map(|node| node.name().to_owned()).collect::<Vec<String>>();
-    [names(&[canary])].into_iter().chain(nodes.chunks(size).map(names)).collect()
 }

@@ -22,6 +22,7 @@ use report::{CheckResult, Impact, NotGiven, Outcome, ResourceCount};
 use view::View;
 
 use crate::indexes::ViewIndexes;
+use crate::upgrade::DataFile;
 use crate::{Layer, Parameters, Stage, operators};
 pub(crate) use cluster::Gap;
 pub(crate) use evaluate::RuleResult;
@@ -46,6 +47,7 @@ struct RuleFile {
     /// The kinds that the conventions for custom resources do not apply to.
     replaces_conventions: Vec<KindName>,
     examples: Vec<Example>,
+    upgrade_data: DataFile,
 }
 
 /// How long a requirement may be violated before it is reported.
@@ -162,7 +164,12 @@ impl RuleSet {
 
     /// Returns all kinds that the rules read.
     pub fn kinds(&self) -> BTreeSet<KindName> {
-        self.rules().flat_map(FileRule::all_kinds).cloned().collect()
+        let of_upgrades = self.upgrade_data().flat_map(|data| &data.changes).map(|row| &row.facts.rule);
+        self.rules().chain(of_upgrades).flat_map(FileRule::all_kinds).cloned().collect()
+    }
+
+    pub(crate) fn upgrade_data(&self) -> impl Iterator<Item = &DataFile> {
+        self.files.iter().map(|file| &file.upgrade_data)
     }
 
     /// Like [`FileRule::reads`], for all rules.

@@ -7,8 +7,10 @@ use report::{Code, Impact, Outcome};
 use super::examples::Example;
 use super::expression::Compiler;
 use super::{FileRule, Grace, KindName, RuleFile};
-use crate::{Layer, operators, parameters};
+use crate::upgrade::{self, DataFile};
+use crate::{Check, Layer, operators, parameters};
 
+const UPGRADE_DATA: &str = "UpgradeData";
 const RULES_MAX: usize = 1_000;
 /// Each variable can add a level of recursion to an evaluation.
 const VARIABLES_MAX: usize = 16;
@@ -21,12 +23,19 @@ pub(super) fn file(name: &str, text: &str) -> Read<RuleFile> {
         rules: Vec::new(),
         replaces_conventions: Vec::new(),
         examples: Vec::new(),
+        upgrade_data: DataFile::default(),
     };
     for (document, value) in Document::parse_all(name, text).map_err(|error| with_advice(error, text))? {
         if let Some(error) = document.repeated().next() {
             return Err(error);
         }
         let mut fields = document.root(&value).fields()?;
+        if value["kind"] == UPGRADE_DATA {
+            fields.header(UPGRADE_DATA)?;
+            file.upgrade_data.read(&mut fields, |node| rule(node, text, "", &upgrade::CHECK))?;
+            fields.finish()?;
+            continue;
+        }
         fields.header("RuleSet")?;
         let documentation = fields.text("documentation")?;
         file.replaces_conventions.extend(fields.or("replacesConventions", Vec::new(), kinds)?);
@@ -37,13 +46,13 @@ pub(super) fn file(name: &str, text: &str) -> Read<RuleFile> {
             return Err(excess.error(format!("a file can have at most {RULES_MAX} rules")));
         }
         for node in &rules {
-            file.rules.push(rule(node, text, &documentation)?);
+            file.rules.push(rule(node, text, &documentation, &operators::CHECK)?);
         }
         for node in &examples {
             file.examples.push(Example::read(node)?);
         }
     }
-    if file.rules.is_empty() && file.replaces_conventions.is_empty() {
+    if file.rules.is_empty() && file.replaces_conventions.is_empty() && file.upgrade_data.is_empty() {
         return Err(DocumentError::of_file(
             name,
             "the file has no rules; `seaworthy rules new` writes an example",
@@ -62,7 +71,8 @@ fn with_advice(mut error: DocumentError, text: &str) -> DocumentError {
     error
 }
 
-fn rule(node: &Node<'_>, text: &str, documentation: &str) -> Read<FileRule> {
+/// Reads a rule, which may have a built-in code of `check`.
+fn rule(node: &Node<'_>, text: &str, documentation: &str, check: &Check) -> Read<FileRule> {
     let mut fields = node.fields()?;
     let [code_node, kinds_node, require, message, remedy] =
         ["code", "kinds", "require", "message", "remedy"].map(|name| fields.require(name));
@@ -87,7 +97,7 @@ fn rule(node: &Node<'_>, text: &str, documentation: &str) -> Read<FileRule> {
 
     let mut compiler = Compiler::new(text);
     Ok(FileRule {
-        code: code(&code_node?)?,
+        code: code(&code_node?, check)?,
         kinds: kinds(&kinds_node?)?,
         variables: in_file_order(variables.as_ref())?
             .iter()
@@ -133,7 +143,7 @@ fn in_file_order<'a>(variables: Option<&Node<'a>>) -> Read<Vec<(&'a str, Node<'a
     }
 }
 
-fn code(node: &Node<'_>) -> Read<String> {
+fn code(node: &Node<'_>, check: &Check) -> Read<String> {
     let code = node.text()?;
     let is_valid = CODE_LENGTHS.contains(&code.len())
         && code.starts_with(|first: char| first.is_ascii_uppercase())
@@ -145,7 +155,7 @@ fn code(node: &Node<'_>) -> Read<String> {
             CODE_LENGTHS.end()
         )));
     }
-    if Code::parse(code).is_some() && operators::CHECK.rule(code).is_none() {
+    if Code::parse(code).is_some() && check.rule(code).is_none() {
         return Err(
             node.error(format!("{code} is a built-in finding code; choose another code for this rule"))
         );

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use object::{ObjectExt, json};
+use object::{ObjectExt, Value, json};
 use report::{Code, Evidence, ObjectRef};
 use schema::{KubernetesVersion, Schema, split_api_version};
 
@@ -21,22 +21,39 @@ const CONTROL_PLANE: [&str; 5] = [
     "kube-scheduler",
 ];
 
+const MANIFEST: &str = "a manifest in the input";
+
 pub(super) fn judge(context: &mut CheckContext<'_>, upgrade: Upgrade) {
     let mut used: BTreeMap<(String, String), BTreeMap<String, ObjectRef>> = BTreeMap::new();
+    let mut manifests: BTreeMap<(String, String), Vec<ObjectRef>> = BTreeMap::new();
     let mut lost: BTreeMap<(String, String), Vec<ObjectRef>> = BTreeMap::new();
+    let mut note = |object: &Value, api_version: &str, who: &str| {
+        let is_gone = is_removed(api_version, object.kind(), upgrade)
+            || who == MANIFEST && was_removed_earlier(api_version, object.kind(), upgrade);
+        if is_gone && !CONTROL_PLANE.contains(&who) {
+            let key = (api_version.to_owned(), object.kind().to_owned());
+            manifests
+                .entry(key.clone())
+                .or_default()
+                .extend((who == MANIFEST).then(|| ObjectRef::of(object)));
+            used.entry(key).or_default().entry(who.to_owned()).or_insert_with(|| ObjectRef::of(object));
+        }
+    };
+    for (api_version, object) in context.view().converted_manifests() {
+        note(object, api_version, MANIFEST);
+    }
     for (_, object) in context.view().snapshot().iter() {
-        let mut note = |api_version: &str, who: &str| {
-            if is_removed(api_version, object.kind(), upgrade) && !CONTROL_PLANE.contains(&who) {
-                let clients = used.entry((api_version.to_owned(), object.kind().to_owned())).or_default();
-                clients.entry(who.to_owned()).or_insert_with(|| ObjectRef::of(object));
-            }
-        };
         for entry in object["metadata"]["managedFields"].items() {
-            note(entry["apiVersion"].str(), entry["manager"].str());
+            note(object, entry["apiVersion"].str(), entry["manager"].str());
+        }
+        // An API server serves an object that it has stored in any version, but a manifest is sent as it is.
+        let is_manifest = object.uid().is_empty() && object["metadata"]["resourceVersion"].is_null();
+        if is_manifest && !is_unreadable(object.api_version(), object.kind(), upgrade) {
+            note(object, object.api_version(), MANIFEST);
         }
         let applied = object.annotation("kubectl.kubernetes.io/last-applied-configuration");
         if let Some(applied) = applied.and_then(|text| json::parse(text.as_bytes()).ok()) {
-            note(applied.api_version(), "the last applied manifest");
+            note(object, applied.api_version(), "the last applied manifest");
         }
         if is_unreadable(object.api_version(), object.kind(), upgrade) {
             let key = (object.api_version().to_owned(), object.kind().to_owned());
@@ -52,7 +69,8 @@ pub(super) fn judge(context: &mut CheckContext<'_>, upgrade: Upgrade) {
         );
         let Some(object) = clients.values().next().cloned() else { continue };
         let finding = context.finding_on(Code::UPGRADE_API_REMOVED, object, title);
-        let affected: BTreeSet<ObjectRef> = clients.into_values().collect();
+        let manifests = manifests.remove(&(api_version.clone(), kind.clone())).unwrap_or_default();
+        let affected: BTreeSet<ObjectRef> = clients.into_values().chain(manifests).collect();
         context.report(finding.about([api_version.as_str(), kind.as_str()]).affecting(affected));
     }
     for ((api_version, kind), objects) in lost {
@@ -78,6 +96,15 @@ fn is_removed(api_version: &str, kind: &str, upgrade: Upgrade) -> bool {
     let (old, new) = (Schema::for_version(from), Schema::for_version(to));
     old.resource_for_kind(group, version, kind).is_some()
         && new.resource_for_kind(group, version, kind).is_none()
+}
+
+/// Returns whether an API version of a built-in kind was removed before the cluster's current version.
+fn was_removed_earlier(api_version: &str, kind: &str, upgrade: Upgrade) -> bool {
+    let since =
+        |from: &KubernetesVersion| is_removed(api_version, kind, Upgrade { from: (*from).into(), ..upgrade });
+    let earlier = |version: &&KubernetesVersion| u32::from(version.minor()) < upgrade.from.minor;
+    removed_in(api_version, kind).is_some_and(|minor| minor <= upgrade.to.minor)
+        || KubernetesVersion::SUPPORTED.iter().filter(earlier).any(since)
 }
 
 /// Returns whether some minor version on the way shares no API version of a kind with its predecessor, and so

@@ -1,15 +1,24 @@
 //! Upgrade readiness: what the next Kubernetes version would reject, drop or stop reporting.
 //!
 //! The APIs, gates and metrics of each version come from the tables of `schema`, which are generated from
-//! upstream.
+//! upstream. All other knowledge is in the files of [`data`].
 
+mod add_ons;
 mod apis;
+mod changes;
 mod components;
+mod data;
 mod helm;
 mod objects;
+mod platforms;
 mod removed;
+mod replacement;
+mod version_range;
 
+pub(crate) use data::DataFile;
+pub use data::{AfterTimeout, NodeUpgrade, Platform, Regression, Row, UpgradeData};
 pub use objects::guards_pods;
+pub use platforms::{NodePlatforms, UnknownPlatform};
 pub use schema::ClusterVersion;
 
 use object::{ObjectExt, Value};
@@ -28,15 +37,20 @@ pub(crate) const CHECK: Check = Check {
     source: "https://kubernetes.io/docs/tasks/administer-cluster/cluster-upgrade/",
     layer: Layer::Dependencies,
     stages: &[Stage::PostUpgrade],
-    description: "the next Kubernetes version supports the APIs, feature gates, metrics and kubelets \
-     that the cluster uses",
-    parameters: &[TARGET],
-    reads: &[
+    description: "the next Kubernetes version supports the APIs, flags, metrics, nodes and add-ons that the cluster uses, \
+     and the replacement of nodes loses nothing",
+    parameters: &[TARGET, PLATFORM],
+    reads: &crate::workload::with_templates![
         "clusterroles.rbac.authorization.k8s.io",
         "configmaps",
         "customresourcedefinitions.apiextensions.k8s.io",
+        "events",
         "mutatingwebhookconfigurations.admissionregistration.k8s.io",
+        "namespaces",
+        "networkpolicies.networking.k8s.io",
         "nodes",
+        "persistentvolumeclaims",
+        "persistentvolumes",
         "pods",
         "prometheusrules.monitoring.coreos.com",
         "roles.rbac.authorization.k8s.io",
@@ -135,6 +149,20 @@ pub(crate) const CHECK: Check = Check {
                     "exclude the webhook's own namespace with webhooks[].namespaceSelector",
                 ],
             ),
+        Rule::new(Code::UPGRADE_ADDON_UNKNOWN).see("tasks/administer-cluster/cluster-upgrade").matters("the add-on may not work after the upgrade", &["look up the supported Kubernetes versions in the add-on's documentation"]),
+        Rule::new(Code::UPGRADE_ADDON_UNSUPPORTED).see("tasks/administer-cluster/cluster-upgrade").matters("the add-on may stop working after the upgrade, and its maintainers may not fix that", &[]),
+        Rule::new(Code::UPGRADE_ETCD_TOO_OLD).see("tasks/administer-cluster/configure-upgrade-etcd").matters("from an older patch version, the upgrade of etcd can fail or lose the quorum", &[]),
+        Rule::new(Code::UPGRADE_FEATURE_REMOVED).see("https://kubernetes.io/releases/notes/").matters("after the upgrade, pods that need this feature do not start", &[]),
+        Rule::new(Code::UPGRADE_FLAG_REMOVED).see("reference/command-line-tools-reference").matters("a component exits at startup if it has an unknown flag", &["before the upgrade, remove the flag from the component's manifest, and from extraArgs if you use kubeadm"]),
+        Rule::new(Code::UPGRADE_IMAGE_UNAVAILABLE).see("concepts/containers/images").matters("the pods start only from the images that the current nodes have cached, so they get ImagePullBackOff on new nodes", &[]),
+        Rule::new(Code::UPGRADE_KNOWN_REGRESSION).see("https://kubernetes.io/releases/patch-releases/").matters("a later patch version fixes the problem", &[]),
+        Rule::new(Code::UPGRADE_LOCAL_DATA_LOST).see("concepts/storage/volumes").matters("the new machines have empty disks, and a pod whose local PersistentVolume is gone stays Pending", &["move the data to network storage, or back it up and replace one node at a time"]),
+        Rule::new(Code::UPGRADE_NODE_LABEL_LOST).see("concepts/scheduling-eviction/assign-pod-node").matters("after the nodes are replaced, the pods stay Pending", &["add the label to the definition of the node pool"]),
+        Rule::new(Code::UPGRADE_NODE_UNSUPPORTED).see("tasks/administer-cluster/cluster-upgrade").matters("the node cannot be upgraded, or is NotReady after the upgrade", &[]),
+        Rule::new(Code::UPGRADE_NOT_UPGRADEABLE).see("https://github.com/openshift/api/pull/995").matters("OpenShift refuses an upgrade to the next minor version", &[]),
+        Rule::new(Code::UPGRADE_OBJECT_INVALID).see("https://kubernetes.io/releases/notes/").matters("the object keeps working, but after the upgrade you cannot create it again, for example from a backup", &[]),
+        Rule::new(Code::UPGRADE_POD_PINNED).see("concepts/scheduling-eviction/assign-pod-node").matters("after the node is replaced, the pods stay Pending", &["select the node by a label of its node pool instead of by its name"]),
+        Rule::new(Code::UPGRADE_REPLACEMENT_BLOCKED).see("tasks/administer-cluster/cluster-upgrade").matters("the node keeps running the old Kubernetes version", &[]),
     ],
     evaluate,
 };
@@ -143,7 +171,14 @@ const TARGET: Parameter = Parameter {
     name: "target",
     of: ParameterType::Text,
     default: "",
-    meaning: "the Kubernetes version to upgrade to, such as 1.37; by default the next minor version",
+    meaning: "the Kubernetes version to upgrade to, such as 1.37 or 1.36.3; by default the next minor version",
+};
+
+const PLATFORM: Parameter = Parameter {
+    name: "platform",
+    of: ParameterType::Text,
+    default: "",
+    meaning: "how the nodes are upgraded: kubeadm, eks, fargate, gke, aks, karpenter or openshift; by default, their labels decide",
 };
 
 /// The source and target versions. Either may be older than the simulated versions.
@@ -181,12 +216,18 @@ pub fn needs_releases(name: &str) -> bool {
 }
 
 fn evaluate(context: &mut CheckContext<'_>) {
-    let Some(from) = cluster_version(context.view()) else {
+    let target = context.text(&TARGET);
+    // Plain manifests have no version.
+    let before_target = || {
+        let minor = ClusterVersion::from(KubernetesVersion::parse(&target).ok()?).minor - 1;
+        Some(ClusterVersion { minor, from_kubelets: false })
+    };
+    let Some(from) = cluster_version(context.view()).or_else(before_target) else {
         return context
             .skip("the cluster's version is unknown, because neither the API server nor a Node reports it");
     };
     let latest = ClusterVersion::from(KubernetesVersion::LATEST);
-    let to = match context.text(&TARGET).as_str() {
+    let to = match target.as_str() {
         "" if from.minor == latest.minor => {
             return context
                 .skip(&format!("the cluster runs {from}, the newest version that Seaworthy knows"));
@@ -225,6 +266,18 @@ fn evaluate(context: &mut CheckContext<'_>) {
     }
     components::judge(context, upgrade);
     objects::judge(context, upgrade);
+    let user_rules = context.user_rules();
+    let data = UpgradeData::of(&user_rules);
+    let platforms = match NodePlatforms::new(context.view(), data, &context.text(&PLATFORM)) {
+        Ok(platforms) => platforms,
+        Err(error) => return context.error(format!("invalid upgrade-readiness.platform: {error}")),
+    };
+    add_ons::judge(context, upgrade, data);
+    changes::apply_rules(context, upgrade, data, &platforms);
+    changes::removed_flags(context, upgrade, data);
+    changes::regressions(context, &target, data);
+    replacement::judge(context, &platforms);
+    context.note(data.describe_age());
 }
 
 /// Says that no removed API is in use, and which resources that statement does not cover.

@@ -3,8 +3,9 @@
 use std::collections::BTreeSet;
 
 use object::{ObjectExt, Selector, Value};
-use report::{Code, Evidence, ObjectRef};
+use report::{Code, Evidence, ObjectRef, Outcome};
 use schema::metrics_gone;
+use view::View;
 
 use super::{Upgrade, is_static};
 use crate::context::CheckContext;
@@ -39,12 +40,17 @@ fn permissions(context: &mut CheckContext<'_>) {
     let view = context.view();
     const STREAMS: [&str; 3] = ["pods/attach", "pods/exec", "pods/portforward"];
     for role in view.list(CLUSTER_ROLES).chain(view.list(ROLES)) {
-        let may = |verb: &str, stream: &str| {
+        let rules_for = |verb: &'static str| {
             let rules = role["rules"].items().iter();
-            let named = |rule: &Value| has(&rule["resources"], stream) || has(&rule["resources"], "pods/*");
-            rules.clone().any(|rule| has(&rule["apiGroups"], "") && named(rule) && has(&rule["verbs"], verb))
+            rules
+                .filter(move |rule| has(&rule["apiGroups"], "") && has(&rule["verbs"], verb))
+                .map(|rule| &rule["resources"])
         };
-        let less = STREAMS.into_iter().filter(|stream| may("get", stream) && !may("create", stream));
+        // A read-only role with a wildcard is not meant to give a shell, so only named subresources count.
+        let less = STREAMS.into_iter().filter(|stream| {
+            rules_for("get").any(|resources| resources.items().iter().any(|resource| resource == stream))
+                && !rules_for("create").any(|resources| has(resources, stream))
+        });
         let less: Vec<&str> = less.collect();
         // The API server reconciles its built-in roles at startup.
         if less.is_empty() || role.label("kubernetes.io/bootstrapping").is_some() {
@@ -163,33 +169,60 @@ fn webhooks(context: &mut CheckContext<'_>) {
     for resource in RESOURCES {
         for configuration in view.list(format!("{resource}.admissionregistration.k8s.io").as_str()) {
             let webhooks = configuration["webhooks"].items().iter().enumerate();
-            let alone: Vec<(usize, &str, &str)> = webhooks
+            let alone: Vec<(usize, &Value, &Value)> = webhooks
                 .filter(|(_, webhook)| guards_pods(webhook))
-                .filter_map(|(at, webhook)| Some((at, webhook["name"].str(), only_node(context, webhook)?)))
+                .filter_map(|(at, webhook)| Some((at, webhook, pod_on_only_node(context, webhook)?)))
                 .collect();
-            let Some(&(first, _, node)) = alone.first() else { continue };
-            let names: Vec<&str> = alone.iter().map(|(_, name, _)| *name).collect();
-            let title = format!(
+            let Some(&(first, _, pod)) = alone.first() else { continue };
+            let node = pod.node_name();
+            let names: Vec<&str> = alone.iter().map(|(_, webhook, _)| webhook["name"].str()).collect();
+            let mut title = format!(
                 "pod creation depends on {} (failurePolicy: Fail), whose ready pods are all on node \
                  {node}",
                 quoted_names("webhook", &names)
             );
             let evidence = Evidence::new(format!("/webhooks/{first}/failurePolicy"), "Fail");
-            let finding =
+            let is_deadlock = alone.iter().any(|(_, webhook, pod)| must_admit(view, webhook, pod));
+            if is_deadlock {
+                title += "; the webhook must admit its own replacement, so it cannot recover from a drain";
+            }
+            let mut finding =
                 context.finding(Code::UPGRADE_WEBHOOK_ALONE, configuration, title).evidence(evidence);
+            finding.outcome = if is_deadlock { Outcome::Fail } else { Outcome::Warn };
             context.report(finding.affecting([ObjectRef::new("v1", "Node", "", node)]));
         }
     }
 }
 
-/// The node that has all ready pods behind a webhook's Service.
-fn only_node<'a>(context: &CheckContext<'a>, webhook: &Value) -> Option<&'a str> {
+/// Returns whether a webhook is certain to be called for the replacement of an evicted pod.
+fn must_admit(view: &View, webhook: &Value, pod: &Value) -> bool {
+    let selects = |field: &str, labels: &Value| {
+        webhook[field].is_empty()
+            || Selector::from_label_selector(&webhook[field]).is_ok_and(|of| of.matches(labels))
+    };
+    // Without the Namespace, its labels are unknown.
+    let is_in_scope = match view.get("namespaces", "", pod.namespace()) {
+        Some(namespace) => selects(
+            "namespaceSelector",
+            &namespace.labels().clone().with(&["kubernetes.io/metadata.name"], pod.namespace()),
+        ),
+        None => webhook["namespaceSelector"].is_empty(),
+    };
+    let is_evicted = !is_static(pod) && pod.controller_of().is_none_or(|owner| owner.kind != "DaemonSet");
+    is_evicted
+        && is_in_scope
+        && selects("objectSelector", pod.labels())
+        && webhook["matchConditions"].is_empty()
+}
+
+/// Returns a ready pod behind a webhook's Service, if all of them are on one node.
+fn pod_on_only_node<'a>(context: &CheckContext<'a>, webhook: &Value) -> Option<&'a Value> {
     let service = &webhook["clientConfig"]["service"];
     let namespace = service["namespace"].str();
     let service = context.view().get("services", namespace, service["name"].str())?;
     let pods = context.indexes().pods(namespace, &Selector::from_map(&service["spec"]["selector"]));
-    let nodes: BTreeSet<&str> = pods.iter().filter(|pod| is_ready(pod)).map(|pod| pod.node_name()).collect();
-    nodes.first().copied().filter(|_| nodes.len() == 1)
+    let mut ready = pods.into_iter().filter(|pod| is_ready(pod));
+    ready.next().filter(|first| ready.all(|pod| pod.node_name() == first.node_name()))
 }
 
 /// Returns whether a webhook must respond before any pod can be created.

@@ -1,9 +1,10 @@
 //! API versions that were removed in 1.29 or earlier, which the tables of `schema` do not have.
 //!
-//! Source: <https://kubernetes.io/docs/reference/using-api/deprecation-guide/>, without the kinds that are not stored.
+//! Source: <https://kubernetes.io/docs/reference/using-api/deprecation-guide/>. The alpha versions and the audit
+//! policy are from <https://github.com/FairwindsOps/pluto/blob/master/versions.yaml>.
 
 /// The first minor version that does not serve the kinds, their `apiVersion`, and the kinds.
-const REMOVED: [(u32, &str, &[&str]); 23] = [
+const REMOVED: [(u32, &str, &[&str]); 28] = [
     (16, "apps/v1beta1", &["Deployment", "ReplicaSet", "StatefulSet"]),
     (16, "apps/v1beta2", &["DaemonSet", "Deployment", "ReplicaSet", "StatefulSet"]),
     (
@@ -11,6 +12,15 @@ const REMOVED: [(u32, &str, &[&str]); 23] = [
         "extensions/v1beta1",
         &["DaemonSet", "Deployment", "NetworkPolicy", "PodSecurityPolicy", "ReplicaSet"],
     ),
+    (17, "scheduling.k8s.io/v1alpha1", &["PriorityClass"]),
+    (22, "authentication.k8s.io/v1beta1", &["TokenReview"]),
+    (
+        22,
+        "authorization.k8s.io/v1beta1",
+        &["LocalSubjectAccessReview", "SelfSubjectAccessReview", "SubjectAccessReview"],
+    ),
+    (22, "rbac.authorization.k8s.io/v1alpha1", &["ClusterRole", "ClusterRoleBinding", "Role", "RoleBinding"]),
+    (24, "audit.k8s.io/v1beta1", &["Policy"]),
     (
         22,
         "admissionregistration.k8s.io/v1beta1",

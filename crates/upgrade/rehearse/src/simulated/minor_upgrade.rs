@@ -2,6 +2,7 @@
 
 use super::runner::{ClusterCopy, INVARIANTS, Runner, Simulation, UNDISTURBED, took};
 use crate::findings::{self, BlockedDrains, ControlBaseline};
+use crate::platform::after_blocked_drain;
 use crate::smoke_tests::{self, SmokeTestResult};
 use crate::{ClusterPart, PlanStep, format};
 use object::value;
@@ -190,6 +191,12 @@ impl<'a> MinorUpgrade<'a> {
     pub(super) fn finish(self, control: &ControlRun) -> Vec<Finding> {
         let new = self.new_failures(control, &self.copy);
         let silent = findings::silent(self.silences, &self.copy.state.view());
-        self.findings.into_iter().chain(self.blocked.findings()).chain(silent).chain(new).collect()
+        let why = after_blocked_drain(&self.runner.platforms.main().facts);
+        self.findings
+            .into_iter()
+            .chain(self.blocked.findings().map(|finding| finding.because(&why)))
+            .chain(silent)
+            .chain(new)
+            .collect()
     }
 }

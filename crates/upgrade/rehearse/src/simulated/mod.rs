@@ -11,7 +11,7 @@ pub(crate) mod runner;
 pub(crate) mod upgrade;
 mod user_rules;
 
-use crate::{ClusterPart, Plan, PlanError, Progress, Release, format};
+use crate::{ClusterPart, Forecast, Plan, PlanError, Progress, Release, format};
 use progress::ProgressCounter;
 use report::{Chapter, Evidence};
 use runner::{ClusterCopy, Runner};
@@ -22,15 +22,22 @@ use std::ops::Range;
 use upgrade::Rehearsal;
 use view::View;
 
-/// Rehearses an upgrade once per seed. Returns up to two chapters per minor version: the upgrade and the
-/// rollback.
+/// The result of a simulated upgrade.
+#[derive(Debug)]
+pub struct RehearsalResult {
+    /// Up to two chapters per minor version: the upgrade and the rollback.
+    pub chapters: Vec<Chapter>,
+    pub forecast: Forecast,
+}
+
+/// Rehearses an upgrade once per seed.
 pub fn rehearse(
     view: &View,
     plan: &Plan,
     seeds: Range<u64>,
     managers: ControllerManagerLookup<'_>,
     progress: Progress<'_>,
-) -> Result<Vec<Chapter>, PlanError> {
+) -> Result<RehearsalResult, PlanError> {
     rehearse_copy(view, &simulation::import(view), plan, seeds, managers, progress)
 }
 
@@ -42,14 +49,14 @@ pub fn rehearse_copy(
     seeds: Range<u64>,
     managers: ControllerManagerLookup<'_>,
     progress: Progress<'_>,
-) -> Result<Vec<Chapter>, PlanError> {
+) -> Result<RehearsalResult, PlanError> {
     let copy = match simulation::start_workloads(imported.clone(), seeds.start) {
         Ok(copy) => copy,
         Err(why) => {
             let mut chapter = Chapter::new("rehearse", "Upgrade");
             chapter.errors.push(why.to_string());
             chapter.judge();
-            return Ok(vec![chapter]);
+            return Ok(RehearsalResult { chapters: vec![chapter], forecast: Forecast::default() });
         }
     };
     plan.check(&copy.view())?;
@@ -65,10 +72,20 @@ pub fn rehearse_copy(
     let copy = ClusterCopy { state, apis: plan.from, components: plan.from };
     let seeds: Vec<u64> = seeds.collect();
     let settle = runner::settle(view);
-    let progress = &ProgressCounter::new(progress, seeds.len() * upgrade::parts(plan));
+    let platforms = &rules::NodePlatforms::of_cluster(view, &plan.parameters)?;
+    let progress = &ProgressCounter::new(
+        progress,
+        seeds.len() * upgrade::parts(plan, platforms.main().facts.restores_etcd),
+    );
     let runs = scenario::for_each(&seeds, |seed| {
-        let runner =
-            Runner { plan, managers: &managers, seed: *seed, settle, may_use_all_cores: seeds.len() == 1 };
+        let runner = Runner {
+            plan,
+            platforms,
+            managers: &managers,
+            seed: *seed,
+            settle,
+            may_use_all_cores: seeds.len() == 1,
+        };
         Rehearsal::new(view, runner, progress).run(copy.clone())
     });
     let mut chapters = merge(runs);
@@ -77,7 +94,7 @@ pub fn rehearse_copy(
         first.errors.extend(simulation::read_errors(view));
         first.judge();
     }
-    Ok(chapters)
+    Ok(RehearsalResult { chapters, forecast: Forecast::default() })
 }
 
 /// Merges the rehearsals of several seeds into all their findings, each with the number of seeds that

@@ -5,6 +5,7 @@ use crate::{Plan, Release};
 use controlplane::{Component, Programs};
 use object::{Value, value};
 use rules::property::Violation;
+use rules::{NodePlatforms, UpgradeData};
 use scenario::simulation::{RealControllerManager, SimulationError};
 use scenario::{InitialState, Run, RunningCopy, ScenarioBuilder, Settings, Unreadable};
 use std::collections::BTreeMap;
@@ -16,8 +17,6 @@ use view::View;
 pub(crate) const UNDISTURBED: &str = "pods-undisturbed";
 /// The properties that must hold during every step.
 pub(crate) const INVARIANTS: [&str; 2] = ["one-node-per-volume", "one-pod-per-statefulset-identity"];
-/// Without this feature gate, StatefulSets that an older version created are restarted.
-const SEMANTIC: &str = "StatefulSetSemanticRevisionComparison";
 /// How long pods may take to start, without the initial delay of their readiness probes.
 const SETTLE: Duration = Duration::from_secs(120);
 /// How long a node stays cordoned at least. The controllers of a run start after a second, and must replace the evicted pods
@@ -47,6 +46,7 @@ pub(crate) struct Simulation<'a> {
 /// The settings that all runs of one rehearsal share.
 pub(crate) struct Runner<'a> {
     pub(crate) plan: &'a Plan,
+    pub(crate) platforms: &'a NodePlatforms<'a>,
     /// The available real controller managers, by the version in the plan.
     pub(crate) managers: &'a BTreeMap<Release, RealControllerManager>,
     pub(crate) seed: u64,
@@ -79,10 +79,12 @@ impl Runner<'_> {
                 programs.set(Component::ControllerManager.name(), Some(manager.program.clone()));
                 settings.programs = programs;
             }
-            None if lacks_semantic_comparison(copy.components) => {
-                settings.gates.insert(SEMANTIC.to_owned(), false);
+            None => {
+                let regressions = UpgradeData::of(self.plan.parameters.rules())
+                    .regressions_of(&copy.components.to_string());
+                let gates = regressions.into_iter().map(|row| row.facts.lacks_feature_gate.clone());
+                settings.gates.extend(gates.filter(|gate| !gate.is_empty()).map(|gate| (gate, false)));
             }
-            None => {}
         }
         let running = RunningCopy::new(copy.state.clone(), settings, self.seed);
         Simulation { runner: self, running, apis: copy.apis, components: copy.components }
@@ -182,14 +184,14 @@ fn has_pod_webhook(state: &InitialState) -> bool {
 
 /// Returns how long pods may take to become Ready again. A pod that is not Ready when a run ends never is in the next one.
 pub(crate) fn settle(view: &View) -> Duration {
-    let containers = view.list("pods").flat_map(|pod| pod["spec"]["containers"].items());
-    let delay = containers.map(|container| container["readinessProbe"]["initialDelaySeconds"].int()).max();
-    SETTLE + Duration::from_secs(delay.unwrap_or(0).unsigned_abs()).min(DELAY_MAX)
+    SETTLE + startup_delay(view)
 }
 
-/// Returns whether a version restarts StatefulSets that an older version created (kubernetes#134773).
-fn lacks_semantic_comparison(release: Release) -> bool {
-    matches!(release.to_string().as_str(), "1.34.0" | "1.34.1")
+/// Returns the longest initial delay of a readiness probe.
+pub(crate) fn startup_delay(view: &View) -> Duration {
+    let containers = view.list("pods").flat_map(|pod| pod["spec"]["containers"].items());
+    let delay = containers.map(|container| container["readinessProbe"]["initialDelaySeconds"].int()).max();
+    Duration::from_secs(delay.unwrap_or(0).unsigned_abs()).min(DELAY_MAX)
 }
 
 pub(crate) fn violations(run: &Run, property: &str) -> Vec<Violation> {

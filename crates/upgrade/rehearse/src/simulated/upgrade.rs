@@ -5,9 +5,10 @@ use super::progress::ProgressCounter;
 use super::rollback::{RollbackPoint, RollbackResult, rollback_table};
 use super::user_rules;
 use crate::simulated::runner::{ClusterCopy, Runner, took};
-use crate::{ClusterPart, Plan, PlanStep, Release, findings, format, smoke_tests};
+use crate::{ClusterPart, Plan, PlanStep, Release, findings, format, lossy, platform, smoke_tests};
 use object::{ObjectExt, Value};
-use report::{Chapter, CheckResult, Code, Figure, Finding, Outcome, Table, duration};
+use report::{Chapter, CheckResult, Code, Figure, Finding, ObjectRef, Outcome, Table, duration};
+use rules::UpgradeData;
 use scenario::ServiceOutage;
 use scenario::simulation::{self, RuleComparison, SimulationError};
 use schema::{KubernetesVersion, Resource, Schema};
@@ -29,6 +30,13 @@ const PREFLIGHT: [&str; 5] = [
 /// The preflight findings about an API version that the upgrade removes.
 const REMOVED_APIS: [Code; 3] =
     [Code::UPGRADE_API_REMOVED, Code::UPGRADE_OBJECTS_LOST, Code::UPGRADE_RELEASE_BROKEN];
+/// The findings about pods and data that no rollback restores.
+const LOSSES: [Code; 4] = [
+    Code::UPGRADE_POD_LOST,
+    Code::UPGRADE_DATA_LOST,
+    Code::UPGRADE_JOB_INTERRUPTED,
+    Code::UPGRADE_LOCAL_DATA_LOST,
+];
 const KUBELET_SKEW: Code = Code::UPGRADE_KUBELET_TOO_OLD;
 /// The name under which a drain that was not rehearsed is reported.
 pub const NODE_DRAIN: &str = "node-drain";
@@ -84,6 +92,10 @@ impl<'a> Rehearsal<'a> {
                 forward.checks.push(skipped_drain(self.view));
             }
             let went = self.upgrade_minor(&mut forward, &mut back, steps, &copy);
+            lossy::predict(&mut forward, self.view, steps);
+            self.report_repeated_restarts(&forward, &mut back, to);
+            let has_losses =
+                forward.all_findings().iter().any(|finding| LOSSES.iter().any(|code| finding.code == *code));
             let is_drain_blocked = forward.findings.iter().any(|finding| {
                 finding.code == Code::UPGRADE_DRAIN_BLOCKED && finding.outcome == Outcome::Fail
             });
@@ -106,8 +118,10 @@ impl<'a> Rehearsal<'a> {
             copy = after;
             if !back.tables.is_empty() {
                 back.prose.extend(new_kinds_note(self.view, to.minor, from.minor));
+                let offered = self.runner.platforms.in_use().iter().map(|row| row.facts.rollback.clone());
+                back.prose.extend(offered.filter(|text| !text.is_empty()));
                 back.judge();
-                back.headline = rollback_headline(&back, is_drain_blocked);
+                back.headline = rollback_headline(&back, is_drain_blocked, has_losses);
                 chapters.push(back);
             }
         }
@@ -119,12 +133,22 @@ impl<'a> Rehearsal<'a> {
         chapters
     }
 
+    /// Reports that a rollback restarts the same workloads again, if that is known of a regression.
+    fn report_repeated_restarts(&self, forward: &Chapter, back: &mut Chapter, to: Release) {
+        let regressions =
+            UpgradeData::of(self.runner.plan.parameters.rules()).regressions_of(&to.to_string());
+        let Some(known) = regressions.iter().find(|row| row.facts.repeats_on_rollback) else { return };
+        let restarted = forward.findings.iter().filter(|finding| finding.code == Code::UPGRADE_RESTARTS_PODS);
+        back.findings
+            .extend(restarted.map(|finding| findings::restarted_by_rollback(finding, to, &known.source)));
+    }
+
     /// Runs the preflight checks for an upgrade to `to`.
     fn preflight(&mut self, chapter: &mut Chapter, copy: &ClusterCopy, to: Release) {
         let from = copy.apis;
         let view = self.view.clone().with_kubernetes_version(&from.minor.to_string());
         let mut parameters = self.runner.plan.parameters.clone();
-        let target = parameters.set("upgrade-readiness.target", &to.minor.to_string());
+        let target = parameters.set("upgrade-readiness.target", &to.to_string());
         target.expect("the parameter exists, and a release is a text");
         chapter.checks = rules::run_all(&view, None, &parameters, &PREFLIGHT);
         let uses_removed_api = |finding: &Finding| REMOVED_APIS.iter().any(|code| finding.code == *code);
@@ -140,10 +164,21 @@ impl<'a> Rehearsal<'a> {
                 to.minor
             ));
         }
+        chapter.prose.push(platform::describe(self.runner.platforms, self.runner.plan));
+        let age = UpgradeData::of(parameters.rules()).describe_age();
+        chapter.prose.push(format!("The preflight checks are looked up, not simulated; {age}."));
         for check in &mut chapter.checks {
             if check.name == PREFLIGHT[0] && from.minor != self.runner.plan.from.minor {
                 // Earlier steps have upgraded the kubelets; a plan without node steps leaves that to the user.
                 check.findings.retain(|finding| finding.code != KUBELET_SKEW);
+                let earlier = self.runner.plan.steps.iter().filter(|step| step.to.minor < to.minor);
+                let upgraded: Vec<ObjectRef> = earlier
+                    .flat_map(|step| step.steps.items())
+                    .map(|step| ObjectRef::of(&step["apply"]))
+                    .collect();
+                check.findings.retain(|of| {
+                    of.code != Code::UPGRADE_ADDON_UNSUPPORTED || !upgraded.contains(&of.object)
+                });
                 if self.runner.plan.steps.iter().any(|step| matches!(step.part, ClusterPart::Nodes(_))) {
                     let real =
                         copy.state.only(|of| !copy.state.is_assumed(of.kind(), of.namespace(), of.name()));
@@ -255,7 +290,8 @@ impl<'a> Rehearsal<'a> {
         let mut jobs: Vec<_> = roll_back.collect();
         let name = format!("control run on {}, without the upgrade", minor.before.apis);
         jobs.push(job(progress, name, &control, || minor.control()));
-        if let Some((nodes, _)) = minor.waves.first().filter(|_| !points.is_empty()) {
+        let restores_etcd = runner.platforms.main().facts.restores_etcd;
+        if let Some((nodes, _)) = minor.waves.first().filter(|_| restores_etcd && !points.is_empty()) {
             let name = "restoring etcd from a snapshot".to_owned();
             jobs.push(job(progress, name, &restore, || runner.restore_etcd(&minor.before, nodes)));
         }
@@ -312,12 +348,13 @@ fn rolled_back(from: Release, steps: &[PlanStep]) -> impl Iterator<Item = bool> 
 }
 
 /// Returns the number of parts that the progress of one rehearsal counts.
-pub(super) fn parts(plan: &Plan) -> usize {
+pub(super) fn parts(plan: &Plan, restores_etcd: bool) -> usize {
     let mut from = plan.from;
     let of_minor = |steps: &[PlanStep]| {
         let rollbacks = rolled_back(from, steps).filter(|is_rolled_back| *is_rolled_back).count();
-        let has_restore =
-            rollbacks > 0 && steps.iter().any(|step| matches!(step.part, ClusterPart::Nodes(_)));
+        let has_restore = restores_etcd
+            && rollbacks > 0
+            && steps.iter().any(|step| matches!(step.part, ClusterPart::Nodes(_)));
         from = steps.last().map_or(from, |step| step.to);
         // The other three are the start, the smoke tests and the control run.
         steps.len() + rollbacks + usize::from(has_restore) + 3
@@ -416,10 +453,14 @@ pub fn upgrade_headline(chapter: &Chapter) -> String {
     }
 }
 
-fn rollback_headline(chapter: &Chapter, is_drain_blocked: bool) -> String {
+fn rollback_headline(chapter: &Chapter, is_drain_blocked: bool, has_losses: bool) -> String {
     match format::findings(chapter) {
         _ if !chapter.errors.is_empty() => "the rollback could not be checked completely".to_owned(),
         Some(found) => format!("found {found}"),
+        None if has_losses && is_drain_blocked => {
+            "the blocked drains of the upgrade also block the rollback of nodes, and deleted pods and data are not restored".to_owned()
+        }
+        None if has_losses => "succeeded in simulation, but does not restore the pods and data that the drains delete".to_owned(),
         None if is_drain_blocked => {
             "no objects or fields were lost, but the blocked drains of the upgrade also block the rollback of nodes".to_owned()
         }

@@ -106,7 +106,7 @@ fn view(objects: Vec<Value>) -> View {
 fn play(objects: Vec<Value>, from: &str, to: &str) -> Result<Vec<Chapter>, PlanError> {
     let view = view(objects);
     let plan = Plan::new(&view, Some(from), to)?;
-    rehearse(&view, &plan, 1..2, &|_| None, &|_| {})
+    Ok(rehearse(&view, &plan, 1..2, &|_| None, &|_| {})?.chapters)
 }
 
 /// Rehearses an upgrade, and returns the code and object of each finding with this outcome.
@@ -176,7 +176,7 @@ fn a_component_that_does_not_bear_what_is_stored_is_named_with_its_log() {
         plan.tests.clear();
         // Other steps would fail without controllers, which this test is not about.
         plan.steps.retain(|step| step.part == ClusterPart::Controllers);
-        let chapters = rehearse(&view, &plan, 1..2, &managers, &|_| {}).unwrap();
+        let chapters = rehearse(&view, &plan, 1..2, &managers, &|_| {}).unwrap().chapters;
         chapters.into_iter().flat_map(|chapter| chapter.findings).collect::<Vec<_>>()
     };
     let dies = found(Value::Null);
@@ -214,7 +214,7 @@ fn the_waves_of_nodes_share_one_control_plane() {
     let mut plan = Plan::new(&view, Some("1.36.1"), "1.36.2").unwrap();
     plan.tests.clear();
     assert_eq!(plan.steps.iter().filter(|step| matches!(step.part, ClusterPart::Nodes(_))).count(), 2);
-    rehearse(&view, &plan, 1..2, &managers, &|_| {}).unwrap();
+    rehearse(&view, &plan, 1..2, &managers, &|_| {}).unwrap().chapters;
     assert_eq!(starts.load(Ordering::Relaxed), 1);
 }
 
@@ -296,7 +296,7 @@ fn an_upgrade_leads_forward_one_minor_at_a_time() {
 fn follow(objects: Vec<Value>, steps: &str) -> Vec<Finding> {
     let head = "apiVersion: seaworthy.dev/v1alpha1\nkind: UpgradePlan\nfrom: 1.35\nsoak: 2m\nsteps:\n";
     let plan = Plan::parse("plan.yaml", &format!("{head}{steps}")).unwrap();
-    let chapters = rehearse(&view(objects), &plan, 1..2, &|_| None, &|_| {}).unwrap();
+    let chapters = rehearse(&view(objects), &plan, 1..2, &|_| None, &|_| {}).unwrap().chapters;
     assert!(chapters.iter().all(|chapter| chapter.errors.is_empty()), "{chapters:?}");
     chapters.into_iter().flat_map(|chapter| chapter.findings).collect()
 }
@@ -372,7 +372,7 @@ fn the_apis_of_the_old_release_may_be_served_up_to_the_last_step() {
         [format!("apiServers {new} as {old}"), format!("controllers {new}"), format!("apis {new}")]
     };
     assert_eq!(steps, [of("1.34", "1.35"), of("1.35", "1.36")].concat());
-    let chapters = rehearse(&view, &plan, 1..2, &|_| None, &|_| {}).unwrap();
+    let chapters = rehearse(&view, &plan, 1..2, &|_| None, &|_| {}).unwrap().chapters;
     assert_eq!(chapters.iter().map(|chapter| chapter.all_findings().len()).sum::<usize>(), 0, "{chapters:?}");
     let restored = chapters[1].prose.iter().find(|said| said.contains("etcd was restored"));
     assert!(
@@ -414,7 +414,7 @@ fn what_went_wrong_with_some_seeds_is_told_with_how_often() {
     let view = view(cluster());
     let mut plan = Plan::new(&view, Some("1.33"), "1.34.0").unwrap();
     plan.tests.clear();
-    let chapters = rehearse(&view, &plan, 1..4, &|_| None, &|_| {}).unwrap();
+    let chapters = rehearse(&view, &plan, 1..4, &|_| None, &|_| {}).unwrap().chapters;
     let seen = chapters[0].findings[0].evidence.last().map(|evidence| evidence.observed.clone());
     assert_eq!(seen.as_deref(), Some("3 of 3 rehearsals"));
 }
@@ -490,7 +490,7 @@ fn a_fault_that_never_mattered_is_said() {
     plan.steps[0].faults = value!([fault(
         value!({"client": client, "resource": "ingresses.networking.k8s.io", "verb": "delete", "code": 500})
     )]);
-    let chapters = rehearse(&view, &plan, 1..2, &|_| None, &|_| {}).unwrap();
+    let chapters = rehearse(&view, &plan, 1..2, &|_| None, &|_| {}).unwrap().chapters;
     let errors = &chapters[0].errors;
     assert!(errors.iter().any(|error| error.contains("had no effect")), "{errors:?}");
 }
@@ -515,4 +515,89 @@ fn no_upgrade_is_planned_from_an_unsupported_or_unknown_version() {
     let error = Plan::new(&view(cluster()).with_kubernetes_version("v1.23.5"), None, "1.37").unwrap_err();
     assert!(error.to_string().starts_with("the cluster runs Kubernetes 1.23,"), "{error}");
     assert_eq!(Plan::new(&view(Vec::new()), None, "1.37"), Err(PlanError::UnknownVersion));
+}
+
+fn with_node_label(mut objects: Vec<Value>, key: &str) -> Vec<Value> {
+    let nodes = objects.iter_mut().filter(|object| object["kind"] == "Node");
+    nodes.for_each(|node| node.set(&["metadata", "labels", key], "pool"));
+    objects
+}
+
+#[test]
+fn a_plan_follows_the_platform_of_the_nodes() {
+    let rehearsed = |objects: Vec<Value>| {
+        let view = view(objects);
+        let plan = Plan::new(&view, Some("1.34"), "1.35").unwrap();
+        let plan = plan.with_parameters(&view, rules::Parameters::default()).unwrap();
+        assert_eq!(Plan::parse("plan.yaml", &plan.to_yaml()).as_ref(), Ok(&plan));
+        let rollback = rehearse(&view, &plan, 1..2, &|_| None, &|_| {}).unwrap().chapters.remove(1);
+        (plan.platform, plan.drain_timeout.as_secs() / 60, rollback.prose.join(" "))
+    };
+    let (platform, minutes, rollback) = rehearsed(with_node_label(cluster(), "eks.amazonaws.com/nodegroup"));
+    assert_eq!((platform.as_deref(), minutes), (Some("eks"), 15));
+    assert!(rollback.contains("EKS can roll") && !rollback.contains("etcd was restored"), "{rollback}");
+    let (platform, minutes, rollback) = rehearsed(cluster());
+    assert_eq!((platform.as_deref(), minutes), (Some("kubeadm"), 5));
+    assert!(rollback.contains("etcd was restored"), "{rollback}");
+}
+
+#[test]
+fn a_rollback_does_not_restore_what_the_drains_delete() {
+    let mut objects = cluster();
+    let mut pod = objects.last().expect("a pod").clone();
+    pod.set(&["metadata"], value!({"name": "debug", "namespace": "shop", "uid": "debug"}));
+    pod.set(&["status", "podIP"], "10.0.0.9");
+    objects.push(pod);
+    let lost = ("UPGRADE_POD_LOST".to_owned(), "Pod shop/debug".to_owned());
+    assert_eq!(found(objects.clone(), "1.35", "1.36", Outcome::Warn), [lost]);
+    let rollback = |objects| play(objects, "1.35", "1.36").unwrap().remove(1).headline;
+    assert!(rollback(objects).contains("does not restore"));
+    assert!(!rollback(cluster()).contains("does not restore"));
+}
+
+#[test]
+fn a_running_job_is_reported_only_if_it_has_no_retry_left() {
+    let interrupted = |retries: i64| {
+        let mut objects = cluster();
+        let mut pod = objects.last().expect("a pod").clone();
+        let labels = value!({"batch.kubernetes.io/controller-uid": "job"});
+        let owner = value!({"apiVersion": "batch/v1", "kind": "Job", "name": "export", "uid": "job", "controller": true});
+        let spec = value!({"restartPolicy": "Never", "containers": &pod["spec"]["containers"]});
+        pod.set(
+            &["metadata"],
+            value!({"name": "export-a", "namespace": "shop", "uid": "export-a", "labels": &labels, "ownerReferences": [owner]}),
+        );
+        pod.set(&["spec", "restartPolicy"], "Never");
+        pod.set(&["status", "podIP"], "10.0.0.9");
+        objects.push(pod);
+        objects.push(value!({
+            "apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": "export", "namespace": "shop", "uid": "job"},
+            "spec": {
+                "backoffLimit": retries, "parallelism": 1, "completions": 1, "selector": {"matchLabels": &labels},
+                "template": {"metadata": {"labels": &labels}, "spec": spec},
+            },
+            "status": {"active": 1, "startTime": "2026-02-01T11:00:00Z"},
+        }));
+        found(objects, "1.35", "1.36", Outcome::Warn)
+            .iter()
+            .any(|(code, _)| code == "UPGRADE_JOB_INTERRUPTED")
+    };
+    assert!(interrupted(0));
+    assert!(!interrupted(6));
+}
+
+#[test]
+fn a_row_of_the_user_replaces_the_built_in_row_with_its_name() {
+    let file = "apiVersion: seaworthy.dev/v1alpha1\nkind: UpgradeData\nregressions:\n\
+        - {name: statefulset-restart, versions: '1.34.5', fixedIn: '1.34.6', effect: restarts, source: s, checked: 2027-01-01}\n";
+    let rules = rules::RuleSet::parse("data.yaml", file).unwrap();
+    let is_affected = |release: &str| {
+        let rows = rules::UpgradeData::of(&rules).regressions_of(release);
+        rows.iter().any(|row| row.name == "statefulset-restart")
+    };
+    assert!(is_affected("1.34.5") && !is_affected("1.34.0"));
+    let Err(error) = rules::RuleSet::parse("data.yaml", &file.replace("2027-01-01", "soon")) else {
+        panic!("the date is invalid");
+    };
+    assert!(error.to_string().contains("checked must be a date"), "{error}");
 }

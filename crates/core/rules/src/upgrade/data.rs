@@ -1,0 +1,334 @@
+//! What Seaworthy knows about Kubernetes versions, platforms and add-ons: the files in `upgrade-data/`, and those of the user.
+//!
+//! `docs/reference/upgrade-data.md` describes the format.
+
+use std::sync::LazyLock;
+use std::time::Duration;
+
+use document::{Fields, Node, Read};
+use object::{ObjectExt, Time, Value};
+use report::Evidence;
+
+use super::version_range::{Version, VersionRange};
+use crate::{FileRule, RuleSet};
+
+macro_rules! files {
+    ($($name:literal),*) => {
+        [$((concat!($name, ".yaml"), include_str!(concat!("../../upgrade-data/", $name, ".yaml")))),*]
+    };
+}
+
+static BUILT_IN: LazyLock<RuleSet> = LazyLock::new(|| {
+    let mut all = RuleSet::default();
+    for (name, text) in files![
+        "add-ons",
+        "control-plane",
+        "flags",
+        "node-replacement",
+        "nodes",
+        "objects",
+        "platforms",
+        "regressions"
+    ] {
+        all.extend(
+            RuleSet::parse(name, text).unwrap_or_else(|error| panic!("built-in data is invalid: {error}")),
+        );
+    }
+    all
+});
+
+/// The rows of one file.
+#[derive(Default)]
+pub(crate) struct DataFile {
+    platforms: Vec<Row<Platform>>,
+    add_ons: Vec<Row<AddOn>>,
+    removed_flags: Vec<Row<RemovedFlags>>,
+    regressions: Vec<Row<Regression>>,
+    pub(crate) changes: Vec<Row<Change>>,
+}
+
+/// A fact with its source.
+#[derive(Debug)]
+pub struct Row<T> {
+    pub name: String,
+    pub source: String,
+    /// The day on which the source was read, as `2026-12-26`.
+    pub checked: String,
+    pub facts: T,
+}
+
+/// What an upgrade does to a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum NodeUpgrade {
+    InPlace,
+    /// The node keeps its name and loses its disk.
+    Reimaged,
+    Replaced,
+    /// Each pod has its own node, which an upgrade leaves alone.
+    PerPod,
+}
+
+/// What a platform does when a drain times out.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum AfterTimeout {
+    Fail,
+    Force,
+    /// The platform has no timeout.
+    Wait,
+}
+
+#[derive(Debug)]
+pub struct Platform {
+    pub title: String,
+    /// `KEY` or `KEY=VALUE`. Empty for a platform that no label identifies.
+    node_label: String,
+    pub nodes: NodeUpgrade,
+    pub drain_timeout: Option<Duration>,
+    pub after_timeout: AfterTimeout,
+    /// Whether users can restore etcd from a snapshot.
+    pub restores_etcd: bool,
+    /// Which rollback the platform offers. May be empty.
+    pub rollback: String,
+}
+
+pub(super) struct AddOn {
+    pub(super) images: Vec<String>,
+    pub(super) charts: Vec<String>,
+    /// Whether the ranges are what the project tests, and not what it supports.
+    pub(super) is_tested: bool,
+    /// Its versions, ascending, each with its Kubernetes versions.
+    pub(super) versions: Vec<(VersionRange, VersionRange)>,
+    /// For an add-on that has the version numbers of Kubernetes.
+    pub(super) minors_behind_max: Option<usize>,
+}
+
+pub(super) struct RemovedFlags {
+    pub(super) component: String,
+    pub(super) kubernetes: VersionRange,
+    /// `--flag`, or `--flag=VALUE` for one item of a list.
+    pub(super) flags: Vec<String>,
+}
+
+#[derive(Debug)]
+pub struct Regression {
+    versions: VersionRange,
+    pub fixed_in: String,
+    pub effect: String,
+    /// The resource whose objects it affects. Empty if it can affect any cluster.
+    pub(super) resource: String,
+    /// The feature gate that simulates the regression when it is off. May be empty.
+    pub lacks_feature_gate: String,
+    pub repeats_on_rollback: bool,
+}
+
+/// A requirement on objects that applies to some upgrades.
+pub(crate) struct Change {
+    /// The rule applies if the upgrade reaches one of these versions.
+    pub(super) kubernetes: VersionRange,
+    /// Empty for all platforms.
+    pub(super) platforms: Vec<String>,
+    pub(crate) rule: FileRule,
+}
+
+impl<T> Row<T> {
+    pub(super) fn evidence(&self) -> Evidence {
+        Evidence::new("source", format!("{} (checked {})", self.source, self.checked))
+    }
+}
+
+impl Platform {
+    fn has_node(&self, node: &Value) -> bool {
+        match self.node_label.split_once('=') {
+            Some((key, value)) => node.label(key) == Some(value),
+            None => node.label(&self.node_label).is_some(),
+        }
+    }
+}
+
+/// The built-in rows and those of the user.
+#[derive(Clone, Copy)]
+pub struct UpgradeData<'a>(&'a RuleSet);
+
+impl<'a> UpgradeData<'a> {
+    pub fn of(user_rules: &'a RuleSet) -> Self {
+        Self(user_rules)
+    }
+
+    /// Returns the user's rows, and then the built-in rows that have other names.
+    fn rows<T: 'a>(self, of: fn(&DataFile) -> &[Row<T>]) -> Vec<&'a Row<T>> {
+        let mut rows: Vec<&Row<T>> = self.0.upgrade_data().flat_map(of).collect();
+        let is_new = |row: &&Row<T>| rows.iter().all(|own| own.name != row.name);
+        let built_in: Vec<&Row<T>> = BUILT_IN.upgrade_data().flat_map(of).filter(is_new).collect();
+        rows.extend(built_in);
+        rows
+    }
+
+    pub fn platforms(self) -> Vec<&'a Row<Platform>> {
+        self.rows(|file| &file.platforms)
+    }
+
+    /// Returns the platform with a name, or for `""` the platform of a node.
+    pub(super) fn platform_of(
+        platforms: &[&'a Row<Platform>],
+        name: &str,
+        node: &Value,
+    ) -> Option<&'a Row<Platform>> {
+        let find = |test: &dyn Fn(&Row<Platform>) -> bool| platforms.iter().copied().find(|row| test(row));
+        if !name.is_empty() {
+            return find(&|row| row.name == name);
+        }
+        find(&|row| row.facts.has_node(node)).or_else(|| find(&|row| row.name == "kubeadm"))
+    }
+
+    pub(super) fn add_ons(self) -> Vec<&'a Row<AddOn>> {
+        self.rows(|file| &file.add_ons)
+    }
+
+    pub(super) fn removed_flags(self) -> Vec<&'a Row<RemovedFlags>> {
+        self.rows(|file| &file.removed_flags)
+    }
+
+    pub(super) fn changes(self) -> Vec<&'a Row<Change>> {
+        self.rows(|file| &file.changes)
+    }
+
+    /// Returns the known regressions of a release such as `1.34.0`. A minor version alone has none.
+    pub fn regressions_of(self, release: &str) -> Vec<&'a Row<Regression>> {
+        let release = Version::find(release).filter(Version::has_patch);
+        let mut rows = self.rows(|file| &file.regressions);
+        rows.retain(|row| release.as_ref().is_some_and(|release| row.facts.versions.contains(release)));
+        rows
+    }
+
+    /// Says how old the data is.
+    pub fn describe_age(self) -> String {
+        fn days<T>(rows: Vec<&Row<T>>) -> impl Iterator<Item = &str> {
+            rows.into_iter().map(|row| row.checked.as_str())
+        }
+        let all = days(self.platforms()).chain(days(self.add_ons())).chain(days(self.removed_flags()));
+        let oldest = all.chain(days(self.changes())).chain(days(self.rows(|file| &file.regressions))).min();
+        format!(
+            "the data on platforms, add-ons and Kubernetes versions was last checked on {} or later",
+            oldest.unwrap_or_default()
+        )
+    }
+}
+
+impl DataFile {
+    /// Adds the rows of one document. `rule` reads a rule.
+    pub(crate) fn read(
+        &mut self,
+        fields: &mut Fields<'_>,
+        rule: impl Fn(&Node<'_>) -> Read<FileRule>,
+    ) -> Read<()> {
+        self.platforms.extend(rows(fields, "platforms", platform)?);
+        self.add_ons.extend(rows(fields, "addOns", add_on)?);
+        self.regressions.extend(rows(fields, "regressions", regression)?);
+        self.removed_flags.extend(rows(fields, "removedFlags", |fields| {
+            Ok(RemovedFlags {
+                component: text(fields, "component")?,
+                kubernetes: VersionRange::read(&fields.require("kubernetes")?)?,
+                flags: texts(&fields.require("flags")?)?,
+            })
+        })?);
+        self.changes.extend(rows(fields, "changes", |fields| {
+            Ok(Change {
+                kubernetes: fields.or("kubernetes", VersionRange::default(), VersionRange::read)?,
+                platforms: fields.or("platforms", Vec::new(), texts)?,
+                rule: rule(&fields.require("rule")?)?,
+            })
+        })?);
+        Ok(())
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.platforms.is_empty()
+            && self.add_ons.is_empty()
+            && self.removed_flags.is_empty()
+            && self.regressions.is_empty()
+            && self.changes.is_empty()
+    }
+}
+
+fn rows<T>(
+    fields: &mut Fields<'_>,
+    list: &'static str,
+    facts: impl Fn(&mut Fields<'_>) -> Read<T>,
+) -> Read<Vec<Row<T>>> {
+    let row = |node: &Node<'_>| {
+        let mut fields = node.fields()?;
+        let day = fields.require("checked")?;
+        let checked = day.text()?.to_owned();
+        if Time::parse(&format!("{checked}T00:00:00Z")).is_err() {
+            return Err(day.error("checked must be a date such as 2026-12-26"));
+        }
+        let (name, source) = (text(&mut fields, "name")?, text(&mut fields, "source")?);
+        let facts = facts(&mut fields)?;
+        fields.finish()?;
+        Ok(Row { name, source, checked, facts })
+    };
+    fields.or(list, Vec::new(), Node::items)?.iter().map(row).collect()
+}
+
+fn text(fields: &mut Fields<'_>, name: &'static str) -> Read<String> {
+    Ok(fields.require(name)?.text()?.to_owned())
+}
+
+fn texts(node: &Node<'_>) -> Read<Vec<String>> {
+    node.items()?.iter().map(|item| item.text().map(str::to_owned)).collect()
+}
+
+fn platform(fields: &mut Fields<'_>) -> Read<Platform> {
+    Ok(Platform {
+        title: text(fields, "title")?,
+        node_label: fields.text("nodeLabel")?,
+        nodes: fields.require("nodes")?.word(&[
+            ("inPlace", NodeUpgrade::InPlace),
+            ("reimaged", NodeUpgrade::Reimaged),
+            ("replaced", NodeUpgrade::Replaced),
+            ("perPod", NodeUpgrade::PerPod),
+        ])?,
+        drain_timeout: fields.maybe("drainTimeout", |node| {
+            let allowed = Duration::from_secs(1)..=Duration::from_hours(24);
+            let timeout = Some(node.duration()?).filter(|timeout| allowed.contains(timeout));
+            timeout.ok_or_else(|| node.error("the duration must be between 1s and 24h"))
+        })?,
+        after_timeout: fields.require("afterTimeout")?.word(&[
+            ("fail", AfterTimeout::Fail),
+            ("force", AfterTimeout::Force),
+            ("wait", AfterTimeout::Wait),
+        ])?,
+        restores_etcd: fields.or("restoresEtcd", false, Node::bool)?,
+        rollback: fields.text("rollback")?,
+    })
+}
+
+fn add_on(fields: &mut Fields<'_>) -> Read<AddOn> {
+    let mut versions = Vec::new();
+    for (own, kubernetes) in fields.or("versions", Vec::new(), Node::entries)? {
+        versions.push((VersionRange::parse(own, &kubernetes)?, VersionRange::read(&kubernetes)?));
+    }
+    versions.sort();
+    let minors_behind_max = fields.maybe("minorsBehindMax", |node| node.count(100))?;
+    if versions.is_empty() == minors_behind_max.is_none() {
+        return Err(fields.node().error("an add-on needs either `versions` or `minorsBehindMax`"));
+    }
+    Ok(AddOn {
+        images: texts(&fields.require("images")?)?,
+        charts: fields.or("charts", Vec::new(), texts)?,
+        is_tested: fields.or("tested", false, Node::bool)?,
+        versions,
+        minors_behind_max,
+    })
+}
+
+fn regression(fields: &mut Fields<'_>) -> Read<Regression> {
+    Ok(Regression {
+        versions: VersionRange::read(&fields.require("versions")?)?,
+        fixed_in: text(fields, "fixedIn")?,
+        effect: text(fields, "effect")?,
+        resource: fields.text("resource")?,
+        lacks_feature_gate: fields.text("lacksFeatureGate")?,
+        repeats_on_rollback: fields.or("repeatsOnRollback", false, Node::bool)?,
+    })
+}

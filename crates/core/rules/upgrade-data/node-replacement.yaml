@@ -1,0 +1,78 @@
+apiVersion: seaworthy.dev/v1alpha1
+kind: UpgradeData
+changes:
+  - name: bitnami-images
+    platforms: [karpenter, eks, gke, aks, fargate]
+    source: https://github.com/bitnami/containers/issues/83267
+    checked: 2026-12-26
+    rule:
+      code: UPGRADE_IMAGE_UNAVAILABLE
+      severity: warn
+      kinds: Pod
+      variables:
+        images: >-
+          (object.field('spec.initContainers', []) + object.field('spec.containers', [])).map(container, container.field('image', ''))
+        gone: images.filter(image, image.matches('^((registry-1\\.)?docker\\.io/)?bitnami/[^:@]+:[0-9]'))
+      when: object.field('status.phase', '') == 'Running'
+      require: size(gone) == 0
+      message: uses {{ gone }}, but Bitnami has removed its versioned tags from docker.io/bitnami
+      remedy: use another image, or a copy in your own registry; docker.io/bitnamilegacy has the old tags, without updates
+
+  - name: kube-rbac-proxy
+    platforms: [karpenter, eks, gke, aks, fargate]
+    source: https://github.com/kubernetes-sigs/kubebuilder/discussions/3907
+    checked: 2026-12-26
+    rule:
+      code: UPGRADE_IMAGE_UNAVAILABLE
+      severity: warn
+      kinds: Pod
+      variables:
+        images: >-
+          (object.field('spec.initContainers', []) + object.field('spec.containers', [])).map(container, container.field('image', ''))
+        gone: images.filter(image, image.startsWith('gcr.io/kubebuilder/kube-rbac-proxy'))
+      when: object.field('status.phase', '') == 'Running'
+      require: size(gone) == 0
+      message: uses {{ gone }}, which is no longer in its registry
+      remedy: use quay.io/brancz/kube-rbac-proxy, or upgrade the operator
+
+  - name: do-not-disrupt
+    platforms: [karpenter]
+    source: https://karpenter.sh/docs/concepts/disruption/
+    checked: 2026-12-26
+    rule:
+      code: UPGRADE_REPLACEMENT_BLOCKED
+      severity: warn
+      kinds: [Pod, Node]
+      when: "!(object.field('status.phase', '') in ['Succeeded', 'Failed'])"
+      require: object.annotation('karpenter.sh/do-not-disrupt') != 'true'
+      message: has the annotation karpenter.sh/do-not-disrupt, so Karpenter does not replace the node
+      remedy: remove the annotation during the upgrade, or set terminationGracePeriod in the NodePool to limit the wait for a pod
+
+  - name: zero-disruption-budget
+    platforms: [karpenter]
+    source: https://karpenter.sh/docs/concepts/disruption/
+    checked: 2026-12-26
+    rule:
+      code: UPGRADE_REPLACEMENT_BLOCKED
+      kinds: NodePool.karpenter.sh
+      require: >-
+        !object.field('spec.disruption.budgets', []).exists(budget,
+        string(budget.field('nodes', '')) in ['0', '0%'] && !has(budget.schedule) && 'Drifted' in budget.field('reasons', ['Drifted']))
+      message: has a permanent disruption budget of 0 nodes, so Karpenter never replaces its outdated nodes
+      remedy: during the upgrade, allow at least one node for the reason Drifted in spec.disruption.budgets
+
+  - name: tolerates-everything
+    platforms: [eks]
+    source: https://docs.aws.amazon.com/eks/latest/userguide/managed-node-update-behavior.html
+    checked: 2026-12-26
+    rule:
+      code: UPGRADE_REPLACEMENT_BLOCKED
+      severity: warn
+      kinds: Pod
+      when: object.field('metadata.ownerReferences', []).exists(owner, owner.kind in ['ReplicaSet', 'StatefulSet'])
+      require: >-
+        !object.field('spec.tolerations', []).exists(toleration, toleration.field('key', '') == ''
+        && toleration.field('operator', '') == 'Exists' && toleration.field('effect', '') in ['', 'NoSchedule'])
+      message: tolerates every taint, so its evicted pods can return to the node that EKS is draining
+      why: EKS waits 15 minutes for the node to become empty, and then fails the update with PodEvictionFailure
+      remedy: replace the toleration that has no key with tolerations for the taints that the pods need

@@ -1,0 +1,91 @@
+apiVersion: seaworthy.dev/v1alpha1
+kind: UpgradeData
+changes:
+  - name: amazon-linux-2
+    kubernetes: "1.33-"
+    platforms: [eks, karpenter]
+    source: https://docs.aws.amazon.com/eks/latest/userguide/eks-ami-deprecation-faqs.html
+    checked: 2026-12-26
+    rule:
+      code: UPGRADE_NODE_UNSUPPORTED
+      kinds: Node
+      require: object.field('status.nodeInfo.osImage', '') != 'Amazon Linux 2'
+      message: runs Amazon Linux 2, for which EKS has no image from Kubernetes 1.33
+      remedy: before the upgrade, move the workloads to nodes with Amazon Linux 2023 or Bottlerocket
+
+  - name: windows-2019
+    kubernetes: "1.33-"
+    platforms: [aks]
+    source: https://learn.microsoft.com/azure/aks/upgrade-windows-os
+    checked: 2026-12-26
+    rule:
+      code: UPGRADE_NODE_UNSUPPORTED
+      kinds: Node
+      require: "!object.field('status.nodeInfo.osImage', '').startsWith('Windows Server 2019')"
+      message: runs Windows Server 2019, which AKS does not offer from Kubernetes 1.33
+      remedy: before the upgrade, move the workloads to a node pool with a newer Windows Server version
+
+  - name: cgroup-v1
+    kubernetes: "1.35"
+    source: https://github.com/kubernetes/kubernetes/pull/134298
+    checked: 2026-12-26
+    rule:
+      code: UPGRADE_NODE_UNSUPPORTED
+      kinds: Node
+      variables:
+        isAllowed: >-
+          lookup('ConfigMap', 'kube-system', 'kubelet-config').field('data.kubelet', '').matches('(?m)^failCgroupV1: *false')
+      require: "!object.events().exists(event, event.field('reason', '') == 'CgroupV1') || isAllowed"
+      message: uses cgroup v1, on which the kubelet does not start from Kubernetes 1.35
+      remedy: "before the upgrade, switch the node to cgroup v2, or set failCgroupV1: false in the kubelet's configuration"
+
+  # The kubelet's event expires after an hour, so the operating system is often the only evidence.
+  - name: cgroup-v1-by-default
+    kubernetes: "1.35"
+    platforms: [kubeadm]
+    source: https://kubernetes.io/docs/concepts/architecture/cgroups/
+    checked: 2026-12-26
+    rule:
+      code: UPGRADE_NODE_UNSUPPORTED
+      severity: warn
+      kinds: Node
+      variables:
+        os: object.field('status.nodeInfo.osImage', '')
+      require: >-
+        !os.matches('^((CentOS|Rocky|Alma|Oracle|Red Hat Enterprise)[A-Za-z ]* [78]\\b|Ubuntu (16|18|20)\\.|Debian GNU/Linux (9|10)\\b)')
+        || object.events().exists(event, event.field('reason', '') == 'CgroupV1')
+      message: runs {{ os }}, which uses cgroup v1 by default; from Kubernetes 1.35, the kubelet does not start on cgroup v1
+      remedy:
+        - "on the node, check that this command prints cgroup2fs:"
+        - stat -fc %T /sys/fs/cgroup
+
+  - name: containerd-1
+    kubernetes: "1.36-"
+    platforms: [kubeadm]
+    source: https://containerd.io/releases/#kubernetes-support
+    checked: 2026-12-26
+    rule:
+      code: UPGRADE_NODE_UNSUPPORTED
+      severity: warn
+      kinds: Node
+      require: "!object.field('status.nodeInfo.containerRuntimeVersion', '').startsWith('containerd://1.')"
+      message: runs containerd 1.x, which containerd supports only up to Kubernetes 1.35
+      why: the combination is not tested, and the kubelet will require containerd 2.0 from Kubernetes 1.38
+      remedy: upgrade containerd to 2.2 or later
+
+  - name: ipvs
+    kubernetes: "1.35-"
+    source: https://github.com/kubernetes/enhancements/issues/5495
+    checked: 2026-12-26
+    rule:
+      code: UPGRADE_FEATURE_REMOVED
+      severity: warn
+      kinds: ConfigMap
+      namespaces: kube-system
+      when: object.metadata.name in ['kube-proxy', 'kube-proxy-config']
+      require: >-
+        !['config.conf', 'config'].exists(key,
+        has(object.data) && key in object.data && object.data[key].matches('(?m)^mode: *"?ipvs'))
+      message: kube-proxy runs in ipvs mode, which is deprecated from Kubernetes 1.35
+      why: the mode still works, but a later Kubernetes version will remove it
+      remedy: switch kube-proxy to nftables mode, which needs Linux 5.13 or later, or to iptables mode

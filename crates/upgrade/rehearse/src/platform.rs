@@ -1,0 +1,59 @@
+//! Makes a plan follow the platform of the cluster, and describes that platform.
+
+use crate::plan::duration_text;
+use crate::simulated::runner::startup_delay;
+use crate::{Plan, PlanError};
+use rules::{AfterTimeout, NodePlatforms, NodeUpgrade, Parameters, Platform};
+use view::View;
+
+/// The parameter that overrides the detected platform.
+pub const PLATFORM_PARAMETER: &str = "upgrade-readiness.platform";
+
+impl Plan {
+    /// Sets the parameters of a generated plan, and with them its platform and its drain timeout.
+    pub fn with_parameters(mut self, view: &View, mut parameters: Parameters) -> Result<Self, PlanError> {
+        let platforms = NodePlatforms::of_cluster(view, &parameters)?;
+        // Naming one platform of several would apply it to all nodes.
+        self.platform = (platforms.in_use().len() == 1).then(|| platforms.main().name.clone());
+        // Without a timeout of the platform, a drain may have to wait for one slow pod after another.
+        let default = crate::plan::DRAIN_TIMEOUT + 2 * startup_delay(view);
+        self.drain_timeout = platforms.main().facts.drain_timeout.unwrap_or(default);
+        if let Some(platform) = &self.platform {
+            parameters.set(PLATFORM_PARAMETER, platform).expect("the parameter exists, and is a text");
+        }
+        Ok(Self { parameters, ..self })
+    }
+}
+
+/// Returns a paragraph on how the nodes are upgraded.
+pub(crate) fn describe(platforms: &NodePlatforms<'_>, plan: &Plan) -> String {
+    let titles: Vec<&str> = platforms.in_use().iter().map(|row| row.facts.title.as_str()).collect();
+    let nodes = match platforms.main().facts.nodes {
+        NodeUpgrade::InPlace => "Nodes are upgraded in place",
+        NodeUpgrade::Reimaged => "Nodes are reimaged, and lose their disks",
+        NodeUpgrade::Replaced => "Nodes are replaced with new machines",
+        NodeUpgrade::PerPod => "Each pod gets a new node when it is next recreated",
+    };
+    format!(
+        "Platform: {}. {nodes}. A simulated drain may take {}.",
+        titles.join(", "),
+        duration_text(plan.drain_timeout)
+    )
+}
+
+/// Returns why a blocked drain matters on a platform.
+pub(crate) fn after_blocked_drain(platform: &Platform) -> String {
+    let (title, timeout) =
+        (&platform.title, duration_text(platform.drain_timeout.unwrap_or(crate::plan::DRAIN_TIMEOUT)));
+    match platform.after_timeout {
+        AfterTimeout::Fail => {
+            format!("on {title}, the upgrade fails if a node is not drained within {timeout}")
+        }
+        AfterTimeout::Force => {
+            format!("on {title}, pods that are not evicted within {timeout} are deleted, regardless of PDBs")
+        }
+        AfterTimeout::Wait => {
+            "a node must be drained before it is upgraded, so the upgrade hangs at this node".to_owned()
+        }
+    }
+}
