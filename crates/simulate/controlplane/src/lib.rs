@@ -78,7 +78,7 @@ pub use holds::{Hold, Holding, Holds, SPARE_SERVER};
 pub use hot_loop::{HotLoop, HotLoops};
 pub use http_client::{HttpClient, HttpEvent, HttpListener};
 pub use idle::IdleTracker;
-pub use kubelet::NodeConfig;
+pub use kubelet::{NodeConfig, pre_stop_duration};
 pub use metrics::{ANNOTATION_PREFIX, MetricLoad, Metrics};
 pub use pod_http::DialError;
 pub use program::{

@@ -1,10 +1,10 @@
 //! Builds the findings of simulated and live upgrades.
 
-use crate::simulated::runner::{INVARIANTS, UNDISTURBED, violations};
-use crate::{PlanStep, Release};
+use crate::simulated::runner::{INVARIANTS, UNDISTURBED, drain_of, violations};
+use crate::{DurationRange, PlanStep, Release, ServiceDowntime};
 use object::{ObjectExt, Selector, Value};
 use redact::shell_word;
-use report::{Code, Evidence, Finding, Impact, ObjectRef, Outcome, duration, plural};
+use report::{Code, Evidence, Finding, Impact, ObjectRef, Outcome, plural};
 use rules::property::{Subject, Violation, is_ready};
 use scenario::{FindingKind, LostField, Run, ServiceOutage, Unreadable};
 use std::collections::{BTreeMap, BTreeSet};
@@ -36,8 +36,12 @@ impl ControlBaseline {
     /// Returns the violations of a property that the control run does not have.
     pub(crate) fn new_violations(&self, run: &Run, property: &str) -> Vec<Violation> {
         let mut broken = violations(run, property);
-        broken.retain(|of| !self.0.contains(&format!("{property} {}", of.object)));
+        broken.retain(|of| self.is_new(property, of));
         broken
+    }
+
+    pub(crate) fn is_new(&self, property: &str, violation: &Violation) -> bool {
+        !self.0.contains(&format!("{property} {}", violation.object))
     }
 
     /// Returns the component crashes that the control run does not have.
@@ -118,15 +122,18 @@ pub(crate) fn restarted(lost: &Violation, before: &View, run: &Run, release: &st
     finding
 }
 
-/// Returns the finding for a workload that restarts again on a rollback. `source` documents the regression.
-pub(crate) fn restarted_by_rollback(restart: &Finding, release: Release, source: &str) -> Finding {
-    let title = format!("a rollback from {release} restarts the pods a second time");
-    let subject = restart.object.to_string();
-    Finding::new(Code::UPGRADE_RESTARTS_PODS, Outcome::Warn, restart.object.clone(), title)
+/// Returns the finding for a workload that the rollback from `release` restarts.
+pub(crate) fn restarted_by_rollback(lost: &Violation, release: Release) -> Finding {
+    let Subject { kind, namespace, name, .. } = &lost.object;
+    let object = ObjectRef::new("apps/v1", kind, namespace, name);
+    let subject = object.to_string();
+    let title = format!("a rollback from {release} restarts the pods, although the spec is unchanged");
+    let mut finding = Finding::new(Code::UPGRADE_RESTARTS_PODS, Outcome::Warn, object, title)
         .about([&*subject, "rollback"])
-        .because("the regression also affects the rollback; this is known from real clusters, and is not counted in the table")
-        .evidence(Evidence::new("source", source))
-        .remedy("upgrade to a patch version that has the fix, instead of rolling back")
+        .because("the pods restart as soon as the old controllers run again")
+        .remedy("upgrade to a patch version that does not restart the pods, instead of rolling back");
+    finding.evidence.extend(lost.evidence.iter().map(|written| Evidence::new("", written.clone())));
+    finding
 }
 
 fn restarts(object: ObjectRef, gone: Vec<ObjectRef>, of: usize, release: &str, written: &str) -> Finding {
@@ -208,7 +215,7 @@ impl BlockedDrains {
     pub(crate) fn note(&mut self, run: &Run, end: &View, nodes: &[String]) -> usize {
         let mut stuck = 0;
         for node in nodes {
-            let step = run.steps.iter().find(|step| step.name.strip_prefix("drain ") == Some(node));
+            let step = drain_of(run, node);
             let Some((step, why)) = step.and_then(|step| Some((step, step.failure.as_deref()?))) else {
                 continue;
             };
@@ -223,14 +230,8 @@ impl BlockedDrains {
         let node = ObjectRef::new("v1", "Node", "", node);
         for (subject, why, pod) in blocking_workloads(why, blockers, end, &node) {
             let Blockage { nodes, budgets } = self.0.entry((subject, why.to_owned())).or_default();
-            if let Some(pod) = pod {
-                let selects = |budget: &&Value| {
-                    Selector::from_label_selector(&budget["spec"]["selector"])
-                        .is_ok_and(|of| of.matches(pod.labels()))
-                };
-                let selecting = end.list_in("poddisruptionbudgets.policy", pod.namespace()).filter(selects);
-                budgets.extend(selecting.map(|budget| budget.name().to_owned()));
-            }
+            let selecting = pod.into_iter().flat_map(|pod| budgets_of(end, pod));
+            budgets.extend(selecting.map(|budget| budget.name().to_owned()));
             if nodes.last() != Some(&node) {
                 nodes.push(node.clone());
             }
@@ -305,27 +306,48 @@ pub(crate) fn last_replicas(view: &View) -> Option<Finding> {
     Some(finding.affecting(volumes))
 }
 
+/// Returns whether a Service selects a Ready pod.
+pub(crate) fn has_ready_pod(view: &View, service: &ObjectRef) -> bool {
+    let found = view.get("services", &service.namespace, &service.name);
+    let selects = found.map(|service| Selector::from_map(&service["spec"]["selector"]));
+    selects.is_some_and(|selects| view.pods_matching(&service.namespace, &selects).any(is_ready))
+}
+
+/// Returns the longest measured outage of each Service, the longest first.
+pub(crate) fn measured_downtimes(
+    outages: &[ServiceOutage],
+    end: &View,
+) -> impl Iterator<Item = ServiceDowntime> + use<> {
+    let mut longest: BTreeMap<ObjectRef, Duration> = BTreeMap::new();
+    for outage in outages {
+        let known = longest.entry(service(outage)).or_default();
+        *known = outage.lasted.max(*known);
+    }
+    let downtime = |(service, lasted)| ServiceDowntime {
+        recovers: has_ready_pod(end, &service),
+        duration: DurationRange::exactly(lasted),
+        service,
+    };
+    let mut downtimes: Vec<ServiceDowntime> = longest.into_iter().map(downtime).collect();
+    downtimes.sort_by_key(|downtime| std::cmp::Reverse(downtime.duration.longest.as_secs() / 10));
+    downtimes.into_iter()
+}
+
+/// Returns the PDBs that select a pod.
+pub(crate) fn budgets_of<'a>(view: &'a View, pod: &'a Value) -> impl Iterator<Item = &'a Value> {
+    view.list_in("poddisruptionbudgets.policy", pod.namespace()).filter(|budget| {
+        Selector::from_label_selector(&budget["spec"]["selector"]).is_ok_and(|of| of.matches(pod.labels()))
+    })
+}
+
 /// Returns the findings for Services that had no ready endpoints during the upgrade: one for those that
 /// recovered, and one for those that did not.
-pub(crate) fn silent(silences: Vec<ServiceOutage>, end: &View) -> Vec<Finding> {
-    let mut longest: BTreeMap<ObjectRef, Duration> = BTreeMap::new();
-    for silence in silences {
-        let known = longest.entry(service(&silence)).or_default();
-        *known = silence.lasted.max(*known);
-    }
-    let answers = |(service, _): &(ObjectRef, Duration)| {
-        let found = end.get("services", &service.namespace, &service.name);
-        let selects = found.map(|service| Selector::from_map(&service["spec"]["selector"]));
-        selects.is_some_and(|selects| end.pods_matching(&service.namespace, &selects).any(is_ready))
-    };
-    let (back, unavailable): (Vec<_>, Vec<_>) = longest.into_iter().partition(answers);
-    let of = |mut silent: Vec<(ObjectRef, Duration)>, outcome: Outcome, impact: Impact, words: &str| {
-        // Outages of about the same length stay in the order of their names, so that the seed does not choose the object.
-        silent.sort_by_key(|(_, lasted)| std::cmp::Reverse(lasted.as_secs() / 10));
-        let (first, _) = silent.first()?.clone();
-        let named = silent.iter().take(NAMED_MAX);
-        let named = named.map(|(service, lasted)| {
-            format!("{} for {}", service.full_name(), duration::rounded_up(*lasted))
+pub(crate) fn silent(downtimes: impl Iterator<Item = ServiceDowntime>) -> Vec<Finding> {
+    let (back, unavailable): (Vec<_>, Vec<_>) = downtimes.partition(|downtime| downtime.recovers);
+    let of = |silent: Vec<ServiceDowntime>, outcome: Outcome, impact: Impact, words: &str| {
+        let first = silent.first()?.service.clone();
+        let named = silent.iter().take(NAMED_MAX).map(|ServiceDowntime { service, duration, recovers }| {
+            if *recovers { format!("{} for {duration}", service.full_name()) } else { service.full_name() }
         });
         let mut named: Vec<String> = named.collect();
         if silent.len() > NAMED_MAX {
@@ -339,7 +361,7 @@ pub(crate) fn silent(silences: Vec<ServiceOutage>, end: &View) -> Vec<Finding> {
         )
         .about([outcome.as_str()])
         .because("requests to a Service fail while it has no ready endpoints")
-        .affecting(silent.into_iter().map(|(service, _)| service))
+        .affecting(silent.into_iter().map(|downtime| downtime.service))
         .remedy(match outcome {
             Outcome::Fail => {
                 "check that evicted pods can start on another node (capacity, volumes, webhooks)"

@@ -1,7 +1,11 @@
 //! How long the steps of an upgrade take, and which Services are down during each step.
 
-use report::{ObjectRef, duration};
+use report::{Chapter, Figure, ObjectRef, Table, duration};
+use std::collections::BTreeMap;
 use std::time::Duration;
+
+/// The most Services in the table of a chapter.
+const ROWS_MAX: usize = 20;
 
 /// The expected course of an upgrade.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -21,6 +25,8 @@ pub struct StepForecast {
     pub duration: DurationRange,
     /// Whether a drain of the step does not finish. The duration then includes the drain timeout.
     pub is_blocked: bool,
+    /// Whether the step drains nodes.
+    pub is_drain: bool,
     pub downtimes: Vec<ServiceDowntime>,
 }
 
@@ -43,7 +49,94 @@ pub struct DurationRange {
 impl Forecast {
     /// Returns the length of the maintenance window, without soak times.
     pub fn window(&self) -> DurationRange {
-        self.steps.iter().fold(DurationRange::default(), |sum, step| sum + step.duration)
+        window(&self.steps)
+    }
+
+    /// Widens the ranges so that they also cover the forecast of another seed.
+    pub(crate) fn merge(mut self, other: Self) -> Self {
+        for (step, other) in self.steps.iter_mut().zip(other.steps) {
+            step.duration = step.duration.covering(other.duration);
+            step.is_blocked |= other.is_blocked;
+            for downtime in other.downtimes {
+                match step.downtimes.iter_mut().find(|known| known.service == downtime.service) {
+                    Some(known) => {
+                        known.duration = known.duration.covering(downtime.duration);
+                        known.recovers &= downtime.recovers;
+                    }
+                    None => step.downtimes.push(downtime),
+                }
+            }
+        }
+        self
+    }
+}
+
+fn window(steps: &[StepForecast]) -> DurationRange {
+    steps.iter().fold(DurationRange::default(), |sum, step| sum + step.duration)
+}
+
+/// Returns the downtime of each Service over several steps, the longest first, with the names of those steps.
+pub(crate) fn total_downtimes(steps: &[StepForecast]) -> Vec<(ServiceDowntime, Vec<&str>)> {
+    let mut totals: BTreeMap<&ObjectRef, (ServiceDowntime, Vec<&str>, Duration)> = BTreeMap::new();
+    for (step, downtime) in steps.iter().flat_map(|step| step.downtimes.iter().map(move |of| (step, of))) {
+        let none = || ServiceDowntime { duration: DurationRange::default(), ..downtime.clone() };
+        let (total, names, drained) =
+            totals.entry(&downtime.service).or_insert_with(|| (none(), Vec::new(), Duration::ZERO));
+        let mut duration = downtime.duration;
+        if step.is_drain {
+            // Only one eviction is certain: the scheduler may move the pod to a node that is already upgraded.
+            duration.shortest = duration.shortest.saturating_sub(*drained);
+            *drained += duration.shortest;
+        }
+        total.duration = total.duration + duration;
+        total.recovers &= downtime.recovers;
+        names.push(&step.name);
+    }
+    let mut totals: Vec<_> = totals.into_values().map(|(total, names, _)| (total, names)).collect();
+    // Downtimes of about the same length stay in the order of their names, so that the seed does not choose the first.
+    totals.sort_by_key(|(total, _)| {
+        (total.recovers, std::cmp::Reverse(total.duration.shortest.as_secs() / 10))
+    });
+    totals
+}
+
+/// Adds the downtimes and the length of some steps to their chapter.
+pub(crate) fn describe(chapter: &mut Chapter, steps: &[StepForecast]) {
+    let totals = total_downtimes(steps);
+    let mut table = Table::new("Expected downtime", ["Service", "at least", "at most", "steps"]);
+    for (ServiceDowntime { service, duration, recovers }, steps) in totals.iter().take(ROWS_MAX) {
+        let bound = |time| if *recovers { duration::rounded_up(time) } else { "no recovery".to_owned() };
+        let steps = scenario::simulation::abbreviate(steps.iter());
+        table.row([service.full_name(), bound(duration.shortest), bound(duration.longest), steps]);
+    }
+    if totals.len() > ROWS_MAX {
+        table.row([format!("and {} more", totals.len() - ROWS_MAX)]);
+    }
+    chapter.tables.extend((!totals.is_empty()).then_some(table));
+    let DurationRange { shortest, longest } = window(steps);
+    for (bound, time) in [("at least", shortest), ("at most", longest)] {
+        let minutes = (time.as_secs_f64() / 6.0).round() / 10.0;
+        chapter.figures.push(Figure::new(format!("maintenance window, {bound}"), minutes, "min"));
+    }
+}
+
+impl DurationRange {
+    pub(crate) fn exactly(duration: Duration) -> Self {
+        Self { shortest: duration, longest: duration }
+    }
+
+    pub(crate) fn width(self) -> Duration {
+        self.longest.saturating_sub(self.shortest)
+    }
+
+    /// Returns the range that contains both ranges.
+    pub(crate) fn covering(self, other: Self) -> Self {
+        Self { shortest: self.shortest.min(other.shortest), longest: self.longest.max(other.longest) }
+    }
+
+    /// Returns the time until two things that run in parallel have both ended.
+    pub(crate) fn later(self, other: Self) -> Self {
+        Self { shortest: self.shortest.max(other.shortest), longest: self.longest.max(other.longest) }
     }
 }
 

@@ -1,26 +1,22 @@
 //! Upgrade plans: which part of a cluster gets which version, in which order.
 //!
-//! A plan is generated from two versions. Users can print it as YAML, edit it and pass it back.
+//! A plan is generated from two versions.
 
 use crate::waves::waves;
 use crate::{Release, addons};
-use document::{Document, DocumentError, Node, Read};
-use object::{ObjectExt, Value, value, yaml};
-use rules::{Parameters, RuleSet, UpgradeData};
+use object::{ObjectExt, Value, value};
+use rules::Parameters;
 use schema::{ClusterVersion, KubernetesVersion};
 use std::collections::BTreeSet;
 use std::time::Duration;
 use view::View;
 
-const KIND: &str = "UpgradePlan";
 /// The default of `soak`.
-const SOAK: Duration = Duration::from_secs(600);
+pub(crate) const SOAK: Duration = Duration::from_secs(600);
 /// The default of `drainTimeout`.
 pub(crate) const DRAIN_TIMEOUT: Duration = Duration::from_secs(300);
-/// The maximum of any duration in a plan.
-const SPAN_MAX: Duration = Duration::from_secs(24 * 3600);
 /// The oldest value of `--emulated-version` (KEP-4330).
-const EMULATED_MIN: KubernetesVersion = KubernetesVersion::V1_31;
+pub(crate) const EMULATED_MIN: KubernetesVersion = KubernetesVersion::V1_31;
 
 /// A document of kind `UpgradePlan`.
 #[derive(Clone, Debug, PartialEq)]
@@ -33,6 +29,8 @@ pub struct Plan {
     pub soak: Duration,
     /// The timeout of one drain.
     pub drain_timeout: Duration,
+    /// How long the upgrade of a drained node takes; `None` to assume the platform's range. Only estimates use it.
+    pub node_time: Option<Duration>,
     /// The timeout of one shell command.
     pub command_timeout: Duration,
     /// Whether a live run stops before it evicts a pod that has no controller.
@@ -143,6 +141,7 @@ impl Plan {
             platform: None,
             soak: SOAK,
             drain_timeout: DRAIN_TIMEOUT,
+            node_time: None,
             command_timeout: Self::COMMAND_TIMEOUT,
             stops_for_unmanaged_pods: false,
             stops_for_empty_dir_data: false,
@@ -222,45 +221,6 @@ impl Plan {
         self
     }
 
-    /// Formats the plan as YAML that [`Self::parse`] accepts.
-    pub fn to_yaml(&self) -> String {
-        let step = |step: &PlanStep| {
-            let mut written = value!({"upgrade": step.part.name(), "to": step.to.to_string()});
-            if let Some(emulated) = step.emulate {
-                written.set(&["emulate"], emulated.to_string());
-            }
-            if let ClusterPart::Nodes(nodes) = &step.part {
-                written
-                    .set(&["nodes"], nodes.iter().map(|node| Value::from(node.as_str())).collect::<Value>());
-            }
-            for (field, given) in [("steps", &step.steps), ("back", &step.back), ("faults", &step.faults)] {
-                if !given.is_empty() {
-                    written.set(&[field], given.clone());
-                }
-            }
-            if let Some(command) = &step.run {
-                written.set(&["run"], command.as_str());
-            }
-            written
-        };
-        let test = |test: &SmokeTest| match &test.run {
-            Some(command) => value!({"name": test.name.as_str(), "run": command.as_str()}),
-            None => value!({"name": test.name.as_str(), "steps": test.steps.clone()}),
-        };
-        let mut plan = value!({
-            "apiVersion": scenario::API_VERSION, "kind": KIND,
-            "from": self.from.to_string(), "soak": duration_text(self.soak), "drainTimeout": duration_text(self.drain_timeout),
-            "commandTimeout": duration_text(self.command_timeout),
-            "unmanagedPods": if self.stops_for_unmanaged_pods { "stop" } else { "evict" },
-            "emptyDirData": if self.stops_for_empty_dir_data { "stop" } else { "delete" },
-            "steps": self.steps.iter().map(step).collect::<Value>(),
-            "tests": self.tests.iter().map(test).collect::<Value>(),
-        });
-        plan.set_or_omit(&["platform"], self.platform.as_ref());
-        plan.set_or_omit(&["logs"], self.logs.as_ref());
-        yaml::to_string(&plan)
-    }
-
     /// Sets the shell command of every step that has no `steps` of its own.
     #[must_use]
     pub fn run_by(mut self, command: &str) -> Self {
@@ -291,62 +251,6 @@ impl Plan {
         };
         let from = self.steps[..count].iter().map(|step| step.to).max().unwrap_or(self.from);
         Self { from, steps: (0..count).rev().map(undo).collect(), ..self.clone() }
-    }
-
-    /// Parses a plan. `file` is its name in error messages.
-    pub fn parse(file: &str, text: &str) -> Read<Self> {
-        Self::parse_with(file, text, Parameters::default())
-    }
-
-    /// Parses a plan whose `check` steps may name the user's rules in `parameters`.
-    pub fn parse_with(file: &str, text: &str, mut parameters: Parameters) -> Read<Self> {
-        let (document, value) = Document::parse(file, text)?;
-        let mut fields = document.root(&value).fields()?;
-        fields.header(KIND)?;
-        fields.get("metadata");
-        let from = release(&fields.require("from")?)?;
-        let platform = fields.maybe("platform", |node| {
-            let known = UpgradeData::of(parameters.rules()).platforms();
-            let names: Vec<(&str, &str)> =
-                known.iter().map(|row| (row.name.as_str(), row.name.as_str())).collect();
-            node.word(&names).map(str::to_owned)
-        })?;
-        if let Some(platform) = &platform {
-            parameters.set(crate::PLATFORM_PARAMETER, platform).expect("the parameter exists, and is a text");
-        }
-        let soak = fields.or("soak", SOAK, span)?;
-        let drain_timeout = fields.or("drainTimeout", DRAIN_TIMEOUT, span)?;
-        let command_timeout = fields.or("commandTimeout", Self::COMMAND_TIMEOUT, span)?;
-        let stops_for_unmanaged_pods =
-            fields.or("unmanagedPods", false, |node| node.word(&[("evict", false), ("stop", true)]))?;
-        let stops_for_empty_dir_data =
-            fields.or("emptyDirData", false, |node| node.word(&[("delete", false), ("stop", true)]))?;
-        let node = fields.require("steps")?;
-        let steps = read_steps(&node, from, parameters.rules())?;
-        if steps.is_empty() {
-            return Err(node.error("the plan needs at least one step"));
-        }
-        let tests = fields.or("tests", Vec::new(), |node| {
-            node.items()?
-                .iter()
-                .map(|test| read_test(test, from.minor, parameters.rules()))
-                .collect::<Read<_>>()
-        })?;
-        let logs = fields.maybe("logs", command)?;
-        fields.finish()?;
-        Ok(Self {
-            from,
-            platform,
-            soak,
-            drain_timeout,
-            command_timeout,
-            stops_for_unmanaged_pods,
-            stops_for_empty_dir_data,
-            steps,
-            tests,
-            logs,
-            parameters,
-        })
     }
 
     /// Checks that every node in the plan exists.
@@ -410,144 +314,6 @@ fn running(view: &View) -> Result<Release, PlanError> {
     let version = rules::cluster_version(view).ok_or(PlanError::UnknownVersion)?;
     let minor = version.supported().ok_or(PlanError::Unsupported(version))?;
     Ok(view.kubernetes_version().and_then(|text| Release::parse(text).ok()).unwrap_or(minor.into()))
-}
-
-/// Parses the steps, and checks their order against the Version Skew Policy (kubernetes.io).
-fn read_steps(node: &Node<'_>, from: Release, rules: &RuleSet) -> Read<Vec<PlanStep>> {
-    let (mut apis, mut served, mut controllers) = (from.minor, from.minor, from.minor);
-    let read = |node: &Node<'_>| {
-        let mut fields = node.fields()?;
-        let what = fields.require("upgrade")?;
-        let nodes = fields.maybe("nodes", |node| {
-            node.items()?.iter().map(|node| node.text().map(str::to_owned)).collect::<Read<Vec<String>>>()
-        })?;
-        let parts = [
-            ClusterPart::ApiServers,
-            ClusterPart::Apis,
-            ClusterPart::Controllers,
-            ClusterPart::AddOns,
-            ClusterPart::Nodes(Vec::new()),
-        ];
-        let words: Vec<(&str, usize)> = parts.iter().map(ClusterPart::name).zip(0..).collect();
-        let part = match (parts[what.word(&words)?].clone(), nodes) {
-            (ClusterPart::Nodes(_), Some(nodes)) if !nodes.is_empty() => ClusterPart::Nodes(nodes),
-            (ClusterPart::Nodes(_), _) => {
-                return Err(what.error("`upgrade: nodes` needs a list of nodes: `nodes: [NAME, …]`"));
-            }
-            (part, None) => part,
-            _ => return Err(what.error("`nodes` is only allowed with `upgrade: nodes`")),
-        };
-        let at = fields.require("to")?;
-        let to = release(&at)?;
-        let may = match &part {
-            ClusterPart::ApiServers => to.minor <= apis.next().unwrap_or(apis) && to.minor >= apis,
-            ClusterPart::Controllers => to.minor <= apis && to.minor >= controllers,
-            ClusterPart::Apis => to.minor == apis && served < apis,
-            ClusterPart::Nodes(_) => to.minor <= apis,
-            ClusterPart::AddOns => true,
-        };
-        if !may {
-            let why = match &part {
-                ClusterPart::ApiServers => {
-                    format!("API servers on {apis} can only be upgraded by one minor version at a time")
-                }
-                ClusterPart::Controllers => {
-                    format!(
-                        "controllers cannot be older than {controllers} or newer than the API servers ({apis} at this step)"
-                    )
-                }
-                ClusterPart::Apis => {
-                    format!(
-                        "`upgrade: apis` ends an emulation and needs the version of the API servers; at this step they run {apis} and serve the APIs of {served}"
-                    )
-                }
-                ClusterPart::Nodes(_) | ClusterPart::AddOns => {
-                    format!("kubelets cannot be newer than the API servers ({apis} at this step)")
-                }
-            };
-            return Err(at.error(why));
-        }
-        if part == ClusterPart::ApiServers && served < apis {
-            return Err(what.error(format!(
-                "the API servers still emulate {served}; add a step `upgrade: apis` before this one"
-            )));
-        }
-        let emulate = fields.maybe("emulate", |node| {
-            let emulated = release(node)?.minor;
-            if emulated < EMULATED_MIN {
-                return Err(
-                    node.error(format!("kube-apiserver cannot emulate a version older than {EMULATED_MIN}"))
-                );
-            }
-            if part == ClusterPart::ApiServers && emulated == served {
-                return Ok(emulated);
-            }
-            Err(node.error(format!(
-                "`emulate` is only allowed with `upgrade: apiServers`, and must be {served} at this step"
-            )))
-        })?;
-        match &part {
-            ClusterPart::ApiServers => (apis, served) = (to.minor, emulate.unwrap_or(to.minor)),
-            ClusterPart::Apis => served = to.minor,
-            ClusterPart::Controllers => controllers = to.minor,
-            ClusterPart::Nodes(_) | ClusterPart::AddOns => {}
-        }
-        let mut addon_steps = |field: &'static str| {
-            let read = |node: &Node<'_>| match part {
-                ClusterPart::AddOns => {
-                    steps::read_plain_steps(node, served, rules).map(|_| node.value.clone())
-                }
-                _ => Err(node.error("`steps` and `back` are only allowed with `upgrade: addOns`")),
-            };
-            fields.or(field, value!([]), read)
-        };
-        let (steps, back) = (addon_steps("steps")?, addon_steps("back")?);
-        let faults = fields.get("faults");
-        faults.as_ref().map_or(Ok(()), scenario::check_faults)?;
-        let run = fields.maybe("run", command)?;
-        fields.finish()?;
-        if part == ClusterPart::AddOns && steps.is_empty() && run.is_none() {
-            return Err(what.error("`upgrade: addOns` needs `steps: [STEP, …]` or `run: COMMAND`"));
-        }
-        let faults = faults.map_or(value!([]), |faults| faults.value.clone());
-        Ok(PlanStep { part, to, emulate, steps, back, faults, run })
-    };
-    node.items()?.iter().map(read).collect()
-}
-
-fn read_test(node: &Node<'_>, version: KubernetesVersion, rules: &RuleSet) -> Read<SmokeTest> {
-    let mut fields = node.fields()?;
-    let name = fields.require("name")?.text()?.to_owned();
-    let run = fields.maybe("run", command)?;
-    let steps = if run.is_none() { Some(fields.require("steps")?) } else { None };
-    fields.finish()?;
-    let steps = match steps {
-        Some(steps) => steps::read_plain_steps(&steps, version, rules).map(|_| steps.value.clone())?,
-        None => value!([]),
-    };
-    Ok(SmokeTest { name, steps, run })
-}
-
-/// Parses a non-empty shell command.
-fn command(node: &Node<'_>) -> Read<String> {
-    match node.text()?.trim() {
-        "" => Err(node.error("the command is empty")),
-        command => Ok(command.to_owned()),
-    }
-}
-
-/// Parses a version. YAML reads an unquoted `1.30` as the number 1.3.
-fn release(node: &Node<'_>) -> Result<Release, DocumentError> {
-    let text = node.value.as_str().map_or_else(|| object::json::to_string(node.value), str::to_owned);
-    let text = if text == "1.3" && node.value.as_str().is_none() { "1.30".to_owned() } else { text };
-    Release::parse(&text).map_err(|error| node.error(error.to_string()))
-}
-
-/// Parses a duration between 1s and [`SPAN_MAX`].
-fn span(node: &Node<'_>) -> Read<Duration> {
-    let span = node.duration()?;
-    let may = Duration::from_secs(1)..=SPAN_MAX;
-    if may.contains(&span) { Ok(span) } else { Err(node.error("the duration must be between 1s and 24h")) }
 }
 
 /// Formats a duration for a plan or a scenario: `5m`, `90s`. Unlike Go's `5m0s`, this form is part of printed

@@ -1,8 +1,9 @@
 //! Makes a plan follow the platform of the cluster, and describes that platform.
 
 use crate::plan::duration_text;
-use crate::simulated::runner::startup_delay;
+use crate::pod_times::WorkloadTimes;
 use crate::{Plan, PlanError};
+use object::ObjectExt;
 use rules::{AfterTimeout, NodePlatforms, NodeUpgrade, Parameters, Platform};
 use view::View;
 
@@ -16,13 +17,21 @@ impl Plan {
         // Naming one platform of several would apply it to all nodes.
         self.platform = (platforms.in_use().len() == 1).then(|| platforms.main().name.clone());
         // Without a timeout of the platform, a drain may have to wait for one slow pod after another.
-        let default = crate::plan::DRAIN_TIMEOUT + 2 * startup_delay(view);
+        let default = crate::plan::DRAIN_TIMEOUT + 2 * WorkloadTimes::of_cluster(view).slowest_start();
         self.drain_timeout = platforms.main().facts.drain_timeout.unwrap_or(default);
         if let Some(platform) = &self.platform {
             parameters.set(PLATFORM_PARAMETER, platform).expect("the parameter exists, and is a text");
         }
         Ok(Self { parameters, ..self })
     }
+}
+
+/// Returns the keys of the labels that a new machine does not get from its predecessor.
+pub(crate) fn lost_labels<'a>(view: &'a View, node: &str) -> impl Iterator<Item = &'a str> {
+    view.get("nodes", "", node).into_iter().flat_map(|node| {
+        let keys = node.labels().entries().map(|(key, _)| key.as_str());
+        keys.filter(|key| rules::is_label_set_with_kubectl(node, key))
+    })
 }
 
 /// Returns a paragraph on how the nodes are upgraded.

@@ -223,6 +223,13 @@ impl Container {
         self.state = ContainerState::Running { since, started: now, end, ready_at };
     }
 
+    /// Keeps a running container from becoming ready before `earliest`. Init containers are not delayed.
+    pub(super) fn delay_readiness(&mut self, earliest: Instant) {
+        if let (ContainerState::Running { ready_at: Some(at), .. }, false) = (&mut self.state, self.is_init) {
+            *at = earliest.max(*at);
+        }
+    }
+
     /// Terminates it and schedules its restart, if any.
     pub(super) fn end(&mut self, ctx: &Ctx, end: ContainerExit, restarts: bool, pause_max: Duration) {
         let ContainerState::Running { since, started, .. } = &self.state else { return };

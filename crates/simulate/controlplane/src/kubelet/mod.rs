@@ -17,6 +17,7 @@ mod worker;
 
 pub(crate) use dormant::InitialPods;
 pub(crate) use steady::socket_of;
+pub use worker::pre_stop_duration;
 
 use crate::constants::{NODE_BURST, NODE_QPS};
 use crate::idle::{NodeIdleState, PodChange, PodFeed};

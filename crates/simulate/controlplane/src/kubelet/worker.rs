@@ -68,7 +68,7 @@ pub(super) struct PodWorker {
 }
 
 /// Returns the duration of the preStop hook, if it is trivial enough to interpret.
-fn hook_before_stop(container: &Value) -> Duration {
+pub fn pre_stop_duration(container: &Value) -> Duration {
     let hook = &container["lifecycle"]["preStop"];
     let command: Vec<&str> = hook["exec"]["command"].items().iter().map(Value::str).collect();
     let scripted = Script::of(&command, Time::default()).and_then(|script| script.lasts);
@@ -367,6 +367,10 @@ impl PodWorker {
                         self.kubelet.world.behaviours.borrow().of(&pod, &container.spec, container.is_init);
                     let entity = format!("{} {}", self.full_name, container.name);
                     container.start(ctx, &entity, &behaviour);
+                    if let Some(time) = self.kubelet.world.stand_ins.get().and_then(|of| of.start_time(&pod))
+                    {
+                        container.delay_readiness(now + time);
+                    }
                     self.record_event(container, EventType::Normal, "Created", "Container created");
                     self.record_event(container, EventType::Normal, "Started", "Container started");
                 }
@@ -511,6 +515,6 @@ impl PodWorker {
             return None;
         }
         let stop = self.kubelet.world.behaviours.borrow().of(pod, &container.spec, container.is_init).stop;
-        Some(now + hook_before_stop(&container.spec) + self.draw("container-stop", stop.min, stop.max))
+        Some(now + pre_stop_duration(&container.spec) + self.draw("container-stop", stop.min, stop.max))
     }
 }

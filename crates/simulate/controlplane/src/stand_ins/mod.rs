@@ -15,6 +15,7 @@ use crate::machinery::ObjectKey;
 use object::{ObjectExt, Text, Time, Value};
 use roles::Roles;
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 /// The name of the process that acts for all stand-ins.
 const PROCESS: &str = "stand-ins";
@@ -89,6 +90,8 @@ pub struct StandIns {
     drivers: BTreeSet<String>,
     /// Containers that run, although their command or image name suggests to the simulated kubelet that they would not.
     running: BTreeSet<ContainerSelector>,
+    /// How long the containers of new pods take to become ready, by workload.
+    start_times: BTreeMap<String, Duration>,
     namespaces: BTreeMap<Text, NamespaceStandIns>,
 }
 
@@ -122,6 +125,15 @@ impl StandIns {
             return object.clone().with(&["spec", "renewTime"], now.rfc3339_micros());
         }
         object.clone()
+    }
+
+    /// Makes new pods of the same workload as `pod` take at least this long to become Ready.
+    pub fn set_start_time(&mut self, pod: &Value, time: Duration) {
+        self.start_times.insert(workload_name(pod), time);
+    }
+
+    pub(crate) fn start_time(&self, pod: &Value) -> Option<Duration> {
+        if self.start_times.is_empty() { None } else { self.start_times.get(&workload_name(pod)).copied() }
     }
 
     /// Returns whether stand-ins answer admission requests. In a served copy, the user's own webhooks do.

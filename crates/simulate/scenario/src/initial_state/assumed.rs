@@ -229,28 +229,26 @@ pub(super) fn nodes(objects: &[Value], version: KubernetesVersion) -> Vec<Value>
 }
 
 /// Returns the nodes that managed node pools add before they drain nodes: for each pool and zone, as many as are drained at once.
-pub(super) fn surge_nodes<'a>(nodes: impl Iterator<Item = &'a Value>, waves: &[&[String]]) -> Vec<Value> {
-    const POOLS: [&str; 4] = [
-        "cloud.google.com/gke-nodepool",
-        "eks.amazonaws.com/nodegroup",
-        "karpenter.sh/nodepool",
-        "kubernetes.azure.com/agentpool",
-    ];
+pub(super) fn surge_nodes<'a>(
+    nodes: impl Iterator<Item = &'a Value>,
+    waves: &[&[String]],
+    pool_of: impl Fn(&Value) -> Option<(String, Value)>,
+) -> Vec<Value> {
     let nodes: BTreeMap<&str, &Value> = nodes.map(|node| (node.name(), node)).collect();
     let mut models = BTreeMap::new();
     for wave in waves {
         let mut counts = BTreeMap::new();
         for node in wave.iter().filter_map(|name| nodes.get(name.as_str())) {
-            let Some(pool) = POOLS.iter().find_map(|label| node.label(label)) else { continue };
+            let Some((pool, labels)) = pool_of(node) else { continue };
             let group = (pool, node.label("topology.kubernetes.io/zone"));
-            let count: &mut usize = counts.entry(group).or_default();
+            let count: &mut usize = counts.entry(group.clone()).or_default();
             *count += 1;
-            models.entry((group, *count)).or_insert(*node);
+            models.entry((group, *count)).or_insert((*node, labels));
         }
     }
-    let surge = |model: &Value| {
+    let surge = |(model, labels): (&Value, Value)| {
         let name = format!("surge-{}", model.name());
-        let labels = model.labels().clone().with(&["kubernetes.io/hostname"], name.as_str());
+        let labels = labels.with(&["kubernetes.io/hostname"], name.as_str());
         let mut node = object("v1", "Node", "", &name).with(&["metadata", "labels"], labels);
         let taints = model["spec"]["taints"].items().iter();
         let lasting = taints.filter(|taint| !taint["key"].str().starts_with("node.kubernetes.io/"));

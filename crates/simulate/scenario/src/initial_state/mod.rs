@@ -13,6 +13,7 @@ use object::{GroupResource, ObjectExt, Text, Time, Value};
 use schema::{KubernetesVersion, Schema};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::time::Duration;
 use store::{Indexes, Snapshot};
 use view::View;
 
@@ -136,11 +137,26 @@ impl InitialState {
         self.assuming(&assumed)
     }
 
-    /// Returns the copy with the surge nodes that GKE, EKS, AKS and Karpenter add when these nodes are drained, wave by wave.
+    /// Returns the copy with the surge nodes that a platform adds when these nodes are drained, wave by wave. For a node that gets a
+    /// surge node, `pool_of` returns its pool and the labels of a new node.
     #[must_use]
-    pub fn with_surge_nodes(self, waves: &[&[String]]) -> Self {
-        let nodes = assumed::surge_nodes(self.stored.list("nodes", None), waves);
+    pub fn with_surge_nodes(
+        self,
+        waves: &[&[String]],
+        pool_of: impl Fn(&Value) -> Option<(String, Value)>,
+    ) -> Self {
+        let nodes = assumed::surge_nodes(self.stored.list("nodes", None), waves, pool_of);
         self.assuming(&nodes)
+    }
+
+    /// Makes new pods of the same workloads as these pods take at least the given time to become Ready.
+    #[must_use]
+    pub fn with_start_times<'a>(mut self, times: impl Iterator<Item = (&'a Value, Duration)>) -> Self {
+        let stand_ins = Arc::make_mut(&mut Arc::make_mut(&mut self.origin).stand_ins);
+        for (pod, time) in times.filter(|(_, time)| !time.is_zero()) {
+            stand_ins.set_start_time(pod, time);
+        }
+        self
     }
 
     fn assuming(mut self, objects: &[Value]) -> Self {

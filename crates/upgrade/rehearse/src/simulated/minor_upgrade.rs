@@ -4,11 +4,12 @@ use super::runner::{ClusterCopy, INVARIANTS, Runner, Simulation, UNDISTURBED, to
 use crate::findings::{self, BlockedDrains, ControlBaseline};
 use crate::platform::after_blocked_drain;
 use crate::smoke_tests::{self, SmokeTestResult};
-use crate::{ClusterPart, PlanStep, format};
+use crate::{ClusterPart, PlanStep, StepForecast, forecast, format};
 use object::value;
-use report::Finding;
+use report::{Finding, ObjectRef};
 use scenario::simulation::{self, SimulationError};
-use scenario::{FindingKind, Run, ServiceOutage};
+use scenario::{FindingKind, Run};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 /// The progress of the upgrade to one minor version.
@@ -23,7 +24,8 @@ pub(super) struct MinorUpgrade<'a> {
     /// The steps that upgraded add-ons.
     pub(super) addons: Vec<PlanStep>,
     blocked: BlockedDrains,
-    silences: Vec<ServiceOutage>,
+    /// The estimates of the steps that were judged.
+    forecasts: Vec<StepForecast>,
     findings: Vec<Finding>,
     pub(super) errors: Vec<String>,
 }
@@ -33,7 +35,7 @@ pub(super) struct SimulatedStep<'a> {
     pub(super) step: &'a PlanStep,
     pub(super) name: String,
     pub(super) run: Run,
-    began_on: ClusterCopy,
+    pub(super) began_on: ClusterCopy,
     pub(super) ended_on: ClusterCopy,
 }
 
@@ -61,7 +63,7 @@ impl<'a> MinorUpgrade<'a> {
             waves: Vec::new(),
             addons: Vec::new(),
             blocked: BlockedDrains::default(),
-            silences: Vec::new(),
+            forecasts: Vec::new(),
             findings: Vec::new(),
             errors: Vec::new(),
         };
@@ -160,7 +162,7 @@ impl<'a> MinorUpgrade<'a> {
         };
         let silences = baseline.new_silences(&run.silences);
         let longest = silences.iter().map(|silence| silence.lasted).max();
-        self.silences.extend(silences);
+        self.forecasts.push(self.runner.estimate(done, &silences));
         match longest {
             Some(longest) => format!("{seen}; {}", format::outage(longest)),
             None => seen,
@@ -187,16 +189,26 @@ impl<'a> MinorUpgrade<'a> {
         seen
     }
 
-    /// Returns all findings.
-    pub(super) fn finish(self, control: &ControlRun) -> Vec<Finding> {
-        let new = self.new_failures(control, &self.copy);
-        let silent = findings::silent(self.silences, &self.copy.state.view());
+    /// Returns all findings, and the estimates of the steps. The Services in `deadlocked` never recover from an outage.
+    pub(super) fn finish(
+        mut self,
+        control: &ControlRun,
+        deadlocked: &BTreeSet<ObjectRef>,
+    ) -> (Vec<Finding>, Vec<StepForecast>) {
+        let (new, end) = (self.new_failures(control, &self.copy), self.copy.state.view());
+        for downtime in self.forecasts.iter_mut().flat_map(|step| &mut step.downtimes) {
+            downtime.recovers =
+                findings::has_ready_pod(&end, &downtime.service) && !deadlocked.contains(&downtime.service);
+        }
+        let silent =
+            findings::silent(forecast::total_downtimes(&self.forecasts).into_iter().map(|(total, _)| total));
         let why = after_blocked_drain(&self.runner.platforms.main().facts);
-        self.findings
+        let findings = self
+            .findings
             .into_iter()
             .chain(self.blocked.findings().map(|finding| finding.because(&why)))
             .chain(silent)
-            .chain(new)
-            .collect()
+            .chain(new);
+        (findings.collect(), self.forecasts)
     }
 }

@@ -3,15 +3,19 @@
 //! The steps are compared with a control run of the same length, so a plan that changes no version produces
 //! no findings.
 
+mod estimate;
 mod minimize;
 mod minor_upgrade;
+mod preflight;
 pub(crate) mod progress;
 mod rollback;
 pub(crate) mod runner;
 pub(crate) mod upgrade;
 mod user_rules;
 
-use crate::{ClusterPart, Forecast, Plan, PlanError, Progress, Release, format};
+use crate::pod_times::WorkloadTimes;
+use crate::{ClusterPart, Forecast, Plan, PlanError, Progress, Release, forecast, format, platform};
+use object::{ObjectExt, Value};
 use progress::ProgressCounter;
 use report::{Chapter, Evidence};
 use runner::{ClusterCopy, Runner};
@@ -68,11 +72,23 @@ pub fn rehearse_copy(
         ClusterPart::Nodes(nodes) => Some(nodes.as_slice()),
         _ => None,
     });
-    let (state, _) = copy.with_surge_nodes(&waves.collect::<Vec<_>>()).at(plan.from.minor);
+    let platforms = &rules::NodePlatforms::of_cluster(view, &plan.parameters)?;
+    let surge_pool = |node: &Value| {
+        let platform = platforms.of(node.name()).filter(|row| row.facts.surge)?;
+        let mut labels = node.labels().clone();
+        for key in platform::lost_labels(view, node.name()) {
+            labels.remove(&[key]);
+        }
+        Some((platform.facts.pool_of(node).to_owned(), labels))
+    };
+    let times = &WorkloadTimes::of_cluster(view);
+    let copy = copy
+        .with_surge_nodes(&waves.collect::<Vec<_>>(), surge_pool)
+        .with_start_times(times.shortest_starts());
+    let (state, _) = copy.at(plan.from.minor);
     let copy = ClusterCopy { state, apis: plan.from, components: plan.from };
     let seeds: Vec<u64> = seeds.collect();
-    let settle = runner::settle(view);
-    let platforms = &rules::NodePlatforms::of_cluster(view, &plan.parameters)?;
+    let settle = runner::SETTLE + times.slowest_start();
     let progress = &ProgressCounter::new(
         progress,
         seeds.len() * upgrade::parts(plan, platforms.main().facts.restores_etcd),
@@ -82,19 +98,38 @@ pub fn rehearse_copy(
             plan,
             platforms,
             managers: &managers,
+            times,
+            input: view,
             seed: *seed,
             settle,
             may_use_all_cores: seeds.len() == 1,
         };
         Rehearsal::new(view, runner, progress).run(copy.clone())
     });
-    let mut chapters = merge(runs);
+    let (chapters, forecasts): (Vec<_>, Vec<_>) = runs.into_iter().unzip();
+    let (mut chapters, forecast) =
+        (merge(chapters), forecasts.into_iter().reduce(Forecast::merge).unwrap_or_default());
+    add_forecast(&mut chapters, plan, &forecast);
     if let Some(first) = chapters.first_mut() {
         simulation::describe_stand_ins(first, &copy.state);
         first.errors.extend(simulation::read_errors(view));
         first.judge();
     }
-    Ok(RehearsalResult { chapters, forecast: Forecast::default() })
+    Ok(RehearsalResult { chapters, forecast })
+}
+
+/// Adds the estimates of each minor version to its chapter.
+fn add_forecast(chapters: &mut [Chapter], plan: &Plan, forecast: &Forecast) {
+    let (mut estimates, mut assumptions) = (&forecast.steps[..], Some(forecast.assumptions.join(" ")));
+    let upgrades = chapters.iter_mut().filter(|chapter| chapter.id.starts_with("rehearse-"));
+    for (chapter, steps) in upgrades.zip(upgrade::by_minor(plan)) {
+        let Some((own, later)) = estimates.split_at_checked(steps.len()) else { return };
+        estimates = later;
+        if steps.iter().any(|step| step.to != plan.from || matches!(step.part, ClusterPart::Nodes(_))) {
+            forecast::describe(chapter, own);
+            chapter.prose.extend(assumptions.take());
+        }
+    }
 }
 
 /// Merges the rehearsals of several seeds into all their findings, each with the number of seeds that

@@ -6,6 +6,7 @@ use crate::simulated::runner::{ClusterCopy, Runner, UNDISTURBED, took, violation
 use crate::{PlanStep, Release};
 use object::{Value, value};
 use report::{Finding, Table, duration, plural};
+use rules::property::Violation;
 use scenario::ServiceOutage;
 use scenario::simulation::SimulationError;
 use std::time::Duration;
@@ -36,7 +37,9 @@ pub(crate) struct RollbackPoint {
 pub(crate) struct RollbackResult {
     pub(crate) step: String,
     drained: Option<Duration>,
-    restarted: (usize, usize),
+    /// The workloads that the rollback restarts.
+    pub(crate) restarted: Vec<Violation>,
+    restarted_on_retry: usize,
     pub(crate) findings: Vec<Finding>,
     /// The copy after the rollback.
     pub(crate) ended_on: ClusterCopy,
@@ -64,7 +67,7 @@ impl Runner<'_> {
         }
         let (old, unread) = present.copy().served_by(*to, *to);
         findings.extend(rollback_losses(&unread, step));
-        present = self.start(&old);
+        present = self.start_after_rollback(&old, Some(copy.components));
         let back = present.soak(&value!([]))?;
         let ended_on = present.copy();
         let (again, _) = ended_on.served_by(copy.apis, copy.components);
@@ -74,7 +77,8 @@ impl Runner<'_> {
         Ok(RollbackResult {
             step: step.clone(),
             drained: (!waves.is_empty()).then_some(drained),
-            restarted: (violations(&back, UNDISTURBED).len(), violations(&forward, UNDISTURBED).len()),
+            restarted: violations(&back, UNDISTURBED),
+            restarted_on_retry: violations(&forward, UNDISTURBED).len(),
             findings,
             ended_on,
         })
@@ -124,7 +128,13 @@ pub(crate) fn rollback_table(rows: &[RollbackResult]) -> Table {
             0 => "none".to_owned(),
             count => format!("see {}", plural(count, "finding")),
         };
-        table.row([of.step.clone(), drained, of.restarted.0.to_string(), of.restarted.1.to_string(), lost]);
+        table.row([
+            of.step.clone(),
+            drained,
+            of.restarted.len().to_string(),
+            of.restarted_on_retry.to_string(),
+            lost,
+        ]);
     }
     table
 }

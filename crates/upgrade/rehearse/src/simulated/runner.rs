@@ -1,13 +1,14 @@
 //! Runs scenarios on the simulated copy of a cluster during an upgrade.
 
 use crate::plan::duration_text;
-use crate::{Plan, Release};
+use crate::pod_times::WorkloadTimes;
+use crate::{Plan, Release, platform};
 use controlplane::{Component, Programs};
-use object::{Value, value};
+use object::{ObjectExt, Value, value};
 use rules::property::Violation;
-use rules::{NodePlatforms, UpgradeData};
+use rules::{AfterTimeout, NodePlatforms, NodeUpgrade, UpgradeData};
 use scenario::simulation::{RealControllerManager, SimulationError};
-use scenario::{InitialState, Run, RunningCopy, ScenarioBuilder, Settings, Unreadable};
+use scenario::{InitialState, Run, RunningCopy, ScenarioBuilder, Settings, StepResult, Unreadable};
 use std::collections::BTreeMap;
 use std::num::NonZeroUsize;
 use std::time::Duration;
@@ -17,13 +18,12 @@ use view::View;
 pub(crate) const UNDISTURBED: &str = "pods-undisturbed";
 /// The properties that must hold during every step.
 pub(crate) const INVARIANTS: [&str; 2] = ["one-node-per-volume", "one-pod-per-statefulset-identity"];
-/// How long pods may take to start, without the initial delay of their readiness probes.
-const SETTLE: Duration = Duration::from_secs(120);
+/// How long pods may take to start, in addition to their known start-up time. A pod that is not Ready when a run ends never is in
+/// the next one.
+pub(super) const SETTLE: Duration = Duration::from_secs(120);
 /// How long a node stays cordoned at least. The controllers of a run start after a second, and must replace the evicted pods
 /// while the node is cordoned, as in a real upgrade.
 const CORDON_MIN: Duration = Duration::from_secs(5);
-/// The longest initial delay that is waited for.
-const DELAY_MAX: Duration = Duration::from_secs(3600);
 
 /// A copy at one point of the upgrade.
 #[derive(Clone)]
@@ -49,6 +49,9 @@ pub(crate) struct Runner<'a> {
     pub(crate) platforms: &'a NodePlatforms<'a>,
     /// The available real controller managers, by the version in the plan.
     pub(crate) managers: &'a BTreeMap<Release, RealControllerManager>,
+    pub(crate) times: &'a WorkloadTimes<'a>,
+    /// The cluster as it was read.
+    pub(crate) input: &'a View,
     pub(crate) seed: u64,
     /// How long a run continues after its last step.
     pub(crate) settle: Duration,
@@ -72,6 +75,11 @@ impl Runner<'_> {
 
     /// Starts a control plane on a copy.
     pub(crate) fn start(&self, copy: &ClusterCopy) -> Simulation<'_> {
+        self.start_after_rollback(copy, None)
+    }
+
+    /// Starts a control plane on a copy whose controllers were rolled back from `newer`.
+    pub(crate) fn start_after_rollback(&self, copy: &ClusterCopy, newer: Option<Release>) -> Simulation<'_> {
         let mut settings = Settings::default();
         match self.managers.get(&copy.components) {
             Some(manager) => {
@@ -80,9 +88,12 @@ impl Runner<'_> {
                 settings.programs = programs;
             }
             None => {
-                let regressions = UpgradeData::of(self.plan.parameters.rules())
-                    .regressions_of(&copy.components.to_string());
-                let gates = regressions.into_iter().map(|row| row.facts.lacks_feature_gate.clone());
+                let of = |release: Release| {
+                    UpgradeData::of(self.plan.parameters.rules()).regressions_of(&release.to_string())
+                };
+                let repeated = newer.into_iter().flat_map(of).filter(|row| row.facts.repeats_on_rollback);
+                let regressions = of(copy.components).into_iter().chain(repeated);
+                let gates = regressions.map(|row| row.facts.lacks_feature_gate.clone());
                 settings.gates.extend(gates.filter(|gate| !gate.is_empty()).map(|gate| (gate, false)));
             }
         }
@@ -107,13 +118,8 @@ impl Simulation<'_> {
         self.run(&value!([]), faults, self.runner.plan.soak)
     }
 
-    /// Drains nodes concurrently, then uncordons them.
+    /// Drains nodes concurrently, does to them what their platform does, and uncordons them.
     pub(crate) fn drain(&mut self, nodes: &[String], faults: &Value) -> Result<Run, SimulationError> {
-        // The replacement of a webhook's own pod races with the end of that pod. Controllers that have just started are
-        // a second late, as busy ones are, and can lose the race.
-        if has_pod_webhook(self.running.state()) {
-            *self = self.runner.start(&self.copy());
-        }
         let timeout = duration_text(self.runner.plan.drain_timeout);
         let steps = nodes.iter().flat_map(|node| {
             let node = node.as_str();
@@ -122,10 +128,46 @@ impl Simulation<'_> {
                 |what: &str| value!({"name": format!("{what} {node}"), "as": format!("upgrade-{node}")});
             let uncordon =
                 step("uncordon").with(&["uncordon"], node).with(&["at"], duration_text(CORDON_MIN));
-            [step("drain").with(&["drain"], drain), uncordon]
+            let replace = self.replacement(node).map(|patch| step("replace").with(&["patch"], patch));
+            [step("drain").with(&["drain"], drain)].into_iter().chain(replace).chain([uncordon])
         });
         let length = self.runner.plan.drain_timeout + self.runner.settle;
-        self.run(&steps.collect(), faults, length)
+        let mut run = self.run(&steps.collect(), faults, length)?;
+        let is_forced = |node: &&String| {
+            self.runner.platforms.of(node).is_some_and(|row| row.facts.after_timeout == AfterTimeout::Force)
+        };
+        let left = nodes.iter().filter(is_forced).filter_map(|node| drain_of(&run, node));
+        let deletes: Value = left
+            .flat_map(|drain| &drain.drain_blockers)
+            .map(|pod| value!({"delete": {"kind": "Pod", "namespace": pod.namespace.as_str(), "name": pod.name.as_str()}}))
+            .collect();
+        if !deletes.is_empty() {
+            run.silences.extend(self.run(&deletes, &value!([]), length)?.silences);
+        }
+        Ok(run)
+    }
+
+    /// Returns the patch that makes a node stand for the new machine, if the platform provides one. Labels that were set by hand are
+    /// removed. Labels that name a replaced machine change, so local volumes and pods that select that machine no longer match.
+    fn replacement(&self, name: &str) -> Option<Value> {
+        let upgrade = self.runner.platforms.of(name)?.facts.nodes;
+        if !matches!(upgrade, NodeUpgrade::Replaced | NodeUpgrade::Reimaged) {
+            return None;
+        }
+        let mut labels = Value::map();
+        for key in platform::lost_labels(self.runner.input, name) {
+            labels.set(&[key], Value::Null);
+        }
+        if upgrade == NodeUpgrade::Replaced {
+            let mut nodes = self.running.state().stored().list("nodes", None).enumerate();
+            let (number, node) = nodes.find(|(_, node)| node.name() == name)?;
+            let host = node.label("kubernetes.io/hostname").unwrap_or(name);
+            for (key, _) in node.labels().entries().filter(|(_, value)| **value == name || **value == host) {
+                labels.set(&[key.as_str()], format!("new-machine-{number}"));
+            }
+        }
+        (!labels.is_empty())
+            .then(|| value!({"kind": "Node", "name": name, "merge": {"metadata": {"labels": labels}}}))
     }
 
     /// Runs steps of the plan for the soak time. Also returns a message for each step that failed or did not
@@ -172,31 +214,14 @@ impl Simulation<'_> {
     }
 }
 
-/// Returns whether an admission webhook can block the creation of pods.
-fn has_pod_webhook(state: &InitialState) -> bool {
-    let resources = [
-        "mutatingwebhookconfigurations.admissionregistration.k8s.io",
-        "validatingwebhookconfigurations.admissionregistration.k8s.io",
-    ];
-    let configurations = resources.into_iter().flat_map(|resource| state.stored().list(resource, None));
-    configurations.flat_map(|configuration| configuration["webhooks"].items()).any(rules::guards_pods)
-}
-
-/// Returns how long pods may take to become Ready again. A pod that is not Ready when a run ends never is in the next one.
-pub(crate) fn settle(view: &View) -> Duration {
-    SETTLE + startup_delay(view)
-}
-
-/// Returns the longest initial delay of a readiness probe.
-pub(crate) fn startup_delay(view: &View) -> Duration {
-    let containers = view.list("pods").flat_map(|pod| pod["spec"]["containers"].items());
-    let delay = containers.map(|container| container["readinessProbe"]["initialDelaySeconds"].int()).max();
-    Duration::from_secs(delay.unwrap_or(0).unsigned_abs()).min(DELAY_MAX)
-}
-
 pub(crate) fn violations(run: &Run, property: &str) -> Vec<Violation> {
     let Some(verdict) = run.result.verdict(property) else { return Vec::new() };
     verdict.violation.iter().chain(&verdict.others).cloned().collect()
+}
+
+/// Returns the drain of a node in a run.
+pub(crate) fn drain_of<'r>(run: &'r Run, node: &str) -> Option<&'r StepResult> {
+    run.steps.iter().find(|step| step.name.strip_prefix("drain ") == Some(node))
 }
 
 /// Returns when the last drain of a run finished.

@@ -4,11 +4,13 @@ use super::minor_upgrade::{ControlRun, MinorUpgrade};
 use super::progress::ProgressCounter;
 use super::rollback::{RollbackPoint, RollbackResult, rollback_table};
 use super::user_rules;
-use crate::simulated::runner::{ClusterCopy, Runner, took};
-use crate::{ClusterPart, Plan, PlanStep, Release, findings, format, lossy, platform, smoke_tests};
+use crate::simulated::runner::{ClusterCopy, Runner, UNDISTURBED, took};
+use crate::{
+    ClusterPart, Forecast, Plan, PlanStep, Release, StepForecast, findings, format, lossy, smoke_tests,
+};
 use object::{ObjectExt, Value};
-use report::{Chapter, CheckResult, Code, Figure, Finding, ObjectRef, Outcome, Table, duration};
-use rules::UpgradeData;
+use report::{Chapter, CheckResult, Code, Figure, ObjectRef, Outcome, Table, duration};
+use rules::Platform;
 use scenario::ServiceOutage;
 use scenario::simulation::{self, RuleComparison, SimulationError};
 use schema::{KubernetesVersion, Resource, Schema};
@@ -18,18 +20,6 @@ use std::time::Duration;
 use view::View;
 use view::externally_managed::is_virtual_node;
 
-/// The checks and rules that run before the first step. `upgrade-readiness` must be first.
-const PREFLIGHT: [&str; 5] = [
-    "upgrade-readiness",
-    Code::DEFINITION_VERSION_LOST.as_str(),
-    Code::LABEL_GONE.as_str(),
-    Code::VOLUME_ON_LOST_NODE.as_str(),
-    Code::WEBHOOK_DOWN.as_str(),
-];
-
-/// The preflight findings about an API version that the upgrade removes.
-const REMOVED_APIS: [Code; 3] =
-    [Code::UPGRADE_API_REMOVED, Code::UPGRADE_OBJECTS_LOST, Code::UPGRADE_RELEASE_BROKEN];
 /// The findings about pods and data that no rollback restores.
 const LOSSES: [Code; 4] = [
     Code::UPGRADE_POD_LOST,
@@ -37,17 +27,16 @@ const LOSSES: [Code; 4] = [
     Code::UPGRADE_JOB_INTERRUPTED,
     Code::UPGRADE_LOCAL_DATA_LOST,
 ];
-const KUBELET_SKEW: Code = Code::UPGRADE_KUBELET_TOO_OLD;
 /// The name under which a drain that was not rehearsed is reported.
 pub const NODE_DRAIN: &str = "node-drain";
 
 /// One rehearsal with one seed.
 pub(crate) struct Rehearsal<'a> {
-    view: &'a View,
-    runner: Runner<'a>,
+    pub(super) view: &'a View,
+    pub(super) runner: Runner<'a>,
     progress: &'a ProgressCounter<'a>,
     /// The identities of reported findings. A problem that affects several versions is reported once.
-    reported: BTreeSet<String>,
+    pub(super) reported: BTreeSet<String>,
 }
 
 /// The simulations that start from the states of an upgrade and do not depend on each other.
@@ -64,8 +53,9 @@ impl<'a> Rehearsal<'a> {
     }
 
     /// Simulates the whole plan.
-    pub(crate) fn run(mut self, mut copy: ClusterCopy) -> Vec<Chapter> {
+    pub(crate) fn run(mut self, mut copy: ClusterCopy) -> (Vec<Chapter>, Forecast) {
         let mut chapters = Vec::new();
+        let mut forecast = Forecast { steps: Vec::new(), assumptions: self.runner.assumptions() };
         for steps in by_minor(self.runner.plan) {
             let (from, to) = (copy.apis, steps.iter().map(|step| step.to).max().unwrap_or(copy.apis));
             let is_idle = from.minor == to.minor && (from == to || to.patch.is_none());
@@ -93,7 +83,6 @@ impl<'a> Rehearsal<'a> {
             }
             let went = self.upgrade_minor(&mut forward, &mut back, steps, &copy);
             lossy::predict(&mut forward, self.view, steps);
-            self.report_repeated_restarts(&forward, &mut back, to);
             let has_losses =
                 forward.all_findings().iter().any(|finding| LOSSES.iter().any(|code| finding.code == *code));
             let is_drain_blocked = forward.findings.iter().any(|finding| {
@@ -114,14 +103,20 @@ impl<'a> Rehearsal<'a> {
                 upgrade_headline(&forward)
             };
             chapters.push(forward);
-            let Ok(after) = went else { break };
+            let Ok((after, estimates)) = went else { break };
             copy = after;
+            forecast.steps.extend(estimates);
             if !back.tables.is_empty() {
                 back.prose.extend(new_kinds_note(self.view, to.minor, from.minor));
                 let offered = self.runner.platforms.in_use().iter().map(|row| row.facts.rollback.clone());
                 back.prose.extend(offered.filter(|text| !text.is_empty()));
                 back.judge();
-                back.headline = rollback_headline(&back, is_drain_blocked, has_losses);
+                back.headline = rollback_headline(
+                    &back,
+                    &self.runner.platforms.main().facts,
+                    is_drain_blocked,
+                    has_losses,
+                );
                 chapters.push(back);
             }
         }
@@ -130,75 +125,17 @@ impl<'a> Rehearsal<'a> {
         for chapter in &mut chapters {
             chapter.prose.retain(|paragraph| said.insert(paragraph.clone()));
         }
-        chapters
+        (chapters, forecast)
     }
 
-    /// Reports that a rollback restarts the same workloads again, if that is known of a regression.
-    fn report_repeated_restarts(&self, forward: &Chapter, back: &mut Chapter, to: Release) {
-        let regressions =
-            UpgradeData::of(self.runner.plan.parameters.rules()).regressions_of(&to.to_string());
-        let Some(known) = regressions.iter().find(|row| row.facts.repeats_on_rollback) else { return };
-        let restarted = forward.findings.iter().filter(|finding| finding.code == Code::UPGRADE_RESTARTS_PODS);
-        back.findings
-            .extend(restarted.map(|finding| findings::restarted_by_rollback(finding, to, &known.source)));
-    }
-
-    /// Runs the preflight checks for an upgrade to `to`.
-    fn preflight(&mut self, chapter: &mut Chapter, copy: &ClusterCopy, to: Release) {
-        let from = copy.apis;
-        let view = self.view.clone().with_kubernetes_version(&from.minor.to_string());
-        let mut parameters = self.runner.plan.parameters.clone();
-        let target = parameters.set("upgrade-readiness.target", &to.to_string());
-        target.expect("the parameter exists, and a release is a text");
-        chapter.checks = rules::run_all(&view, None, &parameters, &PREFLIGHT);
-        let uses_removed_api = |finding: &Finding| REMOVED_APIS.iter().any(|code| finding.code == *code);
-        let uses_none = |check: &CheckResult| {
-            check.name == PREFLIGHT[0]
-                && check.errors.is_empty()
-                && check.skipped.is_none()
-                && !check.findings.iter().any(uses_removed_api)
-        };
-        if chapter.checks.iter().any(uses_none) {
-            chapter.prose.push(format!(
-                "Removed APIs: none in use. No object that was read uses an API version that {} removes.",
-                to.minor
-            ));
-        }
-        chapter.prose.push(platform::describe(self.runner.platforms, self.runner.plan));
-        let age = UpgradeData::of(parameters.rules()).describe_age();
-        chapter.prose.push(format!("The preflight checks are looked up, not simulated; {age}."));
-        for check in &mut chapter.checks {
-            if check.name == PREFLIGHT[0] && from.minor != self.runner.plan.from.minor {
-                // Earlier steps have upgraded the kubelets; a plan without node steps leaves that to the user.
-                check.findings.retain(|finding| finding.code != KUBELET_SKEW);
-                let earlier = self.runner.plan.steps.iter().filter(|step| step.to.minor < to.minor);
-                let upgraded: Vec<ObjectRef> = earlier
-                    .flat_map(|step| step.steps.items())
-                    .map(|step| ObjectRef::of(&step["apply"]))
-                    .collect();
-                check.findings.retain(|of| {
-                    of.code != Code::UPGRADE_ADDON_UNSUPPORTED || !upgraded.contains(&of.object)
-                });
-                if self.runner.plan.steps.iter().any(|step| matches!(step.part, ClusterPart::Nodes(_))) {
-                    let real =
-                        copy.state.only(|of| !copy.state.is_assumed(of.kind(), of.namespace(), of.name()));
-                    let skew = rules::run_all(&real.view(), None, &parameters, &[KUBELET_SKEW.as_str()]);
-                    check.findings.extend(skew.into_iter().flat_map(|result| result.findings));
-                }
-            }
-            check.findings.retain(|finding| self.reported.insert(finding.identity.clone()));
-        }
-        chapter.checks.retain(|check| check.name == PREFLIGHT[0] || !check.findings.is_empty());
-    }
-
-    /// Simulates the steps of one minor version, and returns the resulting copy.
+    /// Simulates the steps of one minor version, and returns the resulting copy and the estimates of the steps.
     fn upgrade_minor(
         &self,
         forward: &mut Chapter,
         back: &mut Chapter,
         steps: &[PlanStep],
         copy: &ClusterCopy,
-    ) -> Result<ClusterCopy, SimulationError> {
+    ) -> Result<(ClusterCopy, Vec<StepForecast>), SimulationError> {
         let from = copy.apis;
         let begin = || MinorUpgrade::begin(&self.runner, copy);
         let (mut minor, mut simulation) =
@@ -242,7 +179,13 @@ impl<'a> Rehearsal<'a> {
                 forward.prose.push(note.to_owned());
             }
         }
-        let returns = rollbacks?;
+        let mut returns = rollbacks?;
+        for (result, point) in returns.iter_mut().zip(&rollback_points) {
+            result.restarted.retain(|of| control.baseline.is_new(UNDISTURBED, of));
+            back.findings.extend(
+                result.restarted.iter().map(|of| findings::restarted_by_rollback(of, point.copy.apis)),
+            );
+        }
         let states =
             returns.iter().map(|of| (format!("after a rollback from step \"{}\"", of.step), &of.ended_on));
         user_rules::report(back, &mut comparison, "rollback", states);
@@ -261,9 +204,10 @@ impl<'a> Rehearsal<'a> {
         }
         let after = minor.copy.clone();
         forward.errors.append(&mut minor.errors);
-        forward.findings.extend(minor.finish(&control));
+        let (findings, estimates) = minor.finish(&control, &deadlocked_webhooks(self.view, forward));
+        forward.findings.extend(findings);
         smoke_tests::report_results(forward, tests, &control.tests?, &tests_after?);
-        Ok(after)
+        Ok((after, estimates))
     }
 
     /// Runs the control run, the rollbacks and the etcd restore.
@@ -332,8 +276,27 @@ impl<'a> Rehearsal<'a> {
     }
 }
 
+/// Returns the Services of the webhooks that the preflight checks found to guard their own replacement. A simulated replacement
+/// can win the race against the end of the evicted pod; a real one cannot be expected to.
+fn deadlocked_webhooks(view: &View, chapter: &Chapter) -> BTreeSet<ObjectRef> {
+    let findings = chapter.checks.iter().flat_map(|check| &check.findings);
+    let deadlocks =
+        findings.filter(|of| of.code == Code::UPGRADE_WEBHOOK_ALONE && of.outcome == Outcome::Fail);
+    let configurations = deadlocks.filter_map(|finding| {
+        view.get(
+            &view.resource_of("admissionregistration.k8s.io", &finding.object.kind),
+            "",
+            &finding.object.name,
+        )
+    });
+    let webhooks =
+        configurations.flat_map(|of| of["webhooks"].items()).filter(|webhook| rules::guards_pods(webhook));
+    let services = webhooks.map(|webhook| &webhook["clientConfig"]["service"]);
+    services.map(|of| ObjectRef::new("v1", "Service", of["namespace"].str(), of["name"].str())).collect()
+}
+
 /// Returns the steps of a plan, grouped by minor version.
-fn by_minor(plan: &Plan) -> impl Iterator<Item = &[PlanStep]> {
+pub(super) fn by_minor(plan: &Plan) -> impl Iterator<Item = &[PlanStep]> {
     plan.steps.chunk_by(|one, next| one.to.minor == next.to.minor)
 }
 
@@ -453,10 +416,18 @@ pub fn upgrade_headline(chapter: &Chapter) -> String {
     }
 }
 
-fn rollback_headline(chapter: &Chapter, is_drain_blocked: bool, has_losses: bool) -> String {
+fn rollback_headline(
+    chapter: &Chapter,
+    platform: &Platform,
+    is_drain_blocked: bool,
+    has_losses: bool,
+) -> String {
     match format::findings(chapter) {
         _ if !chapter.errors.is_empty() => "the rollback could not be checked completely".to_owned(),
         Some(found) => format!("found {found}"),
+        None if !platform.rolls_back_control_plane => {
+            format!("succeeded in simulation, but on {} you cannot roll back the upgraded control plane", platform.title)
+        }
         None if has_losses && is_drain_blocked => {
             "the blocked drains of the upgrade also block the rollback of nodes, and deleted pods and data are not restored".to_owned()
         }

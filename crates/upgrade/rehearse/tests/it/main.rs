@@ -1,4 +1,5 @@
 //! Integration tests of upgrade plans and rehearsals.
 
 mod live;
+mod platforms;
 mod simulated;

@@ -11,7 +11,7 @@ use view::View;
 
 /// Two nodes and a StatefulSet of two pods, as kube-controller-manager 1.33 leaves it: its ControllerRevision
 /// has `null` for unset fields.
-fn cluster() -> Vec<Value> {
+pub(crate) fn cluster() -> Vec<Value> {
     let template = value!({
         "metadata": {"labels": {"app": "db"}},
         "spec": {
@@ -99,18 +99,18 @@ status: {phase: Active}
     objects
 }
 
-fn view(objects: Vec<Value>) -> View {
+pub(crate) fn view(objects: Vec<Value>) -> View {
     View::from_objects(objects, Time::parse("2026-02-01T12:00:00Z").unwrap())
 }
 
-fn play(objects: Vec<Value>, from: &str, to: &str) -> Result<Vec<Chapter>, PlanError> {
+pub(crate) fn play(objects: Vec<Value>, from: &str, to: &str) -> Result<Vec<Chapter>, PlanError> {
     let view = view(objects);
     let plan = Plan::new(&view, Some(from), to)?;
     Ok(rehearse(&view, &plan, 1..2, &|_| None, &|_| {})?.chapters)
 }
 
 /// Rehearses an upgrade, and returns the code and object of each finding with this outcome.
-fn found(objects: Vec<Value>, from: &str, to: &str, outcome: Outcome) -> Vec<(String, String)> {
+pub(crate) fn found(objects: Vec<Value>, from: &str, to: &str, outcome: Outcome) -> Vec<(String, String)> {
     let chapters = play(objects, from, to).unwrap();
     assert!(chapters.iter().all(|chapter| chapter.errors.is_empty()), "{chapters:?}");
     let found = chapters.iter().flat_map(Chapter::all_findings).filter(|finding| finding.outcome == outcome);
@@ -515,75 +515,6 @@ fn no_upgrade_is_planned_from_an_unsupported_or_unknown_version() {
     let error = Plan::new(&view(cluster()).with_kubernetes_version("v1.23.5"), None, "1.37").unwrap_err();
     assert!(error.to_string().starts_with("the cluster runs Kubernetes 1.23,"), "{error}");
     assert_eq!(Plan::new(&view(Vec::new()), None, "1.37"), Err(PlanError::UnknownVersion));
-}
-
-fn with_node_label(mut objects: Vec<Value>, key: &str) -> Vec<Value> {
-    let nodes = objects.iter_mut().filter(|object| object["kind"] == "Node");
-    nodes.for_each(|node| node.set(&["metadata", "labels", key], "pool"));
-    objects
-}
-
-#[test]
-fn a_plan_follows_the_platform_of_the_nodes() {
-    let rehearsed = |objects: Vec<Value>| {
-        let view = view(objects);
-        let plan = Plan::new(&view, Some("1.34"), "1.35").unwrap();
-        let plan = plan.with_parameters(&view, rules::Parameters::default()).unwrap();
-        assert_eq!(Plan::parse("plan.yaml", &plan.to_yaml()).as_ref(), Ok(&plan));
-        let rollback = rehearse(&view, &plan, 1..2, &|_| None, &|_| {}).unwrap().chapters.remove(1);
-        (plan.platform, plan.drain_timeout.as_secs() / 60, rollback.prose.join(" "))
-    };
-    let (platform, minutes, rollback) = rehearsed(with_node_label(cluster(), "eks.amazonaws.com/nodegroup"));
-    assert_eq!((platform.as_deref(), minutes), (Some("eks"), 15));
-    assert!(rollback.contains("EKS can roll") && !rollback.contains("etcd was restored"), "{rollback}");
-    let (platform, minutes, rollback) = rehearsed(cluster());
-    assert_eq!((platform.as_deref(), minutes), (Some("kubeadm"), 5));
-    assert!(rollback.contains("etcd was restored"), "{rollback}");
-}
-
-#[test]
-fn a_rollback_does_not_restore_what_the_drains_delete() {
-    let mut objects = cluster();
-    let mut pod = objects.last().expect("a pod").clone();
-    pod.set(&["metadata"], value!({"name": "debug", "namespace": "shop", "uid": "debug"}));
-    pod.set(&["status", "podIP"], "10.0.0.9");
-    objects.push(pod);
-    let lost = ("UPGRADE_POD_LOST".to_owned(), "Pod shop/debug".to_owned());
-    assert_eq!(found(objects.clone(), "1.35", "1.36", Outcome::Warn), [lost]);
-    let rollback = |objects| play(objects, "1.35", "1.36").unwrap().remove(1).headline;
-    assert!(rollback(objects).contains("does not restore"));
-    assert!(!rollback(cluster()).contains("does not restore"));
-}
-
-#[test]
-fn a_running_job_is_reported_only_if_it_has_no_retry_left() {
-    let interrupted = |retries: i64| {
-        let mut objects = cluster();
-        let mut pod = objects.last().expect("a pod").clone();
-        let labels = value!({"batch.kubernetes.io/controller-uid": "job"});
-        let owner = value!({"apiVersion": "batch/v1", "kind": "Job", "name": "export", "uid": "job", "controller": true});
-        let spec = value!({"restartPolicy": "Never", "containers": &pod["spec"]["containers"]});
-        pod.set(
-            &["metadata"],
-            value!({"name": "export-a", "namespace": "shop", "uid": "export-a", "labels": &labels, "ownerReferences": [owner]}),
-        );
-        pod.set(&["spec", "restartPolicy"], "Never");
-        pod.set(&["status", "podIP"], "10.0.0.9");
-        objects.push(pod);
-        objects.push(value!({
-            "apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": "export", "namespace": "shop", "uid": "job"},
-            "spec": {
-                "backoffLimit": retries, "parallelism": 1, "completions": 1, "selector": {"matchLabels": &labels},
-                "template": {"metadata": {"labels": &labels}, "spec": spec},
-            },
-            "status": {"active": 1, "startTime": "2026-02-01T11:00:00Z"},
-        }));
-        found(objects, "1.35", "1.36", Outcome::Warn)
-            .iter()
-            .any(|(code, _)| code == "UPGRADE_JOB_INTERRUPTED")
-    };
-    assert!(interrupted(0));
-    assert!(!interrupted(6));
 }
 
 #[test]

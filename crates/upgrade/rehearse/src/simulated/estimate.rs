@@ -1,0 +1,208 @@
+//! Turns a simulated step into ranges of durations.
+//!
+//! In a simulation, pods start and stop in their shortest times, and a node is upgraded at once. That gives the lower bounds. The
+//! upper bounds add what the pods and the platform may need beyond that.
+
+use super::minor_upgrade::SimulatedStep;
+use super::runner::{Runner, drain_of};
+use crate::findings::service;
+use crate::pod_times::{PodTimes, UNMEASURED_START};
+use crate::{ClusterPart, DurationRange, ServiceDowntime, StepForecast};
+use object::{ObjectExt, Selector, Value};
+use report::{ObjectRef, duration, plural};
+use rules::property::is_ready;
+use rules::{NodeUpgrade, Platform};
+use scenario::ServiceOutage;
+use std::collections::BTreeMap;
+use std::time::Duration;
+use view::View;
+
+/// How long the controllers, the kubelet and kube-proxy of a busy cluster may add to the replacement of a pod.
+const OVERHEAD: Duration = Duration::from_secs(10);
+/// How long a node without cached images may take to pull those of a pod.
+const IMAGE_PULL: Duration = Duration::from_secs(60);
+
+/// The pods of one workload that a step replaces.
+struct ReplacedPods<'a> {
+    example: &'a Value,
+    count: u32,
+    times: PodTimes,
+}
+
+impl Runner<'_> {
+    /// Estimates a step. `outages` are those that the control run does not have.
+    pub(super) fn estimate(&self, done: &SimulatedStep<'_>, outages: &[ServiceOutage]) -> StepForecast {
+        let (before, after) = (done.began_on.state.view(), done.ended_on.state.view());
+        let platform = &self.platforms.main().facts;
+        let (mut nodes, mut node_time) = (&[][..], DurationRange::default());
+        let duration = if let ClusterPart::Nodes(wave) = &done.step.part {
+            nodes = wave;
+            let duration;
+            (duration, node_time) = self.estimate_wave(done, wave, &before);
+            duration
+        } else {
+            let is_gone = |pod: &&Value| {
+                after.get("pods", pod.namespace(), pod.name()).is_none_or(|now| now.uid() != pod.uid())
+            };
+            let restarts =
+                self.replaced(&before, before.list("pods").filter(is_gone)).into_values().map(|pods| {
+                    let PodTimes { start, stop, .. } = pods.times;
+                    let one = start + stop;
+                    DurationRange { longest: one.longest.saturating_mul(pods.count), ..one }
+                });
+            let restarts = restarts.fold(DurationRange::default(), DurationRange::later);
+            match done.step.part {
+                ClusterPart::ApiServers | ClusterPart::Apis => restarts + range(platform.control_plane_time),
+                _ => restarts + DurationRange { shortest: Duration::ZERO, longest: OVERHEAD },
+            }
+        };
+        let mut downtimes: BTreeMap<ObjectRef, ServiceDowntime> = BTreeMap::new();
+        for outage in outages {
+            let selector = before.get("services", &outage.namespace, &outage.service);
+            let selector = Selector::from_map(selector.map_or(&Value::Null, |of| &of["spec"]["selector"]));
+            let pods = before.pods_matching(&outage.namespace, &selector);
+            let extra = self.replaced(&before, pods).into_values().map(|pods| pods.extra_downtime());
+            let mut duration = DurationRange::exactly(outage.lasted)
+                + extra.fold(DurationRange::default(), DurationRange::later);
+            let mut now =
+                after.pods_matching(&outage.namespace, &selector).filter(|pod| is_ready(pod)).peekable();
+            let recovers = now.peek().is_some();
+            // A pod that is back on its node had to wait for the upgrade of that node.
+            if recovers && now.all(|pod| nodes.iter().any(|node| node == pod.node_name())) {
+                duration = duration + node_time;
+            }
+            let downtime = ServiceDowntime { service: service(outage), duration, recovers };
+            downtimes
+                .entry(service(outage))
+                .and_modify(|known| known.duration = known.duration.later(duration))
+                .or_insert(downtime);
+        }
+        let is_blocked =
+            nodes.iter().any(|node| drain_of(&done.run, node).is_some_and(|drain| drain.failure.is_some()));
+        StepForecast {
+            name: done.name.clone(),
+            duration,
+            is_blocked,
+            is_drain: !nodes.is_empty(),
+            downtimes: downtimes.into_values().collect(),
+        }
+    }
+
+    /// Returns the duration of a wave, and how much longer than in the simulation one of its nodes stays cordoned.
+    fn estimate_wave(
+        &self,
+        done: &SimulatedStep<'_>,
+        nodes: &[String],
+        before: &View,
+    ) -> (DurationRange, DurationRange) {
+        let (mut slowest, mut cordoned, mut ready) =
+            <(DurationRange, DurationRange, DurationRange)>::default();
+        let mut one_by_one = Duration::ZERO;
+        for node in nodes {
+            let platform = &self.platforms.of(node).unwrap_or(self.platforms.main()).facts;
+            let evicted = before.pods_on_node(node).filter(|pod| steps::is_evicted_by_drain(pod));
+            let mut extra = Duration::ZERO;
+            for pods in self.replaced(before, evicted).into_values() {
+                let PodTimes { start, stop, .. } = pods.times;
+                // A PDB makes each eviction wait for the replacement of the previous pod.
+                let waits =
+                    if pods.count > 1 && has_budget(before, pods.example) { pods.count - 1 } else { 0 };
+                extra = extra.max(stop.width() + start.width().saturating_mul(waits));
+                ready = ready.later(start);
+            }
+            let drain = drain_of(&done.run, node).and_then(|drain| drain.at).unwrap_or_default();
+            let extra = extra.min(self.plan.drain_timeout.saturating_sub(drain));
+            let added = DurationRange { shortest: Duration::ZERO, longest: extra } + self.node_time(platform);
+            cordoned = cordoned.later(added);
+            slowest = slowest.later(DurationRange::exactly(drain) + added);
+            one_by_one += drain + added.longest;
+        }
+        let at_once = self.platforms.main().facts.nodes_at_once(self.input.count("nodes"));
+        let longest =
+            slowest.longest.max(one_by_one / u32::try_from(at_once).unwrap_or(u32::MAX)) + ready.longest;
+        (DurationRange { shortest: slowest.shortest.max(ready.shortest), longest }, cordoned)
+    }
+
+    fn node_time(&self, platform: &Platform) -> DurationRange {
+        self.plan.node_time.map_or(range(platform.node_time), DurationRange::exactly)
+    }
+
+    /// Groups pods by workload. Their longest start-up time includes what the cluster may add.
+    fn replaced<'v>(
+        &self,
+        view: &View,
+        pods: impl Iterator<Item = &'v Value>,
+    ) -> BTreeMap<ObjectRef, ReplacedPods<'v>> {
+        let mut workloads: BTreeMap<ObjectRef, ReplacedPods<'v>> = BTreeMap::new();
+        for pod in pods.filter(|pod| !pod.is_finished()) {
+            let replaced = workloads.entry(rules::workload_of(view, pod)).or_insert_with_key(|workload| {
+                let mut times = self.times.of(workload, pod);
+                times.start.longest +=
+                    OVERHEAD + if self.has_new_disks() { IMAGE_PULL } else { Duration::ZERO };
+                ReplacedPods { example: pod, count: 0, times }
+            });
+            replaced.count += 1;
+        }
+        workloads
+    }
+
+    fn has_new_disks(&self) -> bool {
+        self.platforms.main().facts.nodes != NodeUpgrade::InPlace
+    }
+
+    /// Returns what the estimates assume.
+    pub(super) fn assumptions(&self) -> Vec<String> {
+        let platform = &self.platforms.main().facts;
+        let (measured, all) = self.times.measured();
+        let mut start = format!(
+            "Start-up times come from the pods' statuses for {measured} of {}.",
+            plural(all, "workload")
+        );
+        if measured < all || all == 0 {
+            start += &format!(
+                " For the others, they are assumed to lie between the initial delay of the probes and {} later, or the limit of the \
+                 startup probe.",
+                duration::rounded_up(UNMEASURED_START)
+            );
+        }
+        let pull = if self.has_new_disks() {
+            format!(", and an image pull up to {}", duration::rounded_up(IMAGE_PULL))
+        } else {
+            String::new()
+        };
+        let nodes = format!(
+            "The control plane is assumed to take {}, and a drained node {}; set nodeTime in the plan if you know it. The longest \
+             window assumes {} at a time. Soak times are not included.",
+            range(platform.control_plane_time),
+            self.node_time(platform),
+            plural(platform.nodes_at_once(self.input.count("nodes")), "node"),
+        );
+        let stop = format!(
+            "The cluster is assumed to add up to {} to a start{pull}. A shutdown takes between the preStop hook and the grace period.",
+            duration::rounded_up(OVERHEAD)
+        );
+        vec![start, stop, nodes]
+    }
+}
+
+impl ReplacedPods<'_> {
+    /// Returns how much longer than in the simulation a replacement may take to become Ready.
+    fn extra_downtime(&self) -> DurationRange {
+        // A ReplicaSet replaces a pod while it terminates, but the new pod may need its volume.
+        let waits_for_shutdown = self.example.controller_of().is_none_or(|owner| owner.kind != "ReplicaSet")
+            || self.example["spec"]["volumes"]
+                .items()
+                .iter()
+                .any(|volume| !volume["persistentVolumeClaim"].is_null());
+        let stop = if waits_for_shutdown { self.times.stop.width() } else { Duration::ZERO };
+        DurationRange { shortest: Duration::ZERO, longest: self.times.start.width() + stop }
+    }
+}
+
+fn range((shortest, longest): (Duration, Duration)) -> DurationRange {
+    DurationRange { shortest, longest }
+}
+
+fn has_budget(view: &View, pod: &Value) -> bool {
+    crate::findings::budgets_of(view, pod).next().is_some()
+}

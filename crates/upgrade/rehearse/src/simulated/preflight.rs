@@ -1,0 +1,68 @@
+//! The checks that run before the simulated upgrade to a minor version.
+
+use super::runner::ClusterCopy;
+use super::upgrade::Rehearsal;
+use crate::{ClusterPart, Release, platform};
+use object::ObjectExt;
+use report::{Chapter, Code, ObjectRef};
+use rules::UpgradeData;
+
+/// The checks and rules that run before the first step. `upgrade-readiness` must be first.
+const PREFLIGHT: [&str; 5] = [
+    "upgrade-readiness",
+    Code::DEFINITION_VERSION_LOST.as_str(),
+    Code::LABEL_GONE.as_str(),
+    Code::VOLUME_ON_LOST_NODE.as_str(),
+    Code::WEBHOOK_DOWN.as_str(),
+];
+
+const KUBELET_SKEW: Code = Code::UPGRADE_KUBELET_TOO_OLD;
+
+impl Rehearsal<'_> {
+    /// Runs the preflight checks for an upgrade to `to`.
+    pub(super) fn preflight(&mut self, chapter: &mut Chapter, copy: &ClusterCopy, to: Release) {
+        let from = copy.apis;
+        let view = self.view.clone().with_kubernetes_version(&from.minor.to_string());
+        let mut parameters = self.runner.plan.parameters.clone();
+        let target = parameters.set("upgrade-readiness.target", &to.to_string());
+        target.expect("the parameter exists, and a release is a text");
+        chapter.checks = rules::run_all(&view, None, &parameters, &PREFLIGHT);
+        let age = UpgradeData::of(parameters.rules()).describe_age();
+        // A report shows the notes of a check only with --verbose.
+        let readiness = chapter.checks.iter().filter(|check| check.name == PREFLIGHT[0]);
+        for note in readiness.flat_map(|check| &check.notes).filter(|note| **note != age) {
+            chapter.prose.push(if note.starts_with(rules::NO_REMOVED_APIS) {
+                format!(
+                    "Removed APIs: none in use. No object that was read uses an API version that {} removes.",
+                    to.minor
+                )
+            } else {
+                format!("Preflight: {note}.")
+            });
+        }
+        chapter.prose.push(platform::describe(self.runner.platforms, self.runner.plan));
+        chapter.prose.push(format!("The preflight checks are looked up, not simulated; {age}."));
+        for check in &mut chapter.checks {
+            if check.name == PREFLIGHT[0] && from.minor != self.runner.plan.from.minor {
+                // Earlier steps have upgraded the kubelets; a plan without node steps leaves that to the user.
+                check.findings.retain(|finding| finding.code != KUBELET_SKEW);
+                let earlier = self.runner.plan.steps.iter().filter(|step| step.to.minor < to.minor);
+                let upgraded: Vec<ObjectRef> = earlier
+                    .flat_map(|step| step.steps.items())
+                    .map(|step| ObjectRef::of(&step["apply"]))
+                    .collect();
+                check.findings.retain(|of| {
+                    of.code != Code::UPGRADE_ADDON_UNSUPPORTED || !upgraded.contains(&of.object)
+                });
+                if self.runner.plan.steps.iter().any(|step| matches!(step.part, ClusterPart::Nodes(_))) {
+                    let real =
+                        copy.state.only(|of| !copy.state.is_assumed(of.kind(), of.namespace(), of.name()));
+                    let skew = rules::run_all(&real.view(), None, &parameters, &[KUBELET_SKEW.as_str()]);
+                    check.findings.extend(skew.into_iter().flat_map(|result| result.findings));
+                }
+            }
+            check.findings.retain(|finding| self.reported.insert(finding.identity.clone()));
+        }
+        chapter.checks.retain(|check| check.name == PREFLIGHT[0] || !check.findings.is_empty());
+    }
+}
