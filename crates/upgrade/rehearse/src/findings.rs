@@ -1,19 +1,15 @@
 //! Builds the findings of simulated and live upgrades.
 
-use crate::simulated::runner::{INVARIANTS, UNDISTURBED, drain_of, violations};
+use crate::simulated::runner::{INVARIANTS, UNDISTURBED, violations};
 use crate::{DurationRange, PlanStep, Release, ServiceDowntime};
 use object::{ObjectExt, Selector, Value};
-use redact::shell_word;
 use report::{Code, Evidence, Finding, Impact, ObjectRef, Outcome, plural};
 use rules::property::{Subject, Violation, is_ready};
 use scenario::{FindingKind, LostField, Run, ServiceOutage, Unreadable};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
-use steps::DrainBlocker;
 use view::{Plurals, View};
 
-/// Shorter outages of a Service are ignored.
-const SILENCE: Duration = Duration::from_secs(1);
 /// The maximum number of Services in a title. The finding lists all as affected.
 const NAMED_MAX: usize = 4;
 /// The maximum number of lines of command output in a finding.
@@ -50,9 +46,9 @@ impl ControlBaseline {
         failures(run).filter(is_new).collect()
     }
 
-    /// Returns the noticeable Service outages that the control run does not have.
+    /// Returns the Service outages that the control run does not have.
     pub(crate) fn new_silences(&self, silences: &[ServiceOutage]) -> Vec<ServiceOutage> {
-        let is_new = |of: &&ServiceOutage| of.lasted > SILENCE && !self.0.contains(&service(of).to_string());
+        let is_new = |of: &&ServiceOutage| !self.0.contains(&service(of).to_string());
         silences.iter().filter(is_new).cloned().collect()
     }
 }
@@ -199,97 +195,6 @@ pub(crate) fn broken(property: &str, of: &Violation, step: &str) -> Finding {
     finding
 }
 
-/// The nodes that could not be drained, by the blocking workload and the reason.
-#[derive(Default)]
-pub(crate) struct BlockedDrains(BTreeMap<(ObjectRef, String), Blockage>);
-
-#[derive(Default)]
-struct Blockage {
-    nodes: Vec<ObjectRef>,
-    /// The names of the PDBs that select the blocking pods.
-    budgets: BTreeSet<String>,
-}
-
-impl BlockedDrains {
-    /// Records the failed drains of a run, and returns their number.
-    pub(crate) fn note(&mut self, run: &Run, end: &View, nodes: &[String]) -> usize {
-        let mut stuck = 0;
-        for node in nodes {
-            let step = drain_of(run, node);
-            let Some((step, why)) = step.and_then(|step| Some((step, step.failure.as_deref()?))) else {
-                continue;
-            };
-            stuck += 1;
-            self.add(why, &step.drain_blockers, end, node);
-        }
-        stuck
-    }
-
-    /// Records one failed drain. `why` is its error message.
-    pub(crate) fn add(&mut self, why: &str, blockers: &[DrainBlocker], end: &View, node: &str) {
-        let node = ObjectRef::new("v1", "Node", "", node);
-        for (subject, why, pod) in blocking_workloads(why, blockers, end, &node) {
-            let Blockage { nodes, budgets } = self.0.entry((subject, why.to_owned())).or_default();
-            let selecting = pod.into_iter().flat_map(|pod| budgets_of(end, pod));
-            budgets.extend(selecting.map(|budget| budget.name().to_owned()));
-            if nodes.last() != Some(&node) {
-                nodes.push(node.clone());
-            }
-        }
-    }
-
-    pub(crate) fn findings(self) -> impl Iterator<Item = Finding> {
-        self.0.into_iter().map(|((subject, why), blockage)| blocked(subject, &why, blockage))
-    }
-}
-
-/// Returns the workloads that block a drain, each with the reason and its pod. Without blocking pods, returns the node
-/// itself.
-fn blocking_workloads<'a>(
-    why: &'a str,
-    blockers: &'a [DrainBlocker],
-    end: &'a View,
-    node: &ObjectRef,
-) -> Vec<(ObjectRef, &'a str, Option<&'a Value>)> {
-    if blockers.is_empty() {
-        return vec![(node.clone(), why, None)];
-    }
-    let of = |blocker: &'a DrainBlocker| {
-        let DrainBlocker { namespace, name, .. } = blocker;
-        let pod = end.get("pods", namespace, name);
-        let workload = pod
-            .map_or_else(|| ObjectRef::new("v1", "Pod", namespace, name), |pod| rules::workload_of(end, pod));
-        (workload, blocker.reason(), pod)
-    };
-    blockers.iter().map(of).collect()
-}
-
-fn blocked(subject: ObjectRef, why: &str, Blockage { nodes, budgets }: Blockage) -> Finding {
-    let title = match nodes.as_slice() {
-        [node] if *node == subject => format!("cannot be drained: {why}"),
-        [node] => format!("blocks the drain of node {}: {why}", node.name),
-        nodes => format!("blocks the drain of {} nodes: {why}", nodes.len()),
-    };
-    let list_budgets = format!("kubectl get pdb -n {}", shell_word(&subject.namespace));
-    let named: String = budgets.iter().map(|name| format!(" {name}")).collect::<Vec<_>>().join(",");
-    let remedy = if subject.kind == "Node" {
-        vec![format!("kubectl describe node {}", redact::name_argument(&subject.name))]
-    } else if why.contains("more than one PodDisruptionBudget") {
-        vec![format!("change or delete the PDBs{named} until only one selects these pods"), list_budgets]
-    } else if why.contains("disruption budget") {
-        vec![format!("add a replica, or set maxUnavailable: 1 in the PDB{named}"), list_budgets]
-    } else {
-        let advice = "check the finalizers and terminationGracePeriodSeconds of the pods, or raise drainTimeout in the plan";
-        vec![advice.to_owned()]
-    };
-    let mut finding = Finding::new(Code::UPGRADE_DRAIN_BLOCKED, Outcome::Fail, subject, title)
-        .because("a node must be drained before it is upgraded, so the upgrade hangs at this node or removes the pods by force")
-        .affecting(nodes);
-    finding.remedy = remedy;
-    finding.impact = Some(Impact::AtRisk);
-    finding
-}
-
 /// Returns a warning about Longhorn volumes with one replica. Longhorn keeps its PDB on the node of a last replica, unless its
 /// drain policy allows the drain (longhorn/longhorn#12821).
 pub(crate) fn last_replicas(view: &View) -> Option<Finding> {
@@ -331,13 +236,6 @@ pub(crate) fn measured_downtimes(
     let mut downtimes: Vec<ServiceDowntime> = longest.into_iter().map(downtime).collect();
     downtimes.sort_by_key(|downtime| std::cmp::Reverse(downtime.duration.longest.as_secs() / 10));
     downtimes.into_iter()
-}
-
-/// Returns the PDBs that select a pod.
-pub(crate) fn budgets_of<'a>(view: &'a View, pod: &'a Value) -> impl Iterator<Item = &'a Value> {
-    view.list_in("poddisruptionbudgets.policy", pod.namespace()).filter(|budget| {
-        Selector::from_label_selector(&budget["spec"]["selector"]).is_ok_and(|of| of.matches(pod.labels()))
-    })
 }
 
 /// Returns the findings for Services that had no ready endpoints during the upgrade: one for those that

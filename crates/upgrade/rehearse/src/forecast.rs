@@ -105,9 +105,10 @@ pub(crate) fn describe(chapter: &mut Chapter, steps: &[StepForecast]) {
     let totals = total_downtimes(steps);
     let mut table = Table::new("Expected downtime", ["Service", "at least", "at most", "steps"]);
     for (ServiceDowntime { service, duration, recovers }, steps) in totals.iter().take(ROWS_MAX) {
-        let bound = |time| if *recovers { duration::rounded_up(time) } else { "no recovery".to_owned() };
+        let (shortest, longest) =
+            if *recovers { duration.bounds() } else { ("no recovery".into(), "no recovery".into()) };
         let steps = scenario::simulation::abbreviate(steps.iter());
-        table.row([service.full_name(), bound(duration.shortest), bound(duration.longest), steps]);
+        table.row([service.full_name(), shortest, longest, steps]);
     }
     if totals.len() > ROWS_MAX {
         table.row([format!("and {} more", totals.len() - ROWS_MAX)]);
@@ -123,6 +124,14 @@ pub(crate) fn describe(chapter: &mut Chapter, steps: &[StepForecast]) {
 impl DurationRange {
     pub(crate) fn exactly(duration: Duration) -> Self {
         Self { shortest: duration, longest: duration }
+    }
+
+    /// Formats both bounds. Minutes are rounded outwards.
+    fn bounds(self) -> (String, String) {
+        let seconds = self.shortest.as_secs();
+        let shortest =
+            if seconds < 120 || self.shortest == self.longest { seconds } else { seconds / 60 * 60 };
+        (duration::rounded_up(Duration::from_secs(shortest)), duration::rounded_up(self.longest))
     }
 
     pub(crate) fn width(self) -> Duration {
@@ -150,7 +159,7 @@ impl std::ops::Add for DurationRange {
 
 impl std::fmt::Display for DurationRange {
     fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let (shortest, longest) = (duration::rounded_up(self.shortest), duration::rounded_up(self.longest));
+        let (shortest, longest) = self.bounds();
         if shortest == longest { write!(out, "{shortest}") } else { write!(out, "{shortest} to {longest}") }
     }
 }

@@ -13,7 +13,10 @@ pub(crate) fn restarted(workloads: usize) -> String {
 
 /// Describes the longest outage of a Service during a step.
 pub(crate) fn outage(longest: Duration) -> String {
-    format!("a Service had no ready endpoints for {}", duration::rounded_up(longest))
+    format!(
+        "a Service had no ready endpoints for {}",
+        duration::rounded_up(longest.max(Duration::from_secs(1)))
+    )
 }
 
 /// Counts the findings of a chapter: `2 failures and 1 warning`. Returns `None` if there are none.

@@ -46,7 +46,7 @@ pub(crate) fn describe(platforms: &NodePlatforms<'_>, plan: &Plan) -> String {
     format!(
         "Platform: {}. {nodes}. A simulated drain may take {}.",
         titles.join(", "),
-        duration_text(plan.drain_timeout)
+        report::duration::minutes_and_seconds(plan.drain_timeout)
     )
 }
 

@@ -62,7 +62,7 @@ impl Runner<'_> {
             let selector = Selector::from_map(selector.map_or(&Value::Null, |of| &of["spec"]["selector"]));
             let pods = before.pods_matching(&outage.namespace, &selector);
             let extra = self.replaced(&before, pods).into_values().map(|pods| pods.extra_downtime());
-            let mut duration = DurationRange::exactly(outage.lasted)
+            let mut duration = DurationRange::exactly(outage.lasted.max(Duration::from_secs(1)))
                 + extra.fold(DurationRange::default(), DurationRange::later);
             let mut now =
                 after.pods_matching(&outage.namespace, &selector).filter(|pod| is_ready(pod)).peekable();
@@ -204,5 +204,5 @@ fn range((shortest, longest): (Duration, Duration)) -> DurationRange {
 }
 
 fn has_budget(view: &View, pod: &Value) -> bool {
-    crate::findings::budgets_of(view, pod).next().is_some()
+    crate::blocked_drains::budgets_of(view, pod).next().is_some()
 }

@@ -1,7 +1,8 @@
 //! The forward steps of the upgrade to one minor version, and their comparison with a control run.
 
 use super::runner::{ClusterCopy, INVARIANTS, Runner, Simulation, UNDISTURBED, took};
-use crate::findings::{self, BlockedDrains, ControlBaseline};
+use crate::blocked_drains::BlockedDrains;
+use crate::findings::{self, ControlBaseline};
 use crate::platform::after_blocked_drain;
 use crate::smoke_tests::{self, SmokeTestResult};
 use crate::{ClusterPart, PlanStep, StepForecast, forecast, format};
@@ -145,7 +146,7 @@ impl<'a> MinorUpgrade<'a> {
 
     /// Collects the findings of a step, and returns its summary for the table.
     pub(super) fn judge(&mut self, done: &SimulatedStep<'_>, baseline: &ControlBaseline) -> String {
-        let SimulatedStep { step, name, run, ended_on, .. } = done;
+        let SimulatedStep { step, name, run, began_on, ended_on } = done;
         let idle = run.result.findings.iter().filter(|finding| finding.kind == FindingKind::NeverFired);
         self.errors.extend(idle.map(|finding| format!("{name}: {}", finding.message)));
         for property in INVARIANTS {
@@ -153,11 +154,13 @@ impl<'a> MinorUpgrade<'a> {
             self.findings.extend(broken.iter().map(|of| findings::broken(property, of, name)));
         }
         let seen = match &step.part {
-            ClusterPart::Nodes(nodes) => match self.blocked.note(run, &ended_on.state.view(), nodes) {
-                0 => "drained and uncordoned".to_owned(),
-                _ if nodes.len() == 1 => "could not be drained".to_owned(),
-                stuck => format!("{stuck} of {} nodes could not be drained", nodes.len()),
-            },
+            ClusterPart::Nodes(nodes) => {
+                match self.blocked.note(run, [&began_on.state.view(), &ended_on.state.view()], nodes) {
+                    0 => "drained and uncordoned".to_owned(),
+                    _ if nodes.len() == 1 => "could not be drained".to_owned(),
+                    stuck => format!("{stuck} of {} nodes could not be drained", nodes.len()),
+                }
+            }
             _ => self.judge_control_plane(done, baseline),
         };
         let silences = baseline.new_silences(&run.silences);

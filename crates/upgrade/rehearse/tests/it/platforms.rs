@@ -201,6 +201,35 @@ fn a_pdb_prevents_downtime_unless_the_platform_deletes_pods_after_the_timeout() 
 }
 
 #[test]
+fn the_remedy_for_a_blocked_drain_fits_the_pdb() {
+    let remedy = |field: &str, limit: Value, can_move: bool| {
+        let mut objects = with_service(|spec, _| {
+            if !can_move {
+                spec.set(&["nodeSelector", "gone"], "yes");
+            }
+        });
+        let spec = value!({"selector": {"matchLabels": {"app": "db"}}}).with(&[field], limit);
+        let metadata = value!({"name": "quorum", "namespace": "shop", "uid": "pdb"});
+        objects.push(value!({"apiVersion": "policy/v1", "kind": "PodDisruptionBudget", "metadata": metadata, "spec": spec}));
+        let findings = rehearsed(objects, |_| {}).chapters.remove(0).findings;
+        findings
+            .iter()
+            .find(|finding| finding.code == "UPGRADE_DRAIN_BLOCKED")
+            .map(|finding| finding.remedy[0].clone())
+    };
+    let starts_with = |remedy: Option<String>, text: &str| {
+        assert!(remedy.as_ref().is_some_and(|of| of.starts_with(text)), "{remedy:?}")
+    };
+    starts_with(
+        remedy("minAvailable", value!(2), true),
+        "add a replica, or set maxUnavailable: 1 in the PDB quorum",
+    );
+    starts_with(remedy("minAvailable", value!("100%"), true), "set maxUnavailable: 1 in the PDB quorum");
+    starts_with(remedy("maxUnavailable", value!(1), false), "the PDB quorum allows an eviction once");
+    assert_eq!(remedy("maxUnavailable", value!(1), true), None);
+}
+
+#[test]
 fn a_rollback_reports_the_workloads_that_it_restarts() {
     let rollback = |to: &str| {
         let chapter = play(cluster(), "1.33", to).unwrap().remove(1);
