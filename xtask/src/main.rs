@@ -20,6 +20,7 @@ mod reference;
 mod steps;
 mod test;
 mod tidy;
+mod upgrades;
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -90,6 +91,11 @@ const COMMANDS: &[Command] = &[
         name: "guests",
         about: "build the real controllers for the simulation and run their tests (needs Go)",
         run: guests::run,
+    },
+    Command {
+        name: "upgrades",
+        about: "upgrade real clusters and compare the outcome with the rehearsal (needs root)",
+        run: upgrades::run,
     },
     Command {
         name: "dist",

@@ -6,7 +6,6 @@ mod tools;
 
 pub(crate) use nextest::Nextest;
 pub(crate) use summary::Summary;
-#[cfg(feature = "reference")]
 pub(crate) use tools::cache_directory;
 
 use crate::steps::{self, Steps, cargo};

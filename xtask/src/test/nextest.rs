@@ -2,21 +2,30 @@
 
 use super::{Summary, tools};
 use crate::{Failure, root, steps};
+use std::ffi::OsString;
 use std::path::PathBuf;
 use std::process::Command;
 
 pub(crate) struct Nextest {
     program: PathBuf,
+    environment: Vec<(&'static str, OsString)>,
 }
 
 impl Nextest {
     pub(crate) fn find_or_install() -> Result<Self, Failure> {
-        Ok(Self { program: tools::cargo_plugin("cargo-nextest")? })
+        Ok(Self { program: tools::cargo_plugin("cargo-nextest")?, environment: Vec::new() })
+    }
+
+    /// Sets an environment variable for the tests.
+    pub(crate) fn with_env(mut self, name: &'static str, value: impl Into<OsString>) -> Self {
+        self.environment.push((name, value.into()));
+        self
     }
 
     fn command(&self, subcommand: &str) -> Command {
         let mut command = steps::in_workspace(&self.program);
         command.args(["nextest", subcommand, "--workspace", "--locked"]);
+        command.envs(self.environment.iter().cloned());
         command
     }
 

@@ -1,0 +1,124 @@
+//! Lets `seaworthy rehearse --live` upgrade a cluster and roll it back, and compares its reports with what happened.
+
+use super::cluster::{Prerequisites, RealCluster, full_name, items};
+use super::comparison::Comparison;
+use super::in_place::{assert_version, device_class};
+use super::outcome::{self, Names, RunningPods, condition, names, owner_kind};
+use super::prediction::{self, Report};
+use super::{traffic, workloads};
+use serde_json::Value;
+use testkit::with_tools;
+
+const VERSIONS: [&str; 2] = ["1.33.4", "1.34.0"];
+const STATEFUL_SETS: [&str; 2] = ["data/db", "data/ledger"];
+
+#[test]
+fn a_live_upgrade_and_rollback_report_what_happened() {
+    with_tools(|| {
+        let [old, new] = VERSIONS;
+        let cluster = &RealCluster::start(Prerequisites::find(VERSIONS)?, old);
+        workloads::install(cluster, &[]);
+        // These two would only make the drains longer.
+        cluster.kubectl("delete deployment slowstart --namespace shop");
+        cluster.kubectl("delete service slowstart --namespace shop");
+        cluster.kubectl("delete deployment slowstop --namespace tools");
+        outcome::wait_until_settled(cluster);
+        let mut plan = prediction::plan(VERSIONS, &["node1"]);
+        // The new controllers do nothing until the Lease of the old ones has expired.
+        plan["soak"] = "40s".into();
+        for (step, components) in ["apiserver", "kcm scheduler", "kubelet proxy"].iter().enumerate() {
+            plan["steps"][step]["run"] = format!("ONLY='{components}' {}", cluster.install_script()).into();
+        }
+        let kubeconfig = cluster.kubeconfig();
+        let live = |name: &str, arguments: &[&str]| {
+            let common = ["--live", "--yes", "--kubeconfig", &kubeconfig, "--context", "c"];
+            Report::rehearse(cluster, name, &plan, &[&common, arguments].concat())
+        };
+        let unmanaged = || names(cluster, "pods", |pod| owner_kind(pod).is_empty());
+        let failed_jobs = || names(cluster, "jobs", |job| condition(job, "Failed")["status"] == "True");
+        let (pods, unmanaged_before, failed_before) = (RunningPods::of(cluster), unmanaged(), failed_jobs());
+        let mut comparison = Comparison::default();
+
+        let ((stopped, restarted, resumed), downtimes) = traffic::measure(cluster, || {
+            (
+                live("stopped", &[]),
+                pods.restarted(cluster),
+                live("resumed", &["--start-at", "3", "--waive", "JOB_FAILED=evicted"]),
+            )
+        });
+        let (stopped, resumed) = (stopped.upgrade(), resumed.upgrade());
+        comparison.objects(
+            "The new controllers restart",
+            &stopped.objects("UPGRADE_RESTARTS_PODS"),
+            &restarted,
+            &STATEFUL_SETS,
+        );
+        let lost = &unmanaged_before - &unmanaged();
+        comparison.objects(
+            "A pod without a controller is lost",
+            &resumed.objects("UPGRADE_POD_LOST"),
+            &lost,
+            &["tools/licence-server"],
+        );
+        let failed = &failed_jobs() - &failed_before;
+        comparison.objects(
+            "A running Job without retries fails",
+            &resumed.objects("JOB_FAILED"),
+            &failed,
+            &["tools/backfill"],
+        );
+        let outages =
+            [stopped, resumed].into_iter().flat_map(|chapter| chapter.with_code("UPGRADE_SERVICE_SILENT"));
+        let reported: Names =
+            outages.flat_map(|finding| items(&finding["affected"])).map(full_name).collect();
+        let down = downtimes.iter().filter(|(_, downtime)| !downtime.outages.is_empty());
+        let down = down.map(|(service, _)| service.clone()).collect();
+        comparison.objects(
+            "Services with an outage",
+            &reported,
+            &down,
+            &["data/ledger", "shop/admin", "shop/cache"],
+        );
+        let kubelet: Value = cluster.get("node node1")["status"]["nodeInfo"]["kubeletVersion"].clone();
+        let is_upgraded = kubelet.to_string().contains(new);
+        let says_completed = resumed.headline().starts_with("all steps completed");
+        comparison.row(
+            "The resumed upgrade completes",
+            resumed.headline(),
+            &format!("node1 runs {kubelet}"),
+            is_upgraded && says_completed,
+        );
+
+        cluster.files.write("new-object.json", device_class().to_string());
+        cluster.kubectl("create -f new-object.json");
+        cluster.kubectl("cordon node1");
+        let pods = RunningPods::of(cluster);
+        let report = live("rollback", &["--back-from", "3"]);
+        let rollback = report.rollback();
+        assert_version(cluster, old);
+        comparison.row(
+            "The rollback completes",
+            rollback.headline(),
+            &format!("all run {old}"),
+            rollback.headline().starts_with("all steps completed"),
+        );
+        // The drain of node1 also replaces the pods that it evicts.
+        let restarted = &pods.restarted(cluster) & &STATEFUL_SETS.map(str::to_owned).into();
+        comparison.objects(
+            "Rollback: the old controllers restart",
+            &rollback.objects("UPGRADE_RESTARTS_PODS"),
+            &restarted,
+            &STATEFUL_SETS,
+        );
+        let is_served = cluster.try_kubectl("get deviceclass gpu").status.success();
+        let inaccessible = (!is_served).then(|| "gpu".to_owned()).into_iter().collect();
+        let findings = rollback.with_code("UPGRADE_NO_WAY_BACK");
+        let reported = findings.flat_map(|finding| items(&finding["affected"])).map(full_name).collect();
+        comparison.objects("Rollback: objects that are inaccessible", &reported, &inaccessible, &["gpu"]);
+        assert!(names(cluster, "nodes", |node| node["spec"]["unschedulable"] == true).iter().eq(["node1"]));
+        comparison.assert_all_rows_hold(&format!(
+            "--live from {old} to {new} and back; the predictions are its reports"
+        ));
+        Ok(())
+    });
+}
