@@ -44,6 +44,10 @@ struct FakeLiveCluster {
 
 impl steps::Client for FakeLiveCluster {
     async fn request(&self, request: Request) -> Result<Value, ApiError> {
+        let is_removed = self.commands.borrow().iter().any(|done| done.starts_with("remove-api"));
+        if is_removed && &*request.resource == "configmaps" {
+            return Err(ApiError::from_status(&value!({"code": 404, "reason": "NotFound"})));
+        }
         self.user.request(request).await
     }
 
@@ -84,6 +88,14 @@ impl steps::Client for FakeLiveCluster {
                 steps::Client::request(self, pods.with(|of| of.label_selector = "app=shop".into())).await;
             done.map_err(|error| ClientError::Command(error.into()))?;
         }
+        if matches!(command, "remove-api" | "remove-objects") {
+            let config_maps = object::GroupVersionResource::new("", "v1", "configmaps");
+            for config_map in self.world.snapshot().list("configmaps", None) {
+                let (namespace, name) =
+                    (config_map["metadata"]["namespace"].str(), config_map["metadata"]["name"].str());
+                self.user.request(Request::delete(&config_maps, namespace, name)).await.expect("it exists");
+            }
+        }
         if !node.is_empty() {
             let new = value!({"status": {"nodeInfo": {"kubeletVersion": format!("v{release}.3")}}});
             let patch = Request::patch(&kinds::NODES, "", node, PatchType::Merge, new);
@@ -96,7 +108,7 @@ impl steps::Client for FakeLiveCluster {
 
 impl LiveClient for FakeLiveCluster {
     async fn version(&self) -> Option<String> {
-        let is_back = self.commands.borrow().iter().any(|done| done == "replace apiServers  1.35");
+        let is_back = self.commands.borrow().iter().any(|done| done.ends_with(" apiServers  1.35"));
         Some(if is_back { "v1.35.3" } else { "v1.36.3" }.to_owned())
     }
 }
@@ -365,6 +377,21 @@ fn a_rollback_goes_on_after_a_finding_and_stops_where_it_can_be_resumed() {
     assert!(commands.contains(&"replace apiServers  1.35".to_owned()), "{commands:?}");
     let (back, _, _) = upgrade_after(upgraded, Direction::Back { from: 3 }, &plan, false, ("apiServers", ""));
     assert_eq!(back.stopped, Some(1), "the step has its number in the plan");
+}
+
+#[test]
+fn a_rollback_reports_objects_that_are_no_longer_served_but_not_those_that_were_deleted() {
+    let roll_back = |command: &str| {
+        let head = PLAN.split("steps:").next().expect("a head");
+        let plan = format!("{head}steps: [{{upgrade: apiServers, to: 1.36, run: {command}}}]\ntests: []");
+        let plan = Plan::parse("plan.yaml", &plan).expect("a plan");
+        let create = "[{create: {apiVersion: v1, kind: ConfigMap, metadata: {name: new}}}]";
+        upgrade_after(create, Direction::Back { from: 1 }, &plan, false, ("", "")).0
+    };
+    let back = roll_back("remove-api");
+    assert_eq!((back.stopped, codes(&back.chapter)), (None, vec!["UPGRADE_NO_WAY_BACK"]));
+    assert!(back.chapter.findings[0].affected.iter().any(|object| object.name == "new"));
+    assert_eq!(codes(&roll_back("remove-objects").chapter), Vec::<&str>::new());
 }
 
 #[test]
