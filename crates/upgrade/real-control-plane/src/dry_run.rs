@@ -1,0 +1,87 @@
+//! Dry runs: an update of each object, and a new pod from each template.
+
+use crate::api::{Api, Listing, ObjectKey, Response, for_each};
+use crate::error::Result;
+use object::{ObjectExt, Value, json, value};
+use std::collections::BTreeMap;
+
+const DRY_RUN: &str = "?dryRun=All";
+/// The ServiceAccount admission plugin adds a volume with this prefix and a random suffix.
+const TOKEN_VOLUME: &str = "kube-api-access-";
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Operation {
+    Update,
+    CreatePod,
+}
+
+/// The response to each dry run. An accepted pod has only what does not vary between requests; an accepted update is null.
+pub(crate) type DryRuns = BTreeMap<(ObjectKey, Operation), Response>;
+
+/// Returns the pod template of a workload, a CronJob, a PodTemplate, or a custom resource with the same layout.
+pub(crate) fn pod_template(object: &Value) -> Option<&Value> {
+    let spec = &object["spec"];
+    let places = [&spec["template"], &spec["jobTemplate"]["spec"]["template"], &object["template"]];
+    places.into_iter().find(|template| !template["spec"]["containers"].items().is_empty())
+}
+
+pub(crate) async fn dry_runs(api: &Api, listing: &Listing) -> Result<DryRuns> {
+    let update = async |(key, object): (&ObjectKey, &Value)| {
+        // An empty patch is validated like any other update, and cannot conflict.
+        let response = match api.patch(object, DRY_RUN, &Value::map()).await? {
+            Response::Accepted(_) => Response::Accepted(Value::Null),
+            rejected @ Response::Rejected { .. } => rejected,
+        };
+        Ok(((key.clone(), Operation::Update), response))
+    };
+    let create = async |(key, pod): (&ObjectKey, Value)| {
+        let response = match api.create(&pod, DRY_RUN).await? {
+            Response::Accepted(pod) => Response::Accepted(comparable(&pod)),
+            rejected @ Response::Rejected { .. } => rejected,
+        };
+        Ok(((key.clone(), Operation::CreatePod), response))
+    };
+    let pods = listing.objects.iter().filter_map(|(key, object)| Some((key, pod_of(object)?)));
+    let (updates, pods) = (for_each(&listing.objects, update).await?, for_each(pods, create).await?);
+    Ok(updates.into_iter().chain(pods).collect())
+}
+
+/// Updates each object without changing it, so that etcd holds it in the storage version of the running API server.
+pub(crate) async fn store_again(api: &Api, listing: &Listing) -> Result<()> {
+    // The dry runs report rejected updates.
+    let store = async |object: &Value| api.patch(object, "", &Value::map()).await.map(drop);
+    for_each(listing.objects.values(), store).await.map(drop)
+}
+
+/// Returns the pod that a controller would create. The template of a Deployment or CronJob stands for its dependents.
+fn pod_of(object: &Value) -> Option<Value> {
+    let is_dependent =
+        object.controller_of().is_some_and(|owner| matches!(owner.kind, "Deployment" | "CronJob"));
+    let template = pod_template(object).filter(|_| !is_dependent && !object.namespace().is_empty())?;
+    let mut pod = value!({
+        "apiVersion": "v1", "kind": "Pod",
+        "metadata": {
+            "name": "seaworthy-dry-run", "namespace": object.namespace(),
+            "labels": template["metadata"]["labels"].clone(), "annotations": template["metadata"]["annotations"].clone(),
+        },
+        "spec": template["spec"].clone(),
+    });
+    for claim in object["spec"]["volumeClaimTemplates"].items() {
+        let others = pod["spec"]["volumes"].items().iter().filter(|volume| volume["name"] != claim.name());
+        let volume = value!({"name": claim.name(), "persistentVolumeClaim": {"claimName": claim.name()}});
+        let volumes: Value = others.cloned().chain([volume]).collect();
+        pod.set(&["spec", "volumes"], volumes);
+    }
+    Some(pod)
+}
+
+fn comparable(pod: &Value) -> Value {
+    let metadata =
+        value!({"labels": pod.labels().clone(), "annotations": pod["metadata"]["annotations"].clone()});
+    let pod = value!({"metadata": metadata, "spec": pod["spec"].clone()});
+    let mut volumes = pod["spec"]["volumes"].items().iter().map(|volume| volume["name"].str());
+    let renamed = volumes.rfind(|name| name.starts_with(TOKEN_VOLUME)).and_then(|random| {
+        json::parse(json::to_string(&pod).replace(random, "kube-api-access").as_bytes()).ok()
+    });
+    renamed.unwrap_or(pod)
+}
