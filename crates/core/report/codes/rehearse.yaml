@@ -129,3 +129,33 @@ UPGRADE_JOB_INTERRUPTED:
   fix:
     - Wait until the Job has finished before you drain its node.
     - In future Jobs, add a `podFailurePolicy` that ignores the condition `DisruptionTarget`.
+
+UPGRADE_REQUEST_REJECTED:
+  meaning: the new API server rejects an update of an unchanged object, or a pod from an unchanged template
+  example: 'Deployment shop/web: after the upgrade, Kubernetes 1.34.3 rejects a pod from the template: violates PodSecurity "baseline:latest"'
+  causes:
+    - The new version validates a field more strictly.
+    - The namespace enforces the `latest` version of a Pod Security Standard, and the new version adds a check to it.
+  fix:
+    - Correct the field that the message names, in the cluster and in your manifests.
+    - To keep the current Pod Security checks, set the namespace label `pod-security.kubernetes.io/enforce-version` to the old version.
+    - Test the result with `seaworthy rehearse --control-plane real`.
+
+UPGRADE_DEFAULT_CHANGED:
+  meaning: the new API server replaces or drops the value of a field in an unchanged object, or in its new pods
+  example: 'Deployment shop/web: the upgrade to 1.34.3 changes spec.hostUsers of new pods from false to absent (1 object)'
+  causes:
+    - The new version has another default for a field that your manifest does not set.
+    - The new version removes the field, or its feature gate is off.
+  fix:
+    - Look up the field in the changelog of the new version.
+    - If you rely on the old value and the field still exists, set it in your manifests.
+
+UPGRADE_RBAC_CHANGED:
+  meaning: the upgrade changes what a default role that you have bound allows on existing APIs
+  example: 'ClusterRole system:kube-scheduler: the upgrade to 1.34.3 changes the permissions of the subjects of ClusterRoleBinding batch-scheduler'
+  causes:
+    - The API server updates its default roles when it starts, and one of your bindings refers to such a role.
+  fix:
+    - Read the changed permissions in the report's table "Changed RBAC".
+    - If the subjects must keep their current permissions, bind them to a role of your own.

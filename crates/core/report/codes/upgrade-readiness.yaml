@@ -4,9 +4,22 @@ UPGRADE_API_REMOVED:
   causes:
     - A manifest, pipeline or operator still writes the object with a deprecated `apiVersion`.
     - The client was already updated, but its old entry remains in `metadata.managedFields` or in the last applied configuration.
+    - A custom resource has an API version that its add-on has removed. This is only a warning.
   fix:
     - Find the client with `kubectl get KIND NAME -o yaml --show-managed-fields`.
     - Change `apiVersion` to a version that both Kubernetes versions serve, and apply the object again before the upgrade.
+  parameters: [target]
+
+UPGRADE_API_REQUESTED:
+  meaning: the API server has received a request to an API version that the target Kubernetes version removes
+  example: 'API networking.k8s.io/v1beta1/servicecidrs: a client has requested this API, which Kubernetes 1.37 no longer serves'
+  causes:
+    - A controller, pipeline or script still uses the deprecated API version. The metric `apiserver_requested_deprecated_apis` does not name the client.
+    - The client was already updated. The metric keeps a request until the API server restarts, so the finding is only a warning.
+    - The cluster serves no newer version of the resource, so the garbage collector and tools such as Seaworthy list the deprecated one.
+  fix:
+    - Find the client in the audit log. Its events have the annotation `k8s.io/deprecated` with the value `true`, and the fields `user` and `userAgent`.
+    - Update the client before the upgrade.
   parameters: [target]
 
 UPGRADE_GATE_REFUSED:
@@ -100,9 +113,9 @@ UPGRADE_WEBHOOK_ALONE:
 
 UPGRADE_ADDON_UNKNOWN:
   meaning: it is unknown whether the installed version of an add-on supports the target Kubernetes version
-  example: 'Deployment istio-system/istiod: Seaworthy does not know which Kubernetes versions Istio 1.99.0 supports'
+  example: 'Deployment istio-system/istiod: support for Kubernetes 1.37 is unknown for Istio 1.99.0'
   causes:
-    - The add-on's version is newer or older than Seaworthy's data.
+    - The add-on's version is not in Seaworthy's data.
     - The image has no version tag, for example because it is pinned by digest.
   fix:
     - Look up the supported Kubernetes versions in the add-on's documentation.
@@ -152,6 +165,7 @@ UPGRADE_IMAGE_UNAVAILABLE:
   example: 'StatefulSet cache/sessions: uses docker.io/bitnami/redis:7.2.4, but Bitnami has removed its versioned tags from docker.io/bitnami'
   causes:
     - The publisher has deleted the image, and only the current nodes still have it.
+    - 'The container has `imagePullPolicy: Never`, and the image was loaded onto the current nodes.'
   fix:
     - Switch to an image that exists, or copy the image to your own registry. If your nodes pull through a mirror that has the image, waive the finding.
   parameters: [platform]
@@ -181,6 +195,7 @@ UPGRADE_NODE_LABEL_LOST:
   example: 'Deployment shop/search: selects nodes by disk=fast, which was set with kubectl; new nodes will not have it'
   causes:
     - Someone ran `kubectl label node`, and the node pool's definition lacks the label. Seaworthy finds this in the `managedFields` of the nodes.
+    - The input has no `managedFields`, and only some nodes of a pool have the label.
   fix:
     - Add the label to the definition of the node pool.
   parameters: [platform]
@@ -208,6 +223,7 @@ UPGRADE_OBJECT_INVALID:
   example: 'NetworkPolicy shop/from-office: has a CIDR with host bits or leading zeros, which Kubernetes 1.36 rejects (172.20.14.9/24)'
   causes:
     - An IP address has leading zeros, or a CIDR has bits set after its prefix.
+    - The finding is a failure if new pods would be refused, and a warning otherwise.
   fix:
     - Correct the value in the cluster and in your manifests.
   parameters: [target]

@@ -160,6 +160,7 @@ codes! {
         SECRET_MISSING: Warn,
         STATEFULSET_SERVICE_MISSING: Warn,
         UPGRADE_API_REMOVED: Fail,
+        UPGRADE_API_REQUESTED: Warn,
         UPGRADE_GATE_REFUSED: Fail,
         UPGRADE_KUBELET_TOO_OLD: Fail,
         UPGRADE_METRIC_GONE: Warn,
@@ -180,7 +181,7 @@ codes! {
         UPGRADE_NODE_LABEL_LOST: Warn,
         UPGRADE_NODE_UNSUPPORTED: Fail,
         UPGRADE_NOT_UPGRADEABLE: Fail,
-        UPGRADE_OBJECT_INVALID: Warn,
+        UPGRADE_OBJECT_INVALID: Fail,
         UPGRADE_POD_PINNED: Fail,
         UPGRADE_REPLACEMENT_BLOCKED: Fail,
         CLAIM_BEYOND_REPLICAS: Fail,
@@ -311,6 +312,9 @@ codes! {
         UPGRADE_EVICTION_REFUSED: Fail,
         UPGRADE_NEW_ERRORS: Warn,
         UPGRADE_JOB_INTERRUPTED: Warn,
+        UPGRADE_REQUEST_REJECTED: Fail,
+        UPGRADE_DEFAULT_CHANGED: Warn,
+        UPGRADE_RBAC_CHANGED: Warn,
     }
     Copy {
         COPY_DIFFERS: Warn,
