@@ -158,6 +158,45 @@ impl Impact {
     }
 }
 
+/// How a finding of an upgrade test was established.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum Basis {
+    /// It occurred in a simulation.
+    Simulated,
+    /// It occurred on a real control plane that ran over a copy of the cluster.
+    RealBinaries,
+    /// It occurred on the cluster itself.
+    LiveCluster,
+    /// It follows from the objects and from known facts. Nothing was run.
+    LookedUp,
+}
+
+impl Basis {
+    pub const ALL: [Self; 4] = [Self::Simulated, Self::RealBinaries, Self::LiveCluster, Self::LookedUp];
+
+    /// Returns the name used in JSON.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Simulated => "simulated",
+            Self::RealBinaries => "real_binaries",
+            Self::LiveCluster => "live_cluster",
+            Self::LookedUp => "looked_up",
+        }
+    }
+
+    /// Returns the text for people.
+    pub fn words(self) -> &'static str {
+        match self {
+            Self::Simulated => "simulated",
+            Self::RealBinaries => "observed on real binaries",
+            Self::LiveCluster => "observed on the cluster",
+            Self::LookedUp => "looked up",
+        }
+    }
+}
+
 /// The place in an input file at which an object starts.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Location {
@@ -229,6 +268,9 @@ pub struct Finding {
     /// Where the object was read, if the input is a file.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub location: Option<Location>,
+    /// How the finding was established. Only `rehearse` sets it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub basis: Option<Basis>,
 }
 
 impl Finding {
@@ -262,6 +304,7 @@ impl Finding {
             consequences: Vec::new(),
             caused_by: None,
             location: None,
+            basis: None,
         }
     }
 

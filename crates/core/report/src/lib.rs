@@ -39,13 +39,14 @@ mod model;
 mod outcome;
 mod rank;
 mod rule;
+pub mod runbook;
 mod verdict;
 pub mod write;
 
 pub use chapter::{Chapter, CheckResult, NotGiven, ResourceCount, plural};
 pub use code::{Code, Explanation, Family};
 pub use figure::{Chart, ChartKind, Figure, Goal, Mark, Series, Table, quantity};
-pub use finding::{Evidence, Finding, Impact, Location, ObjectRef, Standing};
+pub use finding::{Basis, Evidence, Finding, Impact, Location, ObjectRef, Standing};
 pub use headline::Headline;
 pub use model::{Draft, Report, SCHEMA_VERSION, Source, Tool, Unread};
 pub use outcome::Outcome;

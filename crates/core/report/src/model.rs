@@ -5,6 +5,7 @@ use serde_json::Value;
 use std::collections::BTreeMap;
 
 use crate::headline::Terms;
+use crate::runbook::Runbook;
 use crate::verdict::judge;
 use crate::{Chapter, CheckResult, Finding, Headline, Judgement, Problem, rank};
 
@@ -116,6 +117,9 @@ pub struct Report {
     /// The identities of all findings, in the order of [`Report::ranked`].
     #[serde(default)]
     pub ranking: Vec<String>,
+    /// The instructions for a maintenance window. They are for people, so only HTML and Markdown show them.
+    #[serde(skip)]
+    pub runbook: Option<Runbook>,
     /// Kept for [`Report::into_draft`].
     #[serde(skip)]
     terms: Terms,
@@ -125,18 +129,28 @@ impl Report {
     /// Reopens a report, so that it can be edited and concluded again. A report that was parsed from JSON
     /// has lost its `headline`, `strict` and `omission`.
     pub fn into_draft(self) -> Draft {
-        let Self { command, source, now, chapters, unread, problems, notes, next, terms, .. } = self;
+        let Self { command, source, now, chapters, unread, problems, notes, next, runbook, terms, .. } = self;
         let Terms { headline, strict, omission } = terms;
-        Draft { command, source, now, chapters, unread, problems, notes, next, headline, strict, omission }
+        Draft {
+            command,
+            source,
+            now,
+            chapters,
+            unread,
+            problems,
+            notes,
+            next,
+            runbook,
+            headline,
+            strict,
+            omission,
+        }
     }
 
-    /// Applies [`redact::text`] to every text. It goes through the serialized form, so that it cannot miss a field.
-    pub(crate) fn redacted(self) -> Self {
-        let mut tree = serde_json::to_value(&self).expect("a report has only string keys");
-        if !redact_tree(&mut tree, false, &mut BTreeMap::new()) {
-            return self;
-        }
-        Self { terms: self.terms, ..serde_json::from_value(tree).expect("only free text has changed") }
+    /// Applies [`redact::text`] to every text.
+    pub(crate) fn redacted(mut self) -> Self {
+        let (terms, runbook) = (self.terms.clone(), self.runbook.take().map(redacted));
+        Self { runbook, terms, ..redacted(self) }
     }
 
     pub fn checks(&self) -> impl Iterator<Item = &CheckResult> {
@@ -157,10 +171,19 @@ impl Report {
     }
 }
 
+/// Redacts a value through its serialized form, so that no field can be missed.
+fn redacted<T: Serialize + serde::de::DeserializeOwned>(value: T) -> T {
+    let mut tree = serde_json::to_value(&value).expect("a report has only string keys");
+    if !redact_tree(&mut tree, false, &mut BTreeMap::new()) {
+        return value;
+    }
+    serde_json::from_value(tree).expect("only free text has changed")
+}
+
 /// Returns whether anything has changed. Most texts recur in a large report, so `done` remembers the results.
 fn redact_tree(tree: &mut Value, is_fixed: bool, done: &mut BTreeMap<String, String>) -> bool {
     /// The fields that programs match. They hold no secret, even if one happens to be the same word.
-    const FIXED: [&str; 15] = [
+    const FIXED: [&str; 17] = [
         "schema_version",
         "tool",
         "command",
@@ -176,6 +199,8 @@ fn redact_tree(tree: &mut Value, is_fixed: bool, done: &mut BTreeMap<String, Str
         "impact",
         "caused_by",
         "ranking",
+        "basis",
+        "loss_codes",
     ];
     match tree {
         Value::String(text) => {
@@ -208,6 +233,7 @@ pub struct Draft {
     pub problems: Vec<Problem>,
     pub notes: Vec<String>,
     pub next: Vec<String>,
+    pub runbook: Option<Runbook>,
     /// The wording of the last line.
     pub headline: Headline,
     /// Whether warnings count as findings.
@@ -227,6 +253,7 @@ impl Draft {
             problems: Vec::new(),
             notes: Vec::new(),
             next: Vec::new(),
+            runbook: None,
             headline: Headline::default(),
             strict: false,
             omission: None,
@@ -251,6 +278,7 @@ impl Draft {
             notes: self.notes,
             next: self.next,
             ranking,
+            runbook: self.runbook,
             terms,
         }
         .redacted()

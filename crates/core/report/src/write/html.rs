@@ -73,6 +73,7 @@ pub fn html(report: &Report) -> Result<String, WriteError> {
         chapters: chapters
             .map(|chapter| (chapter, chapter.charts.iter().filter_map(draw).collect()))
             .collect(),
+        runbook: super::runbook::html_section(report)?,
         codes: codes.into_iter().filter_map(Code::parse).collect(),
     };
     Ok(page.render()?)
@@ -98,7 +99,26 @@ struct Page<'a> {
     namespaces: BTreeSet<&'a str>,
     has_failures_and_warnings: bool,
     chapters: Vec<(&'a Chapter, Vec<Drawing>)>,
+    /// The sections of the runbook, as HTML.
+    runbook: Option<String>,
     codes: Vec<Code>,
+}
+
+/// Findings for another page, which does not explain their codes.
+#[derive(Template)]
+#[template(source = r#"{% for card in cards %}{% include "finding.html" %}{% endfor %}"#, ext = "html")]
+struct Cards<'a> {
+    cards: Vec<Card<'a>>,
+}
+
+/// Writes some of the findings of a report as HTML.
+pub(super) fn cards(
+    outline: &Outline<'_>,
+    entries: &[&Ranked<'_>],
+    is_expanded: bool,
+) -> Result<String, WriteError> {
+    let card = |entry| Card { is_expanded, is_explained: false, ..Card::new(outline, entry, false) };
+    Ok(Cards { cards: entries.iter().copied().map(card).collect() }.render()?)
 }
 
 /// A finding as the page shows it.

@@ -141,6 +141,9 @@ impl CaseResult<'_> {
                 finding.outcome, finding.code, object, finding.title, finding.identity
             );
             let _ = writeln!(body, "{}", line.trim_end());
+            if let Some(basis) = finding.basis {
+                let _ = writeln!(body, "    basis: {}", basis.words());
+            }
             for consequence in &finding.consequences {
                 let _ = writeln!(body, "    impact: {consequence}");
             }

@@ -43,6 +43,14 @@ pub fn markdown(report: &Report) -> String {
         table(&mut text, &outline, &others);
         text.push_str("\n</details>\n");
     }
+    match super::runbook::markdown_section(report) {
+        Some(section) if text.len() + section.len() <= LENGTH_MAX => text += &section,
+        Some(_) => {
+            text +=
+                "\nThe runbook is too long for this summary. To write it to a file, pass `--runbook FILE`.\n"
+        }
+        None => {}
+    }
     text
 }
 
@@ -61,6 +69,7 @@ fn table(text: &mut String, outline: &Outline<'_>, entries: &[&Ranked<'_>]) {
         let chapter = outline.chapter_of(entry).map(|title| format!(" ({title})")).unwrap_or_default();
         let object = plain(&format!("{}{chapter}", finding.shown_object()));
         let mut lines = vec![finding.title.clone()];
+        lines.extend(finding.basis.map(|basis| format!("Basis: {}", basis.words())));
         lines.extend(finding.consequences.first().map(|consequence| format!("Impact: {consequence}")));
         lines.extend(cause_text(entry).map(|cause| format!("Caused by {cause}")));
         let standing = finding.standing.as_str();
@@ -78,7 +87,7 @@ fn table(text: &mut String, outline: &Outline<'_>, entries: &[&Ranked<'_>]) {
 }
 
 /// Escapes text, so that it produces no markup, user mention or issue link.
-fn plain(text: &str) -> String {
+pub(super) fn plain(text: &str) -> String {
     let mut plain = String::with_capacity(text.len());
     for letter in text.chars() {
         match letter {

@@ -13,11 +13,12 @@ mod lanes;
 mod markdown;
 mod outline;
 mod prometheus;
+mod runbook;
 mod sarif;
 mod text;
 
 use crate::chapter::plural;
-use crate::{Evidence, Report};
+use crate::{Evidence, Finding, Report};
 
 pub use areas::{Area, areas};
 pub use html::{content_security_policy, html, script_hash};
@@ -26,6 +27,7 @@ pub use junit::junit;
 pub use lanes::{BugPage, LaneRow};
 pub use markdown::markdown;
 pub use prometheus::{Metrics, prometheus};
+pub use runbook::{runbook_html, runbook_markdown};
 pub use sarif::sarif;
 pub use text::{TextOptions, compact, summary, text};
 
@@ -35,6 +37,11 @@ pub const STYLE: &str = include_str!("../../templates/style.css");
 fn is_command(step: &str) -> bool {
     ["kubectl ", "seaworthy ", "helm "].iter().any(|program| step.starts_with(program))
         && !step.ends_with('.')
+}
+
+/// Returns how a finding was established, in brackets: `[simulated]`.
+fn basis_tag(finding: &Finding) -> Option<String> {
+    finding.basis.map(|basis| format!("[{}]", basis.words()))
 }
 
 /// Describes the source: its name, version, size and time.

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::Report;
+use crate::{Chapter, Report};
 
 /// With more series of findings than this, the namespace label is dropped.
 const SERIES_MAX: usize = 5_000;
@@ -56,6 +56,23 @@ pub fn prometheus(report: &Report) -> String {
         let labels =
             [("check", check), ("severity", severity), ("standing", standing), ("namespace", namespace)];
         metrics.series(&of_cluster(cluster, &labels), count as f64);
+    }
+
+    let mut by_basis: BTreeMap<[&str; 3], usize> = BTreeMap::new();
+    for finding in report.chapters.iter().flat_map(Chapter::unranked_findings) {
+        let Some(basis) = finding.basis else { continue };
+        *by_basis
+            .entry([basis.as_str(), finding.outcome.as_str(), finding.standing.as_str()])
+            .or_default() += 1;
+    }
+    if !by_basis.is_empty() {
+        metrics.family(
+            "seaworthy_findings_by_basis",
+            "Findings of an upgrade test by how they were established.",
+        );
+    }
+    for ([basis, severity, standing], count) in by_basis {
+        metrics.series(&[("basis", basis), ("severity", severity), ("standing", standing)], count as f64);
     }
     metrics.into_text()
 }

@@ -94,6 +94,7 @@ fn result(outline: &Outline<'_>, entry: &Ranked<'_>) -> Value {
     let object = finding.owner.as_ref().unwrap_or(&finding.object);
     let chapter = outline.chapter_of(entry).map(|title| format!(" ({title})")).unwrap_or_default();
     let mut lines = vec![format!("{}{chapter}: {}", finding.shown_object(), finding.title)];
+    lines.extend(finding.basis.map(|basis| format!("basis: {}", basis.words())));
     lines.extend(finding.consequences.first().map(|consequence| format!("impact: {consequence}")));
     lines.extend(cause_text(entry).map(|cause| format!("caused by: {cause}")));
     lines.extend(finding.remedy.iter().map(|step| format!("help: {step}")));
@@ -120,6 +121,9 @@ fn result(outline: &Outline<'_>, entry: &Ranked<'_>) -> Value {
             "seaworthy/v1": finding.identity,
         },
     });
+    if let Some(basis) = finding.basis {
+        result["properties"] = json!({"basis": basis.as_str()});
+    }
     if !finding.counts() {
         let reason = finding.standing_reason.as_deref().unwrap_or(finding.standing.as_str());
         result["suppressions"] = json!([{"kind": "external", "status": "accepted", "justification": reason}]);

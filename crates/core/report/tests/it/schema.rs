@@ -164,6 +164,10 @@ fn enumerated_words_are_the_models() {
         listed(&defs["finding"]["properties"]["impact"]),
         words(&Impact::WORST_FIRST.map(Impact::as_str))
     );
+    assert_eq!(
+        listed(&defs["finding"]["properties"]["basis"]),
+        words(&report::Basis::ALL.map(report::Basis::as_str))
+    );
     let standings = [Standing::Counted, Standing::Expected, Standing::Baseline, Standing::Waived];
     assert_eq!(listed(&defs["finding"]["properties"]["standing"]), words(&standings.map(Standing::as_str)));
 }

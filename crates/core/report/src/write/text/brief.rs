@@ -5,7 +5,7 @@ use super::page::{BOLD, DIM, PLAIN, Page, colour_of};
 use crate::chapter::plural;
 use crate::rank::Ranked;
 use crate::write::outline::{Outline, TOP_MAX, is_open};
-use crate::write::{errors, remarks, source_facts};
+use crate::write::{basis_tag, errors, remarks, source_facts};
 use crate::{Outcome, Report, Standing};
 
 /// The rows of the summary. With a line that names a report file, it fills 40.
@@ -27,7 +27,8 @@ pub fn compact(report: &Report, options: &TextOptions) -> String {
             (standing, _) => format!(" ({})", standing.as_str()),
         };
         let (badge, object) = (page.badge(finding.outcome), page.paint(BOLD, &finding.shown_object()));
-        let line = format!("{badge} {} {chapter}{object}: {}{standing}", finding.code, finding.title);
+        let basis = basis_tag(finding).map(|tag| format!(" {tag}")).unwrap_or_default();
+        let line = format!("{badge} {} {chapter}{object}: {}{basis}{standing}", finding.code, finding.title);
         page.line(&line.replace('\n', " "));
     }
     for error in errors(report) {

@@ -4,7 +4,7 @@ mod brief;
 mod page;
 
 use super::outline::{Outline, affected, cause_text};
-use super::{evidence_line, remarks, unread_by_reason};
+use super::{basis_tag, evidence_line, remarks, unread_by_reason};
 use crate::chapter::plural;
 use crate::rank::Ranked;
 use crate::{Chapter, Code, Finding, Outcome, ProblemKind, Report, Standing, Verdict};
@@ -88,7 +88,14 @@ impl Page {
         }
         for Ranked { finding, .. } in old {
             let lead = format!("  {} ", self.badge(finding.outcome));
-            self.fields(&lead, &[(PLAIN, &finding.shown_object()), (PLAIN, &finding.code)]);
+            self.fields(
+                &lead,
+                &[
+                    (PLAIN, &finding.shown_object()),
+                    (PLAIN, &finding.code),
+                    (DIM, &basis_tag(finding).unwrap_or_default()),
+                ],
+            );
         }
         for paragraph in &chapter.prose {
             self.gap();
@@ -105,10 +112,11 @@ impl Page {
             Standing::Counted => finding.impact.map(|impact| format!("[{}]", impact.words())),
             other => Some(format!("({})", other.as_str())),
         };
+        let tags: Vec<String> = tag.into_iter().chain(basis_tag(finding)).collect();
         self.gap();
         self.fields(
             &format!("  {} ", self.badge(finding.outcome)),
-            &[(BOLD, &finding.shown_object()), (PLAIN, &finding.code), (DIM, &tag.unwrap_or_default())],
+            &[(BOLD, &finding.shown_object()), (PLAIN, &finding.code), (DIM, &tags.join(" "))],
         );
         self.wrapped("    ", PLAIN, &finding.title);
         let reason =

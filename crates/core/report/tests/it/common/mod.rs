@@ -50,6 +50,7 @@ pub fn whole() -> Report {
     let mut crashing = crash_loop();
     crashing.stages = vec!["provisioning".to_owned()];
     crashing.impact = Some(Impact::Outage);
+    crashing.basis = Some(report::Basis::Simulated);
     crashing.consequences =
         vec!["Deployment shop/search has no ready pods, so shop.example.com/search is down".to_owned()];
     crashing.location = Some(Location { file: "dump/pods.yaml".to_owned(), line: 12 });

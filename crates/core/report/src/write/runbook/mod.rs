@@ -1,0 +1,133 @@
+//! The runbook of a report: as a document of its own, and as a section of the HTML and Markdown reports.
+
+mod markdown;
+mod schedule;
+
+use askama::Template;
+
+use super::html::cards;
+use super::outline::Outline;
+use super::{WriteError, errors, remarks, sentence, source_facts};
+use crate::chapter::plural;
+use crate::rank::Ranked;
+use crate::runbook::Runbook;
+use crate::{Outcome, Report, Verdict};
+use schedule::Schedule;
+
+pub(super) use markdown::markdown_section;
+pub use markdown::runbook_markdown;
+
+/// Whether the maintenance may start.
+struct Decision {
+    words: &'static str,
+    /// The class of the banner in the style sheet.
+    class: &'static str,
+    reasons: Vec<String>,
+}
+
+impl Decision {
+    fn of(report: &Report) -> Self {
+        let unknowns = report.runbook.as_ref().map_or_else(Vec::new, |runbook| runbook.unknowns.clone());
+        let counts = &report.verdict.counts;
+        let (words, class) = match report.verdict.result {
+            Verdict::Findings => ("No-go", "findings"),
+            Verdict::Proven if report.runbook.is_some() && unknowns.is_empty() => {
+                ("Go", if counts.warnings + counts.not_counted == 0 { "proven" } else { "qualified" })
+            }
+            _ => ("No-go: the result is unknown", "could_not_look"),
+        };
+        let of_report = [report.verdict.words.clone()].into_iter().chain(errors(report));
+        let of_report = of_report.chain(remarks(report).into_iter().map(str::to_owned));
+        let reasons =
+            of_report.map(|reason| sentence(reason.trim_end_matches('.'))).chain(unknowns).collect();
+        Self { words, class, reasons }
+    }
+}
+
+/// The findings under one heading.
+struct FindingGroup<'a> {
+    heading: String,
+    introduction: &'static str,
+    is_expanded: bool,
+    entries: Vec<&'a Ranked<'a>>,
+}
+
+/// Sorts every finding into one group, and returns the groups that are not empty.
+fn finding_groups<'a>(report: &Report, outline: &'a Outline<'a>) -> Vec<FindingGroup<'a>> {
+    const GROUPS: [(&str, &str, bool); 4] = [
+        ("Blockers", "Fix these problems, and then rehearse again.", true),
+        ("Accepted failures", "A waiver or the baseline accepts these failures. Expect them to occur.", true),
+        ("What the drains lose", "No rollback restores these pods and data.", true),
+        ("Warnings", "These findings do not block the upgrade.", false),
+    ];
+    let loss_codes = report.runbook.as_ref().map_or(&[][..], |runbook| &runbook.loss_codes);
+    let group_of = |entry: &Ranked<'_>| match entry.finding.outcome {
+        Outcome::Fail => usize::from(!entry.finding.counts()),
+        _ if loss_codes.contains(&entry.finding.code) => 2,
+        _ => 3,
+    };
+    let group = |(at, (name, introduction, is_expanded))| {
+        let entries: Vec<_> = outline.ranked.iter().filter(|entry| group_of(entry) == at).collect();
+        let heading = format!("{name} ({})", plural(entries.len(), "finding"));
+        (!entries.is_empty()).then_some(FindingGroup { heading, introduction, is_expanded, entries })
+    };
+    GROUPS.into_iter().enumerate().filter_map(group).collect()
+}
+
+fn title(report: &Report) -> &str {
+    report.runbook.as_ref().map_or("Upgrade", |runbook| &runbook.title)
+}
+
+#[derive(Template)]
+#[template(path = "runbook-page.html")]
+struct Page<'a> {
+    report: &'a Report,
+    title: &'a str,
+    facts: String,
+    decision: Decision,
+    window: Option<String>,
+    /// Each group with the HTML of its findings.
+    groups: Vec<(FindingGroup<'a>, String)>,
+    /// The HTML of [`Procedure`].
+    procedure: String,
+}
+
+#[derive(Template)]
+#[template(path = "runbook.html")]
+struct Procedure<'a> {
+    runbook: &'a Runbook,
+    schedule: Schedule<'a>,
+    /// The decision, unless the page already shows it.
+    decision: Option<Decision>,
+}
+
+fn procedure(report: &Report, decision: Option<Decision>) -> Result<Option<String>, WriteError> {
+    let Some(runbook) = &report.runbook else { return Ok(None) };
+    Ok(Some(Procedure { runbook, schedule: Schedule::of(runbook), decision }.render()?))
+}
+
+/// Writes the runbook as a part of the HTML report, which already lists the findings.
+pub(super) fn html_section(report: &Report) -> Result<Option<String>, WriteError> {
+    procedure(report, Some(Decision::of(report)))
+}
+
+/// Writes the runbook as one HTML file without scripts or outside references. The report of a failed command gives a
+/// page with the errors and without steps.
+pub fn runbook_html(report: &Report) -> Result<String, WriteError> {
+    let outline = Outline::of(report);
+    let mut groups = Vec::new();
+    for group in finding_groups(report, &outline) {
+        let html = cards(&outline, &group.entries, group.is_expanded)?;
+        groups.push((group, html));
+    }
+    let page = Page {
+        report,
+        title: title(report),
+        facts: source_facts(report).join(" · "),
+        decision: Decision::of(report),
+        window: report.runbook.as_ref().map(|runbook| Schedule::of(runbook).window),
+        groups,
+        procedure: procedure(report, None)?.unwrap_or_default(),
+    };
+    Ok(page.render()?)
+}
