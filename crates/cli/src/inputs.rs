@@ -8,7 +8,7 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 
 /// The arguments that name what a command writes.
-const OUTPUTS: [&str; 2] = ["output", "save_baseline"];
+const OUTPUTS: [&str; 3] = ["output", "save_baseline", "runbook"];
 /// The arguments that hold a path or a name. All others that name a file are of the type `PathBuf`.
 const PATHS_OR_NAMES: [&str; 3] = ["scenario", "target", "file"];
 
@@ -34,7 +34,10 @@ pub(crate) fn protect(matches: &ArgMatches, report_folder: Option<&Path>) -> Res
         |output: &Path| is_copy && matches!(command, "take" | "rename" | "anonymize") && is_gzip(output);
     // `-o json` selects a format, and does not touch a file named `json`.
     let outputs = paths("output").into_iter().filter(|output| Format::named(output).is_none());
-    let outputs = outputs.chain(paths("save_baseline")).chain(report_folder.map(Path::to_owned));
+    let outputs = outputs
+        .chain(paths("save_baseline"))
+        .chain(paths("runbook"))
+        .chain(report_folder.map(Path::to_owned));
     let mut outputs = outputs.flat_map(files).filter(|output| output.is_file());
     match outputs
         .find(|output| inputs.iter().any(|input| is_read_from(output, input)) && !replaces_archive(output))

@@ -8,6 +8,7 @@
 //! always produces JSON.
 
 mod args;
+mod baseline;
 mod commands;
 mod config;
 mod console;

@@ -5,7 +5,10 @@ use crate::failure::Failure;
 use crate::files;
 use clap::parser::ValueSource;
 use clap::{ArgMatches, Args, ValueEnum};
-use report::write::{TextOptions, compact, html, json, junit, markdown, prometheus, sarif, summary, text};
+use report::write::{
+    TextOptions, compact, html, json, junit, markdown, prometheus, runbook_html, runbook_markdown, sarif,
+    summary, text,
+};
 use report::{Report, Verdict};
 use std::io::{ErrorKind, Write};
 use std::path::{Path, PathBuf};
@@ -89,11 +92,29 @@ impl Format {
     }
 }
 
+/// Parses a value of `--runbook`.
+pub(crate) fn parse_runbook_path(text: &str) -> Result<PathBuf, &'static str> {
+    let is_document = matches!(Format::of_file(Path::new(text)), Format::Html | Format::Markdown);
+    is_document.then(|| text.into()).ok_or("the file name must end in .html or .md, which selects the format")
+}
+
 /// Rejects values of `-o` that are ambiguous, or that would write a file although a format was meant.
 pub(crate) fn validate(matches: &ArgMatches) -> Result<(), Failure> {
     let leaf = crate::args::leaf(matches);
     let values: Vec<&Path> =
         leaf.try_get_raw("output").ok().flatten().into_iter().flatten().map(Path::new).collect();
+    let paths = |id| leaf.try_get_raw(id).ok().flatten().into_iter().flatten().map(Path::new);
+    let others = || values.iter().copied().chain(paths("baseline")).chain(paths("save_baseline"));
+    let is_taken = |runbook: &&Path| {
+        others().any(|other| other == *runbook || host::files::is_same_file(other, runbook))
+    };
+    if let Some(path) = paths("runbook").find(is_taken) {
+        return Err(Failure::usage(format!(
+            "--runbook {}: another option names the same file",
+            path.display()
+        ))
+        .hint("write the runbook to a file of its own"));
+    }
     let as_file = |value: &Path| {
         format!("to write to a path with this name, pass -o {}", files::quoted(&Path::new(".").join(value)))
     };
@@ -165,7 +186,7 @@ impl OutputArgs {
         let files: Vec<(PathBuf, Format)> = self.files().map(with_format).collect();
         let named = self.output.iter().find_map(|value| Format::named(value));
         let stdout = named.or(files.is_empty().then(|| self.format.unwrap_or(Format::Text)));
-        Output { stdout, files, folder: None, is_summarized: false }
+        Output { stdout, files, runbooks: Vec::new(), folder: None, is_summarized: false }
     }
 }
 
@@ -175,6 +196,8 @@ pub(crate) struct Output {
     /// The requested format of stdout. Without one, stdout gets text unless `--quiet` is given.
     stdout: Option<Format>,
     files: Vec<(PathBuf, Format)>,
+    /// The files that get only the runbook of the report.
+    runbooks: Vec<PathBuf>,
     /// A directory that gets [`FILES`].
     folder: Option<PathBuf>,
     is_summarized: bool,
@@ -191,7 +214,13 @@ impl Output {
     }
 
     pub(crate) fn terminal_as(format: Format) -> Self {
-        Self { stdout: Some(format), files: Vec::new(), folder: None, is_summarized: false }
+        Self {
+            stdout: Some(format),
+            files: Vec::new(),
+            runbooks: Vec::new(),
+            folder: None,
+            is_summarized: false,
+        }
     }
 
     pub(crate) fn to_folder(format: Format, folder: &Path) -> Self {
@@ -205,6 +234,10 @@ impl Output {
             Some(named) => Self::to_folder(named, default_folder),
             None => Self::to_folder(format.unwrap_or(Format::Text), o),
         }
+    }
+
+    pub(crate) fn with_runbooks(self, paths: &[PathBuf]) -> Self {
+        Self { runbooks: paths.to_vec(), ..self }
     }
 
     /// Returns the report directory.
@@ -255,9 +288,20 @@ impl Output {
         let to_files = self.files.iter().map(|(path, format)| {
             files::write(path, &render(report, *format, console, false)?).map(|()| path.clone())
         });
-        let results: Vec<Result<PathBuf, Failure>> = to_folder.into_iter().chain(to_files).collect();
+        let results: Vec<Result<PathBuf, Failure>> =
+            to_folder.into_iter().chain(to_files).chain(self.write_runbooks(report)).collect();
         self.print_report(report, &wrote(results.iter().flatten(), console), console)?;
         results.into_iter().try_for_each(|result| result.map(drop))
+    }
+
+    fn write_runbooks(&self, report: &Report) -> impl Iterator<Item = Result<PathBuf, Failure>> {
+        self.runbooks.iter().map(move |path| {
+            let text = match Format::of_file(path) {
+                Format::Html => runbook_html(report).map_err(|error| Failure::internal(error.to_string()))?,
+                _ => runbook_markdown(report),
+            };
+            files::write(path, &text).map(|()| path.clone())
+        })
     }
 
     /// Prints the report. The lines of `wrote` go before the last line of a text, and to stderr otherwise.
@@ -277,9 +321,10 @@ impl Output {
         print(&format!("{body}{wrote}{last_line}"))
     }
 
-    /// Writes the report of a failed command into the report directory, so that no stale report remains. A
-    /// usage error writes nothing.
+    /// Writes the report of a failed command into the report directory and the runbooks, so that no stale result remains. A
+    /// usage error writes no directory.
     pub(crate) fn keep(&self, report: &Report, console: &Console) -> Result<(), Failure> {
+        self.write_runbooks(report).try_for_each(|result| result.map(drop))?;
         match self.folder() {
             Some(folder) if report.verdict.result != Verdict::Usage => {
                 write_folder(folder, report, console).map(drop)

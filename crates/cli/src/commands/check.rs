@@ -1,7 +1,6 @@
 //! `seaworthy check`: the health checks on any source.
 
 mod active;
-mod baseline;
 mod clusters;
 mod list;
 mod namespaces;
@@ -16,6 +15,7 @@ pub(super) use rbac::role;
 
 use super::CommandOutput;
 use crate::args::EXIT_CODES;
+use crate::baseline::BaselineArgs;
 use crate::config::{Config, ConfigArgs};
 use crate::console::Console;
 use crate::failure::Failure;
@@ -129,13 +129,8 @@ pub(crate) struct CheckArgs {
     #[arg(long, value_name = "PATH", help_heading = "Checks")]
     previous: Option<PathBuf>,
 
-    /// Compare the findings with this JSON report from an earlier run. Only new or worse findings affect the exit code
-    #[arg(long, value_name = "FILE", help_heading = "Checks")]
-    baseline: Option<PathBuf>,
-
-    /// Save the report in this file, for use with --baseline in a later run
-    #[arg(long, value_name = "FILE", help_heading = "Checks")]
-    save_baseline: Option<PathBuf>,
+    #[command(flatten)]
+    pub(super) baseline: BaselineArgs,
 
     /// Repeat the checks at this interval, and print what changed [default: 30s]
     #[arg(
@@ -274,7 +269,8 @@ pub(super) fn run(args: &CheckArgs, console: &Console) -> Result<CommandOutput, 
     if args.rbac {
         let mut role = rbac::check_role(&wanted, &reads, args.operators.then_some(&args.source), console)?;
         role.rules.extend(args.active.rbac_rules().into_iter().chain(args.publish.rbac_rules()));
-        return Ok(rbac::output(role));
+        let reads_metrics = names.iter().any(|name| rules::needs_releases(name));
+        return Ok(if reads_metrics { rbac::output_with_metrics(role) } else { rbac::output(role) });
     }
     if args.list {
         return Ok(CommandOutput::Rendered {
@@ -288,36 +284,12 @@ pub(super) fn run(args: &CheckArgs, console: &Console) -> Result<CommandOutput, 
     let waivers = args.waivers.read(&config)?;
     let reads = reads.into_iter().map(str::to_owned).collect();
     let plan = Plan { active, names, reads, config: &config, waivers, selection };
-    let baseline = args.baseline.as_deref().map(baseline::read).transpose()?;
+    let baseline = args.baseline.read("check")?;
     if let Some(every) = args.watch {
         return watch::run(args, &plan, baseline, every, console);
     }
     let (report, _) = run_once(args, &plan, baseline.as_ref(), console)?;
     Ok(CommandOutput::Report(Box::new(report)))
-}
-
-impl CheckArgs {
-    /// Writes `--save-baseline`. After a failed notification it does not, so that the next run reports the same
-    /// findings as new.
-    pub(super) fn save_baseline(&self, report: &Report, is_delivered: bool) -> Result<(), Failure> {
-        match &self.save_baseline {
-            Some(path) if is_delivered => baseline::save(report, path)?,
-            Some(path) => crate::output::print_stderr(&format!(
-                "note: the baseline {} was not written, so that the next run sends the notification again",
-                path.display()
-            )),
-            None => {}
-        }
-        Ok(())
-    }
-
-    /// Returns whether `--output` names the baseline, and this report must not replace it.
-    pub(super) fn must_keep_baseline_at_output(&self, report: &Report, is_delivered: bool) -> bool {
-        self.baseline.as_deref().or(self.save_baseline.as_deref()).is_some_and(|old| {
-            self.output.files().any(|output| host::files::is_same_file(output, old))
-                && !(is_delivered && baseline::may_replace(report, old))
-        })
-    }
 }
 
 /// The selected checks and their settings.

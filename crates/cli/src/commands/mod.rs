@@ -17,6 +17,7 @@ mod guest;
 mod manual;
 mod probe;
 mod programs;
+mod real_control_plane;
 mod rehearse;
 mod replay;
 mod rules;
@@ -30,10 +31,11 @@ mod up;
 mod workflow;
 
 use crate::args::Cli;
+use crate::baseline::BaselineArgs;
 use crate::console::Console;
 use crate::failure::Failure;
 use crate::notify::{Notifier, NotifyArgs};
-use crate::output::{Output, print};
+use crate::output::{Output, OutputArgs, print};
 use crate::panics::guard;
 use api::rbac::Role;
 use clap::{ArgMatches, FromArgMatches, Subcommand};
@@ -49,7 +51,7 @@ pub(crate) enum Command {
     Rules(rules::RulesArgs),
     Drift(drift::DriftArgs),
     Probe(probe::ProbeArgs),
-    Rehearse(rehearse::RehearseArgs),
+    Rehearse(Box<rehearse::RehearseArgs>),
     Copy(copy::CopyArgs),
     Simulate(simulate::SimulateArgs),
     Explore(explore::ExploreArgs),
@@ -93,7 +95,7 @@ impl Command {
             Self::Check(args) => args.output.output(),
             Self::Drift(args) => args.output.output(),
             Self::Probe(args) => args.output.output(),
-            Self::Rehearse(args) => args.output.output(),
+            Self::Rehearse(args) => args.output.output().with_runbooks(&args.runbook),
             Self::Copy(args) => args.output(),
             Self::Simulate(args) => args.output.output(),
             Self::Replay(args) => args.output.output(),
@@ -127,6 +129,14 @@ impl Command {
             1 if exit_zero && report.problems.is_empty() && report.verdict.counts.errors == 0 => 0,
             1 if exit_zero => report::Verdict::CouldNotLook.exit_code(),
             code => code,
+        }
+    }
+
+    fn baseline(&self) -> Option<(&BaselineArgs, &OutputArgs)> {
+        match self {
+            Self::Check(args) => Some((&args.baseline, &args.output)),
+            Self::Rehearse(args) => Some((&args.baseline, &args.output)),
+            _ => None,
         }
     }
 
@@ -206,11 +216,11 @@ pub(crate) fn run(cli: &Cli, matches: &ArgMatches) -> ExitCode {
         _ => None,
     };
     let mut unsaved = None;
-    if let (Command::Check(args), CommandOutput::Report(report)) = (command, &answer) {
+    if let (Some((baseline, destinations)), CommandOutput::Report(report)) = (command.baseline(), &answer) {
         if !said {
-            unsaved = code_of(guard(|| args.save_baseline(report, undelivered.is_none())));
+            unsaved = code_of(guard(|| baseline.save(report, undelivered.is_none())));
         }
-        if args.must_keep_baseline_at_output(report, undelivered.is_none()) {
+        if baseline.must_be_kept_at(destinations, report, undelivered.is_none()) {
             output = output.on_terminal();
         }
     }

@@ -2,23 +2,26 @@
 
 use super::CommandOutput;
 use super::programs::{self, Controllers};
+use super::real_control_plane::RealControlPlaneArgs;
 use super::simulate::seeds;
 use crate::args::EXIT_CODES;
-use crate::config::{Config, ConfigArgs};
+use crate::baseline::BaselineArgs;
+use crate::config::{Config, ConfigArgs, namespace_of};
 use crate::console::{Console, show_stage};
 use crate::failure::Failure;
 use crate::files;
 use crate::notify::NotifyArgs;
-use crate::output::{OutputArgs, print_stderr};
+use crate::output::{OutputArgs, parse_runbook_path, print_stderr};
 use crate::runtime::block_on;
 use crate::sources::{SourceArgs, draft};
 use crate::waivers::WaiverArgs;
 use clap::Args;
 use redact::shell_word as word;
 use rehearse::{ClusterPart, Direction, LossyEviction, Plan};
-use report::{Chapter, Headline, ProblemKind};
+use report::{Chapter, Code, Draft, Finding, Headline, ProblemKind};
+use rules::baseline::Baseline;
 use std::cell::RefCell;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::IsTerminal;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
@@ -35,6 +38,9 @@ Examples:
 
   # Test a dump, and write an HTML report
   seaworthy rehearse --to 1.37 -f dump/ --controllers model -o upgrade.html
+
+  # Write a runbook for the maintenance window
+  seaworthy rehearse --to 1.37 --context prod --runbook runbook.html
 
   # Write the upgrade plan, to edit it
   seaworthy rehearse --to 1.37 --context prod --plan-only > plan.yaml
@@ -85,7 +91,7 @@ pub(crate) struct RehearseArgs {
     run: Option<String>,
 
     /// Upgrade the real cluster instead of a simulated copy, by running the commands in the plan file (--plan)
-    #[arg(long, requires_all = ["plan", "context"], conflicts_with = "seeds", help_heading = "On a real cluster")]
+    #[arg(long, requires_all = ["plan", "context"], conflicts_with_all = ["seeds", "baseline", "save_baseline"], help_heading = "On a real cluster")]
     live: bool,
 
     /// Do not ask for confirmation before a node drain deletes emptyDir data, or deletes pods that have no controller
@@ -112,7 +118,11 @@ pub(crate) struct RehearseArgs {
 
     /// Choose real or simulated Kubernetes controllers for the upgrade test. Real controllers need the Go compiler
     #[arg(long, value_name = "KIND", default_value = "real", help_heading = "Upgrade")]
+    #[arg(default_value_if("control_plane", "real", "model"))]
     controllers: Controllers,
+
+    #[command(flatten)]
+    real_control_plane: RealControlPlaneArgs,
 
     #[command(flatten)]
     pub source: SourceArgs,
@@ -124,7 +134,17 @@ pub(crate) struct RehearseArgs {
     waivers: WaiverArgs,
 
     #[command(flatten)]
+    pub baseline: BaselineArgs,
+
+    #[command(flatten)]
     pub output: OutputArgs,
+
+    /// Write a runbook for the maintenance window to this .html or .md file. Can be repeated
+    ///
+    /// The runbook has the go or no-go decision, the blockers, the expected downtime, and each step with the commands of your
+    /// platform, its checks and its rollback. HTML and Markdown reports (-o) also contain the runbook.
+    #[arg(long, value_name = "FILE", value_parser = parse_runbook_path, conflicts_with_all = ["live", "plan_only"], help_heading = "Output")]
+    pub runbook: Vec<PathBuf>,
 
     /// Exit with code 0 even if the test finds problems that block the upgrade
     #[arg(long, conflicts_with = "live", help_heading = "Output")]
@@ -145,6 +165,7 @@ pub(super) fn run(args: &RehearseArgs, console: &Console) -> Result<CommandOutpu
     }
     let config = args.config.load_for(&args.source)?;
     let waivers = args.waivers.read(&config)?;
+    let baseline = args.baseline.read("rehearse")?;
     let given = args.plan.as_deref().map(|path| read(path, &config)).transpose()?;
     let of_rules = config.rules().reads();
     let reads = rules::ALL.iter().flat_map(|check| check.reads.iter().copied());
@@ -156,6 +177,34 @@ pub(super) fn run(args: &RehearseArgs, console: &Console) -> Result<CommandOutpu
         // No input could be read, so the report has only those problems.
         draft.unread.clear();
         return Ok(CommandOutput::Report(Box::new(draft.conclude())));
+    }
+    let review = |draft: &mut Draft| {
+        rehearse::set_basis(&mut draft.chapters);
+        config.apply(draft, &loaded.view);
+        loaded.origins.locate(&mut draft.chapters);
+        let Some(baseline) = &baseline else { return };
+        // As in `check`, a waived finding is neither new nor unchanged.
+        draft.chapters.iter_mut().for_each(|chapter| waivers.mark(chapter, host::clock::now()));
+        let changes =
+            comparable(baseline, &draft.chapters, &config).compare_all(&mut draft.chapters, &loaded.view);
+        draft.chapters.push(changes);
+    };
+    let real = args.real_control_plane.prepare(
+        &loaded.view,
+        args.from.as_deref(),
+        args.to.as_deref(),
+        given.as_ref(),
+    )?;
+    if let Some(real) = real.as_ref().filter(|real| !real.has_simulation()) {
+        if !args.runbook.is_empty() {
+            return Err(Failure::usage(
+                "--runbook needs a simulated upgrade, but the simulator does not know these Kubernetes versions",
+            ));
+        }
+        real.run(&loaded.view, console, &mut draft)?;
+        review(&mut draft);
+        draft.headline = real.headline();
+        return Ok(CommandOutput::Report(Box::new(waivers.conclude(draft))));
     }
     let plan = match given {
         Some(plan) => plan,
@@ -195,6 +244,7 @@ pub(super) fn run(args: &RehearseArgs, console: &Console) -> Result<CommandOutpu
         let ended =
             if draft.next.is_empty() { "completed with failures" } else { "stopped before it was complete" };
         draft.headline = draft.headline.failed(format!("{action} {ended}"));
+        rehearse::set_basis(&mut draft.chapters);
         config.apply(&mut draft, &loaded.view);
         return Ok(CommandOutput::Report(Box::new(waivers.conclude(draft))));
     }
@@ -225,9 +275,15 @@ pub(super) fn run(args: &RehearseArgs, console: &Console) -> Result<CommandOutpu
     let progress = |stage: &rehearse::Stage<'_>| show_stage(&bar, stage);
     let rehearsed = rehearse::rehearse(&loaded.view, &plan, args.seeds.clone(), &managers, &progress);
     bar.finish_and_clear();
-    draft.chapters = rehearsed.map_err(refuse)?.chapters;
-    config.apply(&mut draft, &loaded.view);
-    loaded.origins.locate(&mut draft.chapters);
+    let rehearse::RehearsalResult { chapters, forecast } = rehearsed.map_err(refuse)?;
+    draft.chapters = chapters;
+    if let Some(real) = &real {
+        real.run(&loaded.view, console, &mut draft)?;
+    }
+    let context = args.source.contexts().first().copied();
+    draft.runbook =
+        Some(rehearse::runbook(&loaded.view, &plan, &draft.chapters, &forecast, context).map_err(refuse)?);
+    review(&mut draft);
     draft.notes.extend(notes.take());
     draft.notes.extend(
         args.exit_zero.then(|| "--exit-zero is set, so findings do not affect the exit code".to_owned()),
@@ -237,7 +293,26 @@ pub(super) fn run(args: &RehearseArgs, console: &Console) -> Result<CommandOutpu
     draft.headline = Headline::default()
         .passed(format!("{scope} to {to} passed in simulation"))
         .blocked(format!("Upgrade to {to}"));
+    draft.headline = real.map_or(draft.headline, |real| real.headline());
     Ok(CommandOutput::Report(Box::new(waivers.conclude(draft))))
+}
+
+/// Returns the findings of a baseline that this run can be compared with.
+fn comparable(baseline: &Baseline, chapters: &[Chapter], config: &Config) -> Baseline {
+    /// One finding with such a code covers all affected objects, so it must not accept further objects.
+    const COLLECTIVE: [Code; 2] = [Code::UPGRADE_SERVICE_SILENT, Code::UPGRADE_DATA_LOST];
+    let found = chapters.iter().flat_map(Chapter::all_findings);
+    let found: BTreeMap<&str, &Finding> = found.map(|finding| (finding.identity.as_str(), finding)).collect();
+    baseline.filtered(|earlier| match found.get(earlier.identity.as_str()) {
+        Some(now) if COLLECTIVE.iter().any(|code| now.code == *code) => {
+            now.affected.iter().all(|object| earlier.affected.contains(object))
+        }
+        Some(_) => true,
+        None => {
+            rehearse::could_find(chapters, earlier)
+                && !config.excluded_namespaces.iter().any(|name| name == namespace_of(earlier))
+        }
+    })
 }
 
 fn refuse(error: rehearse::PlanError) -> Failure {

@@ -78,11 +78,42 @@ impl Baseline {
 
     /// Marks known findings, and adds the changes to the chapter. `names` are the checks and codes that were run.
     pub fn compare(&self, chapter: &mut Chapter, names: &[&str], view: &View) -> Vec<FindingChange> {
+        let (changes, known) = self.mark(std::slice::from_mut(chapter), view, |chapters, before| {
+            judged(&chapters[0], &before.code, names).map(|check| has_looked(check, before, view))
+        });
+        self.describe(chapter, &changes, known);
+        changes
+    }
+
+    /// Marks known findings in the chapters of a run that covers the whole baseline. Returns a chapter with the changes.
+    pub fn compare_all(&self, chapters: &mut [Chapter], view: &View) -> Chapter {
+        let (changes, known) = self.mark(chapters, view, |chapters, before| {
+            let is_complete = |chapter: &Chapter| {
+                chapter.errors.is_empty()
+                    && chapter.checks.iter().all(|check| has_looked(check, before, view))
+            };
+            Some(chapters.iter().all(is_complete))
+        });
+        let mut chapter = Chapter::new("baseline", "Comparison with the baseline");
+        self.describe(&mut chapter, &changes, known);
+        chapter
+    }
+
+    /// Marks known findings, and returns the changes and the number of known findings. `is_gone` says whether an absent
+    /// finding would have been reported again, or `None` if the run did not ask for it.
+    fn mark(
+        &self,
+        chapters: &mut [Chapter],
+        view: &View,
+        is_gone: impl Fn(&[Chapter], &Finding) -> Option<bool>,
+    ) -> (Vec<FindingChange>, usize) {
         let mut changes = Vec::new();
         let mut row =
             |kind, finding: &Finding| changes.push(FindingChange { kind, finding: finding.clone() });
         let mut known = 0;
-        for finding in chapter.all_findings_mut().filter(|finding| finding.counts()) {
+        for finding in
+            chapters.iter_mut().flat_map(Chapter::all_findings_mut).filter(|finding| finding.counts())
+        {
             match self.findings.get(&finding.identity) {
                 None => row(ChangeKind::New, finding),
                 Some(before) if before.outcome < finding.outcome => row(ChangeKind::Worse, finding),
@@ -92,19 +123,27 @@ impl Baseline {
                 }
             }
         }
-        let now: BTreeSet<&str> =
-            chapter.all_findings().iter().map(|finding| finding.identity.as_str()).collect();
+        let now: BTreeSet<&str> = chapters
+            .iter()
+            .flat_map(Chapter::all_findings)
+            .map(|finding| finding.identity.as_str())
+            .collect();
         // A run on one namespace says nothing about the others.
         let is_seen =
             |of: &&Finding| view.namespace().is_none_or(|namespace| of.object.namespace == namespace);
         let missing = self.findings.values().filter(|before| !now.contains(before.identity.as_str()));
         for before in missing.filter(is_seen) {
-            match judged(chapter, &before.code, names) {
-                Some(check) if has_looked(check, before, view) => row(ChangeKind::Gone, before),
-                Some(_) => row(ChangeKind::Unknown, before),
+            match is_gone(chapters, before) {
+                Some(true) => row(ChangeKind::Gone, before),
+                Some(false) => row(ChangeKind::Unknown, before),
                 None => {}
             }
         }
+        (changes, known)
+    }
+
+    /// Sets the headline of a chapter, and adds the table of changes.
+    fn describe(&self, chapter: &mut Chapter, changes: &[FindingChange], known: usize) {
         let count = |kind| changes.iter().filter(|change| change.kind == kind).count();
         chapter.headline = format!(
             "{} new, {} worse, {} gone, {known} unchanged{}",
@@ -124,12 +163,11 @@ impl Baseline {
         } else if !changes.is_empty() {
             let mut table =
                 Table::new(format!("Changes since {}", self.source), ["change", "code", "object", "message"]);
-            for change in &changes {
+            for change in changes {
                 table.row(change.columns());
             }
             chapter.tables.push(table);
         }
-        changes
     }
 }
 

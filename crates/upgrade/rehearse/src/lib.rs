@@ -11,22 +11,29 @@
 //!   control run, and a live upgrade with the cluster before the first step.
 
 mod addons;
+mod basis;
+mod blocked_drains;
 mod findings;
 mod forecast;
 mod format;
 mod live;
 mod lossy;
 mod plan;
+mod plan_file;
 mod platform;
+mod pod_times;
+mod runbook;
 mod simulated;
 mod smoke_tests;
 mod waves;
 
+pub use basis::{could_find, set_basis};
 pub use forecast::{DurationRange, Forecast, ServiceDowntime, StepForecast};
 pub use live::{Direction, LiveClient, Review, UpgradeError, UpgradeResult, upgrade};
 pub use lossy::{LossyEviction, lossy_eviction_notice};
 pub use plan::{ClusterPart, Plan, PlanError, PlanStep, SmokeTest};
 pub use platform::PLATFORM_PARAMETER;
+pub use runbook::runbook;
 pub use scenario::simulation::Release;
 pub use simulated::progress::{Progress, Stage};
 pub use simulated::upgrade::{NODE_DRAIN, skipped_drain, upgrade_headline};

@@ -1,5 +1,7 @@
 //! Smoke tests, which must pass after an upgrade if they passed before it.
 
+mod choice;
+
 use crate::simulated::runner::Simulation;
 use crate::{LiveClient, SmokeTest, UpgradeError};
 use document::{Document, DocumentError};
@@ -12,8 +14,6 @@ use std::time::Duration;
 use steps::{Action, Step, Target, TrackingClient};
 use view::View;
 
-/// The maximum size of the Deployment that the default tests use.
-const REPLICAS_MAX: i64 = 20;
 /// The timeout of each test.
 const TEST_MAX: Duration = Duration::from_secs(900);
 
@@ -158,41 +158,9 @@ pub(crate) fn run_simulated(
     Ok(tests.iter().enumerate().map(result).collect())
 }
 
-/// Returns whether a namespace holds the cluster's own components, which a test must not restart.
-fn is_system_namespace(name: &str) -> bool {
-    name.starts_with("kube-")
-        || name.starts_with("openshift")
-        || name.ends_with("-system")
-        || ["cert-manager", "ingress-nginx", "local-path-storage", "rook-ceph", "tigera-operator"]
-            .contains(&name)
-}
-
-/// Returns an image that the cluster already uses, preferably one that is known to have the command `true`.
-fn image_with_true<'a>(view: &'a View, deployment: &'a Value) -> &'a str {
-    let is_base = |image: &&str| {
-        let name = image.split('@').next().and_then(|image| image.rsplit('/').next()?.split(':').next());
-        matches!(name, Some("busybox" | "alpine" | "debian" | "ubuntu"))
-    };
-    let pods = view.list("pods").filter(|pod| pod.phase() == "Running");
-    let containers =
-        pods.flat_map(|pod| ["containers", "initContainers"].map(|list| pod["spec"][list].items())).flatten();
-    let own = deployment["spec"]["template"]["spec"]["containers"][0]["image"].str();
-    containers.map(|container| container["image"].str()).find(is_base).unwrap_or(own)
-}
-
 /// Returns the default tests: roll out and scale a healthy Deployment of an application, and run a Job.
 pub(crate) fn tests(view: &View) -> Vec<SmokeTest> {
-    let replicas = |of: &Value| of["spec"]["replicas"].as_i64().unwrap_or(1);
-    let is_well = |of: &&Value| {
-        (1..=REPLICAS_MAX).contains(&replicas(of))
-            && of["status"]["readyReplicas"].int() == replicas(of)
-            && !of.is_deleting()
-            && !is_system_namespace(of.namespace())
-    };
-    let chosen = view.list("deployments.apps").filter(is_well);
-    let Some(chosen) = chosen.max_by_key(|of| (replicas(of), std::cmp::Reverse(of.full_name()))) else {
-        return Vec::new();
-    };
+    let Some(chosen) = choice::deployment(view) else { return Vec::new() };
     let (namespace, name) = (chosen.namespace(), chosen.name());
     let target = || value!({"kind": "Deployment", "namespace": namespace, "name": name});
     let ready = |count: i64| {
@@ -202,8 +170,9 @@ pub(crate) fn tests(view: &View) -> Vec<SmokeTest> {
     let scale = |count: i64| value!({"scale": target().with(&["replicas"], count)});
     let restart =
         value!({"spec": {"template": {"metadata": {"annotations": {"seaworthy.dev/rolled-out": "again"}}}}});
+    let (image, command) = choice::image_and_command(view, chosen);
     let container = value!({
-        "name": "true", "image": image_with_true(view, chosen), "imagePullPolicy": "IfNotPresent", "command": ["true"],
+        "name": "true", "image": image, "imagePullPolicy": "IfNotPresent", "command": command,
         "resources": {"requests": {"cpu": "10m", "memory": "16Mi"}, "limits": {"cpu": "100m", "memory": "32Mi"}},
         "securityContext": {
             "allowPrivilegeEscalation": false, "capabilities": {"drop": ["ALL"]}, "runAsNonRoot": true, "runAsUser": 1000,
@@ -214,14 +183,16 @@ pub(crate) fn tests(view: &View) -> Vec<SmokeTest> {
         "apiVersion": "batch/v1", "kind": "Job", "metadata": {"namespace": namespace, "name": "seaworthy-test"},
         "spec": {"template": {"spec": {"restartPolicy": "Never", "containers": [container]}}},
     });
-    let secrets = &chosen["spec"]["template"]["spec"]["imagePullSecrets"];
-    job.set_or_omit(&["spec", "template", "spec", "imagePullSecrets"], secrets);
+    let pod = &chosen["spec"]["template"]["spec"];
+    for field in ["imagePullSecrets", "tolerations"] {
+        job.set_or_omit(&["spec", "template", "spec", field], &pod[field]);
+    }
     let complete =
         value!({"kind": "Job", "namespace": namespace, "name": "seaworthy-test", "condition": "Complete"});
     let test =
         |name: String, steps: Vec<Value>| SmokeTest { name, steps: steps.into_iter().collect(), run: None };
     let of = chosen.full_name();
-    let now = replicas(chosen);
+    let now = choice::replicas(chosen);
     vec![
         test(
             format!("Deployment {of} rolls out"),

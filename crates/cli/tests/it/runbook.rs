@@ -1,0 +1,376 @@
+//! The runbook of `rehearse`, the basis of its findings, its waivers and baseline, and the choice of its smoke tests.
+
+use crate::common::cli;
+use crate::support::json;
+use object::{Time, Value, value};
+use rehearse::{ClusterPart, DurationRange, Forecast, Plan, StepForecast};
+use report::runbook::{Runbook, Step};
+use report::{Basis, Chapter, CheckResult, Code, Draft, Finding, ObjectRef, Outcome, Source};
+use std::time::Duration;
+use testkit::{Cli, RunOutput};
+use view::View;
+
+const BUDGET_BLOCKS: &str = include_str!("../fixtures/verdicts/clusters/budget-blocks.yaml");
+const CONTROL_PLANE: &str = "node-role.kubernetes.io/control-plane";
+
+fn node(name: &str, labels: &[(&str, &str)]) -> Value {
+    let mut node = value!({
+        "apiVersion": "v1", "kind": "Node", "metadata": {"name": name},
+        "status": {"conditions": [{"type": "Ready", "status": "True"}], "nodeInfo": {"kubeletVersion": "v1.34.1"}},
+    });
+    for (key, label) in labels {
+        node.set(&["metadata", "labels", key], *label);
+    }
+    node
+}
+
+/// Three nodes in the pools `blue` and `green`.
+fn pools(label: &str) -> Vec<Value> {
+    [("a", "blue"), ("b", "green"), ("c", "blue")].map(|(name, pool)| node(name, &[(label, pool)])).into()
+}
+
+fn view(objects: Vec<Value>) -> View {
+    View::from_objects(objects, Time::from_unix_seconds(0))
+}
+
+/// Returns the runbook of a generated plan in which each step takes one to two minutes.
+fn runbook(objects: Vec<Value>, to: &str) -> Runbook {
+    let view = view(objects);
+    let plan = Plan::new(&view, Some("1.34.1"), to).unwrap();
+    let steps = plan.steps.iter().map(|step| StepForecast {
+        name: String::new(),
+        duration: DurationRange { shortest: Duration::from_mins(1), longest: Duration::from_mins(2) },
+        is_blocked: false,
+        is_drain: matches!(step.part, ClusterPart::Nodes(_)),
+        downtimes: Vec::new(),
+    });
+    let forecast = Forecast { steps: steps.collect(), ..Forecast::default() };
+    rehearse::runbook(&view, &plan, &[], &forecast, Some("prod")).unwrap()
+}
+
+fn commands_of(step: &Step) -> Vec<&str> {
+    let instructions = step.parts().into_iter().flat_map(|(_, instructions)| instructions);
+    instructions.flat_map(|instruction| &instruction.commands).map(String::as_str).collect()
+}
+
+fn script(runbook: &Runbook) -> String {
+    runbook.steps.iter().flat_map(commands_of).collect::<Vec<_>>().join("\n")
+}
+
+fn titles(runbook: &Runbook) -> Vec<&str> {
+    runbook.steps.iter().map(|step| step.title.as_str()).collect()
+}
+
+fn documents(runbook: Runbook, chapter: Chapter) -> [String; 2] {
+    let mut draft = Draft::new("rehearse", Source::default());
+    draft.chapters.push(chapter);
+    draft.runbook = Some(runbook);
+    let report = draft.conclude();
+    [report::write::runbook_markdown(&report), report::write::runbook_html(&report).unwrap()]
+}
+
+#[test]
+fn each_platform_gets_its_own_commands_and_an_etcd_restore_only_if_it_has_one() {
+    let fargate = node("f", &[("eks.amazonaws.com/compute-type", "fargate")]);
+    let pod = value!({
+        "apiVersion": "v1", "kind": "Pod", "spec": {"nodeName": "f"},
+        "metadata": {"name": "db-0", "namespace": "shop", "ownerReferences": [{"apiVersion": "apps/v1", "kind": "StatefulSet", "name": "db", "uid": "db", "controller": true}]},
+    });
+    let with_version = |nodes: Vec<Value>, version: &str| -> Vec<Value> {
+        nodes.into_iter().map(|node| node.with(&["status", "nodeInfo", "kubeletVersion"], version)).collect()
+    };
+    let cases = [
+        (pools("rack"), "sudo kubeadm upgrade apply v1.35.2", true),
+        (pools("eks.amazonaws.com/nodegroup"), "--nodegroup-name green --kubernetes-version 1.35", false),
+        (vec![fargate, pod], "kubectl rollout restart statefulset/db -n shop", false),
+        (pools("cloud.google.com/gke-nodepool"), "--node-pool blue --cluster-version 1.34.1", false),
+        (pools("kubernetes.azure.com/agentpool"), "--name blue --kubernetes-version 1.35.2", false),
+        (pools("karpenter.sh/nodepool"), "kubectl patch nodepools.karpenter.sh/green", false),
+        (
+            with_version(pools("karpenter.sh/nodepool"), "v1.34.1-eks-1234567"),
+            "aws eks update-cluster-version",
+            false,
+        ),
+        (with_version(pools("self-managed"), "v1.34.1-eks-1234567"), "aws eks update-cluster-version", false),
+        (with_version(pools("rack"), "v1.34.1+k3s1"), "kubectl drain node/a", false),
+        (pools("node.openshift.io/os_id"), "oc adm upgrade --to \"${OPENSHIFT_VERSION:?}\"", true),
+    ];
+    for (objects, command, restores_etcd) in cases {
+        let runbook = runbook(objects, "1.35.2");
+        let script = script(&runbook);
+        assert!(script.contains(command), "{command} is missing in:\n{script}");
+        assert_eq!(script.contains("kubeadm"), command.contains("kubeadm"), "{script}");
+        assert_eq!(format!("{runbook:?}").contains("etcd"), restores_etcd, "{runbook:#?}");
+        Cli::new("/bin/sh").with_input(script.clone()).run(["-n"]).exits(0);
+        for variable in script.split("${").skip(1).filter_map(|rest| rest.split(":?").next()) {
+            assert!(
+                runbook.variables.iter().any(|(name, _)| name == variable),
+                "{variable} is not explained"
+            );
+        }
+        for step in &runbook.steps[1..runbook.steps.len() - 1] {
+            assert_eq!(step.parts().len(), 4, "{step:#?}");
+        }
+        let [markdown, _] = documents(runbook, Chapter::new("rehearse", "Upgrade"));
+        assert!(
+            script.lines().all(|line| markdown.contains(line)),
+            "a command was masked or escaped:\n{markdown}"
+        );
+    }
+}
+
+#[test]
+fn a_managed_platform_upgrades_the_control_plane_at_once_and_then_each_pool() {
+    let runbook = runbook(pools("cloud.google.com/gke-nodepool"), "1.36");
+    let minutes = |step: &Step| step.duration.map_or(0, |(_, longest)| longest.as_secs() / 60);
+    let steps: Vec<(&str, u64)> =
+        titles(&runbook).into_iter().zip(runbook.steps.iter().map(minutes)).collect();
+    assert_eq!(
+        steps,
+        [
+            ("Prepare", 0),
+            ("Upgrade the control plane to 1.35", 4),
+            ("Upgrade node pool blue (2 nodes) to 1.35", 4),
+            ("Upgrade node pool green (1 node) to 1.35", 2),
+            ("Upgrade the control plane to 1.36", 4),
+            ("Upgrade node pool blue (2 nodes) to 1.36", 4),
+            ("Upgrade node pool green (1 node) to 1.36", 2),
+            ("Finish", 0),
+        ]
+    );
+    assert_eq!(runbook.steps[4].irreversible, ["After this step, the control plane cannot return to 1.35."]);
+    assert!(runbook.unknowns.is_empty(), "{:?}", runbook.unknowns);
+}
+
+#[test]
+fn a_drain_forces_only_what_it_must_and_a_cordoned_node_stays_cordoned() {
+    let pod = value!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "debug", "namespace": "shop"}, "spec": {"nodeName": "a"}});
+    let cordoned = node("b", &[]).with(&["spec", "unschedulable"], true);
+    let runbook = runbook(vec![node("a", &[(CONTROL_PLANE, "")]), cordoned, pod], "1.35");
+    let [with_pod, cordoned] = [2, 3].map(|at| commands_of(&runbook.steps[at]).join("\n"));
+    assert!(with_pod.contains("--force") && with_pod.contains("kubectl uncordon node/a"), "{with_pod}");
+    assert!(!cordoned.contains("--force") && !cordoned.contains("uncordon"), "{cordoned}");
+    assert_eq!(
+        runbook.steps[2].irreversible,
+        ["These pods have no controller and are not recreated: shop/debug."]
+    );
+    assert_eq!(runbook.variables.iter().map(|(name, _)| name).collect::<Vec<_>>(), ["VERSION_1_35"]);
+}
+
+#[test]
+fn names_stay_text_in_commands_and_documents() {
+    let name = "x'; echo $HOME <b>```{{minor}}";
+    let runbook = runbook(vec![node(name, &[]), node("y", &[])], "1.35.2");
+    let script = script(&runbook);
+    let drain = script.lines().find(|line| line.starts_with("kubectl drain")).unwrap();
+    assert_eq!(shlex::split(drain).unwrap()[2], format!("node/{name}"));
+    let [markdown, html] = documents(runbook, Chapter::new("rehearse", "Upgrade"));
+    assert!(!html.contains("$HOME <b>"), "{html}");
+    assert!(markdown.contains("node x'; echo \\$HOME &lt;b\\>") && markdown.contains("````sh"), "{markdown}");
+}
+
+#[test]
+fn the_decision_is_go_only_if_everything_was_rehearsed() {
+    let decision = |objects: Vec<Value>, chapter: Chapter| {
+        let [markdown, html] = documents(runbook(objects, "1.35"), chapter);
+        let words = markdown.lines().find_map(|line| line.strip_prefix("## Decision: ")).unwrap().to_owned();
+        assert!(html.contains(&format!("<h1>{words}</h1>")));
+        words
+    };
+    let passed = || Chapter::new("rehearse", "Upgrade");
+    let of_check = |check: CheckResult| Chapter::of_checks("rehearse", "Upgrade", [check]);
+    let check = || CheckResult::new("upgrade-readiness", "", "");
+    assert_eq!(decision(pools("rack"), passed()), "Go");
+    for (objects, chapter) in [
+        (vec![node("alone", &[])], passed()),
+        (Vec::new(), passed()),
+        (pools("rack"), of_check(check().with_errors(["forbidden".to_owned()]))),
+        (pools("rack"), of_check(check().with_not_given(true, []))),
+    ] {
+        assert_eq!(decision(objects, chapter), "No-go: the result is unknown");
+    }
+}
+
+#[test]
+fn each_finding_has_the_basis_of_its_origin() {
+    let finding = |code, kind| Finding::new(code, Outcome::Warn, ObjectRef::new("", kind, "", "x"), "title");
+    let restart = || finding(Code::UPGRADE_RESTARTS_PODS, "StatefulSet");
+    for (id, finding, basis) in [
+        ("rehearse-1.34", restart(), Basis::Simulated),
+        ("rehearse-1.34", finding(Code::UPGRADE_DRAIN_BLOCKED, "Deployment"), Basis::Simulated),
+        ("rehearse-1.34", finding(Code::UPGRADE_DRAIN_BLOCKED, "Volume"), Basis::LookedUp),
+        ("rehearse-1.34", finding(Code::UPGRADE_POD_LOST, "Pod"), Basis::LookedUp),
+        ("upgrade", finding(Code::UPGRADE_POD_LOST, "Pod"), Basis::LiveCluster),
+        ("real-control-plane-1.34", restart(), Basis::RealBinaries),
+    ] {
+        let mut chapters = [Chapter::new(id, "")];
+        chapters[0].findings.push(finding);
+        rehearse::set_basis(&mut chapters);
+        assert_eq!(chapters[0].findings[0].basis, Some(basis), "{id}");
+    }
+}
+
+fn rehearse(cli: &Cli, more: &[&str]) -> RunOutput {
+    cli.run([&["rehearse", "-f", "cluster.yaml", "--to", "1.35", "--controllers", "model"], more].concat())
+}
+
+#[test]
+fn a_blocked_drain_is_a_no_go_until_a_waiver_or_the_baseline_accepts_it() {
+    let cli = cli();
+    cli.write("cluster.yaml", BUDGET_BLOCKS);
+    let formats = ["r.html", "r.md", "r.json", "r.xml", "r.sarif", "r.prom", "r.txt"];
+    let mut arguments = vec![
+        "--runbook",
+        "book.md",
+        "--runbook",
+        "book.html",
+        "--save-baseline",
+        "known.json",
+        "-o",
+        "compact",
+    ];
+    arguments.extend(formats.iter().flat_map(|file| ["-o", file]));
+    assert!(rehearse(&cli, &arguments).exits(1).contains("[simulated]"));
+    for (file, basis) in formats.into_iter().zip([
+        "<span class=\"tag\">simulated</span>",
+        "Basis: simulated",
+        "\"basis\": \"simulated\"",
+        "basis: simulated",
+        "\"basis\": \"simulated\"",
+        "basis=\"simulated\"",
+        "[simulated]",
+    ]) {
+        assert!(cli.read(file).contains(basis), "{file}");
+    }
+    for file in ["book.md", "book.html", "r.md", "r.html"] {
+        let text = cli.read(file);
+        for part in [
+            "No-go",
+            "UPGRADE_DRAIN_BLOCKED",
+            "a drain did not finish because of",
+            "sudo kubeadm upgrade apply",
+        ] {
+            assert!(text.contains(part), "{part} is missing in {file}:\n{text}");
+        }
+    }
+    for accepting in
+        [["--baseline", "known.json"], ["--waive", "UPGRADE_DRAIN_BLOCKED=we delete the PDB first"]]
+    {
+        rehearse(&cli, &[&accepting[..], &["--runbook", "book.md"]].concat()).exits(0);
+        let text = cli.read("book.md");
+        assert!(text.contains("## Accepted failures") && !text.contains("## Blockers"), "{text}");
+        assert!(text.contains("a drain did not finish because of"), "{text}");
+    }
+}
+
+#[test]
+fn the_baseline_lists_fixed_findings_and_does_not_accept_the_outage_of_another_service() {
+    let cli = cli();
+    cli.write("cluster.yaml", BUDGET_BLOCKS);
+    rehearse(&cli, &["--save-baseline", "known.json"]).exits(1);
+    // Without the PDBs the drain finishes, and the Service with one replica is down for a moment.
+    let mut cluster = object::yaml::parse(BUDGET_BLOCKS).unwrap();
+    let items = cluster["items"].items().iter().cloned().map(|item| match item["kind"].str() {
+        "PodDisruptionBudget" => {
+            item.with(&["spec"], value!({"maxUnavailable": 1, "selector": {"matchLabels": {"app": "none"}}}))
+        }
+        _ => item,
+    });
+    let items: Value = items.collect();
+    cluster.set(&["items"], items);
+    cli.write("cluster.yaml", object::json::to_string(&cluster));
+    let changes = || {
+        let report = json(
+            rehearse(&cli, &["--baseline", "known.json", "--save-baseline", "known.json", "-o", "json"])
+                .exits(0),
+        );
+        let rows =
+            report["chapters"].as_array().unwrap().last().unwrap()["tables"][0]["rows"].as_array().cloned();
+        rows.unwrap_or_default()
+            .iter()
+            .map(|row| format!("{} {}", row[0], row[1]).replace('"', ""))
+            .collect::<Vec<_>>()
+    };
+    assert_eq!(changes(), ["new UPGRADE_SERVICE_SILENT", "gone UPGRADE_DRAIN_BLOCKED"]);
+    cli.write("known.json", cli.read("known.json").replace("billing", "another"));
+    assert_eq!(changes(), ["new UPGRADE_SERVICE_SILENT"]);
+}
+
+#[test]
+fn a_failed_command_leaves_no_stale_runbook_and_bad_paths_are_refused() {
+    let cli = cli();
+    cli.write("book.md", "## Decision: Go");
+    cli.write("cluster.yaml", "{");
+    assert_ne!(rehearse(&cli, &["--runbook", "book.md"]).code, Some(0));
+    assert!(cli.read("book.md").contains("## Decision: No-go: the result is unknown"));
+    cli.write("notes.md", "waivers: []");
+    for (arguments, error) in [
+        (&["--runbook", "book.pdf"][..], "must end in .html or .md"),
+        (&["--runbook", "a.md", "-o", "a.md"], "another option names the same file"),
+        (&["--runbook", "notes.md", "--waivers", "notes.md"], "is an input of this command"),
+        (&["--runbook", "a.md", "--plan-only"], "cannot be used with"),
+    ] {
+        let output = rehearse(&cli, arguments);
+        assert!(output.code == Some(2) && output.stderr.contains(error), "{}", output.transcript());
+    }
+    assert_eq!(cli.read("notes.md"), "waivers: []");
+}
+
+fn deployment(namespace: &str, name: &str, replicas: i64, image: &str) -> Value {
+    value!({
+        "apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"namespace": namespace, "name": name},
+        "spec": {"replicas": replicas, "template": {"metadata": {"labels": {"app": name}}, "spec": {"containers": [{"image": image}]}}},
+        "status": {"readyReplicas": replicas},
+    })
+}
+
+#[test]
+fn smoke_tests_use_an_application_and_an_image_that_the_cluster_runs() {
+    let tests = |objects: Vec<Value>| Plan::new(&view(objects), Some("1.34"), "1.35").unwrap().tests;
+    let mut objects = vec![
+        deployment("kube-system", "metrics", 3, "metrics:1"),
+        deployment("dns", "dns", 3, "example.com/coredns/coredns:1"),
+        deployment("storage", "attacher", 3, "longhornio/csi-attacher@sha256:0"),
+        deployment("infra", "critical", 3, "x:1")
+            .with(&["spec", "template", "spec", "priorityClassName"], "system-cluster-critical"),
+        deployment("infra", "gate", 3, "gate:1"),
+        value!({"apiVersion": "v1", "kind": "Service", "metadata": {"namespace": "infra", "name": "gate"}, "spec": {"selector": {"app": "gate"}}}),
+        value!({
+            "apiVersion": "admissionregistration.k8s.io/v1", "kind": "ValidatingWebhookConfiguration", "metadata": {"name": "gate"},
+            "webhooks": [{"clientConfig": {"service": {"namespace": "infra", "name": "gate"}}}],
+        }),
+    ];
+    assert_eq!(tests(objects.clone()), []);
+    objects.push(deployment("shop", "db", 3, "db:1").with(&["spec", "strategy", "type"], "Recreate"));
+    objects.push(deployment("shop", "web", 2, "web:1"));
+    let pod = |name: &str, spec: Value| {
+        let status = value!({"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]});
+        value!({"apiVersion": "v1", "kind": "Pod", "metadata": {"namespace": "other", "name": name}, "spec": spec, "status": status})
+    };
+    for (more, image, command) in [
+        (
+            pod(
+                "private",
+                value!({"imagePullSecrets": [{"name": "s"}], "containers": [{"image": "private/busybox:1"}]}),
+            ),
+            "web:1",
+            "true",
+        ),
+        (
+            pod("script", value!({"containers": [{"image": "tool:1", "command": ["/bin/sh", "-c", "run"]}]})),
+            "tool:1",
+            "/bin/sh",
+        ),
+        (
+            pod("base", value!({"initContainers": [{"image": "mirror:5000/busybox:1"}]})),
+            "mirror:5000/busybox:1",
+            "true",
+        ),
+    ] {
+        objects.push(more);
+        let tests = tests(objects.clone());
+        assert_eq!(tests[0].name, "Deployment shop/web rolls out");
+        let container = &tests[2].steps[0]["create"]["spec"]["template"]["spec"]["containers"][0];
+        assert_eq!((container["image"].str(), container["command"][0].str()), (image, command));
+    }
+}

@@ -1,0 +1,326 @@
+//! Builds the runbook of a rehearsed plan: its steps with the platform's own commands, their durations and their risks.
+
+mod commands;
+mod stages;
+mod values;
+
+use crate::forecast::total_downtimes;
+use crate::platform::after_blocked_drain;
+use crate::{DurationRange, Forecast, LossyEviction, Plan, PlanError, PlanStep};
+use commands::{COMMANDS, PlatformCommands};
+use object::{ObjectExt, Value};
+use report::runbook::{Downtime, Instruction, Runbook, Step};
+use report::{Chapter, Code, ObjectRef, plural};
+use rules::{NodePlatforms, NodeUpgrade, UpgradeData};
+use stages::{Cluster, Stage, Target};
+use std::collections::BTreeSet;
+use values::{Values, Variables};
+use view::View;
+use view::externally_managed::{is_fargate_node, is_per_node_pod};
+
+/// The findings about pods and data that no rollback restores.
+const LOSSES: [Code; 4] = [
+    Code::UPGRADE_POD_LOST,
+    Code::UPGRADE_DATA_LOST,
+    Code::UPGRADE_JOB_INTERRUPTED,
+    Code::UPGRADE_LOCAL_DATA_LOST,
+];
+/// The number of objects that a sentence names. The others are counted.
+const NAMED_MAX: usize = 5;
+
+/// Returns the runbook of a plan. `chapters` and `forecast` are the results of its rehearsal, and `context` is the kubeconfig
+/// context of the cluster.
+pub fn runbook(
+    view: &View,
+    plan: &Plan,
+    chapters: &[Chapter],
+    forecast: &Forecast,
+    context: Option<&str>,
+) -> Result<Runbook, PlanError> {
+    let platforms = NodePlatforms::of_cluster(view, &plan.parameters)?;
+    let control_plane = COMMANDS.of_control_plane(view, &platforms);
+    let rows = UpgradeData::of(plan.parameters.rules()).platforms();
+    let restores_etcd = rows.iter().any(|row| row.name == control_plane.name && row.facts.restores_etcd);
+    let cluster = Cluster { view, plan, platforms, control_plane };
+    let (stages, omitted) = cluster.stages(forecast);
+    let values = Values::of_cluster(view, context, restores_etcd);
+    let mut writer = Writer {
+        cluster: &cluster,
+        stages: &stages,
+        chapters,
+        values,
+        variables: Variables::new(),
+        sources: BTreeSet::new(),
+    };
+
+    let to = plan.steps.iter().map(|step| step.to).max().unwrap_or(plan.from);
+    let mut steps: Vec<Step> =
+        stages.iter().enumerate().map(|(at, stage)| writer.step(stage, &stages[..at])).collect();
+    if !steps.is_empty() {
+        let values = writer.values.with_versions(plan.from, to);
+        let [mut first, mut last] =
+            ["Prepare", "Finish"].map(|title| Step { title: title.to_owned(), ..Step::default() });
+        values.fill(&mut first, &COMMANDS.prepare, &mut writer.variables);
+        values.fill(&mut last, &COMMANDS.finish, &mut writer.variables);
+        steps.insert(0, first);
+        steps.push(last);
+    }
+    let mut assumptions = forecast.assumptions.clone();
+    if stages.iter().any(|stage| matches!(stage.target, Target::Pool { .. })) {
+        assumptions.push(
+            "The simulation drained the nodes in the order of the plan, and each pool has its share of those times. The platform \
+             chooses its own order within a pool, so a downtime can move to another step."
+                .to_owned(),
+        );
+    }
+    if !omitted.is_empty() {
+        assumptions.push(format!("The plan does not upgrade these nodes: {}.", named(&omitted)));
+    }
+    Ok(Runbook {
+        title: format!("Upgrade from {} to {to}", plan.from),
+        unknowns: unknowns(&cluster, &stages, chapters, forecast),
+        loss_codes: LOSSES.iter().map(|code| code.as_str().to_owned()).collect(),
+        variables: writer.variables.into_iter().collect(),
+        steps,
+        assumptions,
+        sources: writer.sources.into_iter().collect(),
+    })
+}
+
+/// Returns the reasons why the rehearsal does not cover the runbook.
+fn unknowns(
+    cluster: &Cluster<'_>,
+    stages: &[Stage<'_>],
+    chapters: &[Chapter],
+    forecast: &Forecast,
+) -> Vec<String> {
+    let mut unknowns = Vec::new();
+    if stages.is_empty() {
+        unknowns.push("The plan does not change the version, so there is nothing to do.".to_owned());
+    }
+    if forecast.steps.len() < cluster.plan.steps.len() {
+        unknowns.push("Not all steps of the plan were simulated.".to_owned());
+    }
+    if cluster.view.count("nodes") == 0 {
+        unknowns.push("The input has no Nodes, so the runbook has no steps for the nodes.".to_owned());
+    }
+    let is_missing = |resource: &str| cluster.view.readable(resource).is_err();
+    let is_partial = chapters.iter().flat_map(|chapter| &chapter.checks).any(|check| check.partial);
+    if is_partial
+        || cluster.view.namespace().is_some()
+        || ["pods", "services", "poddisruptionbudgets.policy"].into_iter().any(is_missing)
+    {
+        unknowns.push(
+            "The input may lack objects, such as PDBs. For a decision, rehearse the whole cluster, or an archive from seaworthy copy \
+             take."
+                .to_owned(),
+        );
+    }
+    // Fargate pods are replaced by an ordinary rollout, which needs no drain.
+    let unplanned = stages.iter().flat_map(|stage| &stage.unplanned).filter(|node| !is_fargate_node(node));
+    let unplanned: Vec<&str> =
+        unplanned.map(|node| node.name()).collect::<BTreeSet<_>>().into_iter().collect();
+    if !unplanned.is_empty() {
+        unknowns.push(format!("The upgrade of these nodes was not simulated: {}.", named(&unplanned)));
+    }
+    if let Some(runs) =
+        rules::cluster_version(cluster.view).filter(|runs| runs.supported() != Some(cluster.plan.from.minor))
+    {
+        unknowns.push(format!(
+            "The cluster runs Kubernetes {runs}, but the rehearsal started from {}.",
+            cluster.plan.from
+        ));
+    }
+    unknowns
+}
+
+struct Writer<'a> {
+    cluster: &'a Cluster<'a>,
+    stages: &'a [Stage<'a>],
+    chapters: &'a [Chapter],
+    values: Values,
+    variables: Variables,
+    sources: BTreeSet<String>,
+}
+
+impl Writer<'_> {
+    fn step(&mut self, stage: &Stage<'_>, earlier: &[Stage<'_>]) -> Step {
+        let (control_plane, to) = (self.cluster.control_plane, stage.to);
+        let mut step = Step { soak: self.cluster.plan.soak, ..Step::default() };
+        let mut values = self.values.with_versions(stage.from, to);
+        let nodes: Vec<&Value> = stage.nodes.iter().chain(&stage.unplanned).copied().collect();
+        let is_first_version = earlier.iter().all(|other| other.to == to);
+        let (commands, procedure) = match stage.target {
+            Target::ControlPlane => {
+                step.title = format!("Upgrade the control plane to {to}");
+                (control_plane, control_plane.control_plane.as_ref())
+            }
+            Target::AddOns => {
+                step.title = format!("Upgrade the managed add-ons for {to}");
+                (control_plane, control_plane.add_ons.as_ref())
+            }
+            Target::OwnAddOns(at) => {
+                step.title = format!("Upgrade your add-ons for {to}");
+                describe_own_add_ons(&mut step, &self.cluster.plan.steps[at]);
+                (control_plane, None)
+            }
+            Target::Apis => {
+                step.title = format!("Enable the APIs of {to}");
+                (COMMANDS.other(), COMMANDS.other().apis.as_ref())
+            }
+            Target::Pool { platform, .. } | Target::Wave { platform, .. } => {
+                let commands = COMMANDS.of_node(platform, control_plane);
+                if let Target::Pool { name, .. } = stage.target {
+                    values = values.with_pool(&commands.pool_label, name);
+                }
+                step.title = node_title(stage, commands, &nodes);
+                values.set_nodes(self.cluster.view, self.cluster.plan, &nodes);
+                if is_first_version {
+                    values.keep_kubelet_version(&nodes);
+                }
+                (commands, Some(&commands.nodes))
+            }
+        };
+        let mut of_pools = Step::default();
+        if stage.target == Target::ControlPlane {
+            self.hold_pools(&mut of_pools, stage, &values);
+        }
+        step.actions.append(&mut of_pools.actions);
+        if let Some(procedure) = procedure {
+            values.fill(&mut step, procedure, &mut self.variables);
+            self.sources.extend(commands.sources.iter().cloned());
+        }
+        step.rollback.append(&mut of_pools.rollback);
+        values.fill(&mut step, &COMMANDS.every_step, &mut self.variables);
+        if let Some(emulated) = stage.plan_steps.iter().find_map(|step| step.emulate) {
+            step.warnings.push(format!(
+                "The rehearsal assumed that the new API servers run with --emulated-version={emulated}. These commands do not set that \
+                 flag; configure it first, if your platform allows it."
+            ));
+        }
+        add_forecast(&mut step, stage);
+        self.add_node_risks(&mut step, stage, &nodes, is_first_version);
+        step
+    }
+
+    /// Adds the instructions that keep pools from following the control plane at once.
+    fn hold_pools(&mut self, step: &mut Step, control_plane: &Stage<'_>, values: &Values) {
+        for stage in self.stages.iter().filter(|stage| stage.to == control_plane.to) {
+            let Target::Pool { platform, name } = stage.target else { continue };
+            let commands = COMMANDS.of_node(platform, self.cluster.control_plane);
+            if let Some(procedure) = &commands.before_control_plane {
+                values.with_pool(&commands.pool_label, name).fill(step, procedure, &mut self.variables);
+            }
+        }
+    }
+
+    /// Adds blocked drains and what the drains lose. Pods are only named for the first version, because later they have moved.
+    fn add_node_risks(&self, step: &mut Step, stage: &Stage<'_>, nodes: &[&Value], names_pods: bool) {
+        let Cluster { view, platforms, .. } = self.cluster;
+        let Some(platform) = nodes.first().and_then(|node| platforms.of(node.name())) else { return };
+        if platform.facts.nodes == NodeUpgrade::PerPod {
+            step.warnings.push("The restarts were not simulated.".to_owned());
+        } else if !stage.unplanned.is_empty() {
+            let names: Vec<&str> = stage.unplanned.iter().map(|node| node.name()).collect();
+            step.warnings.push(format!(
+                "The upgrade of {} was not simulated. A node that is NotReady needs a repair first, and the pods of a cluster's only \
+                 node are down until it is uncordoned.",
+                named(&names)
+            ));
+        }
+        if stage.forecasts.iter().any(|forecast| forecast.is_blocked) {
+            let is_here = |object: &ObjectRef| {
+                object.kind == "Node" && nodes.iter().any(|node| node.name() == object.name)
+            };
+            let findings = self.chapters.iter().flat_map(|chapter| &chapter.findings);
+            let blocked = findings.filter(|finding| {
+                finding.code == Code::UPGRADE_DRAIN_BLOCKED && finding.affected.iter().any(is_here)
+            });
+            let blockers: BTreeSet<String> = blocked.map(|finding| finding.object.to_string()).collect();
+            // A wave can span several pools, and only some of its nodes may be blocked.
+            let is_whole_wave = matches!(stage.target, Target::Wave { .. });
+            if is_whole_wave || !blockers.is_empty() {
+                let cause = if blockers.is_empty() {
+                    String::new()
+                } else {
+                    format!(" because of {}", named(&blockers.into_iter().collect::<Vec<_>>()))
+                };
+                step.warnings.push(format!(
+                    "In the simulation, a drain did not finish{cause}: {}.",
+                    after_blocked_drain(&platform.facts)
+                ));
+            }
+        }
+        if matches!(platform.facts.nodes, NodeUpgrade::Replaced | NodeUpgrade::Reimaged) {
+            step.irreversible
+                .push("The disks of the nodes are deleted, with all local and hostPath data.".to_owned());
+        }
+        let pods = nodes.iter().filter(|_| names_pods).flat_map(|node| view.pods_on_node(node.name()));
+        let lossy = pods.filter(|pod| LossyEviction::of(pod).is_some() && !is_per_node_pod(pod));
+        let (unmanaged, with_data): (Vec<&Value>, Vec<&Value>) =
+            lossy.partition(|pod| pod.controller_of().is_none());
+        for (pods, effect) in [
+            (unmanaged, "These pods have no controller and are not recreated"),
+            (with_data, "These pods lose their emptyDir data"),
+        ] {
+            let names: Vec<String> = pods.iter().map(|pod| pod.full_name()).collect();
+            step.irreversible.extend((!names.is_empty()).then(|| format!("{effect}: {}.", named(&names))));
+        }
+    }
+}
+
+fn node_title(stage: &Stage<'_>, commands: &PlatformCommands, nodes: &[&Value]) -> String {
+    let (to, count, pool) = (stage.to, plural(nodes.len(), "node"), &commands.nodes.pool);
+    match (stage.target, nodes) {
+        (Target::Pool { name: "", .. }, _) => format!("Upgrade each {pool} ({count}) to {to}"),
+        (Target::Pool { name, .. }, _) => format!("Upgrade {pool} {name} ({count}) to {to}"),
+        _ if commands.name == "fargate" => format!("Recreate the Fargate pods on {to}"),
+        (_, [node]) => format!("Upgrade node {} to {to}", node.name()),
+        _ => format!("Upgrade {count} to {to}"),
+    }
+}
+
+fn add_forecast(step: &mut Step, stage: &Stage<'_>) {
+    if stage.forecasts.is_empty() || stage.forecasts.len() < stage.plan_steps.len() {
+        return;
+    }
+    let pair = |range: DurationRange| (range.shortest, range.longest);
+    step.duration = Some(pair(
+        stage.forecasts.iter().fold(DurationRange::default(), |sum, forecast| sum + forecast.duration),
+    ));
+    step.downtimes.extend(total_downtimes(&stage.forecasts).into_iter().map(|(downtime, _)| Downtime {
+        service: downtime.service.full_name(),
+        duration: pair(downtime.duration),
+        recovers: downtime.recovers,
+    }));
+}
+
+/// Describes a step of the plan that has the user's own actions.
+fn describe_own_add_ons(step: &mut Step, planned: &PlanStep) {
+    let describe = |actions: &Value| -> Vec<Instruction> {
+        let text = |action| {
+            format!("Perform this action of the plan: {}", object::json::to_string(&redact::value(action)))
+        };
+        actions
+            .items()
+            .iter()
+            .map(|action| Instruction { text: text(action), commands: Vec::new() })
+            .collect()
+    };
+    step.actions = describe(&planned.steps);
+    step.rollback = describe(&planned.back);
+    if let Some(command) = &planned.run {
+        let commands =
+            vec![format!("export PART={} RELEASE={}", planned.part.name(), planned.to), command.clone()];
+        step.actions.push(Instruction { text: "Run the command of the plan.".to_owned(), commands });
+    }
+    if step.rollback.is_empty() {
+        step.warnings.push("The plan has no rollback for these add-ons.".to_owned());
+    }
+}
+
+fn named(names: &[impl AsRef<str>]) -> String {
+    let first: Vec<&str> = names.iter().take(NAMED_MAX).map(AsRef::as_ref).collect();
+    let others = names.len() - first.len();
+    if others == 0 { first.join(", ") } else { format!("{} and {others} more", first.join(", ")) }
+}
