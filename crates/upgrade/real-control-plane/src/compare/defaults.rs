@@ -69,12 +69,13 @@ impl Swap {
     }
 }
 
-/// Returns an object without the fields that change when it is merely stored again.
+/// Returns an object without the fields that change when it is merely stored or created again.
 pub(super) fn desired_state(object: &Value) -> Value {
     let mut object = object.clone();
     object.remove(&["status"]);
-    object.remove(&["metadata", "resourceVersion"]);
-    object.remove(&["metadata", "generation"]);
+    for field in ["creationTimestamp", "generation", "resourceVersion", "uid"] {
+        object.remove(&["metadata", field]);
+    }
     object
 }
 

@@ -28,9 +28,9 @@ impl ObjectChanges {
     }
 
     pub(super) fn table(self, title: String) -> Table {
-        let mut table = Table::new(title, ["Kind", "Change", "Count", "Objects"]);
+        let mut table = Table::new(title, ["Change", "Objects"]);
         for ((kind, change), names) in self.0 {
-            table.row([kind, change, names.len().to_string(), examples(names)]);
+            table.row([format!("{kind} {change}"), examples(names)]);
         }
         table
     }
@@ -135,7 +135,7 @@ impl Swap {
             match original.objects.get(key) {
                 None => remaining.add(key, "added"),
                 Some(old) if key.kind.group == RBAC_GROUP && rbac::grants(old) != rbac::grants(object) => {
-                    remaining.add(key, "keeps the new permissions");
+                    remaining.add(key, "with the new permissions");
                 }
                 Some(old) if key.kind.group != RBAC_GROUP && desired_state(old) != desired_state(object) => {
                     remaining.add(key, "changed");

@@ -8,10 +8,17 @@ use report::{Code, Evidence, Finding, ObjectRef, Outcome, Table};
 use std::collections::{BTreeMap, BTreeSet};
 
 pub(super) const RBAC_GROUP: &str = "rbac.authorization.k8s.io";
-const READ_VERBS: [&str; 3] = ["get", "list", "watch"];
 
-/// A resource and a verb of a role, or a subject of a binding and the word `subject`.
-type Grant = (String, String);
+/// One permission of a role, or one subject of a binding.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Grant {
+    /// A verb, or the word `subject`.
+    verb: String,
+    /// A resource, a URL or a subject.
+    target: String,
+    /// The API group, if the target is a resource.
+    group: Option<String>,
+}
 
 pub(super) fn grants(object: &Value) -> BTreeSet<Grant> {
     let mut grants = BTreeSet::new();
@@ -20,32 +27,41 @@ pub(super) fn grants(object: &Value) -> BTreeSet<Grant> {
             |field: &str| rule[field].items().iter().map(|item| item.str().to_owned()).collect::<Vec<_>>();
         let names = texts("resourceNames").join(", ");
         let names = if names.is_empty() { names } else { format!(" named {names}") };
-        let mut targets = texts("nonResourceURLs");
+        let mut targets: Vec<_> = texts("nonResourceURLs").into_iter().map(|url| (url, None)).collect();
         for group in texts("apiGroups") {
             let dot = if group.is_empty() { "" } else { "." };
-            targets
-                .extend(texts("resources").iter().map(|resource| format!("{resource}{dot}{group}{names}")));
+            let target = |resource: String| (format!("{resource}{dot}{group}{names}"), Some(group.clone()));
+            targets.extend(texts("resources").into_iter().map(target));
         }
         for verb in texts("verbs") {
-            grants.extend(targets.iter().map(|target| (target.clone(), verb.clone())));
+            grants.extend(targets.iter().cloned().map(|(target, group)| Grant {
+                verb: verb.clone(),
+                target,
+                group,
+            }));
         }
     }
-    let subjects = object["subjects"].items().iter();
-    grants.extend(
-        subjects.map(|it| (format!("{} {}", it["kind"].str(), it["name"].str()), "subject".to_owned())),
-    );
+    grants.extend(object["subjects"].items().iter().map(|subject| Grant {
+        verb: "subject".to_owned(),
+        target: format!("{} {}", subject["kind"].str(), subject["name"].str()),
+        group: None,
+    }));
     grants
 }
 
-/// Formats grants as `get, list pods; create events`.
+/// Formats grants as `get/list pods, nodes; create events`.
 fn describe(grants: &[&Grant]) -> String {
     let mut verbs: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
-    for (target, verb) in grants {
-        verbs.entry(target).or_default().push(verb);
+    for grant in grants {
+        verbs.entry(&grant.target).or_default().push(&grant.verb);
     }
-    verbs
+    let mut targets: BTreeMap<String, Vec<&str>> = BTreeMap::new();
+    for (target, verbs) in verbs {
+        targets.entry(verbs.join("/")).or_default().push(target);
+    }
+    targets
         .iter()
-        .map(|(target, verbs)| format!("{} {target}", verbs.join(", ")))
+        .map(|(verbs, targets)| format!("{verbs} {}", targets.join(", ")))
         .collect::<Vec<_>>()
         .join("; ")
 }
@@ -105,10 +121,15 @@ impl Swap {
             }
             table.row([key.to_string(), change.clone()]);
 
-            let only_reads_more =
-                lost.is_empty() && gained.iter().all(|(_, verb)| READ_VERBS.contains(&verb.as_str()));
+            // Permissions for a new API group give no access to anything that the cluster has.
+            let is_for_new_api = |grant: &&Grant| {
+                grant.group.as_ref().is_some_and(|group| {
+                    group != "*" && before.versions.keys().all(|kind| kind.group != *group)
+                })
+            };
+            let is_harmless = lost.is_empty() && gained.iter().all(is_for_new_api);
             let bindings = user_bindings(after, new);
-            if only_reads_more || bindings.is_empty() {
+            if is_harmless || bindings.is_empty() {
                 continue;
             }
             let names = examples(bindings.iter().map(|binding| ObjectRef::of(binding)));

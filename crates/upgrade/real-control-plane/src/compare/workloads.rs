@@ -64,7 +64,12 @@ impl<'a> Workload<'a> {
         let strategy = &spec["updateStrategy"];
         let is_manual = spec["paused"].bool() || strategy["type"] == "OnDelete";
         let partition = strategy["rollingUpdate"]["partition"].int();
+        // The DaemonSet controller keeps a pod of the current template generation, whatever its hash.
+        let generation = self.object.annotation("deprecated.daemonset.template.generation");
         let is_outdated = |pod: &&Value| {
+            if generation.is_some() && pod.label("pod-template-generation") == generation {
+                return false;
+            }
             let hash = pod.label("controller-revision-hash").or_else(|| pod.label("pod-template-hash"));
             let ordinal = pod.name().rsplit('-').next().and_then(|it| it.parse::<i64>().ok()).unwrap_or(0);
             !is_manual && ordinal >= partition && hash.is_some_and(|hash| !revision.ends_with(hash))
