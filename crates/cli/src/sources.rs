@@ -130,7 +130,7 @@ impl SourceArgs {
         self.load_with(console, resources, false)
     }
 
-    /// Like [`Self::load`], but also keeps the manifests of Helm releases.
+    /// Like [`Self::load`], but also reads the manifests of Helm releases and the requests to deprecated APIs.
     pub(crate) fn load_with_releases(
         &self,
         console: &Console,
@@ -160,7 +160,7 @@ impl SourceArgs {
         resources: Option<&[&str]>,
         releases: bool,
     ) -> Result<Loaded, Failure> {
-        self.read(console, &Options { resources, releases, ..Options::default() })
+        self.read(console, &Options { resources, releases, deprecated_apis: releases, ..Options::default() })
     }
 
     /// Reads the source. The command line overrides the time, namespace and progress callback of `options`.

@@ -166,6 +166,10 @@ impl<'a> CheckContext<'a> {
         !self.findings.is_empty()
     }
 
+    pub(crate) fn has_reported(&self, codes: &[Code]) -> bool {
+        self.findings.iter().any(|finding| codes.iter().any(|code| finding.code == *code))
+    }
+
     /// Lists the objects that the check is about. Any unread part of the resource is an error.
     pub(crate) fn subjects(&mut self, resource: &'static str) -> Vec<&'a Value> {
         for unread in self.view.unread().iter().filter(|unread| !unread.is_not_given) {

@@ -75,7 +75,8 @@ pub use parameters::{Arguments, Parameter, ParameterError, ParameterType, Parame
 pub use report::Rule;
 pub use rule_file::{FileRule, Grace, KindName, RuleSet, TestResult, USER_RULES};
 pub use upgrade::{
-    AfterTimeout, ClusterVersion, NodePlatforms, NodeUpgrade, Platform, Regression, Row, UnknownPlatform,
-    UpgradeData, cluster_version, guards_pods, needs_releases, release_of,
+    AfterTimeout, ClusterVersion, NO_REMOVED_APIS, NodePlatforms, NodeUpgrade, Platform, Regression, Row,
+    UnknownPlatform, UpgradeData, cluster_version, guards_pods, is_label_set_with_kubectl, needs_releases,
+    release_of,
 };
 pub use workload::of_pod as workload_of;

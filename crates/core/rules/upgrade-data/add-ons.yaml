@@ -2,17 +2,19 @@ apiVersion: seaworthy.dev/v1alpha1
 kind: UpgradeData
 addOns:
   - name: Karpenter
-    # The ranges of the AWS provider. On 1.0, Kubernetes 1.31 needs 1.0.5 or later.
+    # The ranges of the AWS provider.
     images: [karpenter/controller]
     charts: [karpenter]
+    hasChartVersion: true
     source: https://github.com/aws/karpenter-provider-aws/blob/main/hack/docs/compatibilitymatrix_gen/compatibility.yaml
-    checked: 2026-12-26
+    checked: 2026-08-21
     versions:
       "0.28-0.30": "1.23-1.27"
       "0.31-0.33": "1.23-1.28"
       "0.34-0.36": "1.23-1.29"
       "0.37": "1.23-1.30"
-      "1.0-1.1": "1.25-1.31"
+      "1.0.0-1.0.4": "1.25-1.30"
+      "1.0.5-1.1": "1.25-1.31"
       "1.2-1.4": "1.25-1.32"
       "1.5": "1.26-1.33"
       "1.6-1.8": "1.26-1.34"
@@ -20,28 +22,30 @@ addOns:
       "1.13-1.14": "1.26-1.36"
   - name: cluster-autoscaler
     images: [cluster-autoscaler]
+    charts: [cluster-autoscaler]
     source: https://github.com/kubernetes/autoscaler/blob/master/cluster-autoscaler/README.md#releases
-    checked: 2026-12-26
+    checked: 2026-08-22
     minorsBehindMax: 0
   - name: kube-proxy
     # Before 1.25, the limit is two minor versions.
     images: [kube-proxy]
-    source: https://kubernetes.io/releases/version-skew-policy/
-    checked: 2026-12-26
+    source: https://github.com/kubernetes/enhancements/tree/master/keps/sig-architecture/3935-oldest-node-newest-control-plane
+    checked: 2026-07-24
     minorsBehindMax: 3
   - name: CoreDNS
     # No support matrix. Derived: 1.11 reads only EndpointSlice v1, which Kubernetes serves from 1.21.
-    images: [coredns]
+    images: [coredns, coredns/coredns]
     source: https://github.com/coredns/coredns/blob/master/notes/coredns-1.11.0.md
-    checked: 2026-12-26
+    checked: 2026-08-20
     versions:
       "1.11-": "1.21-"
   - name: Istio
-    # 1.23 and later were read from https://endoflife.date/istio.
-    images: [istio/pilot, istio-release/pilot]
+    # Second-hand. Istio's own table (data/compatibility/supportStatus.yml in istio/istio.io) confirms the rows up to 1.22.
+    images: [istio/pilot, istio-release/pilot, registry.istio.io/release/pilot]
     charts: [istiod]
-    source: https://istio.io/latest/docs/releases/supported-releases/
-    checked: 2026-12-26
+    hasChartVersion: true
+    source: https://github.com/endoflife-date/endoflife.date/blob/master/products/istio.md
+    checked: 2026-08-22
     versions:
       "1.17": "1.23-1.26"
       "1.18": "1.24-1.27"
@@ -56,24 +60,25 @@ addOns:
       "1.29": "1.31-1.35"
       "1.30": "1.32-1.36"
   - name: Cilium
-    # Each release has its own page: replace "stable" in the URL with, for example, v1.18.
-    # 1.15 to 1.17 and 1.20 rest on third-party citations of those pages.
+    # From this file in 1.15.19, 1.17.6, 1.18.2, 1.19.1 and 1.20.0. Unconfirmed: the row of 1.16, and Kubernetes 1.35 for 1.19.
     images: [cilium/cilium]
-    source: https://docs.cilium.io/en/stable/network/kubernetes/compatibility/
-    checked: 2026-12-26
+    charts: [cilium]
+    hasChartVersion: true
+    source: https://github.com/cilium/cilium/blob/v1.20.0/Documentation/network/kubernetes/compatibility.rst
+    checked: 2026-07-29
     tested: true
     versions:
       "1.15": "1.26-1.29"
       "1.16": "1.27-1.30"
       "1.17": "1.29-1.32"
       "1.18": "1.30-1.33"
-      "1.19": "1.32-1.35"
+      "1.19": "1.31-1.35"
       "1.20": "1.33-1.36"
   - name: Calico
-    # Each release has its own page.
+    # From the system requirements of each release.
     images: [calico/node]
-    source: https://docs.tigera.io/calico/latest/getting-started/kubernetes/requirements
-    checked: 2026-12-26
+    source: https://github.com/tigera/docs/tree/main/calico_versioned_docs
+    checked: 2026-08-21
     tested: true
     versions:
       "3.26": "1.24-1.28"
@@ -85,10 +90,11 @@ addOns:
       "3.32": "1.34-1.36"
   - name: cert-manager
     # 1.12 was a long-term support release, so its range is wider than that of 1.13.
-    images: [cert-manager-controller]
+    images: [cert-manager-controller, jetstack/cert-manager-controller]
     charts: [cert-manager]
-    source: https://cert-manager.io/docs/releases/
-    checked: 2026-12-26
+    hasChartVersion: true
+    source: https://github.com/cert-manager/website/blob/master/content/docs/releases/README.md
+    checked: 2026-08-22
     versions:
       "1.11": "1.21-1.27"
       "1.12": "1.22-1.32"
@@ -100,60 +106,63 @@ addOns:
       "1.20": "1.32-1.35"
       "1.21": "1.33-1.36"
   - name: ingress-nginx
-    # The project is retired. On 1.9, Kubernetes 1.29 needs 1.9.6; on 1.10, Kubernetes 1.30 needs 1.10.1.
+    # The project is retired.
     images: [ingress-nginx/controller, ingress-nginx/controller-chroot]
     charts: [ingress-nginx]
     source: https://github.com/kubernetes/ingress-nginx#supported-versions-table
-    checked: 2026-12-26
+    checked: 2026-03-20
     versions:
       "1.6": "1.23-1.26"
       "1.7-1.8": "1.24-1.27"
-      "1.9": "1.25-1.29"
-      "1.10-1.11": "1.26-1.30"
+      "1.9.0-1.9.5": "1.25-1.28"
+      "1.9.6-1.10.0": "1.25-1.29"
+      "1.10.1-1.11": "1.26-1.30"
       "1.12": "1.28-1.32"
       "1.13": "1.29-1.33"
       "1.14": "1.30-1.34"
       "1.15": "1.31-1.35"
   - name: AWS EBS CSI driver
-    # No table by release. The minimum is the chart's kubeVersion, which the README also gave until March 2024.
+    # No table by release. The minimum is the chart's kubeVersion.
     images: [aws-ebs-csi-driver]
     source: https://github.com/kubernetes-sigs/aws-ebs-csi-driver/blob/master/charts/aws-ebs-csi-driver/Chart.yaml
-    checked: 2026-12-26
+    checked: 2026-08-19
     versions:
       "1.20-": "1.17-"
   - name: AWS EFS CSI driver
     # Releases after 2.1 use the table's row for the master branch.
     images: [aws-efs-csi-driver]
     source: https://github.com/kubernetes-sigs/aws-efs-csi-driver/blob/master/docs/compatibility.md
-    checked: 2026-12-26
+    checked: 2026-07-24
     versions:
       "1.2-": "1.17-"
   - name: Azure Disk CSI driver
     images: [azuredisk-csi]
     source: https://github.com/kubernetes-sigs/azuredisk-csi-driver/blob/master/README.md
-    checked: 2026-12-26
+    checked: 2026-08-22
     versions:
-      "1.24-1.34": "1.21-"
+      "1.22-1.34": "1.21-"
   - name: Azure File CSI driver
     images: [azurefile-csi]
     source: https://github.com/kubernetes-sigs/azurefile-csi-driver/blob/master/README.md
-    checked: 2026-12-26
+    checked: 2026-08-22
     versions:
       "1.22-1.35": "1.21-"
   - name: GCE PD CSI driver
-    # Recommended pairs, not support limits. 1.13 is recommended for the newest Kubernetes and has no
-    # stated bound. The image that GKE manages is not matched.
+    # Recommended pairs, not support limits. 1.13 and later are recommended for the newest Kubernetes.
+    # The image that GKE manages is not matched.
     images: [cloud-provider-gcp/gcp-compute-persistent-disk-csi-driver]
     source: https://github.com/kubernetes-sigs/gcp-compute-persistent-disk-csi-driver#kubernetes-version-recommendations
-    checked: 2026-12-26
+    checked: 2026-08-18
     tested: true
     versions:
       "1.10": "-1.27"
       "1.12": "-1.29"
+      "1.13-": "1.30-"
   - name: KEDA
     images: [kedacore/keda]
-    source: https://keda.sh/docs/latest/operate/cluster/#kubernetes-compatibility
-    checked: 2026-12-26
+    charts: [keda]
+    source: https://github.com/kedacore/keda-docs/blob/main/content/docs/2.20/operate/cluster.md
+    checked: 2026-08-20
     tested: true
     versions:
       "2.10": "1.24-1.26"
@@ -167,10 +176,10 @@ addOns:
       "2.19": "1.32-1.34"
       "2.20": "1.33-1.35"
   - name: Kyverno
-    # The project's own page lists only the current release (1.18, which agrees).
+    # Second-hand. The project's own page lists only the current release.
     images: [kyverno/kyverno]
-    source: https://endoflife.date/kyverno
-    checked: 2026-12-26
+    source: https://github.com/endoflife-date/endoflife.date/blob/master/products/kyverno.md
+    checked: 2026-08-22
     versions:
       "1.9-1.10": "1.24-1.26"
       "1.11": "1.25-1.28"
@@ -184,8 +193,9 @@ addOns:
   - name: Argo CD
     # From the last patch release of each minor version.
     images: [argoproj/argocd]
-    source: https://argo-cd.readthedocs.io/en/stable/operator-manual/tested-kubernetes-versions/
-    checked: 2026-12-26
+    charts: [argo-cd]
+    source: https://github.com/argoproj/argo-cd/blob/stable/docs/operator-manual/tested-kubernetes-versions.md
+    checked: 2026-08-22
     tested: true
     versions:
       "2.7": "1.23-1.26"
@@ -201,9 +211,11 @@ addOns:
       "3.5": "1.33-1.36"
   - name: metrics-server
     images: [metrics-server]
+    charts: [metrics-server]
     source: https://github.com/kubernetes-sigs/metrics-server#compatibility-matrix
-    checked: 2026-12-26
+    checked: 2026-08-04
     versions:
+      "0.4-0.5": "1.8-"
       "0.6": "1.25-"
       "0.7": "1.27-"
       "0.8": "1.31-"
@@ -211,8 +223,10 @@ addOns:
   - name: Rook
     # From the last patch release of each minor version.
     images: [rook/ceph]
-    source: https://rook.io/docs/rook/latest-release/Getting-Started/Prerequisites/prerequisites/
-    checked: 2026-12-26
+    charts: [rook-ceph]
+    hasChartVersion: true
+    source: https://github.com/rook/rook/blob/v1.20.6/Documentation/Getting-Started/Prerequisites/prerequisites.md
+    checked: 2026-08-21
     versions:
       "1.12": "1.22-"
       "1.13": "1.23-1.29"
@@ -226,8 +240,9 @@ addOns:
   - name: External Secrets Operator
     # From 0.14, the table lists only one or two Kubernetes versions for each release.
     images: [external-secrets/external-secrets]
+    charts: [external-secrets]
     source: https://github.com/external-secrets/external-secrets/blob/main/docs/introduction/stability-support.md
-    checked: 2026-12-26
+    checked: 2026-08-08
     versions:
       "0.8": "1.19-1.28"
       "0.9": "1.19-1.30"
@@ -242,8 +257,8 @@ addOns:
       "2.9": "1.36-1.36"
   - name: Contour
     images: [projectcontour/contour]
-    source: https://projectcontour.io/resources/compatibility-matrix/
-    checked: 2026-12-26
+    source: https://github.com/projectcontour/contour/blob/main/site/content/resources/compatibility-matrix.md
+    checked: 2026-08-18
     versions:
       "1.25": "1.25-1.27"
       "1.26-1.27": "1.26-1.28"
@@ -254,8 +269,9 @@ addOns:
       "1.33": "1.32-1.34"
   - name: Envoy Gateway
     images: [envoyproxy/gateway]
-    source: https://gateway.envoyproxy.io/news/releases/matrix/
-    checked: 2026-12-26
+    charts: [gateway-helm]
+    source: https://github.com/envoyproxy/gateway/blob/main/site/content/en/news/releases/matrix.md
+    checked: 2026-08-21
     versions:
       "0.4-0.5": "1.25-1.27"
       "0.6": "1.26-1.28"
@@ -268,8 +284,9 @@ addOns:
       "1.9": "1.33-1.36"
   - name: CloudNativePG
     images: [cloudnative-pg/cloudnative-pg]
+    charts: [cloudnative-pg]
     source: https://github.com/cloudnative-pg/cloudnative-pg/blob/main/docs/src/supported_releases.md
-    checked: 2026-12-26
+    checked: 2026-08-21
     versions:
       "1.20": "1.24-1.27"
       "1.21": "1.25-1.28"
@@ -285,14 +302,14 @@ addOns:
   - name: Velero
     images: [velero/velero]
     source: https://github.com/vmware-tanzu/velero/blob/main/README.md
-    checked: 2026-12-26
+    checked: 2026-05-20
     versions:
       "1.14-1.18": "1.18-"
   - name: Linkerd
     # Tags have a prefix, as in stable-2.14.10. Edge releases have other numbers and no stated range.
     images: [linkerd/controller]
     source: https://github.com/linkerd/website/blob/main/linkerd.io/content/docs/reference/k8s-versions.md
-    checked: 2026-12-26
+    checked: 2026-08-20
     versions:
       "2.13-2.14": "1.21-1.28"
       "2.15-2.16": "1.22-1.29"
@@ -303,7 +320,7 @@ addOns:
   - name: Strimzi
     images: [strimzi/operator]
     source: https://github.com/strimzi/strimzi-kafka-operator/blob/main/CHANGELOG.md
-    checked: 2026-12-26
+    checked: 2026-08-22
     versions:
       "0.36-0.39": "1.21-"
       "0.40-0.43": "1.23-"

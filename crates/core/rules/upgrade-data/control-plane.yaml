@@ -3,8 +3,8 @@ kind: UpgradeData
 changes:
   - name: etcd-3.6
     kubernetes: "1.34"
-    source: https://etcd.io/docs/latest/upgrades/upgrade_3_6
-    checked: 2026-12-26
+    source: https://github.com/etcd-io/website/blob/main/content/en/blog/2025/zombie_members_upgrade.md
+    checked: 2026-08-20
     rule:
       code: UPGRADE_ETCD_TOO_OLD
       kinds: Pod
@@ -15,12 +15,12 @@ changes:
         !object.spec.containers.exists(container,
         container.field('image', '').matches('/etcd:v?3\\.(4\\.|5\\.(1?[0-9]|2[0-5])\\b)'))
       message: etcd is older than 3.5.26, but kubeadm upgrades it to 3.6 with Kubernetes 1.34
-      remedy: before the upgrade, take an etcd snapshot and upgrade all members to 3.5.26 or a later 3.5 release
+      remedy: before the upgrade, take an etcd snapshot and upgrade all members to the newest 3.5 release; etcd's upgrade guide asks for 3.5.32
 
   - name: etcd-3.7
     kubernetes: "1.37"
-    source: https://etcd.io/docs/v3.7/upgrades/upgrade_3_7/
-    checked: 2026-12-26
+    source: https://github.com/etcd-io/website/blob/main/content/en/docs/v3.7/upgrades/upgrade_3_7.md
+    checked: 2026-08-20
     rule:
       code: UPGRADE_ETCD_TOO_OLD
       kinds: Pod
@@ -33,8 +33,8 @@ changes:
       remedy: before the upgrade, take an etcd snapshot and upgrade all members to 3.6.11 or a later 3.6 release
 
   - name: openshift-upgradeable
-    source: https://github.com/openshift/api/pull/995
-    checked: 2026-12-26
+    source: https://github.com/openshift/api/blob/master/config/v1/types_cluster_operator.go
+    checked: 2026-08-22
     rule:
       code: UPGRADE_NOT_UPGRADEABLE
       kinds: [ClusterVersion.config.openshift.io, ClusterOperator.config.openshift.io]

@@ -4,7 +4,7 @@ changes:
   - name: bitnami-images
     platforms: [karpenter, eks, gke, aks, fargate]
     source: https://github.com/bitnami/containers/issues/83267
-    checked: 2026-12-26
+    checked: 2025-07-16
     rule:
       code: UPGRADE_IMAGE_UNAVAILABLE
       severity: warn
@@ -12,7 +12,7 @@ changes:
       variables:
         images: >-
           (object.field('spec.initContainers', []) + object.field('spec.containers', [])).map(container, container.field('image', ''))
-        gone: images.filter(image, image.matches('^((registry-1\\.)?docker\\.io/)?bitnami/[^:@]+:[0-9]'))
+        gone: images.filter(image, image.matches('^((registry-1\\.|index\\.)?docker\\.io/)?bitnami/[^:@]+:v?[0-9]'))
       when: object.field('status.phase', '') == 'Running'
       require: size(gone) == 0
       message: uses {{ gone }}, but Bitnami has removed its versioned tags from docker.io/bitnami
@@ -20,8 +20,8 @@ changes:
 
   - name: kube-rbac-proxy
     platforms: [karpenter, eks, gke, aks, fargate]
-    source: https://github.com/kubernetes-sigs/kubebuilder/discussions/3907
-    checked: 2026-12-26
+    source: https://github.com/kubernetes-sigs/kubebuilder/blob/master/docs/book/src/reference/metrics.md
+    checked: 2026-08-20
     rule:
       code: UPGRADE_IMAGE_UNAVAILABLE
       severity: warn
@@ -35,23 +35,45 @@ changes:
       message: uses {{ gone }}, which is no longer in its registry
       remedy: use quay.io/brancz/kube-rbac-proxy, or upgrade the operator
 
+  - name: images-never-pulled
+    platforms: [karpenter, eks, gke, aks]
+    source: https://github.com/kubernetes/kubernetes/blob/v1.37.0/pkg/apis/core/types.go
+    checked: 2026-08-26
+    rule:
+      code: UPGRADE_IMAGE_UNAVAILABLE
+      severity: warn
+      kinds: Pod
+      variables:
+        containers: object.field('spec.initContainers', []) + object.field('spec.containers', [])
+        local: >-
+          containers.filter(container, container.field('imagePullPolicy', '') == 'Never').map(container, container.field('image', ''))
+      # The provider's own images are in its machine image.
+      when: object.field('status.phase', '') == 'Running' && object.metadata.namespace != 'kube-system'
+      require: size(local) == 0
+      message: "uses {{ local }} with imagePullPolicy: Never, so its pods start only on nodes that already have the image"
+      why: a new node has only the container images of its machine image
+      remedy: push the image to a registry, and set imagePullPolicy to IfNotPresent
+
   - name: do-not-disrupt
     platforms: [karpenter]
-    source: https://karpenter.sh/docs/concepts/disruption/
-    checked: 2026-12-26
+    source: https://github.com/aws/karpenter-provider-aws/blob/main/website/content/en/docs/concepts/disruption.md
+    checked: 2026-08-21
     rule:
       code: UPGRADE_REPLACEMENT_BLOCKED
       severity: warn
       kinds: [Pod, Node]
+      variables:
+        pool: lookup('Node', object.field('spec.nodeName', '')).label('karpenter.sh/nodepool')
+        isLimited: lookup('NodePool.karpenter.sh', pool).field('spec.template.spec.terminationGracePeriod', '') != ''
       when: "!(object.field('status.phase', '') in ['Succeeded', 'Failed'])"
-      require: object.annotation('karpenter.sh/do-not-disrupt') != 'true'
+      require: object.annotation('karpenter.sh/do-not-disrupt') != 'true' || isLimited
       message: has the annotation karpenter.sh/do-not-disrupt, so Karpenter does not replace the node
       remedy: remove the annotation during the upgrade, or set terminationGracePeriod in the NodePool to limit the wait for a pod
 
   - name: zero-disruption-budget
     platforms: [karpenter]
-    source: https://karpenter.sh/docs/concepts/disruption/
-    checked: 2026-12-26
+    source: https://github.com/aws/karpenter-provider-aws/blob/main/website/content/en/docs/concepts/disruption.md
+    checked: 2026-08-21
     rule:
       code: UPGRADE_REPLACEMENT_BLOCKED
       kinds: NodePool.karpenter.sh
@@ -63,8 +85,8 @@ changes:
 
   - name: tolerates-everything
     platforms: [eks]
-    source: https://docs.aws.amazon.com/eks/latest/userguide/managed-node-update-behavior.html
-    checked: 2026-12-26
+    source: https://github.com/awsdocs/amazon-eks-user-guide/blob/mainline/latest/ug/nodes/managed-node-update-behavior.adoc
+    checked: 2024-12-18
     rule:
       code: UPGRADE_REPLACEMENT_BLOCKED
       severity: warn

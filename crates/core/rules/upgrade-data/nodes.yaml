@@ -3,21 +3,23 @@ kind: UpgradeData
 changes:
   - name: amazon-linux-2
     kubernetes: "1.33-"
-    platforms: [eks, karpenter]
-    source: https://docs.aws.amazon.com/eks/latest/userguide/eks-ami-deprecation-faqs.html
-    checked: 2026-12-26
+    source: https://github.com/aws/karpenter-provider-aws/blob/main/pkg/providers/amifamily/ami.go
+    checked: 2026-08-21
     rule:
       code: UPGRADE_NODE_UNSUPPORTED
       kinds: Node
-      require: object.field('status.nodeInfo.osImage', '') != 'Amazon Linux 2'
+      when: >-
+        object.label('eks.amazonaws.com/compute-type') != 'fargate' && (object.field('status.nodeInfo.kubeletVersion', '').contains('-eks-')
+        || object.label('eks.amazonaws.com/nodegroup') != '' || object.label('karpenter.sh/nodepool') != '')
+      require: "!object.field('status.nodeInfo.osImage', '').matches('^Amazon Linux 2( |$)')"
       message: runs Amazon Linux 2, for which EKS has no image from Kubernetes 1.33
       remedy: before the upgrade, move the workloads to nodes with Amazon Linux 2023 or Bottlerocket
 
   - name: windows-2019
     kubernetes: "1.33-"
     platforms: [aks]
-    source: https://learn.microsoft.com/azure/aks/upgrade-windows-os
-    checked: 2026-12-26
+    source: https://github.com/MicrosoftDocs/azure-aks-docs/blob/main/articles/aks/includes/windows-server-2019-retirement.md
+    checked: 2026-08-21
     rule:
       code: UPGRADE_NODE_UNSUPPORTED
       kinds: Node
@@ -25,10 +27,22 @@ changes:
       message: runs Windows Server 2019, which AKS does not offer from Kubernetes 1.33
       remedy: before the upgrade, move the workloads to a node pool with a newer Windows Server version
 
+  - name: windows-2022
+    kubernetes: "1.37-"
+    platforms: [aks]
+    source: https://github.com/MicrosoftDocs/azure-aks-docs/blob/main/articles/aks/includes/windows-server-2022-retirement.md
+    checked: 2026-08-21
+    rule:
+      code: UPGRADE_NODE_UNSUPPORTED
+      kinds: Node
+      require: "!object.field('status.nodeInfo.osImage', '').startsWith('Windows Server 2022')"
+      message: runs Windows Server 2022, which AKS does not offer from Kubernetes 1.37
+      remedy: before the upgrade, move the workloads to a node pool with a newer Windows Server version
+
   - name: cgroup-v1
     kubernetes: "1.35"
-    source: https://github.com/kubernetes/kubernetes/pull/134298
-    checked: 2026-12-26
+    source: https://github.com/kubernetes/sig-release/blob/master/releases/release-1.35/release-notes/release-notes-draft.md
+    checked: 2026-08-13
     rule:
       code: UPGRADE_NODE_UNSUPPORTED
       kinds: Node
@@ -39,12 +53,14 @@ changes:
       message: uses cgroup v1, on which the kubelet does not start from Kubernetes 1.35
       remedy: "before the upgrade, switch the node to cgroup v2, or set failCgroupV1: false in the kubelet's configuration"
 
-  # The kubelet's event expires after an hour, so the operating system is often the only evidence.
+  # The kubelet's event expires after an hour, so the operating system is often the only evidence. The systems are derived from
+  # those that default to cgroup v2: https://kubernetes.io/docs/concepts/architecture/cgroups/ and
+  # https://docs.aws.amazon.com/linux/al2023/ug/cgroupv2.html.
   - name: cgroup-v1-by-default
     kubernetes: "1.35"
     platforms: [kubeadm]
-    source: https://kubernetes.io/docs/concepts/architecture/cgroups/
-    checked: 2026-12-26
+    source: https://github.com/kubernetes/sig-release/blob/master/releases/release-1.35/release-notes/release-notes-draft.md
+    checked: 2026-08-13
     rule:
       code: UPGRADE_NODE_UNSUPPORTED
       severity: warn
@@ -52,22 +68,40 @@ changes:
       variables:
         os: object.field('status.nodeInfo.osImage', '')
       require: >-
-        !os.matches('^((CentOS|Rocky|Alma|Oracle|Red Hat Enterprise)[A-Za-z ]* [78]\\b|Ubuntu (16|18|20)\\.|Debian GNU/Linux (9|10)\\b)')
+        !os.matches('^((CentOS|Rocky|Alma|Oracle|Red Hat Enterprise)[A-Za-z ]* [78]\\b|Amazon Linux 2$|Ubuntu (16|18|20)\\.|Debian GNU/Linux (9|10)\\b)')
         || object.events().exists(event, event.field('reason', '') == 'CgroupV1')
+        || lookup('ConfigMap', 'kube-system', 'kubelet-config').field('data.kubelet', '').matches('(?m)^failCgroupV1: *false')
       message: runs {{ os }}, which uses cgroup v1 by default; from Kubernetes 1.35, the kubelet does not start on cgroup v1
       remedy:
         - "on the node, check that this command prints cgroup2fs:"
         - stat -fc %T /sys/fs/cgroup
 
-  - name: containerd-1
-    kubernetes: "1.36-"
+  # K3s and RKE2 upgrade their own containerd with Kubernetes.
+  - name: containerd-1.6
+    kubernetes: "1.35"
     platforms: [kubeadm]
-    source: https://containerd.io/releases/#kubernetes-support
-    checked: 2026-12-26
+    source: https://github.com/containerd/containerd.io/blob/main/content/releases.md
+    checked: 2026-07-21
     rule:
       code: UPGRADE_NODE_UNSUPPORTED
       severity: warn
       kinds: Node
+      when: "!object.field('status.nodeInfo.containerRuntimeVersion', '').contains('-k3s')"
+      require: "!object.field('status.nodeInfo.containerRuntimeVersion', '').matches('^containerd://1[.][0-6][.]')"
+      message: runs containerd 1.6 or older, which containerd supports at most up to Kubernetes 1.34
+      why: the combination is not tested, and the kubelet will require containerd 2.0 from Kubernetes 1.38
+      remedy: upgrade containerd to 2.2 or later
+
+  - name: containerd-1
+    kubernetes: "1.36-"
+    platforms: [kubeadm]
+    source: https://github.com/containerd/containerd.io/blob/main/content/releases.md
+    checked: 2026-07-21
+    rule:
+      code: UPGRADE_NODE_UNSUPPORTED
+      severity: warn
+      kinds: Node
+      when: "!object.field('status.nodeInfo.containerRuntimeVersion', '').contains('-k3s')"
       require: "!object.field('status.nodeInfo.containerRuntimeVersion', '').startsWith('containerd://1.')"
       message: runs containerd 1.x, which containerd supports only up to Kubernetes 1.35
       why: the combination is not tested, and the kubelet will require containerd 2.0 from Kubernetes 1.38
@@ -75,17 +109,19 @@ changes:
 
   - name: ipvs
     kubernetes: "1.35-"
-    source: https://github.com/kubernetes/enhancements/issues/5495
-    checked: 2026-12-26
+    source: https://github.com/kubernetes/sig-release/blob/master/releases/release-1.35/release-notes/release-notes-draft.md
+    checked: 2026-08-13
     rule:
       code: UPGRADE_FEATURE_REMOVED
       severity: warn
-      kinds: ConfigMap
+      kinds: [ConfigMap, DaemonSet]
       namespaces: kube-system
       when: object.metadata.name in ['kube-proxy', 'kube-proxy-config']
       require: >-
         !['config.conf', 'config'].exists(key,
-        has(object.data) && key in object.data && object.data[key].matches('(?m)^mode: *"?ipvs'))
+        has(object.data) && key in object.data && object.data[key].matches('(?m)^ *"?mode"?: *.?ipvs'))
+        && !object.field('spec.template.spec.containers', []).exists(container,
+        (container.field('command', []) + container.field('args', [])).join(' ').matches('--proxy-mode[= ]ipvs'))
       message: kube-proxy runs in ipvs mode, which is deprecated from Kubernetes 1.35
       why: the mode still works, but a later Kubernetes version will remove it
       remedy: switch kube-proxy to nftables mode, which needs Linux 5.13 or later, or to iptables mode

@@ -23,6 +23,7 @@
 //! [`placement`] has the scheduling predicates that the simulated scheduler and the checks share.
 
 mod collect;
+mod deprecated_api;
 mod dump_time;
 pub mod externally_managed;
 pub mod placement;
@@ -33,6 +34,7 @@ mod unread;
 mod view;
 
 pub use collect::{InvalidObject, Problem, inherit_kind};
+pub use deprecated_api::RequestedApi;
 pub use dump_time::{latest_time, newest_time};
 pub use plurals::{Plurals, group_of_today};
 pub use shift::shift_times;

@@ -1,6 +1,7 @@
 //! [`View`] and its queries.
 
 use crate::collect::{Problem, collect};
+use crate::deprecated_api::RequestedApi;
 use crate::plurals::Plurals;
 use crate::unread::Unread;
 use object::{GroupResource, ObjectExt, Selector, Text, Time, Value};
@@ -30,6 +31,7 @@ struct ViewMetadata {
     namespace: Option<Text>,
     plurals: Plurals,
     converted: Vec<(Text, Value)>,
+    requested_deprecated_apis: Option<Result<Vec<RequestedApi>, Text>>,
 }
 
 static NOTHING: LazyLock<Arc<ViewMetadata>> = LazyLock::new(Arc::default);
@@ -101,7 +103,7 @@ impl View {
         self
     }
 
-    /// Records the manifests that were converted from a removed API version, each with that version.
+    /// Records the manifests that were converted or have no name, each with its original API version.
     #[must_use]
     pub fn with_converted_manifests(mut self, converted: Vec<(Text, Value)>) -> Self {
         Arc::make_mut(&mut self.about).converted = converted;
@@ -111,6 +113,21 @@ impl View {
     /// Returns what [`View::with_converted_manifests`] recorded.
     pub fn converted_manifests(&self) -> &[(Text, Value)] {
         &self.about.converted
+    }
+
+    /// Records the deprecated APIs that clients have requested, or why they could not be read.
+    #[must_use]
+    pub fn with_requested_deprecated_apis(mut self, requested: Result<Vec<RequestedApi>, Text>) -> Self {
+        Arc::make_mut(&mut self.about).requested_deprecated_apis = Some(requested);
+        self
+    }
+
+    /// Returns the deprecated APIs that clients have requested, or why they are unknown.
+    pub fn requested_deprecated_apis(&self) -> Result<&[RequestedApi], &str> {
+        match &self.about.requested_deprecated_apis {
+            Some(requested) => requested.as_deref().map_err(|reason| &**reason),
+            None => Err("the input does not have it"),
+        }
     }
 
     /// Sets the current time.

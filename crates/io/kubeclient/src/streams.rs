@@ -68,6 +68,16 @@ impl Client {
         Ok(is_usable.then_some(BodyStream(response)))
     }
 
+    /// Reads a response that is not JSON, such as `/metrics`.
+    pub async fn get_text(&self, path: &str, bytes_max: usize) -> Result<String, RequestError> {
+        let mut response = self.open_stream(path).await?;
+        let body = self.within_timeout(async { Ok(response.read(bytes_max).await?) }).await?;
+        if !response.status.is_success() {
+            return Err(status_error(response.status, &body, None, None));
+        }
+        Ok(String::from_utf8_lossy(&body).into_owned())
+    }
+
     /// Reads the log of a pod that has one container.
     pub async fn log(&self, namespace: &str, pod: &str) -> Result<String, RequestError> {
         let path = format!("/api/v1/namespaces/{}/pods/{}/log", escape(namespace), escape(pod));

@@ -101,6 +101,9 @@ pub(crate) fn gather(mut batch: Batch, origin: Origin, options: &Options<'_>) ->
     if let Some(record) = record {
         // A copy records which resources it lacks.
         view = record.unread().fold(view, View::with_unread);
+        if let Some(requested) = &record.requested_deprecated_apis {
+            view = view.with_requested_deprecated_apis(Ok(requested.clone()));
+        }
         if !record.kubernetes_version.is_empty() {
             view = view.with_kubernetes_version(&record.kubernetes_version);
         }
@@ -187,7 +190,7 @@ struct Collector<'a> {
     defaulted: Vec<String>,
     not_for_clusters: Vec<String>,
     renewed: Vec<String>,
-    /// The manifests among `renewed`, each with its original API version.
+    /// The manifests that are renewed or have no name, each with its original API version.
     converted: Vec<(Text, Value)>,
     unnamed: Vec<String>,
     conflicts: Vec<LoadProblem>,
@@ -246,6 +249,11 @@ impl<'a> Collector<'a> {
         let text = |value: &Value| value.as_text().cloned().unwrap_or_default();
         let kind = (text(&object["apiVersion"]), text(&object["kind"]));
         let mut removed_version = None;
+        if !self.is_raw && manifests::is_old_without_name(object) {
+            let unnamed = object.clone().with(&["metadata", "name"], "unnamed");
+            self.converted.push((kind.0, unnamed));
+            return Ok(());
+        }
         let group = match self.groups.get(&kind) {
             Some(group) => group.clone(),
             None => {
@@ -267,7 +275,10 @@ impl<'a> Collector<'a> {
             if self.is_raw {
                 self.kept.push(given);
             } else {
-                self.unnamed.push(format!("{} {}", object.kind(), object["metadata"]["generateName"].str()));
+                let prefix = object["metadata"]["generateName"].str();
+                self.unnamed.push(format!("{} {prefix}", object.kind()));
+                let version = removed_version.unwrap_or_else(|| text(&object["apiVersion"]));
+                self.converted.push((version, object.clone().with(&["metadata", "name"], prefix)));
             }
             return Ok(());
         }

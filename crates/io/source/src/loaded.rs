@@ -19,6 +19,8 @@ pub struct Options<'a> {
     pub resources: Option<&'a [&'a str]>,
     /// Keeps the manifests of Helm releases, in a field `release` of their Secrets.
     pub releases: bool,
+    /// Reads which deprecated APIs clients have requested, from the metrics of a live cluster's API server.
+    pub deprecated_apis: bool,
     /// Reads a live cluster with streaming lists where the server supports them, for a copy. They return
     /// objects as stored, whereas the API server fills in some fields of a plain list.
     pub stored_form: bool,
@@ -29,13 +31,15 @@ pub struct Options<'a> {
 
 impl fmt::Debug for Options<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { at, namespace, resources, releases, stored_form, secrets, progress } = self;
+        let Self { at, namespace, resources, releases, deprecated_apis, stored_form, secrets, progress } =
+            self;
         let mut shown = f.debug_struct("Options");
         shown
             .field("at", at)
             .field("namespace", namespace)
             .field("resources", resources)
             .field("releases", releases)
+            .field("deprecated_apis", deprecated_apis)
             .field("stored_form", stored_form)
             .field("secrets", secrets);
         shown.field("told", &progress.is_some()).finish()

@@ -5,7 +5,7 @@
 use object::{GroupResource, Time};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
-use view::Unread;
+use view::{RequestedApi, Unread};
 
 /// The path of the metadata in an archive.
 pub const RECORD_PATH: &str = ".seaworthy/copy.json";
@@ -45,6 +45,9 @@ pub struct Record {
     /// The served group versions, such as `apps/v1`.
     #[serde(default)]
     pub served: Vec<String>,
+    /// The deprecated APIs that clients had requested, if the API server's metrics could be read.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub requested_deprecated_apis: Option<Vec<RequestedApi>>,
     /// Each distinct kubelet configuration, in JSON, with the nodes that have it.
     #[serde(default)]
     pub kubelets: BTreeMap<String, Vec<String>>,

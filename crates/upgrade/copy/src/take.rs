@@ -16,7 +16,9 @@ const PROXY: &str = "nodes/proxy";
 /// Lists that could not be read are noted in the view and the record, and are not an error.
 pub async fn take(config: &ClientConfig, options: &Options<'_>) -> Result<Loaded, SourceError> {
     let client = Client::open(config).await?;
-    let mut loaded = source::read_cluster(&client, &Options { stored_form: true, ..*options }).await?;
+    let mut loaded =
+        source::read_cluster(&client, &Options { stored_form: true, deprecated_apis: true, ..*options })
+            .await?;
     let nodes: Vec<String> = loaded.view.list("nodes").map(|node| node.name().to_owned()).collect();
     let settings = settings(&client, &nodes).await;
     if let Some(record) = &mut loaded.record {

@@ -63,7 +63,13 @@ fn restrict(all: &View, namespace: &str) -> Result<View, Failure> {
         "" if resource.group.is_empty() && &*resource.resource == "namespaces" => object.name() == namespace,
         own => own.is_empty() || own == namespace,
     };
-    Ok(view_like(all, all.snapshot().iter().filter(is_within), all.unread()).with_namespace(namespace))
+    let converted =
+        all.converted_manifests().iter().filter(|(_, of)| ["", namespace].contains(&of.namespace()));
+    let requested = all.requested_deprecated_apis().map(<[_]>::to_vec).map_err(Into::into);
+    Ok(view_like(all, all.snapshot().iter().filter(is_within), all.unread())
+        .with_namespace(namespace)
+        .with_converted_manifests(converted.cloned().collect())
+        .with_requested_deprecated_apis(requested))
 }
 
 /// Builds a view with the time, source and version of `model`.

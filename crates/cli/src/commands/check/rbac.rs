@@ -162,3 +162,12 @@ pub(super) fn output(role: Role) -> CommandOutput {
     }
     CommandOutput::Roles { text: quoted.to_compact_yaml(), roles: vec![role] }
 }
+
+/// Formats a role that may also read the API server's metrics. No check fails without that permission.
+pub(super) fn output_with_metrics(role: Role) -> CommandOutput {
+    let mut output = output(role);
+    if let CommandOutput::Roles { text, .. } = &mut output {
+        *text += "- nonResourceURLs: [/metrics]\n  verbs: [get]\n";
+    }
+    output
+}

@@ -96,8 +96,14 @@ pub(super) fn removed_flags(context: &mut CheckContext<'_>, upgrade: Upgrade, da
                 .flat_map(|container| container["command"].items().iter().chain(container["args"].items()));
             // A shell script has several flags in one argument.
             let words: Vec<&str> =
-                words.flat_map(|word| word.str().split([' ', '\t', '\n', '=', ','])).collect();
-            let is_set = |flag: &&String| flag.split('=').all(|part| words.contains(&part));
+                words.flat_map(|word| word.str().split([' ', '\t', '\n', '=', ',', '"', '\''])).collect();
+            let is_set = |flag: &&String| {
+                let (name, item) = flag.split_once('=').unwrap_or((flag, ""));
+                (0..words.len()).filter(|at| words[*at] == name).any(|at| {
+                    let mut value = words[at + 1..].iter().take_while(|word| !word.starts_with("--"));
+                    item.is_empty() || value.any(|word| *word == item)
+                })
+            };
             row.facts.flags.iter().filter(is_set).collect::<Vec<_>>()
         };
         let pods = context.view().list_in("pods", "kube-system").map(|pod| (pod, of_pod(pod)));

@@ -52,7 +52,7 @@ pub(crate) struct DataFile {
 pub struct Row<T> {
     pub name: String,
     pub source: String,
-    /// The day on which the source was read, as `2026-12-26`.
+    /// The date of the source as it was read, such as `2026-08-21`.
     pub checked: String,
     pub facts: T,
 }
@@ -83,10 +83,19 @@ pub struct Platform {
     /// `KEY` or `KEY=VALUE`. Empty for a platform that no label identifies.
     node_label: String,
     pub nodes: NodeUpgrade,
+    /// Whether the platform adds a node before it drains one.
+    pub surge: bool,
+    /// The percentage of the nodes that is upgraded at a time by default. 0 means one node.
+    percent_at_once: usize,
+    /// The shortest and the longest time from the end of a drain until the node or its replacement is Ready.
+    pub node_time: (Duration, Duration),
+    pub control_plane_time: (Duration, Duration),
     pub drain_timeout: Option<Duration>,
     pub after_timeout: AfterTimeout,
     /// Whether users can restore etcd from a snapshot.
     pub restores_etcd: bool,
+    /// Whether the control plane can return to the previous minor version.
+    pub rolls_back_control_plane: bool,
     /// Which rollback the platform offers. May be empty.
     pub rollback: String,
 }
@@ -94,6 +103,8 @@ pub struct Platform {
 pub(super) struct AddOn {
     pub(super) images: Vec<String>,
     pub(super) charts: Vec<String>,
+    /// Whether its charts have the same version number as the add-on.
+    pub(super) has_chart_version: bool,
     /// Whether the ranges are what the project tests, and not what it supports.
     pub(super) is_tested: bool,
     /// Its versions, ascending, each with its Kubernetes versions.
@@ -137,6 +148,16 @@ impl<T> Row<T> {
 }
 
 impl Platform {
+    /// Returns how many of a cluster's nodes are upgraded at a time by default.
+    pub fn nodes_at_once(&self, nodes: usize) -> usize {
+        (nodes * self.percent_at_once).div_ceil(100).max(1)
+    }
+
+    /// Returns the name of a node's pool. It is empty if the node lacks the platform's label.
+    pub fn pool_of<'n>(&self, node: &'n Value) -> &'n str {
+        node.label(&self.node_label).unwrap_or_default()
+    }
+
     fn has_node(&self, node: &Value) -> bool {
         match self.node_label.split_once('=') {
             Some((key, value)) => node.label(key) == Some(value),
@@ -206,10 +227,11 @@ impl<'a> UpgradeData<'a> {
             rows.into_iter().map(|row| row.checked.as_str())
         }
         let all = days(self.platforms()).chain(days(self.add_ons())).chain(days(self.removed_flags()));
-        let oldest = all.chain(days(self.changes())).chain(days(self.rows(|file| &file.regressions))).min();
+        let all: Vec<&str> =
+            all.chain(days(self.changes())).chain(days(self.rows(|file| &file.regressions))).collect();
+        let [oldest, newest] = [all.iter().min(), all.iter().max()].map(|day| day.unwrap_or(&""));
         format!(
-            "the data on platforms, add-ons and Kubernetes versions was last checked on {} or later",
-            oldest.unwrap_or_default()
+            "the data on platforms, add-ons and Kubernetes versions is from sources dated {oldest} to {newest}"
         )
     }
 }
@@ -278,7 +300,19 @@ fn texts(node: &Node<'_>) -> Read<Vec<String>> {
     node.items()?.iter().map(|item| item.text().map(str::to_owned)).collect()
 }
 
+/// Parses `[SHORTEST, LONGEST]`.
+fn duration_range(node: &Node<'_>) -> Read<(Duration, Duration)> {
+    match node.items()?.iter().map(Node::duration).collect::<Read<Vec<Duration>>>()?[..] {
+        [shortest, longest] if shortest <= longest && longest <= Duration::from_hours(24) => {
+            Ok((shortest, longest))
+        }
+        _ => Err(node.error("expected the shortest and the longest duration, at most 24h, such as [1m, 5m]")),
+    }
+}
+
 fn platform(fields: &mut Fields<'_>) -> Read<Platform> {
+    const NODE_TIME: (Duration, Duration) = (Duration::from_secs(10), Duration::from_mins(3));
+    const CONTROL_PLANE_TIME: (Duration, Duration) = (Duration::from_secs(30), Duration::from_mins(10));
     Ok(Platform {
         title: text(fields, "title")?,
         node_label: fields.text("nodeLabel")?,
@@ -288,6 +322,11 @@ fn platform(fields: &mut Fields<'_>) -> Read<Platform> {
             ("replaced", NodeUpgrade::Replaced),
             ("perPod", NodeUpgrade::PerPod),
         ])?,
+        surge: fields.or("surge", false, Node::bool)?,
+        percent_at_once: fields.or("percentAtOnce", 0, |node| node.count(100))?,
+        node_time: fields.or("nodeTime", NODE_TIME, duration_range)?,
+        control_plane_time: fields.or("controlPlaneTime", CONTROL_PLANE_TIME, duration_range)?,
+        rolls_back_control_plane: fields.or("rollsBackControlPlane", true, Node::bool)?,
         drain_timeout: fields.maybe("drainTimeout", |node| {
             let allowed = Duration::from_secs(1)..=Duration::from_hours(24);
             let timeout = Some(node.duration()?).filter(|timeout| allowed.contains(timeout));
@@ -316,6 +355,7 @@ fn add_on(fields: &mut Fields<'_>) -> Read<AddOn> {
     Ok(AddOn {
         images: texts(&fields.require("images")?)?,
         charts: fields.or("charts", Vec::new(), texts)?,
+        has_chart_version: fields.or("hasChartVersion", false, Node::bool)?,
         is_tested: fields.or("tested", false, Node::bool)?,
         versions,
         minors_behind_max,

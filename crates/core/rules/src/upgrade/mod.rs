@@ -4,6 +4,7 @@
 //! upstream. All other knowledge is in the files of [`data`].
 
 mod add_ons;
+mod api_requests;
 mod apis;
 mod changes;
 mod components;
@@ -19,6 +20,7 @@ pub(crate) use data::DataFile;
 pub use data::{AfterTimeout, NodeUpgrade, Platform, Regression, Row, UpgradeData};
 pub use objects::guards_pods;
 pub use platforms::{NodePlatforms, UnknownPlatform};
+pub use replacement::is_label_set_with_kubectl;
 pub use schema::ClusterVersion;
 
 use object::{ObjectExt, Value};
@@ -86,6 +88,12 @@ pub(crate) const CHECK: Check = Check {
                 "kubectl api-versions",
             ],
         ),
+        Rule::new(Code::UPGRADE_API_REQUESTED).see("reference/using-api/deprecation-guide").matters(
+            "after the upgrade, these requests fail; the metric covers only one API server, since its \
+             last start",
+            &["the API server's metric does not name the client; find it in the audit log by the annotation \
+             k8s.io/deprecated=true, and update it"],
+        ),
         Rule::new(Code::UPGRADE_GATE_REFUSED)
             .see("reference/command-line-tools-reference/feature-gates")
             .matters(
@@ -149,20 +157,66 @@ pub(crate) const CHECK: Check = Check {
                     "exclude the webhook's own namespace with webhooks[].namespaceSelector",
                 ],
             ),
-        Rule::new(Code::UPGRADE_ADDON_UNKNOWN).see("tasks/administer-cluster/cluster-upgrade").matters("the add-on may not work after the upgrade", &["look up the supported Kubernetes versions in the add-on's documentation"]),
-        Rule::new(Code::UPGRADE_ADDON_UNSUPPORTED).see("tasks/administer-cluster/cluster-upgrade").matters("the add-on may stop working after the upgrade, and its maintainers may not fix that", &[]),
-        Rule::new(Code::UPGRADE_ETCD_TOO_OLD).see("tasks/administer-cluster/configure-upgrade-etcd").matters("from an older patch version, the upgrade of etcd can fail or lose the quorum", &[]),
-        Rule::new(Code::UPGRADE_FEATURE_REMOVED).see("https://kubernetes.io/releases/notes/").matters("after the upgrade, pods that need this feature do not start", &[]),
-        Rule::new(Code::UPGRADE_FLAG_REMOVED).see("reference/command-line-tools-reference").matters("a component exits at startup if it has an unknown flag", &["before the upgrade, remove the flag from the component's manifest, and from extraArgs if you use kubeadm"]),
-        Rule::new(Code::UPGRADE_IMAGE_UNAVAILABLE).see("concepts/containers/images").matters("the pods start only from the images that the current nodes have cached, so they get ImagePullBackOff on new nodes", &[]),
-        Rule::new(Code::UPGRADE_KNOWN_REGRESSION).see("https://kubernetes.io/releases/patch-releases/").matters("a later patch version fixes the problem", &[]),
-        Rule::new(Code::UPGRADE_LOCAL_DATA_LOST).see("concepts/storage/volumes").matters("the new machines have empty disks, and a pod whose local PersistentVolume is gone stays Pending", &["move the data to network storage, or back it up and replace one node at a time"]),
-        Rule::new(Code::UPGRADE_NODE_LABEL_LOST).see("concepts/scheduling-eviction/assign-pod-node").matters("after the nodes are replaced, the pods stay Pending", &["add the label to the definition of the node pool"]),
-        Rule::new(Code::UPGRADE_NODE_UNSUPPORTED).see("tasks/administer-cluster/cluster-upgrade").matters("the node cannot be upgraded, or is NotReady after the upgrade", &[]),
-        Rule::new(Code::UPGRADE_NOT_UPGRADEABLE).see("https://github.com/openshift/api/pull/995").matters("OpenShift refuses an upgrade to the next minor version", &[]),
-        Rule::new(Code::UPGRADE_OBJECT_INVALID).see("https://kubernetes.io/releases/notes/").matters("the object keeps working, but after the upgrade you cannot create it again, for example from a backup", &[]),
-        Rule::new(Code::UPGRADE_POD_PINNED).see("concepts/scheduling-eviction/assign-pod-node").matters("after the node is replaced, the pods stay Pending", &["select the node by a label of its node pool instead of by its name"]),
-        Rule::new(Code::UPGRADE_REPLACEMENT_BLOCKED).see("tasks/administer-cluster/cluster-upgrade").matters("the node keeps running the old Kubernetes version", &[]),
+        Rule::new(Code::UPGRADE_ADDON_UNKNOWN).see("tasks/administer-cluster/cluster-upgrade").matters(
+            "the add-on may not work after the upgrade",
+            &["look up the supported Kubernetes versions in the add-on's documentation"],
+        ),
+        Rule::new(Code::UPGRADE_ADDON_UNSUPPORTED).see("tasks/administer-cluster/cluster-upgrade").matters(
+            "the add-on may stop working after the upgrade, and its maintainers may not fix that",
+            &[],
+        ),
+        Rule::new(Code::UPGRADE_ETCD_TOO_OLD).see("tasks/administer-cluster/configure-upgrade-etcd").matters(
+            "from an older patch version, the upgrade of etcd can fail or lose the quorum",
+            &[],
+        ),
+        Rule::new(Code::UPGRADE_FEATURE_REMOVED).see("https://kubernetes.io/releases/notes/").matters(
+            "after the upgrade, pods that need this feature do not start",
+            &[],
+        ),
+        Rule::new(Code::UPGRADE_FLAG_REMOVED).see("reference/command-line-tools-reference").matters(
+            "a component exits at startup if it has an unknown flag",
+            &["before the upgrade, remove the flag from the component's manifest, and from extraArgs if \
+               you use kubeadm"],
+        ),
+        Rule::new(Code::UPGRADE_IMAGE_UNAVAILABLE).see("concepts/containers/images").matters(
+            "the pods start only from the images that the current nodes have cached, so they get \
+             ImagePullBackOff on new nodes",
+            &[],
+        ),
+        Rule::new(Code::UPGRADE_KNOWN_REGRESSION).see("https://kubernetes.io/releases/patch-releases/").matters(
+            "a later patch version fixes the problem",
+            &[],
+        ),
+        Rule::new(Code::UPGRADE_LOCAL_DATA_LOST).see("concepts/storage/volumes").matters(
+            "the new machines have empty disks, and a pod whose local PersistentVolume is gone stays \
+             Pending",
+            &["move the data to network storage, or back it up and replace one node at a time"],
+        ),
+        Rule::new(Code::UPGRADE_NODE_LABEL_LOST).see("concepts/scheduling-eviction/assign-pod-node").matters(
+            "after the nodes are replaced, the pods stay Pending",
+            &["add the label to the definition of the node pool"],
+        ),
+        Rule::new(Code::UPGRADE_NODE_UNSUPPORTED).see("tasks/administer-cluster/cluster-upgrade").matters(
+            "the node cannot be upgraded, or is NotReady after the upgrade",
+            &[],
+        ),
+        Rule::new(Code::UPGRADE_NOT_UPGRADEABLE).see("https://github.com/openshift/api/pull/995").matters(
+            "OpenShift refuses an upgrade to the next minor version",
+            &[],
+        ),
+        Rule::new(Code::UPGRADE_OBJECT_INVALID).see("https://kubernetes.io/releases/notes/").matters(
+            "the object keeps working, but after the upgrade you cannot create it again, for example \
+             from a backup",
+            &[],
+        ),
+        Rule::new(Code::UPGRADE_POD_PINNED).see("concepts/scheduling-eviction/assign-pod-node").matters(
+            "after the node is replaced, the pods stay Pending",
+            &["select the node by a label of its node pool instead of by its name"],
+        ),
+        Rule::new(Code::UPGRADE_REPLACEMENT_BLOCKED).see("tasks/administer-cluster/cluster-upgrade").matters(
+            "the node keeps running the old Kubernetes version",
+            &[],
+        ),
     ],
     evaluate,
 };
@@ -180,6 +234,16 @@ const PLATFORM: Parameter = Parameter {
     default: "",
     meaning: "how the nodes are upgraded: kubeadm, eks, fargate, gke, aks, karpenter or openshift; by default, their labels decide",
 };
+
+const REMOVED_API_CODES: [Code; 4] = [
+    Code::UPGRADE_API_REMOVED,
+    Code::UPGRADE_API_REQUESTED,
+    Code::UPGRADE_OBJECTS_LOST,
+    Code::UPGRADE_RELEASE_BROKEN,
+];
+
+/// The start of the note that the check adds if nothing uses a removed API.
+pub const NO_REMOVED_APIS: &str = "no removed APIs found";
 
 /// The source and target versions. Either may be older than the simulated versions.
 #[derive(Clone, Copy)]
@@ -261,9 +325,7 @@ fn evaluate(context: &mut CheckContext<'_>) {
     context.subjects("pods");
     apis::judge(context, upgrade);
     let has_read_releases = helm::judge(context, upgrade);
-    if has_read_releases && !context.has_found() {
-        context.note(no_removed_apis(context, to));
-    }
+    api_requests::judge(context, upgrade);
     components::judge(context, upgrade);
     objects::judge(context, upgrade);
     let user_rules = context.user_rules();
@@ -277,6 +339,9 @@ fn evaluate(context: &mut CheckContext<'_>) {
     changes::removed_flags(context, upgrade, data);
     changes::regressions(context, &target, data);
     replacement::judge(context, &platforms);
+    if has_read_releases && !context.has_reported(&REMOVED_API_CODES) {
+        context.note(no_removed_apis(context, to));
+    }
     context.note(data.describe_age());
 }
 
@@ -291,7 +356,7 @@ fn no_removed_apis(context: &CheckContext<'_>, to: ClusterVersion) -> String {
     let except =
         if unread.is_empty() { String::new() } else { format!("; not checked: {}", listed(&unread)) };
     format!(
-        "no removed APIs found: none of the checked objects and Helm releases uses an API version \
+        "{NO_REMOVED_APIS}: none of the checked objects and Helm releases uses an API version \
          that {to} removes{except}"
     )
 }

@@ -4,7 +4,7 @@
 //! policy are from <https://github.com/FairwindsOps/pluto/blob/master/versions.yaml>.
 
 /// The first minor version that does not serve the kinds, their `apiVersion`, and the kinds.
-const REMOVED: [(u32, &str, &[&str]); 28] = [
+const REMOVED: [(u32, &str, &[&str]); 29] = [
     (16, "apps/v1beta1", &["Deployment", "ReplicaSet", "StatefulSet"]),
     (16, "apps/v1beta2", &["DaemonSet", "Deployment", "ReplicaSet", "StatefulSet"]),
     (
@@ -20,6 +20,7 @@ const REMOVED: [(u32, &str, &[&str]); 28] = [
         &["LocalSubjectAccessReview", "SelfSubjectAccessReview", "SubjectAccessReview"],
     ),
     (22, "rbac.authorization.k8s.io/v1alpha1", &["ClusterRole", "ClusterRoleBinding", "Role", "RoleBinding"]),
+    (24, "audit.k8s.io/v1alpha1", &["Policy"]),
     (24, "audit.k8s.io/v1beta1", &["Policy"]),
     (
         22,

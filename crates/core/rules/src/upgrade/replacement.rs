@@ -14,6 +14,19 @@ use crate::format::listed;
 use crate::workload::{self, DesiredState, Template, templates};
 
 const HOSTNAME: &str = "kubernetes.io/hostname";
+/// The domains of labels that Kubernetes, a provider or an agent sets on each node.
+const AUTOMATIC_LABEL_DOMAINS: [&str; 10] = [
+    "amazonaws.com",
+    "aws",
+    "aws.com",
+    "azure.com",
+    "gke.io",
+    "google.com",
+    "k8s.io",
+    "karpenter.sh",
+    "kubernetes.io",
+    "nvidia.com",
+];
 /// Host directories that have no application data.
 const SYSTEM_PATHS: [&str; 15] = [
     "/boot",
@@ -44,15 +57,15 @@ pub(super) fn judge(context: &mut CheckContext<'_>, platforms: &NodePlatforms<'_
     local_data(context, &nodes);
     let renamed =
         nodes.iter().filter(|node| platforms.upgrade_of(node.name()) == Some(NodeUpgrade::Replaced));
-    let names: BTreeSet<&str> =
-        renamed.flat_map(|node| [node.name()].into_iter().chain(node.label(HOSTNAME))).collect();
-    let manual = manual_labels(&nodes);
+    let names: BTreeSet<&str> = renamed.flat_map(|node| host_names(node)).collect();
+    let manual = manual_labels(&nodes, platforms);
     for template in templates(context.view())
         .filter(|of| matches!(of.wants, DesiredState::Pods | DesiredState::Sometimes))
     {
-        let hosts =
-            required_values(&template, HOSTNAME).into_iter().chain(template.spec["nodeName"].as_str());
-        let hosts: Vec<&str> = hosts.chain(required_values(&template, "metadata.name")).collect();
+        let selected =
+            [HOSTNAME, "metadata.name"].into_iter().filter_map(|key| required_values(&template, key));
+        let node_name = template.spec["nodeName"].as_str().filter(|name| !name.is_empty());
+        let hosts: Vec<&str> = selected.flatten().chain(node_name).collect();
         if !hosts.is_empty() && hosts.iter().all(|host| names.contains(host)) {
             let title = format!(
                 "can run only on {}, which the upgrade replaces with a node of another name",
@@ -60,50 +73,110 @@ pub(super) fn judge(context: &mut CheckContext<'_>, platforms: &NodePlatforms<'_
             );
             context.report(context.finding(Code::UPGRADE_POD_PINNED, template.workload, title));
         }
-        let is_needed = |(key, value): &&(&str, &str)| required_values(&template, key).contains(value);
-        let needed: Vec<String> =
-            manual.iter().filter(is_needed).map(|(key, value)| format!("{key}={value}")).collect();
-        if !needed.is_empty() {
-            let title = format!(
-                "selects nodes by {}, which was set with kubectl; new nodes will not have it",
-                listed(&needed)
-            );
-            context.report(context.finding(Code::UPGRADE_NODE_LABEL_LOST, template.workload, title));
-        }
+        report_lost_labels(context, &template, &manual);
     }
 }
 
-/// Returns the values of which a node must have one, for a label or a field. Empty if any value will do.
-fn required_values<'a>(template: &Template<'a>, key: &str) -> Vec<&'a str> {
+/// Reports a workload that needs a label which only the current nodes have.
+fn report_lost_labels(context: &mut CheckContext<'_>, template: &Template<'_>, manual: &ManualLabels<'_>) {
+    let keys: BTreeSet<&str> = manual.keys().map(|(key, _)| *key).collect();
+    let mut needed: BTreeMap<String, bool> = BTreeMap::new();
+    for key in keys {
+        let Some(values) = required_values(template, key) else { continue };
+        let is_accepted = |value: &&str| values.is_empty() || values.contains(value);
+        let labels = context
+            .view()
+            .list("nodes")
+            .filter_map(|node| Some((node.name(), node.label(key).filter(is_accepted)?)));
+        let lost: Option<Vec<(String, bool)>> = labels
+            .map(|(node, value)| Some((format!("{key}={value}"), *manual.get(&(key, node))?)))
+            .collect();
+        needed.extend(lost.into_iter().flatten());
+    }
+    if needed.is_empty() {
+        return;
+    }
+    let (labels, is_certain) =
+        (listed(&needed.keys().collect::<Vec<_>>()), needed.values().all(|certain| *certain));
+    let title = if is_certain {
+        format!("selects nodes by {labels}, which was set with kubectl; new nodes will not have it")
+    } else {
+        format!(
+            "selects nodes by {labels}, which only some nodes of their pool have; new nodes may not have it"
+        )
+    };
+    context.report(context.finding(Code::UPGRADE_NODE_LABEL_LOST, template.workload, title));
+}
+
+/// Returns the values of which a node must have one, for a label or a field. Empty if the label must only exist, and
+/// `None` if the pods do not need it.
+fn required_values<'a>(template: &Template<'a>, key: &str) -> Option<Vec<&'a str>> {
     if let Some(value) = template.spec["nodeSelector"][key].as_str() {
-        return vec![value];
+        return Some(vec![value]);
     }
     let required =
         &template.spec["affinity"]["nodeAffinity"]["requiredDuringSchedulingIgnoredDuringExecution"];
     let of_term = |term: &'a Value| {
         let mut requirements = term["matchExpressions"].items().iter().chain(term["matchFields"].items());
-        requirements.find(|of| of["key"] == key && of["operator"] == "In").map(|of| of["values"].items())
+        let needs_key = |of: &&Value| of["key"] == key && matches!(of["operator"].str(), "In" | "Exists");
+        requirements.find(needs_key).map(|of| of["values"].items())
     };
     // The terms are alternatives.
-    let values: Option<Vec<&[Value]>> = required["nodeSelectorTerms"].items().iter().map(of_term).collect();
-    values.into_iter().flatten().flatten().map(Value::str).collect()
+    let terms: Vec<&[Value]> =
+        required["nodeSelectorTerms"].items().iter().map(of_term).collect::<Option<_>>()?;
+    let accepts_any = terms.iter().any(|values| values.is_empty());
+    (!terms.is_empty())
+        .then(|| terms.into_iter().flatten().filter(|_| !accepts_any).map(Value::str).collect())
 }
 
-/// Returns the labels that `managedFields` attribute to kubectl on every node that has them.
-fn manual_labels<'a>(nodes: &[&'a Value]) -> BTreeSet<(&'a str, &'a str)> {
-    let mut labels: BTreeMap<(&str, &str), bool> = BTreeMap::new();
+/// Returns whether the `managedFields` of a node attribute a label to kubectl.
+pub fn is_label_set_with_kubectl(node: &Value, key: &str) -> bool {
+    node["metadata"]["managedFields"].items().iter().any(|entry| {
+        entry["manager"].str().starts_with("kubectl")
+            && entry["fieldsV1"]["f:metadata"]["f:labels"].get(&format!("f:{key}")).is_some()
+    })
+}
+
+/// The key and the node of each label that was set by hand, and whether that is certain.
+type ManualLabels<'a> = BTreeMap<(&'a str, &'a str), bool>;
+
+/// `managedFields` show which labels kubectl has set. kubectl omits them from its output, so the only sign in most
+/// files is that other nodes of the same pool lack the label.
+fn manual_labels<'a>(nodes: &[&'a Value], platforms: &NodePlatforms<'_>) -> ManualLabels<'a> {
+    let pool_of = |node: &'a Value| platforms.of(node.name()).map_or("", |row| row.facts.pool_of(node));
+    let (mut sizes, mut carriers) = (BTreeMap::<&str, usize>::new(), BTreeMap::<_, usize>::new());
     for node in nodes {
-        let managers = node["metadata"]["managedFields"].items().iter();
-        let of_kubectl: Vec<&Value> =
-            managers.filter(|entry| entry["manager"].str().starts_with("kubectl")).collect();
-        for (key, value) in node.labels().entries() {
-            let owns = |entry: &&Value| {
-                entry["fieldsV1"]["f:metadata"]["f:labels"].get(&format!("f:{key}")).is_some()
-            };
-            *labels.entry((key.as_str(), value.str())).or_insert(true) &= of_kubectl.iter().any(owns);
+        *sizes.entry(pool_of(node)).or_default() += 1;
+        for (key, _) in node.labels().entries() {
+            *carriers.entry((pool_of(node), key.as_str())).or_default() += 1;
         }
     }
-    labels.into_iter().filter(|(_, is_manual)| *is_manual).map(|(label, _)| label).collect()
+    let mut manual = ManualLabels::new();
+    for node in nodes {
+        let (pool, managers) = (pool_of(node), node["metadata"]["managedFields"].items());
+        // The nodes of a Karpenter NodePool have the labels that their first pods asked for.
+        let is_uniform = !pool.is_empty() && node.label("karpenter.sh/nodepool").is_none();
+        for key in node.labels().entries().map(|(key, _)| key.as_str()) {
+            if is_label_set_with_kubectl(node, key) {
+                manual.insert((key, node.name()), true);
+            } else if managers.is_empty()
+                && is_uniform
+                && carriers[&(pool, key)] < sizes[pool]
+                && !is_automatic(key)
+            {
+                manual.insert((key, node.name()), false);
+            }
+        }
+    }
+    manual
+}
+
+fn is_automatic(label: &str) -> bool {
+    let Some((domain, _)) = label.split_once('/') else { return false };
+    let is_within =
+        |known: &&str| domain.strip_suffix(*known).is_some_and(|rest| rest.is_empty() || rest.ends_with('.'));
+    // A kubelet may not set its own role.
+    domain != "node-role.kubernetes.io" && AUTOMATIC_LABEL_DOMAINS.iter().any(is_within)
 }
 
 fn local_data(context: &mut CheckContext<'_>, nodes: &[&Value]) {
@@ -112,6 +185,7 @@ fn local_data(context: &mut CheckContext<'_>, nodes: &[&Value]) {
     let mut lost: BTreeMap<(ObjectRef, bool), (BTreeSet<String>, Vec<ObjectRef>)> = BTreeMap::new();
     let is_daemon =
         |pod: &Value| is_static(pod) || pod.controller_of().is_some_and(|owner| owner.kind == "DaemonSet");
+    let mut mounted = BTreeSet::new();
     for node in nodes {
         for pod in view.pods_on_node(node.name()).filter(|pod| !pod.is_finished() && !is_daemon(pod)) {
             for volume in pod["spec"]["volumes"].items() {
@@ -119,10 +193,24 @@ fn local_data(context: &mut CheckContext<'_>, nodes: &[&Value]) {
                 let Some((name, is_claim)) = claim.or_else(|| Some((host_data(pod, volume)?, false))) else {
                     continue;
                 };
+                mounted.extend(is_claim.then_some((pod.namespace(), name)));
                 let (names, pods) = lost.entry((workload::of_pod(view, pod), is_claim)).or_default();
                 names.insert(name.to_owned());
                 pods.extend(Some(ObjectRef::of(pod)).filter(|pod| pods.last() != Some(pod)));
             }
+        }
+    }
+    // The PVCs of DaemonSets, of CronJobs and of workloads that are scaled to zero.
+    let hosts: BTreeSet<&str> = nodes.iter().flat_map(|node| host_names(node)).collect();
+    for claim in
+        view.list("persistentvolumeclaims").filter(|of| !mounted.contains(&(of.namespace(), of.name())))
+    {
+        let volume = view.get("persistentvolumes", "", claim["spec"]["volumeName"].str());
+        let is_ephemeral = claim.controller_of().is_some_and(|owner| owner.kind == "Pod");
+        if let Some(volume) =
+            volume.filter(|of| !is_ephemeral && only_node(of).is_some_and(|node| hosts.contains(node)))
+        {
+            lost.entry((ObjectRef::of(claim), true)).or_default().0.insert(volume.name().to_owned());
         }
     }
     for ((workload, is_claim), (names, pods)) in lost {
@@ -144,13 +232,23 @@ fn local_data(context: &mut CheckContext<'_>, nodes: &[&Value]) {
 fn local_claim<'a>(view: &View, pod: &Value, volume: &'a Value, node: &Value) -> Option<&'a str> {
     let name = volume["persistentVolumeClaim"]["claimName"].as_str()?;
     let claim = view.get("persistentvolumeclaims", pod.namespace(), name)?;
-    let spec = &view.get("persistentvolumes", "", claim["spec"]["volumeName"].str())?["spec"];
-    // CSI drivers for local disks, such as TopoLVM, bind a volume to the name of its node.
-    let terms = spec["nodeAffinity"]["required"]["nodeSelectorTerms"].items().iter();
+    let volume = view.get("persistentvolumes", "", claim["spec"]["volumeName"].str())?;
+    let is_bound_to_node = host_names(node).any(|host| only_node(volume) == Some(host));
+    (!volume["spec"]["local"].is_null() || !volume["spec"]["hostPath"].is_null() || is_bound_to_node)
+        .then_some(name)
+}
+
+fn host_names(node: &Value) -> impl Iterator<Item = &str> {
+    [node.name()].into_iter().chain(node.label(HOSTNAME))
+}
+
+/// Returns the only value in the node affinity of a PersistentVolume. For a local disk, including those of CSI drivers
+/// such as TopoLVM, that is the name of its node.
+fn only_node(volume: &Value) -> Option<&str> {
+    let terms = volume["spec"]["nodeAffinity"]["required"]["nodeSelectorTerms"].items().iter();
     let mut values =
         terms.flat_map(|term| term["matchExpressions"].items()).flat_map(|of| of["values"].items());
-    let is_bound_to_node = values.clone().count() == 1 && values.any(|value| *value == node.name());
-    (!spec["local"].is_null() || !spec["hostPath"].is_null() || is_bound_to_node).then_some(name)
+    values.next().filter(|_| values.next().is_none()).map(Value::str)
 }
 
 /// Returns the path of a `hostPath` volume, if the pod can keep data in it.

@@ -20,12 +20,13 @@ impl Version {
 
     /// Finds the version in a tag such as `v1.30.6-eksbuild.3` or `stable-2.14.10`.
     pub(super) fn find(tag: &str) -> Option<Self> {
-        let from_digit = &tag[tag.find(|c: char| c.is_ascii_digit())?..];
-        Self::parse(from_digit.split(|c: char| !c.is_ascii_digit() && c != '.').next()?)
+        let numbers = tag.split(|c: char| !c.is_ascii_digit() && c != '.');
+        numbers.map(|part| part.trim_matches('.')).find_map(Self::parse)
     }
 
-    pub(super) fn minor(&self) -> u32 {
-        self.0[1]
+    /// Returns the minor version, if this can be a version of Kubernetes.
+    pub(super) fn kubernetes_minor(&self) -> Option<u32> {
+        (self.0[0] == 1).then_some(self.0[1])
     }
 
     pub(super) fn has_patch(&self) -> bool {

@@ -3,6 +3,7 @@
 //! A case is `CHECK now=TIME` with a cluster in YAML and the answer. Words beside: `unread=RESOURCE` or
 //! `unread=RESOURCE@NAMESPACE`, joined by `+`, for what could not be read; `within=NAMESPACE` for a look at one; `set.NAME=VALUE` for a parameter; `all` as the check runs all
 //! of them. `server=VERSION` is the API server's, `until=TIME` the latest that "now" can be, `partial` says that of no resource all was given. `before now=TIME` gives the next case an earlier view.
+//! `requested=GROUP/VERSION/RESOURCE/REMOVED_RELEASE`, joined by `+`, are the deprecated APIs in the API server's metrics.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +11,7 @@ use object::{GroupResource, ObjectExt, Time, Value};
 use report::{CheckResult, Outcome};
 use rules::Parameters;
 use testkit::{Case, each_file};
-use view::{Unread, View};
+use view::{RequestedApi, Unread, View};
 
 fn view(case: &Case) -> View {
     let now = case.text("now").unwrap_or("2026-03-02T12:00:00Z");
@@ -24,7 +25,8 @@ fn view(case: &Case) -> View {
         // Of a live cluster a check is given nothing but what it says it reads, and what Ingresses name.
         let is_read = |resource: &&GroupResource| {
             let name = resource.to_string();
-            let is_custom = resource.group.contains('.') && !resource.group.ends_with(".k8s.io");
+            let is_custom = resource.group.contains('.') && !resource.group.ends_with(".k8s.io")
+                || &*resource.group == "snapshot.storage.k8s.io";
             check.reads.contains(&&*name)
                 || name == "storagebuckets.k8s.example.com"
                 || is_custom && check.reads.contains(&"*.*")
@@ -40,6 +42,14 @@ fn view(case: &Case) -> View {
     }
     if let Some(server) = case.text("server") {
         view = view.with_kubernetes_version(server);
+    }
+    if let Some(requested) = case.text("requested") {
+        let api = |text: &str| {
+            let mut parts = text.split('/').map(str::to_owned);
+            let [group, version, resource, removed_release] = [(); 4].map(|()| parts.next().unwrap());
+            RequestedApi { group, version, resource, removed_release }
+        };
+        view = view.with_requested_deprecated_apis(Ok(requested.split('+').map(api).collect()));
     }
     if case.has("partial") {
         for resource in rules::ALL.iter().flat_map(|check| check.reads) {
@@ -88,7 +98,11 @@ fn said(result: &CheckResult) -> String {
             .iter()
             .map(|lacking| format!("lacks {} {}", lacking.resource, lacking.objects.join(", "))),
     );
-    lines.extend(result.notes.iter().map(|note| format!("note {note}")));
+    // Every run of upgrade-readiness on files has these two notes, which the tests of the command line cover.
+    let is_constant = |note: &&String| {
+        note.starts_with("the data on platforms") || note.ends_with("the input does not have it")
+    };
+    lines.extend(result.notes.iter().filter(|note| !is_constant(note)).map(|note| format!("note {note}")));
     match (&result.skipped, result.outcome) {
         (Some(reason), _) => lines.push(format!("skip: {reason}")),
         (None, Outcome::Pass) => lines.push("pass".to_owned()),

@@ -7,6 +7,7 @@
 //! replaced it.
 
 mod custom;
+mod deprecated_apis;
 mod discovery;
 mod list;
 mod selection;
@@ -121,6 +122,8 @@ pub fn data_of(object: &Value) -> Vec<(String, Vec<u8>)> {
 pub async fn read_cluster(client: &Client, options: &Options<'_>) -> Result<Loaded, SourceError> {
     let version = discovery::version(client).await?;
     let discovered = discovery::discover(client, options).await?;
+    // The metrics come first, because they would also show the lists below.
+    let requested = if options.deprecated_apis { Some(deprecated_apis::read(client).await) } else { None };
     let mut listed = Lister::new(client, options).list_all(&discovered).await?;
     tracing::debug!(
         context = client.context(),
@@ -135,6 +138,7 @@ pub async fn read_cluster(client: &Client, options: &Options<'_>) -> Result<Load
     // Lists finish in any order, which must not affect the output.
     unserved.sort();
     let mut loaded = finish(listed, client, &discovered, options);
+    loaded.view = requested.into_iter().fold(loaded.view, View::with_requested_deprecated_apis);
     loaded.record = Some(Record {
         format: RECORD_FORMAT,
         taken: client.server_time().unwrap_or(loaded.view.now()).rfc3339(),
@@ -143,6 +147,7 @@ pub async fn read_cluster(client: &Client, options: &Options<'_>) -> Result<Load
         namespace: options.namespace.map(str::to_owned),
         lists,
         served: discovered.served.iter().cloned().collect(),
+        requested_deprecated_apis: loaded.view.requested_deprecated_apis().ok().map(<[_]>::to_vec),
         ..Record::default()
     });
     let is_read = |resource: &&Resource| {

@@ -20,6 +20,14 @@ pub(super) fn is_unnamed(object: &Value) -> bool {
     object.name().is_empty() && !object["metadata"]["generateName"].str().is_empty()
 }
 
+/// Returns whether an object is a review or an audit policy, which need no name, in an alpha or beta version.
+pub(super) fn is_old_without_name(object: &Value) -> bool {
+    let (group, version) = schema::split_api_version(object.api_version());
+    ["audit.k8s.io", "authentication.k8s.io", "authorization.k8s.io"].contains(&group)
+        && version != "v1"
+        && object.name().is_empty()
+}
+
 /// Copies the manifests among some objects, with the values of Secrets masked.
 pub(super) fn among(
     objects: &[ParsedObject],
