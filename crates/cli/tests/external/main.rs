@@ -16,6 +16,8 @@ mod in_cluster;
 mod kubectl;
 mod manual;
 mod probe;
+mod real_control_plane;
+mod real_upgrade;
 mod servers;
 mod tools;
 mod workflow;

@@ -53,7 +53,7 @@ pub enum BinariesError {
     Unreadable { directory: PathBuf, source: io::Error },
     #[error(
         "{directory} lacks kube-apiserver or kube-controller-manager of Kubernetes {}",
-        versions.iter().map(Version::to_string).collect::<Vec<_>>().join(" and ")
+        versions.iter().map(Version::to_string).collect::<Vec<_>>().join(", ")
     )]
     MissingKubernetes { directory: PathBuf, versions: Vec<Version> },
     #[error("etcd is neither in {directory} nor on PATH")]

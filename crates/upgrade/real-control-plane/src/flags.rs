@@ -67,7 +67,8 @@ impl Flag {
 
     /// Returns whether an error message names the item.
     fn is_named_in(&self, message: &str) -> bool {
-        let Some(item) = &self.item else { return false };
+        // A panic may name a controller that has nothing to do with the flag.
+        let Some(item) = self.item.as_ref().filter(|_| !message.starts_with("panic: ")) else { return false };
         let (key, value) = item.split_once('=').unwrap_or((item, item));
         let name = if self.name == "emulated-version" { value } else { key.trim_start_matches('-') };
         // An unknown API group is reported without its version.

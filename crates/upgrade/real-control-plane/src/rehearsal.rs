@@ -161,8 +161,9 @@ impl<'a> Rehearsal<'a> {
                 let count = loader.load_unserved(api).await?;
                 if count > 0 {
                     swap.note_late_objects(count);
-                    settled = api.list_all(&swapped.versions).await?;
                 }
+                // Admission plugins may have changed objects, which the next version must not be blamed for.
+                settled = api.list_all(&swapped.versions).await?;
             }
             Direction::Rollback => swap.compare_with_original(&next.listing, &before.listing, &settled),
         }
