@@ -160,10 +160,15 @@ impl Accepted {
 
     /// Applies the waivers that are valid today, and computes the verdict.
     pub(crate) fn conclude(&self, mut draft: Draft) -> Report {
+        self.apply_to_all(&mut draft);
+        draft.conclude()
+    }
+
+    /// Applies the waivers that are valid today to all chapters. Call it once, because it adds findings and notes.
+    pub(crate) fn apply_to_all(&self, draft: &mut Draft) {
         for chapter in &mut draft.chapters {
             self.mark(chapter, host::clock::now());
         }
         draft.notes.extend(self.file.unmatched(&draft.chapters));
-        draft.conclude()
     }
 }

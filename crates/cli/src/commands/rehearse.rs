@@ -18,7 +18,7 @@ use crate::waivers::WaiverArgs;
 use clap::Args;
 use redact::shell_word as word;
 use rehearse::{ClusterPart, Direction, LossyEviction, Plan};
-use report::{Chapter, Code, Draft, Finding, Headline, ProblemKind};
+use report::{Chapter, Code, Draft, Finding, Headline, Outcome, Problem, ProblemKind};
 use rules::baseline::Baseline;
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -179,12 +179,12 @@ pub(super) fn run(args: &RehearseArgs, console: &Console) -> Result<CommandOutpu
         return Ok(CommandOutput::Report(Box::new(draft.conclude())));
     }
     let review = |draft: &mut Draft| {
-        rehearse::set_basis(&mut draft.chapters);
         config.apply(draft, &loaded.view);
         loaded.origins.locate(&mut draft.chapters);
+        // As in `check`, the waivers come first, so that a waived finding is neither new nor unchanged.
+        waivers.apply_to_all(draft);
+        rehearse::set_basis(&mut draft.chapters);
         let Some(baseline) = &baseline else { return };
-        // As in `check`, a waived finding is neither new nor unchanged.
-        draft.chapters.iter_mut().for_each(|chapter| waivers.mark(chapter, host::clock::now()));
         let changes =
             comparable(baseline, &draft.chapters, &config).compare_all(&mut draft.chapters, &loaded.view);
         draft.chapters.push(changes);
@@ -204,7 +204,7 @@ pub(super) fn run(args: &RehearseArgs, console: &Console) -> Result<CommandOutpu
         real.run(&loaded.view, console, &mut draft)?;
         review(&mut draft);
         draft.headline = real.headline();
-        return Ok(CommandOutput::Report(Box::new(waivers.conclude(draft))));
+        return Ok(CommandOutput::Report(Box::new(draft.conclude())));
     }
     let plan = match given {
         Some(plan) => plan,
@@ -236,17 +236,25 @@ pub(super) fn run(args: &RehearseArgs, console: &Console) -> Result<CommandOutpu
         let action =
             if args.back_from.is_some() { "Rollback".to_owned() } else { format!("Upgrade to {to}") };
         draft.headline = Headline::default().passed(format!("{action} completed"));
-        let review = |chapter: &mut Chapter, view: &View| {
+        let review_step = |chapter: &mut Chapter, view: &View| {
             config.review(chapter, view);
             waivers.mark(chapter, view.now());
         };
-        draft.chapters = vec![live(args, &plan, &loaded.view, &reads, &review, console, &mut draft.next)?];
+        draft.chapters =
+            vec![live(args, &plan, &loaded.view, &reads, &review_step, console, &mut draft.next)?];
         let ended =
             if draft.next.is_empty() { "completed with failures" } else { "stopped before it was complete" };
         draft.headline = draft.headline.failed(format!("{action} {ended}"));
-        rehearse::set_basis(&mut draft.chapters);
-        config.apply(&mut draft, &loaded.view);
-        return Ok(CommandOutput::Report(Box::new(waivers.conclude(draft))));
+        review(&mut draft);
+        let fails = |chapter: &Chapter| {
+            let is_failure = |finding: &&Finding| finding.counts() && finding.outcome == Outcome::Fail;
+            !chapter.errors.is_empty() || chapter.all_findings().iter().any(is_failure)
+        };
+        if !draft.next.is_empty() && !draft.chapters.iter().any(fails) {
+            // A waiver can accept the finding about a failed step, but the remaining steps have not run.
+            draft.problems.push(Problem::new(ProblemKind::CouldNotLook, format!("{action} {ended}")));
+        }
+        return Ok(CommandOutput::Report(Box::new(draft.conclude())));
     }
     if let Some(runs) = rules::cluster_version(&loaded.view).filter(|runs| runs.supported().is_none()) {
         // The user chose the plan's starting version, so the upgrade to that version is not covered.
@@ -294,7 +302,7 @@ pub(super) fn run(args: &RehearseArgs, console: &Console) -> Result<CommandOutpu
         .passed(format!("{scope} to {to} passed in simulation"))
         .blocked(format!("Upgrade to {to}"));
     draft.headline = real.map_or(draft.headline, |real| real.headline());
-    Ok(CommandOutput::Report(Box::new(waivers.conclude(draft))))
+    Ok(CommandOutput::Report(Box::new(draft.conclude())))
 }
 
 /// Returns the findings of a baseline that this run can be compared with.

@@ -264,6 +264,16 @@ fn a_blocked_drain_is_a_no_go_until_a_waiver_or_the_baseline_accepts_it() {
 }
 
 #[test]
+fn an_expired_waiver_is_reported_once_and_has_a_basis() {
+    let cli = cli();
+    cli.write("cluster.yaml", BUDGET_BLOCKS);
+    cli.write("waivers.yaml", "waivers: [{code: UPGRADE_DRAIN_BLOCKED, object: Deployment shop/billing, reason: r, owner: o, until: 2020-01-01}]");
+    let output = rehearse(&cli, &["--waivers", "waivers.yaml", "--baseline", "none.json", "-o", "compact"]);
+    let expired: Vec<&str> = output.exits(1).lines().filter(|line| line.contains("WAIVER_EXPIRED")).collect();
+    assert!(matches!(expired[..], [line] if line.ends_with("[looked up]")), "{expired:?}");
+}
+
+#[test]
 fn the_baseline_lists_fixed_findings_and_does_not_accept_the_outage_of_another_service() {
     let cli = cli();
     cli.write("cluster.yaml", BUDGET_BLOCKS);

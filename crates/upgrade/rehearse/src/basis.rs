@@ -18,7 +18,8 @@ pub fn set_basis(chapters: &mut [Chapter]) {
             finding.basis.get_or_insert(of_checks);
         }
         for finding in &mut chapter.findings {
-            let basis = if of_chapter == Basis::Simulated && is_looked_up(finding) {
+            let is_about_waiver = finding.code == Code::WAIVER_EXPIRED;
+            let basis = if is_about_waiver || of_chapter == Basis::Simulated && is_looked_up(finding) {
                 Basis::LookedUp
             } else {
                 of_chapter

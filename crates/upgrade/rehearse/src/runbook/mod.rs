@@ -276,7 +276,10 @@ fn node_title(stage: &Stage<'_>, commands: &PlatformCommands, nodes: &[&Value]) 
         (Target::Pool { name, .. }, _) => format!("Upgrade {pool} {name} ({count}) to {to}"),
         _ if commands.name == "fargate" => format!("Recreate the Fargate pods on {to}"),
         (_, [node]) => format!("Upgrade node {} to {to}", node.name()),
-        _ => format!("Upgrade {count} to {to}"),
+        _ => format!(
+            "Upgrade {count} ({}) to {to}",
+            named(&nodes.iter().map(|node| node.name()).collect::<Vec<_>>())
+        ),
     }
 }
 
