@@ -14,6 +14,8 @@ use view::View;
 const EVERY: Duration = Duration::from_secs(1);
 /// The interval is at least this multiple of the last list's duration, to limit the load on a large cluster.
 const SHARE: u32 = 10;
+/// The interval is at most this long for each pod, so that one slow response does not hide an outage in a small cluster.
+const INTERVAL_PER_POD: Duration = Duration::from_millis(10);
 
 /// Polls the pods of a cluster.
 pub(super) struct AvailabilityMonitor {
@@ -63,12 +65,15 @@ impl AvailabilityMonitor {
                     self.silent_since.get_or_insert(asked);
                 }
             }
-            cluster.sleep(EVERY.max(now.saturating_sub(asked) * SHARE)).await;
+            let longest = INTERVAL_PER_POD.saturating_mul(u32::try_from(self.pods.len()).unwrap_or(u32::MAX));
+            cluster.sleep(EVERY.max(longest.min(now.saturating_sub(asked) * SHARE))).await;
         }
     }
 
     fn note(&mut self, list: &Value, now: Duration) {
-        let listed = list["items"].items().iter().map(|pod| (pod.uid().into(), pod.clone()));
+        // A terminating pod is not a ready endpoint, although its Ready condition can outlast its containers.
+        let listed = list["items"].items().iter().filter(|pod| !pod.is_deleting());
+        let listed = listed.map(|pod| (pod.uid().into(), pod.clone()));
         let listed: BTreeMap<Text, Value> = listed.collect();
         for (_, gone) in self.pods.iter().filter(|(uid, _)| !listed.contains_key(*uid)) {
             self.answers.note(Some(gone), None, now);

@@ -19,9 +19,9 @@ pub(super) async fn findings(
         let objects: Vec<&Value> = before.list(resource).filter(|object| !is_of_api_server(object)).collect();
         let Some(first) = objects.first() else { continue };
         let (_, version) = schema::split_api_version(first.api_version());
-        // If the resource is still served, its objects were deleted.
+        // If the resource is still served, its objects were deleted. The 404 for an unknown API has no Status body.
         let listed = cluster.request(Request::list(&resource.with_version(version), "")).await;
-        if !listed.is_err_and(|error| error.is_not_found()) {
+        if !listed.is_err_and(|error| error.code() == 404) {
             continue;
         }
         let count = plural(objects.len(), "object");

@@ -2,18 +2,21 @@
 
 mod availability;
 mod error;
+mod inaccessible;
 mod logs;
 mod node;
 
 pub use error::UpgradeError;
 
-use crate::findings::{self, BlockedDrains};
+use crate::blocked_drains::BlockedDrains;
+use crate::findings;
 use crate::simulated::upgrade::step_name;
 use crate::{ClusterPart, Plan, PlanStep, format, smoke_tests};
 use availability::AvailabilityMonitor;
 use futures_util::future::join_all;
 use logs::KnownLogErrors;
-use report::{Chapter, Finding, ObjectRef, Outcome, Table, duration};
+use report::{Chapter, Code, Finding, ObjectRef, Outcome, Table, duration};
+use scenario::ServiceOutage;
 use scenario::simulation::{self, RuleComparison};
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -74,12 +77,15 @@ struct StepObservation {
 struct LiveUpgrade<'a, C> {
     cluster: &'a C,
     plan: &'a Plan,
+    is_rollback: bool,
     /// Two snapshots from before the first step: after and before the smoke tests.
     start: [View; 2],
     /// The latest snapshot.
     now: View,
     /// The Services that already had outages before the upgrade.
     silent: BTreeSet<ObjectRef>,
+    /// The outages of all steps so far.
+    outages: Vec<ServiceOutage>,
     logs: KnownLogErrors,
     /// The violations of the user's rules that are not new.
     rules: RuleComparison<'a>,
@@ -140,7 +146,9 @@ pub async fn upgrade<C: LiveClient>(
     let (now, reported) = (start.clone(), BTreeSet::new());
     let start = [cluster.snapshot().await.unwrap_or_else(|_| start.clone()), start];
     let rules = RuleComparison::new(&plan.parameters, start.clone());
-    let mut upgrade = LiveUpgrade { cluster, plan, start, now, silent, logs, rules, reported };
+    let outages = Vec::new();
+    let mut upgrade =
+        LiveUpgrade { cluster, plan, is_rollback, start, now, silent, outages, logs, rules, reported };
     let mut table = Table::new("Steps", ["step", "duration", "result"]);
     let mut stopped = None;
     for (number, step) in numbers.into_iter().zip(&plan.steps[skipped..]) {
@@ -153,6 +161,8 @@ pub async fn upgrade<C: LiveClient>(
         review(&mut reviewed, &upgrade.now);
         let failed =
             reviewed.findings.iter().any(|finding| finding.counts() && finding.outcome == Outcome::Fail);
+        // The findings about outages cover all steps so far.
+        chapter.findings.retain(|finding| finding.code != Code::UPGRADE_SERVICE_SILENT);
         chapter.findings.extend(findings);
         chapter.errors.extend(unread.iter().map(|why| format!("{name}: {why}")));
         table.row([name, duration::rounded_up(cluster.elapsed().saturating_sub(began)), said]);
@@ -214,10 +224,13 @@ impl<C: LiveClient> LiveUpgrade<'_, C> {
         let restarted = findings::replaced(&self.now, &after, nodes, step.to);
         let what = format::restarted(restarted.len());
         found.extend(restarted);
+        if self.is_rollback {
+            found.extend(inaccessible::findings(cluster, &self.now, &after, step.to).await);
+        }
         let mut silences = seen.silences;
         silences.retain(|silence| !self.silent.contains(&findings::service(silence)));
         let longest = silences.iter().map(|silence| silence.lasted).max();
-        found.extend(findings::silent(silences, &after));
+        self.outages.extend(silences);
         // A problem from before the upgrade may have outlasted its grace period since.
         let [one, other] = &self.start;
         let aged = other.clone().at(after.now());
@@ -236,6 +249,7 @@ impl<C: LiveClient> LiveUpgrade<'_, C> {
             None
         }));
         found.retain(|finding| self.reported.insert(finding.identity.clone()));
+        found.extend(findings::silent(findings::measured_downtimes(&self.outages, &after)));
         self.now = after;
         let silence = longest.map(format::outage);
         let unavailable = seen.unavailable.map(|unavailable| {

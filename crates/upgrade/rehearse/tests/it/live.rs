@@ -46,7 +46,7 @@ impl steps::Client for FakeLiveCluster {
     async fn request(&self, request: Request) -> Result<Value, ApiError> {
         let is_removed = self.commands.borrow().iter().any(|done| done.starts_with("remove-api"));
         if is_removed && &*request.resource == "configmaps" {
-            return Err(ApiError::from_status(&value!({"code": 404, "reason": "NotFound"})));
+            return Err(ApiError::from_status(&value!({"code": 404})));
         }
         self.user.request(request).await
     }
@@ -392,6 +392,33 @@ fn a_rollback_reports_objects_that_are_no_longer_served_but_not_those_that_were_
     assert_eq!((back.stopped, codes(&back.chapter)), (None, vec!["UPGRADE_NO_WAY_BACK"]));
     assert!(back.chapter.findings[0].affected.iter().any(|object| object.name == "new"));
     assert_eq!(codes(&roll_back("remove-objects").chapter), Vec::<&str>::new());
+}
+
+#[test]
+fn the_outages_of_all_steps_are_reported() {
+    let service = |name: &str, replicas: u32| {
+        let spec = "{containers: [{name: a, image: a, readinessProbe: {exec: {command: [a]}, initialDelaySeconds: 10}}]}";
+        format!(
+            "- create: {{apiVersion: v1, kind: Service, metadata: {{name: {name}}}, spec: {{selector: {{app: {name}}}, ports: [{{port: 80}}]}}}}\n\
+             - create: {{apiVersion: apps/v1, kind: Deployment, metadata: {{name: {name}}}, spec: {{replicas: {replicas}, \
+             selector: {{matchLabels: {{app: {name}}}}}, template: {{metadata: {{labels: {{app: {name}}}}}, spec: {spec}}}}}}}\n"
+        )
+    };
+    let steps = [
+        "- cordon: n2\n- cordon: n3\n",
+        &service("first", 1),
+        "- sleep: 30s\n- uncordon: n2\n- cordon: n1\n",
+        &service("second", 1),
+        "- sleep: 30s\n- uncordon: n1\n- uncordon: n3\n",
+        &service("spread", 3),
+        "- sleep: 30s",
+    ];
+    let plan = Plan::parse("plan.yaml", &PLAN.replace("[n2, n3]", "[n2]")).expect("a plan");
+    let (upgraded, _, _) = upgrade_after(&steps.concat(), FORWARD, &plan, false, ("", ""));
+    assert_eq!(codes(&upgraded.chapter), ["UPGRADE_SERVICE_SILENT"]);
+    let mut services: Vec<&str> = upgraded.chapter.findings[0].affected.iter().map(|of| &*of.name).collect();
+    services.sort_unstable();
+    assert_eq!(services, ["first", "second"]);
 }
 
 #[test]
