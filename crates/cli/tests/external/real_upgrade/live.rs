@@ -40,12 +40,13 @@ fn a_live_upgrade_and_rollback_report_what_happened() {
         let mut comparison = Comparison::default();
 
         let ((stopped, restarted, resumed), downtimes) = traffic::measure(cluster, || {
-            (
-                live("stopped", &[]),
-                pods.restarted(cluster),
-                live("resumed", &["--start-at", "3", "--waive", "JOB_FAILED=evicted"]),
-            )
+            let (stopped, restarted) = (live("stopped", &[]), pods.restarted(cluster));
+            cluster.kubectl("cordon node1");
+            (stopped, restarted, live("resumed", &["--start-at", "3", "--waive", "JOB_FAILED=evicted"]))
         });
+        assert_eq!(cluster.get("node node1")["spec"]["unschedulable"], true, "it was cordoned before");
+        cluster.kubectl("uncordon node1");
+        outcome::wait_until_settled(cluster);
         let (stopped, resumed) = (stopped.upgrade(), resumed.upgrade());
         comparison.objects(
             "The new controllers restart",
@@ -91,8 +92,7 @@ fn a_live_upgrade_and_rollback_report_what_happened() {
 
         cluster.files.write("new-object.json", device_class().to_string());
         cluster.kubectl("create -f new-object.json");
-        cluster.kubectl("cordon node1");
-        let pods = RunningPods::of(cluster);
+        let pods = RunningPods::of(cluster).except_on(cluster, "node1");
         let report = live("rollback", &["--back-from", "3"]);
         let rollback = report.rollback();
         assert_version(cluster, old);
@@ -102,8 +102,7 @@ fn a_live_upgrade_and_rollback_report_what_happened() {
             &format!("all run {old}"),
             rollback.headline().starts_with("all steps completed"),
         );
-        // The drain of node1 also replaces the pods that it evicts.
-        let restarted = &pods.restarted(cluster) & &STATEFUL_SETS.map(str::to_owned).into();
+        let restarted = pods.restarted(cluster);
         comparison.objects(
             "Rollback: the old controllers restart",
             &rollback.objects("UPGRADE_RESTARTS_PODS"),
@@ -115,7 +114,6 @@ fn a_live_upgrade_and_rollback_report_what_happened() {
         let findings = rollback.with_code("UPGRADE_NO_WAY_BACK");
         let reported = findings.flat_map(|finding| items(&finding["affected"])).map(full_name).collect();
         comparison.objects("Rollback: objects that are inaccessible", &reported, &inaccessible, &["gpu"]);
-        assert!(names(cluster, "nodes", |node| node["spec"]["unschedulable"] == true).iter().eq(["node1"]));
         comparison.assert_all_rows_hold(&format!(
             "--live from {old} to {new} and back; the predictions are its reports"
         ));

@@ -89,12 +89,20 @@ impl RunningPods {
         Self(workloads)
     }
 
-    /// Returns the workloads that have other pods now.
+    /// Forgets the pods of a node.
+    pub fn except_on(mut self, cluster: &RealCluster, node: &str) -> Self {
+        for pod in cluster.list("pods").iter().filter(|pod| pod["spec"]["nodeName"] == node) {
+            self.0.entry(workload_of(pod)).or_default().remove(text(&pod["metadata"]["uid"]));
+        }
+        self
+    }
+
+    /// Returns the workloads that have lost one of the pods.
     pub fn restarted(&self, cluster: &RealCluster) -> Names {
         let Self(now) = Self::of(cluster);
         self.0
             .iter()
-            .filter(|(name, pods)| now.get(*name) != Some(pods))
+            .filter(|(name, pods)| !now.get(*name).is_some_and(|now| now.is_superset(pods)))
             .map(|(name, _)| name.clone())
             .collect()
     }

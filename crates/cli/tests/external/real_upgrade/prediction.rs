@@ -27,8 +27,8 @@ pub fn plan([from, to]: [&str; 2], nodes: &[&str]) -> Value {
     json!({
         "apiVersion": "seaworthy.dev/v1alpha1", "kind": "UpgradePlan", "from": from, "tests": [],
         "drainTimeout": format!("{DRAIN_TIMEOUT:?}"), "soak": format!("{SOAK:?}"),
-        // The cluster's script only restarts the kubelet and kube-proxy.
-        "nodeTime": "5s",
+        // The cluster's script only restarts processes.
+        "controlPlaneTime": "30s", "nodeTime": "5s",
         "steps": control_plane.into_iter().chain(nodes).collect::<Vec<_>>(),
     })
 }
