@@ -199,7 +199,8 @@ impl RequestDriver {
             // Real pods listen on ports that they do not declare, and share the address of their node with hostNetwork.
             let pods = GroupResource::new("", "pods");
             let pod = self.get(&pods, &backend.pod.namespace, &backend.pod.name, ReadAt::Any).await;
-            let Some(pod) = pod.ok().flatten() else { return false };
+            // A terminating pod may still respond for a moment, but a result must not depend on that race.
+            let Some(pod) = pod.ok().flatten().filter(|pod| !pod.is_deleting()) else { return false };
             let machine = ctx.control().find(&format!("kubelet-{}", pod.node_name()));
             let is_down = machine.is_some_and(|machine| ctx.control().is_machine_down(machine));
             return if is_down { pending().await } else { true };

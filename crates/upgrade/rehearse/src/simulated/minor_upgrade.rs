@@ -7,10 +7,9 @@ use crate::platform::after_blocked_drain;
 use crate::smoke_tests::{self, SmokeTestResult};
 use crate::{ClusterPart, PlanStep, StepForecast, forecast, format};
 use object::value;
-use report::{Finding, ObjectRef};
+use report::Finding;
 use scenario::simulation::{self, SimulationError};
 use scenario::{FindingKind, Run};
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 /// The progress of the upgrade to one minor version.
@@ -192,16 +191,11 @@ impl<'a> MinorUpgrade<'a> {
         seen
     }
 
-    /// Returns all findings, and the estimates of the steps. The Services in `deadlocked` never recover from an outage.
-    pub(super) fn finish(
-        mut self,
-        control: &ControlRun,
-        deadlocked: &BTreeSet<ObjectRef>,
-    ) -> (Vec<Finding>, Vec<StepForecast>) {
+    /// Returns all findings, and the estimates of the steps.
+    pub(super) fn finish(mut self, control: &ControlRun) -> (Vec<Finding>, Vec<StepForecast>) {
         let (new, end) = (self.new_failures(control, &self.copy), self.copy.state.view());
         for downtime in self.forecasts.iter_mut().flat_map(|step| &mut step.downtimes) {
-            downtime.recovers =
-                findings::has_ready_pod(&end, &downtime.service) && !deadlocked.contains(&downtime.service);
+            downtime.recovers = findings::has_ready_pod(&end, &downtime.service);
         }
         let silent =
             findings::silent(forecast::total_downtimes(&self.forecasts).into_iter().map(|(total, _)| total));

@@ -9,7 +9,7 @@ use crate::{
     ClusterPart, Forecast, Plan, PlanStep, Release, StepForecast, findings, format, lossy, smoke_tests,
 };
 use object::{ObjectExt, Value};
-use report::{Chapter, CheckResult, Code, Figure, ObjectRef, Outcome, Table, duration};
+use report::{Chapter, CheckResult, Code, Figure, Outcome, Table, duration};
 use rules::Platform;
 use scenario::ServiceOutage;
 use scenario::simulation::{self, RuleComparison, SimulationError};
@@ -204,7 +204,7 @@ impl<'a> Rehearsal<'a> {
         }
         let after = minor.copy.clone();
         forward.errors.append(&mut minor.errors);
-        let (findings, estimates) = minor.finish(&control, &deadlocked_webhooks(self.view, forward));
+        let (findings, estimates) = minor.finish(&control);
         forward.findings.extend(findings);
         smoke_tests::report_results(forward, tests, &control.tests?, &tests_after?);
         Ok((after, estimates))
@@ -274,25 +274,6 @@ impl<'a> Rehearsal<'a> {
         notes.push("Not simulated: real kubelets, container runtimes, kernels, the network and the behavior of add-ons.".to_owned());
         notes
     }
-}
-
-/// Returns the Services of the webhooks that the preflight checks found to guard their own replacement. A simulated replacement
-/// can win the race against the end of the evicted pod; a real one cannot be expected to.
-fn deadlocked_webhooks(view: &View, chapter: &Chapter) -> BTreeSet<ObjectRef> {
-    let findings = chapter.checks.iter().flat_map(|check| &check.findings);
-    let deadlocks =
-        findings.filter(|of| of.code == Code::UPGRADE_WEBHOOK_ALONE && of.outcome == Outcome::Fail);
-    let configurations = deadlocks.filter_map(|finding| {
-        view.get(
-            &view.resource_of("admissionregistration.k8s.io", &finding.object.kind),
-            "",
-            &finding.object.name,
-        )
-    });
-    let webhooks =
-        configurations.flat_map(|of| of["webhooks"].items()).filter(|webhook| rules::guards_pods(webhook));
-    let services = webhooks.map(|webhook| &webhook["clientConfig"]["service"]);
-    services.map(|of| ObjectRef::new("v1", "Service", of["namespace"].str(), of["name"].str())).collect()
 }
 
 /// Returns the steps of a plan, grouped by minor version.

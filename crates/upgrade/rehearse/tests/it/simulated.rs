@@ -214,7 +214,7 @@ fn the_waves_of_nodes_share_one_control_plane() {
     let mut plan = Plan::new(&view, Some("1.36.1"), "1.36.2").unwrap();
     plan.tests.clear();
     assert_eq!(plan.steps.iter().filter(|step| matches!(step.part, ClusterPart::Nodes(_))).count(), 2);
-    rehearse(&view, &plan, 1..2, &managers, &|_| {}).unwrap().chapters;
+    rehearse(&view, &plan, 1..2, &managers, &|_| {}).unwrap();
     assert_eq!(starts.load(Ordering::Relaxed), 1);
 }
 
