@@ -2,6 +2,7 @@ apiVersion: seaworthy.dev/v1alpha1
 kind: UpgradeData
 # A node belongs to the first platform whose label it has.
 # nodeTime and controlPlaneTime are assumptions: the sources do not state them.
+# The rollback of EKS is described in https://docs.aws.amazon.com/eks/latest/userguide/rollback-cluster.html.
 platforms:
   - name: fargate
     title: EKS Fargate

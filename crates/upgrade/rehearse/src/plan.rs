@@ -31,6 +31,8 @@ pub struct Plan {
     pub drain_timeout: Duration,
     /// How long the upgrade of a drained node takes; `None` to assume the platform's range. Only estimates use it.
     pub node_time: Option<Duration>,
+    /// The same for the upgrade of the control plane.
+    pub control_plane_time: Option<Duration>,
     /// The timeout of one shell command.
     pub command_timeout: Duration,
     /// Whether a live run stops before it evicts a pod that has no controller.
@@ -142,6 +144,7 @@ impl Plan {
             soak: SOAK,
             drain_timeout: DRAIN_TIMEOUT,
             node_time: None,
+            control_plane_time: None,
             command_timeout: Self::COMMAND_TIMEOUT,
             stops_for_unmanaged_pods: false,
             stops_for_empty_dir_data: false,

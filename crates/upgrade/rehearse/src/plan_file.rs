@@ -49,6 +49,7 @@ impl Plan {
         });
         plan.set_or_omit(&["platform"], self.platform.as_ref());
         plan.set_or_omit(&["nodeTime"], self.node_time.map(duration_text));
+        plan.set_or_omit(&["controlPlaneTime"], self.control_plane_time.map(duration_text));
         plan.set_or_omit(&["logs"], self.logs.as_ref());
         yaml::to_string(&plan)
     }
@@ -77,6 +78,7 @@ impl Plan {
         let soak = fields.or("soak", SOAK, span)?;
         let drain_timeout = fields.or("drainTimeout", DRAIN_TIMEOUT, span)?;
         let node_time = fields.maybe("nodeTime", span)?;
+        let control_plane_time = fields.maybe("controlPlaneTime", span)?;
         let command_timeout = fields.or("commandTimeout", Self::COMMAND_TIMEOUT, span)?;
         let stops_for_unmanaged_pods =
             fields.or("unmanagedPods", false, |node| node.word(&[("evict", false), ("stop", true)]))?;
@@ -101,6 +103,7 @@ impl Plan {
             soak,
             drain_timeout,
             node_time,
+            control_plane_time,
             command_timeout,
             stops_for_unmanaged_pods,
             stops_for_empty_dir_data,

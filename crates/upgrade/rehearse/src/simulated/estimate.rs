@@ -33,7 +33,6 @@ impl Runner<'_> {
     /// Estimates a step. `outages` are those that the control run does not have.
     pub(super) fn estimate(&self, done: &SimulatedStep<'_>, outages: &[ServiceOutage]) -> StepForecast {
         let (before, after) = (done.began_on.state.view(), done.ended_on.state.view());
-        let platform = &self.platforms.main().facts;
         let (mut nodes, mut node_time) = (&[][..], DurationRange::default());
         let duration = if let ClusterPart::Nodes(wave) = &done.step.part {
             nodes = wave;
@@ -52,7 +51,7 @@ impl Runner<'_> {
                 });
             let restarts = restarts.fold(DurationRange::default(), DurationRange::later);
             match done.step.part {
-                ClusterPart::ApiServers | ClusterPart::Apis => restarts + range(platform.control_plane_time),
+                ClusterPart::ApiServers | ClusterPart::Apis => restarts + self.control_plane_time(),
                 _ => restarts + DurationRange { shortest: Duration::ZERO, longest: OVERHEAD },
             }
         };
@@ -127,6 +126,11 @@ impl Runner<'_> {
         self.plan.node_time.map_or(range(platform.node_time), DurationRange::exactly)
     }
 
+    fn control_plane_time(&self) -> DurationRange {
+        let assumed = range(self.platforms.main().facts.control_plane_time);
+        self.plan.control_plane_time.map_or(assumed, DurationRange::exactly)
+    }
+
     /// Groups pods by workload. Their longest start-up time includes what the cluster may add.
     fn replaced<'v>(
         &self,
@@ -171,9 +175,9 @@ impl Runner<'_> {
             String::new()
         };
         let nodes = format!(
-            "The control plane is assumed to take {}, and a drained node {}; set nodeTime in the plan if you know it. The longest \
-             window assumes {} at a time. Soak times are not included.",
-            range(platform.control_plane_time),
+            "The control plane is assumed to take {}, and a drained node {}; if you know these times, set \
+             controlPlaneTime and nodeTime in the plan. The longest window assumes {} at a time. Soak times are not included.",
+            self.control_plane_time(),
             self.node_time(platform),
             plural(platform.nodes_at_once(self.input.count("nodes")), "node"),
         );

@@ -162,6 +162,9 @@ fn a_pod_that_selects_its_node_waits_for_that_node_and_never_returns_if_the_mach
     let in_place = rehearsed(pinned(), |plan| plan.node_time = Some(std::time::Duration::from_secs(600)));
     let (shortest, _, recovers) = first_downtime(&in_place).expect("db-0 is evicted");
     assert!((600..630).contains(&shortest) && recovers, "{shortest}");
+    let known =
+        rehearsed(pinned(), |plan| plan.control_plane_time = Some(std::time::Duration::from_secs(45)));
+    assert_eq!(known.forecast.steps[0].duration.to_string(), "45 s");
     assert!(in_place.forecast.window().shortest.as_secs() > 1200);
     let on_eks = |objects| rehearsed(with_node_label(objects, "eks.amazonaws.com/nodegroup"), |_| {});
     let recovers = |objects| first_downtime(&on_eks(objects)).map(|(.., recovers)| recovers);
