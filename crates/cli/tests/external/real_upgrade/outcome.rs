@@ -92,7 +92,9 @@ impl RunningPods {
     /// Forgets the pods of a node.
     pub fn except_on(mut self, cluster: &RealCluster, node: &str) -> Self {
         for pod in cluster.list("pods").iter().filter(|pod| pod["spec"]["nodeName"] == node) {
-            self.0.entry(workload_of(pod)).or_default().remove(text(&pod["metadata"]["uid"]));
+            if let Some(pods) = self.0.get_mut(&workload_of(pod)) {
+                pods.remove(text(&pod["metadata"]["uid"]));
+            }
         }
         self
     }
