@@ -90,7 +90,8 @@ fn an_old_api_server_that_does_not_start_is_not_a_pass() {
 #[test]
 fn no_process_or_directory_outlives_a_signal() {
     for signal in ["INT", "TERM", "KILL"] {
-        let cli = with_objects();
+        // After SIGKILL, a shell cleans up with `sleep` and `rm`.
+        let cli = with_objects().with_env("PATH", "/bin:/usr/bin");
         let file = cli.directory().join("server");
         let server = format!(
             "echo $PPID $$ $PWD > '{0}.new'; /bin/mv '{0}.new' '{0}'; exec /bin/sleep 600",
