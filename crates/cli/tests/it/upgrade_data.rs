@@ -42,6 +42,15 @@ fn a_row_of_the_user_replaces_the_built_in_row() {
 }
 
 #[test]
+fn a_data_file_may_have_an_empty_table() {
+    let cli = cli();
+    cli.write("cluster.yaml", KARPENTER);
+    cli.write("data.yaml", "apiVersion: seaworthy.dev/v1alpha1\nkind: UpgradeData\nregressions: []\n");
+    let said = run(&cli, &format!("{CHECK} -f cluster.yaml --rules data.yaml"), 0);
+    assert!(said.contains("Karpenter 1.5.0 supports Kubernetes only up to 1.33"), "{said}");
+}
+
+#[test]
 fn an_invalid_data_file_is_refused_with_its_line() {
     let cli = cli();
     cli.write("cluster.yaml", KARPENTER);

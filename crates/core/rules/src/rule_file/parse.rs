@@ -25,6 +25,7 @@ pub(super) fn file(name: &str, text: &str) -> Read<RuleFile> {
         examples: Vec::new(),
         upgrade_data: DataFile::default(),
     };
+    let mut has_upgrade_data = false;
     for (document, value) in Document::parse_all(name, text).map_err(|error| with_advice(error, text))? {
         if let Some(error) = document.repeated().next() {
             return Err(error);
@@ -34,6 +35,7 @@ pub(super) fn file(name: &str, text: &str) -> Read<RuleFile> {
             fields.header(UPGRADE_DATA)?;
             file.upgrade_data.read(&mut fields, |node| rule(node, text, "", &upgrade::CHECK))?;
             fields.finish()?;
+            has_upgrade_data = true;
             continue;
         }
         fields.header("RuleSet")?;
@@ -52,7 +54,7 @@ pub(super) fn file(name: &str, text: &str) -> Read<RuleFile> {
             file.examples.push(Example::read(node)?);
         }
     }
-    if file.rules.is_empty() && file.replaces_conventions.is_empty() && file.upgrade_data.is_empty() {
+    if file.rules.is_empty() && file.replaces_conventions.is_empty() && !has_upgrade_data {
         return Err(DocumentError::of_file(
             name,
             "the file has no rules; `seaworthy rules new` writes an example",

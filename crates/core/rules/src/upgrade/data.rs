@@ -262,14 +262,6 @@ impl DataFile {
         })?);
         Ok(())
     }
-
-    pub(crate) fn is_empty(&self) -> bool {
-        self.platforms.is_empty()
-            && self.add_ons.is_empty()
-            && self.removed_flags.is_empty()
-            && self.regressions.is_empty()
-            && self.changes.is_empty()
-    }
 }
 
 fn rows<T>(
