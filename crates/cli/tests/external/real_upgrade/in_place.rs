@@ -191,11 +191,11 @@ fn compare_upgrade(
         &["tools/licence-server"],
     );
     let is_empty = cluster.kubectl("exec --namespace shop deployment/cache -- ls /cache").is_empty();
-    let emptied = is_empty.then(|| "shop/cache".to_owned()).into_iter().collect();
+    let lost_data = is_empty.then(|| "shop/cache".to_owned()).into_iter().collect();
     comparison.objects(
         "Data in an emptyDir is lost",
         &predicted.objects("UPGRADE_DATA_LOST"),
-        &emptied,
+        &lost_data,
         &["shop/cache"],
     );
     let failed = &failed_jobs() - &failed_before;

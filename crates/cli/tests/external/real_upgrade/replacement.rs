@@ -71,8 +71,8 @@ fn a_new_node_replaces_an_old_one() {
             &["data/db"],
         );
         let is_empty = cluster.kubectl("exec --namespace shop deployment/uploads -- ls /uploads").is_empty();
-        let emptied = is_empty.then(|| "shop/uploads".to_owned()).into_iter().collect();
-        comparison.objects("hostPath data is lost", &data_lost("hostPath"), &emptied, &["shop/uploads"]);
+        let lost_data = is_empty.then(|| "shop/uploads".to_owned()).into_iter().collect();
+        comparison.objects("hostPath data is lost", &data_lost("hostPath"), &lost_data, &["shop/uploads"]);
         let without_label = pending(|spec| spec["nodeSelector"]["disk"].is_string());
         comparison.objects(
             "Pending: a label that was set by hand",
