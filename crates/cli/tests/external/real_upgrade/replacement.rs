@@ -11,12 +11,15 @@ use testkit::{poll, with_tools};
 const VERSIONS: [&str; 2] = ["1.32.3", "1.33.4"];
 /// The prediction allows this many seconds for an image pull on a new node, but the test's nodes have their images.
 const IMAGE_PULL: f64 = 60.0;
+/// A Linux bridge takes the lowest MAC address of its ports. A new node could change it, and so cut all traffic until ARP recovers.
+const PIN_BRIDGE_ADDRESS: &str = r#"set -- $(ip -brief link show lan); ip link set lan address "$3""#;
 
 #[test]
 fn a_new_node_replaces_an_old_one() {
     with_tools(|| {
         let [old, new] = VERSIONS;
         let cluster = &RealCluster::start(Prerequisites::find(VERSIONS)?, old);
+        cluster.run_on("control", &["sh", "-c", PIN_BRIDGE_ADDRESS]);
         cluster.kubectl("label nodes --all eks.amazonaws.com/nodegroup=workers");
         cluster.kubectl("label node node1 disk=fast");
         workloads::install(cluster, &["node-bound.yaml"]);
