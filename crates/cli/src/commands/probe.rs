@@ -12,7 +12,10 @@ use crate::output::OutputArgs;
 use crate::runtime::block_on;
 use crate::sources::{SourceArgs, parse_duration};
 use clap::Args;
-use probe::{PROTOCOLS, ProbeResult, ProbeSpec, Protocol, ResolveError, SecretRef, SpecError, Target, gpu};
+use probe::{
+    COMMON_OPTIONS, PROTOCOLS, ProbeResult, ProbeSpec, Protocol, ResolveError, SecretRef, SpecError, Target,
+    gpu,
+};
 use report::{Draft, Headline, Source, plural};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -131,8 +134,12 @@ pub(crate) struct ProbeArgs {
 pub(super) fn run(args: &ProbeArgs, console: &Console) -> Result<CommandOutput, Failure> {
     if args.list {
         let protocols: String = PROTOCOLS.iter().map(|protocol| listed(protocol)).collect();
-        let gpu = format!("gpu\n  checks that {}\n{}", gpu::PROVES, listed_options(gpu::OPTIONS));
-        return Ok(CommandOutput::Text(protocols + &gpu));
+        let gpu =
+            format!("gpu\n  checks that {}\n{}", gpu::PROVES, listed_options(gpu::OPTIONS.iter().copied()));
+        let common = listed_options(COMMON_OPTIONS.iter().map(|option| (option.name, option.description)));
+        return Ok(CommandOutput::Text(format!(
+            "{protocols}{gpu}\nall protocols except http, openapi and gpu\n{common}"
+        )));
     }
     if args.rbac {
         let reads = [("services", args.services), ("ingresses.networking.k8s.io", args.ingresses)];
@@ -153,7 +160,8 @@ pub(super) fn run(args: &ProbeArgs, console: &Console) -> Result<CommandOutput, 
     let specs = specs(args, console)?;
     let fetch = |reference: &SecretRef| fetch(reference, &args.source);
     let made = specs.iter().map(|spec| spec.target(&fetch).map_err(spec_failure));
-    let targets: Vec<Target> = made.collect::<Result<_, _>>()?;
+    let mut targets: Vec<Target> = made.collect::<Result<_, _>>()?;
+    Target::number_namesakes(&mut targets);
     let names: Vec<String> = targets.iter().map(Target::to_string).collect();
     let mut draft = Draft::new("probe", Source::new("servers", names.join(", ")));
     draft.headline = Headline::default().passed(format!("No failures on {}", plural(names.len(), "server")));
@@ -297,7 +305,11 @@ pub(super) fn fetch(reference: &SecretRef, source: &SourceArgs) -> Result<Vec<u8
 
 fn listed(protocol: &Protocol) -> String {
     let names: Vec<&str> = protocol.names().collect();
-    let options = listed_options(protocol.options);
+    let mut options = listed_options(protocol.options.iter().map(|option| (option.name, option.description)));
+    if !protocol.variables.is_empty() {
+        let variables: Vec<&str> = protocol.variables.iter().map(|(variable, _)| *variable).collect();
+        options += &format!("  environment variables: {}\n", variables.join(", "));
+    }
     format!(
         "{}\n  checks that {}\n  --query: {}\n{options}\n",
         names.join(", "),
@@ -306,6 +318,6 @@ fn listed(protocol: &Protocol) -> String {
     )
 }
 
-fn listed_options(options: &[(&str, &str)]) -> String {
-    options.iter().map(|(name, meaning)| format!("  URL option {name}: {meaning}\n")).collect()
+fn listed_options<'a>(options: impl Iterator<Item = (&'a str, &'a str)>) -> String {
+    options.map(|(name, meaning)| format!("  URL option {name}: {meaning}\n")).collect()
 }

@@ -10,6 +10,7 @@ mod common;
 mod access;
 mod action;
 mod clients;
+mod differential;
 mod dist;
 mod go_operators;
 mod in_cluster;

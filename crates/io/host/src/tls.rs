@@ -1,19 +1,25 @@
 //! TLS client configuration that verifies servers as Go's `crypto/tls` and `crypto/x509` do, and typed handshake errors.
 
+mod p521;
+mod verifier;
+
 use object::Time;
-use rustls::client::WebPkiServerVerifier;
-use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::client::verify_server_name;
-use rustls::crypto::{CryptoProvider, verify_tls12_signature, verify_tls13_signature};
 use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
-use rustls::server::ParsedCertificate;
-use rustls::{
-    AlertDescription, CertificateError, ClientConfig, DigitallySignedStruct, Error, RootCertStore,
-    SignatureScheme,
-};
+use rustls::pki_types::{CertificateDer, PrivateKeyDer, UnixTime};
+use rustls::sign::{CertifiedKey, SingleCertAndKey};
+use rustls::{AlertDescription, CertificateError, ClientConfig, Error};
 use std::sync::Arc;
-use x509_cert::der::Decode;
+use verifier::{Verifier, VersionOne, validity};
+
+/// Where a server's certificate must have the server's name.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum NameCheck {
+    /// In its subject alternative names, as Go and browsers require.
+    AlternativeNames,
+    /// Or in its Common Name if it has no alternative names, as libpq allows.
+    OrCommonName,
+    None,
+}
 
 /// Which server certificates are trusted.
 #[derive(Clone, Debug, Default)]
@@ -56,9 +62,18 @@ pub fn client(
     trust: &Trust,
     identity: Option<&ClientCertificate>,
 ) -> Result<Arc<ClientConfig>, TlsConfigError> {
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
-    let verifier = Arc::new(Verifier::new(trust, &provider)?);
-    let client = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions();
+    client_with(trust, identity, NameCheck::AlternativeNames)
+}
+
+/// Like [`client`], with another check of the server's name.
+pub fn client_with(
+    trust: &Trust,
+    identity: Option<&ClientCertificate>,
+    names: NameCheck,
+) -> Result<Arc<ClientConfig>, TlsConfigError> {
+    let provider = Arc::new(p521::provider());
+    let verifier = Arc::new(Verifier::new(trust, names, &provider)?);
+    let client = ClientConfig::builder_with_provider(provider.clone()).with_safe_default_protocol_versions();
     let client = client.map_err(TlsConfigError::ProtocolVersions)?;
     let client = client.dangerous().with_custom_certificate_verifier(verifier);
     let mut client = match identity {
@@ -69,10 +84,14 @@ pub fn client(
                 return Err(TlsConfigError::InvalidCertificate);
             }
             let key = PrivateKeyDer::from_pem_slice(&identity.key).map_err(|_| TlsConfigError::InvalidKey)?;
-            client.with_client_auth_cert(chain, key).map_err(|error| match error {
-                Error::InconsistentKeys(_) => TlsConfigError::KeyMismatch,
-                other => TlsConfigError::UnusableCertificate(other),
-            })?
+            let key =
+                provider.key_provider.load_private_key(key).map_err(TlsConfigError::UnusableCertificate)?;
+            // rustls would compare the keys too, but cannot read a version 1 certificate.
+            let public = verifier::public_key(&chain[0]).map_err(TlsConfigError::UnusableCertificate)?;
+            if key.public_key().is_some_and(|own| own != public) {
+                return Err(TlsConfigError::KeyMismatch);
+            }
+            client.with_client_cert_resolver(Arc::new(SingleCertAndKey::from(CertifiedKey::new(chain, key))))
         }
     };
     client.alpn_protocols = vec![b"http/1.1".to_vec()];
@@ -89,100 +108,8 @@ pub fn valid_until(pem: &[u8]) -> Option<Time> {
     Some(time(until))
 }
 
-fn validity(certificate: &CertificateDer<'_>) -> Result<(UnixTime, UnixTime), Error> {
-    let read = x509_cert::Certificate::from_der(certificate);
-    let read = read.map_err(|_| Error::InvalidCertificate(CertificateError::BadEncoding))?;
-    let validity = read.tbs_certificate().validity();
-    let (from, until) = (validity.not_before.to_unix_duration(), validity.not_after.to_unix_duration());
-    Ok((UnixTime::since_unix_epoch(from), UnixTime::since_unix_epoch(until)))
-}
-
 fn time(time: UnixTime) -> Time {
     Time::from_unix_seconds(i64::try_from(time.as_secs()).unwrap_or(i64::MAX))
-}
-
-/// Accepts what WebPKI accepts, and also a server certificate that is itself in the CA bundle.
-///
-/// Many single-node clusters serve such a self-signed certificate. Go accepts it and WebPKI does not.
-#[derive(Debug)]
-struct Verifier {
-    trusted: Vec<CertificateDer<'static>>,
-    /// `None` if verification is skipped.
-    chains: Option<Arc<WebPkiServerVerifier>>,
-    provider: Arc<CryptoProvider>,
-}
-
-impl Verifier {
-    fn new(trust: &Trust, provider: &Arc<CryptoProvider>) -> Result<Self, TlsConfigError> {
-        let provider = provider.clone();
-        if trust.insecure_skip_verify {
-            return Ok(Self { trusted: Vec::new(), chains: None, provider });
-        }
-        let (trusted, if_empty) = match &trust.ca_bundle {
-            Some(pem) => (certificates(pem), TlsConfigError::EmptyCaBundle),
-            None => (rustls_native_certs::load_native_certs().certs, TlsConfigError::NoSystemRoots),
-        };
-        let mut roots = RootCertStore::empty();
-        roots.add_parsable_certificates(trusted.iter().cloned());
-        let chains = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), provider.clone()).build();
-        let chains = chains.map_err(|_| if_empty)?;
-        Ok(Self { trusted, chains: Some(chains), provider })
-    }
-}
-
-impl ServerCertVerifier for Verifier {
-    fn verify_server_cert(
-        &self,
-        certificate: &CertificateDer<'_>,
-        intermediates: &[CertificateDer<'_>],
-        name: &ServerName<'_>,
-        ocsp: &[u8],
-        now: UnixTime,
-    ) -> Result<ServerCertVerified, Error> {
-        let Some(chains) = &self.chains else { return Ok(ServerCertVerified::assertion()) };
-        // Go checks the dates and names before the chain.
-        let (from, until) = validity(certificate)?;
-        if now < from {
-            return Err(CertificateError::NotValidYetContext { time: now, not_before: from }.into());
-        }
-        if now > until {
-            return Err(CertificateError::ExpiredContext { time: now, not_after: until }.into());
-        }
-        verify_server_name(&ParsedCertificate::try_from(certificate)?, name)?;
-        if self.trusted.iter().any(|trusted| trusted == certificate) {
-            return Ok(ServerCertVerified::assertion());
-        }
-        let verified = chains.verify_server_cert(certificate, intermediates, name, ocsp, now);
-        verified.map_err(|error| match error {
-            // WebPKI rejects a CA certificate used as a leaf before it checks the issuer.
-            Error::InvalidCertificate(CertificateError::Other(_)) => CertificateError::UnknownIssuer.into(),
-            other => other,
-        })
-    }
-
-    fn verify_tls12_signature(
-        &self,
-        message: &[u8],
-        certificate: &CertificateDer<'_>,
-        signature: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, Error> {
-        let algorithms = &self.provider.signature_verification_algorithms;
-        verify_tls12_signature(message, certificate, signature, algorithms)
-    }
-
-    fn verify_tls13_signature(
-        &self,
-        message: &[u8],
-        certificate: &CertificateDer<'_>,
-        signature: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, Error> {
-        let algorithms = &self.provider.signature_verification_algorithms;
-        verify_tls13_signature(message, certificate, signature, algorithms)
-    }
-
-    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.provider.signature_verification_algorithms.supported_schemes()
-    }
 }
 
 /// Why a TLS handshake or session failed.
@@ -193,6 +120,17 @@ pub enum HandshakeError {
         "the server did not respond with TLS; check whether the port expects plain text, such as http instead of https"
     )]
     NotTls,
+    /// The server found nothing to agree on.
+    #[error(
+        "the server sent TLS alert {0:?}; the server may require a client certificate, or may support only what Seaworthy does not: \
+         TLS 1.0 and 1.1, CBC ciphers, RSA key exchange, or a P-521 key with TLS 1.2"
+    )]
+    NoAgreement(AlertDescription),
+    #[error(
+        "the server certificate is an X.509 version 1 certificate, which Seaworthy cannot verify; issue it again with a \
+         subjectAltName extension, or turn off verification"
+    )]
+    VersionOne,
     /// The server sent an alert, usually because it rejects the client certificate.
     #[error("the server sent TLS alert {0:?}; the server may have rejected the client certificate")]
     Alert(AlertDescription),
@@ -215,6 +153,11 @@ impl From<&Error> for HandshakeError {
         let cause = match error {
             Error::InvalidCertificate(cause) => cause,
             Error::InvalidMessage(_) => return Self::NotTls,
+            Error::AlertReceived(
+                alert @ (AlertDescription::HandshakeFailure
+                | AlertDescription::ProtocolVersion
+                | AlertDescription::InsufficientSecurity),
+            ) => return Self::NoAgreement(*alert),
             Error::AlertReceived(alert) => return Self::Alert(*alert),
             other => return Self::Protocol(other.clone()),
         };
@@ -231,6 +174,7 @@ impl From<&Error> for HandshakeError {
                 });
                 Self::WrongName { expected: expected.to_str().into_owned(), presented: names.collect() }
             }
+            CertificateError::Other(other) if other.0.is::<VersionOne>() => Self::VersionOne,
             other => Self::InvalidCertificate(other.clone()),
         }
     }

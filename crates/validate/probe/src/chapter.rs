@@ -18,6 +18,8 @@ pub fn chapter(targets: &[Target], results: &[ProbeResult]) -> Chapter {
     let columns = ["server"].into_iter().chain(Phase::ALL.map(Phase::as_str));
     let mut phases = Table::new("Duration of each phase", columns);
     let mut facts = Table::new(FACTS_TABLE, ["server", "details"]);
+    let mut not_checked =
+        Table::new("Not checked, because the user lacks a privilege", ["server", "what", "needs"]);
     let mut checks = Vec::new();
     for (target, result) in targets.iter().zip(results) {
         let name = target.to_string();
@@ -35,6 +37,9 @@ pub fn chapter(targets: &[Target], results: &[ProbeResult]) -> Chapter {
         if !says.is_empty() {
             facts.rows.push(vec![name.clone(), says.join(", ")]);
         }
+        for (what, grant) in &result.not_checked {
+            not_checked.row([&name, what, grant]);
+        }
         checks.push(check(&name, target, result));
     }
     let mut chapter = Chapter::of_checks("probe", "Probes", checks);
@@ -42,7 +47,10 @@ pub fn chapter(targets: &[Target], results: &[ProbeResult]) -> Chapter {
         results.iter().filter(|result| result.findings.is_empty() && result.unknown.is_empty()).count();
     chapter.headline =
         format!("{healthy} of {} healthy", crate::format::counted(results.len() as u64, "server"));
-    chapter.tables.extend([phases, facts].into_iter().filter(|table| !table.rows.is_empty()));
+    if !not_checked.rows.is_empty() {
+        chapter.headline += &format!("; {} not checked", report::plural(not_checked.rows.len(), "item"));
+    }
+    chapter.tables.extend([phases, facts, not_checked].into_iter().filter(|table| !table.rows.is_empty()));
     chapter
 }
 

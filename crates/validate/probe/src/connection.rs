@@ -4,10 +4,13 @@ use crate::error::ProbeError;
 use crate::target::HostPort;
 use futures_util::future::{join_all, select_ok};
 use host::http::ConnectError;
-use std::io::ErrorKind;
+use rustls::pki_types::CertificateDer;
+use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
+use std::pin::Pin;
+use std::task::{Context, Poll, ready};
 use std::time::Duration;
-use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
+use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader, ReadBuf};
 use tokio::net::{TcpStream, lookup_host};
 use tokio::time::timeout;
 
@@ -28,11 +31,20 @@ pub(crate) struct Connection {
     stream: BufReader<Box<dyn Stream>>,
     /// The remaining byte budget of the current response, across all of its messages.
     left: usize,
+    /// The server's certificate, for channel binding. `None` without TLS.
+    pub server_certificate: Option<CertificateDer<'static>>,
+    /// The protocol that ALPN selected.
+    pub application_protocol: Option<Vec<u8>>,
 }
 
 impl Connection {
     pub(crate) fn new(stream: impl Stream + 'static) -> Self {
-        Self { stream: BufReader::new(Box::new(stream)), left: RESPONSE_BYTES_MAX }
+        Self {
+            stream: BufReader::new(Box::new(stream)),
+            left: RESPONSE_BYTES_MAX,
+            server_certificate: None,
+            application_protocol: None,
+        }
     }
 
     /// Returns the underlying stream. Fails if unread data is buffered.
@@ -85,6 +97,43 @@ impl Connection {
         }
         line.pop_if(|last| *last == b'\r');
         Ok(String::from_utf8_lossy(&line).into_owned())
+    }
+}
+
+/// Lets a library read from the connection, within the budget of one response.
+impl AsyncRead for Connection {
+    fn poll_read(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        buffer: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
+        if self.left == 0 {
+            return Poll::Ready(Err(io::Error::other(ProbeError::ResponseTooLarge)));
+        }
+        let before = buffer.filled().len();
+        ready!(Pin::new(&mut self.stream).poll_read(context, buffer))?;
+        self.left = self.left.saturating_sub(buffer.filled().len() - before);
+        Poll::Ready(Ok(()))
+    }
+}
+
+/// Each write starts a new request, and resets the response budget.
+impl AsyncWrite for Connection {
+    fn poll_write(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        bytes: &[u8],
+    ) -> Poll<io::Result<usize>> {
+        self.left = RESPONSE_BYTES_MAX;
+        Pin::new(&mut self.stream).poll_write(context, bytes)
+    }
+
+    fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.stream).poll_flush(context)
+    }
+
+    fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.stream).poll_shutdown(context)
     }
 }
 

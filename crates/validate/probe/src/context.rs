@@ -6,7 +6,7 @@ use crate::error::ProbeError;
 use crate::result::{Phase, ProbeResult};
 use crate::target::{HostPort, Target, TlsMode};
 use report::Code;
-use rustls::pki_types::ServerName;
+use rustls::pki_types::{CertificateDer, ServerName};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{Instant, timeout_at};
@@ -19,6 +19,8 @@ pub(crate) struct ProbeContext {
     host: String,
     /// Whether the other addresses of the host name are checked too.
     checks_all_addresses: bool,
+    /// The server certificates that were examined.
+    certificates: Vec<CertificateDer<'static>>,
     limit: Duration,
     deadline: Instant,
 }
@@ -32,7 +34,15 @@ impl ProbeContext {
     pub(crate) fn for_known_server(target: &Arc<Target>, limit: Duration) -> Self {
         let (target, deadline) = (target.clone(), Instant::now() + limit);
         let host = target.hosts.first().map(|address| address.host.clone()).unwrap_or_default();
-        Self { target, result: ProbeResult::default(), host, checks_all_addresses: false, limit, deadline }
+        Self {
+            target,
+            result: ProbeResult::default(),
+            host,
+            checks_all_addresses: false,
+            certificates: Vec::new(),
+            limit,
+            deadline,
+        }
     }
 
     pub(crate) fn deadline(&self) -> Instant {
@@ -70,25 +80,58 @@ impl ProbeContext {
         let target = self.target.clone();
         let mut last_error = None;
         for address in &target.hosts {
-            match self.connect_to(target.dial_address(address)).await {
+            match self.connect_to_host(address).await {
                 Ok(connection) => {
-                    self.host = address.host.clone();
-                    self.result.failed = None;
-                    if let Some(error) = last_error {
+                    if let Some((error, _)) = last_error {
                         let title = format!("one of the hosts in the URL is unreachable: {error}");
                         self.result.add_finding(Code::SERVER_ADDRESS_DEAD, title);
                     }
                     return Ok(connection);
                 }
-                Err(error) => last_error = Some(error),
+                Err(error) => last_error = Some((error, self.result.failed)),
             }
-            // A host that times out must not use up the time of the next one.
-            self.deadline = Instant::now() + self.limit;
+            self.try_next_host();
         }
-        Err(last_error.expect("protocols that connect have a host"))
+        let (error, phase) = last_error.expect("protocols that connect have a host");
+        self.result.failed = phase;
+        Err(error)
+    }
+
+    /// Forgets the last failure. A host that times out must not use up the time of the next one.
+    pub(crate) fn try_next_host(&mut self) {
+        self.result.failed = None;
+        self.deadline = Instant::now() + self.limit;
+    }
+
+    /// Connects to a host of the target. TLS then expects a certificate for that host.
+    pub(crate) async fn connect_to_host(&mut self, address: &HostPort) -> Result<Connection, ProbeError> {
+        let target = self.target.clone();
+        self.host.clone_from(&address.host);
+        self.connect_to(target.dial_address(address)).await
+    }
+
+    /// Connects to a host that the server named, such as another node of its cluster, with TLS unless the target disables it.
+    pub(crate) async fn connect_to_peer(&mut self, address: &HostPort) -> Result<Connection, ProbeError> {
+        self.host.clone_from(&address.host);
+        let connection = self.connect_to(address).await?;
+        if self.target.tls_mode() == TlsMode::Disabled {
+            Ok(connection)
+        } else {
+            self.start_tls(connection, &[]).await
+        }
     }
 
     pub(crate) async fn connect_to(&mut self, address: &HostPort) -> Result<Connection, ProbeError> {
+        if address.is_socket() {
+            let HostPort { host, port } = address;
+            let path = if self.target.protocol.is_postgres() {
+                format!("{host}/.s.PGSQL.{port}")
+            } else {
+                host.clone()
+            };
+            let connect = async { Ok(tokio::net::UnixStream::connect(path).await?) };
+            return self.phase(Phase::Connect, connect).await.map(Connection::new);
+        }
         let addresses = self.phase(Phase::Resolve, connection::resolve(address)).await?;
         let stream = self.phase(Phase::Connect, connection::dial(&addresses)).await?;
         if addresses.len() > 1 && self.checks_all_addresses {
@@ -109,13 +152,9 @@ impl ProbeContext {
 
     /// Connects, and starts TLS immediately unless the target disables it.
     pub(crate) async fn connect_with_tls(&mut self) -> Result<Connection, ProbeError> {
-        let tls_mode = self.target.tls_mode()?;
+        let tls_mode = self.target.tls_mode();
         let connection = self.connect().await?;
-        if tls_mode == TlsMode::Disabled {
-            Ok(connection)
-        } else {
-            self.start_tls(connection, tls_mode, &[]).await
-        }
+        if tls_mode == TlsMode::Disabled { Ok(connection) } else { self.start_tls(connection, &[]).await }
     }
 
     /// Performs the TLS handshake, offering `protocols` through ALPN, and checks the expiry of the server's
@@ -123,13 +162,12 @@ impl ProbeContext {
     pub(crate) async fn start_tls(
         &mut self,
         connection: Connection,
-        tls_mode: TlsMode,
         protocols: &[&[u8]],
     ) -> Result<Connection, ProbeError> {
         let target = self.target.clone();
         let name = self.host.clone();
         let handshake = async {
-            let mut tls = (*target.tls(tls_mode)?).clone();
+            let mut tls = (*target.tls_config()?).clone();
             tls.alpn_protocols = protocols.iter().map(|protocol| protocol.to_vec()).collect();
             let name = ServerName::try_from(name).map_err(|_| ProbeError::InvalidServerName)?;
             let secured = TlsConnector::from(Arc::new(tls)).connect(name, connection.into_stream()?).await;
@@ -140,9 +178,16 @@ impl ProbeContext {
             })
         };
         let secured = self.phase(Phase::Tls, handshake).await?;
-        if let Some(chain) = secured.get_ref().1.peer_certificates() {
-            certificate::examine(chain, host::clock::now(), tls_mode == TlsMode::Verified, &mut self.result);
+        let session = secured.get_ref().1;
+        let chain = session.peer_certificates().unwrap_or_default();
+        let (certificate, protocol) = (chain.first().cloned(), session.alpn_protocol().map(<[u8]>::to_vec));
+        // A probe may connect several times.
+        if !certificate.as_ref().is_some_and(|new| self.certificates.contains(new)) {
+            certificate::examine(chain, host::clock::now(), target.verifies_certificates(), &mut self.result);
+            self.certificates.extend(certificate.clone());
         }
-        Ok(Connection::new(secured))
+        let mut connection = Connection::new(secured);
+        (connection.server_certificate, connection.application_protocol) = (certificate, protocol);
+        Ok(connection)
     }
 }

@@ -28,12 +28,10 @@ pub(crate) enum ProbeError {
     #[error("no IP address found for {host}")]
     UnknownHost { host: String },
     #[error("{}", ConnectError::from_error(.0))]
-    Io(#[from] io::Error),
+    Io(#[source] io::Error),
     #[error("the server closed the connection before the response was complete")]
     ConnectionClosed,
 
-    #[error("{}", document::unknown(.option, .value, &crate::target::TLS_MODES.map(|(name, _)| name)))]
-    UnknownTlsMode { option: &'static str, value: String },
     #[error(transparent)]
     TlsConfig(host::tls::TlsConfigError),
     #[error("the host name is not a valid TLS server name")]
@@ -58,8 +56,6 @@ pub(crate) enum ProbeError {
     #[error("the server's response does not match the value of --expect")]
     ExpectationNotMet,
 
-    #[error("URL option {option}={value} is not a number")]
-    InvalidNumberOption { option: &'static str, value: String },
     #[error("URL option {option}={value} is not a valid port")]
     InvalidPortOption { option: &'static str, value: u64 },
 
@@ -113,6 +109,13 @@ impl ProbeError {
             Self::Dns(error) => error.code(),
             _ => None,
         }
+    }
+}
+
+impl From<io::Error> for ProbeError {
+    /// Unwraps the errors of a [`crate::connection::Connection`] that a library used as its stream.
+    fn from(error: io::Error) -> Self {
+        error.downcast().unwrap_or_else(Self::Io)
     }
 }
 

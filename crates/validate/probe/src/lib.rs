@@ -12,15 +12,16 @@
 //! assert!(probe::Target::parse("postgras://db").unwrap_err().to_string().contains("did you mean"));
 //! ```
 //!
-//! To add a protocol, write a module below `protocols` and list it in [`PROTOCOLS`]. Each module implements
-//! only the messages that a probe needs, from the protocol's documentation: client libraries hide the
-//! connection phases and reconnects that a probe must report.
+//! To add a protocol, write a module below `protocols` and list it in [`PROTOCOLS`]. The probe opens and times
+//! the connection itself, and leaves authentication and the wire format to a maintained library. A module that has its own
+//! code says why.
 //!
 //! # Invariants
 //!
 //! - Credentials appear in no text that this crate produces, even if a server echoes them.
 //! - A length that a server announces is never trusted: data is read as it arrives, up to a limit.
-//! - The crate writes to a server only when the caller requests it. It never prints or reads the environment.
+//! - The crate writes to a server only when the caller requests it. It never prints. It gets files and environment
+//!   variables from the caller; only the AWS credential chain and the DNS resolver read their own configuration.
 //! - Only `gpu::driver` contains unsafe code.
 
 mod certificate;
@@ -29,6 +30,7 @@ mod compare;
 mod connection;
 mod context;
 mod error;
+mod expected;
 mod format;
 pub mod gpu;
 mod ingress;
@@ -42,6 +44,7 @@ mod target;
 mod writes;
 
 pub use chapter::chapter;
+pub use expected::Expected;
 pub use ingress::remember;
 pub use load::{Block, LoadOptions, RATE_MAX, run_load};
 pub use measurement::Measurement;
@@ -49,8 +52,8 @@ pub use protocols::{ContractError, PROTOCOLS, Protocol};
 pub use result::{Phase, ProbeFinding, ProbeResult};
 pub use rules::RULES;
 pub use spec::{EXPORT_FILE, ProbeSpec, ResolveError, SecretRef, SpecError};
-
-pub use target::{Expected, Target, TargetError};
+pub use target::options::{COMMON_OPTIONS, UrlOption};
+pub use target::{Target, TargetError};
 pub use writes::check_writes;
 
 use context::ProbeContext;
@@ -86,6 +89,7 @@ async fn probe_one(target: Arc<Target>, limit: Duration) -> ProbeResult {
     }
     // A server may echo credentials or send terminal control sequences.
     let texts = result.facts.iter_mut().chain(&mut result.unknown).chain(&mut result.response);
+    let texts = texts.chain(result.not_checked.iter_mut().flat_map(|(what, grant)| [what, grant]));
     texts
         .chain(result.findings.iter_mut().map(|found| &mut found.title))
         .for_each(|text| *text = redact::text(text));

@@ -20,6 +20,7 @@ pub(crate) use self::http::HttpError;
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
 use crate::target::TlsMode;
+use crate::target::options::UrlOption;
 pub(crate) use amqp::AmqpError;
 pub(crate) use dns::DnsError;
 pub(crate) use grpc::GrpcError;
@@ -79,9 +80,11 @@ pub struct Protocol {
     pub proves: &'static str,
     /// The meaning of `--query`.
     pub query: &'static str,
-    /// The supported URL options, each with its description.
-    pub options: &'static [(&'static str, &'static str)],
-    pub(crate) password_variable: &'static str,
+    /// The options that it has in addition to [`crate::COMMON_OPTIONS`]. `host`, `hostaddr`, `port` and `dbname` become part of
+    /// the target's address.
+    pub options: &'static [UrlOption],
+    /// The environment variables that the usual client reads, each with the option that it sets. The first one that is set wins.
+    pub variables: &'static [(&'static str, &'static str)],
     pub(crate) needs_host: bool,
     /// Connects and logs in.
     pub(crate) open: for<'a> fn(&'a mut ProbeContext) -> ProbeFuture<'a, Box<dyn Session>>,
@@ -91,6 +94,14 @@ impl Protocol {
     /// Returns whether the protocol uses HTTP URLs.
     pub(crate) fn is_http(&self) -> bool {
         self.prefix == "openapi:" || self.schemes.iter().any(|scheme| scheme.name == "http")
+    }
+
+    pub(crate) fn is_postgres(&self) -> bool {
+        std::ptr::eq(self, &raw const postgres::PROTOCOL)
+    }
+
+    pub(crate) fn has_unix_sockets(&self) -> bool {
+        self.is_postgres() || std::ptr::eq(self, &raw const mysql::PROTOCOL)
     }
 
     /// Returns the protocol's prefix and schemes.

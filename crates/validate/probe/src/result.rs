@@ -84,6 +84,8 @@ pub struct ProbeResult {
     pub facts: Vec<String>,
     /// What could not be checked, and why.
     pub unknown: Vec<String>,
+    /// What the user may not see, each with the privilege that would allow it. This is normal for an application's user.
+    pub not_checked: Vec<(String, String)>,
     pub findings: Vec<ProbeFinding>,
 }
 
@@ -102,6 +104,11 @@ impl ProbeResult {
 
     pub(crate) fn add_unknown(&mut self, what: impl Into<String>) {
         self.unknown.push(what.into());
+    }
+
+    /// Records that the user lacks a privilege, such as `GRANT pg_monitor TO app`, for a health check. The probe still passes.
+    pub(crate) fn add_not_checked(&mut self, what: impl Into<String>, grant: impl Into<String>) {
+        self.not_checked.push((what.into(), grant.into()));
     }
 
     /// Adds a finding with the outcome of its rule.

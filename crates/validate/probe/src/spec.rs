@@ -1,11 +1,15 @@
 //! Probes as users specify them: on the command line, in a file, or in the annotations of a Service.
 
+use crate::expected::Expected;
 use crate::protocols::ContractError;
-use crate::target::{Expected, Target, TargetError};
+use crate::target::{HostPort, Target, TargetError};
 use document::{Document, Node, Read};
+use host::tls::ClientCertificate;
 use object::{ObjectExt, Value, value, yaml};
 use redact::Secret;
+use std::cell::RefCell;
 use std::fmt;
+use std::path::{Path, PathBuf};
 
 /// The prefix of the Service annotations.
 const ANNOTATION: &str = "probe.seaworthy.dev/";
@@ -45,6 +49,12 @@ pub enum SpecError {
          with a URL-encoded password; to list the protocols, run `seaworthy probe --list`"
     )]
     InvalidSecretUrl { reference: SecretRef },
+    #[error("{reference}: {message}")]
+    InvalidSecretOption { reference: SecretRef, message: String },
+    #[error("{server}: option {option}: {source}")]
+    UnreadableOption { server: String, option: &'static str, source: ResolveError },
+    #[error("{server}: a Service annotation cannot refer to a local file or socket")]
+    LocalPathInAnnotation { server: String },
     #[error("{server}: a client certificate needs both the certificate (`cert`) and the private key (`key`)")]
     IncompleteKeyPair { server: String },
     #[error("{server}: {source}")]
@@ -134,6 +144,10 @@ pub struct ProbeSpec {
     /// Whether the spec comes from a cluster object that others can write. It then gets no files or variables
     /// of this machine.
     pub(crate) is_untrusted: bool,
+    /// The directory of the file that has the spec. A relative path that does not exist otherwise is looked for there.
+    pub(crate) directory: PathBuf,
+    /// References that stand for others, by their text. An exported spec uses them for the variables and files of its URL.
+    pub(crate) references: Vec<(String, SecretRef)>,
 }
 
 impl ProbeSpec {
@@ -142,12 +156,14 @@ impl ProbeSpec {
         let (document, value) = Document::parse(file, text)?;
         let mut fields = document.root(&value).fields()?;
         fields.header(KIND)?;
-        let specs = fields.require("probes")?.items()?.iter().map(Self::read).collect();
+        let directory = Path::new(file).parent().unwrap_or(Path::new(""));
+        let specs =
+            fields.require("probes")?.items()?.iter().map(|node| Self::read(node, directory)).collect();
         fields.finish()?;
         specs
     }
 
-    fn read(node: &Node<'_>) -> Read<Self> {
+    fn read(node: &Node<'_>, directory: &Path) -> Read<Self> {
         let mut fields = node.fields()?;
         let text = |node: &Node<'_>| node.text().map(str::to_owned);
         let file = |node: &Node<'_>| node.text().map(SecretRef::parse_file);
@@ -158,7 +174,12 @@ impl ProbeSpec {
             url: fields.require("url")?.text()?.to_owned(),
             password: fields.maybe("password", password)?,
             query: fields.maybe("query", text)?,
-            expect: fields.maybe("expect", text)?,
+            expect: fields.maybe("expect", |node| {
+                match node.value.as_i64().is_some() || node.value.as_bool().is_some() {
+                    true => Ok(node.value.to_string()),
+                    false => text(node),
+                }
+            })?,
             connect_to: fields.maybe("connectTo", text)?,
             ca: fields.maybe("ca", file)?,
             cert: fields.maybe("cert", file)?,
@@ -167,6 +188,10 @@ impl ProbeSpec {
             insecure: fields.or("insecure", false, Node::bool)?,
             default_host: fields.text("host")?,
             is_untrusted: false,
+            directory: directory.to_owned(),
+            references: fields.or("references", Vec::new(), |node| {
+                node.entries()?.iter().map(|(name, node)| Ok(((*name).to_owned(), file(node)?))).collect()
+            })?,
         };
         fields.finish()?;
         Ok(spec)
@@ -267,19 +292,40 @@ impl ProbeSpec {
         if !self.default_host.is_empty() {
             item.set(&["host"], self.default_host.as_str());
         }
-        let references = [
+        let used = RefCell::new(Vec::new());
+        let target = self.build(&|reference| {
+            self.resolve(reference, resolve)
+                .inspect(|content| used.borrow_mut().push((reference.clone(), content.clone())))
+        })?;
+        let of_password = target.protocol.variables.iter().find(|(_, option)| *option == "password");
+        let of_password = of_password.map(|(variable, _)| SecretRef::Variable((*variable).to_owned()));
+        let fields = [
             ("url", self.url_ref()),
-            ("password", self.password.clone().or_else(|| self.default_password(resolve))),
+            ("password", self.password.clone().or(of_password.filter(|_| !target.has_written_secret))),
             ("ca", self.ca.clone()),
             ("cert", self.cert.clone()),
             ("key", self.key.clone()),
             ("contract", self.contract.clone()),
         ];
-        for (name, reference) in references {
-            let Some(reference) = reference else { continue };
-            let path = format!("{name}{nth}");
-            item.set(&[name], format!("file:{directory}/{path}"));
-            files.push((path, resolve(&reference)?));
+        for (number, (reference, content)) in used.into_inner().into_iter().enumerate() {
+            let names: Vec<&str> = fields
+                .iter()
+                .filter(|(_, of)| of.as_ref() == Some(&reference))
+                .map(|(name, _)| *name)
+                .collect();
+            let path =
+                names.first().map_or(format!("reference{nth}-{number}"), |name| format!("{name}{nth}"));
+            if files.iter().any(|(known, _)| *known == path) {
+                continue;
+            }
+            let exported = format!("file:{directory}/{path}");
+            if names.is_empty() {
+                item.set(&["references", &reference.to_string()], exported.as_str());
+            }
+            for name in names {
+                item.set(&[name], exported.as_str());
+            }
+            files.push((path, content));
         }
         Ok(item)
     }
@@ -289,58 +335,82 @@ impl ProbeSpec {
         SecretRef::parse(&self.url).filter(|_| !self.is_untrusted)
     }
 
-    /// Returns the protocol's conventional password variable, such as `PGPASSWORD`, if it is set.
-    fn default_password(&self, resolve: SecretResolver<'_>) -> Option<SecretRef> {
-        let target = Target::parse_at(&self.url, &self.default_host).ok().filter(|_| !self.is_untrusted)?;
-        let reference = SecretRef::Variable(target.password_variable()?.to_owned());
-        resolve(&reference).is_ok().then_some(reference)
+    fn resolve(&self, reference: &SecretRef, resolve: SecretResolver<'_>) -> Result<Vec<u8>, ResolveError> {
+        let text = reference.to_string();
+        let reference =
+            self.references.iter().find(|(name, _)| *name == text).map_or(reference, |(_, other)| other);
+        resolve(reference).or_else(|error| match reference {
+            SecretRef::File(path) if !self.directory.as_os_str().is_empty() => {
+                resolve(&SecretRef::File(self.directory.join(path).display().to_string())).map_err(|_| error)
+            }
+            _ => Err(error),
+        })
     }
 
     /// Resolves all references and builds the target.
     pub fn target(&self, resolve: SecretResolver<'_>) -> Result<Target, SpecError> {
-        let mut target = match self.url_ref() {
-            Some(reference) => {
-                let url = String::from_utf8(resolve(&reference)?)
-                    .map_err(|_| SpecError::NotUtf8 { reference: reference.clone() })?;
+        self.build(&|reference| self.resolve(reference, resolve))
+    }
 
-                let target = Target::parse_at(&url, &self.default_host)
-                    .and_then(|target| target.into_secret(self.password.is_some()));
-                target.map_err(|_| SpecError::InvalidSecretUrl { reference })?
-            }
-            None if self.url.starts_with("secret:") => {
+    fn parse_url(&self, resolve: SecretResolver<'_>) -> Result<Target, SpecError> {
+        let variables = |name: &str| {
+            let value = (!self.is_untrusted).then(|| resolve(&SecretRef::Variable(name.to_owned())).ok());
+            String::from_utf8(value.flatten()?).ok()
+        };
+        let Some(reference) = self.url_ref() else {
+            if self.url.starts_with("secret:") {
                 return Err(SpecError::InvalidSecretRef { text: self.url.clone() });
             }
-            None => {
-                let target = Target::parse_at(&self.url, &self.default_host)?;
-                if target.password.is_some() {
-                    return Err(SpecError::PasswordInUrl { server: target.to_string() });
-                }
-                target
+            let target = Target::parse_at(&self.url, &self.default_host, &variables)?;
+            if target.has_written_secret {
+                return Err(SpecError::PasswordInUrl { server: target.to_string() });
             }
+            return Ok(target);
         };
-        if let Some(reference) = self.password.clone().or_else(|| self.default_password(resolve)) {
+        let url = String::from_utf8(resolve(&reference)?)
+            .map_err(|_| SpecError::NotUtf8 { reference: reference.clone() })?;
+        let target = Target::parse_at(&url, &self.default_host, &variables);
+        target.and_then(|target| target.into_secret(self.password.is_some())).map_err(|error| match error {
+            TargetError::InvalidOption { option, expected, .. } => SpecError::InvalidSecretOption {
+                reference,
+                message: format!("invalid value of the option {option}: expected {expected}"),
+            },
+            _ => SpecError::InvalidSecretUrl { reference },
+        })
+    }
+
+    fn build(&self, resolve: SecretResolver<'_>) -> Result<Target, SpecError> {
+        let mut target = self.parse_url(resolve)?;
+        target.is_untrusted = self.is_untrusted;
+        if let Some(reference) = &self.password {
             target.password = Some(Secret::new(
-                String::from_utf8_lossy(&resolve(&reference)?).trim_end_matches(['\r', '\n']),
+                String::from_utf8_lossy(&resolve(reference)?).trim_end_matches(['\r', '\n']),
             ));
         }
         target.keep_name_visible();
         target.query = self.query.clone().unwrap_or_default();
         target.expected = self.expect.as_deref().map(Expected::parse);
         let server = target.to_string();
-        if self.cert.is_some() != self.key.is_some() {
+        let paths = target.file_options();
+        if self.is_untrusted && (!paths.is_empty() || target.hosts.iter().any(HostPort::is_socket)) {
+            return Err(SpecError::LocalPathInAnnotation { server });
+        }
+        for (option, path) in paths {
+            let unreadable = |source| SpecError::UnreadableOption { server: server.clone(), option, source };
+            target.files.insert(option, resolve(&SecretRef::File(path)).map_err(unreadable)?);
+        }
+        if self.cert.is_some() != self.key.is_some()
+            || target.file("sslcert").is_some() != target.file("sslkey").is_some()
+        {
             return Err(SpecError::IncompleteKeyPair { server });
         }
         if let Some(host) = &self.connect_to {
             target.connect_to(host).map_err(|source| SpecError::InvalidConnectTo { server, source })?;
         }
-        if let Some(ca) = &self.ca {
-            target.trust(resolve(ca)?);
-        }
-        if self.insecure {
-            target.skip_verification();
-        }
+        target.tls.authorities = self.ca.as_ref().map(resolve).transpose()?;
+        target.tls.skips_verification = self.insecure;
         if let (Some(cert), Some(key)) = (&self.cert, &self.key) {
-            target.set_client_certificate(resolve(cert)?, resolve(key)?);
+            target.tls.identity = Some(ClientCertificate { certificate: resolve(cert)?, key: resolve(key)? });
         }
         if let Some(contract) = &self.contract {
             target.set_contract(&resolve(contract)?).map_err(|error| SpecError::InvalidContract {
@@ -353,34 +423,4 @@ impl ProbeSpec {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn service(annotations: &Value) -> Result<Target, SpecError> {
-        let metadata = value!({"name": "db", "namespace": "shop", "annotations": annotations});
-        let service = value!({"metadata": metadata, "spec": {"ports": [{"port": 6432}]}});
-        let resolve = |reference: &SecretRef| Ok(format!("what {reference} holds").into_bytes());
-        ProbeSpec::from_service(&service).expect("it has annotations of ours")?.target(&resolve)
-    }
-
-    #[test]
-    fn a_service_names_its_probe_and_gets_only_secrets_beside_it() {
-        let url = "probe.seaworthy.dev/url";
-        let target =
-            service(&value!({url: "postgres://app@/shop", "probe.seaworthy.dev/password": "secret:db/pw"}));
-        let target = target.expect("it is right");
-        assert_eq!(target.to_string(), "postgres://app@db.shop.svc:6432/shop");
-        assert_eq!(target.password.unwrap().expose(), "what secret:shop/db/pw holds");
-        // The local user's password must not go to a server that an annotation names.
-        assert!(service(&value!({url: "postgres://app@/shop"})).expect("it is right").password.is_none());
-        for reference in ["env:PGPASSWORD", "file:/etc/passwd", "secret:prod/db/pw"] {
-            let password = value!({url: "postgres://app@/shop", "probe.seaworthy.dev/password": reference});
-            let error = service(&password).expect_err(reference);
-            assert_eq!(
-                error.to_string(),
-                "Service shop/db: a `probe.seaworthy.dev` annotation can use only a Secret in the Service's namespace; write secret:NAME/KEY, without a namespace"
-            );
-            assert!(service(&value!({url: reference})).is_err(), "{reference} is no address there");
-        }
-    }
-}
+mod tests;

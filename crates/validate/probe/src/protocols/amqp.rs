@@ -7,6 +7,7 @@ use crate::connection::Connection;
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
 use crate::result::Phase;
+use crate::target::options::{OptionValue, option};
 use crate::target::{Target, TlsMode};
 use ::bytes::Buf;
 use object::{Value, json};
@@ -19,11 +20,12 @@ pub(super) static PROTOCOL: Protocol = Protocol {
     schemes: &[scheme("amqp", 5672, TlsMode::Disabled), scheme("amqps", 5671, TlsMode::Verified)],
     proves: "RabbitMQ accepts a login and messages; with management=PORT in the URL, the probe also checks for alarms",
     query: "a queue name, and the probe returns the number of ready messages",
-    options: &[(
+    options: &[option(
         "management",
+        OptionValue::Port,
         "the port of the management API (usually 15672, or 15671 with TLS), to check nodes and alarms",
     )],
-    password_variable: "",
+    variables: &[],
     needs_host: true,
     open: |context| Box::pin(open(context)),
 };
@@ -192,7 +194,7 @@ impl Amqp {
 
     async fn inspect(&mut self, context: &mut ProbeContext) -> Result<(), ProbeError> {
         context.result.add_fact(self.product.clone());
-        let Some(port) = context.target.number("management")? else { return Ok(()) };
+        let Some(port) = context.target.number::<u64>("management") else { return Ok(()) };
         let port = u16::try_from(port)
             .map_err(|_| ProbeError::InvalidPortOption { option: "management", value: port })?;
         let mut api = HttpClient::on_port(context, port).await?;

@@ -6,6 +6,7 @@ use crate::connection::{self, Connection};
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
 use crate::result::Phase;
+use crate::target::options::{OptionValue, option};
 use crate::target::{HostPort, TlsMode};
 use ::bytes::Buf;
 use report::Code;
@@ -20,8 +21,12 @@ pub(super) static PROTOCOL: Protocol = Protocol {
     schemes: &[scheme("dns", 53, TlsMode::Disabled)],
     proves: "the DNS name has records of the requested type, over both UDP and TCP",
     query: "a DNS record type, such as AAAA, which overrides type= in the URL",
-    options: &[("type", "the record type: A (default), AAAA, CNAME, MX, NS, PTR, SRV or TXT")],
-    password_variable: "",
+    options: &[option(
+        "type",
+        OptionValue::Text,
+        "the record type: A (default), AAAA, CNAME, MX, NS, PTR, SRV or TXT",
+    )],
+    variables: &[],
     needs_host: false,
     open: |context| Box::pin(open(context)),
 };
@@ -91,7 +96,7 @@ async fn open(context: &mut ProbeContext) -> Result<Box<dyn Session>, ProbeError
     if target.path.is_empty() {
         return Err(DnsError::MissingName.into());
     }
-    let kind = target.option("type").unwrap_or_else(|| "A".to_owned());
+    let kind = target.option("type").map(str::to_owned).unwrap_or_else(|| "A".to_owned());
     Ok(Box::new(DnsSession { server, name: target.path.clone(), kind, has_answered: false }))
 }
 

@@ -17,7 +17,7 @@ pub(super) static PROTOCOL: Protocol = Protocol {
     proves: "the gRPC health service (grpc.health.v1) reports SERVING",
     query: "a gRPC service name, such as shop.v1.Orders (default: the whole server)",
     options: &[],
-    password_variable: "",
+    variables: &[],
     needs_host: true,
     open: |context| Box::pin(open(context)),
 };
@@ -51,7 +51,7 @@ pub(crate) enum GrpcError {
 }
 
 async fn open(context: &mut ProbeContext) -> Result<Box<dyn Session>, ProbeError> {
-    let tls_mode = context.target.tls_mode()?;
+    let tls_mode = context.target.tls_mode();
     let connection = context.connect().await?;
     let transport = Transport::start(context, connection, tls_mode, Version::HTTP_2).await?;
     let scheme = if tls_mode == TlsMode::Disabled { "http" } else { "https" };

@@ -28,7 +28,7 @@ pub(super) static PROTOCOL: Protocol = Protocol {
     proves: "a GET request returns a status below 400 (without a password, 401 and 403 also pass)",
     query: "the part of the HTTP response to return: `status`, `header NAME`, or a JSON pointer such as `/status/ready` (default: the body)",
     options: &[],
-    password_variable: "",
+    variables: &[],
     needs_host: true,
     open: |context| Box::pin(open(context)),
 };
@@ -190,7 +190,7 @@ impl HttpClient {
 
 async fn dial(context: &mut ProbeContext, address: &HostPort) -> Result<Transport, ProbeError> {
     let target = context.target.clone();
-    let tls_mode = target.tls_mode()?;
+    let tls_mode = target.tls_mode();
     // `--connect-to` applies only to the target's own port.
     let destination = if address == target.first_host() { target.dial_address(address) } else { address };
     let connection = context.connect_to(destination).await?;

@@ -9,6 +9,7 @@ use crate::context::ProbeContext;
 use crate::error::ProbeError;
 use crate::format::counted;
 use crate::result::{Phase, ProbeResult};
+use crate::target::options::{OptionValue, option};
 use crate::target::{HostPort, Target, TlsMode};
 use ::bytes::Buf;
 use futures_util::future::join_all;
@@ -24,11 +25,14 @@ pub(super) static PROTOCOL: Protocol = Protocol {
     proves: "all Kafka brokers are reachable, all partitions have a leader, and all replicas are in sync",
     query: "a topic name, and the probe returns the number of partitions",
     options: &[
-        ("tls", "true to use TLS"),
-        ("sasl", "PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512 (default: the strongest that the broker offers)"),
-        ("brokers", "the minimum number of brokers"),
+        option(
+            "sasl",
+            OptionValue::Text,
+            "PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512 (default: the strongest that the broker offers)",
+        ),
+        option("brokers", OptionValue::Number, "the minimum number of brokers"),
     ],
-    password_variable: "",
+    variables: &[],
     needs_host: true,
     open: |context| Box::pin(open(context)),
 };
@@ -108,7 +112,7 @@ impl Kafka {
     }
 
     async fn login(&mut self, target: &Target, password: &Secret) -> Result<(), ProbeError> {
-        let requested = target.option("sasl").unwrap_or_else(|| SHA_512.name.to_owned());
+        let requested = target.option("sasl").map(str::to_owned).unwrap_or_else(|| SHA_512.name.to_owned());
         let mut answer = self.request(SASL_HANDSHAKE, &string(&requested)).await?;
         let mut rest = &*answer;
         let is_refused = rest.try_get_i16()? != 0;
@@ -222,7 +226,7 @@ impl Kafka {
         let brokers = self.metadata.brokers.len() as u64;
         let count = self.metadata.partitions.len() as u64;
         result.add_fact(format!("{}, {}", counted(brokers, "broker"), counted(count, "partition")));
-        if let Some(wanted) = target.number("brokers")?.filter(|wanted| brokers < *wanted) {
+        if let Some(wanted) = target.number::<u64>("brokers").filter(|wanted| brokers < *wanted) {
             result.add_finding(
                 Code::SERVER_MEMBERS,
                 format!("the Kafka cluster has {}, expected {wanted}", counted(brokers, "broker")),

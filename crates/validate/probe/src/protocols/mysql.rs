@@ -6,6 +6,7 @@ use crate::connection::Connection;
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
 use crate::result::{Phase, ProbeResult};
+use crate::target::options::{OptionValue, option};
 use crate::target::{Target, TlsMode};
 use ::bytes::Buf;
 use report::duration::largest_unit;
@@ -23,11 +24,12 @@ pub(super) static PROTOCOL: Protocol = Protocol {
     ],
     proves: "MySQL or MariaDB accepts a login and a query, has free connections, and has working replication",
     query: "one SQL query, run in a read-only session",
-    options: &[
-        ("ssl-mode", "the same values as in the mysql client (default: preferred)"),
-        ("target_session_attrs", "read-write to require a server that accepts writes"),
-    ],
-    password_variable: "MYSQL_PWD",
+    options: &[option(
+        "target_session_attrs",
+        OptionValue::Text,
+        "read-write to require a server that accepts writes",
+    )],
+    variables: &[("MYSQL_PWD", "password")],
     needs_host: true,
     open: |context| Box::pin(open(context)),
 };
@@ -68,7 +70,7 @@ pub(crate) enum MySqlError {
 
 async fn open(context: &mut ProbeContext) -> Result<Box<dyn Session>, ProbeError> {
     let target = context.target.clone();
-    let tls_mode = target.tls_mode()?;
+    let tls_mode = target.tls_mode();
     let connection = context.connect().await?;
     let mut session = MySql { connection, next: 0, is_encrypted: false };
     let greeting = context.phase(Phase::Login, session.greeting()).await?;
@@ -78,9 +80,9 @@ async fn open(context: &mut ProbeContext) -> Result<Box<dyn Session>, ProbeError
         if greeting.flags & TLS != 0 {
             flags |= TLS;
             context.phase(Phase::Tls, session.send(&head(flags))).await?;
-            session.connection = context.start_tls(session.connection, tls_mode, &[]).await?;
+            session.connection = context.start_tls(session.connection, &[]).await?;
             session.is_encrypted = true;
-        } else if tls_mode == TlsMode::Preferred {
+        } else if tls_mode <= TlsMode::Preferred {
             context.result.add_fact("not encrypted");
         } else {
             return Err(ProbeError::TlsNotOffered);

@@ -7,6 +7,7 @@ use crate::context::ProbeContext;
 use crate::error::ProbeError;
 use crate::format::bytes;
 use crate::result::{Phase, ProbeResult};
+use crate::target::options::{OptionValue, option};
 use crate::target::{Target, TlsMode};
 use object::{Value, json, value};
 use report::Code;
@@ -16,11 +17,12 @@ pub(super) static PROTOCOL: Protocol = Protocol {
     schemes: &[scheme("nats", 4222, TlsMode::Disabled)],
     proves: "NATS accepts a login, a PING and (if enabled) JetStream requests",
     query: "a NATS request in the form `SUBJECT MESSAGE`, and the probe returns the first reply",
-    options: &[
-        ("tls", "true to use TLS even if the server does not require it"),
-        ("monitoring", "the monitoring port (usually 8222), to check health and free connections"),
-    ],
-    password_variable: "",
+    options: &[option(
+        "monitoring",
+        OptionValue::Port,
+        "the monitoring port (usually 8222), to check health and free connections",
+    )],
+    variables: &[],
     needs_host: true,
     open: |context| Box::pin(open(context)),
 };
@@ -44,10 +46,8 @@ async fn open(context: &mut ProbeContext) -> Result<Box<dyn Session>, ProbeError
     let target = context.target.clone();
     let mut connection = context.connect().await?;
     let info = context.phase(Phase::Login, info(&mut connection)).await?;
-    let requested = target.tls_mode()?;
-    if requested != TlsMode::Disabled || info["tls_required"] == true {
-        let requested = if requested == TlsMode::Disabled { TlsMode::Verified } else { requested };
-        connection = context.start_tls(connection, requested, &[]).await?;
+    if target.tls_mode() != TlsMode::Disabled || info["tls_required"] == true {
+        connection = context.start_tls(connection, &[]).await?;
     }
     let mut session = Nats { connection, info };
     context.phase(Phase::Login, session.login(&target)).await?;
@@ -138,7 +138,7 @@ impl Nats {
                 ),
             }
         }
-        let Some(port) = context.target.number("monitoring")? else { return Ok(()) };
+        let Some(port) = context.target.number::<u64>("monitoring") else { return Ok(()) };
         let port = u16::try_from(port)
             .map_err(|_| ProbeError::InvalidPortOption { option: "monitoring", value: port })?;
         let mut api = HttpClient::on_port(context, port).await?;

@@ -21,7 +21,7 @@ pub(super) static PROTOCOL: Protocol = Protocol {
     proves: "the API matches its OpenAPI document; with --contract, the probe also looks for breaking changes",
     query: "a JSON pointer into the OpenAPI document (default: /info/version)",
     options: &[],
-    password_variable: "",
+    variables: &[],
     needs_host: true,
     open: |context| Box::pin(open(context)),
 };

@@ -8,6 +8,7 @@ use crate::context::ProbeContext;
 use crate::error::ProbeError;
 use crate::format::{bytes, counted};
 use crate::result::{Phase, ProbeResult};
+use crate::target::options::{OptionValue, option};
 use crate::target::{Target, TlsMode};
 use ::bytes::Buf;
 use md5::{Digest, Md5};
@@ -22,11 +23,29 @@ pub(super) static PROTOCOL: Protocol = Protocol {
     proves: "PostgreSQL accepts a login and a query, has free connections, and has working replication",
     query: "one SQL query, run in a read-only transaction",
     options: &[
-        ("sslmode", "the same values as in libpq (default: prefer)"),
-        ("target_session_attrs", "read-write to require a server that accepts writes"),
-        ("replicas", "the minimum number of streaming replicas"),
+        option("host", OptionValue::Text, "host names or socket directories, separated by commas"),
+        option("hostaddr", OptionValue::Text, "the IP address to connect to"),
+        option("port", OptionValue::Text, "one port, or one for each host"),
+        option("dbname", OptionValue::Text, "the database"),
+        option(
+            "target_session_attrs",
+            OptionValue::Text,
+            "read-write to require a server that accepts writes",
+        ),
+        option("replicas", OptionValue::Number, "the minimum number of streaming replicas"),
     ],
-    password_variable: "PGPASSWORD",
+    variables: &[
+        ("PGPASSWORD", "password"),
+        ("PGHOST", "host"),
+        ("PGHOSTADDR", "hostaddr"),
+        ("PGPORT", "port"),
+        ("PGDATABASE", "dbname"),
+        ("PGUSER", "user"),
+        ("PGSSLMODE", "sslmode"),
+        ("PGSSLROOTCERT", "sslrootcert"),
+        ("PGSSLCERT", "sslcert"),
+        ("PGSSLKEY", "sslkey"),
+    ],
     needs_host: true,
     open: |context| Box::pin(open(context)),
 };
@@ -64,7 +83,7 @@ pub(crate) enum PostgresError {
 
 async fn open(context: &mut ProbeContext) -> Result<Box<dyn Session>, ProbeError> {
     let target = context.target.clone();
-    let tls_mode = target.tls_mode()?;
+    let tls_mode = target.tls_mode();
     let mut connection = context.connect().await?;
     if tls_mode != TlsMode::Disabled {
         let offer = async {
@@ -72,8 +91,8 @@ async fn open(context: &mut ProbeContext) -> Result<Box<dyn Session>, ProbeError
             connection.byte().await
         };
         match context.phase(Phase::Tls, offer).await? {
-            b'S' => connection = context.start_tls(connection, tls_mode, &[b"postgresql"]).await?,
-            b'N' if tls_mode == TlsMode::Preferred => context.result.add_fact("not encrypted"),
+            b'S' => connection = context.start_tls(connection, &[b"postgresql"]).await?,
+            b'N' if tls_mode <= TlsMode::Preferred => context.result.add_fact("not encrypted"),
             b'N' => return Err(ProbeError::TlsNotOffered),
             _ => return Err(ProbeError::WrongProtocol { protocol: "PostgreSQL" }),
         }
@@ -251,7 +270,7 @@ impl Postgres {
         let followers = self.run(FOLLOWERS).await?;
         let text = |row: &[Option<String>], at: usize| row.get(at).cloned().flatten().unwrap_or_default();
         let streaming = followers.iter().filter(|row| text(row, 1) == "streaming").count();
-        let wanted = target.number("replicas")?.unwrap_or_default();
+        let wanted = target.number::<u64>("replicas").unwrap_or_default();
         if (streaming as u64) < wanted {
             result.add_finding(
                 Code::SERVER_REPLICATION,

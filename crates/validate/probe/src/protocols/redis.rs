@@ -6,6 +6,7 @@ use crate::context::ProbeContext;
 use crate::error::ProbeError;
 use crate::format::{bytes, counted};
 use crate::result::{Phase, ProbeResult};
+use crate::target::options::{OptionValue, option};
 use crate::target::{Target, TlsMode};
 use report::{Code, Outcome};
 use std::collections::BTreeMap;
@@ -20,8 +21,8 @@ pub(super) static PROTOCOL: Protocol = Protocol {
     ],
     proves: "Redis or Valkey accepts a login and PING, has free connections and memory, and has working replication",
     query: "a read-only Redis command, such as `GET greeting`",
-    options: &[("tls", "true to use TLS"), ("replicas", "the minimum number of connected replicas")],
-    password_variable: "REDISCLI_AUTH",
+    options: &[option("replicas", OptionValue::Number, "the minimum number of connected replicas")],
+    variables: &[("REDISCLI_AUTH", "password")],
     needs_host: true,
     open: |context| Box::pin(open(context)),
 };
@@ -139,7 +140,7 @@ impl Redis {
     }
 
     async fn inspect(&mut self, context: &mut ProbeContext) -> Result<(), ProbeError> {
-        let wanted = context.target.number("replicas")?.unwrap_or_default();
+        let wanted = context.target.number::<u64>("replicas").unwrap_or_default();
         let result = &mut context.result;
         let info = match self.run(&["INFO"]).await {
             Ok(info) => info.text(),

@@ -6,6 +6,7 @@ use super::{ProbeFuture, Protocol, Session, scheme};
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
 use crate::result::ProbeResult;
+use crate::target::options::{OptionValue, option};
 use crate::target::{Target, TlsMode};
 use host::clock;
 use host::url::escape;
@@ -28,15 +29,15 @@ pub(super) static PROTOCOL: Protocol = Protocol {
     proves: "the S3 bucket can be listed; with write=true in the URL, the probe also writes and reads an object",
     query: "the key of an S3 object, and the probe returns the object's content",
     options: &[
-        (
+        option(
             "endpoint",
+            OptionValue::Text,
             "the server's URL, such as http://minio.shop:9000; without it, use s3://HOST:PORT/BUCKET, or s3://BUCKET for AWS",
         ),
-        ("region", "the region for request signing (default: us-east-1)"),
-        ("tls", "true to use TLS with s3://HOST:PORT/BUCKET"),
-        ("write", "true to write, read and delete a test object"),
+        option("region", OptionValue::Text, "the region for request signing (default: us-east-1)"),
+        option("write", OptionValue::Flag, "true to write, read and delete a test object"),
     ],
-    password_variable: "AWS_SECRET_ACCESS_KEY",
+    variables: &[("AWS_SECRET_ACCESS_KEY", "password")],
     needs_host: true,
     open: |context| Box::pin(open(context)),
 };
@@ -71,7 +72,7 @@ pub(crate) enum S3Error {
 
 async fn open(context: &mut ProbeContext) -> Result<Box<dyn Session>, ProbeError> {
     let original = context.target.clone();
-    let region = original.option("region").unwrap_or_else(|| "us-east-1".to_owned());
+    let region = original.option("region").map(str::to_owned).unwrap_or_else(|| "us-east-1".to_owned());
     let site = |address: &str| {
         let site = Target::parse(address).ok().filter(|site| site.scheme.name.starts_with("http"));
         let site = site.ok_or_else(|| S3Error::InvalidEndpoint { endpoint: address.to_owned() });
@@ -81,7 +82,7 @@ async fn open(context: &mut ProbeContext) -> Result<Box<dyn Session>, ProbeError
     let (site, bucket) = match original.option("endpoint") {
         Some(endpoint) => (site(&endpoint)?, original.first_host().host.clone()),
         None if original.has_port => {
-            let scheme = if original.tls_mode()? == TlsMode::Disabled { "http" } else { "https" };
+            let scheme = if original.tls_mode() == TlsMode::Disabled { "http" } else { "https" };
             (site(&format!("{scheme}://{}", original.first_host()))?, bucket_in_path())
         }
         None => (site(&format!("https://s3.{region}.amazonaws.com"))?, original.first_host().host.clone()),

@@ -12,7 +12,7 @@ pub(super) static TCP: Protocol = Protocol {
     proves: "the port accepts TCP connections; this does not show that the server works",
     query: "a line of text to send, and the probe returns the first line of the response",
     options: &[],
-    password_variable: "",
+    variables: &[],
     needs_host: true,
     open: |context| Box::pin(open(context)),
 };

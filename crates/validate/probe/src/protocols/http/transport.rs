@@ -29,7 +29,7 @@ impl Transport {
         let is_http2 = version == Version::HTTP_2;
         if tls_mode != TlsMode::Disabled {
             let alpn: &[u8] = if is_http2 { b"h2" } else { b"http/1.1" };
-            connection = context.start_tls(connection, tls_mode, &[alpn]).await?;
+            connection = context.start_tls(connection, &[alpn]).await?;
         }
         let io = TokioIo::new(connection.into_stream()?);
         if is_http2 {

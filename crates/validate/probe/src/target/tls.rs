@@ -1,0 +1,100 @@
+//! Whether a target uses TLS, and how it verifies the server.
+
+use super::Target;
+use crate::error::ProbeError;
+use host::tls::{ClientCertificate, NameCheck, TlsConfigError, Trust};
+use rustls::ClientConfig;
+use std::sync::{Arc, OnceLock};
+
+/// The modes of libpq. From `Allowed` to `Required`, the server's certificate is verified only if CA certificates are given.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum TlsMode {
+    Disabled,
+    /// TLS only if the server refuses a connection without it.
+    Allowed,
+    /// TLS if the server offers it.
+    Preferred,
+    Required,
+    /// TLS with a certificate from a trusted CA, for any name.
+    VerifiedAuthority,
+    /// TLS with a certificate from a trusted CA, for the server's name.
+    Verified,
+}
+
+/// The words of libpq, of MySQL's clients, and of drivers for Go, Node.js and Java.
+pub(super) const TLS_MODES: [(&str, TlsMode); 16] = [
+    ("disable", TlsMode::Disabled),
+    ("allow", TlsMode::Allowed),
+    ("prefer", TlsMode::Preferred),
+    ("require", TlsMode::Required),
+    ("verify-ca", TlsMode::VerifiedAuthority),
+    ("verify-full", TlsMode::Verified),
+    ("disabled", TlsMode::Disabled),
+    ("preferred", TlsMode::Preferred),
+    ("required", TlsMode::Required),
+    ("verify-identity", TlsMode::Verified),
+    ("skip-verify", TlsMode::Required),
+    ("no-verify", TlsMode::Required),
+    ("true", TlsMode::Verified),
+    ("false", TlsMode::Disabled),
+    ("1", TlsMode::Verified),
+    ("0", TlsMode::Disabled),
+];
+
+/// The TLS settings that are not part of the connection string, and take precedence over it.
+#[derive(Clone, Default)]
+pub(crate) struct TlsSettings {
+    /// CA certificates in PEM, instead of the system's.
+    pub authorities: Option<Vec<u8>>,
+    pub skips_verification: bool,
+    pub identity: Option<ClientCertificate>,
+    pub(super) config: Arc<OnceLock<Result<Arc<ClientConfig>, TlsConfigError>>>,
+}
+
+impl Target {
+    /// Returns the TLS mode from the scheme and the options.
+    pub(crate) fn tls_mode(&self) -> TlsMode {
+        let has_authorities = self.tls.authorities.is_some() || self.option("sslrootcert") == Some("system");
+        match (self.scheme.tls_mode, self.option("sslmode").and_then(TlsMode::named)) {
+            // No option switches off the TLS that `rediss:` asks for.
+            (TlsMode::Verified, Some(mode)) if mode < TlsMode::Required => TlsMode::Verified,
+            (_, Some(mode)) => mode,
+            (TlsMode::Preferred, None) if has_authorities => TlsMode::Verified,
+            (mode, None) => mode,
+        }
+    }
+
+    /// Returns whether a certificate that is expired or from an unknown CA ends the connection.
+    pub(crate) fn verifies_certificates(&self) -> bool {
+        let skips = self.tls.skips_verification
+            || matches!(self.option("sslmode"), Some("skip-verify" | "no-verify"));
+        // TLS that the URL did not ask for, as after a redirect or because NATS requires it, is verified.
+        let is_lenient = (TlsMode::Allowed..=TlsMode::Required).contains(&self.tls_mode());
+        !skips && (!is_lenient || self.authorities().is_some())
+    }
+
+    fn authorities(&self) -> Option<&[u8]> {
+        self.tls.authorities.as_deref().or_else(|| self.file("sslrootcert"))
+    }
+
+    /// Returns the TLS client configuration, which is built once.
+    pub(crate) fn tls_config(&self) -> Result<Arc<ClientConfig>, ProbeError> {
+        let made = self.tls.config.get_or_init(|| {
+            let ca_bundle = self.authorities().map(<[u8]>::to_vec);
+            let trust = Trust { ca_bundle, insecure_skip_verify: !self.verifies_certificates() };
+            let names = match self.tls_mode() {
+                // The clients of PostgreSQL and MySQL, the two protocols that negotiate TLS, also read the Common Name.
+                TlsMode::Verified if self.scheme.tls_mode == TlsMode::Preferred => NameCheck::OrCommonName,
+                TlsMode::Verified | TlsMode::Disabled => NameCheck::AlternativeNames,
+                _ => NameCheck::None,
+            };
+            let of_options = self.file("sslcert").zip(self.file("sslkey"));
+            let of_options = of_options.map(|(certificate, key)| ClientCertificate {
+                certificate: certificate.to_vec(),
+                key: key.to_vec(),
+            });
+            host::tls::client_with(&trust, self.tls.identity.as_ref().or(of_options.as_ref()), names)
+        });
+        made.clone().map_err(ProbeError::TlsConfig)
+    }
+}
