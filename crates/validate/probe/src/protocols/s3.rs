@@ -1,43 +1,56 @@
-//! S3-compatible object stores, with Signature Version 4:
-//! <https://docs.aws.amazon.com/AmazonS3/latest/API/sig-v4-header-based-auth.html>.
+//! S3-compatible object stores.
+//!
+//! `aws-sigv4` signs the requests. They are sent on the probe's own connection, because the SDK's S3 client would hide the
+//! phases and retry failures.
+
+mod credentials;
 
 use super::http::{HttpClient, HttpResponse};
 use super::{ProbeFuture, Protocol, Session, scheme};
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
-use crate::result::ProbeResult;
+use crate::result::{Phase, ProbeResult};
 use crate::target::options::{OptionValue, option};
 use crate::target::{Target, TlsMode};
-use host::clock;
-use host::url::escape;
-use http::Method;
-use http::header::{DATE, HeaderMap, HeaderValue, SERVER};
-use hyper::body::Bytes;
-use object::Time;
-use redact::Secret;
+use aws_credential_types::Credentials;
+use aws_sigv4::http_request::{self as signing, SignableBody, SignableRequest, SigningSettings};
+use host::url::{escape, unescape};
+use http::{HeaderMap, Method};
 use report::duration::largest_unit;
 use report::{Code, Outcome};
-use ring::digest::{SHA256, digest};
-use ring::hmac;
-use ring::rand::{SecureRandom, SystemRandom};
+use ring::rand::{SystemRandom, generate};
 use std::sync::Arc;
-use std::time::{Duration, UNIX_EPOCH};
+use std::time::{Duration, SystemTime};
 
 pub(super) static PROTOCOL: Protocol = Protocol {
     prefix: "",
     schemes: &[scheme("s3", 443, TlsMode::Disabled)],
-    proves: "the S3 bucket can be listed; with write=true in the URL, the probe also writes and reads an object",
+    proves: "the S3 bucket, or the prefix in the URL's path, can be listed; with write=true in the URL, the probe also writes and reads an object",
     query: "the key of an S3 object, and the probe returns the object's content",
     options: &[
         option(
             "endpoint",
             OptionValue::Text,
             "the server's URL, such as http://minio.shop:9000; without it, use s3://HOST:PORT/BUCKET, or s3://BUCKET for AWS",
-        ),
+        )
+        .or(&["endpoint_url"]),
         option("region", OptionValue::Text, "the region for request signing (default: us-east-1)"),
         option("write", OptionValue::Flag, "true to write, read and delete a test object"),
+        option("access_key_id", OptionValue::Text, "the access key ID, if the URL has no user"),
+        option("session_token", OptionValue::Secret, "the session token of a temporary access key"),
+        option("anonymous", OptionValue::Flag, "true to send requests without credentials"),
+        option("imds", OptionValue::Flag, "true to allow credentials from the EC2 instance metadata service"),
     ],
-    variables: &[("AWS_SECRET_ACCESS_KEY", "password")],
+    variables: &[
+        ("AWS_ACCESS_KEY_ID", "access_key_id"),
+        ("AWS_SECRET_ACCESS_KEY", "password"),
+        ("AWS_SESSION_TOKEN", "session_token"),
+        ("AWS_REGION", "region"),
+        ("AWS_DEFAULT_REGION", "region"),
+        ("AWS_ENDPOINT_URL_S3", "endpoint"),
+        ("AWS_ENDPOINT_URL", "endpoint"),
+        ("AWS_CA_BUNDLE", "sslrootcert"),
+    ],
     needs_host: true,
     open: |context| Box::pin(open(context)),
 };
@@ -47,206 +60,188 @@ const SKEW_MAX: Duration = Duration::from_mins(15);
 
 struct S3Session {
     http: HttpClient,
-    host: String,
+    /// The percent-encoded URL path of the bucket.
     bucket: String,
+    /// Empty, or ends with a slash.
+    prefix: String,
     region: String,
-    user: String,
-    password: Option<Secret>,
-    date: Option<Time>,
+    credentials: Option<Credentials>,
+    /// The `Date` and `Server` headers of the last response.
+    date: Option<SystemTime>,
     server: String,
 }
 
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum S3Error {
-    #[error("the endpoint {endpoint:?} must start with http:// or https://")]
-    InvalidEndpoint { endpoint: String },
+    #[error("the S3 endpoint must be a URL that starts with http:// or https://")]
+    InvalidEndpoint,
     #[error("the URL has no bucket; expected s3://HOST:PORT/BUCKET")]
     MissingBucket,
-    #[error("the access key ID contains characters that are not allowed in an HTTP header")]
-    InvalidAccessKey,
-    #[error("the server returned HTTP {status}")]
-    Status { status: u16 },
-    #[error("cannot delete the test object {key}: {source}")]
-    CleanupFailed { key: String, source: Box<ProbeError> },
+    #[error(
+        "an access key needs both its ID (the URL's user or AWS_ACCESS_KEY_ID) and its secret (--password or AWS_SECRET_ACCESS_KEY)"
+    )]
+    IncompleteKey,
+    #[error("cannot load AWS credentials: {}", credentials::causes(.0))]
+    Credentials(aws_credential_types::provider::error::CredentialsError),
+    #[error("the access key ID, session token or region has characters that an HTTP header does not allow")]
+    Unsignable,
+    #[error("the server returned HTTP {status}, but no S3 response; check the endpoint and the port")]
+    NotS3 { status: u16 },
 }
 
 async fn open(context: &mut ProbeContext) -> Result<Box<dyn Session>, ProbeError> {
-    let original = context.target.clone();
-    let region = original.option("region").map(str::to_owned).unwrap_or_else(|| "us-east-1".to_owned());
-    let site = |address: &str| {
-        let site = Target::parse(address).ok().filter(|site| site.scheme.name.starts_with("http"));
-        let site = site.ok_or_else(|| S3Error::InvalidEndpoint { endpoint: address.to_owned() });
-        site.map(|site| original.at(site))
+    let target = context.target.clone();
+    let region = credentials::setting(&target, "region", "region").await.unwrap_or("us-east-1".to_owned());
+    let (mut bucket, mut prefix) = (target.first_host().host.as_str(), target.path.as_str());
+    let endpoint = if target.has_port {
+        (bucket, prefix) = prefix.split_once('/').unwrap_or((prefix, ""));
+        let scheme = if target.tls_mode() == TlsMode::Disabled { "http" } else { "https" };
+        format!("{scheme}://{}", target.first_host())
+    } else {
+        let domain = if region.starts_with("cn-") { "amazonaws.com.cn" } else { "amazonaws.com" };
+        let configured = credentials::setting(&target, "endpoint", "endpoint_url").await;
+        configured.unwrap_or(format!("https://s3.{region}.{domain}"))
     };
-    let bucket_in_path = || original.path.split('/').next().unwrap_or_default().to_owned();
-    let (site, bucket) = match original.option("endpoint") {
-        Some(endpoint) => (site(&endpoint)?, original.first_host().host.clone()),
-        None if original.has_port => {
-            let scheme = if original.tls_mode() == TlsMode::Disabled { "http" } else { "https" };
-            (site(&format!("{scheme}://{}", original.first_host()))?, bucket_in_path())
-        }
-        None => (site(&format!("https://s3.{region}.amazonaws.com"))?, original.first_host().host.clone()),
-    };
+    let endpoint = Target::parse(&endpoint).ok().filter(|endpoint| endpoint.scheme.name.starts_with("http"));
+    let endpoint = endpoint.ok_or(S3Error::InvalidEndpoint)?;
     if bucket.is_empty() {
         return Err(S3Error::MissingBucket.into());
     }
-    context.target = Arc::new(site);
+    let directory = |path: &str| path.split_terminator('/').flat_map(|part| [part, "/"]).collect::<String>();
+    let bucket = format!("/{}{}", directory(&endpoint.path), escape(&unescape(bucket)));
+    let prefix = directory(&unescape(prefix));
+    context.target = Arc::new(target.at(endpoint));
     let http = HttpClient::open(context, false).await?;
-    let (user, password) = (original.user.clone(), original.password.clone());
-    let host = http.host().to_owned();
-    Ok(Box::new(S3Session { http, host, bucket, region, user, password, date: None, server: String::new() }))
+    let credentials = context.phase(Phase::Login, credentials::load(&target, &region)).await?;
+    Ok(Box::new(S3Session { http, bucket, prefix, region, credentials, date: None, server: String::new() }))
 }
 
 impl S3Session {
-    async fn send(
-        &mut self,
-        method: Method,
-        key: &str,
-        url_query: &str,
-        body: &[u8],
-    ) -> Result<HttpResponse, ProbeError> {
-        let path =
-            format!("/{}/{}", escape(&self.bucket), key.split('/').map(escape).collect::<Vec<_>>().join("/"));
-        let path = path.trim_end_matches('/');
-        let headers = self.signed(&method, path, url_query, body)?;
-        let whole = if url_query.is_empty() { path.to_owned() } else { format!("{path}?{url_query}") };
-        let reply = self.http.send(method, &whole, &headers, Bytes::copy_from_slice(body)).await?;
-        self.server = reply.header(SERVER.as_str()).to_owned();
-        let date = httpdate::parse_http_date(reply.header(DATE.as_str())).ok();
-        let since = date.and_then(|date| date.duration_since(UNIX_EPOCH).ok());
-        self.date = since.and_then(|since| i64::try_from(since.as_secs()).ok()).map(Time::from_unix_seconds);
-        if reply.status < 300 { Ok(reply) } else { Err(server_error(&reply)) }
+    /// Sends a request for `resource`, which follows the bucket in the URL.
+    async fn send(&mut self, method: Method, resource: &str, body: &str) -> Result<HttpResponse, ProbeError> {
+        let path = format!("{}{resource}", self.bucket);
+        let headers = self.signature(&method, &path, body).ok_or(S3Error::Unsignable)?;
+        let response = self.http.send(method, &path, &headers, body.to_owned().into()).await?;
+        response.header("server").clone_into(&mut self.server);
+        self.date = httpdate::parse_http_date(response.header("date")).ok();
+        if response.status < 300 { Ok(response) } else { Err(self.server_error(&response)) }
     }
 
     /// Returns the signature headers, or no headers for anonymous access.
-    fn signed(
-        &self,
-        method: &Method,
-        path: &str,
-        url_query: &str,
-        body: &[u8],
-    ) -> Result<HeaderMap, ProbeError> {
-        let Some(password) = &self.password else { return Ok(HeaderMap::new()) };
-        let time: String =
-            clock::now().rfc3339().chars().filter(|character| !"-:".contains(*character)).collect();
-        let body = hex(digest(&SHA256, body).as_ref());
-        let names = "host;x-amz-content-sha256;x-amz-date";
-        let canonical = format!(
-            "{method}\n{path}\n{url_query}\nhost:{}\nx-amz-content-sha256:{body}\nx-amz-date:{time}\n\n{names}\n{body}",
-            self.host
-        );
-        let scope = format!("{}/{}/s3/aws4_request", &time[..8], self.region);
-        let text = format!(
-            "AWS4-HMAC-SHA256\n{time}\n{scope}\n{}",
-            hex(digest(&SHA256, canonical.as_bytes()).as_ref())
-        );
-        let mac = |key: &[u8], text: &str| {
-            hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, key), text.as_bytes()).as_ref().to_vec()
+    fn signature(&self, method: &Method, path: &str, body: &str) -> Option<HeaderMap> {
+        let Some(identity) = self.credentials.clone().map(Into::into) else { return Some(HeaderMap::new()) };
+        let mut settings = SigningSettings::default();
+        settings.percent_encoding_mode = signing::PercentEncodingMode::Single;
+        settings.payload_checksum_kind = signing::PayloadChecksumKind::XAmzSha256;
+        settings.uri_path_normalization_mode = signing::UriPathNormalizationMode::Disabled;
+        let parameters = aws_sigv4::sign::v4::SigningParams::builder().identity(&identity).settings(settings);
+        let parameters = parameters.region(&self.region).name("s3").time(SystemTime::now()).build().ok()?;
+        let (host, body) = ([("host", self.http.host())].into_iter(), SignableBody::Bytes(body.as_bytes()));
+        let request = SignableRequest::new(method.as_str(), path, host, body).ok()?;
+        let (instructions, _) = signing::sign(request, &parameters.into()).ok()?.into_parts();
+        instructions.headers().map(|(name, value)| name.parse().ok().zip(value.parse().ok())).collect()
+    }
+
+    /// Decodes an XML error response.
+    fn server_error(&self, response: &HttpResponse) -> ProbeError {
+        let text = String::from_utf8_lossy(&response.body);
+        let element = |name: &str| Some(text.split_once(&format!("<{name}>"))?.1.split_once("</")?.0);
+        let Some(name) = element("Code") else { return S3Error::NotS3 { status: response.status }.into() };
+        let code = match name {
+            "AccessDenied" | "InvalidAccessKeyId" | "SignatureDoesNotMatch" => Some(Code::SERVER_LOGIN),
+            "ExpiredToken" | "InvalidToken" => Some(Code::SERVER_LOGIN),
+            "RequestTimeTooSkewed" => Some(Code::SERVER_CLOCK),
+            "SlowDown" | "ServiceUnavailable" => Some(Code::SERVER_NOT_READY),
+            _ => None,
         };
-        let first = format!("AWS4{}", password.expose()).into_bytes();
-        let key = scope.split('/').fold(first, |key, part| mac(&key, part));
-        let authorization = format!(
-            "AWS4-HMAC-SHA256 Credential={}/{scope},SignedHeaders={names},Signature={}",
-            self.user,
-            hex(&mac(&key, &text))
-        );
-        let mut headers = HeaderMap::new();
-        for (name, value) in
-            [("x-amz-content-sha256", body), ("x-amz-date", time), ("authorization", authorization)]
-        {
-            let value = HeaderValue::from_str(&value);
-            headers.insert(name, value.map_err(|_| S3Error::InvalidAccessKey)?);
+        let mut message = format!("{name}: {}", element("Message").unwrap_or_default());
+        let region = response.header("x-amz-bucket-region");
+        if !region.is_empty() && region != self.region {
+            message = format!("{message} (the bucket needs region={region})");
+        } else if name == "AccessDenied" && self.credentials.is_none() {
+            message += " (the request had no credentials)";
         }
-        Ok(headers)
+        ProbeError::Server { code, message }
+    }
+
+    async fn list(&mut self) -> Result<String, ProbeError> {
+        let resource = format!("?list-type=2&max-keys=1&prefix={}", escape(&self.prefix));
+        let HttpResponse { status, body, .. } = self.send(Method::GET, &resource, "").await?;
+        let is_listing = String::from_utf8_lossy(&body).contains("<ListBucketResult");
+        if is_listing { Ok("listed".to_owned()) } else { Err(S3Error::NotS3 { status }.into()) }
+    }
+
+    async fn read(&mut self, key: &str) -> Result<String, ProbeError> {
+        let response = self.send(Method::GET, &object_resource(key), "").await?;
+        // Any web server can return a file. Only an object store returns a listing, or denies it with an S3 error.
+        if response.header("x-amz-request-id").is_empty()
+            && let Err(error @ ProbeError::S3(_)) = self.list().await
+        {
+            return Err(error);
+        }
+        Ok(String::from_utf8_lossy(&response.body).into_owned())
     }
 
     /// Writes a temporary object, reads it back and deletes it.
-    async fn write(&mut self, result: &mut ProbeResult) -> Result<(), ProbeError> {
-        let mut random = [0; 32];
-        SystemRandom::new().fill(&mut random).expect("the operating system gives random bytes");
-        let text = hex(&random);
-        let key = format!(".seaworthy-probe-{}", &text[..16]);
-        self.send(Method::PUT, &key, "", text.as_bytes()).await?;
-        let read = self.send(Method::GET, &key, "", &[]).await;
-        let gone = self.send(Method::DELETE, &key, "", &[]).await;
-        if read?.body == text.as_bytes() {
+    async fn write(&mut self, result: &mut ProbeResult) -> Option<()> {
+        let random = generate(&SystemRandom::new()).expect("the operating system gives random bytes");
+        let text = format!("{:016x}", u64::from_be_bytes(random.expose()));
+        let key = format!("{}.seaworthy-probe-{text}", self.prefix);
+        let resource = object_resource(&key);
+        let mut report = |verb: &str, error: ProbeError| {
+            let title = format!("cannot {verb} the test object {key}: {error}");
+            result.add_finding(error.code().unwrap_or(Code::SERVER_ANSWER), title);
+        };
+        self.send(Method::PUT, &resource, &text).await.map_err(|error| report("write", error)).ok()?;
+        let read = self.send(Method::GET, &resource, "").await.map_err(|error| report("read", error));
+        self.send(Method::DELETE, &resource, "").await.map_or_else(|error| report("delete", error), drop);
+        if read.ok()?.body == text.as_bytes() {
             result.add_fact("test object written and read back");
         } else {
-            result.add_finding(
-                Code::SERVER_DISK,
-                "the test object had different content when it was read back",
-            );
+            let title = "the test object had different content when it was read back";
+            result.add_finding(Code::SERVER_DISK, title);
         }
-        gone.map(drop).map_err(|error| S3Error::CleanupFailed { key, source: Box::new(error) }.into())
+        Some(())
     }
 
     async fn inspect(&mut self, context: &mut ProbeContext) -> Result<(), ProbeError> {
-        if !self.server.is_empty() {
-            context.result.add_fact(self.server.clone());
+        let result = &mut context.result;
+        result.facts.extend(Some(self.server.clone()).filter(|server| !server.is_empty()));
+        let skew = self.date.map(|date| date.elapsed().unwrap_or_else(|ahead| ahead.duration()));
+        if let Some(skew) = skew.filter(|skew| *skew > SKEW_MAX / 3) {
+            let outcome = if skew > SKEW_MAX { Outcome::Fail } else { Outcome::Warn };
+            let title = format!("the server's clock differs from the local clock by {}", largest_unit(skew));
+            result.add_finding_as(Code::SERVER_CLOCK, outcome, title);
         }
-        if let Some(date) = self.date {
-            let now = clock::now();
-            let apart = now.since(date).max(date.since(now));
-            let outcome = if apart > SKEW_MAX { Outcome::Fail } else { Outcome::Warn };
-            if apart > SKEW_MAX / 3 {
-                context.result.add_finding_as(
-                    Code::SERVER_CLOCK,
-                    outcome,
-                    format!("the server's clock differs from the local clock by {}", largest_unit(apart)),
-                );
-            }
+        match context.target.flag("write") {
+            Some(true) if result.failed.is_some() => result.add_fact("nothing written, as the query failed"),
+            Some(true) => self.write(result).await.unwrap_or_default(),
+            _ => {}
         }
-        if context.target.option("write").is_some_and(|requested| requested == "true") {
-            self.write(&mut context.result).await?;
-        }
-        if self.server.starts_with("MinIO") {
-            // <https://min.io/docs/minio/linux/operations/monitoring/healthcheck-probe.html>
-            let health = self.http.get("/minio/health/cluster").await?;
-            if health.status == 503 {
-                context.result.add_finding(Code::SERVER_MEMBERS, "the MinIO cluster has no write quorum");
-            }
+        // <https://min.io/docs/minio/linux/operations/monitoring/healthcheck-probe.html>
+        if self.server.starts_with("MinIO") && self.http.get("/minio/health/cluster").await?.status == 503 {
+            result.add_finding(Code::SERVER_MEMBERS, "the MinIO cluster has no write quorum");
         }
         Ok(())
     }
 }
 
+fn object_resource(key: &str) -> String {
+    key.split('/').flat_map(|segment| ["/".to_owned(), escape(segment)]).collect()
+}
+
 impl Session for S3Session {
     fn query<'a>(&'a mut self, query: &'a str) -> ProbeFuture<'a, String> {
-        Box::pin(async move {
-            if query.is_empty() {
-                self.send(Method::GET, "", "list-type=2&max-keys=1", &[]).await?;
-                return Ok("listed".to_owned());
-            }
-            let reply = self.send(Method::GET, query, "", &[]).await?;
-            Ok(String::from_utf8_lossy(&reply.body).into_owned())
-        })
+        if query.is_empty() { Box::pin(self.list()) } else { Box::pin(self.read(query)) }
     }
 
     fn examine<'a>(&'a mut self, context: &'a mut ProbeContext) -> ProbeFuture<'a, ()> {
         Box::pin(self.inspect(context))
     }
-}
 
-/// Decodes an XML error response.
-fn server_error(reply: &HttpResponse) -> ProbeError {
-    let text = String::from_utf8_lossy(&reply.body);
-    let part = |name: &str| {
-        let after = text.split_once(&format!("<{name}>"))?.1;
-        Some(after.split_once("</")?.0.to_owned())
-    };
-    let (name, message) = (part("Code").unwrap_or_default(), part("Message").unwrap_or_default());
-    let code = match name.as_str() {
-        "AccessDenied" | "InvalidAccessKeyId" | "SignatureDoesNotMatch" => Some(Code::SERVER_LOGIN),
-        "RequestTimeTooSkewed" => Some(Code::SERVER_CLOCK),
-        "SlowDown" | "ServiceUnavailable" => Some(Code::SERVER_NOT_READY),
-        _ => None,
-    };
-    if name.is_empty() {
-        return S3Error::Status { status: reply.status }.into();
+    /// A long load test opens a new session before temporary credentials expire.
+    fn is_open(&self) -> bool {
+        let expiry = self.credentials.as_ref().and_then(Credentials::expiry);
+        expiry.is_none_or(|expiry| expiry > SystemTime::now() + Duration::from_mins(1))
     }
-    ProbeError::Server { code, message: format!("{name}: {message}") }
-}
-
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
