@@ -62,12 +62,19 @@ async fn connect_through(
     if proxy.is_secure() {
         stream = tls_handshake(stream, &proxy.host, tls).await?;
     }
-    if proxy.scheme.starts_with("socks5") {
-        socks_handshake(&mut stream, proxy, server).await?;
-    } else if server.is_secure() {
-        tunnel(&mut stream, proxy, server).await?;
+    if !proxy.is_http() || server.is_secure() {
+        open_tunnel(&mut stream, proxy, server).await?;
     }
     Ok(stream)
+}
+
+/// Turns a connection to a proxy into a connection to the server.
+pub async fn open_tunnel(stream: &mut impl Stream, proxy: &Url, server: &Url) -> Result<(), ProxyError> {
+    if proxy.is_http() {
+        tunnel(stream, proxy, server).await
+    } else {
+        socks_handshake(stream, proxy, server).await
+    }
 }
 
 async fn tls_handshake(
@@ -103,7 +110,7 @@ async fn dial(host: &str, port: u16) -> Result<TcpStream, ConnectError> {
 }
 
 /// Returns the `Proxy-Authorization` value if the proxy's URL has credentials.
-pub(super) fn proxy_authorization(proxy: &Url) -> Option<String> {
+pub fn proxy_authorization(proxy: &Url) -> Option<String> {
     proxy.login.as_ref().map(|(name, password)| basic_auth(name, password))
 }
 
@@ -113,7 +120,7 @@ pub fn basic_auth(name: &str, password: &str) -> String {
 }
 
 /// Opens a tunnel through an HTTP proxy.
-async fn tunnel(stream: &mut Box<dyn Stream>, proxy: &Url, server: &Url) -> Result<(), ProxyError> {
+async fn tunnel(stream: &mut impl Stream, proxy: &Url, server: &Url) -> Result<(), ProxyError> {
     let target = server.host_port();
     let login = proxy_authorization(proxy).map(|login| format!("Proxy-Authorization: {login}\r\n"));
     let login = login.unwrap_or_default();
@@ -138,7 +145,7 @@ async fn tunnel(stream: &mut Box<dyn Stream>, proxy: &Url, server: &Url) -> Resu
 }
 
 /// Opens a tunnel through a SOCKS5 proxy (RFC 1928), which resolves the server's name. Authentication follows RFC 1929.
-async fn socks_handshake(stream: &mut Box<dyn Stream>, proxy: &Url, server: &Url) -> Result<(), ProxyError> {
+async fn socks_handshake(stream: &mut impl Stream, proxy: &Url, server: &Url) -> Result<(), ProxyError> {
     let sized = |text: &str| match u8::try_from(text.len()) {
         Ok(length) => Ok([&[length], text.as_bytes()].concat()),
         Err(_) => Err(ProxyError::SocksFieldTooLong),

@@ -6,11 +6,11 @@
 mod client;
 mod connect;
 mod error;
-mod proxy;
+pub mod proxy;
 mod transport;
 
 pub use client::{Client, ClientOptions, Request, Response};
-pub use connect::{Stream, basic_auth};
+pub use connect::{Stream, basic_auth, open_tunnel, proxy_authorization};
 pub use error::{ConnectError, HttpError, ProxyError};
 pub use http::{HeaderMap, Method, StatusCode};
 pub use hyper::body::Bytes;

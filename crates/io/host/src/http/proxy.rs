@@ -10,7 +10,7 @@ use std::net::IpAddr;
 const SCHEMES: [&str; 4] = ["http", "https", "socks5", "socks5h"];
 
 /// Returns the proxy that the environment selects for a server.
-pub(super) fn from_environment(
+pub fn from_environment(
     server: &Url,
     variable: &dyn Fn(&str) -> Option<String>,
 ) -> Result<Option<Url>, ConnectError> {
@@ -25,11 +25,13 @@ pub(super) fn from_environment(
     if is_direct(&server.host, server.port(), &exceptions) {
         return Ok(None);
     }
-    let proxy = Url::parse(&value).or_else(|| Url::parse(&format!("http://{value}")));
-    match proxy.filter(|proxy| SCHEMES.contains(&proxy.scheme.as_str())) {
-        Some(proxy) => Ok(Some(proxy)),
-        None => Err(ConnectError::InvalidProxyVariable { name }),
-    }
+    parse(&value).map(Some).ok_or(ConnectError::InvalidProxyVariable { name })
+}
+
+/// Parses the URL of a proxy. The default scheme is `http`.
+pub fn parse(text: &str) -> Option<Url> {
+    let proxy = Url::parse(text).or_else(|| Url::parse(&format!("http://{text}")));
+    proxy.filter(|proxy| SCHEMES.contains(&proxy.scheme.as_str()))
 }
 
 /// Returns whether a server bypasses the proxy.
