@@ -1,5 +1,6 @@
 //! `seaworthy probe`: probes the services that a cluster depends on.
 
+mod http;
 mod load;
 mod remote;
 
@@ -32,6 +33,9 @@ Examples:
   # Run a read-only query and check the response
   seaworthy probe redis://cache.shop --query 'EXISTS cart:7' --expect 1
 
+  # Send a token, and check a field of the JSON response
+  seaworthy probe https://shop.example/health --header 'X-Api-Key: env:KEY' --query '{.db.state}' --expect up
+
   # Check several targets at once
   seaworthy probe env:DATABASE_URL kafka://bus.shop 'dns:db.shop?type=AAAA'
 
@@ -44,7 +48,8 @@ Examples:
 /// connect, TLS, login or query) and how long each phase took. The probe also checks the server's free connections,
 /// memory, replication and certificate expiry.
 ///
-/// Probes do not change data. The only exception is an S3 probe with the URL option write=true.
+/// Probes do not change data. The exceptions are an S3 probe with the URL option write=true, and an HTTP probe with a
+/// --method that writes.
 #[derive(Args, Debug)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
 pub(crate) struct ProbeArgs {
@@ -90,6 +95,16 @@ pub(crate) struct ProbeArgs {
     #[arg(long, value_name = "RESPONSE", help_heading = "Queries")]
     expect: Option<String>,
 
+    /// A regular expression that the response to the query must match, such as `^(green|yellow)$`
+    #[arg(
+        long,
+        value_name = "REGEX",
+        conflicts_with = "expect",
+        requires = "targets",
+        help_heading = "Queries"
+    )]
+    expect_regex: Option<String>,
+
     /// Report breaking changes in your API, compared with this older OpenAPI file
     #[arg(long, value_name = "FILE", help_heading = "Queries")]
     contract: Option<String>,
@@ -117,6 +132,9 @@ pub(crate) struct ProbeArgs {
     /// Do not verify server certificates
     #[arg(long, help_heading = "Connection")]
     insecure: bool,
+
+    #[command(flatten)]
+    http: http::HttpArgs,
 
     #[command(flatten)]
     remote: remote::RemoteArgs,
@@ -245,6 +263,7 @@ fn specs(args: &ProbeArgs, console: &Console) -> Result<Vec<ProbeSpec>, Failure>
     own.password =
         args.password.as_deref().map(SecretRef::parse_password).transpose().map_err(spec_failure)?;
     (own.query, own.expect) = (args.query.clone(), args.expect.clone());
+    (own.expect_regex, own.http) = (args.expect_regex.clone(), args.http.spec());
     (own.connect_to, own.insecure) = (args.connect_to.clone(), args.insecure);
     (own.ca, own.cert, own.key) = (file(&args.ca), file(&args.cert), file(&args.key));
     own.contract = file(&args.contract);

@@ -54,6 +54,11 @@ impl Connection {
         is_clean.then(|| self.stream.into_inner()).ok_or(ProbeError::UnexpectedData)
     }
 
+    /// Returns the stream with its unread data, and without the response budget.
+    pub(crate) fn into_buffered_stream(self) -> impl Stream {
+        self.stream
+    }
+
     /// Sends bytes and resets the response budget. A closed connection is not an error here: a server that
     /// rejects a client sends the reason before it closes, and the next read returns it.
     pub(crate) async fn send(&mut self, bytes: impl AsRef<[u8]>) -> Result<(), ProbeError> {

@@ -103,6 +103,11 @@ impl ProbeContext {
         self.deadline = Instant::now() + self.limit;
     }
 
+    /// Sets the name that the certificate of the next TLS handshake must have.
+    pub(crate) fn expect_certificate_for(&mut self, host: &str) {
+        host.clone_into(&mut self.host);
+    }
+
     /// Connects to a host of the target. TLS then expects a certificate for that host.
     pub(crate) async fn connect_to_host(&mut self, address: &HostPort) -> Result<Connection, ProbeError> {
         let target = self.target.clone();

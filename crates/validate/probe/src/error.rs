@@ -3,7 +3,7 @@
 use crate::connection::RESPONSE_BYTES_MAX;
 use crate::protocols::{
     AmqpError, DnsError, GrpcError, HttpError, KafkaError, MySqlError, NatsError, OpenApiError,
-    PostgresError, ReadOnlyError, RedisError, S3Error, ScramError,
+    PostgresError, ReadOnlyError, RedisError, S3Error,
 };
 use crate::result::Phase;
 use bytes::TryGetError;
@@ -56,9 +56,6 @@ pub(crate) enum ProbeError {
     #[error("the server's response does not match the value of --expect")]
     ExpectationNotMet,
 
-    #[error("URL option {option}={value} is not a valid port")]
-    InvalidPortOption { option: &'static str, value: u64 },
-
     #[error("Seaworthy can test database writes only on PostgreSQL and MySQL")]
     WritesUnsupported,
     #[error("Seaworthy stopped testing the database, because too many test writes failed")]
@@ -90,23 +87,37 @@ pub(crate) enum ProbeError {
     Redis(#[from] RedisError),
     #[error(transparent)]
     S3(#[from] S3Error),
-    #[error(transparent)]
-    Scram(#[from] ScramError),
 }
 
 impl ProbeError {
+    /// Returns the error without its phase.
+    pub(crate) fn without_phase(&self) -> &Self {
+        if let Self::InPhase { source, .. } = self { source.without_phase() } else { self }
+    }
+
+    /// Returns whether the query was not sent for lack of a privilege, which says nothing about the server's health.
+    pub(crate) fn is_inconclusive(&self) -> bool {
+        match self {
+            Self::InPhase { source, .. } => source.is_inconclusive(),
+            error => matches!(error, Self::Redis(RedisError::NotVerified { .. })),
+        }
+    }
+
     /// Returns the finding code, or `None` if the code of the current phase applies.
     pub(crate) fn code(&self) -> Option<Code> {
         match self {
             Self::InPhase { phase, source } => source.code().or(Some(phase.code())),
             Self::Timeout { phase, .. } => (*phase > Phase::Connect).then_some(Code::SERVER_SILENT),
             Self::Server { code, .. } => *code,
+            Self::Postgres(error) => error.code(),
             Self::TlsNotOffered => Some(Code::SERVER_TLS),
             Self::InvalidCertificate(_) => Some(Code::SERVER_CERTIFICATE),
             Self::WrongProtocol { .. } => Some(Code::SERVER_ANSWER),
+            Self::Http(HttpError::Elsewhere { source, .. }) => source.code(),
             Self::Http(HttpError::Unauthorized { .. }) => Some(Code::SERVER_LOGIN),
             Self::Amqp(error) => Some(error.code()),
             Self::Dns(error) => error.code(),
+            Self::MySql(error) => error.code(),
             _ => None,
         }
     }

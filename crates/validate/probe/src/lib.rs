@@ -51,7 +51,7 @@ pub use measurement::Measurement;
 pub use protocols::{ContractError, PROTOCOLS, Protocol};
 pub use result::{Phase, ProbeFinding, ProbeResult};
 pub use rules::RULES;
-pub use spec::{EXPORT_FILE, ProbeSpec, ResolveError, SecretRef, SpecError};
+pub use spec::{EXPORT_FILE, HttpSpec, HttpSpecError, ProbeSpec, ResolveError, SecretRef, SpecError};
 pub use target::options::{COMMON_OPTIONS, UrlOption};
 pub use target::{Target, TargetError};
 pub use writes::check_writes;
@@ -111,6 +111,10 @@ async fn run_session(target: &Target, context: &mut ProbeContext) -> Result<(), 
                 context.result.failed = Some(Phase::Query);
             }
             context.result.response = Some(answer);
+        }
+        Err(error) if error.is_inconclusive() => {
+            context.result.failed = None;
+            context.result.add_unknown(error.to_string());
         }
         // The health check below may explain the failure.
         Err(error) => context.record_failure(error),

@@ -8,6 +8,7 @@ use crate::error::ProbeError;
 use crate::protocols::Session;
 use crate::result::Phase;
 use crate::target::Target;
+use crate::target::http::Redirects;
 use futures_util::{StreamExt, stream};
 use std::cell::RefCell;
 use std::io;
@@ -146,7 +147,10 @@ fn pace_requests(servers: usize, load: &LoadOptions, sender: &UnboundedSender<Sc
 impl Server {
     fn new(target: &Target) -> Self {
         let blocks = RefCell::new(vec![BlockSamples::default(); BLOCKS]);
-        Self { target: Arc::new(target.clone()), idle: RefCell::default(), blocks }
+        let mut target = target.clone();
+        // A redirect must not put another site under load.
+        target.http.redirects = target.http.redirects.min(Redirects::OwnSite);
+        Self { target: Arc::new(target), idle: RefCell::default(), blocks }
     }
 
     async fn answer(&self, due: &ScheduledRequest, limit: Duration) {

@@ -13,7 +13,6 @@ mod postgres;
 mod read_only;
 mod redis;
 mod s3;
-mod scram;
 mod tcp;
 
 pub(crate) use self::http::HttpError;
@@ -33,7 +32,6 @@ pub(crate) use postgres::PostgresError;
 pub(crate) use read_only::ReadOnlyError;
 pub(crate) use redis::RedisError;
 pub(crate) use s3::S3Error;
-pub(crate) use scram::ScramError;
 use std::pin::Pin;
 
 pub(crate) type ProbeFuture<'a, T> = Pin<Box<dyn Future<Output = Result<T, ProbeError>> + Send + 'a>>;
@@ -94,6 +92,10 @@ impl Protocol {
     /// Returns whether the protocol uses HTTP URLs.
     pub(crate) fn is_http(&self) -> bool {
         self.prefix == "openapi:" || self.schemes.iter().any(|scheme| scheme.name == "http")
+    }
+
+    pub(crate) fn is_grpc(&self) -> bool {
+        std::ptr::eq(self, &raw const grpc::PROTOCOL)
     }
 
     pub(crate) fn is_postgres(&self) -> bool {

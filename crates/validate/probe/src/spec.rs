@@ -1,5 +1,10 @@
 //! Probes as users specify them: on the command line, in a file, or in the annotations of a Service.
 
+mod http;
+
+pub use self::http::{HttpSpec, HttpSpecError};
+
+use self::http::{scalar, split_reference};
 use crate::expected::Expected;
 use crate::protocols::ContractError;
 use crate::target::{HostPort, Target, TargetError};
@@ -24,7 +29,18 @@ pub type SecretResolver<'a> = &'a dyn Fn(&SecretRef) -> Result<Vec<u8>, ResolveE
 /// The error of a `SecretResolver`, which the caller supplies.
 pub type ResolveError = Box<dyn std::error::Error + Send + Sync>;
 
-const ANNOTATION_KEYS: [&str; 5] = ["url", "password", "ca", "query", "expect"];
+const ANNOTATION_KEYS: [&str; 10] = [
+    "url",
+    "password",
+    "ca",
+    "query",
+    "expect",
+    "expect-regex",
+    "expect-status",
+    "headers",
+    "http-version",
+    "follow-redirects",
+];
 
 /// The reason why a [`ProbeSpec`] cannot be used. No message contains a password.
 #[derive(Debug, thiserror::Error)]
@@ -59,6 +75,14 @@ pub enum SpecError {
     IncompleteKeyPair { server: String },
     #[error("{server}: {source}")]
     InvalidConnectTo { server: String, source: TargetError },
+    #[error("{server}: {source}")]
+    Http { server: String, source: HttpSpecError },
+    #[error("{server}: a probe can have an expected response or a regular expression, but not both")]
+    TwoExpectations { server: String },
+    #[error("{server}: invalid regular expression: {source}")]
+    InvalidRegex { server: String, source: regex::Error },
+    #[error("Service {service}: the annotation {ANNOTATION}{key} must be \"true\" or \"false\"")]
+    InvalidSwitch { service: String, key: String },
     #[error("{reference}: {source}")]
     InvalidContract { reference: SecretRef, source: Box<ContractError> },
     #[error(
@@ -127,6 +151,9 @@ pub struct ProbeSpec {
     pub query: Option<String>,
     /// The expected response; see [`Expected::parse`].
     pub expect: Option<String>,
+    /// A regular expression that the response must match.
+    pub expect_regex: Option<String>,
+    pub http: HttpSpec,
     /// The host to connect to instead of the one in the URL.
     pub connect_to: Option<String>,
     /// The CA certificates that verify the server.
@@ -174,12 +201,13 @@ impl ProbeSpec {
             url: fields.require("url")?.text()?.to_owned(),
             password: fields.maybe("password", password)?,
             query: fields.maybe("query", text)?,
-            expect: fields.maybe("expect", |node| {
-                match node.value.as_i64().is_some() || node.value.as_bool().is_some() {
-                    true => Ok(node.value.to_string()),
-                    false => text(node),
-                }
+            expect: fields.maybe("expect", |node| match node.value {
+                // YAML reads 1.10 as 1.1, so such a value must be quoted.
+                Value::Float(_) => text(node),
+                _ => scalar(node),
             })?,
+            expect_regex: fields.maybe("expectRegex", text)?,
+            http: HttpSpec::read(&mut fields)?,
             connect_to: fields.maybe("connectTo", text)?,
             ca: fields.maybe("ca", file)?,
             cert: fields.maybe("cert", file)?,
@@ -187,7 +215,7 @@ impl ProbeSpec {
             contract: fields.maybe("contract", file)?,
             insecure: fields.or("insecure", false, Node::bool)?,
             default_host: fields.text("host")?,
-            is_untrusted: false,
+            is_untrusted: fields.or("untrusted", false, Node::bool)?,
             directory: directory.to_owned(),
             references: fields.or("references", Vec::new(), |node| {
                 node.entries()?.iter().map(|(name, node)| Ok(((*name).to_owned(), file(node)?))).collect()
@@ -231,6 +259,22 @@ impl ProbeSpec {
                 "ca" => spec.ca = Some(local_secret(text)?),
                 "query" => spec.query = Some((*text).to_owned()),
                 "expect" => spec.expect = Some((*text).to_owned()),
+                "expect-regex" => spec.expect_regex = Some((*text).to_owned()),
+                "expect-status" => spec.http.expect_status = Some((*text).to_owned()),
+                "http-version" => spec.http.version = Some((*text).to_owned()),
+                "follow-redirects" => {
+                    let invalid =
+                        |_| SpecError::InvalidSwitch { service: service.full_name(), key: (*key).to_owned() };
+                    spec.http.follows_redirects = Some(text.parse().map_err(invalid)?);
+                }
+                "headers" => {
+                    for line in text.lines().filter(|line| !line.trim().is_empty()) {
+                        spec.http.headers.push(match split_reference(line) {
+                            Some((before, reference)) => format!("{before}{}", local_secret(reference)?),
+                            None => line.to_owned(),
+                        });
+                    }
+                }
                 _ => {
                     return Err(SpecError::UnknownAnnotation {
                         service: service.full_name(),
@@ -257,6 +301,8 @@ impl ProbeSpec {
             *own = own.take().or_else(|| other.clone());
         }
         self.insecure |= insecure;
+        self.http.proxy = self.http.proxy.or_else(|| other.http.proxy.clone());
+        self.http.follows_redirects = other.http.follows_redirects.or(self.http.follows_redirects);
         self
     }
 
@@ -283,7 +329,12 @@ impl ProbeSpec {
         files: &mut Vec<(String, Vec<u8>)>,
     ) -> Result<Value, SpecError> {
         let mut item = value!({"url": self.url.as_str(), "insecure": self.insecure});
-        let plain = [("query", &self.query), ("expect", &self.expect), ("connectTo", &self.connect_to)];
+        let plain = [
+            ("query", &self.query),
+            ("expect", &self.expect),
+            ("expectRegex", &self.expect_regex),
+            ("connectTo", &self.connect_to),
+        ];
         for (name, text) in plain {
             if let Some(text) = text {
                 item.set(&[name], text.as_str());
@@ -292,6 +343,10 @@ impl ProbeSpec {
         if !self.default_host.is_empty() {
             item.set(&["host"], self.default_host.as_str());
         }
+        if self.is_untrusted {
+            item.set(&["untrusted"], true);
+        }
+        self.http.export(&mut item);
         let used = RefCell::new(Vec::new());
         let target = self.build(&|reference| {
             self.resolve(reference, resolve)
@@ -349,7 +404,10 @@ impl ProbeSpec {
 
     /// Resolves all references and builds the target.
     pub fn target(&self, resolve: SecretResolver<'_>) -> Result<Target, SpecError> {
-        self.build(&|reference| self.resolve(reference, resolve))
+        let mut target = self.build(&|reference| self.resolve(reference, resolve))?;
+        // An exported probe does not take these variables along, because it runs in another network.
+        self.http.read_proxy_variables(&mut target, resolve)?;
+        Ok(target)
     }
 
     fn parse_url(&self, resolve: SecretResolver<'_>) -> Result<Target, SpecError> {
@@ -387,10 +445,18 @@ impl ProbeSpec {
                 String::from_utf8_lossy(&resolve(reference)?).trim_end_matches(['\r', '\n']),
             ));
         }
+        self.http.apply(&mut target, resolve)?;
         target.keep_name_visible();
         target.query = self.query.clone().unwrap_or_default();
-        target.expected = self.expect.as_deref().map(Expected::parse);
         let server = target.to_string();
+        target.expected = match (&self.expect, &self.expect_regex) {
+            (Some(_), Some(_)) => return Err(SpecError::TwoExpectations { server }),
+            (None, Some(pattern)) => {
+                let invalid = |source| SpecError::InvalidRegex { server: server.clone(), source };
+                Some(Expected::pattern(pattern).map_err(invalid)?)
+            }
+            (text, None) => text.as_deref().map(Expected::parse),
+        };
         let paths = target.file_options();
         if self.is_untrusted && (!paths.is_empty() || target.hosts.iter().any(HostPort::is_socket)) {
             return Err(SpecError::LocalPathInAnnotation { server });

@@ -1,11 +1,13 @@
 //! A parsed connection string with its credentials and TLS settings.
 
 mod address;
+pub(crate) mod http;
 pub(crate) mod options;
 mod tls;
 
 pub(crate) use tls::TlsMode;
 
+use self::http::HttpSettings;
 use crate::expected::Expected;
 use crate::protocols::{self, ContractError, Protocol, Scheme};
 use address::Address;
@@ -15,6 +17,7 @@ use options::OptionValue;
 use redact::Secret;
 use std::collections::BTreeMap;
 use std::fmt;
+use std::net::IpAddr;
 use std::sync::Arc;
 use tls::TlsSettings;
 
@@ -23,6 +26,9 @@ pub(crate) type Variables<'a> = &'a dyn Fn(&str) -> Option<String>;
 
 /// Where libpq looks for its socket in the packages of Debian and Red Hat.
 const POSTGRES_SOCKETS: &str = "/var/run/postgresql";
+
+/// Options of libpq and Rails whose names resemble those of known options.
+const NOT_MISSPELLINGS: [&str; 3] = ["pool", "sslcrl", "sslpassword"];
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct HostPort {
@@ -77,6 +83,8 @@ pub struct Target {
     pub(crate) files: BTreeMap<&'static str, Vec<u8>>,
     /// Whether the connection string itself has a password or another secret.
     pub(crate) has_written_secret: bool,
+    /// Whether the URL has the form `USER:@HOST`, in which the user cannot be a token.
+    has_empty_password: bool,
     /// Whether someone else may have written the connection string. Such a target gets no credentials of this machine.
     pub(crate) is_untrusted: bool,
     /// The number of earlier targets with the same name.
@@ -88,8 +96,10 @@ pub struct Target {
     pub(crate) contract: Option<Arc<Value>>,
     /// Whether the address came from `env:`, `file:` or `secret:`, so that messages must not repeat its options.
     pub(crate) is_secret: bool,
-    via: Option<HostPort>,
+    /// The addresses to connect to instead of the hosts: none, one for all, or one for each.
+    via: Vec<HostPort>,
     pub(crate) tls: TlsSettings,
+    pub(crate) http: HttpSettings,
 }
 
 impl Target {
@@ -165,17 +175,19 @@ impl Target {
             unknown_options,
             files: BTreeMap::new(),
             has_written_secret,
+            has_empty_password: text.contains(":@"),
             is_untrusted: false,
             namesakes: 0,
             query: String::new(),
             expected: None,
             contract: None,
             is_secret: false,
-            via: None,
+            via: Vec::new(),
             tls: TlsSettings::default(),
+            http: HttpSettings::default(),
         };
-        if let Some(address) = target.option("hostaddr").filter(|_| target.hosts.len() == 1) {
-            target.via = Some(HostPort { host: address.to_owned(), port: target.hosts[0].port });
+        if let Some(list) = target.option("hostaddr").filter(|list| !list.is_empty()) {
+            target.via = read_host_addresses(list, &target.hosts)?;
         }
         Ok(target)
     }
@@ -205,7 +217,7 @@ impl Target {
             return Err(TargetError::InvalidHost { host });
         }
         let port = port.or(self.hosts.first().map(|address| address.port)).unwrap_or(self.scheme.port);
-        self.via = Some(HostPort { host, port });
+        self.via = vec![HostPort { host, port }];
         Ok(())
     }
 
@@ -226,7 +238,9 @@ impl Target {
 
     /// Returns the address to connect to, which [`Self::connect_to`] may override.
     pub(crate) fn dial_address<'a>(&'a self, address: &'a HostPort) -> &'a HostPort {
-        self.via.as_ref().unwrap_or(address)
+        // A name may be in the list twice, with different addresses.
+        let at = self.hosts.iter().position(|host| std::ptr::eq(host, address));
+        at.and_then(|at| self.via.get(at)).or(self.via.first()).unwrap_or(address)
     }
 
     /// Returns the value of an option, by its main name.
@@ -263,8 +277,8 @@ impl Target {
     /// Returns the unknown options, each with a suggested correction. Applications often set options that a probe does not need.
     pub(crate) fn unknown_options(&self) -> Vec<(&str, Option<&'static str>)> {
         let known: Vec<&'static str> = self.protocol.all_options().map(|option| option.name).collect();
-        let unknown =
-            self.unknown_options.iter().map(|name| (name.as_str(), document::nearest(name, &known)));
+        let meant = |name| document::nearest(name, &known).filter(|_| !NOT_MISSPELLINGS.contains(&name));
+        let unknown = self.unknown_options.iter().map(|name| (name.as_str(), meant(name.as_str())));
         // An unescaped `&` turns the rest of a password into the name of an option.
         unknown.filter(|(_, meant)| meant.is_some() || !self.is_secret).collect()
     }
@@ -277,6 +291,7 @@ impl Target {
         self.is_secret = true;
         // `nats://TOKEN@host` and `redis://PASSWORD@host`, as their own clients read them.
         let takes_token = ["nats", "redis", "valkey"].iter().any(|name| self.scheme.name.starts_with(name));
+        let takes_token = takes_token && !self.has_empty_password;
         if takes_token && self.password.is_none() && !has_other_password && !self.user.is_empty() {
             self.password = Some(Secret::new(&std::mem::take(&mut self.user)));
         }
@@ -390,6 +405,18 @@ fn read_hosts(
         Ok(HostPort { host, port })
     });
     Ok((hosts.collect::<Result<_, _>>()?, ports.iter().any(Option::is_some)))
+}
+
+/// Parses libpq's option `hostaddr`.
+fn read_host_addresses(list: &str, hosts: &[HostPort]) -> Result<Vec<HostPort>, TargetError> {
+    let addresses: Vec<&str> = list.split(',').collect();
+    if addresses.len() != hosts.len() || addresses.iter().any(|text| text.parse::<IpAddr>().is_err()) {
+        let expected = "one IP address for each host".to_owned();
+        let message = format!("invalid option hostaddr={list:?}: expected {expected}");
+        return Err(TargetError::InvalidOption { option: "hostaddr", expected, message });
+    }
+    let pairs = addresses.into_iter().zip(hosts);
+    Ok(pairs.map(|(address, host)| HostPort { host: address.to_owned(), port: host.port }).collect())
 }
 
 /// Parses `HOST[:PORT]`. The host may be empty, or the percent-encoded path of a socket.

@@ -1,14 +1,15 @@
 //! The gRPC health checking protocol: <https://github.com/grpc/grpc/blob/master/doc/health-checking.md>.
+//!
+//! Each of its two messages has one field, which is less code than the setup of a protobuf library.
 
-use super::http::{HttpError, Transport};
+use super::http::HttpClient;
 use super::{ProbeFuture, Protocol, Session, scheme};
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
-use crate::target::{HostPort, TlsMode};
+use crate::target::TlsMode;
 use ::bytes::{Buf, Bytes};
 use http::header::{CONTENT_TYPE, TE};
-use http::{HeaderMap, Request, StatusCode, Version};
-use http_body_util::Full;
+use http::{HeaderMap, HeaderValue, Method, StatusCode};
 use report::Code;
 
 pub(super) static PROTOCOL: Protocol = Protocol {
@@ -25,14 +26,8 @@ pub(super) static PROTOCOL: Protocol = Protocol {
 const PATH: &str = "/grpc.health.v1.Health/Check";
 /// `HealthCheckResponse.ServingStatus`.
 const STATES: [&str; 4] = ["UNKNOWN", "SERVING", "NOT_SERVING", "SERVICE_UNKNOWN"];
-/// A valid response has only a few bytes.
-const RESPONSE_BYTES_MAX: usize = 64 << 10;
 
-struct Grpc {
-    transport: Transport,
-    scheme: &'static str,
-    address: HostPort,
-}
+struct Grpc(HttpClient);
 
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum GrpcError {
@@ -47,15 +42,11 @@ pub(crate) enum GrpcError {
     #[error("the server returned HTTP {status} without a gRPC status")]
     NotGrpc { status: StatusCode },
     #[error("the gRPC server reports the health status {state}")]
-    NotServing { state: String },
+    NotServing { state: &'static str },
 }
 
 async fn open(context: &mut ProbeContext) -> Result<Box<dyn Session>, ProbeError> {
-    let tls_mode = context.target.tls_mode();
-    let connection = context.connect().await?;
-    let transport = Transport::start(context, connection, tls_mode, Version::HTTP_2).await?;
-    let scheme = if tls_mode == TlsMode::Disabled { "http" } else { "https" };
-    Ok(Box::new(Grpc { transport, scheme, address: context.target.first_host().clone() }))
+    Ok(Box::new(Grpc(HttpClient::open(context, true).await?)))
 }
 
 impl Grpc {
@@ -66,64 +57,49 @@ impl Grpc {
         let message = if length == 0 { Vec::new() } else { [&[0x0a, length], service.as_bytes()].concat() };
         let size = u32::try_from(message.len()).expect("it is short").to_be_bytes();
         let body = Bytes::from([&[0], &size[..], &message].concat());
-        let uri = format!("{}://{}{PATH}", self.scheme, self.address);
-        let request = Request::post(uri).header(CONTENT_TYPE, "application/grpc").header(TE, "trailers");
-        let request = request.body(Full::new(body)).map_err(|_| HttpError::InvalidHost)?;
-        self.transport.ready().await?;
-        let response = self.transport.send(request, RESPONSE_BYTES_MAX).await?;
-        let header = |headers: &HeaderMap, name: &str| {
-            headers.get(name).and_then(|value| value.to_str().ok()).map(str::to_owned)
-        };
+        let headers = [(CONTENT_TYPE, "application/grpc"), (TE, "trailers")];
+        let headers =
+            HeaderMap::from_iter(headers.map(|(name, value)| (name, HeaderValue::from_static(value))));
+        let response = self.0.send(Method::POST, PATH, &headers, body).await?;
         // A response without a body has its status in the headers.
-        let status =
-            header(&response.trailers, "grpc-status").or_else(|| header(&response.headers, "grpc-status"));
-        let message =
-            header(&response.trailers, "grpc-message").or_else(|| header(&response.headers, "grpc-message"));
-        match status.as_deref() {
+        let field = |name: &str| response.trailers.get(name).or(response.headers.get(name))?.to_str().ok();
+        let message = host::url::unescape(field("grpc-message").unwrap_or_default());
+        match field("grpc-status") {
             Some("0") => {}
             Some("5") => return Err(GrpcError::UnknownService { service: service.to_owned() }.into()),
-            Some("12") => {
-                return Err(GrpcError::HealthUnimplemented.into());
+            Some("12") => return Err(GrpcError::HealthUnimplemented.into()),
+            Some(code @ ("7" | "16")) => {
+                let name = if code == "7" { "PERMISSION_DENIED" } else { "UNAUTHENTICATED" };
+                let message = format!("gRPC status {name}: {message}");
+                return Err(ProbeError::Server { code: Some(Code::SERVER_LOGIN), message });
             }
-            Some("16" | "7") => {
-                return Err(ProbeError::Server {
-                    code: Some(Code::SERVER_LOGIN),
-                    message: message.unwrap_or_default(),
-                });
-            }
-            Some(code) => {
-                return Err(GrpcError::Status {
-                    code: code.to_owned(),
-                    message: message.unwrap_or_default(),
-                }
-                .into());
-            }
+            Some(code) => return Err(GrpcError::Status { code: code.to_owned(), message }.into()),
             None => {
-                return Err(GrpcError::NotGrpc {
-                    status: StatusCode::from_u16(response.status).unwrap_or_default(),
-                }
-                .into());
+                let status = StatusCode::from_u16(response.status).unwrap_or_default();
+                return Err(GrpcError::NotGrpc { status }.into());
             }
         }
         let mut rest = &*response.body;
         rest.try_get_u8()?;
-        let size = rest.try_get_u32()?;
+        rest.try_get_u32()?;
         // Field 1 is an enum, which protobuf omits if it is 0.
-        let state = if size < 2 { 0 } else { usize::from(rest.get(1).copied().unwrap_or_default()) };
-        Ok(STATES.get(state).copied().unwrap_or("UNKNOWN").to_owned())
+        let state = if let [0x08, state, ..] = rest { usize::from(*state) } else { 0 };
+        match STATES.get(state).copied().unwrap_or("UNKNOWN") {
+            "SERVING" => Ok("SERVING".to_owned()),
+            state => Err(GrpcError::NotServing { state }.into()),
+        }
     }
 }
 
 impl Session for Grpc {
     fn query<'a>(&'a mut self, query: &'a str) -> ProbeFuture<'a, String> {
-        Box::pin(async move {
-            let state = self.check(query).await?;
-            if state == STATES[1] { Ok(state) } else { Err(GrpcError::NotServing { state }.into()) }
-        })
+        Box::pin(self.check(query))
     }
 
     fn examine<'a>(&'a mut self, context: &'a mut ProbeContext) -> ProbeFuture<'a, ()> {
-        context.result.add_fact("gRPC health service");
+        if context.result.failed.is_none() {
+            context.result.add_fact("gRPC health service");
+        }
         Box::pin(async { Ok(()) })
     }
 }

@@ -89,6 +89,9 @@ impl OpenApiSession {
     }
 
     async fn inspect(&mut self, context: &mut ProbeContext) -> Result<(), ProbeError> {
+        if self.document.is_null() {
+            return Ok(());
+        }
         let result = &mut context.result;
         let info = &self.document["info"];
         result.add_fact(format!("{} {}", info["title"].str(), info["version"].str()).trim().to_owned());

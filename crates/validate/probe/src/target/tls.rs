@@ -22,7 +22,7 @@ pub(crate) enum TlsMode {
 }
 
 /// The words of libpq, of MySQL's clients, and of drivers for Go, Node.js and Java.
-pub(super) const TLS_MODES: [(&str, TlsMode); 16] = [
+pub(super) const TLS_MODES: [(&str, TlsMode); 17] = [
     ("disable", TlsMode::Disabled),
     ("allow", TlsMode::Allowed),
     ("prefer", TlsMode::Preferred),
@@ -35,6 +35,7 @@ pub(super) const TLS_MODES: [(&str, TlsMode); 16] = [
     ("verify-identity", TlsMode::Verified),
     ("skip-verify", TlsMode::Required),
     ("no-verify", TlsMode::Required),
+    ("trust", TlsMode::Required),
     ("true", TlsMode::Verified),
     ("false", TlsMode::Disabled),
     ("1", TlsMode::Verified),
@@ -52,15 +53,39 @@ pub(crate) struct TlsSettings {
 }
 
 impl Target {
+    /// Turns off the verification of server certificates.
+    pub fn skip_verification(&mut self) {
+        self.tls.skips_verification = true;
+    }
+
     /// Returns the TLS mode from the scheme and the options.
     pub(crate) fn tls_mode(&self) -> TlsMode {
         let has_authorities = self.tls.authorities.is_some() || self.option("sslrootcert") == Some("system");
-        match (self.scheme.tls_mode, self.option("sslmode").and_then(TlsMode::named)) {
+        let written = self.option("sslmode").and_then(TlsMode::named);
+        match (self.scheme.tls_mode, written.or_else(|| self.implied_mysql_tls_mode())) {
             // No option switches off the TLS that `rediss:` asks for.
             (TlsMode::Verified, Some(mode)) if mode < TlsMode::Required => TlsMode::Verified,
+            // Anyone can get a certificate from a public CA, so libpq allows no weaker mode with them.
+            _ if self.protocol.is_postgres() && self.option("sslrootcert") == Some("system") => {
+                TlsMode::Verified
+            }
             (_, Some(mode)) => mode,
             (TlsMode::Preferred, None) if has_authorities => TlsMode::Verified,
             (mode, None) => mode,
+        }
+    }
+
+    /// Returns the mode that MySQL's clients use without `ssl-mode`: by the older options of JDBC, or because of `ssl-ca`.
+    fn implied_mysql_tls_mode(&self) -> Option<TlsMode> {
+        self.protocol.find_option("useSSL")?;
+        let has_authority_file = self.tls.authorities.is_none() && self.file("sslrootcert").is_some();
+        match ["useSSL", "requireSSL", "verifyServerCertificate"].map(|name| self.flag(name)) {
+            [Some(false), ..] => Some(TlsMode::Disabled),
+            [.., Some(true)] => Some(TlsMode::VerifiedAuthority),
+            [_, Some(true), _] => Some(TlsMode::Required),
+            // MariaDB's driver does not fall back to plain text.
+            [Some(true), ..] if self.scheme.name == "mariadb" => Some(TlsMode::Required),
+            _ => has_authority_file.then_some(TlsMode::VerifiedAuthority),
         }
     }
 

@@ -1,37 +1,42 @@
 //! HTTP/1.1 and HTTP/2 over a connection that a probe has opened and timed itself.
 //!
-//! `host::http` is not used here: its pool would hide the DNS, connect and TLS phases that a probe reports.
+//! The client of `host::http` is not used here: its pool would hide the DNS, connect and TLS phases that a probe reports.
 
 use super::{HttpError, HttpResponse};
-use crate::connection::Connection;
+use crate::connection::{Connection, RESPONSE_BYTES_MAX};
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
 use crate::target::TlsMode;
 use bytes::Bytes;
-use http::{Request, Version};
-use http_body_util::{BodyExt, Full, Limited};
+use http::{HeaderMap, Request, Version};
+use http_body_util::{BodyExt, Full};
+use hyper::body::Body;
 use hyper::client::conn::{http1, http2};
 use hyper_util::rt::{TokioExecutor, TokioIo};
 
-pub(in crate::protocols) enum Transport {
+pub(super) enum Transport {
     Http1(http1::SendRequest<Full<Bytes>>),
     Http2(http2::SendRequest<Full<Bytes>>),
 }
 
 impl Transport {
-    /// Starts TLS unless it is disabled, and then HTTP.
-    pub(in crate::protocols) async fn start(
+    /// Starts TLS unless it is disabled, and then HTTP. Without a `version`, the server may select HTTP/2.
+    pub(super) async fn start(
         context: &mut ProbeContext,
         mut connection: Connection,
-        tls_mode: TlsMode,
-        version: Version,
+        version: Option<Version>,
     ) -> Result<Self, ProbeError> {
-        let is_http2 = version == Version::HTTP_2;
-        if tls_mode != TlsMode::Disabled {
-            let alpn: &[u8] = if is_http2 { b"h2" } else { b"http/1.1" };
-            connection = context.start_tls(connection, &[alpn]).await?;
+        if context.target.tls_mode() != TlsMode::Disabled {
+            let offered: &[&[u8]] = match version {
+                None => &[b"h2", b"http/1.1"],
+                Some(Version::HTTP_2) => &[b"h2"],
+                Some(_) => &[b"http/1.1"],
+            };
+            connection = context.start_tls(connection, offered).await?;
         }
-        let io = TokioIo::new(connection.into_stream()?);
+        let is_http2 =
+            version == Some(Version::HTTP_2) || connection.application_protocol == Some(b"h2".to_vec());
+        let io = TokioIo::new(connection.into_buffered_stream());
         if is_http2 {
             let (sender, driver) =
                 http2::handshake(TokioExecutor::new(), io).await.map_err(HttpError::Protocol)?;
@@ -44,32 +49,34 @@ impl Transport {
         }
     }
 
-    /// Waits until a request can be sent. Fails if the server has closed the connection.
-    pub(in crate::protocols) async fn ready(&mut self) -> Result<(), HttpError> {
-        let ready = match self {
-            Self::Http1(sender) => sender.ready().await,
-            Self::Http2(sender) => sender.ready().await,
-        };
-        ready.map_err(HttpError::Protocol)
-    }
-
-    /// Sends a request and reads the whole response.
-    pub(in crate::protocols) async fn send(
+    /// Sends a request, and reads the response up to the size limit. Returns `None` if the request was not sent, because
+    /// the server had closed the connection.
+    pub(super) async fn send(
         &mut self,
         request: Request<Full<Bytes>>,
-        body_bytes_max: usize,
-    ) -> Result<HttpResponse, HttpError> {
+    ) -> Result<Option<HttpResponse>, HttpError> {
         let response = match self {
-            Self::Http1(sender) => sender.send_request(request).await,
+            Self::Http1(sender) => {
+                // If the connection is closed, hyper cancels the request.
+                drop(sender.ready().await);
+                sender.send_request(request).await
+            }
             Self::Http2(sender) => sender.send_request(request).await,
         };
-        let (head, body) = response.map_err(HttpError::Protocol)?.into_parts();
-        let body = Limited::new(body, body_bytes_max).collect().await.map_err(HttpError::Body)?;
-        Ok(HttpResponse {
-            status: head.status.as_u16(),
-            headers: head.headers,
-            trailers: body.trailers().cloned().unwrap_or_default(),
-            body: body.to_bytes().to_vec(),
-        })
+        if response.as_ref().is_err_and(hyper::Error::is_canceled) {
+            return Ok(None);
+        }
+        let (head, mut incoming) = response.map_err(HttpError::Protocol)?.into_parts();
+        let (mut body, mut trailers) = (Vec::new(), HeaderMap::new());
+        let mut is_truncated = incoming.size_hint().lower() > RESPONSE_BYTES_MAX as u64;
+        while !is_truncated && let Some(frame) = incoming.frame().await {
+            match frame.map_err(HttpError::Protocol)?.into_data() {
+                Ok(data) => body.extend_from_slice(&data),
+                Err(frame) => trailers = frame.into_trailers().unwrap_or_default(),
+            }
+            is_truncated = body.len() > RESPONSE_BYTES_MAX;
+        }
+        let (status, is_http2) = (head.status.as_u16(), head.version == Version::HTTP_2);
+        Ok(Some(HttpResponse { status, is_http2, headers: head.headers, trailers, body, is_truncated }))
     }
 }
