@@ -190,6 +190,15 @@ fn rabbitmq_says_how_it_is() {
     log.record("healthy", &[&format!("{queue}?management={management}"), GOOD[0], GOOD[1]]);
     log.record("wrong password", &[&queue, BAD[0], BAD[1]]);
     log.record("no such queue", &[&[&*queue], &GOOD[..], &["--query", "orders"]].concat());
+    let reader = rabbitmq_user(&server, management, "reader", "", "");
+    let writer = rabbitmq_user(&server, management, "writer", "^orders", "management");
+    log.record("a user who may only read", &[&reader, GOOD[0], GOOD[1]]);
+    log.record("a user who may write to ^orders", &[&writer, GOOD[0], GOOD[1]]);
+    for (address, lacks_tag) in [(&reader, true), (&writer, false)] {
+        let output = log.cli.run(["probe", address, GOOD[0], GOOD[1], "--format", "json"]);
+        assert!(output.exits(0).contains("write permission on the exchange amq.default"));
+        assert_eq!(output.stdout.contains("the tag management"), lacks_tag, "{}", output.stdout);
+    }
     drop(server);
     let (directory, tls_port, https_port) = (servers::directory(), free_port(), free_port());
     let tls = issue(directory.path(), "localhost", 90);
@@ -213,7 +222,23 @@ management.ssl.certfile = {certificate}\nmanagement.ssl.keyfile = {key}"
     log.record("disk watermark", &[&queue, GOOD[0], GOOD[1]]);
     let managed = format!("{queue}?management={management}");
     log.record("disk watermark, by its management", &[&managed, GOOD[0], GOOD[1]]);
+    let reader = rabbitmq_user(&server, management, "reader", "", "");
+    log.record("disk watermark, for a user who may only read", &[&reader, GOOD[0], GOOD[1]]);
     log.assert_matches("rabbitmq");
+}
+
+/// Creates a user who may read everything and write to the resources that match `write`. Returns the user's URL.
+fn rabbitmq_user(server: &Server, management: u16, name: &str, write: &str, tags: &str) -> String {
+    for (path, body) in [
+        ("users", format!(r#"{{"password": "{PASSWORD}", "tags": "{tags}"}}"#)),
+        ("permissions/%2F", format!(r#"{{"configure": "", "write": "{write}", "read": ".*"}}"#)),
+    ] {
+        let url = format!("http://app:{PASSWORD}@127.0.0.1:{management}/api/{path}/{name}");
+        let mut curl = std::process::Command::new("curl");
+        curl.args(["-fsS", "--noproxy", "*", "-X", "PUT", "-H", "content-type: application/json"]);
+        assert!(curl.args(["-d", &body, &url]).status().is_ok_and(|status| status.success()), "{path}");
+    }
+    at(&format!("amqp://{name}"), server, &format!("?management={management}"))
 }
 
 #[test]
@@ -298,7 +323,9 @@ fn kafka_says_how_it_is() {
         Err(missing) => return missing.skip(),
     };
     let (mut log, directory) = (ProbeLog::new(), directory());
-    let mut brokers = kafka.brokers(directory.path(), 2, "broker.session.timeout.ms=3000");
+    let settings = "broker.session.timeout.ms=3000\nallow.everyone.if.no.acl.found=true\n\
+                    authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+    let mut brokers = kafka.brokers(directory.path(), 2, settings);
     kafka.topic(directory.path(), &brokers, "orders", &["--config", "min.insync.replicas=2"]);
     let bus = format!("kafka://127.0.0.1:{}?brokers=2", brokers[0].port);
     log.record("healthy", &[&bus, "--query", "orders", "--expect", "2"]);
@@ -314,6 +341,12 @@ fn kafka_says_how_it_is() {
         |report| report.contains("SERVER_MEMBERS") && report.contains("2 partitions below"),
     );
     log.record("a broker is gone", &[&bus]);
+    kafka.allow_only_describe(directory.path(), &brokers[0], "orders");
+    poll(
+        || log.cli.run(["probe", &bus]).stdout,
+        |report| report.contains("ACL DescribeConfigs on Topic orders"),
+    );
+    log.record("the user may not read min.insync.replicas", &[&bus]);
     drop(brokers);
     let directory = servers::directory();
     let elsewhere = format!("advertised.listeners=PLAINTEXT://127.0.0.1:{}", free_port());
@@ -323,26 +356,6 @@ fn kafka_says_how_it_is() {
         &[&format!("kafka://127.0.0.1:{}", brokers[0].port)],
     );
     log.assert_matches("kafka");
-}
-
-#[test]
-fn an_object_store_says_how_it_is() {
-    let (mut log, directory) = (ProbeLog::new(), directory());
-    let server = match servers::s3(directory.path()) {
-        Ok(server) => server,
-        Err(missing) => return missing.skip(),
-    };
-    let store = at("s3://KEY", &server, "/backups");
-    log.record("no such bucket", &[&store, GOOD[0], GOOD[1]]);
-    let made = std::process::Command::new("curl")
-        .args(["-sS", "-X", "PUT", &format!("http://127.0.0.1:{}/backups", server.port)])
-        .status();
-    assert!(made.is_ok_and(|status| status.success()), "curl makes a bucket");
-    log.record("healthy", &[&format!("{store}?write=true"), GOOD[0], GOOD[1]]);
-    log.record("no such object", &[&[&*store], &GOOD[..], &["--query", "2026/12.tar"]].concat());
-    let endpoint = format!("s3://KEY@backups?endpoint=http://127.0.0.1:{}", server.port);
-    log.record("healthy, by its endpoint", &[&endpoint, GOOD[0], GOOD[1]]);
-    log.assert_matches("s3");
 }
 
 #[test]
@@ -357,6 +370,12 @@ fn a_grpc_server_says_how_it_is() {
     log.record("a service that serves", &[&shop, "--query", "shop.Orders"]);
     log.record("a service that does not", &[&shop, "--query", "shop.Stock"]);
     log.record("no such service", &[&shop, "--query", "shop.Order"]);
+    log.record("a token", &[&shop, "--query", "shop.Admin", "--header", "Authorization: Bearer env:GOOD"]);
+    log.record("a token as the password", &[&shop, "--query", "shop.Admin", "--password", "env:GOOD"]);
+    log.record(
+        "a wrong token",
+        &[&shop, "--query", "shop.Admin", "--header", "Authorization: Bearer env:BAD"],
+    );
     log.assert_matches("grpc");
 }
 
@@ -368,11 +387,23 @@ fn a_name_server_says_how_it_is() {
         Err(missing) => return missing.skip(),
     };
     let name = |name: &str| format!("dns://127.0.0.1:{}/{name}", server.port);
+    // These variables override this machine's resolv.conf.
+    log.cli = log.cli.with_env("LOCALDOMAIN", "").with_env("RES_OPTIONS", "ndots:1");
     log.record("healthy", &[&name("db.shop"), "--expect", "10.0.0.7"]);
     log.record("a text", &[&name("db.shop?type=TXT"), "--expect", "v=1"]);
     log.record("no record of a type", &[&name("db.shop?type=AAAA")]);
     log.record("no such name", &[&name("cache.shop")]);
     log.record("a name that it does not answer for", &[&name("elsewhere.example")]);
+    log.record("an invalid name", &[&name("db..shop")]);
+    log.record("a response too large for UDP", &[&name("large.shop?type=txt")]);
+    log.record("a service", &[&name("_pg._tcp.shop"), "--query", "srv", "--expect", "0 0 5432 db.shop"]);
+    log.cli = log.cli.with_env("LOCALDOMAIN", "web.svc.cluster.local svc.cluster.local");
+    log.record("a name with ndots dots is tried first", &[&name("db.shop"), "--expect", "10.0.0.7"]);
+    log.record("the search domains are tried next", &[&name("cache.shop"), "--expect", "10.96.0.8"]);
+    log.cli = log.cli.with_env("RES_OPTIONS", "ndots:5");
+    log.record("the search domains are tried first", &[&name("db.shop"), "--expect", "10.96.0.7"]);
+    log.record("a final dot turns the search off", &[&name("cache.shop.")]);
+    log.record("no such name in any domain", &[&name("queue.shop")]);
     log.assert_matches("dns");
 }
 

@@ -1,5 +1,13 @@
 //! Runs a server's own client and `seaworthy probe` with the same address, and requires that they agree on whether it connects.
 
+mod http;
+mod kafka;
+mod mysql;
+mod nats;
+mod postgres;
+mod redis;
+mod s3;
+
 use object::{Value, json};
 use std::process::{Command, Stdio};
 use testkit::{Cli, RunOutput};
@@ -43,6 +51,8 @@ impl<'a> Case<'a> {
 pub struct Comparison {
     cases: usize,
     problems: Vec<String>,
+    /// The probe's output in the latest case.
+    last_report: String,
 }
 
 impl Comparison {
@@ -51,6 +61,7 @@ impl Comparison {
         self.cases += 1;
         let ran = client.envs(case.environment.iter().copied()).stdin(Stdio::null()).output();
         let (client, probe) = (ran.unwrap_or_else(|error| panic!("{client:?}: {error}")), case.probe());
+        self.last_report = probe.transcript();
         let (expected, reason) = match expect {
             Expect::BothConnect => ((true, true), ""),
             Expect::BothFail => ((false, false), ""),

@@ -8,7 +8,7 @@ use std::process::Command;
 use testkit::{Unavailable, free_port, poll};
 
 const KAFKA: &str = "4.1.1";
-const PYTHON: [&str; 3] = ["moto[server]==5.2.7", "grpcio==1.86.0", "grpcio-health-checking==1.86.0"];
+const PYTHON: [&str; 2] = ["grpcio==1.86.0", "grpcio-health-checking==1.86.0"];
 
 fn text(path: &Path) -> String {
     path.display().to_string()
@@ -32,6 +32,13 @@ impl Postgres {
         }
         let mut command = Command::new("setpriv");
         command.args(["--reuid=postgres", "--regid=postgres", "--clear-groups"]).arg(program);
+        command
+    }
+
+    /// Returns psql, without the settings and files of the user who runs the test.
+    pub fn psql(&self) -> Command {
+        let mut command = Command::new(self.0.join("psql"));
+        command.env_clear().env("HOME", "/nonexistent").args(["--no-psqlrc", "--no-password"]);
         command
     }
 
@@ -144,7 +151,7 @@ pub fn rabbitmq(directory: &Path, settings: &str) -> Result<(Server, u16), Unava
     let [port, management, distribution, names] = std::array::from_fn(|_| free_port());
     let config = format!(
         "listeners.tcp.1 = 127.0.0.1:{port}\nmanagement.tcp.ip = 127.0.0.1\nmanagement.tcp.port = {management}\n\
-         default_user = app\ndefault_pass = {PASSWORD}\n{settings}\n"
+         distribution.listener.interface = 127.0.0.1\ndefault_user = app\ndefault_pass = {PASSWORD}\n{settings}\n"
     );
     let write = |name: &str, content: &str| {
         let path = directory.join(name);
@@ -233,7 +240,7 @@ impl Kafka {
         directory.map(Self)
     }
 
-    fn java(&self, directory: &Path, words: &[&str]) -> Command {
+    pub(super) fn java(&self, directory: &Path, words: &[&str]) -> Command {
         let mut command = Command::new("java");
         command.env("CLASSPATH", self.0.join("libs/*")).current_dir(directory);
         command.args(["-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"]).args(words);
@@ -284,14 +291,6 @@ impl Kafka {
     }
 }
 
-/// Starts moto, an S3 emulator.
-pub fn s3(directory: &Path) -> Result<Server, Unavailable> {
-    let port = free_port();
-    let mut command = Command::new(python_with("servers-1", &PYTHON)?);
-    command.args(["-m", "moto.server", "-H", "127.0.0.1", "-p", &port.to_string()]);
-    Ok(Server::start(&mut command, directory, port))
-}
-
 /// Starts a gRPC health server that reports `shop.Orders` as serving and `shop.Stock` as not serving.
 pub fn grpc(directory: &Path) -> Result<Server, Unavailable> {
     const SCRIPT: &str = "\
@@ -299,7 +298,12 @@ import sys, grpc
 from concurrent import futures
 from grpc_health.v1 import health, health_pb2, health_pb2_grpc
 server = grpc.server(futures.ThreadPoolExecutor())
-servicer = health.HealthServicer()
+def check(self, request, context):
+    if request.service == 'shop.Admin' and ('authorization', 'Bearer correct-horse') not in context.invocation_metadata():
+        context.abort(grpc.StatusCode.UNAUTHENTICATED, 'invalid token')
+    return health.HealthServicer.Check(self, request, context)
+servicer = type('Guarded', (health.HealthServicer,), {'Check': check})()
+servicer.set('shop.Admin', health_pb2.HealthCheckResponse.SERVING)
 health_pb2_grpc.add_HealthServicer_to_server(servicer, server)
 servicer.set('shop.Orders', health_pb2.HealthCheckResponse.SERVING)
 servicer.set('shop.Stock', health_pb2.HealthCheckResponse.NOT_SERVING)
@@ -325,5 +329,9 @@ pub fn dns(directory: &Path) -> Result<Server, Unavailable> {
     ]);
     command.args(["--listen-address=127.0.0.1", "--pid-file", "--user=root", &format!("--port={port}")]);
     command.args(["--local=/shop/", "--host-record=db.shop,10.0.0.7", "--txt-record=db.shop,v=1"]);
+    command.args(["--local=/cluster.local/", "--srv-host=_pg._tcp.shop,db.shop,5432"]);
+    command.arg("--host-record=db.shop.svc.cluster.local,10.96.0.7");
+    command.arg("--host-record=cache.shop.svc.cluster.local,10.96.0.8");
+    command.args(["a", "b", "c"].map(|letter| format!("--txt-record=large.shop,{}", letter.repeat(250))));
     Ok(Server::start(&mut command, directory, port))
 }

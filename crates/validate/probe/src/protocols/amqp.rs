@@ -1,6 +1,6 @@
-//! AMQP 0-9-1 as implemented by RabbitMQ: <https://www.rabbitmq.com/amqp-0-9-1-reference>.
+//! AMQP 0-9-1 as implemented by RabbitMQ: <https://www.rabbitmq.com/amqp-0-9-1-reference>. No client library is used, because
+//! the probe must see `connection.blocked` in order with its own messages, and time the login on its own connection.
 
-use super::codec::take;
 use super::http::HttpClient;
 use super::{ProbeFuture, Protocol, Session, scheme};
 use crate::connection::Connection;
@@ -33,6 +33,7 @@ pub(super) static PROTOCOL: Protocol = Protocol {
 const METHOD: u8 = 1;
 const HEADER: u8 = 2;
 const END: u8 = 0xce;
+const ACCESS_REFUSED: u16 = 403;
 
 /// Methods by class and number.
 const START: (u16, u16) = (10, 10);
@@ -49,6 +50,8 @@ const CHANNEL_CLOSE: (u16, u16) = (20, 40);
 const CHANNEL_CLOSE_OK: (u16, u16) = (20, 41);
 const QUEUE_DECLARE: (u16, u16) = (50, 10);
 const QUEUE_DECLARE_OK: (u16, u16) = (50, 11);
+const QOS: (u16, u16) = (60, 10);
+const QOS_OK: (u16, u16) = (60, 11);
 const PUBLISH: (u16, u16) = (60, 40);
 const RETURN: (u16, u16) = (60, 50);
 
@@ -64,6 +67,7 @@ const HEALTH: [(&str, Code, Outcome); 3] = [
 struct Amqp {
     connection: Connection,
     product: String,
+    may_publish: bool,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -93,7 +97,8 @@ async fn open(context: &mut ProbeContext) -> Result<Box<dyn Session>, ProbeError
         context.target = Arc::new(target);
     }
     let target = context.target.clone();
-    let mut session = Amqp { connection: context.connect_with_tls().await?, product: String::new() };
+    let connection = context.connect_with_tls().await?;
+    let mut session = Amqp { connection, product: String::new(), may_publish: true };
     context.phase(Phase::Login, session.login(&target)).await?;
     Ok(Box::new(session))
 }
@@ -102,14 +107,13 @@ impl Amqp {
     async fn login(&mut self, target: &Target) -> Result<(), ProbeError> {
         self.connection.send(*b"AMQP\x00\x00\x09\x01").await?;
         let start = self.wait(START).await?;
-        let mut rest = &start[2..];
-        self.product = product(&mut rest);
+        self.product =
+            ["product", "version"].map(|name| property(&start, name).unwrap_or_default()).join(" ");
         let (user, password) = (&target.user, target.password.as_ref().map_or("", Secret::expose));
-        // Announces support for `connection.blocked`, with which a server reports that it accepts no
-        // messages.
-        let blocked = [&short("connection.blocked")[..], b"t\x01"].concat();
-        let refused = [&short("authentication_failure_close")[..], b"t\x01"].concat();
-        let can = [&short("capabilities")[..], b"F", &long(&[blocked, refused].concat())].concat();
+        // With these capabilities, the server says why it accepts no messages or no login.
+        let names = ["connection.blocked", "authentication_failure_close"];
+        let flags = names.map(|name| [&short(name)[..], b"t\x01"].concat()).concat();
+        let can = [&short("capabilities")[..], b"F", &long(&flags)].concat();
         let login = long(format!("\0{user}\0{password}").as_bytes());
         self.send(0, START_OK, &[long(&can), short("PLAIN"), login, short("en_US")].concat()).await?;
         let limits = self.wait(TUNE).await?;
@@ -119,25 +123,17 @@ impl Amqp {
         let host = if target.path.is_empty() { "/".to_owned() } else { host::url::unescape(&target.path) };
         self.send(0, OPEN, &[short(&host), vec![0, 0]].concat()).await?;
         self.wait(OPEN_OK).await?;
+        self.open_channel().await
+    }
+
+    async fn open_channel(&mut self) -> Result<(), ProbeError> {
         self.send(1, CHANNEL_OPEN, &[0]).await?;
         self.wait(CHANNEL_OPEN_OK).await.map(drop)
     }
 
-    async fn send(
-        &mut self,
-        channel: u16,
-        (class, method): (u16, u16),
-        arguments: &[u8],
-    ) -> Result<(), ProbeError> {
-        let body = [&class.to_be_bytes(), &method.to_be_bytes(), arguments].concat();
-        self.frame(METHOD, channel, &body).await
-    }
-
-    async fn frame(&mut self, kind: u8, channel: u16, body: &[u8]) -> Result<(), ProbeError> {
-        let length = u32::try_from(body.len()).map_err(|_| ProbeError::QueryTooLong)?;
-        self.connection
-            .send([&[kind], &channel.to_be_bytes()[..], &length.to_be_bytes(), body, &[END]].concat())
-            .await
+    async fn send(&mut self, channel: u16, method: (u16, u16), arguments: &[u8]) -> Result<(), ProbeError> {
+        let body = [&method.0.to_be_bytes(), &method.1.to_be_bytes(), arguments].concat();
+        self.connection.send(frame(METHOD, channel, &body)).await
     }
 
     /// Reads frames until the wanted method arrives, and returns its arguments.
@@ -159,92 +155,81 @@ impl Amqp {
             match method {
                 _ if method == wanted => return Ok(rest.to_vec()),
                 CLOSE | CHANNEL_CLOSE => {
-                    let (code, text) = (rest.try_get_u16()?, text(&mut rest)?);
+                    let (code, message) = (rest.try_get_u16()?, text(&mut rest)?);
                     if method == CHANNEL_CLOSE {
                         // Only the channel closes; the connection stays open.
                         self.send(1, CHANNEL_CLOSE_OK, &[]).await?;
                     }
-                    return Err(server_error(code, &text));
+                    let code = (code == ACCESS_REFUSED).then_some(Code::SERVER_LOGIN);
+                    return Err(ProbeError::Server { code, message });
                 }
-                BLOCKED => {
-                    let reason = text(&mut rest)?;
-                    return Err(AmqpError::Blocked { reason }.into());
-                }
+                BLOCKED => return Err(AmqpError::Blocked { reason: text(&mut rest)? }.into()),
                 _ => {}
             }
         }
     }
 
     /// Publishes two unroutable messages, which a healthy server returns. A blocked server reports its state
-    /// only after it has received the first.
+    /// only after it has received the first, even from a user who may not publish.
     async fn publish(&mut self) -> Result<String, ProbeError> {
-        self.publish_one().await?;
-        self.publish_one().await?;
-        Ok("messages came back".to_owned())
-    }
-
-    async fn publish_one(&mut self) -> Result<(), ProbeError> {
         const MANDATORY: u8 = 1;
-        let key = short("seaworthy.probe.nobody");
-        self.send(1, PUBLISH, &[&[0, 0, 0][..], &key, &[MANDATORY]].concat()).await?;
-        // The class, a weight of 0, a body of 0 bytes, no properties.
-        self.frame(HEADER, 1, &[&60_u16.to_be_bytes()[..], &[0; 12]].concat()).await?;
-        self.wait(RETURN).await.map(drop)
+        for _ in 0..2 {
+            if !self.may_publish {
+                self.send(1, QOS, &[0; 7]).await?;
+                return self.wait(QOS_OK).await.map(|_| "channel opened".to_owned());
+            }
+            let key = short("seaworthy.probe.nobody");
+            self.send(1, PUBLISH, &[&[0, 0, 0][..], &key, &[MANDATORY]].concat()).await?;
+            // The class, a weight of 0, a body of 0 bytes, no properties.
+            self.connection
+                .send(frame(HEADER, 1, &[&PUBLISH.0.to_be_bytes()[..], &[0; 12]].concat()))
+                .await?;
+            match self.wait(RETURN).await {
+                Err(error) if error.code() == Some(Code::SERVER_LOGIN) => {
+                    self.may_publish = false;
+                    self.open_channel().await?;
+                }
+                returned => drop(returned?),
+            }
+        }
+        Ok("messages came back".to_owned())
     }
 
     async fn inspect(&mut self, context: &mut ProbeContext) -> Result<(), ProbeError> {
         context.result.add_fact(self.product.clone());
-        let Some(port) = context.target.number::<u64>("management") else { return Ok(()) };
-        let port = u16::try_from(port)
-            .map_err(|_| ProbeError::InvalidPortOption { option: "management", value: port })?;
+        if !self.may_publish {
+            let grant = "write permission on the exchange amq.default (rabbitmqctl set_permissions)";
+            context.result.add_not_checked("whether the broker routes messages", grant);
+        }
+        let Some(port) = context.target.number("management") else { return Ok(()) };
         let mut api = HttpClient::on_port(context, port).await?;
         for (name, code, outcome) in HEALTH {
             let answer = api.get(&format!("/api/health/checks/{name}")).await?;
-            let message = json::parse(&answer.body).unwrap_or_default();
+            let (check, result) = (format!("health check {name:?}"), &mut context.result);
+            let reason = reason(&json::parse(&answer.body).unwrap_or_default());
             match answer.status {
                 200 => {}
-                503 => context.result.add_finding_as(
-                    code,
-                    outcome,
-                    format!("health check {name:?} failed: {}", reason(&message)),
-                ),
-                401 | 403 => context.result.add_unknown(format!(
-                    "cannot run health check {name:?}: the management API denied access"
-                )),
-                status => context.result.add_unknown(format!(
-                    "cannot run health check {name:?}: the management API returned HTTP {status}"
-                )),
+                503 => result.add_finding_as(code, outcome, format!("{check} failed: {reason}")),
+                401 | 403 => result.add_not_checked(check, "the tag management (rabbitmqctl set_user_tags)"),
+                status => result.add_unknown(format!("{check}: the management API returned HTTP {status}")),
             }
         }
         Ok(())
     }
 }
 
-/// Returns the server's name and version from the server properties in `connection.start`.
-fn product(rest: &mut &[u8]) -> String {
-    let field = |name: &str| {
-        // A string in a field table has the type tag `S` before its length.
-        let key = [&short(name)[..], b"S"].concat();
-        let at = rest.windows(key.len()).position(|window| window == key)?;
-        let mut value = &rest[at + key.len()..];
-        let length = value.try_get_u32().ok()? as usize;
-        Some(String::from_utf8_lossy(take(&mut value, length).ok()?).into_owned())
-    };
-    let words: Vec<String> = ["product", "version"].into_iter().filter_map(field).collect();
-    words.join(" ")
+/// Finds a string in the server properties of `connection.start`. The type tag `S` and a length follow its name.
+fn property(table: &[u8], name: &str) -> Option<String> {
+    let key = [&short(name)[..], b"S"].concat();
+    let mut value = &table[table.windows(key.len()).position(|window| window == key)? + key.len()..];
+    let length = value.try_get_u32().ok()? as usize;
+    Some(String::from_utf8_lossy(value.get(..length)?).into_owned())
 }
 
 fn reason(message: &Value) -> String {
-    let alarms = message["alarms"]
-        .items()
-        .iter()
-        .map(|alarm| format!("{} alarm on node {}", alarm["resource"].str(), alarm["node"].str()));
-    let alarms: Vec<String> = alarms.collect();
+    let alarm = |alarm: &Value| format!("{} alarm on node {}", alarm["resource"].str(), alarm["node"].str());
+    let alarms: Vec<String> = message["alarms"].items().iter().map(alarm).collect();
     if alarms.is_empty() { message["reason"].str().to_owned() } else { alarms.join(", ") }
-}
-
-fn server_error(code: u16, text: &str) -> ProbeError {
-    ProbeError::Server { code: (code == 403).then_some(Code::SERVER_LOGIN), message: text.to_owned() }
 }
 
 impl Session for Amqp {
@@ -253,6 +238,7 @@ impl Session for Amqp {
             if query.is_empty() {
                 return self.publish().await;
             }
+            u8::try_from(query.len()).or(Err(ProbeError::QueryTooLong))?;
             const PASSIVE: u8 = 1;
             let arguments = [&[0, 0][..], &short(query), &[PASSIVE], &long(&[])].concat();
             self.send(1, QUEUE_DECLARE, &arguments).await?;
@@ -268,6 +254,10 @@ impl Session for Amqp {
     }
 }
 
+fn frame(kind: u8, channel: u16, body: &[u8]) -> Vec<u8> {
+    [&[kind], &channel.to_be_bytes()[..], &long(body), &[END]].concat()
+}
+
 fn short(text: &str) -> Vec<u8> {
     let length = u8::try_from(text.len()).unwrap_or(u8::MAX);
     [&[length], &text.as_bytes()[..length.into()]].concat()
@@ -279,6 +269,6 @@ fn long(bytes: &[u8]) -> Vec<u8> {
 }
 
 fn text(rest: &mut &[u8]) -> Result<String, ProbeError> {
-    let length = rest.try_get_u8()?;
-    Ok(String::from_utf8_lossy(take(rest, length.into())?).into_owned())
+    let length = usize::from(rest.try_get_u8()?);
+    Ok(String::from_utf8_lossy(rest.split_off(..length).ok_or(ProbeError::Truncated)?).into_owned())
 }

@@ -1,6 +1,6 @@
-//! DNS (RFC 1035), with the URL syntax of RFC 4501.
+//! DNS, with the URL syntax of RFC 4501. Hickory handles the messages and `resolv.conf`. Its resolver and sockets would hide
+//! failures: they answer some names without a server, and turn a closed UDP port into a timeout.
 
-use super::codec::take;
 use super::{ProbeFuture, Protocol, Session, scheme};
 use crate::connection::{self, Connection};
 use crate::context::ProbeContext;
@@ -9,288 +9,189 @@ use crate::result::Phase;
 use crate::target::options::{OptionValue, option};
 use crate::target::{HostPort, TlsMode};
 use ::bytes::Buf;
-use report::Code;
-use ring::rand::{SecureRandom, SystemRandom};
+use hickory_resolver::proto::op::{Message, Query, ResponseCode};
+use hickory_resolver::proto::rr::rdata::{CNAME, NS, PTR};
+use hickory_resolver::proto::rr::{Name, RData, RecordType};
+use hickory_resolver::system_conf::parse_resolv_conf;
+use report::{Code, Outcome};
 use std::net::SocketAddr;
 use std::time::Duration;
 use tokio::net::UdpSocket;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout_at};
 
 pub(super) static PROTOCOL: Protocol = Protocol {
     prefix: "",
     schemes: &[scheme("dns", 53, TlsMode::Disabled)],
     proves: "the DNS name has records of the requested type, over both UDP and TCP",
     query: "a DNS record type, such as AAAA, which overrides type= in the URL",
-    options: &[option(
-        "type",
-        OptionValue::Text,
-        "the record type: A (default), AAAA, CNAME, MX, NS, PTR, SRV or TXT",
-    )],
+    options: &[option("type", OptionValue::Word(TYPES), "A (default), AAAA, CNAME, MX, NS, PTR, SRV or TXT")],
     variables: &[],
     needs_host: false,
     open: |context| Box::pin(open(context)),
 };
 
-const TYPES: [(&str, u16); 8] =
-    [("A", 1), ("NS", 2), ("CNAME", 5), ("PTR", 12), ("MX", 15), ("TXT", 16), ("AAAA", 28), ("SRV", 33)];
+const TYPES: &[&str] = &["A", "AAAA", "CNAME", "MX", "NS", "PTR", "SRV", "TXT"];
 
 /// The time before a UDP query is sent again. For comparison, libc waits five seconds and tries twice.
 const UDP_TIMEOUT: Duration = Duration::from_secs(2);
-const PACKET_BYTES_MAX: usize = 4096;
-/// The limit on labels and compression pointers in one name.
-const LABELS_MAX: usize = 128;
 
 struct DnsSession {
     server: SocketAddr,
-    name: String,
+    /// The name as it is written, without a search domain.
+    name: Name,
+    /// The names to try, in order.
+    candidates: Vec<Name>,
     kind: String,
-    /// Whether a UDP query has succeeded.
-    has_answered: bool,
+    answered: Option<Query>,
 }
 
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum DnsError {
-    #[error("the URL has no name to look up; expected dns:NAME")]
-    MissingName,
-    #[error("/etc/resolv.conf has no nameserver; put the DNS server in the URL, as in dns://SERVER/NAME")]
-    NoNameserver,
-    #[error("{}", document::unknown("record type", .kind, &TYPES.map(|(name, _)| name)))]
+    #[error("cannot use /etc/resolv.conf: {0}")]
+    Configuration(hickory_resolver::net::NetError),
+    #[error("{}", document::unknown("record type", .kind, TYPES))]
     UnknownType { kind: String },
-    #[error("{name:?} is not a valid DNS name")]
+    #[error("{name:?} is not a valid DNS name; expected dns:NAME or dns://SERVER/NAME")]
     InvalidName { name: String },
-    #[error("the DNS name exists but has no {kind} record")]
-    NoRecords { kind: String },
-    #[error("the response contains an invalid AAAA record")]
-    InvalidAaaaRecord,
-    #[error("the DNS server sent an invalid response (a loop of name compression pointers)")]
-    CompressionLoop,
-    #[error("the DNS server could not parse the query (FORMERR)")]
-    FormErr,
-    #[error("the DNS server could not resolve the name (SERVFAIL)")]
-    ServFail,
+    #[error("the DNS name exists but has no {0} record")]
+    NoRecords(RecordType),
     #[error("the DNS name does not exist (NXDOMAIN)")]
     NxDomain,
-    #[error("the DNS server does not support this query (NOTIMP)")]
-    NotImp,
-    #[error("the DNS server refused the query (REFUSED)")]
-    Refused,
+    #[error("the DNS server could not resolve the name (SERVFAIL)")]
+    ServFail,
+    #[error("the DNS server refused the query ({})", format!("{:?}", .0).to_uppercase())]
+    Refused(ResponseCode),
 }
 
 impl DnsError {
     pub(crate) fn code(&self) -> Option<Code> {
-        match self {
-            Self::NxDomain | Self::NoRecords { .. } => Some(Code::SERVER_NAME_UNKNOWN),
-            Self::FormErr | Self::ServFail | Self::NotImp | Self::Refused => Some(Code::SERVER_ANSWER),
-            _ => None,
-        }
+        matches!(self, Self::NxDomain | Self::NoRecords(_)).then_some(Code::SERVER_NAME_UNKNOWN)
     }
 }
 
 async fn open(context: &mut ProbeContext) -> Result<Box<dyn Session>, ProbeError> {
     let target = context.target.clone();
-    let place = match target.hosts.first() {
-        Some(place) => place.clone(),
-        None => resolver()?,
-    };
-    let server = context.phase(Phase::Resolve, connection::resolve(target.dial_address(&place))).await?[0];
-    if target.path.is_empty() {
-        return Err(DnsError::MissingName.into());
+    // As in resolv.conf(5), two variables override the file, and the default server is the local machine.
+    let mut file = std::fs::read("/etc/resolv.conf").unwrap_or_default();
+    for (variable, keyword) in [("LOCALDOMAIN", "search"), ("RES_OPTIONS", "options")] {
+        file.extend(std::env::var(variable).map_or(vec![], |value| format!("\n{keyword} {value}").into()));
     }
-    let kind = target.option("type").map(str::to_owned).unwrap_or_else(|| "A".to_owned());
-    Ok(Box::new(DnsSession { server, name: target.path.clone(), kind, has_answered: false }))
-}
-
-/// Returns this machine's first nameserver.
-fn resolver() -> Result<HostPort, ProbeError> {
-    let text = std::fs::read_to_string("/etc/resolv.conf").unwrap_or_default();
-    let mut servers = text.lines().filter_map(|line| line.trim().strip_prefix("nameserver"));
-    let host = servers.next().map(|host| host.trim().to_owned());
-    let host = host.ok_or(DnsError::NoNameserver)?;
-    Ok(HostPort { host, port: 53 })
+    file.extend(b"\nnameserver 127.0.0.1");
+    let (settings, options) = parse_resolv_conf(file).map_err(DnsError::Configuration)?;
+    let default = HostPort { host: settings.name_servers()[0].ip.to_string(), port: 53 };
+    let address = target.dial_address(target.hosts.first().unwrap_or(&default));
+    let server = context.phase(Phase::Resolve, connection::resolve(address)).await?[0];
+    let name = Name::from_str_relaxed(&target.path).ok().filter(|_| !target.path.is_empty());
+    let mut name = name.ok_or_else(|| DnsError::InvalidName { name: target.path.clone() })?;
+    let domains = settings.search().iter().filter(|_| !name.is_fqdn());
+    let mut candidates: Vec<Name> = domains.flat_map(|domain| name.clone().append_domain(domain)).collect();
+    name.set_fqdn(true);
+    candidates.insert(if name.iter().len() > options.ndots { 0 } else { candidates.len() }, name.clone());
+    let kind = target.option("type").unwrap_or("A").to_owned();
+    Ok(Box::new(DnsSession { server, name, candidates, kind, answered: None }))
 }
 
 impl DnsSession {
-    async fn lookup(&self, kind: &str, by_packet: bool) -> Result<Vec<String>, ProbeError> {
-        let known = TYPES.iter().find(|(name, _)| name.eq_ignore_ascii_case(kind));
-
-        let (_, number) = known.ok_or_else(|| DnsError::UnknownType { kind: kind.to_owned() })?;
-        let mut id = [0; 2];
-        SystemRandom::new().fill(&mut id).expect("the operating system gives random bytes");
-        // One question, with recursion desired.
-        let mut query = [&id[..], &[1, 0, 0, 1, 0, 0, 0, 0, 0, 0]].concat();
-        for label in self.name.trim_end_matches('.').split('.') {
-            let length = u8::try_from(label.len()).ok().filter(|length| (1..64).contains(length));
-            query.push(length.ok_or_else(|| DnsError::InvalidName { name: self.name.clone() })?);
-            query.extend(label.as_bytes());
-        }
-        query.push(0);
-        query.extend([number.to_be_bytes(), [0, 1]].concat());
-        let answer = if by_packet { self.packet(&query).await? } else { self.stream(&query).await? };
-        // The TC bit marks a truncated response.
-        if by_packet && answer.get(2).is_some_and(|flags| flags & 2 != 0) {
-            return records(&self.stream(&query).await?, *number);
-        }
-        records(&answer, *number)
+    /// Returns the sorted records of one name.
+    async fn lookup(&self, query: &Query, uses_udp: bool) -> Result<Vec<String>, ProbeError> {
+        let mut request = Message::query();
+        request.add_query(query.clone()).metadata.recursion_desired = true;
+        let request = request.to_vec().map_err(|_| ProbeError::QueryTooLong)?;
+        let packet = if uses_udp { Some(self.exchange_over_udp(&request).await?) } else { None };
+        // The TC bit marks a truncated response, which may not be parsable.
+        let response = match packet.filter(|packet| packet.get(2).is_none_or(|flags| flags & 2 == 0)) {
+            Some(packet) => packet,
+            None => self.exchange_over_tcp(&request).await?,
+        };
+        let response = Message::from_vec(&response).or(Err(ProbeError::WrongProtocol { protocol: "DNS" }))?;
+        let records = response.answers.iter().filter(|record| record.record_type() == query.query_type());
+        let mut records: Vec<String> = records.map(|record| record_text(&record.data)).collect();
+        records.sort();
+        Err(ProbeError::Dns(match response.metadata.response_code {
+            ResponseCode::NoError if records.is_empty() => DnsError::NoRecords(query.query_type()),
+            ResponseCode::NoError => return Ok(records),
+            ResponseCode::NXDomain => DnsError::NxDomain,
+            ResponseCode::ServFail => DnsError::ServFail,
+            other => DnsError::Refused(other),
+        }))
     }
 
-    async fn packet(&self, query: &[u8]) -> Result<Vec<u8>, ProbeError> {
-        let own = if self.server.is_ipv4() { "0.0.0.0:0" } else { "[::]:0" };
-        let socket = UdpSocket::bind(own).await?;
+    async fn exchange_over_udp(&self, request: &[u8]) -> Result<Vec<u8>, ProbeError> {
+        let socket = UdpSocket::bind(if self.server.is_ipv4() { "0.0.0.0:0" } else { "[::]:0" }).await?;
         socket.connect(self.server).await?;
-        loop {
-            socket.send(query).await?;
-            let mut packet = vec![0; PACKET_BYTES_MAX];
-            let come = async {
-                loop {
-                    let length = socket.recv(&mut packet).await?;
-                    // An unrelated or forged response has a different id.
-                    if packet[..length].starts_with(&query[..2]) {
-                        return Ok::<usize, ProbeError>(length);
-                    }
-                }
-            };
-            // Packets may be lost. The deadline of the phase ends the retries.
-            if let Ok(length) = timeout(UDP_TIMEOUT, come).await {
-                packet.truncate(length?);
-                return Ok(packet);
+        let mut packet = Vec::new();
+        // The deadline of the phase ends the retries. An unrelated packet has a different id.
+        while !packet.starts_with(&request[..2]) {
+            socket.send(request).await?;
+            let retry = Instant::now() + UDP_TIMEOUT;
+            while !packet.starts_with(&request[..2]) && Instant::now() < retry {
+                packet = Vec::with_capacity(4096);
+                timeout_at(retry, socket.recv_buf(&mut packet)).await.unwrap_or(Ok(0))?;
             }
         }
+        Ok(packet)
     }
 
-    async fn stream(&self, query: &[u8]) -> Result<Vec<u8>, ProbeError> {
+    async fn exchange_over_tcp(&self, request: &[u8]) -> Result<Vec<u8>, ProbeError> {
         let mut connection = Connection::new(connection::dial(&[self.server]).await?);
-        let length = u16::try_from(query.len()).expect("names are short");
-        connection.send([&length.to_be_bytes(), query].concat()).await?;
+        connection.send([&(request.len() as u16).to_be_bytes(), request].concat()).await?;
         let length = connection.bytes(2).await?.as_slice().get_u16();
         connection.bytes(length.into()).await
-    }
-
-    async fn inspect(&self, context: &mut ProbeContext) -> Result<(), ProbeError> {
-        context.result.add_fact(format!("DNS server {}", self.server.ip()));
-        if self.has_answered
-            && let Err(error) = self.lookup(&self.kind, false).await
-        {
-            let title =
-                format!("the query works over UDP but fails over TCP, which large responses need: {error}");
-            context.result.add_finding_as(Code::SERVER_ANSWER, report::Outcome::Warn, title);
-        }
-        Ok(())
     }
 }
 
 impl Session for DnsSession {
+    /// Tries the search domains as glibc does.
     fn query<'a>(&'a mut self, query: &'a str) -> ProbeFuture<'a, String> {
         Box::pin(async move {
-            let kind = if query.is_empty() { &self.kind } else { query };
-            let found = self.lookup(kind, true).await?;
-            if found.is_empty() {
-                return Err(DnsError::NoRecords { kind: kind.to_owned() }.into());
+            let kind = if query.is_empty() { self.kind.clone() } else { query.to_uppercase() };
+            let parsed = kind.parse().ok().filter(|_| TYPES.contains(&&*kind));
+            let kind: RecordType = parsed.ok_or(DnsError::UnknownType { kind })?;
+            let (mut failure, mut is_searching) = (DnsError::NxDomain, true);
+            for name in &self.candidates {
+                if !is_searching && *name != self.name {
+                    continue;
+                }
+                let query = Query::query(name.clone(), kind);
+                match self.lookup(&query, true).await {
+                    Ok(records) => {
+                        self.answered = Some(query);
+                        return Ok(records.join("\n"));
+                    }
+                    Err(ProbeError::Dns(DnsError::Refused(_))) if *name != self.name => is_searching = false,
+                    Err(ProbeError::Dns(error)) if matches!(failure, DnsError::NxDomain) => failure = error,
+                    Err(ProbeError::Dns(_)) => {}
+                    Err(error) => return Err(error),
+                }
             }
-            self.has_answered = true;
-            Ok(found.join("\n"))
+            Err(failure.into())
         })
     }
 
     fn examine<'a>(&'a mut self, context: &'a mut ProbeContext) -> ProbeFuture<'a, ()> {
-        Box::pin(self.inspect(context))
-    }
-}
-
-/// Returns the records of one type, sorted.
-fn records(answer: &[u8], wanted: u16) -> Result<Vec<String>, ProbeError> {
-    let mut rest = answer;
-    let head = take(&mut rest, 12)?;
-    // The response codes of RFC 1035, section 4.1.1.
-    match head[3] & 15 {
-        1 => return Err(DnsError::FormErr.into()),
-        2 => return Err(DnsError::ServFail.into()),
-        3 => return Err(DnsError::NxDomain.into()),
-        4 => return Err(DnsError::NotImp.into()),
-        5 => return Err(DnsError::Refused.into()),
-        _ => {}
-    }
-    let (questions, records) = ((&head[4..]).get_u16(), (&head[6..]).get_u16());
-    for _ in 0..questions {
-        name(answer, &mut rest)?;
-        take(&mut rest, 4)?;
-    }
-    let mut found = Vec::new();
-    for _ in 0..records {
-        name(answer, &mut rest)?;
-        let kind = rest.try_get_u16()?;
-        take(&mut rest, 6)?;
-        let length = rest.try_get_u16()?;
-        let data = take(&mut rest, length.into())?;
-        if kind == wanted {
-            found.push(record(answer, data, kind)?);
-        }
-    }
-    found.sort();
-    Ok(found)
-}
-
-fn record<'a>(answer: &'a [u8], mut data: &'a [u8], kind: u16) -> Result<String, ProbeError> {
-    Ok(match (kind, data) {
-        (1, [a, b, c, d]) => std::net::Ipv4Addr::new(*a, *b, *c, *d).to_string(),
-        (28, _) => {
-            let address: [u8; 16] = data.try_into().map_err(|_| DnsError::InvalidAaaaRecord)?;
-            std::net::Ipv6Addr::from(address).to_string()
-        }
-        (15, _) => format!("{} {}", data.try_get_u16()?, name(answer, &mut data)?),
-        (33, _) => {
-            let numbers = [data.try_get_u16()?, data.try_get_u16()?, data.try_get_u16()?];
-            format!("{} {} {} {}", numbers[0], numbers[1], numbers[2], name(answer, &mut data)?)
-        }
-        (16, _) => {
-            let mut text = Vec::new();
-            while let Ok(length) = data.try_get_u8() {
-                text.extend(take(&mut data, length.into())?);
+        Box::pin(async move {
+            context.result.add_fact(format!("DNS server {}", self.server.ip()));
+            let Some(query) = &self.answered else { return Ok(()) };
+            context.result.add_fact(format!("resolved as {}", name_text(query.name())));
+            if let Err(error) = self.lookup(query, false).await {
+                let title = format!("the query fails over TCP, which large responses need: {error}");
+                context.result.add_finding_as(Code::SERVER_ANSWER, Outcome::Warn, title);
             }
-            String::from_utf8_lossy(&text).into_owned()
-        }
-        _ => name(answer, &mut data)?,
-    })
-}
-
-/// Reads a name, following compression pointers (RFC 1035, 4.1.4).
-fn name<'a>(answer: &'a [u8], rest: &mut &'a [u8]) -> Result<String, ProbeError> {
-    let (mut labels, mut at, mut after) = (Vec::new(), *rest, None);
-    for _ in 0..LABELS_MAX {
-        match at.try_get_u8()? {
-            0 => {
-                *rest = after.unwrap_or(at);
-                return Ok(labels.join("."));
-            }
-            pointer @ 0xc0.. => {
-                let place = usize::from(pointer & 0x3f) << 8 | usize::from(at.try_get_u8()?);
-                after.get_or_insert(at);
-                at = answer.get(place..).unwrap_or_default();
-            }
-            length => labels.push(String::from_utf8_lossy(take(&mut at, length.into())?).into_owned()),
-        }
+            Ok(())
+        })
     }
-    Err(DnsError::CompressionLoop.into())
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
+fn name_text(name: &Name) -> String {
+    name.to_ascii().trim_end_matches('.').to_owned()
+}
 
-    #[test]
-    fn names_that_point_back_are_read_and_circles_end() {
-        // The question `a.io`, and one record whose name points to it.
-        let head = [0, 7, 0x81, 0x80, 0, 1, 0, 1, 0, 0, 0, 0];
-        let query = [1, b'a', 2, b'i', b'o', 0, 0, 1, 0, 1];
-        let record = [0xc0, 12, 0, 1, 0, 1, 0, 0, 0, 60, 0, 4, 10, 0, 0, 7];
-        let answer = [&head[..], &query, &record].concat();
-        assert_eq!(records(&answer, 1).unwrap(), ["10.0.0.7"]);
-        let circle = [&head[..], &[0xc0, 12]].concat();
-        assert_eq!(
-            records(&circle, 1).unwrap_err().to_string(),
-            "the DNS server sent an invalid response (a loop of name compression pointers)"
-        );
-        assert!(records(&answer[..30], 1).is_err());
-        let unknown = [&[0, 7, 0x81, 0x83][..], &head[4..]].concat();
-        assert_eq!(records(&unknown, 1).unwrap_err().code(), Some(Code::SERVER_NAME_UNKNOWN));
+fn record_text(data: &RData) -> String {
+    match data {
+        RData::CNAME(CNAME(name)) | RData::NS(NS(name)) | RData::PTR(PTR(name)) => name_text(name),
+        RData::MX(mx) => format!("{} {}", mx.preference, name_text(&mx.exchange)),
+        RData::SRV(srv) => format!("{} {} {} {}", srv.priority, srv.weight, srv.port, name_text(&srv.target)),
+        RData::TXT(txt) => String::from_utf8_lossy(&txt.txt_data.concat()).into_owned(),
+        address => address.to_string(),
     }
 }

@@ -1,15 +1,21 @@
-//! RESP2, the protocol of Redis and Valkey: <https://redis.io/docs/latest/develop/reference/protocol-spec/>.
+//! Redis and Valkey. The `redis` crate encodes commands and parses replies, with limits on nesting and preallocation. Its
+//! clients are not used, because they hide the phases of a connection and retry failures.
+
+mod health;
 
 use super::{ProbeFuture, Protocol, Session, scheme};
 use crate::connection::Connection;
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
-use crate::format::{bytes, counted};
-use crate::result::{Phase, ProbeResult};
+use crate::result::Phase;
 use crate::target::options::{OptionValue, option};
-use crate::target::{Target, TlsMode};
-use report::{Code, Outcome};
-use std::collections::BTreeMap;
+use crate::target::{HostPort, Target, TlsMode};
+use host::http::ConnectError;
+use redact::Secret;
+use redis::{Cmd, ToRedisArgs, Value};
+use report::Code;
+use std::error::Error;
+use std::sync::Arc;
 
 pub(super) static PROTOCOL: Protocol = Protocol {
     prefix: "",
@@ -19,237 +25,225 @@ pub(super) static PROTOCOL: Protocol = Protocol {
         scheme("valkey", 6379, TlsMode::Disabled),
         scheme("valkeys", 6379, TlsMode::Verified),
     ],
-    proves: "Redis or Valkey accepts a login and PING, has free connections and memory, and has working replication",
+    proves: "Redis or Valkey accepts a login, has free connections and memory, does not reject writes, and has working replication",
     query: "a read-only Redis command, such as `GET greeting`",
-    options: &[option("replicas", OptionValue::Number, "the minimum number of connected replicas")],
+    options: &[
+        option("dbname", OptionValue::Number, "the database number, instead of the URL's path").or(&["db"]),
+        option("replicas", OptionValue::Number, "the minimum number of connected replicas"),
+    ],
     variables: &[("REDISCLI_AUTH", "password")],
     needs_host: true,
     open: |context| Box::pin(open(context)),
 };
 
-/// The nesting limit of arrays.
-const DEPTH_MAX: u32 = 8;
-/// The longest array that is read.
-const ITEMS_MAX: usize = 100_000;
+const REDIRECTIONS_MAX: usize = 5;
+
+/// Commands that read the server's state. Redis flags only commands that read keys as `readonly`.
+const STATUS_COMMANDS: &str = "ping echo info role time lastsave config|get cluster|info cluster|nodes cluster|slots \
+    cluster|shards cluster|keyslot memory|doctor memory|malloc-stats memory|stats memory|usage sentinel|ckquorum \
+    sentinel|get-master-addr-by-name sentinel|master sentinel|masters sentinel|replicas sentinel|sentinels";
+
+/// Commands that read keys, for a server whose `COMMAND INFO` is unavailable.
+const KEY_COMMANDS: &str = "dbsize exists get getrange hexists hget hgetall hkeys hlen hmget hscan hvals keys lindex llen \
+    lrange mget pttl scan scard sismember smembers sscan strlen ttl type xlen xrange xrevrange zcard zcount zrange zrank zscore";
+
+/// The endings of the names of settings that contain credentials.
+const SECRET_SETTINGS: [&str; 5] = ["pass", "password", "auth", "secret", "token"];
+
+type AnyError = dyn Error + Send + Sync;
+
+struct Node(Connection);
 
 struct Redis {
-    connection: Connection,
-}
-
-#[derive(Debug, PartialEq)]
-enum Reply {
-    Text(String),
-    List(Vec<Reply>),
-    Nothing,
-}
-
-impl Reply {
-    /// Formats the reply, with one line per array item.
-    fn text(&self) -> String {
-        match self {
-            Self::Text(text) => text.clone(),
-            Self::List(items) => items.iter().map(Self::text).collect::<Vec<_>>().join("\n"),
-            Self::Nothing => "(nil)".to_owned(),
-        }
-    }
-
-    fn items(&self) -> &[Self] {
-        if let Self::List(items) = self { items } else { &[] }
-    }
+    target: Arc<Target>,
+    node: Node,
+    /// The cluster node to which the query was last redirected.
+    redirected: Option<Node>,
+    /// The original name of the query's command, once it is known to be read-only.
+    command: Option<String>,
 }
 
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum RedisError {
-    #[error("the Redis response has too many items or is nested too deeply")]
-    ReplyTooLarge,
+    #[error(transparent)]
+    Connection(ConnectError),
+    #[error("the query has an unclosed quote; quote its arguments as in a shell")]
+    InvalidQuotes,
     #[error("{command} was not sent, because it is not a read-only command")]
     NotReadOnly { command: String },
+    #[error("{command} was not sent: only COMMAND INFO (ACL +command|info) can verify that it is read-only")]
+    NotVerified { command: String },
+    #[error("cannot follow the redirection to cluster node {node}: {source}")]
+    Redirection { node: HostPort, source: Box<ProbeError> },
+    #[error("the cluster redirected the query more than {REDIRECTIONS_MAX} times")]
+    TooManyRedirections,
 }
 
 async fn open(context: &mut ProbeContext) -> Result<Box<dyn Session>, ProbeError> {
     let target = context.target.clone();
-    let mut session = Redis { connection: context.connect_with_tls().await? };
-    context.phase(Phase::Login, session.login(&target)).await?;
-    Ok(Box::new(session))
+    let mut node = Node(context.connect_with_tls().await?);
+    context.phase(Phase::Login, node.login(&target)).await?;
+    Ok(Box::new(Redis { target, node, redirected: None, command: None }))
+}
+
+impl Node {
+    async fn run(&mut self, words: impl ToRedisArgs) -> Result<Value, ProbeError> {
+        let command = Cmd::new().arg(words).get_packed_command();
+        self.0.send(command).await?;
+        match redis::parse_redis_value_async(&mut <_>::default(), &mut self.0).await {
+            Ok(error @ Value::ServerError(_)) => Err(server_error(&text(&error))),
+            Ok(reply) => Ok(reply),
+            // The library wraps an I/O error, which may be a TLS alert, in an `Arc`.
+            Err(error) => Err(match error.source().and_then(<dyn Error>::downcast_ref::<Arc<AnyError>>) {
+                Some(io) => RedisError::Connection(ConnectError::from_error(&**io)).into(),
+                None => ProbeError::WrongProtocol { protocol: "Redis" },
+            }),
+        }
+    }
+
+    async fn login(&mut self, target: &Target) -> Result<(), ProbeError> {
+        let user = Some(target.user.as_str()).filter(|user| !user.is_empty());
+        // An ACL user with `nopass` accepts any password.
+        if let Some(password) = target.password.as_ref().map(Secret::expose).or(user.and(Some(""))) {
+            self.run(("AUTH", user, password)).await?;
+        }
+        if let Ok(database @ 1..) = target.path.parse::<u64>() {
+            self.run(("SELECT", database)).await?;
+        }
+        // If a password is required and missing, the server reports it here.
+        self.ping().await.map(drop)
+    }
+
+    /// Sends `PING`, or else `ECHO`. A server that denies both has still responded.
+    async fn ping(&mut self) -> Result<String, ProbeError> {
+        for command in [&["PING"][..], &["ECHO", "PONG"]] {
+            match self.run(command).await {
+                Ok(reply) if text(&reply) == "PONG" => return Ok(text(&reply)),
+                Ok(_) => return Err(ProbeError::WrongResponse { query: "PING", expected: "PONG" }),
+                Err(error) if is_unavailable(&error) => {}
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(String::new())
+    }
+
+    /// Returns the original name of a command if it is read-only: <https://redis.io/docs/latest/commands/command/>.
+    async fn verify_read_only(&mut self, words: &[String]) -> Result<String, ProbeError> {
+        const FLAGS: usize = 2;
+        const SUBCOMMANDS: usize = 9;
+        let [command, subcommand] = [0, 1].map(|at| words.get(at).cloned().unwrap_or_default());
+        let reply = match self.run(("COMMAND", "INFO", &command)).await {
+            Err(error) if is_unavailable(&error) => Value::Nil,
+            reply => reply?,
+        };
+        let entry = item(&reply, 0);
+        let name = if *entry == Value::Nil { command.clone() } else { text(item(entry, 0)) }.to_lowercase();
+        let full_name = format!("{name}|{}", subcommand.to_lowercase());
+        let is_in = |list: &str| list.split(' ').any(|known| known == name || known == full_name);
+        let mut subcommands = item(entry, SUBCOMMANDS).as_sequence().unwrap_or_default().iter();
+        let entry = subcommands.find(|entry| text(item(entry, 0)) == full_name).unwrap_or(entry);
+        let has = |flag: &str| text(item(entry, FLAGS)).lines().any(|own| own == flag);
+        // Redis 6 flags all of MEMORY as readonly, including PURGE.
+        let is_flagged = has("readonly") && !has("admin") && name != "memory";
+        match reply {
+            _ if is_flagged || is_in(STATUS_COMMANDS) || is_in(KEY_COMMANDS) => Ok(name),
+            Value::Nil => Err(RedisError::NotVerified { command }.into()),
+            _ => Err(RedisError::NotReadOnly { command }.into()),
+        }
+    }
 }
 
 impl Redis {
-    async fn login(&mut self, target: &Target) -> Result<(), ProbeError> {
-        if let Some(password) = &target.password {
-            let user = Some(target.user.as_str()).filter(|user| !user.is_empty());
-            let words: Vec<&str> = ["AUTH"].into_iter().chain(user).chain([password.expose()]).collect();
-            self.run(&words).await?;
-        }
-        let database = target.path.parse::<u32>().unwrap_or_default();
-        if database != 0 {
-            self.run(&["SELECT", &database.to_string()]).await?;
-        }
-        // If a password is required and missing, the server reports it here.
-        self.run(&["PING"]).await.map(drop)
-    }
-
-    async fn run(&mut self, words: &[&str]) -> Result<Reply, ProbeError> {
-        let mut command = format!("*{}\r\n", words.len()).into_bytes();
-        for word in words {
-            command.extend(format!("${}\r\n{word}\r\n", word.len()).as_bytes());
-        }
-        self.connection.send(command).await?;
-        self.reply(0).await
-    }
-
-    fn reply(&mut self, depth: u32) -> ProbeFuture<'_, Reply> {
-        Box::pin(async move {
-            let line = self.connection.line().await?;
-            let (kind, rest) = line.split_at_checked(1).ok_or_else(wrong_protocol)?;
-            if kind == "-" {
-                return Err(server_error(rest));
+    async fn follow(&mut self, address: &HostPort, is_ask: bool) -> Result<(), ProbeError> {
+        // The deadline of the query applies.
+        let new_context = || ProbeContext::for_known_server(&self.target, std::time::Duration::from_hours(1));
+        let mut node = Node(match new_context().connect_to_peer(address).await {
+            // Nodes announce IP addresses, but often share a certificate for the name in the URL.
+            Err(error) if error.code() == Some(Code::SERVER_CERTIFICATE) => {
+                new_context().start_tls(new_context().connect_to(address).await?, &[]).await?
             }
-            if matches!(kind, "+" | ":") {
-                return Ok(Reply::Text(rest.to_owned()));
-            }
-            // A negative length means null.
-            let length = rest.parse::<i64>().map_err(|_| wrong_protocol())?;
-            let Ok(length) = usize::try_from(length) else { return Ok(Reply::Nothing) };
-            match kind {
-                "$" => {
-                    let mut text = self.connection.bytes(length.saturating_add(2)).await?;
-                    text.truncate(length);
-                    Ok(Reply::Text(String::from_utf8_lossy(&text).into_owned()))
-                }
-                "*" if depth < DEPTH_MAX && length <= ITEMS_MAX => {
-                    let mut items = Vec::new();
-                    for _ in 0..length {
-                        items.push(self.reply(depth + 1).await?);
-                    }
-                    Ok(Reply::List(items))
-                }
-                "*" => Err(RedisError::ReplyTooLarge.into()),
-                _ => Err(wrong_protocol()),
-            }
-        })
-    }
-
-    /// Runs the user's command if it is read-only.
-    async fn answer(&mut self, query: &str) -> Result<String, ProbeError> {
-        let words: Vec<&str> = query.split_whitespace().collect();
-        let about = self.run(&["COMMAND", "INFO", words[0]]).await?;
-        if !about.items().first().is_some_and(|about| only_reads(about, &words)) {
-            return Err(RedisError::NotReadOnly { command: words[0].to_owned() }.into());
+            connection => connection?,
+        });
+        node.login(&self.target).await?;
+        if is_ask {
+            node.run("ASKING").await?;
         }
-        Ok(self.run(&words).await?.text())
-    }
-
-    async fn inspect(&mut self, context: &mut ProbeContext) -> Result<(), ProbeError> {
-        let wanted = context.target.number::<u64>("replicas").unwrap_or_default();
-        let result = &mut context.result;
-        let info = match self.run(&["INFO"]).await {
-            Ok(info) => info.text(),
-            Err(ProbeError::Server { message, .. }) if message.starts_with("NOPERM") => {
-                result.add_unknown(format!("cannot check memory, connections and replication: {message}"));
-                return Ok(());
-            }
-            Err(error) => return Err(error),
-        };
-        let info: BTreeMap<&str, &str> = info.lines().filter_map(|line| line.split_once(':')).collect();
-        let text = |name: &str| info.get(name).copied().unwrap_or_default();
-        let name = if text("valkey_version").is_empty() { "Redis" } else { "Valkey" };
-        let version = if name == "Redis" { text("redis_version") } else { text("valkey_version") };
-        result.add_fact(format!("{name} {version}, {}", text("role")));
-        inspect_info(&text, wanted, result);
-        if text("cluster_enabled") == "1" {
-            let state = self.run(&["CLUSTER", "INFO"]).await?.text();
-            if !state.contains("cluster_state:ok") {
-                result.add_finding(
-                    Code::SERVER_MEMBERS,
-                    "the Redis cluster does not serve all hash slots (cluster_state is not ok)",
-                );
-            }
-        }
+        self.redirected = Some(node);
         Ok(())
-    }
-}
-
-/// Returns whether a command only reads, by its entry in `COMMAND INFO`: <https://redis.io/docs/latest/commands/command/>.
-fn only_reads(about: &Reply, words: &[&str]) -> bool {
-    const FLAGS: usize = 2;
-    const SUBCOMMANDS: usize = 9;
-    fn list(about: &Reply, at: usize) -> &[Reply] {
-        about.items().get(at).map_or(&[], Reply::items)
-    }
-    let name = words.iter().take(2).copied().collect::<Vec<_>>().join("|").to_lowercase();
-    // Redis 6 flags all of MEMORY as readonly, and Redis 7 only USAGE.
-    if let Some(subcommand) = name.strip_prefix("memory|") {
-        return ["doctor", "malloc-stats", "stats", "usage"].contains(&subcommand);
-    }
-    let is_meant = |of: &&Reply| of.items().first().is_some_and(|own| own.text() == name);
-    let about = list(about, SUBCOMMANDS).iter().find(is_meant).unwrap_or(about);
-    let has = |flag: &str| list(about, FLAGS).iter().any(|own| own.text() == flag);
-    has("readonly") && !has("admin")
-}
-
-/// Evaluates the output of `INFO`.
-fn inspect_info<'a>(text: &dyn Fn(&str) -> &'a str, replicas_wanted: u64, result: &mut ProbeResult) {
-    let number = |name: &str| text(name).parse::<u64>().unwrap_or_default();
-    if number("maxclients") > 0 {
-        result.check_connections(number("connected_clients"), number("maxclients"), "");
-    }
-    let (used, limit, policy) = (number("used_memory"), number("maxmemory"), text("maxmemory_policy"));
-    // A limit of 0 means unlimited.
-    let share = (used * 100).checked_div(limit);
-    let memory = share
-        .map(|share| format!("memory usage is {share}% of maxmemory ({}, policy {policy})", bytes(limit)));
-    match (share, memory) {
-        (Some(100..), Some(memory)) if policy == "noeviction" => {
-            result.add_finding(Code::SERVER_MEMORY, memory)
-        }
-        (Some(90..), Some(memory)) if policy == "noeviction" => {
-            result.add_finding_as(Code::SERVER_MEMORY, Outcome::Warn, memory);
-        }
-        (_, Some(memory)) => result.add_fact(memory),
-        _ => result.add_fact(format!("{} of memory used (no maxmemory)", bytes(used))),
-    }
-    if text("role") == "slave" && text("master_link_status") != "up" {
-        let title = format!(
-            "the replica is not connected to its master {} (master_link_status is down)",
-            text("master_host")
-        );
-        result.add_finding(Code::SERVER_REPLICATION, title);
-    }
-    if number("connected_slaves") < replicas_wanted {
-        let title = format!(
-            "the master has {}, expected {replicas_wanted}",
-            counted(number("connected_slaves"), "connected replica")
-        );
-        result.add_finding(Code::SERVER_REPLICATION, title);
-    }
-    let written = ["rdb_last_bgsave_status", "aof_last_write_status", "aof_last_bgrewrite_status"];
-    for name in written.into_iter().filter(|name| text(name) == "err") {
-        result.add_finding(Code::SERVER_DISK, format!("the last write to disk failed ({name} is err)"));
     }
 }
 
 impl Session for Redis {
     fn query<'a>(&'a mut self, query: &'a str) -> ProbeFuture<'a, String> {
         Box::pin(async move {
-            if !query.trim().is_empty() {
-                return self.answer(query).await;
+            let words = match query.contains(['"', '\'']) {
+                true => shlex::split(query).ok_or(RedisError::InvalidQuotes)?,
+                false => query.split_whitespace().map(str::to_owned).collect(),
+            };
+            if words.is_empty() {
+                return self.node.ping().await;
+            } else if self.command.is_none() {
+                self.command = Some(self.node.verify_read_only(&words).await?);
             }
-            let answer = self.run(&["PING"]).await?.text();
-            if answer == "PONG" {
-                Ok(answer)
-            } else {
-                Err(ProbeError::WrongResponse { query: "PING", expected: "PONG" })
+            for _ in 0..=REDIRECTIONS_MAX {
+                let (node, is_ask) =
+                    match self.redirected.as_mut().unwrap_or(&mut self.node).run(&words).await {
+                        Ok(reply) if self.command.as_deref() == Some("config") => {
+                            return Ok(settings(&reply));
+                        }
+                        Ok(reply) => return Ok(text(&reply)),
+                        Err(error) => redirection(&error.to_string(), &self.target).ok_or(error)?,
+                    };
+                let followed = self.follow(&node, is_ask).await.map_err(Box::new);
+                followed.map_err(|source| RedisError::Redirection { node, source })?;
             }
+            Err(RedisError::TooManyRedirections.into())
         })
     }
 
     fn examine<'a>(&'a mut self, context: &'a mut ProbeContext) -> ProbeFuture<'a, ()> {
-        Box::pin(self.inspect(context))
+        Box::pin(health::examine(&mut self.node, context))
     }
 }
 
-fn wrong_protocol() -> ProbeError {
-    ProbeError::WrongProtocol { protocol: "Redis" }
+/// Returns the node of `MOVED SLOT HOST:PORT` or `ASK SLOT HOST:PORT`, and whether it is `ASK`. A server may omit the host.
+fn redirection(error: &str, target: &Target) -> Option<(HostPort, bool)> {
+    let rest = error.strip_prefix("MOVED ").or(error.strip_prefix("ASK "))?;
+    let (host, port) = rest.split_once(' ')?.1.rsplit_once(':')?;
+    let host = if host.is_empty() { &target.first_host().host } else { host }.to_owned();
+    let node = HostPort { host, port: port.parse().ok()? };
+    (!node.is_socket()).then_some((node, error.starts_with("ASK")))
+}
+
+fn item(list: &Value, at: usize) -> &Value {
+    list.as_sequence().and_then(|items| items.get(at)).unwrap_or(&Value::Nil)
+}
+
+/// Formats the reply to `CONFIG GET`. Passwords are masked before `--expect` sees them, so that it cannot guess them.
+fn settings(reply: &Value) -> String {
+    let setting = |[name, value]: &[Value; 2]| {
+        let is_secret = SECRET_SETTINGS.iter().any(|end| text(name).to_lowercase().ends_with(end));
+        format!("{}\n{}", text(name), if is_secret { redact::MASK.to_owned() } else { text(value) })
+    };
+    reply.as_sequence().unwrap_or_default().as_chunks().0.iter().map(setting).collect::<Vec<_>>().join("\n")
+}
+
+/// Formats a reply, with one line per array item.
+fn text(reply: &Value) -> String {
+    match reply {
+        Value::Nil => "(nil)".to_owned(),
+        Value::Array(items) => items.iter().map(text).collect::<Vec<_>>().join("\n"),
+        Value::BulkString(bytes) => String::from_utf8_lossy(bytes).into_owned(),
+        Value::ServerError(error) => format!("{} {}", error.code(), error.details().unwrap_or_default()),
+        other => redis::from_redis_value_ref(other).unwrap_or_default(),
+    }
+}
+
+/// Returns whether an ACL denies the command, or the server has renamed or disabled it.
+fn is_unavailable(error: &ProbeError) -> bool {
+    let message = error.to_string().to_lowercase();
+    let phrases = ["noperm", "unknown command", "unknown subcommand", "unsupported", "not allowed"];
+    matches!(error, ProbeError::Server { .. }) && phrases.iter().any(|phrase| message.contains(phrase))
 }
 
 /// Maps an error reply to a finding code by its prefix.
@@ -259,9 +253,11 @@ fn server_error(text: &str) -> ProbeError {
         "NOAUTH" | "WRONGPASS" | "NOPERM" => Some(Code::SERVER_LOGIN),
         "OOM" => Some(Code::SERVER_MEMORY),
         "MISCONF" => Some(Code::SERVER_DISK),
-        "CLUSTERDOWN" => Some(Code::SERVER_MEMBERS),
+        "CLUSTERDOWN" | "NOQUORUM" => Some(Code::SERVER_MEMBERS),
         _ if text.contains("max number of clients") => Some(Code::SERVER_CONNECTIONS),
         _ => None,
     };
-    ProbeError::Server { code, message: text.to_owned() }
+    // Redis repeats the start of an unknown command's arguments, and half a password would not be redacted.
+    let message = text.split(", with args beginning with").next().unwrap_or_default().to_owned();
+    ProbeError::Server { code, message }
 }
