@@ -117,7 +117,11 @@ impl ProbeResult {
     }
 
     pub(crate) fn add_finding_as(&mut self, code: Code, outcome: Outcome, title: impl Into<String>) {
-        self.findings.push(ProbeFinding { code, outcome, title: title.into() });
+        let title = title.into();
+        // A probe that connects again may find the same problem again.
+        if !self.findings.iter().any(|known| known.code == code && known.title == title) {
+            self.findings.push(ProbeFinding { code, outcome, title });
+        }
     }
 
     /// Fails if less than 5 % of a connection limit is left, and warns below 20 %.

@@ -23,7 +23,7 @@ fn a_server_cannot_skip_its_proof_or_ask_for_the_plain_password() {
         });
         let cli = cli().with_env("PGPASSWORD", "correct-horse");
         let ran = run(&cli, &format!("probe postgres://app@127.0.0.1:{port}?sslmode=disable"));
-        assert!(ran.exits(1).contains("did not prove its identity"), "{}", ran.stdout);
+        assert!(ran.exits(1).contains("protocol does not allow"), "{}", ran.stdout);
         assert!(!server.join().unwrap().contains("correct-horse"));
     }
 }

@@ -87,7 +87,8 @@ impl Address {
         let rest =
             &if protocol.is_http() { rest.to_owned() } else { rest.replace(&format!(",{written}://"), ",") };
         let rest = &escape_login(rest)?;
-        let rest = rest.split('#').next().unwrap_or_default();
+        // The URLs of libpq have no fragment.
+        let rest = if protocol.is_postgres() { rest } else { rest.split('#').next().unwrap_or_default() };
         let (rest, query) = rest.split_once('?').unwrap_or((rest, ""));
         let (authority, path) = match rest.strip_prefix("//") {
             Some(rest) => rest.split_once('/').unwrap_or((rest, "")),

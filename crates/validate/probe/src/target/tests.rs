@@ -23,6 +23,14 @@ fn addresses_are_shown_without_passwords_and_options() {
             "postgres://app@a:1,[::1]:2/my%20%27shop",
         ),
         ("host=a,b,c port=1,2", "error: the option `port` needs one port, or one for each host"),
+        (
+            "host=a,b hostaddr=::1",
+            "error: invalid option hostaddr=\"::1\": expected one IP address for each host",
+        ),
+        (
+            "host=a hostaddr=/tmp",
+            "error: invalid option hostaddr=\"/tmp\": expected one IP address for each host",
+        ),
         ("host=db password='open", &format!("error: {}", TargetError::InvalidPairs)),
         ("postgresql:///shop?host=db&port=6432", "postgresql://db:6432/shop"),
         ("postgres://a:1,b/shop", "postgres://a:1,b/shop"),
@@ -66,8 +74,8 @@ fn a_password_is_read_and_shown_nowhere() {
 
 #[test]
 fn an_option_that_is_misspelt_is_not_taken_for_one_of_others() {
-    let target = Target::parse("postgres://db?replica=1&schema=public&sslmode=require").unwrap();
-    assert_eq!(target.unknown_options(), [("replica", Some("replicas")), ("schema", None)]);
+    let target = Target::parse("postgres://db?replica=1&pool=5&sslmode=require").unwrap();
+    assert_eq!(target.unknown_options(), [("replica", Some("replicas")), ("pool", None)]);
     assert!(Target::parse("http://shop/?replica=1").unwrap().unknown_options().is_empty());
 }
 
@@ -80,6 +88,7 @@ fn encryption_is_asked_for_in_the_words_of_each_protocol() {
         ("redis://db?tls=true", TlsMode::Verified),
         ("jdbc:mysql://db?sslMode=VERIFY_CA", TlsMode::VerifiedAuthority),
         ("postgres://db?ssl", TlsMode::Verified),
+        ("postgres://db?sslmode=require&sslrootcert=system", TlsMode::Verified),
         ("postgres://db?sslmode=require&ssl=true", TlsMode::Required),
         ("http://shop/?tls=true", TlsMode::Disabled),
         ("rediss://db", TlsMode::Verified),
