@@ -83,9 +83,13 @@ pub fn client_with(
             if chain.is_empty() {
                 return Err(TlsConfigError::InvalidCertificate);
             }
-            let key = PrivateKeyDer::from_pem_slice(&identity.key).map_err(|_| TlsConfigError::InvalidKey)?;
+            // PostgreSQL's JDBC driver keeps its key in DER.
             let key =
-                provider.key_provider.load_private_key(key).map_err(TlsConfigError::UnusableCertificate)?;
+                PrivateKeyDer::from_pem_slice(&identity.key).or_else(|_| identity.key.clone().try_into());
+            let key = key.map_err(|_| TlsConfigError::InvalidKey)?;
+            let loaded = provider.key_provider.load_private_key(key.clone_key());
+            let key = loaded.or_else(|error| p521::signing_key(&key).ok_or(error));
+            let key = key.map_err(TlsConfigError::UnusableCertificate)?;
             // rustls would compare the keys too, but cannot read a version 1 certificate.
             let public = verifier::public_key(&chain[0]).map_err(TlsConfigError::UnusableCertificate)?;
             if key.public_key().is_some_and(|own| own != public) {
@@ -131,6 +135,11 @@ pub enum HandshakeError {
          subjectAltName extension, or turn off verification"
     )]
     VersionOne,
+    #[error(
+        "a certificate of the server has a signature that Seaworthy cannot verify, such as SHA-1, or SHA-512 with a P-256 or P-384 \
+         key; sign the certificate with SHA-256 or SHA-384"
+    )]
+    UnsupportedSignature,
     /// The server sent an alert, usually because it rejects the client certificate.
     #[error("the server sent TLS alert {0:?}; the server may have rejected the client certificate")]
     Alert(AlertDescription),
@@ -175,6 +184,10 @@ impl From<&Error> for HandshakeError {
                 Self::WrongName { expected: expected.to_str().into_owned(), presented: names.collect() }
             }
             CertificateError::Other(other) if other.0.is::<VersionOne>() => Self::VersionOne,
+            CertificateError::UnsupportedSignatureAlgorithmContext { .. }
+            | CertificateError::UnsupportedSignatureAlgorithmForPublicKeyContext { .. } => {
+                Self::UnsupportedSignature
+            }
             other => Self::InvalidCertificate(other.clone()),
         }
     }

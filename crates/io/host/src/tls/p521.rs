@@ -1,12 +1,15 @@
-//! Adds the verification of ECDSA signatures on the curve P-521, which ring lacks.
+//! Adds ECDSA signatures on the curve P-521, which ring lacks.
 
+use p521::ecdsa::signature::Signer as _;
 use p521::ecdsa::signature::hazmat::PrehashVerifier;
 use p521::ecdsa::{Signature, VerifyingKey};
 use ring::digest;
-use rustls::SignatureScheme;
 use rustls::crypto::{CryptoProvider, WebPkiSupportedAlgorithms};
 use rustls::pki_types::{AlgorithmIdentifier, InvalidSignature, SignatureVerificationAlgorithm, alg_id};
-use std::sync::LazyLock;
+use rustls::pki_types::{PrivateKeyDer, SubjectPublicKeyInfoDer};
+use rustls::sign::{Signer, SigningKey, public_key_to_spki};
+use rustls::{SignatureAlgorithm, SignatureScheme};
+use std::sync::{Arc, LazyLock};
 
 type Algorithm = &'static dyn SignatureVerificationAlgorithm;
 
@@ -37,6 +40,41 @@ impl SignatureVerificationAlgorithm for EcdsaP521 {
 
     fn signature_alg_id(&self) -> AlgorithmIdentifier {
         self.1
+    }
+}
+
+#[derive(Clone, Debug)]
+struct ClientKey(p521::ecdsa::SigningKey);
+
+/// Loads the key of a client certificate if it is on P-521.
+pub(super) fn signing_key(key: &PrivateKeyDer<'_>) -> Option<Arc<dyn SigningKey>> {
+    let secret = p521::SecretKey::from_der(key.secret_der()).ok()?;
+    Some(Arc::new(ClientKey(secret.into())))
+}
+
+impl SigningKey for ClientKey {
+    fn choose_scheme(&self, offered: &[SignatureScheme]) -> Option<Box<dyn Signer>> {
+        offered.contains(&self.scheme()).then(|| Box::new(self.clone()) as Box<dyn Signer>)
+    }
+
+    fn public_key(&self) -> Option<SubjectPublicKeyInfoDer<'_>> {
+        Some(public_key_to_spki(&alg_id::ECDSA_P521, self.0.verifying_key().to_sec1_point(false).as_bytes()))
+    }
+
+    fn algorithm(&self) -> SignatureAlgorithm {
+        SignatureAlgorithm::ECDSA
+    }
+}
+
+impl Signer for ClientKey {
+    fn sign(&self, message: &[u8]) -> Result<Vec<u8>, rustls::Error> {
+        let signed: Result<Signature, _> = self.0.try_sign(message);
+        let signature = signed.map_err(|error| rustls::Error::General(error.to_string()))?;
+        Ok(signature.to_der().as_bytes().to_vec())
+    }
+
+    fn scheme(&self) -> SignatureScheme {
+        SignatureScheme::ECDSA_NISTP521_SHA512
     }
 }
 
