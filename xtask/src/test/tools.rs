@@ -11,13 +11,16 @@ const COMPONENTS: &[(&str, &str)] = &[("rustfmt", "fmt"), ("clippy", "clippy")];
 /// Servers and tools that tests run: an installed path, and the Debian package that contains it.
 const SERVERS: &[(&str, &str)] = &[
     ("/usr/lib/postgresql", "postgresql"),
+    ("/usr/sbin/pgbouncer", "pgbouncer"),
     ("/usr/sbin/mariadbd", "mariadb-server"),
     ("/usr/bin/redis-server", "redis-server"),
     ("/usr/sbin/rabbitmq-server", "rabbitmq-server"),
     ("/usr/sbin/nats-server", "nats-server"),
     ("/usr/sbin/nginx", "nginx-light"),
+    ("/usr/bin/tinyproxy", "tinyproxy-bin"),
     ("/usr/sbin/dnsmasq", "dnsmasq-base"),
     ("/usr/bin/java", "default-jre-headless"),
+    ("/usr/bin/kcat", "kcat"),
     ("/usr/bin/mvn", "maven"),
     ("/usr/bin/podman", "podman"),
     ("/usr/sbin/runc", "runc"),

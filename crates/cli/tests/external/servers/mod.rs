@@ -3,12 +3,19 @@
 //! They come from Debian packages, Maven Central and PyPI; see [`crate::tools`].
 
 mod certificates;
+mod kafka;
 mod kinds;
+mod mysql;
+mod postgres;
 mod process;
+mod seaweedfs;
 
 pub use certificates::{Certificate, issue};
 pub use kinds::*;
+pub use mysql::mysql;
+pub use postgres::{openssl_certificate, pgbouncer};
 pub use process::Server;
+pub use seaweedfs::{SEAWEEDFS_ROLE, seaweedfs};
 
 use process::wait_for;
 use std::process::{Command, Stdio};
