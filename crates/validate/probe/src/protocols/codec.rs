@@ -1,22 +1,4 @@
-//! Decoding helpers that several binary protocols share.
-
-use crate::error::ProbeError;
-use bytes::Buf;
-
-/// Consumes `count` bytes.
-pub(super) fn take<'a>(rest: &mut &'a [u8], count: usize) -> Result<&'a [u8], ProbeError> {
-    let (taken, after) = rest.split_at_checked(count).ok_or(ProbeError::Truncated)?;
-    *rest = after;
-    Ok(taken)
-}
-
-/// Consumes a NUL-terminated string.
-pub(super) fn text(rest: &mut &[u8]) -> Result<String, ProbeError> {
-    let end = rest.iter().position(|byte| *byte == 0).ok_or(ProbeError::Truncated)?;
-    let text = String::from_utf8_lossy(take(rest, end)?).into_owned();
-    rest.advance(1);
-    Ok(text)
-}
+//! The text form of the rows that an SQL query returns.
 
 /// Formats rows like `psql -At`, with tabs between columns.
 pub(super) fn rows(rows: &[Vec<Option<String>>]) -> String {

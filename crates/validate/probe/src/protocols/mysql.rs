@@ -1,19 +1,27 @@
-//! The MySQL and MariaDB protocol: <https://dev.mysql.com/doc/dev/mysql-server/latest/PAGE_PROTOCOL.html>.
+//! MySQL and MariaDB: <https://dev.mysql.com/doc/dev/mysql-server/latest/PAGE_PROTOCOL.html>.
+//!
+//! `mysql_common` has the packets and the authentication plugins. This module only puts them in order, because a complete
+//! driver would hide the duration of the TLS handshake and the server's certificate.
 
-use super::codec::{ROWS_MAX, rows, take, text};
+use super::codec::{ROWS_MAX, rows};
 use super::{ProbeFuture, Protocol, Session, scheme};
-use crate::connection::Connection;
+use crate::connection::{Connection, RESPONSE_BYTES_MAX};
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
 use crate::result::{Phase, ProbeResult};
 use crate::target::options::{OptionValue, option};
 use crate::target::{Target, TlsMode};
-use ::bytes::Buf;
-use report::duration::largest_unit;
-use report::{Code, Outcome};
-use ring::digest::{Algorithm, SHA1_FOR_LEGACY_USE_ONLY, SHA256, digest};
-use std::collections::BTreeMap;
-use std::time::Duration;
+use bytes::BytesMut;
+use mysql_common::auth::plugins::{self, ChallengeResponsePlugin};
+use mysql_common::constants::{CapabilityFlags, Command, UTF8MB4_GENERAL_CI};
+use mysql_common::packets::{AuthPlugin, AuthSwitchRequest, Column, ErrPacket};
+use mysql_common::packets::{HandshakePacket, HandshakeResponse, SslRequest};
+use mysql_common::proto::{MySerialize, Text, codec::PacketCodec};
+use mysql_common::{Row, Value, io::ParseBuf, row::RowDeserializer};
+use report::{Code, Outcome, duration::largest_unit};
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::{sync::Arc, time::Duration};
+use tokio::io::AsyncReadExt;
 
 pub(super) static PROTOCOL: Protocol = Protocol {
     prefix: "",
@@ -24,354 +32,325 @@ pub(super) static PROTOCOL: Protocol = Protocol {
     ],
     proves: "MySQL or MariaDB accepts a login and a query, has free connections, and has working replication",
     query: "one SQL query, run in a read-only session",
-    options: &[option(
-        "target_session_attrs",
-        OptionValue::Text,
-        "read-write to require a server that accepts writes",
-    )],
+    options: &[
+        option("host", OptionValue::Text, "a host or a Unix socket").or(&["socket", "unix_socket"]),
+        option("server-public-key-path", OptionValue::File, "the server's RSA key, for a login without TLS"),
+        option("useSSL", OptionValue::Flag, "as in JDBC: false means sslmode=disable"),
+        option("requireSSL", OptionValue::Flag, "as in JDBC: true means sslmode=require"),
+        option("verifyServerCertificate", OptionValue::Flag, "as in JDBC: true means sslmode=verify-ca"),
+        option("target_session_attrs", OptionValue::Word(&["any", "read-write"]), "any or read-write"),
+    ],
     variables: &[("MYSQL_PWD", "password")],
     needs_host: true,
     open: |context| Box::pin(open(context)),
 };
 
-/// The client's capabilities: long passwords, protocol 4.1, transactions, secure connection and
-/// authentication plugins.
-const CAPABILITIES: u32 = 0x1 | 0x200 | 0x2000 | 0x8000 | 0x8_0000;
-const CONNECT_WITH_DATABASE: u32 = 0x8;
-const TLS: u32 = 0x800;
-/// The character set utf8mb4.
-const UTF8: u8 = 45;
-const PACKET_BYTES_MAX: u32 = 16 << 20;
-
-const NATIVE: &str = "mysql_native_password";
-const SHA2: &str = "caching_sha2_password";
-
+/// Without `CLIENT_MULTI_STATEMENTS` and `CLIENT_LOCAL_FILES`, a query is one statement and reads no local file.
+const CAPABILITIES: CapabilityFlags = CapabilityFlags::CLIENT_LONG_PASSWORD
+    .union(CapabilityFlags::CLIENT_PROTOCOL_41)
+    .union(CapabilityFlags::CLIENT_TRANSACTIONS)
+    .union(CapabilityFlags::CLIENT_SECURE_CONNECTION)
+    .union(CapabilityFlags::CLIENT_PLUGIN_AUTH);
+const PACKET_BYTES_MAX: u32 = RESPONSE_BYTES_MAX as u32;
+/// Bounds the server's RSA key, and so the time that encryption takes. The banner of another protocol reads as a larger packet.
+const LOGIN_PACKET_BYTES_MAX: usize = 4096;
 /// Replication lag above this causes a warning.
 const LAG_MAX: Duration = Duration::from_secs(30);
 
-struct MySql {
-    connection: Connection,
-    /// The sequence id of the next packet.
-    next: u8,
-    is_encrypted: bool,
-}
-
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum MySqlError {
+    #[error("{message}")]
+    Server { number: u16, message: String },
     #[error("the server requires authentication plugin {plugin}, which Seaworthy does not support")]
     UnsupportedAuthPlugin { plugin: String },
-    #[error(
-        "the server requires the password in cleartext, which Seaworthy sends only over TLS; add ?ssl-mode=required to the URL"
-    )]
+    #[error("the server requires the password in cleartext, which Seaworthy sends only over TLS or a socket")]
     PasswordNeedsTls,
-    #[error("the MySQL server sent an unexpected response during login")]
-    UnexpectedLoginResponse,
+    #[error("the server's challenge or RSA key is invalid, or the password is too long for the key")]
+    InvalidChallenge,
+}
+
+impl MySqlError {
+    pub(crate) fn code(&self) -> Option<Code> {
+        let Self::Server { number, .. } = self else { return None };
+        match number {
+            // `ER_CON_COUNT_ERROR`, `ER_TOO_MANY_USER_CONNECTIONS`, `ER_USER_LIMIT_REACHED`.
+            1040 | 1203 | 1226 => Some(Code::SERVER_CONNECTIONS),
+            1053 | 3032 => Some(Code::SERVER_NOT_READY),
+            1021 | 1114 => Some(Code::SERVER_DISK),
+            1044 | 1045 | 1130 | 1698 | 1820 => Some(Code::SERVER_LOGIN),
+            1049 => Some(Code::SERVER_ANSWER),
+            3159 => Some(Code::SERVER_TLS),
+            _ => None,
+        }
+    }
+}
+
+fn malformed(_: impl Sized) -> ProbeError {
+    ProbeError::WrongProtocol { protocol: "MySQL" }
 }
 
 async fn open(context: &mut ProbeContext) -> Result<Box<dyn Session>, ProbeError> {
-    let target = context.target.clone();
-    let tls_mode = target.tls_mode();
-    let connection = context.connect().await?;
-    let mut session = MySql { connection, next: 0, is_encrypted: false };
-    let greeting = context.phase(Phase::Login, session.greeting()).await?;
-    let database = if target.path.is_empty() { 0 } else { CONNECT_WITH_DATABASE };
-    let mut flags = CAPABILITIES | database;
-    if tls_mode != TlsMode::Disabled {
-        if greeting.flags & TLS != 0 {
-            flags |= TLS;
-            context.phase(Phase::Tls, session.send(&head(flags))).await?;
-            session.connection = context.start_tls(session.connection, &[]).await?;
-            session.is_encrypted = true;
-        } else if tls_mode <= TlsMode::Preferred {
-            context.result.add_fact("not encrypted");
-        } else {
-            return Err(ProbeError::TlsNotOffered);
-        }
+    let tls_mode = context.target.tls_mode();
+    let mut session = connect(context, tls_mode).await;
+    if tls_mode == TlsMode::Allowed && context.result.failed == Some(Phase::Login) {
+        context.result.failed = None;
+        session = connect(context, TlsMode::Preferred).await;
     }
-    context.phase(Phase::Login, session.login(&target, flags, greeting)).await?;
-    Ok(Box::new(session))
+    Ok(Box::new(session?))
 }
 
-/// The server's initial handshake packet.
-struct Greeting {
-    flags: u32,
-    salt: Vec<u8>,
-    plugin: String,
+async fn connect(context: &mut ProbeContext, tls_mode: TlsMode) -> Result<MySql, ProbeError> {
+    let target = &*context.target.clone();
+    let is_socket = target.hosts.iter().all(|host| target.dial_address(host).is_socket());
+    let (connection, codec) = (context.connect().await?, PacketCodec::default());
+    let mut session = MySql { connection, codec, input: BytesMut::new(), flags: CapabilityFlags::empty() };
+    session.codec.max_allowed_packet = LOGIN_PACKET_BYTES_MAX;
+    let packet = context.phase(Phase::Login, session.receive()).await?;
+    // The library panics on some lengths that no real server sends.
+    let greeting = catch_unwind(|| ParseBuf(&packet).parse::<HandshakePacket<'_>>(())).map_err(malformed)?;
+    let greeting = greeting.map_err(malformed)?;
+    session.flags = CAPABILITIES;
+    session.flags.set(CapabilityFlags::CLIENT_CONNECT_WITH_DB, !target.path.is_empty());
+    let is_offered = greeting.capabilities().contains(CapabilityFlags::CLIENT_SSL);
+    let is_encrypted = is_offered && tls_mode > if is_socket { TlsMode::Preferred } else { TlsMode::Allowed };
+    if is_encrypted {
+        session.flags |= CapabilityFlags::CLIENT_SSL;
+        session.input.is_empty().then_some(()).ok_or(ProbeError::UnexpectedData)?;
+        let request = serialize(SslRequest::new(session.flags, PACKET_BYTES_MAX, UTF8MB4_GENERAL_CI as u8));
+        context.phase(Phase::Tls, session.send(&request)).await?;
+        if is_socket {
+            context.expect_certificate_for("localhost");
+        }
+        session.connection = context.start_tls(session.connection, &[]).await?;
+    } else if tls_mode > TlsMode::Preferred {
+        return Err(ProbeError::TlsNotOffered);
+    }
+    let login = Login { target, nonce: greeting.nonce(), is_socket, is_encrypted };
+    context.phase(Phase::Login, session.log_in(login, greeting.auth_plugin())).await?;
+    if !is_encrypted && !is_socket && tls_mode != TlsMode::Disabled {
+        context.result.add_fact("not encrypted");
+    }
+    Ok(session)
 }
 
-fn head(flags: u32) -> Vec<u8> {
-    [&flags.to_le_bytes()[..], &PACKET_BYTES_MAX.to_le_bytes(), &[UTF8], &[0; 23]].concat()
+/// What an authentication plugin needs to know.
+struct Login<'a> {
+    target: &'a Target,
+    nonce: Vec<u8>,
+    is_socket: bool,
+    is_encrypted: bool,
+}
+
+impl plugins::Context for &Login<'_> {
+    fn pass(&self) -> &[u8] {
+        self.target.password.as_ref().map_or("", |password| password.expose()).as_bytes()
+    }
+    fn is_ipc_transport(&self) -> bool {
+        self.is_socket
+    }
+    fn is_tls_transport(&self) -> bool {
+        self.is_encrypted
+    }
+    fn scramble(&self) -> &[u8] {
+        &self.nonce
+    }
+    fn server_key_pem(&self) -> Option<&[u8]> {
+        self.target.file("server-public-key-path")
+    }
+}
+
+impl Login<'_> {
+    fn start(&self, plugin: &AuthPlugin<'_>) -> Result<plugins::AuthProc, MySqlError> {
+        if *plugin == AuthPlugin::MysqlClearPassword && !self.is_socket && !self.is_encrypted {
+            return Err(MySqlError::PasswordNeedsTls);
+        }
+        let is_supported = !matches!(plugin, AuthPlugin::MysqlOldPassword | AuthPlugin::Parsec);
+        let name = String::from_utf8_lossy(plugin.as_bytes()).into_owned();
+        plugin.init().ok().filter(|_| is_supported).ok_or(MySqlError::UnsupportedAuthPlugin { plugin: name })
+    }
+
+    fn respond(&self, step: &mut plugins::AuthProc, data: &[u8]) -> Result<plugins::Response, MySqlError> {
+        // The library panics on a malformed RSA key.
+        let response = catch_unwind(AssertUnwindSafe(|| step.run(self, data).ok()));
+        response.ok().flatten().ok_or(MySqlError::InvalidChallenge)
+    }
+}
+
+struct MySql {
+    connection: Connection,
+    codec: PacketCodec,
+    input: BytesMut,
+    flags: CapabilityFlags,
 }
 
 impl MySql {
-    async fn packet(&mut self) -> Result<Vec<u8>, ProbeError> {
-        let head = self.connection.bytes(4).await?;
-        self.next = head[3].wrapping_add(1);
-        let packet = self.connection.bytes(head.as_slice().get_uint_le(3) as usize).await?;
-        if packet.first() == Some(&0xff) { Err(server_error(&packet)) } else { Ok(packet) }
-    }
-
-    async fn send(&mut self, packet: &[u8]) -> Result<(), ProbeError> {
-        let length = u32::try_from(packet.len()).ok().filter(|length| *length < 1 << 24);
-        let length = length.ok_or(ProbeError::QueryTooLong)?.to_le_bytes();
-        let head = [length[0], length[1], length[2], self.next];
-        self.next = self.next.wrapping_add(1);
-        self.connection.send([&head, packet].concat()).await
-    }
-
-    async fn greeting(&mut self) -> Result<Greeting, ProbeError> {
-        let packet = self.packet().await?;
-        let mut rest = &*packet;
-        if rest.try_get_u8()? != 10 {
-            return Err(ProbeError::WrongProtocol { protocol: "MySQL" });
-        }
-        text(&mut rest)?;
-        take(&mut rest, 4)?;
-        let mut salt = take(&mut rest, 8)?.to_vec();
-        take(&mut rest, 1)?;
-        let low = rest.try_get_u16_le()?;
-        take(&mut rest, 3)?;
-        let high = rest.try_get_u16_le()?;
-        take(&mut rest, 11)?;
-        // The second part of the salt ends with a NUL that is not part of it.
-        salt.extend(take(&mut rest, 13)?.iter().take(12));
-        let plugin = text(&mut rest).unwrap_or_else(|_| NATIVE.to_owned());
-        Ok(Greeting { flags: u32::from(high) << 16 | u32::from(low), salt, plugin })
-    }
-
-    async fn login(&mut self, target: &Target, flags: u32, greeting: Greeting) -> Result<(), ProbeError> {
-        let Greeting { mut salt, mut plugin, .. } = greeting;
-        let user = if target.user.is_empty() { "root" } else { &target.user };
-        let password = target.password.as_ref().map_or("", |password| password.expose());
-        let first = proof(&plugin, password, &salt).unwrap_or_default();
-        let length = u8::try_from(first.len()).expect("a hash is short");
-        let mut packet = [&head(flags)[..], user.as_bytes(), &[0, length], &first].concat();
-        let database = host::url::unescape(&target.path);
-        for word in [&database, &plugin].into_iter().filter(|word| !word.is_empty()) {
-            packet.extend(word.as_bytes());
-            packet.push(0);
-        }
-        self.send(&packet).await?;
+    async fn receive(&mut self) -> Result<Vec<u8>, ProbeError> {
+        let mut packet = Vec::new();
         loop {
-            let packet = self.packet().await?;
-            let mut rest = &*packet;
-            match (rest.try_get_u8()?, rest) {
-                (0, _) => return Ok(()),
-                (0xfe, _) => {
-                    plugin = text(&mut rest)?;
-                    salt = rest.strip_suffix(&[0]).unwrap_or(rest).to_vec();
-                    let proof = proof(&plugin, password, &salt)
-                        .ok_or_else(|| MySqlError::UnsupportedAuthPlugin { plugin: plugin.clone() });
-                    self.send(&proof?).await?;
-                }
-                // Fast authentication succeeded with the cached hash.
-                (1, [3]) => {}
-                // Full authentication needs the cleartext password.
-                (1, [4]) if self.is_encrypted => self.send(&[password.as_bytes(), &[0]].concat()).await?,
-                (1, [4]) => {
-                    return Err(MySqlError::PasswordNeedsTls.into());
-                }
-                _ => return Err(MySqlError::UnexpectedLoginResponse.into()),
+            match self.codec.decode(&mut self.input, &mut packet) {
+                Ok(false) if self.connection.read_buf(&mut self.input).await? > 0 => {}
+                Ok(false) => return Err(ProbeError::ConnectionClosed),
+                // A server that ends a session sends its reason out of sequence.
+                _ if packet.first() == Some(&0xff) => break,
+                decoded => return decoded.map(|_| packet).map_err(malformed),
             }
         }
+        let has_state = packet.get(3) == Some(&b'#');
+        let format = if has_state { CapabilityFlags::CLIENT_PROTOCOL_41 } else { CapabilityFlags::empty() };
+        let Ok(ErrPacket::Error(error)) = ParseBuf(&packet).parse(format) else { return Err(malformed(())) };
+        Err(MySqlError::Server { number: error.error_code(), message: error.message_str().into() }.into())
     }
 
-    /// Runs a statement and returns its column names and rows.
-    async fn run(&mut self, sql: &str) -> Result<(Vec<String>, Vec<Vec<Option<String>>>), ProbeError> {
-        self.next = 0;
-        self.send(&[&[3], sql.as_bytes()].concat()).await?;
-        let packet = self.packet().await?;
-        let mut rest = &*packet;
-        let Some(columns) = length(&mut rest)?.filter(|count| *count > 0) else {
-            return Ok(Default::default());
-        };
-        let mut names = Vec::new();
-        for _ in 0..columns {
-            let packet = self.packet().await?;
-            let mut rest = &*packet;
-            // The catalog, schema, table and original table precede the column name.
-            for _ in 0..4 {
-                cell(&mut rest)?;
-            }
-            names.push(cell(&mut rest)?.unwrap_or_default());
-        }
-        self.packet().await?;
-        let mut rows = Vec::new();
+    async fn send(&mut self, mut packet: &[u8]) -> Result<(), ProbeError> {
+        let mut output = BytesMut::new();
+        self.codec.encode(&mut packet, &mut output).map_err(|_| ProbeError::QueryTooLong)?;
+        self.connection.send(output).await
+    }
+
+    async fn log_in(&mut self, mut login: Login<'_>, hint: Option<AuthPlugin<'_>>) -> Result<(), ProbeError> {
+        // The server switches to the account's plugin if the first guess is wrong.
+        let plugin = hint.filter(|plugin| *plugin == AuthPlugin::CachingSha2Password);
+        let plugin = plugin.unwrap_or(AuthPlugin::MysqlNativePassword);
+        let mut step = login.start(&plugin)?;
+        let proof = login.respond(&mut step, &login.nonce)?;
+        let user = Some(if login.target.user.is_empty() { "root" } else { &login.target.user }.as_bytes());
+        let database = Some(host::url::unescape(&login.target.path).into_bytes()).filter(|it| !it.is_empty());
+        let (proof, plugin, flags, limit) = (proof.data(), Some(plugin), self.flags, PACKET_BYTES_MAX);
+        let response = HandshakeResponse::new(proof, (8, 0, 0), user, database, plugin, flags, None, limit);
+        self.codec.max_allowed_packet = RESPONSE_BYTES_MAX;
+        self.send(&serialize(response)).await?;
         loop {
-            let packet = self.packet().await?;
-            if packet.first() == Some(&0xfe) && packet.len() < 9 {
-                return Ok((names, rows));
-            }
-            let mut rest = &*packet;
-            if rows.len() < ROWS_MAX {
-                rows.push((0..columns).map(|_| cell(&mut rest)).collect::<Result<_, _>>()?);
+            let packet = self.receive().await?;
+            let response = match packet.as_slice() {
+                _ if packet.len() > LOGIN_PACKET_BYTES_MAX => return Err(malformed(())),
+                [0, ..] => return Ok(()),
+                [0xfe, ..] => {
+                    let switch: AuthSwitchRequest<'_> = ParseBuf(&packet).parse(()).map_err(malformed)?;
+                    (step, login.nonce) = (login.start(&switch.auth_plugin())?, switch.plugin_data().into());
+                    login.respond(&mut step, &login.nonce)?
+                }
+                [1, data @ ..] | data => login.respond(&mut step, data)?,
+            };
+            if let Some(data) = response.data() {
+                self.send(data).await?;
             }
         }
     }
 
-    /// Runs a statement and returns its first row, keyed by lowercase column name.
-    async fn facts(&mut self, sql: &str) -> Result<BTreeMap<String, String>, ProbeError> {
-        let (names, rows) = self.run(sql).await?;
-        let row = rows.into_iter().next().unwrap_or_default();
-        let cells = names.into_iter().zip(row).filter_map(|(name, cell)| Some((name.to_lowercase(), cell?)));
-        Ok(cells.collect())
+    async fn run(&mut self, sql: &str) -> Result<Vec<Row>, ProbeError> {
+        self.codec.reset_seq_id();
+        self.send(&[&[Command::COM_QUERY as u8], sql.as_bytes()].concat()).await?;
+        // An OK packet reads as a result without columns.
+        let count = ParseBuf(&self.receive().await?).checked_eat_lenenc_int().ok_or(ProbeError::Truncated)?;
+        let (mut columns, mut rows) = (Vec::<Column>::new(), Vec::new());
+        while count > 0
+            && let Some(packet) = self.receive_until_end().await?
+        {
+            columns.push(ParseBuf(&packet).parse(()).map_err(malformed)?);
+        }
+        let columns: Arc<[Column]> = columns.into();
+        while count > 0
+            && let Some(packet) = self.receive_until_end().await?
+        {
+            let row = ParseBuf(&packet).parse::<RowDeserializer<(), Text>>(columns.clone());
+            rows.extend(Some(row.map_err(malformed)?.into_inner()).filter(|_| rows.len() < ROWS_MAX));
+        }
+        Ok(rows)
+    }
+
+    async fn receive_until_end(&mut self) -> Result<Option<Vec<u8>>, ProbeError> {
+        Ok(Some(self.receive().await?).filter(|packet| packet.first() != Some(&0xfe) || packet.len() >= 9))
     }
 
     async fn inspect(&mut self, context: &mut ProbeContext) -> Result<(), ProbeError> {
-        let wants_writes =
-            context.target.option("target_session_attrs").is_some_and(|requested| requested == "read-write");
         let result = &mut context.result;
-        let state = self
-            .facts("select @@version as version, @@max_connections as most, @@read_only as only_reads")
-            .await?;
-        let text =
-            |facts: &BTreeMap<String, String>, name: &str| facts.get(name).cloned().unwrap_or_default();
-        let is_reading = text(&state, "only_reads") != "0";
-        let version = text(&state, "version");
-        let name = if version.contains("MariaDB") { "" } else { "MySQL " };
-        result.add_fact(format!("{name}{version}{}", if is_reading { ", read-only" } else { "" }));
-        if wants_writes && is_reading {
-            result.add_finding(
-                Code::SERVER_READ_ONLY,
-                "the server is read-only, but target_session_attrs requires a writable server",
-            );
+        let state = self.run("select @@version, @@max_connections, @@read_only, current_user()").await?;
+        let state = state.first().ok_or(ProbeError::Truncated)?;
+        let [version, limit, read_only, account] = [0, 1, 2, 3].map(|at| text(state, at).unwrap_or_default());
+        let (is_mariadb, is_read_only) = (version.contains("MariaDB"), !matches!(&*read_only, "0" | "OFF"));
+        let name = if is_mariadb { "" } else { "MySQL " };
+        result.add_fact(format!("{name}{version}{}", if is_read_only { ", read-only" } else { "" }));
+        if is_read_only && context.target.option("target_session_attrs") == Some("read-write") {
+            let title = "the server is read-only, but target_session_attrs requires a writable server";
+            result.add_finding(Code::SERVER_READ_ONLY, title);
         }
-        let used = self.facts("show global status like 'Threads_connected'").await?;
-        let number = |text: String| text.parse::<u64>().unwrap_or_default();
-        result.check_connections(number(text(&used, "value")), number(text(&state, "most")), "");
-        self.inspect_replica(is_reading, result).await
-    }
-
-    async fn inspect_replica(
-        &mut self,
-        is_reading: bool,
-        result: &mut ProbeResult,
-    ) -> Result<(), ProbeError> {
-        // Older servers know only `show slave status`, and the newest only `show replica status`.
-        let facts = match self.facts("show replica status").await {
-            Err(ProbeError::Server { message, .. }) if message.contains("syntax") => {
-                self.facts("show slave status").await
-            }
-            other => other,
-        };
-        let facts = match facts {
-            Ok(facts) => facts,
-            // A missing privilege matters only on a read-only server, which is probably a replica.
-            Err(_) if !is_reading => return Ok(()),
-            Err(error) => {
-                result.add_unknown(format!("cannot read the replication status: {error}"));
-                return Ok(());
-            }
-        };
-        if facts.is_empty() {
+        let used = self.run("show global status like 'Threads_connected'").await?;
+        if let (Some(used), Ok(limit)) =
+            (used.first().and_then(|row| text(row, 1)?.parse().ok()), limit.parse())
+        {
+            result.check_connections(used, limit, "");
+        }
+        let mut sources =
+            self.run(if is_mariadb { "show all slaves status" } else { "show replica status" }).await;
+        // MySQL before 8.0.22 reports a syntax error.
+        if let Err(ProbeError::MySql(MySqlError::Server { number: 1064, .. })) = sources {
+            sources = self.run("show slave status").await;
+        }
+        // `ER_SPECIFIC_ACCESS_DENIED_ERROR` names the privilege, which depends on the version.
+        if let Err(ProbeError::MySql(MySqlError::Server { number: 1227, message })) = sources {
+            let privilege = if message.contains("MONITOR") { "SLAVE MONITOR" } else { "REPLICATION CLIENT" };
+            let (user, host) = account.rsplit_once('@').unwrap_or((&account, "%"));
+            let [user, host] = [user, host].map(|name| Value::from(name).as_sql(false));
+            result.add_not_checked("replication", format!("GRANT {privilege} ON *.* TO {user}@{host}"));
             return Ok(());
         }
-        let either = |new: &str, old: &str| facts.get(new).or(facts.get(old)).cloned().unwrap_or_default();
-        let stopped =
-            [("replica_io_running", "slave_io_running"), ("replica_sql_running", "slave_sql_running")]
-                .into_iter()
-                .any(|(new, old)| either(new, old) != "Yes");
-        let behind =
-            either("seconds_behind_source", "seconds_behind_master").parse().map(Duration::from_secs);
-        if stopped {
-            let error = [either("last_io_error", ""), either("last_sql_error", "")].concat();
-            let why = if error.is_empty() { "the I/O or SQL thread is not running" } else { &error };
-            result.add_finding(Code::SERVER_REPLICATION, format!("replication is stopped: {why}"));
-        } else if let Ok(behind) = behind
-            && behind > LAG_MAX
-        {
-            result.add_finding_as(
-                Code::SERVER_REPLICATION,
-                Outcome::Warn,
-                format!("the replica is {} behind its source", largest_unit(behind)),
-            );
-        }
+        sources?.iter().for_each(|source| inspect_source(source, result));
         Ok(())
     }
+}
+
+/// Evaluates one replication source. MySQL 8.0.22 renamed the columns.
+fn inspect_source(source: &Row, result: &mut ProbeResult) {
+    let field =
+        |names: &[&str]| names.iter().find_map(|name| text(source, *name).filter(|it| !it.is_empty()));
+    let seconds = |names| Duration::from_secs(field(names).and_then(|it| it.parse().ok()).unwrap_or(0));
+    let from = field(&["Channel_Name", "Connection_name"]).map(|name| format!(" from {name:?}"));
+    let replication = format!("replication{}", from.unwrap_or_default());
+    let threads = [["Replica_IO_Running", "Slave_IO_Running"], ["Replica_SQL_Running", "Slave_SQL_Running"]];
+    // A delayed replica is behind on purpose.
+    let behind = seconds(&["Seconds_Behind_Source", "Seconds_Behind_Master"]);
+    if threads.iter().any(|names| field(names).as_deref() != Some("Yes")) {
+        let error = field(&["Last_IO_Error", "Last_SQL_Error"]);
+        let why = error.as_deref().unwrap_or("the I/O or SQL thread is not running");
+        result.add_finding(Code::SERVER_REPLICATION, format!("{replication} is stopped: {why}"));
+    } else if behind.saturating_sub(seconds(&["SQL_Delay"])) > LAG_MAX {
+        let title = format!("{replication} is {} behind", largest_unit(behind));
+        result.add_finding_as(Code::SERVER_REPLICATION, Outcome::Warn, title);
+    } else {
+        result.add_fact(format!("{replication} is running"));
+    }
+}
+
+fn text(row: &Row, column: impl mysql_common::row::ColumnIndex) -> Option<String> {
+    Some(String::from_utf8_lossy(&row.get_opt::<Vec<u8>, _>(column)?.ok()?).into_owned())
+}
+
+fn serialize(packet: impl MySerialize) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    packet.serialize(&mut bytes);
+    bytes
 }
 
 impl Session for MySql {
     fn query<'a>(&'a mut self, query: &'a str) -> ProbeFuture<'a, String> {
         Box::pin(async move {
             if query.is_empty() {
-                let answer = rows(&self.run("select 1").await?.1);
-                return if answer == "1" {
-                    Ok(answer)
-                } else {
-                    Err(ProbeError::WrongResponse { query: "select 1", expected: "1" })
-                };
+                let response = Some(self.execute("select 1").await?).filter(|response| response == "1");
+                return response.ok_or(ProbeError::WrongResponse { query: "select 1", expected: "1" });
             }
-            // The server takes one statement, because CLIENT_MULTI_STATEMENTS is not among our capabilities.
             super::read_only::check(query)?;
             // Some statements commit implicitly before they write, so the whole session is made read-only.
             self.run("set session transaction read only").await?;
-            Ok(rows(&self.run(query).await?.1))
+            self.execute(query).await
         })
     }
 
     fn execute<'a>(&'a mut self, statement: &'a str) -> ProbeFuture<'a, String> {
-        Box::pin(async move { Ok(rows(&self.run(statement).await?.1)) })
+        let cells = |row: &Row| (0..row.len()).map(|at| text(row, at)).collect();
+        Box::pin(async move { Ok(rows(&self.run(statement).await?.iter().map(cells).collect::<Vec<_>>())) })
     }
 
     fn examine<'a>(&'a mut self, context: &'a mut ProbeContext) -> ProbeFuture<'a, ()> {
         Box::pin(self.inspect(context))
-    }
-}
-
-/// Reads a length-encoded integer. `None` stands for NULL.
-fn length(rest: &mut &[u8]) -> Result<Option<u64>, ProbeError> {
-    Ok(match rest.try_get_u8()? {
-        0xfb => None,
-        0xfc => Some(rest.try_get_u16_le()?.into()),
-        0xfd => Some(rest.try_get_uint_le(3)?),
-        0xfe => Some(rest.try_get_u64_le()?),
-        small => Some(small.into()),
-    })
-}
-
-fn cell(rest: &mut &[u8]) -> Result<Option<String>, ProbeError> {
-    let length = length(rest)?.map(|length| usize::try_from(length).unwrap_or(usize::MAX));
-    let text = length.map(|length| take(rest, length)).transpose()?;
-    Ok(text.map(|text| String::from_utf8_lossy(text).into_owned()))
-}
-
-/// Decodes an ERR packet.
-fn server_error(packet: &[u8]) -> ProbeError {
-    let mut rest = packet.get(1..).unwrap_or_default();
-    let number = rest.try_get_u16_le().unwrap_or_default();
-    let text = String::from_utf8_lossy(rest);
-    // The SQL state follows a `#`.
-    let message = text.strip_prefix('#').and_then(|text| text.get(5..)).unwrap_or(&text);
-    let code = match number {
-        // `ER_CON_COUNT_ERROR`, `ER_TOO_MANY_USER_CONNECTIONS`, `ER_USER_LIMIT_REACHED`.
-        1040 | 1203 | 1226 => Some(Code::SERVER_CONNECTIONS),
-        1053 => Some(Code::SERVER_NOT_READY),
-        1021 | 1114 => Some(Code::SERVER_DISK),
-        1044 | 1045 | 1130 | 1698 => Some(Code::SERVER_LOGIN),
-        1049 => Some(Code::SERVER_ANSWER),
-        _ => None,
-    };
-    ProbeError::Server { code, message: message.to_owned() }
-}
-
-/// Computes the authentication response. Returns `None` for an unsupported plugin.
-fn proof(plugin: &str, password: &str, salt: &[u8]) -> Option<Vec<u8>> {
-    let hash =
-        |algorithm: &'static Algorithm, parts: &[&[u8]]| digest(algorithm, &parts.concat()).as_ref().to_vec();
-    let mix = |one: &[u8], other: &[u8]| one.iter().zip(other).map(|(one, other)| one ^ other).collect();
-    let password = password.as_bytes();
-    match plugin {
-        NATIVE | SHA2 if password.is_empty() => Some(Vec::new()),
-        NATIVE => {
-            let once = hash(&SHA1_FOR_LEGACY_USE_ONLY, &[password]);
-            let twice = hash(&SHA1_FOR_LEGACY_USE_ONLY, &[&once]);
-            Some(mix(&once, &hash(&SHA1_FOR_LEGACY_USE_ONLY, &[salt, &twice])))
-        }
-        SHA2 => {
-            let once = hash(&SHA256, &[password]);
-            let twice = hash(&SHA256, &[&once]);
-            Some(mix(&once, &hash(&SHA256, &[&twice, salt])))
-        }
-        _ => None,
     }
 }

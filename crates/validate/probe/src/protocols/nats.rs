@@ -1,4 +1,7 @@
 //! NATS: <https://docs.nats.io/reference/reference-protocols/nats-protocol>.
+//!
+//! `nkeys` signs the login. The few text commands are sent here, because the client library reconnects by itself, and reports a
+//! denied request only as a timeout.
 
 use super::http::HttpClient;
 use super::{ProbeFuture, Protocol, Session, scheme};
@@ -9,35 +12,41 @@ use crate::format::bytes;
 use crate::result::{Phase, ProbeResult};
 use crate::target::options::{OptionValue, option};
 use crate::target::{Target, TlsMode};
+use base64ct::{Base64UrlUnpadded, Encoding};
 use object::{Value, json, value};
 use report::Code;
+use std::sync::Arc;
 
 pub(super) static PROTOCOL: Protocol = Protocol {
     prefix: "",
     schemes: &[scheme("nats", 4222, TlsMode::Disabled)],
     proves: "NATS accepts a login, a PING and (if enabled) JetStream requests",
     query: "a NATS request in the form `SUBJECT MESSAGE`, and the probe returns the first reply",
-    options: &[option(
-        "monitoring",
-        OptionValue::Port,
-        "the monitoring port (usually 8222), to check health and free connections",
-    )],
-    variables: &[],
+    options: &[
+        option("creds", OptionValue::File, "a .creds file, or a file with an nkey seed").or(&["nkey"]),
+        option("inbox_prefix", OptionValue::Text, "the prefix of the reply subject (default: _INBOX)"),
+        option("tls_first", OptionValue::Flag, "true for a server with `handshake_first`"),
+        option("monitoring", OptionValue::Port, "the monitoring port, to check health and free connections"),
+    ],
+    variables: &[("NATS_CREDS", "creds"), ("NATS_NKEY", "creds")],
     needs_host: true,
     open: |context| Box::pin(open(context)),
 };
 
+const NOT_NATS: ProbeError = ProbeError::WrongProtocol { protocol: "NATS" };
+
 struct Nats {
     connection: Connection,
     info: Value,
+    inbox_prefix: String,
 }
 
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum NatsError {
-    #[error("the reply of the NATS server has no length field")]
-    MissingLength,
-    #[error("the reply of the NATS server is truncated")]
-    TruncatedHeaders,
+    #[error("the NATS credentials have no valid nkey seed of a user (58 characters that start with SU)")]
+    InvalidSeed,
+    #[error("the option inbox_prefix cannot contain whitespace")]
+    InvalidInboxPrefix,
     #[error("no client is subscribed to the NATS subject {subject:?} (no responders)")]
     NoResponders { subject: String },
 }
@@ -45,163 +54,175 @@ pub(crate) enum NatsError {
 async fn open(context: &mut ProbeContext) -> Result<Box<dyn Session>, ProbeError> {
     let target = context.target.clone();
     let mut connection = context.connect().await?;
-    let info = context.phase(Phase::Login, info(&mut connection)).await?;
-    if target.tls_mode() != TlsMode::Disabled || info["tls_required"] == true {
+    let is_tls_first = target.flag("tls_first") == Some(true);
+    if is_tls_first {
         connection = context.start_tls(connection, &[]).await?;
     }
-    let mut session = Nats { connection, info };
-    context.phase(Phase::Login, session.login(&target)).await?;
+    let line = context.phase(Phase::Login, receive(&mut connection, &["INFO"])).await?;
+    let info = json::parse(&line.as_bytes()["INFO".len()..]).map_err(|_| NOT_NATS)?;
+    let is_offered = info["tls_available"] == true && target.tls_mode() >= TlsMode::Preferred;
+    if !is_tls_first && (is_offered || info["tls_required"] == true) {
+        connection = context.start_tls(connection, &[]).await?;
+    } else if !is_tls_first && target.tls_mode() > TlsMode::Preferred {
+        return Err(ProbeError::TlsNotOffered);
+    }
+    let inbox_prefix = target.option("inbox_prefix").unwrap_or("_INBOX").to_owned();
+    let mut session = Nats { connection, info, inbox_prefix };
+    context.phase(Phase::Login, session.log_in(&target)).await?;
     Ok(Box::new(session))
 }
 
-/// Reads the server's `INFO` message.
-async fn info(connection: &mut Connection) -> Result<Value, ProbeError> {
-    let line = connection.line().await?;
-    let message = line.strip_prefix("INFO ").and_then(|message| json::parse(message.as_bytes()).ok());
-    message.ok_or_else(|| match line.strip_prefix("-ERR") {
-        Some(error) => server_error(error),
-        None => ProbeError::WrongProtocol { protocol: "NATS" },
-    })
+/// Returns the next line that starts with one of `operations`.
+async fn receive(connection: &mut Connection, operations: &[&str]) -> Result<String, ProbeError> {
+    loop {
+        let line = connection.line().await?;
+        match line.split_once(' ').unwrap_or((&line, "")) {
+            (operation, _) if operations.contains(&operation) => return Ok(line),
+            ("PING", _) => connection.send("PONG\r\n").await?,
+            ("-ERR", error) => return Err(server_error(error)),
+            _ if operations == ["INFO"] => return Err(NOT_NATS),
+            _ => {}
+        }
+    }
+}
+
+fn is_seed(word: &str) -> bool {
+    word.len() == 58
+        && word.starts_with('S')
+        && word.bytes().all(|byte| matches!(byte, b'A'..=b'Z' | b'2'..=b'7'))
 }
 
 impl Nats {
-    async fn login(&mut self, target: &Target) -> Result<(), ProbeError> {
+    async fn log_in(&mut self, target: &Target) -> Result<(), ProbeError> {
         let mut options = value!({
             "verbose": false, "pedantic": false, "name": "seaworthy", "lang": "rust", "version": "1", "protocol": 1,
             "headers": true, "no_responders": true,
         });
-        if let Some(password) = &target.password {
-            // A password without a user is a token.
-            let names = if target.user.is_empty() { ["auth_token", ""] } else { ["pass", "user"] };
-            for (name, text) in names.into_iter().zip([password.expose(), &target.user]) {
-                if !name.is_empty() {
-                    options.set(&[name], text);
-                }
+        let mut credentials = target.file("creds").map(String::from_utf8_lossy);
+        match target.password.as_ref().map(|password| password.expose()) {
+            // A seed must never be sent to the server.
+            Some(text) if text.contains("-----BEGIN ") || text.split_whitespace().any(is_seed) => {
+                credentials = Some(text.into());
+            }
+            Some(token) if target.user.is_empty() => options.set(&["auth_token"], token),
+            Some(password) => {
+                options.set(&["user"], target.user.as_str());
+                options.set(&["pass"], password);
+            }
+            None => {}
+        }
+        if let Some(text) = credentials {
+            let seed = text.split_whitespace().find(|word| word.starts_with("SU"));
+            let key =
+                seed.and_then(|seed| nkeys::KeyPair::from_seed(seed).ok()).ok_or(NatsError::InvalidSeed)?;
+            let signature =
+                key.sign(self.info["nonce"].str().as_bytes()).map_err(|_| NatsError::InvalidSeed)?;
+            options.set(&["sig"], Base64UrlUnpadded::encode_string(&signature));
+            match text.split_whitespace().find(|word| word.starts_with("eyJ")) {
+                Some(token) => options.set(&["jwt"], redact::Secret::new(token).expose()),
+                None => options.set(&["nkey"], key.public_key()),
             }
         }
         self.connection.send(format!("CONNECT {options}\r\n")).await?;
-        self.ping().await
-    }
-
-    async fn ping(&mut self) -> Result<(), ProbeError> {
-        self.connection.send("PING\r\n").await?;
-        self.wait("PONG").await.map(drop)
-    }
-
-    /// Returns the next line that starts with `word`.
-    async fn wait(&mut self, word: &str) -> Result<String, ProbeError> {
-        loop {
-            let line = self.connection.line().await?;
-            match line.split_once(' ').map_or(line.as_str(), |(word, _)| word) {
-                "PING" => self.connection.send("PONG\r\n").await?,
-                "-ERR" => return Err(server_error(&line["-ERR".len()..])),
-                found if found == word || word == "MSG" && found == "HMSG" => return Ok(line),
-                _ => {}
-            }
-        }
+        self.query("").await.map(drop)
     }
 
     /// Publishes a message and returns the first reply, or `None` if there are no responders.
     async fn request(&mut self, subject: &str, message: &str) -> Result<Option<String>, ProbeError> {
-        // The inbox is unique to this connection.
-        let inbox = format!("_INBOX.{}.{}", self.info["server_id"].str(), self.info["client_id"]);
-        let length = message.len();
-        let commands =
-            format!("SUB {inbox} 1\r\nUNSUB 1 1\r\nPUB {subject} {inbox} {length}\r\n{message}\r\n");
-        self.connection.send(commands).await?;
-        let head = self.wait("MSG").await?;
-        // The lengths follow the subject and the subscription id: first of the headers, if any, then of the
-        // whole message.
-        let mut lengths = head.split(' ').rev().map_while(|word| word.parse::<usize>().ok());
-        let whole = lengths.next().ok_or(NatsError::MissingLength)?;
-        let text = self.connection.bytes(whole.saturating_add(2)).await?;
-        if !head.starts_with("HMSG") {
-            return Ok(Some(String::from_utf8_lossy(&text[..whole]).into_owned()));
+        if self.inbox_prefix.contains(char::is_whitespace) {
+            return Err(NatsError::InvalidInboxPrefix.into());
         }
-        let headers = lengths.next().unwrap_or_default();
-        let (headers, text) = text[..whole].split_at_checked(headers).ok_or(NatsError::TruncatedHeaders)?;
-        let is_nobody = headers.starts_with(b"NATS/1.0 503");
-        Ok((!is_nobody).then(|| String::from_utf8_lossy(text).into_owned()))
+        // The inbox is unique to this connection.
+        let inbox =
+            format!("{}.{}.{}", self.inbox_prefix, self.info["server_id"].str(), self.info["client_id"]);
+        let publish = format!("PUB {subject} {inbox} {}\r\n{message}", message.len());
+        self.connection.send(format!("SUB {inbox} 1\r\nUNSUB 1 1\r\n{publish}\r\n")).await?;
+        let head = receive(&mut self.connection, &["MSG", "HMSG"]).await?;
+        // The line ends with the length of the headers, if any, and of the whole message.
+        let mut lengths = head.rsplit(' ').map_while(|word| word.parse::<usize>().ok());
+        let whole = lengths.next().ok_or(NOT_NATS)?;
+        let headers = lengths.next().filter(|_| head.starts_with("HMSG")).unwrap_or_default();
+        let reply = self.connection.bytes(whole.saturating_add(2)).await?;
+        let (headers, text) = reply[..whole].split_at_checked(headers).ok_or(ProbeError::Truncated)?;
+        Ok((!headers.starts_with(b"NATS/1.0 503")).then(|| String::from_utf8_lossy(text).into_owned()))
     }
 
     async fn inspect(&mut self, context: &mut ProbeContext) -> Result<(), ProbeError> {
-        context.result.add_fact(format!("NATS {}", self.info["version"].str()));
+        let result = &mut context.result;
+        result.add_fact(format!("NATS {}", self.info["version"].str()));
         if self.info["jetstream"] == true {
-            match self.request("$JS.API.INFO", "").await? {
-                Some(message) => inspect_jetstream(
-                    &json::parse(message.as_bytes()).unwrap_or_default(),
-                    &mut context.result,
-                ),
-                None => context.result.add_finding(
-                    Code::SERVER_MEMBERS,
-                    "the JetStream API has no responders, which usually means that it has no leader",
-                ),
+            match self.request("$JS.API.INFO", "").await {
+                Err(ProbeError::Server { message, .. }) if message.starts_with("Permissions Violation") => {
+                    let grant = format!("publish to $JS.API.INFO and subscribe to {}.>", self.inbox_prefix);
+                    result.add_not_checked("JetStream", format!("permission to {grant}"));
+                }
+                reply => inspect_jetstream(reply?, result)?,
             }
         }
-        let Some(port) = context.target.number::<u64>("monitoring") else { return Ok(()) };
-        let port = u16::try_from(port)
-            .map_err(|_| ProbeError::InvalidPortOption { option: "monitoring", value: port })?;
+        let Some(port) = context.target.number("monitoring") else { return Ok(()) };
+        // The monitoring port has no authentication, so it gets no credentials.
+        Arc::make_mut(&mut context.target).password = None;
         let mut api = HttpClient::on_port(context, port).await?;
         let health = json::parse(&api.get("/healthz").await?.body).unwrap_or_default();
         if health["status"] != "ok" {
-            let why = [health["status"].str(), health["error"].str()].join(" ");
-            context
-                .result
-                .add_finding(Code::SERVER_ANSWER, format!("/healthz reports a problem: {}", why.trim()));
+            let title =
+                format!("/healthz reports a problem: {} {}", health["status"].str(), health["error"].str());
+            context.result.add_finding(Code::SERVER_ANSWER, title.trim());
         }
         let state = json::parse(&api.get("/varz").await?.body).unwrap_or_default();
-        if let (Some(used), Some(limit)) = (state["connections"].as_i64(), state["max_connections"].as_i64())
-        {
-            context.result.check_connections(used.unsigned_abs(), limit.unsigned_abs(), "");
+        let count = |name: &str| u64::try_from(state[name].as_i64()?).ok();
+        if let (Some(used), Some(limit)) = (count("connections"), count("max_connections")) {
+            context.result.check_connections(used, limit, "");
         }
         Ok(())
     }
 }
 
-/// Evaluates the account's JetStream information:
-/// <https://docs.nats.io/reference/reference-protocols/nats_api_reference>.
-fn inspect_jetstream(message: &Value, result: &mut ProbeResult) {
-    let error = &message["error"];
-    if error["err_code"] == 10039 {
-        // JetStream is not enabled for this account, which is not a problem.
-        return;
-    }
-    if !error.is_null() {
-        return result.add_finding(
-            Code::SERVER_MEMBERS,
-            format!("JetStream rejects requests: {}", error["description"].str()),
-        );
+/// Evaluates the account's JetStream information: <https://docs.nats.io/reference/reference-protocols/nats_api_reference>.
+fn inspect_jetstream(reply: Option<String>, result: &mut ProbeResult) -> Result<(), ProbeError> {
+    let Some(reply) = reply else {
+        let title = "the JetStream API has no responders, which usually means that it has no leader";
+        result.add_finding(Code::SERVER_MEMBERS, title);
+        return Ok(());
+    };
+    let account = json::parse(reply.as_bytes()).map_err(|_| NOT_NATS)?;
+    let error = &account["error"];
+    // The code 10039 means that the account does not use JetStream.
+    if !error.is_null() && error["err_code"] != 10039 {
+        let title = format!("JetStream rejects requests: {}", error["description"].str());
+        result.add_finding(Code::SERVER_MEMBERS, title);
     }
     for (kind, code) in [("memory", Code::SERVER_MEMORY), ("storage", Code::SERVER_DISK)] {
-        let (used, limit) =
-            (message[kind].int().unsigned_abs(), message["limits"][&*format!("max_{kind}")].int());
         // A limit below 1 means unlimited.
-        let Some(limit) = u64::try_from(limit).ok().filter(|limit| *limit > 0) else { continue };
+        let Ok(limit @ 1..) = u64::try_from(account["limits"][&*format!("max_{kind}")].int()) else {
+            continue;
+        };
+        let used = account[kind].int().unsigned_abs();
         let text = format!("JetStream uses {} of {} {kind}", bytes(used), bytes(limit));
-        if used * 10 >= limit * 9 { result.add_finding(code, text) } else { result.add_fact(text) }
+        if used >= limit - limit / 10 { result.add_finding(code, text) } else { result.add_fact(text) }
     }
+    Ok(())
 }
 
 fn server_error(text: &str) -> ProbeError {
-    let text = text.trim().trim_matches('\'');
-    let lower = text.to_lowercase();
-    let code = match () {
-        () if lower.contains("authoriz") || lower.contains("authentic") => Some(Code::SERVER_LOGIN),
-        () if lower.contains("maximum connections") || lower.contains("maximum account") => {
-            Some(Code::SERVER_CONNECTIONS)
-        }
-        () if lower.contains("secure connection") => Some(Code::SERVER_TLS),
-        () => None,
+    let message = text.trim().trim_matches('\'').to_owned();
+    let code = match message.to_lowercase() {
+        // The subject that it repeats may contain any word.
+        text if text.starts_with("permissions violation") => None,
+        text if text.contains("authoriz") || text.contains("authentic") => Some(Code::SERVER_LOGIN),
+        text if text.starts_with("maximum") && text.contains("connections") => Some(Code::SERVER_CONNECTIONS),
+        text => text.contains("secure connection").then_some(Code::SERVER_TLS),
     };
-    ProbeError::Server { code, message: text.to_owned() }
+    ProbeError::Server { code, message }
 }
 
 impl Session for Nats {
     fn query<'a>(&'a mut self, query: &'a str) -> ProbeFuture<'a, String> {
         Box::pin(async move {
+            let query = query.trim_start();
             if query.is_empty() {
-                self.ping().await?;
-                return Ok("PONG".to_owned());
+                self.connection.send("PING\r\n").await?;
+                return receive(&mut self.connection, &["PONG"]).await;
             }
             let (subject, message) = query.split_once(char::is_whitespace).unwrap_or((query, ""));
             let reply = self.request(subject, message).await?;
