@@ -176,9 +176,10 @@ impl Redis {
 impl Session for Redis {
     fn query<'a>(&'a mut self, query: &'a str) -> ProbeFuture<'a, String> {
         Box::pin(async move {
-            let words = match query.contains(['"', '\'']) {
-                true => shlex::split(query).ok_or(RedisError::InvalidQuotes)?,
-                false => query.split_whitespace().map(str::to_owned).collect(),
+            let words = if query.contains(['"', '\'']) {
+                shlex::split(query).ok_or(RedisError::InvalidQuotes)?
+            } else {
+                query.split_whitespace().map(str::to_owned).collect()
             };
             if words.is_empty() {
                 return self.node.ping().await;
