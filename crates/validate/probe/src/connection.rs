@@ -112,12 +112,15 @@ impl AsyncRead for Connection {
         context: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        if self.left == 0 {
-            return Poll::Ready(Err(io::Error::other(ProbeError::ResponseTooLarge)));
-        }
         let before = buffer.filled().len();
         ready!(Pin::new(&mut self.stream).poll_read(context, buffer))?;
-        self.left = self.left.saturating_sub(buffer.filled().len() - before);
+        let left = self.left.checked_sub(buffer.filled().len() - before);
+        self.left = left.unwrap_or_default();
+        if left.is_none() {
+            // The read that exceeds the budget must not complete a response.
+            buffer.set_filled(before);
+            return Poll::Ready(Err(io::Error::other(ProbeError::ResponseTooLarge)));
+        }
         Poll::Ready(Ok(()))
     }
 }
@@ -192,6 +195,15 @@ mod tests {
             connection.send("").await.expect("it is written");
             assert_eq!(connection.bytes(half).await.unwrap().len(), half);
         });
+    }
+
+    #[test]
+    fn a_library_can_read_exactly_the_budget_however_large_its_buffer_is() {
+        let runtime = tokio::runtime::Builder::new_current_thread().build().expect("a runtime");
+        for (size, fits) in [(RESPONSE_BYTES_MAX, true), (RESPONSE_BYTES_MAX + 1, false)] {
+            let mut connection = Connection::new(std::io::Cursor::new(vec![b'a'; size]));
+            assert_eq!(runtime.block_on(connection.read_exact(&mut vec![0; size])).is_ok(), fits);
+        }
     }
 
     #[test]
