@@ -313,9 +313,7 @@ pub(super) fn fetch(reference: &SecretRef, source: &SourceArgs) -> Result<Vec<u8
                 .map_err(|_| format!("environment variable {name} is not set, or is not valid UTF-8"))?;
             Ok(text.into_bytes())
         }
-        SecretRef::File(path) => files::read(Path::new(path), FILE_BYTES_MAX)
-            .map(String::into_bytes)
-            .map_err(|failure| failure.message.into()),
+        SecretRef::File(path) => Ok(host::files::read_text_or_key(Path::new(path), FILE_BYTES_MAX)?),
         SecretRef::Secret { namespace, name, key } => {
             Ok(block_on(source::read_secret(&source.access(), namespace, name, key))?)
         }

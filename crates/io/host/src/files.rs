@@ -24,6 +24,16 @@ pub enum ReadError {
 
 /// Reads a text file in any Unicode encoding. Of a file that is too large, no more than the limit is read.
 pub fn read_text(path: &Path, bytes_max: u64) -> Result<String, ReadError> {
+    decode(path, read_bytes(path, bytes_max)?)
+}
+
+/// Like [`read_text`], but also reads a binary key in DER. No UTF-8 text starts as such a key does.
+pub fn read_text_or_key(path: &Path, bytes_max: u64) -> Result<Vec<u8>, ReadError> {
+    let bytes = read_bytes(path, bytes_max)?;
+    if matches!(bytes[..], [0x30, 0x81 | 0x82, ..]) { Ok(bytes) } else { decode(path, bytes).map(Vec::from) }
+}
+
+fn read_bytes(path: &Path, bytes_max: u64) -> Result<Vec<u8>, ReadError> {
     let mut bytes = Vec::new();
     let read =
         fs::File::open(path).and_then(|file| file.take(bytes_max.saturating_add(1)).read_to_end(&mut bytes));
@@ -31,6 +41,10 @@ pub fn read_text(path: &Path, bytes_max: u64) -> Result<String, ReadError> {
     if bytes.len() as u64 > bytes_max {
         return Err(ReadError::TooLarge { path: path.to_owned(), bytes_max });
     }
+    Ok(bytes)
+}
+
+fn decode(path: &Path, bytes: Vec<u8>) -> Result<String, ReadError> {
     text::decode(bytes).map_err(|source| ReadError::Encoding { path: path.to_owned(), source })
 }
 

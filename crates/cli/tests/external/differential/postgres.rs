@@ -4,6 +4,7 @@ use super::Expect::{BothConnect, BothFail, OnlyClientConnects, OnlyProbeConnects
 use super::{Case, Comparison, Expect};
 use crate::common::probe::PASSWORD;
 use crate::servers::{Postgres, Server, directory, openssl_certificate, pgbouncer};
+use crate::tools::run_tool;
 use std::path::Path;
 use testkit::{free_port, poll};
 
@@ -93,6 +94,11 @@ const LOGINS: &[Row] = &[
         "postgres://by_certificate@PRIMARY/postgres?sslcert=DIRECTORY/other.crt&sslkey=DIRECTORY/other.key&sslmode=require",
         BothFail,
         "client certificate",
+    ),
+    (
+        "postgres://by_certificate@PRIMARY/postgres?sslcert=DIRECTORY/client.crt&sslkey=DIRECTORY/client.pk8",
+        BothConnect,
+        PASSES,
     ),
     ("postgres://by_certificate@PRIMARY/postgres", BothFail, "requires a valid client certificate"),
 ];
@@ -278,6 +284,8 @@ fn start_primary(postgres: &Postgres, directory: &Path) -> Server {
     ] {
         openssl_certificate(directory, name, curve, &arguments);
     }
+    let to_der = "openssl pkcs8 -topk8 -nocrypt -in client.key -outform DER -out client.pk8";
+    run_tool(directory, &to_der.split(' ').collect::<Vec<_>>()).expect("OpenSSL created the key");
     std::fs::write(directory.join("hba.conf"), HBA).expect("written");
     let hba = format!("hba_file={}/hba.conf", directory.display());
     let tls =
@@ -338,7 +346,7 @@ fn postgres_probe_agrees_with_psql() {
         postgres.run(&primary, "select pg_reload_conf()");
         lab.compare(rows);
     }
-    std::mem::take(&mut lab.comparison).finish(77);
+    std::mem::take(&mut lab.comparison).finish(78);
     check_queries(&lab);
     check_replication(&lab, primary);
 }
@@ -347,7 +355,7 @@ fn check_queries(lab: &Lab<'_>) {
     for address in ["postgres://shop@PRIMARY/postgres", "postgres://shop@POOLER/transaction"] {
         // The second run gets the same pooled connection, and would find anything that the first left behind.
         for _ in 0..2 {
-            lab.expect(address, "select 'a;b'::mood, 1.50, true; ", 0, r#"a;b\\t1.50\\tt"#);
+            lab.expect(address, "select 'a;b'::mood, 1.50, true; ", 0, r"a;b\\t1.50\\tt");
         }
         lab.expect(address, "select 1; commit; insert into orders values (1)", 1, "multiple commands");
         lab.expect(address, "with a as (insert into orders values (1)) select 1", 1, "read-only transaction");

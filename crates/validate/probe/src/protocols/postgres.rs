@@ -71,6 +71,8 @@ pub(crate) enum PostgresError {
     WrongRole { actual: &'static str, code: Code },
     #[error("the server requires a password; pass --password or set PGPASSWORD")]
     PasswordRequired,
+    #[error("the server requires an authentication method that Seaworthy does not support, such as Kerberos")]
+    UnsupportedAuthentication,
     #[error("the server sent a message that the PostgreSQL protocol does not allow at this point")]
     UnexpectedMessage,
     #[error(transparent)]
@@ -109,8 +111,11 @@ impl From<tokio_postgres::Error> for ProbeError {
         match error.into_source() {
             None if is_closed => Self::ConnectionClosed,
             None => PostgresError::UnexpectedMessage.into(),
-            // The library has no types for these two.
+            // The library has no types for these.
             Some(cause) if cause.to_string() == "password missing" => PostgresError::PasswordRequired.into(),
+            Some(cause) if cause.to_string().starts_with("unsupported ") => {
+                PostgresError::UnsupportedAuthentication.into()
+            }
             Some(cause) if cause.to_string() == "bytes remaining on stream" => Self::ConnectionClosed,
             Some(cause) => match cause.downcast::<std::io::Error>() {
                 Ok(cause) => (*cause).into(),
