@@ -191,6 +191,7 @@ fn mariadb_agrees_with_its_client() {
     mariadb.compare(&[
         ("mariadb://app:$PW@127.0.0.1:$PORT/shop", "-uapp shop", BothConnect),
         ("mariadb://app:wrong@127.0.0.1:$PORT", "-uapp -pwrong", BothFail),
+        ("mariadb://expired:$PW@127.0.0.1:$PORT", "-uexpired", BothFail),
         ("mariadb://open@127.0.0.1:$PORT", "-uopen --password=", BothConnect),
         ("mariadb://locked:$PW@127.0.0.1:$PORT", "-ulocked", BothFail),
         ("mariadb://curve:$PW@127.0.0.1:$PORT", "-ucurve", BothConnect),
@@ -213,7 +214,7 @@ fn mariadb_agrees_with_its_client() {
         )
     };
     mariadb.check_replication(add_source, "GRANT SLAVE MONITOR ON *.* TO 'app'@'localhost'");
-    mariadb.comparison.finish(15);
+    mariadb.comparison.finish(16);
 }
 
 #[test]

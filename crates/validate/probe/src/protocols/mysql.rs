@@ -242,16 +242,15 @@ impl MySql {
         self.send(&[&[Command::COM_QUERY as u8], sql.as_bytes()].concat()).await?;
         // An OK packet reads as a result without columns.
         let count = ParseBuf(&self.receive().await?).checked_eat_lenenc_int().ok_or(ProbeError::Truncated)?;
+        if count == 0 {
+            return Ok(Vec::new());
+        }
         let (mut columns, mut rows) = (Vec::<Column>::new(), Vec::new());
-        while count > 0
-            && let Some(packet) = self.receive_until_end().await?
-        {
+        while let Some(packet) = self.receive_until_end().await? {
             columns.push(ParseBuf(&packet).parse(()).map_err(malformed)?);
         }
         let columns: Arc<[Column]> = columns.into();
-        while count > 0
-            && let Some(packet) = self.receive_until_end().await?
-        {
+        while let Some(packet) = self.receive_until_end().await? {
             let row = ParseBuf(&packet).parse::<RowDeserializer<(), Text>>(columns.clone());
             rows.extend(Some(row.map_err(malformed)?.into_inner()).filter(|_| rows.len() < ROWS_MAX));
         }
@@ -275,13 +274,12 @@ impl MySql {
             result.add_finding(Code::SERVER_READ_ONLY, title);
         }
         let used = self.run("show global status like 'Threads_connected'").await?;
-        if let (Some(used), Ok(limit)) =
-            (used.first().and_then(|row| text(row, 1)?.parse().ok()), limit.parse())
-        {
+        let used = used.first().and_then(|row| text(row, 1)?.parse().ok());
+        if let (Some(used), Ok(limit @ 1..)) = (used, limit.parse::<u64>()) {
             result.check_connections(used, limit, "");
         }
-        let mut sources =
-            self.run(if is_mariadb { "show all slaves status" } else { "show replica status" }).await;
+        let statement = if is_mariadb { "show all slaves status" } else { "show replica status" };
+        let mut sources = self.run(statement).await;
         // MySQL before 8.0.22 reports a syntax error.
         if let Err(ProbeError::MySql(MySqlError::Server { number: 1064, .. })) = sources {
             sources = self.run("show slave status").await;
@@ -301,8 +299,7 @@ impl MySql {
 
 /// Evaluates one replication source. MySQL 8.0.22 renamed the columns.
 fn inspect_source(source: &Row, result: &mut ProbeResult) {
-    let field =
-        |names: &[&str]| names.iter().find_map(|name| text(source, *name).filter(|it| !it.is_empty()));
+    let field = |names: &[&str]| names.iter().filter_map(|it| text(source, *it)).find(|it| !it.is_empty());
     let seconds = |names| Duration::from_secs(field(names).and_then(|it| it.parse().ok()).unwrap_or(0));
     let from = field(&["Channel_Name", "Connection_name"]).map(|name| format!(" from {name:?}"));
     let replication = format!("replication{}", from.unwrap_or_default());

@@ -86,12 +86,6 @@ async fn receive(connection: &mut Connection, operations: &[&str]) -> Result<Str
     }
 }
 
-fn is_seed(word: &str) -> bool {
-    word.len() == 58
-        && word.starts_with('S')
-        && word.bytes().all(|byte| matches!(byte, b'A'..=b'Z' | b'2'..=b'7'))
-}
-
 impl Nats {
     async fn log_in(&mut self, target: &Target) -> Result<(), ProbeError> {
         let mut options = value!({
@@ -99,6 +93,7 @@ impl Nats {
             "headers": true, "no_responders": true,
         });
         let mut credentials = target.file("creds").map(String::from_utf8_lossy);
+        let is_seed = |word: &str| word.len() == 58 && word.starts_with('S') && word == word.to_uppercase();
         match target.password.as_ref().map(|password| password.expose()) {
             // A seed must never be sent to the server.
             Some(text) if text.contains("-----BEGIN ") || text.split_whitespace().any(is_seed) => {
@@ -112,11 +107,10 @@ impl Nats {
             None => {}
         }
         if let Some(text) = credentials {
-            let seed = text.split_whitespace().find(|word| word.starts_with("SU"));
-            let key =
-                seed.and_then(|seed| nkeys::KeyPair::from_seed(seed).ok()).ok_or(NatsError::InvalidSeed)?;
-            let signature =
-                key.sign(self.info["nonce"].str().as_bytes()).map_err(|_| NatsError::InvalidSeed)?;
+            let seed = text.split_whitespace().find(|word| word.starts_with("SU")).unwrap_or_default();
+            let invalid = |_| NatsError::InvalidSeed;
+            let key = nkeys::KeyPair::from_seed(seed).map_err(invalid)?;
+            let signature = key.sign(self.info["nonce"].str().as_bytes()).map_err(invalid)?;
             options.set(&["sig"], Base64UrlUnpadded::encode_string(&signature));
             match text.split_whitespace().find(|word| word.starts_with("eyJ")) {
                 Some(token) => options.set(&["jwt"], redact::Secret::new(token).expose()),
