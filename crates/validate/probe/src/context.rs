@@ -178,8 +178,14 @@ impl ProbeContext {
             let secured = TlsConnector::from(Arc::new(tls)).connect(name, connection.into_stream()?).await;
             secured.map_err(|error| {
                 let cause = error.get_ref().and_then(|inner| inner.downcast_ref::<rustls::Error>());
-                let is_certificate = matches!(cause, Some(rustls::Error::InvalidCertificate(_)));
-                if is_certificate { ProbeError::InvalidCertificate(error) } else { error.into() }
+                match cause {
+                    Some(rustls::Error::InvalidCertificate(_)) => ProbeError::InvalidCertificate(error),
+                    Some(rustls::Error::AlertReceived(rustls::AlertDescription::NoApplicationProtocol)) => {
+                        let offered = String::from_utf8_lossy(&protocols.join(&b',')).into_owned();
+                        ProbeError::ApplicationProtocolRejected { offered }
+                    }
+                    _ => error.into(),
+                }
             })
         };
         let secured = self.phase(Phase::Tls, handshake).await?;

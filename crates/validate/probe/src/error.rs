@@ -38,6 +38,10 @@ pub(crate) enum ProbeError {
     InvalidServerName,
     #[error("the server does not support TLS")]
     TlsNotOffered,
+    #[error(
+        "the server does not support the application protocol that the probe offered through ALPN ({offered})"
+    )]
+    ApplicationProtocolRejected { offered: String },
     #[error("the server sent unexpected data before the TLS handshake")]
     UnexpectedData,
     #[error("{}", ConnectError::from_error(.0))]

@@ -39,6 +39,10 @@ pub(crate) enum HttpError {
     Protocol(#[source] hyper::Error),
     #[error("the response is not valid HTTP/1.1; if the server supports only HTTP/2, pass --http-version 2")]
     NotHttp1,
+    #[error("the HTTP/2 request failed: {}", ConnectError::from_error(.0))]
+    Http2(#[source] hyper::Error),
+    #[error("the server closed the connection at once; it may not support HTTP/2")]
+    NotHttp2,
     /// An error at a proxy, or after a redirect.
     #[error("{place}: {source}")]
     Elsewhere { place: String, source: Box<ProbeError> },
@@ -80,11 +84,15 @@ pub(crate) enum HttpError {
     NoValue { query: String },
 }
 
-/// Returns the target's path and query string.
+/// Returns the target's path and query string, and encodes the characters that a request cannot contain.
 pub(super) fn path(target: &Target) -> String {
     let url_query =
         if target.url_query.is_empty() { String::new() } else { format!("?{}", target.url_query) };
-    format!("/{}{url_query}", target.path)
+    let encode = |character: char| {
+        let is_allowed = character.is_ascii_graphic() && !"\"<>`".contains(character);
+        if is_allowed { character.to_string() } else { host::url::escape(&character.to_string()) }
+    };
+    format!("/{}{url_query}", target.path).chars().map(encode).collect()
 }
 
 struct HttpSession {

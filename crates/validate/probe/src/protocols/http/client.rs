@@ -183,7 +183,10 @@ impl HttpClient {
         let mut context = ProbeContext::for_known_server(&self.target, self.timeout);
         self.transport = dial(&mut context, &self.address, self.proxy.as_ref()).await?;
         let request = self.request(method, path, headers, body)?;
-        self.transport.send(request).await?.ok_or(ProbeError::ConnectionClosed)
+        self.transport.send(request).await?.ok_or(match self.transport {
+            Transport::Http1(_) => ProbeError::ConnectionClosed,
+            Transport::Http2(_) => HttpError::NotHttp2.into(),
+        })
     }
 
     fn request(

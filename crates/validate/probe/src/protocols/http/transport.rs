@@ -66,11 +66,12 @@ impl Transport {
         if response.as_ref().is_err_and(hyper::Error::is_canceled) {
             return Ok(None);
         }
-        let (head, mut incoming) = response.map_err(HttpError::Protocol)?.into_parts();
+        let failed = if matches!(self, Self::Http2(_)) { HttpError::Http2 } else { HttpError::Protocol };
+        let (head, mut incoming) = response.map_err(failed)?.into_parts();
         let (mut body, mut trailers) = (Vec::new(), HeaderMap::new());
         let mut is_truncated = incoming.size_hint().lower() > RESPONSE_BYTES_MAX as u64;
         while !is_truncated && let Some(frame) = incoming.frame().await {
-            match frame.map_err(HttpError::Protocol)?.into_data() {
+            match frame.map_err(failed)?.into_data() {
                 Ok(data) => body.extend_from_slice(&data),
                 Err(frame) => trailers = frame.into_trailers().unwrap_or_default(),
             }
