@@ -82,6 +82,17 @@ fn the_web_ui_and_the_notification_list_findings_in_the_order_of_the_report() {
 }
 
 #[test]
+fn two_probes_of_one_address_have_their_own_metrics() {
+    let target =
+        HttpServer::start(|request| HttpReply::json(if request.target == "/?up" { 200 } else { 500 }, "{}"));
+    let (cli, url) = (cli(), target.url());
+    let task = format!("{{name: t, run: [probe, '{url}/?up', '{url}/?down'], schedule: '@every 1h'}}");
+    let daemon = Daemon::start(&cli, &format!("tasks: [{task}]"));
+    daemon.shows("/metrics", &format!("seaworthy_probe_success{{task=\"t\",target=\"{url}\"}} 1"));
+    daemon.shows("/metrics", &format!("seaworthy_probe_success{{task=\"t\",target=\"{url} (2)\"}} 0"));
+}
+
+#[test]
 fn a_run_that_outlives_a_killed_server_is_not_made_twice_and_one_that_was_ended_is_made_again() {
     for (is_killed, requests) in [(true, 1), (false, 2)] {
         let (cli, answers) = (cli(), Arc::new(AtomicBool::new(false)));

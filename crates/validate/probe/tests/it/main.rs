@@ -31,7 +31,9 @@ fn the_list_of_probes_is_up_to_date() {
     let mut page = HEAD.to_owned();
     for protocol in PROTOCOLS {
         let names: Vec<&str> = protocol.names().collect();
-        page += &section(&names, protocol.proves, Some(protocol.query), protocol.options);
+        let options: Vec<_> =
+            protocol.options.iter().map(|option| (option.name, option.description)).collect();
+        page += &section(&names, protocol.proves, Some(protocol.query), &options);
     }
     page += &section(&["gpu"], gpu::PROVES, None, gpu::OPTIONS);
     page.push_str("\n## Findings\n\n| Code | Highest severity | Meaning |\n|---|---|---|\n");

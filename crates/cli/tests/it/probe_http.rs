@@ -1,0 +1,148 @@
+//! The settings of HTTP probes, and the names of probes. `external/differential/http.rs` compares the requests with curl's.
+
+use crate::common::probe::{PASSWORD, ProbeLog};
+use testkit::{HttpReply, HttpServer};
+
+const PROBES: &str = "apiVersion: seaworthy.dev/v1alpha1\nkind: Probes\nprobes:\n";
+
+#[test]
+fn the_status_and_the_body_decide() {
+    let server = HttpServer::start(|request| match request.path() {
+        "/up" => HttpReply::json(
+            200,
+            r#"{"status": "yellow", "parts": [{"name": "db", "up": true}, {"name": "bus", "up": false}]}"#,
+        ),
+        "/moved" => HttpReply::json(302, "").with_header("Location", "/down?token=horse"),
+        "/other" => HttpReply::json(302, "").with_header("Location", "about:blank"),
+        "/damaged" => HttpReply::json(200, "{}").with_header("Content-Encoding", "gzip"),
+        _ => HttpReply::json(500, "no database"),
+    });
+    let mut log = ProbeLog::new();
+    for (path, arguments) in [
+        ("up", "--query {.status} --expect-regex ^(green|yellow)$"),
+        ("up", "--query {.status} --expect-regex ^green$"),
+        ("up", "--expect-regex (?i)YELLOW"),
+        ("up", "--query $.parts[?(@.name==\"db\")].up --expect true"),
+        ("up", "--query {.parts[*].up} --expect true"),
+        ("up", "--query {.state}"),
+        ("up?q={job=\"ü\"}&a=%20", ""),
+        ("up", "--expect-status 201-299"),
+        ("down", "--query status"),
+        ("down", "--query status --expect 500"),
+        ("down", "--expect-status 200,5xx"),
+        ("moved", ""),
+        ("moved", "--expect-status 302"),
+        ("moved", "--query status --expect 302"),
+        ("other", ""),
+        ("damaged", "--expect {}"),
+    ] {
+        let url = format!("{}/{path}", server.url());
+        let words: Vec<&str> = [url.as_str()].into_iter().chain(arguments.split_whitespace()).collect();
+        log.record(format!("{path} {arguments}").trim(), &words);
+    }
+    log.assert_matches("http");
+    assert!(server.requests().iter().any(|request| request.target == "/up?q={job=%22%C3%BC%22}&a=%20"));
+}
+
+#[test]
+fn a_secret_header_reaches_only_its_origin_and_no_output() {
+    let other = HttpServer::start(|_| HttpReply::json(200, "{}"));
+    let location = other.url();
+    let server = HttpServer::start(move |request| match request.path() {
+        "/echo" => HttpReply::json(500, request.header("authorization").unwrap_or_default()),
+        _ => HttpReply::json(302, "").with_header("Location", &location),
+    });
+    let (cli, url) = (ProbeLog::new().cli, server.url());
+    cli.write("token", format!("{PASSWORD}\n"));
+    let headers = "headers: {Authorization: 'Bearer file:token', X-Tenant: 7}";
+    let post = "method: POST, body: '{}', expectStatus: [200, 204]";
+    cli.write(
+        "probes.yaml",
+        format!("{PROBES}- {{url: '{url}/echo', {headers}, {post}}}\n- {{url: '{url}/', {headers}}}"),
+    );
+    let ran = cli.run(["probe", "--targets-from", "probes.yaml", "--verbose"]);
+    assert!(ran.exits(1).contains("500") && !ran.transcript().contains("horse"), "{}", ran.transcript());
+    let (own, redirected) = (server.requests(), other.requests());
+    assert_eq!((own.len(), redirected.len()), (2, 1));
+    for request in &own {
+        assert_eq!(request.header("authorization"), Some(format!("Bearer {PASSWORD}").as_str()));
+        assert_eq!(request.header("x-tenant"), Some("7"));
+    }
+    let post = own.iter().find(|request| request.method == "POST").expect("one probe has a method");
+    assert_eq!((post.body.as_str(), post.header("content-type")), ("{}", Some("application/json")));
+    assert_eq!(["authorization", "x-tenant"].map(|name| redirected[0].header(name)), [None, None]);
+}
+
+#[test]
+fn a_service_annotation_sends_only_get_requests_to_its_own_site() {
+    let other = HttpServer::start(|_| HttpReply::json(200, "{}"));
+    let location = other.url();
+    let server = HttpServer::start(move |_| HttpReply::json(302, "").with_header("Location", &location));
+    let cli = ProbeLog::new().cli;
+    let run = |annotation: &str| {
+        let annotations =
+            format!("probe.seaworthy.dev/url: '{}', probe.seaworthy.dev/{annotation}", server.url());
+        let metadata = format!("{{name: web, namespace: shop, annotations: {{{annotations}}}}}");
+        cli.write("service.yaml", format!("{{apiVersion: v1, kind: Service, metadata: {metadata}}}"));
+        cli.run(["probe", "--services", "-f", "service.yaml", "--password", "env:GOOD"])
+    };
+    for (annotation, message) in [
+        ("method: POST", "unknown annotation"),
+        ("body: x", "unknown annotation"),
+        ("headers: 'Authorization: Bearer env:GOOD'", "only a Secret in the Service's namespace"),
+        ("headers: 'X-HTTP-Method-Override: DELETE'", "can set only Accept, Host"),
+    ] {
+        let ran = run(annotation);
+        assert!(ran.code == Some(2) && ran.stderr.contains(message), "{}", ran.transcript());
+    }
+    run("headers: 'Accept: text/plain'").exits(0);
+    let requests = server.requests();
+    assert_eq!((requests.len(), other.requests().len()), (1, 0));
+    assert_eq!(["accept", "authorization"].map(|name| requests[0].header(name)), [Some("text/plain"), None]);
+}
+
+#[test]
+fn invalid_http_settings_are_usage_errors() {
+    let server = HttpServer::start(|_| HttpReply::json(200, "{}"));
+    let (cli, url) = (ProbeLog::new().cli.with_env("LINES", "wrong-horse\nX-Other: 1"), server.url());
+    for (flag, value, message) in [
+        ("--header", "wrong-horse", "expected NAME: VALUE"),
+        ("--header", "Authorization: Bearer wrong-horse", "visible in process lists"),
+        ("--header", "X-Key: env:LINES", "line break"),
+        ("--header", "X-Key: env:UNSET", "UNSET is not set"),
+        ("--header", "Content-Length: 7", "sets the header content-length itself"),
+        ("--method", "GET /", "invalid method"),
+        ("--body", "{}", "--method"),
+        ("--expect-status", "ok", "invalid status"),
+        ("--expect-regex", "(", "invalid regular expression"),
+        ("--http-version", "3", "expected 1.1 or 2"),
+        ("--proxy", &url.replace("http", "ftp"), "invalid proxy URL"),
+        ("--proxy", &url.replace("//", "//app:wrong-horse@"), "contains a password"),
+    ] {
+        let ran = cli.run(["probe", &url, flag, value]);
+        assert!(ran.code == Some(2) && ran.stderr.contains(message), "{}", ran.transcript());
+        assert!(!ran.stderr.contains("horse"), "{}", ran.stderr);
+    }
+    let ran = cli.run(["probe", &url.replace("http", "tcp"), "--method", "POST"]);
+    assert!(ran.code == Some(2) && ran.stderr.contains("only HTTP probes"), "{}", ran.transcript());
+    assert!(server.requests().is_empty());
+}
+
+#[test]
+fn two_probes_of_one_address_have_different_names_in_junit_and_in_metrics() {
+    let server = HttpServer::start(|_| HttpReply::json(200, "{}"));
+    let (cli, url) = (ProbeLog::new().cli, server.url());
+    let probe = |status: u16| format!("- {{url: '{url}', query: status, expect: {status}}}\n");
+    cli.write("probes.yaml", [PROBES, &probe(200), &probe(204)].concat());
+    let report =
+        |format| cli.run(["probe", "--targets-from", "probes.yaml", "--format", format]).exits(1).to_owned();
+    for (text, start) in [(report("junit"), "<testcase "), (report("prometheus"), "seaworthy_check_errors{")]
+    {
+        let lines: Vec<&str> =
+            text.lines().filter(|line| line.contains(start) && line.contains(&url)).collect();
+        assert_eq!(lines.len(), 2, "{text}");
+        for name in [format!("\"{url}\""), format!("\"{url} (2)\"")] {
+            assert!(lines.iter().any(|line| line.contains(&name)), "{name}: {text}");
+        }
+    }
+}
