@@ -71,8 +71,10 @@ pub(crate) enum KafkaError {
     InvalidChallenge,
     #[error("the broker returned the error {0}")]
     Response(ResponseError),
-    #[error("the broker closed the connection; its listener may require SASL (--password) or TLS (tls=true)")]
+    #[error("the broker closed the connection; its listener may require SASL (--password)")]
     NotAdmitted,
+    #[error("the broker's listener uses TLS; add tls=true to the URL")]
+    TlsRequired,
     #[error("topic {topic:?} not found")]
     UnknownTopic { topic: String },
 }
@@ -107,8 +109,9 @@ impl Kafka {
             let title = "the Kafka cluster has no active controller, so it cannot elect partition leaders";
             result.add_finding(Code::SERVER_MEMBERS, title);
         }
-        let (offline, mut lacking): (Vec<_>, Vec<_>) =
-            partitions(&metadata).partition(|(_, partition)| partition.leader_id.0 < 0);
+        let mut all: Vec<_> = partitions(&metadata).collect();
+        all.sort_by_key(|(topic, partition)| (*topic, partition.partition_index));
+        let (offline, mut lacking): (Vec<_>, _) = all.into_iter().partition(|(_, it)| it.leader_id.0 < 0);
         if !offline.is_empty() {
             let names: Vec<String> = offline.iter().take(NAMED_MAX).map(partition_name).collect();
             let more = if offline.len() > NAMED_MAX { " and others" } else { "" };

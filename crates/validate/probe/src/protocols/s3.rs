@@ -83,6 +83,8 @@ pub(crate) enum S3Error {
     IncompleteKey,
     #[error("cannot load AWS credentials: {}", credentials::causes(.0))]
     Credentials(aws_credential_types::provider::error::CredentialsError),
+    #[error("the profile in AWS_PROFILE does not exist, or has no credentials")]
+    UnknownProfile,
     #[error("the access key ID, session token or region has characters that an HTTP header does not allow")]
     Unsignable,
     #[error("the server returned HTTP {status}, but no S3 response; check the endpoint and the port")]

@@ -74,6 +74,10 @@ impl Client {
         let length = i32::try_from(frame.len()).map_err(|_| ProbeError::QueryTooLong)?;
         self.connection.send([&length.to_be_bytes()[..], &frame].concat()).await?;
         let length = self.connection.bytes(4).await?.as_slice().get_u32();
+        // A TLS alert starts with these two bytes.
+        if length >> 16 == 0x1503 {
+            return Err(KafkaError::TlsRequired.into());
+        }
         let mut response = Bytes::from(self.connection.bytes(length as usize).await?);
         // In these versions, the header of a response is only the correlation id.
         response.try_get_i32().ok().filter(|id| *id == 1).ok_or(WRONG_PROTOCOL)?;

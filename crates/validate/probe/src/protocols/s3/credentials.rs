@@ -39,6 +39,7 @@ pub(super) async fn load(target: &Target, region: &str) -> Result<Option<Credent
         (None, None) if target.is_untrusted => Ok(None),
         (None, None) => match load_from_chain(target, region).await {
             Err(CredentialsError::CredentialsNotLoaded(_)) if !names_profile => Ok(None),
+            Err(CredentialsError::CredentialsNotLoaded(_)) => Err(S3Error::UnknownProfile.into()),
             loaded => Ok(Some(loaded.map_err(S3Error::Credentials)?)),
         },
         _ => Err(S3Error::IncompleteKey.into()),
@@ -78,5 +79,5 @@ pub(super) fn causes(error: &CredentialsError) -> String {
     let causes = std::iter::successors(Some(error.source().unwrap_or(error)), |&cause| cause.source());
     let mut causes: Vec<String> = causes.map(ToString::to_string).collect();
     causes.dedup();
-    causes.join(": ").split_whitespace().collect::<Vec<_>>().join(" ")
+    causes.join(": ")
 }
