@@ -75,6 +75,11 @@ impl Connection {
         }
     }
 
+    /// Waits for data, and returns what has arrived without consuming it.
+    pub(crate) async fn peek(&mut self) -> Result<&[u8], ProbeError> {
+        Ok(self.stream.fill_buf().await?)
+    }
+
     pub(crate) async fn byte(&mut self) -> Result<u8, ProbeError> {
         Ok(self.stream.read_u8().await?)
     }

@@ -364,6 +364,8 @@ fn check_queries(lab: &Lab<'_>) {
         lab.expect(address, disguised, 0, "insert into orders");
         lab.expect(address, "select count(*) from orders -- comment", 0, r#"response \"0\""#);
     }
+    let jdbc = "jdbc:postgresql://PRIMARY/postgres?user=shop&currentSchema=information_schema,%20public";
+    lab.expect(jdbc, "select count(*) > 0 from tables", 0, r#"response \"t\""#);
     lab.expect("postgres://shop@POOLER/statement", "show transaction_read_only", 0, r#"response \"on\""#);
     lab.expect(
         "postgres://shop@PRIMARY/postgres?sslmode=disable",

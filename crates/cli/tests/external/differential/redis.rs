@@ -86,6 +86,16 @@ fn wait_for_probe(address: &str, code: i32) {
 }
 
 #[test]
+fn a_reply_with_too_many_items_is_refused() {
+    let Some(redis) = Redis::find() else { return };
+    let server = redis.start("");
+    let address = address("", &server);
+    redis.run(&address, &["EVAL", "for item = 0, 100000 do redis.call('RPUSH', 'list', item) end", "0"]);
+    assert_probe(&address, &["--query", "LRANGE list 0 -1"], 1, &["more than 100000 items"]);
+    assert_probe(&address, &["--query", "LRANGE list 0 999"], 0, &[]);
+}
+
+#[test]
 fn logins_and_queries_agree_with_redis_cli() {
     let Some(mut redis) = Redis::find() else { return };
     let server = redis.start(&format!(

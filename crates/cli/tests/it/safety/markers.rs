@@ -134,7 +134,7 @@ fn no_command_repeats_a_secret() {
             ),
         )
         .with_env("SLASH", "postgres://app:12/Stored1Slash@127.0.0.1/shop")
-        .with_env("KEYWORDS", "host=127.0.0.1 password=Stored1Keyword:x")
+        .with_env("KEYWORDS", "host=127.0.0.1 password=Stored1Keyword:x port=x")
         .with_env("SLACK", &format!("{}/Stored1Slack", echo.url()))
         .with_env("READER", "Stored1TokenOfTheReader");
     let manifests = manifests();

@@ -26,6 +26,7 @@ pub(super) static PROTOCOL: Protocol = Protocol {
         option("port", Text, "one port, or one for each host"),
         option("dbname", Text, "the database"),
         option("options", Text, "settings of the session, such as `-c search_path=shop`"),
+        option("currentSchema", Text, "as in JDBC: the `search_path` of the session"),
         option("application_name", Text, "the name in `pg_stat_activity`; the default is seaworthy"),
         option("channel_binding", Word(&["disable", "prefer", "require"]), "disable, prefer or require"),
         option("sslnegotiation", Word(&["postgres", "direct"]), "direct to start TLS without a request"),

@@ -37,6 +37,8 @@ pub(super) static PROTOCOL: Protocol = Protocol {
 };
 
 const REDIRECTIONS_MAX: usize = 5;
+/// The longest array reply. The library needs about 30 times the size of a reply with tiny items.
+const ITEMS_MAX: u64 = 100_000;
 
 /// Commands that read the server's state. Redis flags only commands that read keys as `readonly`.
 const STATUS_COMMANDS: &str = "ping echo info role time lastsave config|get cluster|info cluster|nodes cluster|slots \
@@ -77,6 +79,8 @@ pub(crate) enum RedisError {
     Redirection { node: HostPort, source: Box<ProbeError> },
     #[error("the cluster redirected the query more than {REDIRECTIONS_MAX} times")]
     TooManyRedirections,
+    #[error("the reply has more than {ITEMS_MAX} items; use a query with a shorter result")]
+    TooManyItems,
 }
 
 async fn open(context: &mut ProbeContext) -> Result<Box<dyn Session>, ProbeError> {
@@ -90,6 +94,11 @@ impl Node {
     async fn run(&mut self, words: impl ToRedisArgs) -> Result<Value, ProbeError> {
         let command = Cmd::new().arg(words).get_packed_command();
         self.0.send(command).await?;
+        let head = self.0.peek().await?.split(|byte| *byte == b'\r').next().unwrap_or_default();
+        let items = str::from_utf8(head).ok().and_then(|head| head.strip_prefix('*')?.parse::<u64>().ok());
+        if items > Some(ITEMS_MAX) {
+            return Err(RedisError::TooManyItems.into());
+        }
         match redis::parse_redis_value_async(&mut <_>::default(), &mut self.0).await {
             Ok(error @ Value::ServerError(_)) => Err(server_error(&text(&error))),
             Ok(reply) => Ok(reply),

@@ -129,7 +129,11 @@ async fn log_in(target: &Target, connection: Connection, role: &str) -> Result<P
     if let Some(password) = &target.password {
         config.password(password.expose());
     }
-    if let Some(options) = target.option("options").filter(|options| !options.is_empty()) {
+    // The server splits the options at whitespace, unless a backslash precedes it.
+    let escape = |path: &str| path.replace('\\', "\\\\").replace(char::is_whitespace, "\\ ");
+    let schema = target.option("currentSchema").map(|path| format!(" -c search_path={}", escape(path)));
+    let options = target.option("options").unwrap_or_default().to_owned() + &schema.unwrap_or_default();
+    if !options.is_empty() {
         config.options(options);
     }
     config.channel_binding(match target.option("channel_binding") {
