@@ -21,7 +21,9 @@ use crate::error::ProbeError;
 use crate::target::TlsMode;
 use crate::target::options::UrlOption;
 pub(crate) use amqp::AmqpError;
+use async_trait::async_trait;
 pub(crate) use dns::DnsError;
+use futures_util::future::BoxFuture;
 pub(crate) use grpc::GrpcError;
 pub(crate) use kafka::KafkaError;
 pub(crate) use mysql::MySqlError;
@@ -32,23 +34,23 @@ pub(crate) use postgres::PostgresError;
 pub(crate) use read_only::ReadOnlyError;
 pub(crate) use redis::RedisError;
 pub(crate) use s3::S3Error;
-use std::pin::Pin;
-
-pub(crate) type ProbeFuture<'a, T> = Pin<Box<dyn Future<Output = Result<T, ProbeError>> + Send + 'a>>;
 
 /// An authenticated connection to a server.
+#[async_trait]
 pub(crate) trait Session: Send {
     /// Runs one read-only query in the server's language. An empty query selects the protocol's default
     /// health check.
-    fn query<'a>(&'a mut self, query: &'a str) -> ProbeFuture<'a, String>;
+    async fn query(&mut self, query: &str) -> Result<String, ProbeError>;
 
     /// Runs a statement that may write.
-    fn execute<'a>(&'a mut self, _statement: &'a str) -> ProbeFuture<'a, String> {
-        Box::pin(async { Err(ProbeError::WritesUnsupported) })
+    async fn execute(&mut self, _statement: &str) -> Result<String, ProbeError> {
+        Err(ProbeError::WritesUnsupported)
     }
 
     /// Collects the server's health information into the context's result.
-    fn examine<'a>(&'a mut self, context: &'a mut ProbeContext) -> ProbeFuture<'a, ()>;
+    async fn examine(&mut self, _context: &mut ProbeContext) -> Result<(), ProbeError> {
+        Ok(())
+    }
 
     /// Returns whether the session can be reused for another query.
     fn is_open(&self) -> bool {
@@ -85,7 +87,7 @@ pub struct Protocol {
     pub variables: &'static [(&'static str, &'static str)],
     pub(crate) needs_host: bool,
     /// Connects and logs in.
-    pub(crate) open: for<'a> fn(&'a mut ProbeContext) -> ProbeFuture<'a, Box<dyn Session>>,
+    pub(crate) open: for<'a> fn(&'a mut ProbeContext) -> BoxFuture<'a, Result<Box<dyn Session>, ProbeError>>,
 }
 
 impl Protocol {

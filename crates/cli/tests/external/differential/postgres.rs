@@ -366,6 +366,14 @@ fn check_queries(lab: &Lab<'_>) {
     }
     let jdbc = "jdbc:postgresql://PRIMARY/postgres?user=shop&currentSchema=information_schema,%20public";
     lab.expect(jdbc, "select count(*) > 0 from tables", 0, r#"response \"t\""#);
+    let jdbc = "jdbc:postgresql://PRIMARY/postgres?user=shop&ssl=true";
+    lab.expect(jdbc, "select 2", 1, "SERVER_CERTIFICATE");
+    lab.expect(
+        &format!("{jdbc}&sslfactory=org.postgresql.ssl.NonValidatingFactory"),
+        "select 2",
+        0,
+        "primary",
+    );
     lab.expect("postgres://shop@POOLER/statement", "show transaction_read_only", 0, r#"response \"on\""#);
     lab.expect(
         "postgres://shop@PRIMARY/postgres?sslmode=disable",

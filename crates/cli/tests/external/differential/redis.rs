@@ -266,6 +266,8 @@ fn a_cluster_with_tls_agrees_with_redis_cli() {
     redis.run(&two, &["CLUSTER", "ADDSLOTSRANGE", "8001", "16383"]);
     wait_for_probe(&one, 0);
     wait_for_probe(&two, 0);
+    assert_probe(&format!("{by_address}&ssl_cert_reqs=CERT_NONE"), &[], 0, &[]);
+    assert_probe(&format!("{by_address}&ssl_cert_reqs=required"), &[], 1, &["SERVER_CERTIFICATE"]);
     redis.run(&two, &["SET", "foo", "moved"]);
     redis.compare("a key on this node", &one, "GET bar", BothConnect);
     redis.compare("MOVED", &one, "GET foo", BothConnect);

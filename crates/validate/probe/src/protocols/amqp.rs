@@ -2,7 +2,7 @@
 //! the probe must see `connection.blocked` in order with its own messages, and time the login on its own connection.
 
 use super::http::HttpClient;
-use super::{ProbeFuture, Protocol, Session, scheme};
+use super::{Protocol, Session, scheme};
 use crate::connection::Connection;
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
@@ -10,6 +10,7 @@ use crate::result::Phase;
 use crate::target::options::{OptionValue, option};
 use crate::target::{Target, TlsMode};
 use ::bytes::Buf;
+use async_trait::async_trait;
 use object::{Value, json};
 use redact::Secret;
 use report::{Code, Outcome};
@@ -194,8 +195,39 @@ impl Amqp {
         }
         Ok("messages came back".to_owned())
     }
+}
 
-    async fn inspect(&mut self, context: &mut ProbeContext) -> Result<(), ProbeError> {
+/// Finds a string in the server properties of `connection.start`. The type tag `S` and a length follow its name.
+fn property(table: &[u8], name: &str) -> Option<String> {
+    let key = [&short(name)[..], b"S"].concat();
+    let mut value = &table[table.windows(key.len()).position(|window| window == key)? + key.len()..];
+    let length = value.try_get_u32().ok()? as usize;
+    Some(String::from_utf8_lossy(value.get(..length)?).into_owned())
+}
+
+fn reason(message: &Value) -> String {
+    let alarm = |alarm: &Value| format!("{} alarm on node {}", alarm["resource"].str(), alarm["node"].str());
+    let alarms: Vec<String> = message["alarms"].items().iter().map(alarm).collect();
+    if alarms.is_empty() { message["reason"].str().to_owned() } else { alarms.join(", ") }
+}
+
+#[async_trait]
+impl Session for Amqp {
+    async fn query(&mut self, query: &str) -> Result<String, ProbeError> {
+        if query.is_empty() {
+            return self.publish().await;
+        }
+        u8::try_from(query.len()).or(Err(ProbeError::QueryTooLong))?;
+        const PASSIVE: u8 = 1;
+        let arguments = [&[0, 0][..], &short(query), &[PASSIVE], &long(&[])].concat();
+        self.send(1, QUEUE_DECLARE, &arguments).await?;
+        let answer = self.wait(QUEUE_DECLARE_OK).await?;
+        let mut rest = &*answer;
+        text(&mut rest)?;
+        Ok(rest.try_get_u32()?.to_string())
+    }
+
+    async fn examine(&mut self, context: &mut ProbeContext) -> Result<(), ProbeError> {
         context.result.add_fact(self.product.clone());
         if !self.may_publish {
             let grant = "write permission on the exchange amq.default (rabbitmqctl set_permissions)";
@@ -215,42 +247,6 @@ impl Amqp {
             }
         }
         Ok(())
-    }
-}
-
-/// Finds a string in the server properties of `connection.start`. The type tag `S` and a length follow its name.
-fn property(table: &[u8], name: &str) -> Option<String> {
-    let key = [&short(name)[..], b"S"].concat();
-    let mut value = &table[table.windows(key.len()).position(|window| window == key)? + key.len()..];
-    let length = value.try_get_u32().ok()? as usize;
-    Some(String::from_utf8_lossy(value.get(..length)?).into_owned())
-}
-
-fn reason(message: &Value) -> String {
-    let alarm = |alarm: &Value| format!("{} alarm on node {}", alarm["resource"].str(), alarm["node"].str());
-    let alarms: Vec<String> = message["alarms"].items().iter().map(alarm).collect();
-    if alarms.is_empty() { message["reason"].str().to_owned() } else { alarms.join(", ") }
-}
-
-impl Session for Amqp {
-    fn query<'a>(&'a mut self, query: &'a str) -> ProbeFuture<'a, String> {
-        Box::pin(async move {
-            if query.is_empty() {
-                return self.publish().await;
-            }
-            u8::try_from(query.len()).or(Err(ProbeError::QueryTooLong))?;
-            const PASSIVE: u8 = 1;
-            let arguments = [&[0, 0][..], &short(query), &[PASSIVE], &long(&[])].concat();
-            self.send(1, QUEUE_DECLARE, &arguments).await?;
-            let answer = self.wait(QUEUE_DECLARE_OK).await?;
-            let mut rest = &*answer;
-            text(&mut rest)?;
-            Ok(rest.try_get_u32()?.to_string())
-        })
-    }
-
-    fn examine<'a>(&'a mut self, context: &'a mut ProbeContext) -> ProbeFuture<'a, ()> {
-        Box::pin(self.inspect(context))
     }
 }
 

@@ -1,7 +1,7 @@
 //! DNS, with the URL syntax of RFC 4501. Hickory handles the messages and `resolv.conf`. Its resolver and sockets would hide
 //! failures: they answer some names without a server, and turn a closed UDP port into a timeout.
 
-use super::{ProbeFuture, Protocol, Session, scheme};
+use super::{Protocol, Session, scheme};
 use crate::connection::{self, Connection};
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
@@ -9,6 +9,7 @@ use crate::result::Phase;
 use crate::target::options::{OptionValue, option};
 use crate::target::{HostPort, TlsMode};
 use ::bytes::Buf;
+use async_trait::async_trait;
 use hickory_resolver::proto::op::{Message, Query, ResponseCode};
 use hickory_resolver::proto::rr::rdata::{CNAME, NS, PTR};
 use hickory_resolver::proto::rr::{Name, RData, RecordType};
@@ -140,45 +141,42 @@ impl DnsSession {
     }
 }
 
+#[async_trait]
 impl Session for DnsSession {
     /// Tries the search domains as glibc does.
-    fn query<'a>(&'a mut self, query: &'a str) -> ProbeFuture<'a, String> {
-        Box::pin(async move {
-            let kind = if query.is_empty() { self.kind.clone() } else { query.to_uppercase() };
-            let parsed = kind.parse().ok().filter(|_| TYPES.contains(&&*kind));
-            let kind: RecordType = parsed.ok_or(DnsError::UnknownType { kind })?;
-            let (mut failure, mut is_searching) = (DnsError::NxDomain, true);
-            for name in &self.candidates {
-                if !is_searching && *name != self.name {
-                    continue;
-                }
-                let query = Query::query(name.clone(), kind);
-                match self.lookup(&query, true).await {
-                    Ok(records) => {
-                        self.answered = Some(query);
-                        return Ok(records.join("\n"));
-                    }
-                    Err(ProbeError::Dns(DnsError::Refused(_))) if *name != self.name => is_searching = false,
-                    Err(ProbeError::Dns(error)) if matches!(failure, DnsError::NxDomain) => failure = error,
-                    Err(ProbeError::Dns(_)) => {}
-                    Err(error) => return Err(error),
-                }
+    async fn query(&mut self, query: &str) -> Result<String, ProbeError> {
+        let kind = if query.is_empty() { self.kind.clone() } else { query.to_uppercase() };
+        let parsed = kind.parse().ok().filter(|_| TYPES.contains(&&*kind));
+        let kind: RecordType = parsed.ok_or(DnsError::UnknownType { kind })?;
+        let (mut failure, mut is_searching) = (DnsError::NxDomain, true);
+        for name in &self.candidates {
+            if !is_searching && *name != self.name {
+                continue;
             }
-            Err(failure.into())
-        })
+            let query = Query::query(name.clone(), kind);
+            match self.lookup(&query, true).await {
+                Ok(records) => {
+                    self.answered = Some(query);
+                    return Ok(records.join("\n"));
+                }
+                Err(ProbeError::Dns(DnsError::Refused(_))) if *name != self.name => is_searching = false,
+                Err(ProbeError::Dns(error)) if matches!(failure, DnsError::NxDomain) => failure = error,
+                Err(ProbeError::Dns(_)) => {}
+                Err(error) => return Err(error),
+            }
+        }
+        Err(failure.into())
     }
 
-    fn examine<'a>(&'a mut self, context: &'a mut ProbeContext) -> ProbeFuture<'a, ()> {
-        Box::pin(async move {
-            context.result.add_fact(format!("DNS server {}", self.server.ip()));
-            let Some(query) = &self.answered else { return Ok(()) };
-            context.result.add_fact(format!("resolved as {}", name_text(query.name())));
-            if let Err(error) = self.lookup(query, false).await {
-                let title = format!("the query fails over TCP, which large responses need: {error}");
-                context.result.add_finding_as(Code::SERVER_ANSWER, Outcome::Warn, title);
-            }
-            Ok(())
-        })
+    async fn examine(&mut self, context: &mut ProbeContext) -> Result<(), ProbeError> {
+        context.result.add_fact(format!("DNS server {}", self.server.ip()));
+        let Some(query) = &self.answered else { return Ok(()) };
+        context.result.add_fact(format!("resolved as {}", name_text(query.name())));
+        if let Err(error) = self.lookup(query, false).await {
+            let title = format!("the query fails over TCP, which large responses need: {error}");
+            context.result.add_finding_as(Code::SERVER_ANSWER, Outcome::Warn, title);
+        }
+        Ok(())
     }
 }
 

@@ -3,11 +3,12 @@
 //! Each of its two messages has one field, which is less code than the setup of a protobuf library.
 
 use super::http::HttpClient;
-use super::{ProbeFuture, Protocol, Session, scheme};
+use super::{Protocol, Session, scheme};
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
 use crate::target::TlsMode;
 use ::bytes::{Buf, Bytes};
+use async_trait::async_trait;
 use http::header::{CONTENT_TYPE, TE};
 use http::{HeaderMap, HeaderValue, Method, StatusCode};
 use report::Code;
@@ -49,8 +50,9 @@ async fn open(context: &mut ProbeContext) -> Result<Box<dyn Session>, ProbeError
     Ok(Box::new(Grpc(HttpClient::open(context, true).await?)))
 }
 
-impl Grpc {
-    async fn check(&mut self, service: &str) -> Result<String, ProbeError> {
+#[async_trait]
+impl Session for Grpc {
+    async fn query(&mut self, service: &str) -> Result<String, ProbeError> {
         let length = u8::try_from(service.len()).ok().filter(|length| *length < 128);
         let length = length.ok_or(GrpcError::ServiceNameTooLong)?;
         // Field 1 is a string, which protobuf omits if it is empty.
@@ -89,17 +91,11 @@ impl Grpc {
             state => Err(GrpcError::NotServing { state }.into()),
         }
     }
-}
 
-impl Session for Grpc {
-    fn query<'a>(&'a mut self, query: &'a str) -> ProbeFuture<'a, String> {
-        Box::pin(self.check(query))
-    }
-
-    fn examine<'a>(&'a mut self, context: &'a mut ProbeContext) -> ProbeFuture<'a, ()> {
+    async fn examine(&mut self, context: &mut ProbeContext) -> Result<(), ProbeError> {
         if context.result.failed.is_none() {
             context.result.add_fact("gRPC health service");
         }
-        Box::pin(async { Ok(()) })
+        Ok(())
     }
 }

@@ -7,13 +7,14 @@ mod transport;
 
 pub(super) use client::{HttpClient, HttpResponse};
 
-use super::{ProbeFuture, Protocol, Session, scheme};
+use super::{Protocol, Session, scheme};
 use crate::connection::RESPONSE_BYTES_MAX;
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
 use crate::format::counted;
 use crate::result::ProbeResult;
 use crate::target::{Target, TlsMode};
+use async_trait::async_trait;
 use host::http::{ConnectError, ProxyError};
 use http::header::{ACCEPT_ENCODING, HeaderMap, HeaderValue};
 use object::json;
@@ -144,25 +145,24 @@ impl HttpSession {
     }
 }
 
+#[async_trait]
 impl Session for HttpSession {
-    fn query<'a>(&'a mut self, query: &'a str) -> ProbeFuture<'a, String> {
-        Box::pin(async move {
-            let answer = self.answer(query).await;
-            answer.map_err(|error| match error {
-                ProbeError::Http(HttpError::Protocol(error)) if error.is_parse() => {
-                    self.route.locate(HttpError::NotHttp1.into())
-                }
-                error => self.route.locate(error),
-            })
+    async fn query(&mut self, query: &str) -> Result<String, ProbeError> {
+        let answer = self.answer(query).await;
+        answer.map_err(|error| match error {
+            ProbeError::Http(HttpError::Protocol(error)) if error.is_parse() => {
+                self.route.locate(HttpError::NotHttp1.into())
+            }
+            error => self.route.locate(error),
         })
     }
 
-    fn examine<'a>(&'a mut self, context: &'a mut ProbeContext) -> ProbeFuture<'a, ()> {
+    async fn examine(&mut self, context: &mut ProbeContext) -> Result<(), ProbeError> {
         if let Some(response) = &self.last {
             describe(response, &mut context.result);
         }
         self.route.report(&mut context.result);
-        Box::pin(async { Ok(()) })
+        Ok(())
     }
 }
 

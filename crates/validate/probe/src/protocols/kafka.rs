@@ -2,7 +2,7 @@
 
 mod client;
 
-use super::{ProbeFuture, Protocol, Session, scheme};
+use super::{Protocol, Session, scheme};
 use crate::connection;
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
@@ -10,6 +10,7 @@ use crate::format::counted;
 use crate::result::ProbeResult;
 use crate::target::options::{OptionValue, option};
 use crate::target::{HostPort, Target, TlsMode};
+use async_trait::async_trait;
 use client::{Client, MECHANISMS};
 use futures_util::future::join_all;
 use kafka_protocol::ResponseError;
@@ -80,59 +81,6 @@ pub(crate) enum KafkaError {
 }
 
 impl Kafka {
-    async fn answer(&mut self, topic: &str) -> Result<String, ProbeError> {
-        self.metadata = None;
-        let metadata = self.metadata.insert(self.client.metadata(None).await?);
-        if topic.is_empty() {
-            return Ok(counted(metadata.brokers.len() as u64, "broker"));
-        }
-        match partitions(metadata).filter(|(name, _)| *name == topic).count() {
-            0 if self.client.is_hidden(topic).await? => Err(ProbeError::Server {
-                code: Some(Code::SERVER_LOGIN),
-                message: format!("the user may not see topic {topic:?}; it needs the ACL Describe on it"),
-            }),
-            0 => Err(KafkaError::UnknownTopic { topic: topic.to_owned() }.into()),
-            count => Ok(count.to_string()),
-        }
-    }
-
-    async fn inspect(&mut self, context: &mut ProbeContext) -> Result<(), ProbeError> {
-        let Some(metadata) = self.metadata.take() else { return Ok(()) };
-        let (target, result) = (&context.target, &mut context.result);
-        let brokers = counted(metadata.brokers.len() as u64, "broker");
-        result.add_fact(format!("{brokers}, {}", counted(partitions(&metadata).count() as u64, "partition")));
-        if let Some(wanted) = target.number::<usize>("brokers").filter(|n| metadata.brokers.len() < *n) {
-            let title = format!("the Kafka cluster has {brokers}, expected {wanted}");
-            result.add_finding(Code::SERVER_MEMBERS, title);
-        }
-        if metadata.controller_id.0 < 0 {
-            let title = "the Kafka cluster has no active controller, so it cannot elect partition leaders";
-            result.add_finding(Code::SERVER_MEMBERS, title);
-        }
-        let mut all: Vec<_> = partitions(&metadata).collect();
-        all.sort_by_key(|(topic, partition)| (*topic, partition.partition_index));
-        let (offline, mut lacking): (Vec<_>, _) = all.into_iter().partition(|(_, it)| it.leader_id.0 < 0);
-        if !offline.is_empty() {
-            let names: Vec<String> = offline.iter().take(NAMED_MAX).map(partition_name).collect();
-            let more = if offline.len() > NAMED_MAX { " and others" } else { "" };
-            let count = counted(offline.len() as u64, "partition");
-            let title = format!("{count} with no leader: {}{more}", names.join(", "));
-            result.add_finding(Code::SERVER_PARTITIONS, title);
-        }
-        lacking.retain(|(_, partition)| partition.isr_nodes.len() < partition.replica_nodes.len());
-        if !lacking.is_empty() {
-            self.inspect_replication(&lacking, result).await;
-        }
-        let attempts = metadata.brokers.iter().map(|broker| unreachable(broker, target));
-        for title in join_all(attempts).await.into_iter().flatten() {
-            result.add_finding(Code::SERVER_UNREACHABLE, title);
-        }
-        if self.client.is_hidden(ABSENT_TOPIC).await? {
-            result.add_not_checked("topics that the user may not see", "ACL Describe on Topic *");
-        }
-        Ok(())
-    }
-
     /// Reports under-replicated partitions: as a failure below `min.insync.replicas`, otherwise as a warning.
     async fn inspect_replication(&mut self, lacking: &[Partition<'_>], result: &mut ProbeResult) {
         let topics = lacking.iter().map(|(topic, _)| *topic).collect();
@@ -184,12 +132,58 @@ async fn unreachable(broker: &MetadataResponseBroker, target: &Target) -> Option
     Some(format!("broker {} is unreachable at its advertised address {address}: {reason}", broker.node_id.0))
 }
 
+#[async_trait]
 impl Session for Kafka {
-    fn query<'a>(&'a mut self, query: &'a str) -> ProbeFuture<'a, String> {
-        Box::pin(self.answer(query))
+    async fn query(&mut self, topic: &str) -> Result<String, ProbeError> {
+        self.metadata = None;
+        let metadata = self.metadata.insert(self.client.metadata(None).await?);
+        if topic.is_empty() {
+            return Ok(counted(metadata.brokers.len() as u64, "broker"));
+        }
+        match partitions(metadata).filter(|(name, _)| *name == topic).count() {
+            0 if self.client.is_hidden(topic).await? => Err(ProbeError::Server {
+                code: Some(Code::SERVER_LOGIN),
+                message: format!("the user may not see topic {topic:?}; it needs the ACL Describe on it"),
+            }),
+            0 => Err(KafkaError::UnknownTopic { topic: topic.to_owned() }.into()),
+            count => Ok(count.to_string()),
+        }
     }
 
-    fn examine<'a>(&'a mut self, context: &'a mut ProbeContext) -> ProbeFuture<'a, ()> {
-        Box::pin(self.inspect(context))
+    async fn examine(&mut self, context: &mut ProbeContext) -> Result<(), ProbeError> {
+        let Some(metadata) = self.metadata.take() else { return Ok(()) };
+        let (target, result) = (&context.target, &mut context.result);
+        let brokers = counted(metadata.brokers.len() as u64, "broker");
+        result.add_fact(format!("{brokers}, {}", counted(partitions(&metadata).count() as u64, "partition")));
+        if let Some(wanted) = target.number::<usize>("brokers").filter(|n| metadata.brokers.len() < *n) {
+            let title = format!("the Kafka cluster has {brokers}, expected {wanted}");
+            result.add_finding(Code::SERVER_MEMBERS, title);
+        }
+        if metadata.controller_id.0 < 0 {
+            let title = "the Kafka cluster has no active controller, so it cannot elect partition leaders";
+            result.add_finding(Code::SERVER_MEMBERS, title);
+        }
+        let mut all: Vec<_> = partitions(&metadata).collect();
+        all.sort_by_key(|(topic, partition)| (*topic, partition.partition_index));
+        let (offline, mut lacking): (Vec<_>, _) = all.into_iter().partition(|(_, it)| it.leader_id.0 < 0);
+        if !offline.is_empty() {
+            let names: Vec<String> = offline.iter().take(NAMED_MAX).map(partition_name).collect();
+            let more = if offline.len() > NAMED_MAX { " and others" } else { "" };
+            let count = counted(offline.len() as u64, "partition");
+            let title = format!("{count} with no leader: {}{more}", names.join(", "));
+            result.add_finding(Code::SERVER_PARTITIONS, title);
+        }
+        lacking.retain(|(_, partition)| partition.isr_nodes.len() < partition.replica_nodes.len());
+        if !lacking.is_empty() {
+            self.inspect_replication(&lacking, result).await;
+        }
+        let attempts = metadata.brokers.iter().map(|broker| unreachable(broker, target));
+        for title in join_all(attempts).await.into_iter().flatten() {
+            result.add_finding(Code::SERVER_UNREACHABLE, title);
+        }
+        if self.client.is_hidden(ABSENT_TOPIC).await? {
+            result.add_not_checked("topics that the user may not see", "ACL Describe on Topic *");
+        }
+        Ok(())
     }
 }

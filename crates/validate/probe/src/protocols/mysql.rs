@@ -4,13 +4,14 @@
 //! driver would hide the duration of the TLS handshake and the server's certificate.
 
 use super::codec::{ROWS_MAX, rows};
-use super::{ProbeFuture, Protocol, Session, scheme};
+use super::{Protocol, Session, scheme};
 use crate::connection::{Connection, RESPONSE_BYTES_MAX};
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
 use crate::result::{Phase, ProbeResult};
 use crate::target::options::{OptionValue, option};
 use crate::target::{Target, TlsMode};
+use async_trait::async_trait;
 use bytes::BytesMut;
 use mysql_common::auth::plugins::{self, ChallengeResponsePlugin};
 use mysql_common::constants::{CapabilityFlags, Command, UTF8MB4_GENERAL_CI};
@@ -260,41 +261,6 @@ impl MySql {
     async fn receive_until_end(&mut self) -> Result<Option<Vec<u8>>, ProbeError> {
         Ok(Some(self.receive().await?).filter(|packet| packet.first() != Some(&0xfe) || packet.len() >= 9))
     }
-
-    async fn inspect(&mut self, context: &mut ProbeContext) -> Result<(), ProbeError> {
-        let result = &mut context.result;
-        let state = self.run("select @@version, @@max_connections, @@read_only, current_user()").await?;
-        let state = state.first().ok_or(ProbeError::Truncated)?;
-        let [version, limit, read_only, account] = [0, 1, 2, 3].map(|at| text(state, at).unwrap_or_default());
-        let (is_mariadb, is_read_only) = (version.contains("MariaDB"), !matches!(&*read_only, "0" | "OFF"));
-        let name = if is_mariadb { "" } else { "MySQL " };
-        result.add_fact(format!("{name}{version}{}", if is_read_only { ", read-only" } else { "" }));
-        if is_read_only && context.target.option("target_session_attrs") == Some("read-write") {
-            let title = "the server is read-only, but target_session_attrs requires a writable server";
-            result.add_finding(Code::SERVER_READ_ONLY, title);
-        }
-        let used = self.run("show global status like 'Threads_connected'").await?;
-        let used = used.first().and_then(|row| text(row, 1)?.parse().ok());
-        if let (Some(used), Ok(limit @ 1..)) = (used, limit.parse::<u64>()) {
-            result.check_connections(used, limit, "");
-        }
-        let statement = if is_mariadb { "show all slaves status" } else { "show replica status" };
-        let mut sources = self.run(statement).await;
-        // MySQL before 8.0.22 reports a syntax error.
-        if let Err(ProbeError::MySql(MySqlError::Server { number: 1064, .. })) = sources {
-            sources = self.run("show slave status").await;
-        }
-        // `ER_SPECIFIC_ACCESS_DENIED_ERROR` names the privilege, which depends on the version.
-        if let Err(ProbeError::MySql(MySqlError::Server { number: 1227, message })) = sources {
-            let privilege = if message.contains("MONITOR") { "SLAVE MONITOR" } else { "REPLICATION CLIENT" };
-            let (user, host) = account.rsplit_once('@').unwrap_or((&account, "%"));
-            let [user, host] = [user, host].map(|name| Value::from(name).as_sql(false));
-            result.add_not_checked("replication", format!("GRANT {privilege} ON *.* TO {user}@{host}"));
-            return Ok(());
-        }
-        sources?.iter().for_each(|source| inspect_source(source, result));
-        Ok(())
-    }
 }
 
 /// Evaluates one replication source. MySQL 8.0.22 renamed the columns.
@@ -328,26 +294,56 @@ fn serialize(packet: impl MySerialize) -> Vec<u8> {
     bytes
 }
 
+#[async_trait]
 impl Session for MySql {
-    fn query<'a>(&'a mut self, query: &'a str) -> ProbeFuture<'a, String> {
-        Box::pin(async move {
-            if query.is_empty() {
-                let response = Some(self.execute("select 1").await?).filter(|response| response == "1");
-                return response.ok_or(ProbeError::WrongResponse { query: "select 1", expected: "1" });
-            }
-            super::read_only::check(query)?;
-            // Some statements commit implicitly before they write, so the whole session is made read-only.
-            self.run("set session transaction read only").await?;
-            self.execute(query).await
-        })
+    async fn query(&mut self, query: &str) -> Result<String, ProbeError> {
+        if query.is_empty() {
+            let response = Some(self.execute("select 1").await?).filter(|response| response == "1");
+            return response.ok_or(ProbeError::WrongResponse { query: "select 1", expected: "1" });
+        }
+        super::read_only::check(query)?;
+        // Some statements commit implicitly before they write, so the whole session is made read-only.
+        self.run("set session transaction read only").await?;
+        self.execute(query).await
     }
 
-    fn execute<'a>(&'a mut self, statement: &'a str) -> ProbeFuture<'a, String> {
+    async fn execute(&mut self, statement: &str) -> Result<String, ProbeError> {
         let cells = |row: &Row| (0..row.len()).map(|at| text(row, at)).collect();
-        Box::pin(async move { Ok(rows(&self.run(statement).await?.iter().map(cells).collect::<Vec<_>>())) })
+        Ok(rows(&self.run(statement).await?.iter().map(cells).collect::<Vec<_>>()))
     }
 
-    fn examine<'a>(&'a mut self, context: &'a mut ProbeContext) -> ProbeFuture<'a, ()> {
-        Box::pin(self.inspect(context))
+    async fn examine(&mut self, context: &mut ProbeContext) -> Result<(), ProbeError> {
+        let result = &mut context.result;
+        let state = self.run("select @@version, @@max_connections, @@read_only, current_user()").await?;
+        let state = state.first().ok_or(ProbeError::Truncated)?;
+        let [version, limit, read_only, account] = [0, 1, 2, 3].map(|at| text(state, at).unwrap_or_default());
+        let (is_mariadb, is_read_only) = (version.contains("MariaDB"), !matches!(&*read_only, "0" | "OFF"));
+        let name = if is_mariadb { "" } else { "MySQL " };
+        result.add_fact(format!("{name}{version}{}", if is_read_only { ", read-only" } else { "" }));
+        if is_read_only && context.target.option("target_session_attrs") == Some("read-write") {
+            let title = "the server is read-only, but target_session_attrs requires a writable server";
+            result.add_finding(Code::SERVER_READ_ONLY, title);
+        }
+        let used = self.run("show global status like 'Threads_connected'").await?;
+        let used = used.first().and_then(|row| text(row, 1)?.parse().ok());
+        if let (Some(used), Ok(limit @ 1..)) = (used, limit.parse::<u64>()) {
+            result.check_connections(used, limit, "");
+        }
+        let statement = if is_mariadb { "show all slaves status" } else { "show replica status" };
+        let mut sources = self.run(statement).await;
+        // MySQL before 8.0.22 reports a syntax error.
+        if let Err(ProbeError::MySql(MySqlError::Server { number: 1064, .. })) = sources {
+            sources = self.run("show slave status").await;
+        }
+        // `ER_SPECIFIC_ACCESS_DENIED_ERROR` names the privilege, which depends on the version.
+        if let Err(ProbeError::MySql(MySqlError::Server { number: 1227, message })) = sources {
+            let privilege = if message.contains("MONITOR") { "SLAVE MONITOR" } else { "REPLICATION CLIENT" };
+            let (user, host) = account.rsplit_once('@').unwrap_or((&account, "%"));
+            let [user, host] = [user, host].map(|name| Value::from(name).as_sql(false));
+            result.add_not_checked("replication", format!("GRANT {privilege} ON *.* TO {user}@{host}"));
+            return Ok(());
+        }
+        sources?.iter().for_each(|source| inspect_source(source, result));
+        Ok(())
     }
 }

@@ -4,7 +4,7 @@
 //! denied request only as a timeout.
 
 use super::http::HttpClient;
-use super::{ProbeFuture, Protocol, Session, scheme};
+use super::{Protocol, Session, scheme};
 use crate::connection::Connection;
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
@@ -12,6 +12,7 @@ use crate::format::bytes;
 use crate::result::{Phase, ProbeResult};
 use crate::target::options::{OptionValue, option};
 use crate::target::{Target, TlsMode};
+use async_trait::async_trait;
 use base64ct::{Base64UrlUnpadded, Encoding};
 use object::{Value, json, value};
 use report::Code;
@@ -140,36 +141,6 @@ impl Nats {
         let (headers, text) = reply[..whole].split_at_checked(headers).ok_or(ProbeError::Truncated)?;
         Ok((!headers.starts_with(b"NATS/1.0 503")).then(|| String::from_utf8_lossy(text).into_owned()))
     }
-
-    async fn inspect(&mut self, context: &mut ProbeContext) -> Result<(), ProbeError> {
-        let result = &mut context.result;
-        result.add_fact(format!("NATS {}", self.info["version"].str()));
-        if self.info["jetstream"] == true {
-            match self.request("$JS.API.INFO", "").await {
-                Err(ProbeError::Server { message, .. }) if message.starts_with("Permissions Violation") => {
-                    let grant = format!("publish to $JS.API.INFO and subscribe to {}.>", self.inbox_prefix);
-                    result.add_not_checked("JetStream", format!("permission to {grant}"));
-                }
-                reply => inspect_jetstream(reply?, result)?,
-            }
-        }
-        let Some(port) = context.target.number("monitoring") else { return Ok(()) };
-        // The monitoring port has no authentication, so it gets no credentials.
-        Arc::make_mut(&mut context.target).password = None;
-        let mut api = HttpClient::on_port(context, port).await?;
-        let health = json::parse(&api.get("/healthz").await?.body).unwrap_or_default();
-        if health["status"] != "ok" {
-            let title =
-                format!("/healthz reports a problem: {} {}", health["status"].str(), health["error"].str());
-            context.result.add_finding(Code::SERVER_ANSWER, title.trim());
-        }
-        let state = json::parse(&api.get("/varz").await?.body).unwrap_or_default();
-        let count = |name: &str| u64::try_from(state[name].as_i64()?).ok();
-        if let (Some(used), Some(limit)) = (count("connections"), count("max_connections")) {
-            context.result.check_connections(used, limit, "");
-        }
-        Ok(())
-    }
 }
 
 /// Evaluates the account's JetStream information: <https://docs.nats.io/reference/reference-protocols/nats_api_reference>.
@@ -210,21 +181,46 @@ fn server_error(text: &str) -> ProbeError {
     ProbeError::Server { code, message }
 }
 
+#[async_trait]
 impl Session for Nats {
-    fn query<'a>(&'a mut self, query: &'a str) -> ProbeFuture<'a, String> {
-        Box::pin(async move {
-            let query = query.trim_start();
-            if query.is_empty() {
-                self.connection.send("PING\r\n").await?;
-                return receive(&mut self.connection, &["PONG"]).await;
-            }
-            let (subject, message) = query.split_once(char::is_whitespace).unwrap_or((query, ""));
-            let reply = self.request(subject, message).await?;
-            reply.ok_or_else(|| NatsError::NoResponders { subject: subject.to_owned() }.into())
-        })
+    async fn query(&mut self, query: &str) -> Result<String, ProbeError> {
+        let query = query.trim_start();
+        if query.is_empty() {
+            self.connection.send("PING\r\n").await?;
+            return receive(&mut self.connection, &["PONG"]).await;
+        }
+        let (subject, message) = query.split_once(char::is_whitespace).unwrap_or((query, ""));
+        let reply = self.request(subject, message).await?;
+        reply.ok_or_else(|| NatsError::NoResponders { subject: subject.to_owned() }.into())
     }
 
-    fn examine<'a>(&'a mut self, context: &'a mut ProbeContext) -> ProbeFuture<'a, ()> {
-        Box::pin(self.inspect(context))
+    async fn examine(&mut self, context: &mut ProbeContext) -> Result<(), ProbeError> {
+        let result = &mut context.result;
+        result.add_fact(format!("NATS {}", self.info["version"].str()));
+        if self.info["jetstream"] == true {
+            match self.request("$JS.API.INFO", "").await {
+                Err(ProbeError::Server { message, .. }) if message.starts_with("Permissions Violation") => {
+                    let grant = format!("publish to $JS.API.INFO and subscribe to {}.>", self.inbox_prefix);
+                    result.add_not_checked("JetStream", format!("permission to {grant}"));
+                }
+                reply => inspect_jetstream(reply?, result)?,
+            }
+        }
+        let Some(port) = context.target.number("monitoring") else { return Ok(()) };
+        // The monitoring port has no authentication, so it gets no credentials.
+        Arc::make_mut(&mut context.target).password = None;
+        let mut api = HttpClient::on_port(context, port).await?;
+        let health = json::parse(&api.get("/healthz").await?.body).unwrap_or_default();
+        if health["status"] != "ok" {
+            let title =
+                format!("/healthz reports a problem: {} {}", health["status"].str(), health["error"].str());
+            context.result.add_finding(Code::SERVER_ANSWER, title.trim());
+        }
+        let state = json::parse(&api.get("/varz").await?.body).unwrap_or_default();
+        let count = |name: &str| u64::try_from(state[name].as_i64()?).ok();
+        if let (Some(used), Some(limit)) = (count("connections"), count("max_connections")) {
+            context.result.check_connections(used, limit, "");
+        }
+        Ok(())
     }
 }

@@ -5,12 +5,13 @@ mod contract;
 mod schema;
 
 use super::http::{HttpClient, path};
-use super::{ProbeFuture, Protocol, Session};
+use super::{Protocol, Session};
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
 use crate::format::counted;
 use crate::result::ProbeResult;
 use crate::target::Target;
+use async_trait::async_trait;
 use object::{Value, json, yaml};
 use report::Code;
 use std::sync::Arc;
@@ -76,47 +77,6 @@ pub(crate) fn read(text: &[u8]) -> Result<Value, ContractError> {
 }
 
 impl OpenApiSession {
-    async fn fetch(&mut self, query: &str) -> Result<String, ProbeError> {
-        let reply = self.http.get(&path(&self.target)).await?;
-        reply.check(&self.target)?;
-        self.document = read(&reply.body).map_err(OpenApiError::InvalidDocument)?;
-        let pointer = if query.is_empty() { "/info/version" } else { query };
-        let found = self
-            .document
-            .pointer(pointer)
-            .ok_or_else(|| OpenApiError::PointerNotFound { pointer: pointer.to_owned() })?;
-        Ok(found.as_str().map_or_else(|| found.to_string(), str::to_owned))
-    }
-
-    async fn inspect(&mut self, context: &mut ProbeContext) -> Result<(), ProbeError> {
-        if self.document.is_null() {
-            return Ok(());
-        }
-        let result = &mut context.result;
-        let info = &self.document["info"];
-        result.add_fact(format!("{} {}", info["title"].str(), info["version"].str()).trim().to_owned());
-        if let Some(contract) = &self.target.contract {
-            let breaks = contract::breaks(contract, &self.document);
-            for broken in breaks.iter().take(BREAKS_MAX) {
-                result.add_finding(Code::SERVER_CONTRACT, broken.clone());
-            }
-            match breaks.len().saturating_sub(BREAKS_MAX) {
-                0 if breaks.is_empty() => result.add_fact("no breaking changes"),
-                0 => {}
-                more => {
-                    result.add_finding(Code::SERVER_CONTRACT, counted(more as u64, "more breaking change"))
-                }
-            }
-        }
-        let mut tried = 0;
-        for (url, operation) in readable(&self.document).into_iter().take(REQUESTS_MAX) {
-            tried += 1;
-            self.check_operation(&url, &operation, result).await?;
-        }
-        result.add_fact(format!("{} tested", counted(tried, "GET operation")));
-        Ok(())
-    }
-
     /// Sends a GET request and validates the response against the document.
     async fn check_operation(
         &mut self,
@@ -209,12 +169,46 @@ fn readable(document: &Value) -> Vec<(String, Value)> {
     contract::entries(&document["paths"]).filter_map(request).collect()
 }
 
+#[async_trait]
 impl Session for OpenApiSession {
-    fn query<'a>(&'a mut self, query: &'a str) -> ProbeFuture<'a, String> {
-        Box::pin(self.fetch(query))
+    async fn query(&mut self, query: &str) -> Result<String, ProbeError> {
+        let reply = self.http.get(&path(&self.target)).await?;
+        reply.check(&self.target)?;
+        self.document = read(&reply.body).map_err(OpenApiError::InvalidDocument)?;
+        let pointer = if query.is_empty() { "/info/version" } else { query };
+        let found = self
+            .document
+            .pointer(pointer)
+            .ok_or_else(|| OpenApiError::PointerNotFound { pointer: pointer.to_owned() })?;
+        Ok(found.as_str().map_or_else(|| found.to_string(), str::to_owned))
     }
 
-    fn examine<'a>(&'a mut self, context: &'a mut ProbeContext) -> ProbeFuture<'a, ()> {
-        Box::pin(self.inspect(context))
+    async fn examine(&mut self, context: &mut ProbeContext) -> Result<(), ProbeError> {
+        if self.document.is_null() {
+            return Ok(());
+        }
+        let result = &mut context.result;
+        let info = &self.document["info"];
+        result.add_fact(format!("{} {}", info["title"].str(), info["version"].str()).trim().to_owned());
+        if let Some(contract) = &self.target.contract {
+            let breaks = contract::breaks(contract, &self.document);
+            for broken in breaks.iter().take(BREAKS_MAX) {
+                result.add_finding(Code::SERVER_CONTRACT, broken.clone());
+            }
+            match breaks.len().saturating_sub(BREAKS_MAX) {
+                0 if breaks.is_empty() => result.add_fact("no breaking changes"),
+                0 => {}
+                more => {
+                    result.add_finding(Code::SERVER_CONTRACT, counted(more as u64, "more breaking change"))
+                }
+            }
+        }
+        let mut tried = 0;
+        for (url, operation) in readable(&self.document).into_iter().take(REQUESTS_MAX) {
+            tried += 1;
+            self.check_operation(&url, &operation, result).await?;
+        }
+        result.add_fact(format!("{} tested", counted(tried, "GET operation")));
+        Ok(())
     }
 }

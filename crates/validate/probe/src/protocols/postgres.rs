@@ -4,12 +4,13 @@ mod connect;
 mod health;
 
 use super::codec::{ROWS_MAX, rows};
-use super::{ProbeFuture, Protocol, Session, scheme};
+use super::{Protocol, Session, scheme};
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
 use crate::target::TlsMode;
 use crate::target::options::OptionValue::{Number, Text, Word};
 use crate::target::options::option;
+use async_trait::async_trait;
 use futures_util::TryStreamExt;
 use report::Code;
 use tokio::task::JoinSet;
@@ -29,6 +30,7 @@ pub(super) static PROTOCOL: Protocol = Protocol {
         option("currentSchema", Text, "as in JDBC: the `search_path` of the session"),
         option("application_name", Text, "the name in `pg_stat_activity`; the default is seaworthy"),
         option("channel_binding", Word(&["disable", "prefer", "require"]), "disable, prefer or require"),
+        option("sslfactory", Text, "as in JDBC: NonValidatingFactory turns off certificate verification"),
         option("sslnegotiation", Word(&["postgres", "direct"]), "direct to start TLS without a request"),
         option("target_session_attrs", Word(&ROLES), "the kind of host to choose").or(&["targetServerType"]),
         option("replicas", Number, "the minimum number of streaming replicas"),
@@ -171,27 +173,26 @@ impl Postgres {
     }
 }
 
+#[async_trait]
 impl Session for Postgres {
-    fn query<'a>(&'a mut self, query: &'a str) -> ProbeFuture<'a, String> {
-        Box::pin(async move {
-            if query.is_empty() {
-                let response = Some(rows(&self.run("select 1").await?)).filter(|response| response == "1");
-                return response.ok_or(ProbeError::WrongResponse { query: "select 1", expected: "1" });
-            }
-            super::read_only::check(query)?;
-            let response = self.run_read_only(query).await;
-            if response.is_err() {
-                drop(self.run("rollback").await);
-            }
-            Ok(rows(&response?))
-        })
+    async fn query(&mut self, query: &str) -> Result<String, ProbeError> {
+        if query.is_empty() {
+            let response = Some(rows(&self.run("select 1").await?)).filter(|response| response == "1");
+            return response.ok_or(ProbeError::WrongResponse { query: "select 1", expected: "1" });
+        }
+        super::read_only::check(query)?;
+        let response = self.run_read_only(query).await;
+        if response.is_err() {
+            drop(self.run("rollback").await);
+        }
+        Ok(rows(&response?))
     }
 
-    fn execute<'a>(&'a mut self, statement: &'a str) -> ProbeFuture<'a, String> {
-        Box::pin(async move { Ok(rows(&self.run(statement).await?)) })
+    async fn execute(&mut self, statement: &str) -> Result<String, ProbeError> {
+        Ok(rows(&self.run(statement).await?))
     }
 
-    fn examine<'a>(&'a mut self, context: &'a mut ProbeContext) -> ProbeFuture<'a, ()> {
-        Box::pin(health::examine(self, context))
+    async fn examine(&mut self, context: &mut ProbeContext) -> Result<(), ProbeError> {
+        health::examine(self, context).await
     }
 }

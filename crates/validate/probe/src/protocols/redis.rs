@@ -3,13 +3,14 @@
 
 mod health;
 
-use super::{ProbeFuture, Protocol, Session, scheme};
+use super::{Protocol, Session, scheme};
 use crate::connection::Connection;
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
 use crate::result::Phase;
 use crate::target::options::{OptionValue, option};
 use crate::target::{HostPort, Target, TlsMode};
+use async_trait::async_trait;
 use host::http::ConnectError;
 use redact::Secret;
 use redis::{Cmd, ToRedisArgs, Value};
@@ -29,6 +30,11 @@ pub(super) static PROTOCOL: Protocol = Protocol {
     query: "a read-only Redis command, such as `GET greeting`",
     options: &[
         option("dbname", OptionValue::Number, "the database number, instead of the URL's path").or(&["db"]),
+        option(
+            "ssl_cert_reqs",
+            OptionValue::Word(&REQUIREMENTS),
+            "as in redis-py: none turns off certificate verification",
+        ),
         option("replicas", OptionValue::Number, "the minimum number of connected replicas"),
     ],
     variables: &[("REDISCLI_AUTH", "password")],
@@ -36,6 +42,9 @@ pub(super) static PROTOCOL: Protocol = Protocol {
     open: |context| Box::pin(open(context)),
 };
 
+/// The words of redis-py, then those of Celery.
+const REQUIREMENTS: [&str; 6] =
+    ["none", "optional", "required", "cert_none", "cert_optional", "cert_required"];
 const REDIRECTIONS_MAX: usize = 5;
 /// The longest array reply. The library needs about 30 times the size of a reply with tiny items.
 const ITEMS_MAX: u64 = 100_000;
@@ -182,37 +191,35 @@ impl Redis {
     }
 }
 
+#[async_trait]
 impl Session for Redis {
-    fn query<'a>(&'a mut self, query: &'a str) -> ProbeFuture<'a, String> {
-        Box::pin(async move {
-            let words = if query.contains(['"', '\'']) {
-                shlex::split(query).ok_or(RedisError::InvalidQuotes)?
-            } else {
-                query.split_whitespace().map(str::to_owned).collect()
+    async fn query(&mut self, query: &str) -> Result<String, ProbeError> {
+        let words = if query.contains(['"', '\'']) {
+            shlex::split(query).ok_or(RedisError::InvalidQuotes)?
+        } else {
+            query.split_whitespace().map(str::to_owned).collect()
+        };
+        if words.is_empty() {
+            return self.node.ping().await;
+        } else if self.command.is_none() {
+            self.command = Some(self.node.verify_read_only(&words).await?);
+        }
+        for _ in 0..=REDIRECTIONS_MAX {
+            let (node, is_ask) = match self.redirected.as_mut().unwrap_or(&mut self.node).run(&words).await {
+                Ok(reply) if self.command.as_deref() == Some("config") => {
+                    return Ok(settings(&reply));
+                }
+                Ok(reply) => return Ok(text(&reply)),
+                Err(error) => redirection(&error.to_string(), &self.target).ok_or(error)?,
             };
-            if words.is_empty() {
-                return self.node.ping().await;
-            } else if self.command.is_none() {
-                self.command = Some(self.node.verify_read_only(&words).await?);
-            }
-            for _ in 0..=REDIRECTIONS_MAX {
-                let (node, is_ask) =
-                    match self.redirected.as_mut().unwrap_or(&mut self.node).run(&words).await {
-                        Ok(reply) if self.command.as_deref() == Some("config") => {
-                            return Ok(settings(&reply));
-                        }
-                        Ok(reply) => return Ok(text(&reply)),
-                        Err(error) => redirection(&error.to_string(), &self.target).ok_or(error)?,
-                    };
-                let followed = self.follow(&node, is_ask).await.map_err(Box::new);
-                followed.map_err(|source| RedisError::Redirection { node, source })?;
-            }
-            Err(RedisError::TooManyRedirections.into())
-        })
+            let followed = self.follow(&node, is_ask).await.map_err(Box::new);
+            followed.map_err(|source| RedisError::Redirection { node, source })?;
+        }
+        Err(RedisError::TooManyRedirections.into())
     }
 
-    fn examine<'a>(&'a mut self, context: &'a mut ProbeContext) -> ProbeFuture<'a, ()> {
-        Box::pin(health::examine(&mut self.node, context))
+    async fn examine(&mut self, context: &mut ProbeContext) -> Result<(), ProbeError> {
+        health::examine(&mut self.node, context).await
     }
 }
 

@@ -6,12 +6,13 @@
 mod credentials;
 
 use super::http::{HttpClient, HttpResponse};
-use super::{ProbeFuture, Protocol, Session, scheme};
+use super::{Protocol, Session, scheme};
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
 use crate::result::{Phase, ProbeResult};
 use crate::target::options::{OptionValue, option};
 use crate::target::{Target, TlsMode};
+use async_trait::async_trait;
 use aws_credential_types::Credentials;
 use aws_sigv4::http_request::{self as signing, SignableBody, SignableRequest, SigningSettings};
 use host::url::{escape, unescape};
@@ -205,8 +206,19 @@ impl S3Session {
         }
         Some(())
     }
+}
 
-    async fn inspect(&mut self, context: &mut ProbeContext) -> Result<(), ProbeError> {
+fn object_resource(key: &str) -> String {
+    key.split('/').flat_map(|segment| ["/".to_owned(), escape(segment)]).collect()
+}
+
+#[async_trait]
+impl Session for S3Session {
+    async fn query(&mut self, query: &str) -> Result<String, ProbeError> {
+        if query.is_empty() { self.list().await } else { self.read(query).await }
+    }
+
+    async fn examine(&mut self, context: &mut ProbeContext) -> Result<(), ProbeError> {
         let result = &mut context.result;
         result.facts.extend(Some(self.server.clone()).filter(|server| !server.is_empty()));
         let skew = self.date.map(|date| date.elapsed().unwrap_or_else(|ahead| ahead.duration()));
@@ -225,20 +237,6 @@ impl S3Session {
             result.add_finding(Code::SERVER_MEMBERS, "the MinIO cluster has no write quorum");
         }
         Ok(())
-    }
-}
-
-fn object_resource(key: &str) -> String {
-    key.split('/').flat_map(|segment| ["/".to_owned(), escape(segment)]).collect()
-}
-
-impl Session for S3Session {
-    fn query<'a>(&'a mut self, query: &'a str) -> ProbeFuture<'a, String> {
-        if query.is_empty() { Box::pin(self.list()) } else { Box::pin(self.read(query)) }
-    }
-
-    fn examine<'a>(&'a mut self, context: &'a mut ProbeContext) -> ProbeFuture<'a, ()> {
-        Box::pin(self.inspect(context))
     }
 
     /// A long load test opens a new session before temporary credentials expire.

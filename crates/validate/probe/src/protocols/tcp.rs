@@ -1,10 +1,11 @@
 //! Plain TCP and TLS probes, for servers of any protocol.
 
-use super::{ProbeFuture, Protocol, Session, scheme};
+use super::{Protocol, Session, scheme};
 use crate::connection::Connection;
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
 use crate::target::TlsMode;
+use async_trait::async_trait;
 
 pub(super) static TCP: Protocol = Protocol {
     prefix: "",
@@ -29,19 +30,14 @@ async fn open(context: &mut ProbeContext) -> Result<Box<dyn Session>, ProbeError
     Ok(Box::new(TcpSession(context.connect_with_tls().await?)))
 }
 
+#[async_trait]
 impl Session for TcpSession {
-    fn query<'a>(&'a mut self, query: &'a str) -> ProbeFuture<'a, String> {
-        Box::pin(async move {
-            if query.is_empty() {
-                return Ok("connected".to_owned());
-            }
-            self.0.send(format!("{query}\r\n")).await?;
-            self.0.line().await
-        })
-    }
-
-    fn examine<'a>(&'a mut self, _: &'a mut ProbeContext) -> ProbeFuture<'a, ()> {
-        Box::pin(async { Ok(()) })
+    async fn query(&mut self, query: &str) -> Result<String, ProbeError> {
+        if query.is_empty() {
+            return Ok("connected".to_owned());
+        }
+        self.0.send(format!("{query}\r\n")).await?;
+        self.0.line().await
     }
 
     /// The connection itself is what is measured, so it is never reused.

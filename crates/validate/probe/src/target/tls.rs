@@ -42,6 +42,15 @@ pub(super) const TLS_MODES: [(&str, TlsMode); 17] = [
     ("0", TlsMode::Disabled),
 ];
 
+/// The options with which drivers accept any certificate.
+const WITHOUT_VERIFICATION: [(&str, &str); 5] = [
+    ("sslmode", "skip-verify"),
+    ("sslmode", "no-verify"),
+    ("sslfactory", "org.postgresql.ssl.NonValidatingFactory"),
+    ("ssl_cert_reqs", "none"),
+    ("ssl_cert_reqs", "cert_none"),
+];
+
 /// The TLS settings that are not part of the connection string, and take precedence over it.
 #[derive(Clone, Default)]
 pub(crate) struct TlsSettings {
@@ -91,8 +100,8 @@ impl Target {
 
     /// Returns whether a certificate that is expired or from an unknown CA ends the connection.
     pub(crate) fn verifies_certificates(&self) -> bool {
-        let skips = self.tls.skips_verification
-            || matches!(self.option("sslmode"), Some("skip-verify" | "no-verify"));
+        let is_set = |(name, value): &(&str, &str)| self.options.get(name).is_some_and(|own| own == value);
+        let skips = self.tls.skips_verification || WITHOUT_VERIFICATION.iter().any(is_set);
         // TLS that the URL did not ask for, as after a redirect or because NATS requires it, is verified.
         let is_lenient = (TlsMode::Allowed..=TlsMode::Required).contains(&self.tls_mode());
         !skips && (!is_lenient || self.authorities().is_some())
