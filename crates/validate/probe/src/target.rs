@@ -27,9 +27,6 @@ pub(crate) type Variables<'a> = &'a dyn Fn(&str) -> Option<String>;
 /// Where libpq looks for its socket in the packages of Debian and Red Hat.
 const POSTGRES_SOCKETS: &str = "/var/run/postgresql";
 
-/// Options of libpq and Rails whose names resemble those of known options.
-const NOT_MISSPELLINGS: [&str; 3] = ["pool", "sslcrl", "sslpassword"];
-
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct HostPort {
     /// A host name, an IP address without brackets, or the path of a Unix socket or of PostgreSQL's socket directory.
@@ -276,8 +273,11 @@ impl Target {
 
     /// Returns the unknown options, each with a suggested correction. Applications often set options that a probe does not need.
     pub(crate) fn unknown_options(&self) -> Vec<(&str, Option<&'static str>)> {
-        let known: Vec<&'static str> = self.protocol.all_options().map(|option| option.name).collect();
-        let meant = |name| document::nearest(name, &known).filter(|_| !NOT_MISSPELLINGS.contains(&name));
+        // With two edits, options of other drivers would match: `pool` and `port`, or `sslcrl` and `sslcert`.
+        let meant = |name: &str| {
+            let mut known = self.protocol.all_options().map(|option| option.name);
+            known.find(|known| strsim::osa_distance(&name.to_lowercase(), &known.to_lowercase()) == 1)
+        };
         let unknown = self.unknown_options.iter().map(|name| (name.as_str(), meant(name.as_str())));
         // An unescaped `&` turns the rest of a password into the name of an option.
         unknown.filter(|(_, meant)| meant.is_some() || !self.is_secret).collect()

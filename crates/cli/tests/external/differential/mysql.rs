@@ -58,7 +58,7 @@ impl Database<'_> {
         assert!(!ran.transcript().contains(PASSWORD), "{}", ran.transcript());
     }
 
-    /// Starts a working source and a broken one, and checks what `app` is told before and after the suggested grant.
+    /// Starts a working source and a broken one, and checks the report for `app` before and after the suggested grant.
     fn check_replication(&self, add_source: impl Fn(&str, u16) -> String, grant: &str) {
         const APP: &str = "mysql://app:$PW@127.0.0.1:$PORT";
         self.administer(&add_source("good", self.port));

@@ -74,8 +74,11 @@ fn a_password_is_read_and_shown_nowhere() {
 
 #[test]
 fn an_option_that_is_misspelt_is_not_taken_for_one_of_others() {
-    let target = Target::parse("postgres://db?replica=1&pool=5&sslmode=require").unwrap();
-    assert_eq!(target.unknown_options(), [("replica", Some("replicas")), ("pool", None)]);
+    let target = Target::parse("postgres://db?replica=1&pool=5&sslaccept=strict&sslmdoe=require").unwrap();
+    assert_eq!(
+        target.unknown_options(),
+        [("replica", Some("replicas")), ("pool", None), ("sslaccept", None), ("sslmdoe", Some("sslmode"))]
+    );
     assert!(Target::parse("http://shop/?replica=1").unwrap().unknown_options().is_empty());
 }
 
