@@ -35,6 +35,8 @@ pub(crate) use read_only::ReadOnlyError;
 pub(crate) use redis::RedisError;
 pub(crate) use s3::S3Error;
 
+type OpeningSession<'a> = BoxFuture<'a, Result<Box<dyn Session>, ProbeError>>;
+
 /// An authenticated connection to a server.
 #[async_trait]
 pub(crate) trait Session: Send {
@@ -87,7 +89,7 @@ pub struct Protocol {
     pub variables: &'static [(&'static str, &'static str)],
     pub(crate) needs_host: bool,
     /// Connects and logs in.
-    pub(crate) open: for<'a> fn(&'a mut ProbeContext) -> BoxFuture<'a, Result<Box<dyn Session>, ProbeError>>,
+    pub(crate) open: fn(&mut ProbeContext) -> OpeningSession<'_>,
 }
 
 impl Protocol {
