@@ -139,7 +139,7 @@ fn problems_are_found_in_versions_that_the_simulator_does_not_know() {
         assert!(report["chapters"][0]["skipped"].as_str().unwrap().contains("does not know Kubernetes 1.98"));
         let loaded = real_chapters(&report).next().unwrap();
         assert!(loaded["errors"].to_string().contains("Pod shop/invalid could not be loaded"), "{loaded}");
-        for name in ["Deployment shop/privileged", "--vendor-flag", "vendor\""] {
+        for name in ["Deployment shop/privileged", "--vendor-flag", "--controllers=-vendor"] {
             assert!(loaded["tables"].to_string().contains(name), "{name}: {loaded}");
         }
         assert!(!report.to_string().contains("hunter2"));
