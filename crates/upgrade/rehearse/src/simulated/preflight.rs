@@ -32,10 +32,7 @@ impl Rehearsal<'_> {
         let readiness = chapter.checks.iter().filter(|check| check.name == PREFLIGHT[0]);
         for note in readiness.flat_map(|check| &check.notes).filter(|note| **note != age) {
             chapter.prose.push(if note.starts_with(rules::NO_REMOVED_APIS) {
-                format!(
-                    "Removed APIs: none in use. No object that was read uses an API version that {} removes.",
-                    to.minor
-                )
+                format!("Removed APIs: none in use ({}).", to.minor)
             } else {
                 format!("Preflight: {note}.")
             });
