@@ -48,8 +48,8 @@ Examples:
 /// connect, TLS, login or query) and how long each phase took. The probe also checks the server's free connections,
 /// memory, replication and certificate expiry.
 ///
-/// Probes do not change data. The exceptions are an S3 probe with the URL option write=true, and an HTTP probe with a
-/// --method that writes.
+/// Probes do not change data. The exceptions are an S3 probe with the URL option write=true, an HTTP probe with a --method
+/// that writes, and a NATS probe with --query, which publishes a message.
 #[derive(Args, Debug)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
 pub(crate) struct ProbeArgs {
