@@ -7,8 +7,12 @@ use crate::files;
 use crate::runtime::block_on;
 use crate::sources::SourceArgs;
 use clap::{Args, FromArgMatches};
-use daemon::{Config, ParseContext, ServeOptions, TestkubeOptions};
+use daemon::backup::{self, BackupError, Contents};
+use daemon::{
+    Config, ParseContext, PathPrefix, ProxySignIn, ServeOptions, TestkubeOptions, TrustedProxy, UserHeader,
+};
 use std::cell::{Cell, RefCell};
+use std::io::IsTerminal;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -35,6 +39,9 @@ Examples:
 
   # Validate a tasks file and show when each task would run
   seaworthy serve tasks.yaml --dry-run
+
+  # Back up the history while the server runs
+  seaworthy serve --backup history.db
 
 A tasks file (docs/guides/in-cluster.md lists all fields):
   apiVersion: seaworthy.dev/v1alpha1
@@ -111,6 +118,16 @@ pub(crate) struct ServeArgs {
     #[arg(long)]
     dry_run: bool,
 
+    /// Write a consistent copy of the history database to this file, or to standard output (-), and exit. The server can
+    /// keep running. The reports, output and artifacts of runs are not included
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["restore", "dry_run", "show_token"])]
+    backup: Option<PathBuf>,
+
+    /// Restore the history from a file of --backup, or from standard input (-), and exit. The server must be stopped.
+    /// The existing history is moved to a subdirectory of --state
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["dry_run", "show_token"])]
+    restore: Option<PathBuf>,
+
     /// The kubeconfig context to use [default: the current context]
     #[arg(long, value_name = "NAME", help_heading = "Cluster")]
     context: Option<String>,
@@ -141,6 +158,25 @@ pub(crate) struct ServeArgs {
     #[arg(long, value_name = "DIR", help_heading = "Web UI")]
     pages: Vec<PathBuf>,
 
+    /// The path under which a reverse proxy or an Ingress serves the web UI, such as /seaworthy. The proxy may strip the
+    /// prefix or keep it
+    #[arg(long, value_name = "PATH", help_heading = "Reverse proxy")]
+    path_prefix: Option<PathPrefix>,
+
+    /// Sign in the user that a reverse proxy names in this HTTP header, such as X-Forwarded-User. Requires
+    /// --trusted-proxy
+    #[arg(long, value_name = "NAME", requires = "trusted_proxy", help_heading = "Reverse proxy")]
+    proxy_user_header: Option<UserHeader>,
+
+    /// Accept --proxy-user-header only on connections from this IP address or range. Can be repeated
+    #[arg(long, value_name = "CIDR", requires = "proxy_user_header", help_heading = "Reverse proxy")]
+    trusted_proxy: Vec<TrustedProxy>,
+
+    /// Allow this user from --proxy-user-header to start and stop runs. Other users have read-only access. Can be
+    /// repeated
+    #[arg(long, value_name = "USER", requires = "proxy_user_header", help_heading = "Reverse proxy")]
+    proxy_admin: Vec<String>,
+
     /// The namespaces in which Seaworthy runs Testkube TestTriggers and scheduled TestWorkflows. Separate the names
     /// with commas
     #[arg(long, value_name = "NAMESPACE", value_delimiter = ',', value_parser = parse_name, help_heading = "Testkube")]
@@ -152,9 +188,9 @@ pub(crate) struct ServeArgs {
     runner: String,
 
     /// The Seaworthy container image for running workflows as Kubernetes Jobs (`--runner cluster`). The cluster's nodes
-    /// must be able to pull the image
-    #[arg(long, value_name = "NAME", default_value = concat!("seaworthy:", env!("CARGO_PKG_VERSION")), requires = "testkube", help_heading = "Testkube")]
-    image: String,
+    /// must be able to pull the image [default: $SEAWORTHY_IMAGE, or seaworthy:VERSION]
+    #[arg(long, value_name = "NAME", requires = "testkube", help_heading = "Testkube")]
+    image: Option<String>,
 }
 
 /// Validates the name of a Kubernetes object.
@@ -166,6 +202,12 @@ pub(super) fn parse_name(text: &str) -> Result<String, String> {
 }
 
 pub(super) fn run(args: &ServeArgs) -> Result<CommandOutput, Failure> {
+    if let Some(path) = &args.backup {
+        return back_up(&args.state, path);
+    }
+    if let Some(path) = &args.restore {
+        return restore(&args.state, path);
+    }
     if args.show_token {
         let token = files::read(&daemon::token_file(&args.state), FILE_BYTES_MAX);
         return Ok(CommandOutput::Text(
@@ -201,7 +243,8 @@ pub(super) fn run(args: &ServeArgs) -> Result<CommandOutput, Failure> {
         ))
         .hint("add such a task, or remove --rules"));
     }
-    let options = vec![format!("--runner={}", args.runner), format!("--image={}", args.image)];
+    let mut options = vec![format!("--runner={}", args.runner)];
+    options.extend(args.image.as_ref().map(|image| format!("--image={image}")));
     config.testkube = TestkubeOptions { namespaces: args.testkube.clone(), options };
     if let Some(path) = args.pages.iter().find(|path| !path.is_dir()) {
         return Err(Failure::usage(format!("--pages {}: no such directory", path.display())));
@@ -218,6 +261,12 @@ pub(super) fn run(args: &ServeArgs) -> Result<CommandOutput, Failure> {
         token: token(&args.token)?,
         admin_token: token(&args.admin_token)?,
         pages: args.pages.clone(),
+        path_prefix: args.path_prefix.clone().unwrap_or_default(),
+        proxy_sign_in: args.proxy_user_header.clone().map(|header| ProxySignIn {
+            header,
+            trusted: args.trusted_proxy.clone(),
+            admins: args.proxy_admin.clone(),
+        }),
         client_config: SourceArgs::cluster(
             args.context.as_deref(),
             args.kubeconfig.as_deref(),
@@ -227,6 +276,42 @@ pub(super) fn run(args: &ServeArgs) -> Result<CommandOutput, Failure> {
     };
     block_on(daemon::serve(config, &options)).map_err(|error| Failure::usage(error.to_string()))?;
     Ok(CommandOutput::Text(String::new()))
+}
+
+fn counted(contents: &Contents) -> String {
+    format!("{} and {}", report::plural(contents.runs, "run"), report::plural(contents.findings, "finding"))
+}
+
+fn back_up(state: &Path, path: &Path) -> Result<CommandOutput, Failure> {
+    let failure = |error: BackupError| Failure::usage(format!("no backup was written: {error}"));
+    if path != Path::new("-") {
+        let contents = backup::save(state, path).map_err(failure)?;
+        return Ok(CommandOutput::Text(format!("Wrote {} with {}\n", path.display(), counted(&contents))));
+    }
+    if std::io::stdout().is_terminal() {
+        return Err(Failure::usage("a backup is binary, and standard output is a terminal")
+            .hint("redirect the output to a file, and run kubectl exec without -t"));
+    }
+    let contents = backup::write(state, &mut std::io::stdout().lock()).map_err(failure)?;
+    crate::output::print_stderr(&format!("Wrote a backup with {}", counted(&contents)));
+    Ok(CommandOutput::Text(String::new()))
+}
+
+fn restore(state: &Path, path: &Path) -> Result<CommandOutput, Failure> {
+    let restored = if path == Path::new("-") {
+        backup::restore(state, &mut std::io::stdin().lock())
+    } else {
+        std::fs::File::open(path)
+            .map_err(BackupError::from)
+            .and_then(|mut file| backup::restore(state, &mut file))
+    };
+    let (contents, aside) = restored.map_err(|error| {
+        let hint = matches!(error, BackupError::State(daemon::StateError::Locked))
+            .then(|| "stop the server first".to_owned());
+        Failure::usage(format!("{} was not restored: {error}", path.display())).with_hints(hint)
+    })?;
+    let moved = aside.map(|aside| format!("Moved the previous history to {}\n", aside.display()));
+    Ok(CommandOutput::Text(format!("{}Restored {}\n", moved.unwrap_or_default(), counted(&contents))))
 }
 
 /// Validates rule files, and returns the flags that pass them to a task, which runs in another directory.

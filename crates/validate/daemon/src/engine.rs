@@ -27,6 +27,7 @@ const RECONCILE_INTERVAL_MAX: Duration = Duration::from_secs(10);
 const WRITE_RETRY_INTERVAL: Duration = Duration::from_secs(2);
 /// How long the runs of a removed task are kept.
 const REMOVED_SECONDS_MAX: i64 = 30 * 86_400;
+const EXPIRY_INTERVAL: Duration = Duration::from_hours(1);
 const DATABASE: &str = "database";
 
 /// A resource limit or storage failure, shown as a problem of the server.
@@ -106,8 +107,12 @@ impl Engine {
         let mut handles: BTreeMap<Worker, AbortHandle> = BTreeMap::new();
         let mut workers = FuturesUnordered::new();
         let mut clocks = (self.now(), Instant::now());
+        let mut next_expiry = Instant::now();
         loop {
             let mut pause = WRITE_RETRY_INTERVAL;
+            if Instant::now() >= next_expiry && self.write(&mut || self.expire()) {
+                next_expiry = Instant::now() + EXPIRY_INTERVAL;
+            }
             if self.is_outdated.get() {
                 self.is_outdated.set(!self.write(&mut || self.reload_tasks()));
             }
@@ -249,6 +254,7 @@ impl Engine {
                 self.platform.delete_run_files(id);
             }
             store.execute("DELETE FROM checks WHERE task = ?", &[&name])?;
+            store.execute("DELETE FROM durations WHERE task = ?", &[&name])?;
             store.execute("DELETE FROM findings WHERE task = ?", &[&name])?;
             store.execute("DELETE FROM counters WHERE owner = ? AND name != 'notifications'", &[&name])?;
         }

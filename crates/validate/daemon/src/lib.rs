@@ -22,10 +22,12 @@
 //! - The crate does not evaluate a cluster: it runs commands and stores their reports. It defines no CRDs,
 //!   and caches no objects other than Testkube's.
 
+pub mod backup;
 mod engine;
 mod events;
 mod history;
 mod log;
+mod manual;
 mod metrics;
 mod notify;
 mod platform;
@@ -37,6 +39,7 @@ mod server;
 mod store;
 mod task;
 mod testkube;
+mod trends;
 mod trigger;
 mod upgrade;
 mod watch;
@@ -49,4 +52,5 @@ pub use runner::RunError;
 pub use server::{ServeError, ServeOptions, StateError, serve, token_file};
 pub use store::{Store, StoreError};
 pub use task::{CallbackError, Config, ParseContext};
-pub use testkube::TestkubeOptions;
+pub use testkube::{TestkubeOptions, TriggerError, check_trigger};
+pub use web::{PathPrefix, ProxyError, ProxySignIn, TrustedProxy, UserHeader};

@@ -6,7 +6,7 @@ use crate::platform::RunSpec;
 use crate::runner::RunError;
 use crate::store::{DbResult, row};
 use crate::task::{Concurrency, Task};
-
+use crate::trends::{DAY_SECONDS, DAYS_MAX};
 use report::{Draft, Problem, ProblemKind, Report, Source};
 use std::rc::Rc;
 use std::time::Duration;
@@ -192,6 +192,25 @@ impl Engine {
         store.count("runs", &run.task, state, 1)?;
         self.prune(&run.task)?;
         Ok(state)
+    }
+
+    /// Deletes history by its age. A task's last result and its open findings stay, because they are its current state.
+    pub(crate) fn expire(&self) -> DbResult<()> {
+        let (store, now) = (&self.store, self.now());
+        if let Some(oldest) = self.config.keep_days.map(|days| now - days * DAY_SECONDS) {
+            let sql = "DELETE FROM runs WHERE ended < ?
+                       AND id NOT IN (SELECT max(id) FROM runs WHERE exit_code NOT NULL GROUP BY task) RETURNING id";
+            for (id,) in store.rows::<(i64,)>(sql, &[&oldest])? {
+                self.platform.delete_run_files(id);
+            }
+            store.execute("DELETE FROM findings WHERE gone < ?", &[&oldest])?;
+        }
+        store.execute("DELETE FROM durations WHERE day <= ?", &[&(now / DAY_SECONDS - DAYS_MAX)])?;
+        store.execute(
+            "DELETE FROM alerts WHERE finding NOT IN (SELECT id FROM findings WHERE gone IS NULL)",
+            &[],
+        )?;
+        Ok(())
     }
 
     /// Keeps a task's latest runs, and the same number of runs that changed a finding or followed an upgrade.

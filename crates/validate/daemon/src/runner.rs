@@ -232,6 +232,12 @@ impl ProcessRunner {
             "workflow" | "catalog" => command.arg("--artifacts").arg(directory.join(FILES)),
             _ => &mut command,
         };
+        // The web UI shows the colors of workflow steps.
+        if ["workflow", "catalog"].contains(&args[0].as_str())
+            && !args.iter().any(|word| word.starts_with("--color"))
+        {
+            command.arg("--color=always");
+        }
         if !workflows.is_empty() {
             let file = directory.join("workflows.yaml");
             let text = object::yaml::to_string_all(workflows);

@@ -6,7 +6,7 @@ use crate::platform::{ClusterError, Platform, RunSpec, WatchStream};
 use crate::runner::{ProcessRunner, RunError};
 use crate::store::{Store, StoreError};
 use crate::task::Config;
-use crate::web::{Tokens, WebServer};
+use crate::web::{PathPrefix, ProxySignIn, Tokens, WebServer};
 use futures::future::LocalBoxFuture;
 use host::http::{HttpError, Request};
 use kubeclient::{Client, ClientConfig, OpenError};
@@ -20,6 +20,10 @@ use std::net::SocketAddr;
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
+
+pub(crate) const DATABASE: &str = "state.db";
+/// The directory with one subdirectory per run.
+pub(crate) const RUNS: &str = "runs";
 
 #[derive(Debug)]
 pub struct ServeOptions {
@@ -37,6 +41,8 @@ pub struct ServeOptions {
     pub admin_token: Option<Secret>,
     /// Directories with HTML reports and bug reports from elsewhere.
     pub pages: Vec<PathBuf>,
+    pub path_prefix: PathPrefix,
+    pub proxy_sign_in: Option<ProxySignIn>,
     pub client_config: ClientConfig,
 }
 
@@ -138,9 +144,21 @@ pub fn token_file(state: &Path) -> PathBuf {
     state.join("token")
 }
 
-fn stored_token(state: &Path) -> Result<Secret, ServeError> {
+pub(crate) fn random_token() -> Result<String, ServeError> {
     let random: [u8; 32] = generate(&SystemRandom::new()).map_err(|_| ServeError::NoRandomness)?.expose();
-    Ok(Secret::new(read_or_create(&token_file(state), &object::sha256::sha256_hex(&random))?.trim()))
+    Ok(object::sha256::sha256_hex(&random))
+}
+
+fn stored_token(state: &Path) -> Result<Secret, ServeError> {
+    Ok(Secret::new(read_or_create(&token_file(state), &random_token()?)?.trim()))
+}
+
+/// Creates the state directory if it is missing, and locks it until the returned file is closed.
+pub(crate) fn lock(state: &Path) -> Result<File, StateError> {
+    DirBuilder::new().recursive(true).mode(0o700).create(state)?;
+    let lock = File::options().create(true).append(true).open(state.join("lock"))?;
+    lock.try_lock().map_err(|_| StateError::Locked)?;
+    Ok(lock)
 }
 
 /// Returns the kubeconfigs for runs. The first pins the context, so that `kubectl config use-context` cannot
@@ -169,25 +187,24 @@ fn kubeconfigs(
 }
 
 /// Runs tasks and serves the web UI until SIGTERM or SIGINT. Must run inside a `tokio::task::LocalSet`.
-pub async fn serve(config: Config, options: &ServeOptions) -> Result<(), ServeError> {
+pub async fn serve(mut config: Config, options: &ServeOptions) -> Result<(), ServeError> {
+    if !config.url.is_empty() && !config.url.ends_with(&options.path_prefix.0) {
+        config.url += &options.path_prefix.0;
+    }
     let ServeOptions { client_config, listen, .. } = options;
     let cluster = match Client::open(client_config).await {
         Err(OpenError::NoKubeconfig { .. }) if !config.watches() && !client_config.all_must_exist => None,
         opened => Some(opened?),
     };
     let state = std::path::absolute(&options.state).map_err(|error| unusable(&options.state, error))?;
-    let (runs, database) = (state.join("runs"), state.join("state.db"));
-    let lock = DirBuilder::new()
-        .recursive(true)
-        .mode(0o700)
-        .create(&runs)
-        .and_then(|()| File::options().create(true).append(true).open(state.join("lock")));
-    let lock = lock.map_err(|error| unusable(&state, error))?;
-    lock.try_lock().map_err(|_| unusable(&state, StateError::Locked))?;
+    let (runs, database) = (state.join(RUNS), state.join(DATABASE));
+    let _lock = lock(&state).map_err(|error| unusable(&state, error))?;
+    DirBuilder::new().recursive(true).mode(0o700).create(&runs).map_err(|error| unusable(&runs, error))?;
     let store = Store::open(&database).map_err(|error| unusable(&database, error))?;
     let tokens = Tokens::new(
         options.token.clone().map_or_else(|| stored_token(&state), Ok)?,
         options.admin_token.clone(),
+        options.proxy_sign_in.clone(),
     )?;
     let runner =
         ProcessRunner::new(&runs, options, &kubeconfigs(&state, client_config, cluster.as_ref())?, &store);
@@ -201,8 +218,11 @@ pub async fn serve(config: Config, options: &ServeOptions) -> Result<(), ServeEr
     let listener = tokio::net::TcpListener::bind(listen).await.map_err(unbound)?;
     let shutdown = host::shutdown::requested();
     let address = listener.local_addr().map_err(unbound)?;
-    let message =
-        format!("loaded {}; the web UI is at http://{address}", report::plural(config.tasks.len(), "task"));
+    let message = format!(
+        "loaded {}; the web UI is at http://{address}{}",
+        report::plural(config.tasks.len(), "task"),
+        options.path_prefix.0
+    );
     tracing::info!(%address, "{}", log_line(platform.now(), message));
     if options.token.is_none() {
         let message = format!("the login token is in {}", token_file(&options.state).display());
@@ -210,7 +230,13 @@ pub async fn serve(config: Config, options: &ServeOptions) -> Result<(), ServeEr
     }
     let engine = Engine::new(platform.clone(), store, config);
     tokio::task::spawn_local(engine.clone().suggest_testkube());
-    let web = Rc::new(WebServer { engine: engine.clone(), tokens, runs, pages: options.pages.clone() });
+    let web = Rc::new(WebServer {
+        engine: engine.clone(),
+        tokens,
+        runs,
+        pages: options.pages.clone(),
+        prefix: options.path_prefix.clone(),
+    });
     tokio::select! {
         biased;
         () = shutdown => {}

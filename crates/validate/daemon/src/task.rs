@@ -15,6 +15,7 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 pub(crate) const TASKS_MAX: usize = 10_000;
+const KEEP_MAX: i64 = 10_000;
 pub(crate) const TIMEOUT: Duration = Duration::from_hours(1);
 
 /// The fields of the triggering object that a command may use as variables.
@@ -36,6 +37,8 @@ pub struct Config {
     pub(crate) parallel: usize,
     /// The number of runs that are kept per task.
     pub(crate) keep: i64,
+    /// The age at which runs and resolved findings are deleted.
+    pub(crate) keep_days: Option<i64>,
     pub testkube: TestkubeOptions,
 }
 
@@ -220,6 +223,12 @@ pub(crate) fn read_name(node: &Node<'_>) -> Read<String> {
     Ok(name.to_owned())
 }
 
+/// Reads a name in which `*` matches any text.
+pub(crate) fn read_pattern(node: &Node<'_>) -> Read<Regex> {
+    let pattern = regex::escape(node.text()?).replace(r"\*", ".*");
+    Regex::new(&format!("^{pattern}$")).map_err(|error| node.error(error.to_string()))
+}
+
 /// Reads a list whose items must have unique names.
 fn named<T>(nodes: &[Node<'_>], read: impl Fn(&Node<'_>) -> Read<T>, name: fn(&T) -> &str) -> Read<Vec<T>> {
     if let Some(node) = nodes.get(TASKS_MAX) {
@@ -246,13 +255,21 @@ impl Config {
         fields.header("Tasks")?;
         let tasks = fields.require("tasks")?.items()?;
         let receivers = fields.or("notifications", Vec::new(), Node::items)?;
+        let tasks = named(&tasks, |node| Task::read(node, context).map(Rc::new), |task| &task.name)?;
+        let names: Vec<&str> = tasks.iter().map(|task| task.name.as_str()).collect();
+        let keep_days = fields.maybe("keepDays", |node| node.int(1, 3_650))?;
         let config = Self {
-            tasks: named(&tasks, |node| Task::read(node, context).map(Rc::new), |task| &task.name)?,
-            receivers: named(&receivers, |node| Receiver::read(node, context), |receiver| &receiver.name)?,
+            receivers: named(
+                &receivers,
+                |node| Receiver::read(node, context, &names),
+                |receiver| &receiver.name,
+            )?,
+            tasks,
+            keep_days,
             cluster: fields.or("cluster", "", Node::text)?.to_owned(),
             url: fields.or("url", "", Node::text)?.trim_end_matches('/').to_owned(),
             parallel: fields.or("parallel", 4, |node| node.int(1, 256))? as usize,
-            keep: fields.or("keep", 20, |node| node.int(1, 10_000))?,
+            keep: fields.or("keep", keep_days.map_or(20, |_| KEEP_MAX), |node| node.int(1, KEEP_MAX))?,
             testkube: TestkubeOptions::default(),
         };
         fields.finish()?;

@@ -3,9 +3,12 @@
 //!
 //! An object that could never fire is reported as a problem, not silently ignored.
 
+mod check;
 mod error;
 mod parameters;
 mod trigger;
+
+pub use check::{TriggerError, check_trigger};
 
 use crate::engine::{Engine, EngineError};
 use crate::schedule::Cron;
@@ -282,7 +285,11 @@ impl Engine {
 
 /// Returns the longest duration that a workflow's own timeouts allow.
 fn longest(spec: &Value) -> Duration {
-    let steps = spec["steps"].items().iter().filter_map(|step| GoDuration::parse(step["timeout"].str()).ok());
+    // A step's timeout applies to each attempt.
+    let steps = spec["steps"].items().iter().filter_map(|step| {
+        let attempts = step["retry"]["count"].int().clamp(0, u16::MAX.into()) as u32 + 1;
+        Some(GoDuration::parse(step["timeout"].str()).ok()?.to_std() * attempts)
+    });
     let deadline = spec["job"]["activeDeadlineSeconds"].int().clamp(0, i32::MAX.into());
-    steps.map(GoDuration::to_std).sum::<Duration>().max(Duration::from_secs(deadline as u64))
+    steps.sum::<Duration>().max(Duration::from_secs(deadline as u64))
 }

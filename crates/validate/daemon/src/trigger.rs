@@ -268,8 +268,8 @@ impl Trigger {
         Some(self.matches.iter().fold(own, |all, of| format!("{all} {}", past(of).unwrap_or_default())))
     }
 
-    /// Returns whether an object matches the selector and field matches, given its previous generation.
-    pub(crate) fn selects(&self, object: &Value, before: &str) -> bool {
+    /// Returns whether an object matches the selector.
+    pub(crate) fn matches_labels(&self, object: &Value) -> bool {
         let mut labels = object.labels().clone();
         let kind = object.kind().to_lowercase();
         for (label, text) in
@@ -277,6 +277,11 @@ impl Trigger {
         {
             labels.set(&[&format!("testkube.io/resource-{label}")], Value::from(text));
         }
+        self.selector.matches(&labels)
+    }
+
+    /// Returns whether an object matches the selector and field matches, given its previous generation.
+    pub(crate) fn selects(&self, object: &Value, before: &str) -> bool {
         let mut past = before.split(' ').skip(1);
         let holds = |of: &FieldMatch| {
             let (now, before) = (text_at(&of.path, object), past.next().unwrap_or_default());
@@ -292,7 +297,7 @@ impl Trigger {
                 MatchOperator::ChangedFrom => has_changed && before == digest(&of.value),
             }
         };
-        self.selector.matches(&labels) && self.matches.iter().all(holds)
+        self.matches_labels(object) && self.matches.iter().all(holds)
     }
 
     /// Returns whether the conditions hold. Conditions with an outdated `observedGeneration` do not count.
@@ -337,10 +342,7 @@ impl Trigger {
     }
 
     fn narrow(&mut self, fields: &mut Fields<'_>) -> Read<()> {
-        self.name = fields.maybe("name", |node| {
-            let pattern = regex::escape(node.text()?).replace(r"\*", ".*");
-            Regex::new(&format!("^{pattern}$")).map_err(|error| node.error(error.to_string()))
-        })?;
+        self.name = fields.maybe("name", crate::task::read_pattern)?;
         self.selector = fields.or("selector", Selector::everything(), |node| {
             Selector::parse(node.text()?).map_err(|error| node.error(error.to_string()))
         })?;

@@ -38,6 +38,26 @@ impl Engine {
         timeout(REQUEST_TIMEOUT, self.platform.get(path)).await.unwrap_or(Err(ClusterError::Timeout))
     }
 
+    /// Returns the path of a target's objects and whether they are namespaced, or `None` if the kind is not served.
+    pub(crate) async fn discover(
+        &self,
+        target: &WatchTarget,
+    ) -> Result<Option<(String, bool)>, ClusterError> {
+        let WatchTarget { api_version, kind, namespace } = target;
+        let root = format!("/{}/{api_version}", if api_version.contains('/') { "apis" } else { "api" });
+        let served = match self.get(&root).await {
+            Err(error) if error.status() == Some(404) => Value::Null,
+            answer => answer?,
+        };
+        let is_it =
+            |of: &&Value| of["kind"].str().eq_ignore_ascii_case(kind) && !of["name"].str().contains('/');
+        let Some(resource) = served["resources"].items().iter().find(is_it) else { return Ok(None) };
+        let is_namespaced = resource["namespaced"].bool();
+        let is_narrow = is_namespaced && !namespace.is_empty();
+        let within = if is_narrow { format!("/namespaces/{}", escape(namespace)) } else { String::new() };
+        Ok(Some((format!("{root}{within}/{}", escape(resource["name"].str())), is_namespaced)))
+    }
+
     /// Lists and watches a target, and passes its objects to the triggers.
     pub(crate) async fn watch_forever(self: Rc<Self>, target: WatchTarget, keys: Vec<String>) {
         self.listed.borrow_mut().remove(&target);
@@ -94,15 +114,7 @@ impl Watch<'_> {
 
     /// Returns the resource's path, using discovery.
     async fn find(&self) -> Result<String, ClusterError> {
-        let WatchTarget { api_version, kind, namespace } = self.target;
-        let root = format!("/{}/{api_version}", if api_version.contains('/') { "apis" } else { "api" });
-        let served = match self.engine.get(&root).await {
-            Err(error) if error.status() == Some(404) => Value::Null,
-            answer => answer?,
-        };
-        let is_it =
-            |of: &&Value| of["kind"].str().eq_ignore_ascii_case(kind) && !of["name"].str().contains('/');
-        let Some(resource) = served["resources"].items().iter().find(is_it) else {
+        let Some((path, _)) = self.engine.discover(self.target).await? else {
             // No objects exist yet, so those that appear with the kind are new. Records are kept, because a
             // starting API server may not serve all kinds yet.
             self.engine
@@ -111,9 +123,7 @@ impl Watch<'_> {
             self.engine.update_testkube_cache(self.target, |_| {}, Some(false));
             return Err(ClusterError::KindNotServed);
         };
-        let is_narrow = resource["namespaced"].bool() && !namespace.is_empty();
-        let within = if is_narrow { format!("/namespaces/{}", escape(namespace)) } else { String::new() };
-        Ok(format!("{root}{within}/{}", escape(resource["name"].str())))
+        Ok(path)
     }
 
     /// Lists without a `resourceVersion`, so that a lagging API server cannot revert a record.

@@ -119,7 +119,7 @@ fn the_page_works_by_keyboard_on_a_phone_and_in_the_dark() {
         browser.shows("Results by layer");
         browser.open(&daemon, "/tasks");
         browser.choose("Run now: slow");
-        assert!(browser.shows("  <b>first</b>").contains("running"), "output comes by itself, as text");
+        assert!(browser.shows("\n<b>first</b>").contains("running"), "output comes by itself, as text");
         browser.open(&daemon, "/runs/2?paused=1");
         browser.choose("Stop");
         daemon.shows("/runs/2", "badge stopped");
@@ -133,12 +133,54 @@ fn the_page_works_by_keyboard_on_a_phone_and_in_the_dark() {
                 "setEmulatedMedia",
                 value!({"features": [{"name": "prefers-color-scheme", "value": scheme}]}),
             );
-            for path in ["/", "/findings", "/findings/1", "/runs", "/runs/2", "/rehearsals", "/tasks"] {
+            for path in [
+                "/",
+                "/findings",
+                "/findings/1",
+                "/runs",
+                "/runs/2",
+                "/runs?task=check",
+                "/rehearsals",
+                "/tasks",
+            ] {
                 browser.open(&daemon, path);
                 let seen = browser.read("[getComputedStyle(document.body).backgroundColor, document.documentElement.scrollWidth, document.scripts.length]");
                 assert_eq!(seen, value!([ground, 360, 0]), "{path}");
             }
         }
+        Ok(())
+    });
+}
+
+#[test]
+fn under_a_prefix_a_run_for_an_object_shows_colored_steps_and_a_trend() {
+    with_tools(|| {
+        let (cli, directory) = (cli(), crate::servers::directory());
+        let browser = Browser::start(&cli)?;
+        let steps = r#"[{name: greet, shell: 'printf "\033[31mred {{ config.app }}\033[0m\n"'}]"#;
+        let spec = format!("{{config: {{app: {{type: string}}}}, steps: {steps}}}");
+        cli.write("w.yaml", format!("{{apiVersion: testworkflows.testkube.io/v1, kind: TestWorkflow, metadata: {{name: w}}, spec: {spec}}}"));
+        let tasks = "tasks: [{name: smoke, run: [workflow, run, w.yaml, --config, app=$(NAME)]}]";
+        let mut daemon = Daemon::start_with(&cli, tasks, &["--path-prefix=/sw"]);
+        let nginx = crate::servers::nginx(
+            directory.path(),
+            &format!("location /sw/ {{ proxy_pass {}/; }}", daemon.url),
+            None,
+        )?;
+        daemon.url = format!("http://127.0.0.1:{}/sw", nginx.port);
+
+        browser.open(&daemon, "/tasks");
+        browser.log_in(ADMIN);
+        browser.shows("manual only");
+        browser.choose("Run now: smoke");
+        poll(|| browser.read("document.activeElement.name"), |name| name.str() == "name");
+        browser.press(&format!("cart{ENTER}"));
+        browser.shows("Full report");
+        let shown = browser
+            .read("(it => [it.innerText, getComputedStyle(it).color])(document.querySelector('.log .c1'))");
+        assert_eq!(shown, value!(["red cart", "rgb(185, 38, 38)"]));
+        browser.choose("smoke");
+        assert!(browser.shows("Last 7 days").contains("100%"));
         Ok(())
     });
 }

@@ -3,7 +3,10 @@
 mod browser;
 mod chart;
 mod monitoring;
+mod proxy;
 mod serve;
+mod state;
+mod team;
 
 use object::{ObjectExt, Value, json, yaml};
 use std::process::Command;
@@ -138,6 +141,23 @@ impl<'a> Daemon<'a> {
 
     fn get(&self, path: &str) -> (u16, String) {
         curl(&format!("{}{path}", self.url), &["--oauth2-bearer", READER])
+    }
+
+    #[track_caller]
+    fn api(&self, path: &str) -> Value {
+        let (status, body) = self.get(&format!("/api/v1/{path}"));
+        assert_eq!(status, 200, "{body}");
+        parsed(&body)
+    }
+
+    /// Starts a run with the fields of a form, and returns it when it has ended.
+    #[track_caller]
+    fn run(&self, form: &str) -> Value {
+        let (_, response) =
+            curl(&format!("{}/runs", self.url), &["-i", "--oauth2-bearer", ADMIN, "-d", form]);
+        let path = response.lines().find_map(|line| line.strip_prefix("location: /"));
+        let path = path.unwrap_or_else(|| panic!("{response}"));
+        poll(|| self.api(path), |run| !run["ended"].is_null())
     }
 
     #[track_caller]

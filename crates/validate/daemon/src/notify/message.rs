@@ -1,5 +1,6 @@
 //! The content of a notification, as text for Slack and as JSON for webhooks.
 
+use super::route::Alert;
 use crate::history::{self, FindingRow, truncated};
 use crate::queue::{Run, state_of};
 use object::{Time, Value, value};
@@ -37,12 +38,14 @@ pub(super) struct Entry {
     remedy: String,
     identity: String,
     consequences: String,
+    alert: Alert,
 }
 
 impl Entry {
-    pub(super) fn of_row(change: &'static str, row: FindingRow) -> Self {
+    pub(super) fn of_row(change: &'static str, alert: Alert, row: FindingRow) -> Self {
         Self {
             change,
+            alert,
             label: row.label().to_owned(),
             check: row.check_name,
             code: row.code,
@@ -71,6 +74,8 @@ impl Entry {
             "change": self.change, "check": self.check.as_str(), "code": self.code.as_str(),
             "severity": self.severity.as_str(), "subject": self.subject.as_str(), "title": self.title.as_str(),
             "remedy": list(&self.remedy), "identity": self.identity.as_str(), "consequences": list(&self.consequences),
+            "alert": self.alert.id.as_str(), "status": if self.alert.is_firing { "firing" } else { "resolved" },
+            "summary": self.lines(false).swap_remove(0),
         })
     }
 }
@@ -109,6 +114,7 @@ impl<'a> Message<'a> {
         let origin = format!("seaworthy {}", report.command);
         let entries = findings.iter().take(ENTRIES_MAX).map(|(check, finding)| Entry {
             change: "new",
+            alert: Alert { id: finding.identity.clone(), is_firing: true },
             check: check.name.clone(),
             code: finding.code.clone(),
             severity: finding.outcome.as_str().to_owned(),

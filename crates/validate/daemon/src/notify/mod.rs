@@ -3,8 +3,11 @@
 
 mod message;
 mod receiver;
+mod route;
+mod template;
 
 pub use receiver::{DeliveryError, InvalidReceiverUrl, Receiver, ReceiverKind};
+pub(crate) use route::SCHEMA;
 
 use crate::engine::Engine;
 use crate::history::{FindingChange, FindingRow};
@@ -13,6 +16,7 @@ use crate::store::DbResult;
 use message::{ENTRIES_MAX, Entry, Message};
 use receiver::PAUSE_MIN;
 use report::Report;
+use route::Alert;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -21,36 +25,68 @@ const WAITING_MAX: i64 = 10_000;
 const PAUSE_MAX: Duration = Duration::from_mins(5);
 
 impl Engine {
-    /// Stores a notification for each receiver, if anything changed.
+    /// Stores the notifications about a run's changes, for each receiver whose route has any of them.
     pub(crate) fn notify(&self, run: &Run, report: &Report, changes: &[FindingChange]) -> DbResult<()> {
-        if changes.is_empty() {
-            return Ok(());
-        }
-        let mut entries = Vec::new();
-        for FindingChange { what, id } in changes.iter().take(ENTRIES_MAX) {
-            let rows = self.store.rows::<FindingRow>("SELECT * FROM findings WHERE id = ?", &[id])?;
-            entries.extend(rows.into_iter().map(|row| Entry::of_row(what, row)));
-        }
-        let site = &self.config.url;
-        let message = Message {
-            report,
-            run: Some(run),
-            cluster: &self.config.cluster,
-            time: self.platform.now(),
-            url: if site.is_empty() { String::new() } else { format!("{site}/runs/{}", run.id) },
-            changes: changes.iter().map(|change| change.what).collect(),
-            entries,
-        };
         for receiver in &self.config.receivers {
-            let body = receiver.body(&message);
-            self.store
-                .execute("INSERT INTO outbox (receiver, body) VALUES (?, ?)", &[&receiver.name, &body])?;
+            let mut routed = Vec::new();
+            for change in changes {
+                let alert = receiver.route.alert(
+                    &self.store,
+                    &receiver.name,
+                    &self.config.cluster,
+                    change.what,
+                    change.id,
+                )?;
+                routed.extend(alert.map(|alert| (change, alert)));
+            }
+            if routed.is_empty() {
+                continue;
+            }
+            if receiver.is_per_finding {
+                // The least important findings are dropped.
+                let excess = routed.len().saturating_sub(WAITING_MAX as usize);
+                self.store.count("notifications", &receiver.name, "dropped", excess)?;
+                for one in routed.into_iter().take(WAITING_MAX as usize) {
+                    self.store_message(receiver, run, report, vec![one])?;
+                }
+            } else {
+                self.store_message(receiver, run, report, routed)?;
+            }
             let sql = "DELETE FROM outbox WHERE id IN (SELECT id FROM outbox WHERE receiver = ? ORDER BY id DESC LIMIT -1 OFFSET ?)";
             let dropped = self.store.execute(sql, &[&receiver.name, &WAITING_MAX])?;
             self.store.count("notifications", &receiver.name, "dropped", dropped)?;
             receiver.wake.notify_one();
         }
         Ok(())
+    }
+
+    fn store_message(
+        &self,
+        receiver: &Receiver,
+        run: &Run,
+        report: &Report,
+        routed: Vec<(&FindingChange, Alert)>,
+    ) -> DbResult<()> {
+        let changes = routed.iter().map(|(change, _)| change.what).collect();
+        let mut entries = Vec::new();
+        for (change, alert) in routed.into_iter().take(ENTRIES_MAX) {
+            let row =
+                self.store.rows::<FindingRow>("SELECT * FROM findings WHERE id = ?", &[&change.id])?.pop();
+            entries.extend(row.map(|row| Entry::of_row(change.what, alert, row)));
+        }
+        let site = &self.config.url;
+        let body = receiver.body(&Message {
+            report,
+            run: Some(run),
+            cluster: &self.config.cluster,
+            time: self.platform.now(),
+            url: if site.is_empty() { String::new() } else { format!("{site}/runs/{}", run.id) },
+            changes,
+            entries,
+        });
+        self.store
+            .execute("INSERT INTO outbox (receiver, body) VALUES (?, ?)", &[&receiver.name, &body])
+            .map(drop)
     }
 
     /// Drops the pending notifications of removed receivers.
@@ -75,15 +111,18 @@ impl Engine {
                 drop(tokio::time::timeout(PAUSE_MAX, receiver.wake.notified()).await);
                 continue;
             };
-            let response = self.platform.send(receiver.request(body)).await;
-            let (result, problem) = match DeliveryError::check(response) {
+            let response = match receiver.render(body) {
+                Ok(body) => DeliveryError::check(self.platform.send(receiver.request(body)).await),
+                Err(error) => Err(DeliveryError::Template(redact::text(&error.to_string()))),
+            };
+            let (result, problem) = match response {
                 Ok(status) => {
                     let message = format!("sent a notification to receiver {}", receiver.name);
                     tracing::info!(receiver = receiver.name, status, "{}", self.log_line(message));
                     (Some("sent"), Ok(()))
                 }
                 // A permanent rejection must not block later notifications.
-                Err(error @ DeliveryError::Rejected { .. }) => {
+                Err(error @ (DeliveryError::Rejected { .. } | DeliveryError::Template(_))) => {
                     (Some("dropped"), Err(format!("{error}; the notification was dropped")))
                 }
                 Err(error) => (None, Err(format!("{error}; the notification will be retried"))),

@@ -1,6 +1,8 @@
 //! Slack and generic webhooks: the request that each gets, and what its response means.
 
 use super::message::Message;
+use super::route::Route;
+use super::template::{BodyTemplate, RenderError};
 use crate::task::{ParseContext, read_name};
 use document::{Node, Read};
 use host::http::{Client, HttpError, Method, Request};
@@ -26,6 +28,9 @@ pub enum DeliveryError {
     Status { status: u16 },
     #[error(transparent)]
     Http(HttpError),
+    /// The redacted error of the receiver's template.
+    #[error("{0}")]
+    Template(String),
 }
 
 impl DeliveryError {
@@ -76,6 +81,10 @@ pub struct Receiver {
     /// Never stored or shown.
     url: Secret,
     authorization: Option<Secret>,
+    pub(super) route: Route,
+    /// Whether each changed finding gets its own notification.
+    pub(super) is_per_finding: bool,
+    template: Option<BodyTemplate>,
     pub(super) wake: Notify,
 }
 
@@ -83,10 +92,20 @@ impl Receiver {
     /// Creates a receiver that is named after its kind.
     pub fn new(kind: ReceiverKind, url: Secret) -> Result<Self, InvalidReceiverUrl> {
         Url::parse(url.expose()).filter(Url::is_http).ok_or(InvalidReceiverUrl)?;
-        Ok(Self { name: kind.as_str().to_owned(), kind, url, authorization: None, wake: Notify::new() })
+        Ok(Self {
+            name: kind.as_str().to_owned(),
+            kind,
+            url,
+            authorization: None,
+            route: Route::default(),
+            is_per_finding: false,
+            template: None,
+            wake: Notify::new(),
+        })
     }
 
-    pub(crate) fn read(node: &Node<'_>, context: ParseContext<'_>) -> Read<Self> {
+    /// Reads an entry of `notifications`. `tasks` has the names of the file's tasks.
+    pub(crate) fn read(node: &Node<'_>, context: ParseContext<'_>, tasks: &[&str]) -> Read<Self> {
         let mut fields = node.fields()?;
         let resolve_secret = |node: &Node<'_>| {
             (context.resolve_secret)(node.text()?).map_err(|error| node.error(error.to_string()))
@@ -95,7 +114,23 @@ impl Receiver {
         let kind = if slack.is_some() { ReceiverKind::Slack } else { ReceiverKind::Webhook };
         let name = fields.or("name", kind.as_str().to_owned(), read_name)?;
         let authorization = fields.maybe("authorization", resolve_secret)?;
+        let route = Route::read(&mut fields, tasks)?;
+        let is_per_finding =
+            fields.or("per", false, |node| node.word(&[("run", false), ("finding", true)]))?;
+        let mut secrets = Vec::new();
+        for (name, reference) in fields.or("secrets", Vec::new(), Node::entries)? {
+            secrets.push((name.to_owned(), resolve_secret(&reference)?));
+        }
+        let body = fields.get("body");
         fields.finish()?;
+        let template = match body {
+            Some(body) if slack.is_some() => {
+                return Err(body.error("body needs the field webhook instead of slack"));
+            }
+            Some(body) => Some(BodyTemplate::read(&body, secrets)?),
+            None if secrets.is_empty() => None,
+            None => return Err(node.error("secrets has no effect without body")),
+        };
         let address = slack
             .xor(webhook)
             .ok_or_else(|| node.error("set exactly one of the fields slack and webhook"))?;
@@ -103,7 +138,7 @@ impl Receiver {
         let url = if is_reference { resolve_secret(&address)? } else { Secret::new(address.text()?) };
         let receiver = Self::new(kind, url)
             .map_err(|error| address.error(format!("{error}; use a URL, env:NAME or file:PATH")))?;
-        Ok(Self { name, authorization, ..receiver })
+        Ok(Self { name, authorization, route, is_per_finding, template, ..receiver })
     }
 
     pub(super) fn body(&self, message: &Message<'_>) -> String {
@@ -111,6 +146,14 @@ impl Receiver {
             ReceiverKind::Slack => message.for_slack(),
             ReceiverKind::Webhook => message.for_webhook(),
         })
+    }
+
+    /// Applies the template to a stored body. That happens at delivery, so that the database holds no secrets.
+    pub(super) fn render(&self, body: String) -> Result<String, RenderError> {
+        match &self.template {
+            Some(template) => template.render(&body),
+            None => Ok(body),
+        }
     }
 
     pub(super) fn request(&self, body: String) -> Request {

@@ -19,6 +19,8 @@ pub(super) enum TestkubeError {
     NamespaceNotEnabled { namespace: String },
     #[error("the field `testSelector` matches no TestWorkflow in namespace {namespace}")]
     NoWorkflow { namespace: String },
+    #[error("the field `testSelector` must contain `name`, `nameRegex` or `labelSelector`")]
+    EmptyTestSelector,
 
     #[error("the value {pattern:?} of the field `{field}Regex` is not a valid regular expression")]
     InvalidRegex { field: &'static str, pattern: String, source: regex::Error },

@@ -7,6 +7,7 @@ use crate::queue::Run;
 use crate::runner::{FILES, OUTPUT, REPORT, read_report};
 use http::header::CONTENT_SECURITY_POLICY;
 use http::{HeaderValue, StatusCode};
+use http_body_util::BodyExt;
 use std::fs::File;
 use std::io::{Read, Seek, SeekFrom};
 use std::path::Path;
@@ -106,7 +107,13 @@ impl RequestContext<'_> {
         let has_artifacts = ["workflow", "catalog"].contains(&run.command.as_str());
         let author = if has_artifacts { Author::WorkflowStep } else { Author::Seaworthy };
         match path {
-            [name @ (REPORT | OUTPUT)] => file(&directory, name, author),
+            [REPORT] => file(&directory, REPORT, author),
+            [OUTPUT] => {
+                let bytes = file(&directory, OUTPUT, author)?.into_body().collect().await?.to_bytes();
+                // The stored output has color codes.
+                let plain = move || redact::printable(&String::from_utf8_lossy(&bytes)).into_owned();
+                sandboxed(TEXT, tokio::task::spawn_blocking(plain).await?.into_bytes(), author)
+            }
             [FILES, path @ ..] => file(&directory.join(FILES), &path.join("/"), author),
             ["report.html"] => {
                 let turn = WRITING.lock().await;

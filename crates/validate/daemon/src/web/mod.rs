@@ -1,14 +1,21 @@
 //! The HTTP server for the web UI and the metrics. The CSP forbids all scripts except that of HTML
 //! reports.
 
+mod ansi;
+mod api;
 mod files;
 mod findings;
 mod login;
 mod page;
+mod proxy;
 mod runs;
+mod start;
+mod steps;
 mod tasks;
+mod trends;
 
 pub(crate) use login::Tokens;
+pub use proxy::{PathPrefix, ProxyError, ProxySignIn, TrustedProxy, UserHeader};
 
 use crate::engine::Engine;
 use bytes::Bytes;
@@ -22,6 +29,7 @@ use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use report::write::{Metrics, STYLE};
 use std::convert::Infallible;
+use std::net::IpAddr;
 use std::path::PathBuf;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -56,11 +64,14 @@ pub(crate) struct WebServer {
     pub runs: PathBuf,
     /// The directories of `--pages`.
     pub pages: Vec<PathBuf>,
+    pub prefix: PathPrefix,
 }
 
 struct RequestContext<'a> {
     server: &'a WebServer,
     head: &'a Parts,
+    /// The request's path without the prefix.
+    path: &'a str,
     /// The query string, or the body of a POST request.
     form: &'a str,
     user: Option<login::User>,
@@ -85,23 +96,20 @@ fn body(media_type: &'static str, bytes: impl Into<Bytes>) -> WebResult {
     Ok(Response::builder().header(CONTENT_TYPE, media_type).body(Full::new(bytes.into()))?)
 }
 
-fn redirect(to: &str) -> WebResult {
-    Ok(Response::builder().status(StatusCode::SEE_OTHER).header(LOCATION, to).body(Full::default())?)
-}
-
 impl WebServer {
     pub(crate) async fn serve(self: Rc<Self>, listener: TcpListener) {
         let room = Arc::new(Semaphore::new(CONNECTIONS_MAX));
         loop {
             let place = room.clone().acquire_owned().await;
-            let Ok((stream, _)) = listener.accept().await else {
+            let Ok((stream, peer)) = listener.accept().await else {
                 sleep(Duration::from_millis(100)).await;
                 continue;
             };
             let server = self.clone();
             tokio::task::spawn_local(async move {
-                let service =
-                    service_fn(|request| async { Ok::<_, Infallible>(server.response(request).await) });
+                let service = service_fn(|request| async {
+                    Ok::<_, Infallible>(server.response(request, peer.ip()).await)
+                });
                 let mut builder = http1::Builder::new();
                 builder.timer(TokioTimer::new()).header_read_timeout(REQUEST_TIMEOUT).keep_alive(false);
                 // Connection errors are the client's, and are ignored.
@@ -114,7 +122,7 @@ impl WebServer {
         }
     }
 
-    async fn response(&self, request: Request<Incoming>) -> Response<Full<Bytes>> {
+    async fn response(&self, request: Request<Incoming>, peer: IpAddr) -> Response<Full<Bytes>> {
         let began = Instant::now();
         let (head, sent) = request.into_parts();
         let sent = timeout(REQUEST_TIMEOUT, Limited::new(sent, FORM_BYTES_MAX).collect())
@@ -123,8 +131,14 @@ impl WebServer {
             .and_then(Result::ok);
         let sent = sent.map(|sent| String::from_utf8_lossy(&sent.to_bytes()).into_owned());
         let form = if head.method == "POST" { sent.as_deref() } else { head.uri.query() };
-        let user = self.tokens.user(&head.headers, self.engine.now());
-        let context = RequestContext { server: self, head: &head, form: form.unwrap_or_default(), user };
+        let user = self.tokens.user(&head.headers, peer, self.engine.now());
+        let context = RequestContext {
+            server: self,
+            head: &head,
+            path: self.prefix.strip(head.uri.path()),
+            form: form.unwrap_or_default(),
+            user,
+        };
         let response = match sent {
             Some(_) => context.route().await,
             None => Err(ErrorResponse(
@@ -145,7 +159,7 @@ impl WebServer {
 
 impl RequestContext<'_> {
     async fn route(&self) -> WebResult {
-        let path: Vec<String> = self.head.uri.path().split('/').skip(1).map(host::url::unescape).collect();
+        let path: Vec<String> = self.path.split('/').skip(1).map(host::url::unescape).collect();
         let path: Vec<&str> = path.iter().map(String::as_str).collect();
         let method = if self.head.method == "HEAD" { "GET" } else { self.head.method.as_str() };
         match (method, &path[..]) {
@@ -154,23 +168,43 @@ impl RequestContext<'_> {
             ("GET", ["style.css"]) => {
                 body("text/css", [STYLE, include_str!("../../templates/site.css")].concat())
             }
+            ("POST", _) if self.is_cross_site() => {
+                Err(ErrorResponse(StatusCode::FORBIDDEN, "The request comes from another site.".to_owned()))
+            }
             ("POST", ["login"]) => self.log_in(),
             _ if self.user.is_none() => Err(ErrorResponse(StatusCode::UNAUTHORIZED, String::new())),
-            ("GET", ["login"]) => redirect("/"),
+            ("GET", ["login"]) => self.redirect("/"),
+            (_, ["api", "v1", path @ ..]) => self.api(method, path).await,
             ("POST", ["logout"]) => self.log_out(),
             ("GET", [""]) => self.overview(),
             ("GET", ["findings"]) => self.findings(),
             ("GET", ["findings", id]) => self.finding(id),
             ("GET", ["runs"]) => self.runs(),
-            ("POST", ["runs"]) => self.start(),
-            ("GET", ["runs", id]) => self.run(id),
+            ("POST", ["runs"]) => self.start().await,
+            ("POST", ["runs", "new"]) => self.new_run(),
+            ("GET", ["runs", id]) => self.run(id).await,
             ("POST", ["runs", id, "stop"]) => self.stop(id),
+            ("GET", ["runs", id, "steps", step]) => self.step_log(id, step).await,
             ("GET", ["runs", id, file @ ..]) => self.file_of_run(id, file).await,
             ("GET", ["rehearsals"]) => self.rehearsals(),
             ("GET", ["pages", at, file @ ..]) => self.file_of_pages(at, file),
             ("GET", ["tasks"]) => self.tasks(),
             _ => Err(not_found("page")),
         }
+    }
+
+    /// Returns whether a browser says that another site, or a sibling domain, caused the request.
+    fn is_cross_site(&self) -> bool {
+        self.head
+            .headers
+            .get("sec-fetch-site")
+            .is_some_and(|site| site == "cross-site" || site == "same-site")
+    }
+
+    /// Redirects to a path of the web UI, which is given without the prefix.
+    fn redirect(&self, to: &str) -> WebResult {
+        let to = format!("{}{to}", self.server.prefix.0);
+        Ok(Response::builder().status(StatusCode::SEE_OTHER).header(LOCATION, to).body(Full::default())?)
     }
 
     /// Returns a field of the query or form, or an empty string.

@@ -29,6 +29,15 @@ pub(super) struct Item {
     pub detail: String,
     /// If set, the item is a button that posts this task name to `link`.
     pub posts: Option<String>,
+    /// The class and the percentage of a bar in front of the text.
+    pub bar: Option<(&'static str, i64)>,
+}
+
+/// A field of a form. With choices, it is a drop-down list.
+pub(super) struct Input {
+    pub name: &'static str,
+    pub value: String,
+    pub choices: Vec<String>,
 }
 
 pub(super) fn text(text: impl ToString) -> Item {
@@ -72,7 +81,18 @@ pub(super) enum Block {
         head: Vec<&'static str>,
         rows: Vec<Vec<Item>>,
     },
-    Output(String),
+    /// The pieces of a log, each with the classes of its colors.
+    Output(Vec<Item>),
+    /// The log of a workflow step, which can be folded.
+    Step {
+        name: String,
+        status: Item,
+        spans: Vec<Item>,
+        link: String,
+        is_open: bool,
+    },
+    /// The form that starts a task for an object.
+    Start(String, Vec<Input>),
     /// A search field, with the current query and `state` filter.
     Search(String, String),
     /// The login form, with the path to redirect to.
@@ -97,6 +117,9 @@ pub(super) type Section = (&'static str, Vec<Block>);
 #[template(path = "page.html")]
 struct Page<'a> {
     title: &'a str,
+    prefix: &'a str,
+    /// The user's name from a proxy, or empty.
+    user: &'a str,
     cluster: &'a str,
     /// The active menu entry.
     open: &'a str,
@@ -111,11 +134,13 @@ impl RequestContext<'_> {
         let user = self.user.as_ref();
         let page = Page {
             title,
+            prefix: &self.server.prefix.0,
+            user: user.map_or("", |user| &user.name),
             cluster: user.map_or("", |_| &self.server.engine.config.cluster),
             open: MENU
                 .iter()
                 .map(|(path, _)| *path)
-                .rfind(|path| self.head.uri.path().starts_with(path))
+                .rfind(|path| self.path.starts_with(path))
                 .unwrap_or_default(),
             is_inside: user.is_some(),
             is_admin: user.is_some_and(|user| user.is_admin),
@@ -135,10 +160,20 @@ impl RequestContext<'_> {
             blocks.push(Block::Login(if self.head.method == "POST" {
                 self.field("next")
             } else {
-                self.head.uri.to_string()
+                self.head
+                    .uri
+                    .query()
+                    .map_or_else(|| self.path.to_owned(), |query| format!("{}?{query}", self.path))
             }));
         }
-        let mut response = self.page(title, &[("", blocks)]).unwrap_or_default();
+        let response = if self.path.starts_with("/api/") {
+            let why =
+                if why.is_empty() { "Send the header Authorization: Bearer TOKEN." } else { why.as_str() };
+            super::api::json_body(&object::value!({"error": why}))
+        } else {
+            self.page(title, &[("", blocks)])
+        };
+        let mut response = response.unwrap_or_default();
         *response.status_mut() = *status;
         response.headers_mut().extend(
             needs_token.then(|| (http::header::WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"))),

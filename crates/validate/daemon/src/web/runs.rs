@@ -1,11 +1,12 @@
 //! The pages of runs, with live output.
 
 use super::page::{Block, Item, ROWS, badge, task, text, time};
-use super::{ErrorResponse, RequestContext, WebResult, files, findings, not_found, redirect};
-use crate::queue::{Run, RunRequest};
+use super::steps::{self, StepLog};
+use super::{ErrorResponse, RequestContext, TEXT, WebResult, ansi, body, files, findings, not_found, start};
+use crate::queue::Run;
 use crate::runner::{FILES, OUTPUT, REPORT};
-use http::{HeaderValue, StatusCode};
-use object::{GoDuration, Value};
+use http::HeaderValue;
+use object::GoDuration;
 use std::time::Duration;
 
 pub(super) fn table(runs: &[Run]) -> Block {
@@ -37,8 +38,16 @@ impl RequestContext<'_> {
             &[&task, &ROWS, &self.offset()],
         )?;
         let all = store.number("SELECT count(*) FROM runs WHERE ? IN ('', task)", &[&task])?;
-        let title = if task.is_empty() { "Runs".to_owned() } else { format!("Runs of task {task}") };
-        self.page(&title, &[("", vec![table(&runs), self.pager(all)])])
+        let list = vec![table(&runs), self.pager(all)];
+        if task.is_empty() {
+            return self.page("Runs", &[("", list)]);
+        }
+        let button =
+            Block::Line(self.server.engine.task(&task).iter().map(|task| start::button(task)).collect());
+        self.page(
+            &format!("Runs of task {task}"),
+            &[("Trend", vec![button, self.trend(&task)?]), ("Runs", list)],
+        )
     }
 
     pub(super) fn find_run(&self, id: &str) -> Result<Run, ErrorResponse> {
@@ -50,7 +59,7 @@ impl RequestContext<'_> {
             .ok_or_else(|| not_found("run"))
     }
 
-    pub(super) fn run(&self, id: &str) -> WebResult {
+    pub(super) async fn run(&self, id: &str) -> WebResult {
         let run = self.find_run(id)?;
         let (directory, here) = (self.server.runs.join(run.id.to_string()), format!("/runs/{}", run.id));
         let facts = vec![
@@ -82,15 +91,28 @@ impl RequestContext<'_> {
         sections.extend(
             (!changed.is_empty()).then(|| ("New and resolved findings", vec![findings::table(&changed, "")])),
         );
-        let output = files::tail(&directory.join(OUTPUT)).unwrap_or_default();
-        if !output.is_empty() {
-            sections.push((
-                "Output",
-                vec![
-                    Block::Output(output),
-                    Block::Line(vec![text("Full output").link(format!("{here}/{OUTPUT}"))]),
-                ],
-            ));
+        let logs = self.steps(&run, |_| steps::TAIL_BYTES).await?;
+        let full = Block::Line(vec![text("Full output").link(format!("{here}/{OUTPUT}"))]);
+        if logs.len() > 1 {
+            let own = (!logs[0].lines.is_empty()).then(|| Block::Output(logs[0].spans()));
+            let blocks = logs.iter().enumerate().skip(1).map(|(at, step)| {
+                let status = if step.status.is_empty() && run.ended.is_none() {
+                    "running"
+                } else {
+                    step.status.as_str()
+                };
+                Block::Step {
+                    name: step.name.clone(),
+                    status: badge(status).detail(&step.reason),
+                    spans: step.spans(),
+                    link: format!("{here}/steps/{at}"),
+                    is_open: status != "skipped" && (status != "passed" || run.state != "fail"),
+                }
+            });
+            sections.push(("Steps", blocks.chain(own).chain([full]).collect()));
+        } else if let Some(output) = files::tail(&directory.join(OUTPUT)).ok().filter(|text| !text.is_empty())
+        {
+            sections.push(("Output", vec![Block::Output(ansi::spans(output.lines())), full]));
         }
         let rows: Vec<_> = files::below(&directory.join(FILES))
             .iter()
@@ -104,32 +126,31 @@ impl RequestContext<'_> {
         Ok(response)
     }
 
-    pub(super) fn start(&self) -> WebResult {
-        let engine = &self.server.engine;
-        self.require_admin()?;
-        let task = engine.task(&self.field("task")).ok_or_else(|| not_found("task"))?;
-        if task.needs_event() {
-            return Err(ErrorResponse(
-                StatusCode::CONFLICT,
-                "This task cannot be started manually, because its command uses the object that triggers it."
-                    .to_owned(),
-            ));
+    /// Returns the logs of a workflow's steps, as [`steps::read`] does. Other commands have none.
+    pub(super) async fn steps(
+        &self,
+        run: &Run,
+        bytes_max: impl Fn(usize) -> usize + Send + 'static,
+    ) -> Result<Vec<StepLog>, ErrorResponse> {
+        if !["workflow", "catalog"].contains(&run.command.as_str()) {
+            return Ok(Vec::new());
         }
-        let request = RunRequest {
-            cause: "started manually",
-            variables: &task.variables_of(&Value::Null),
-            upgrade_began: None,
-        };
-        self.change(&mut || engine.queue(&task, &request).map(drop))?;
-        redirect(&format!(
-            "/runs/{}",
-            engine.store.number("SELECT max(id) FROM runs WHERE task = ?", &[&task.name])?
-        ))
+        let output = self.server.runs.join(run.id.to_string()).join(OUTPUT);
+        Ok(tokio::task::spawn_blocking(move || steps::read(&output, bytes_max)).await?)
+    }
+
+    pub(super) async fn step_log(&self, id: &str, step: &str) -> WebResult {
+        let wanted: usize = step.parse().map_err(|_| not_found("step"))?;
+        let all =
+            self.steps(&self.find_run(id)?, move |at| if at == wanted { usize::MAX } else { 0 }).await?;
+        let step = all.into_iter().nth(wanted).ok_or_else(|| not_found("step"))?;
+        let log = move || step.lines.iter().map(|line| redact::text(line) + "\n").collect::<String>();
+        body(TEXT, tokio::task::spawn_blocking(log).await?)
     }
 
     pub(super) fn stop(&self, id: &str) -> WebResult {
         let id = self.find_run(id)?.id;
-        self.change(&mut || self.server.engine.stop(id, "stopped manually"))?;
-        redirect(&format!("/runs/{id}"))
+        self.change(&mut || self.server.engine.stop(id, &self.by_user("stopped manually")))?;
+        self.redirect(&format!("/runs/{id}"))
     }
 }

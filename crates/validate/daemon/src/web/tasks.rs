@@ -1,16 +1,25 @@
 //! The page of tasks and pending events.
 
 use super::page::{self, Block, Item, ROWS, badge, text, time};
-use super::{RequestContext, WebResult};
+use super::{RequestContext, WebResult, start, trends};
 use crate::queue::Run;
 use crate::store::DbResult;
 use crate::task::Task;
+use crate::trends::Figures;
 
 impl RequestContext<'_> {
     pub(super) fn tasks(&self) -> WebResult {
         let tasks = self.server.engine.tasks.borrow();
         let shown = tasks.values().skip(self.offset() as usize).take(ROWS as usize);
-        let head = ["Task", "Schedule and triggers", "Next run", "Last run", "Skipped runs", "Start"];
+        let head = [
+            "Task",
+            "Schedule and triggers",
+            "Next run",
+            "Last run",
+            "Passed in 7 days",
+            "Skipped runs",
+            "Start",
+        ];
         let head = &head[..head.len() - usize::from(!self.user.as_ref().is_some_and(|user| user.is_admin))];
         let table = Block::table(head, shown.map(|task| self.task(task)).collect::<DbResult<_>>()?, "None.");
         let sql = "SELECT cause, task, iif(waits_for = 'delay', 'delay or an earlier run', waits_for), since FROM events ORDER BY id LIMIT ?";
@@ -38,12 +47,11 @@ impl RequestContext<'_> {
                 badge(&run.state).link(format!("/runs/{}", run.id)).detail(time(run.started).text)
             })
             .unwrap_or_default(),
+            Figures::recent(store, name, self.server.engine.now(), 7)?
+                .map(|week| trends::pass_rate(&week).detail(trends::durations(&week)))
+                .unwrap_or_default(),
             text(store.value::<String>(sql, &[name])?.unwrap_or_default()),
-            if task.needs_event() {
-                text("")
-            } else {
-                Item { posts: Some(name.clone()), ..text("Run now").link("/runs") }
-            },
+            start::button(task),
         ])
     }
 }
