@@ -31,6 +31,14 @@ jobs:
           expect chart/Chart.yaml "version: $version"
           expect chart/Chart.yaml "appVersion: $version"
       - run: rustup default stable && rustup update stable
+      - name: Install the programs of the image, in the versions whose source is available
+        run: |
+          sudo sed -i 's/^# deb-src/deb-src/' /etc/apt/sources.list
+          sudo apt-get update
+          # The runner's git is from a PPA, whose source is not configured.
+          sudo apt-get install --yes --allow-downgrades "git/$(lsb_release -cs)-updates" "git-man/$(lsb_release -cs)-updates" \
+            openssh-client curl busybox-static libnss-wrapper
+          sudo apt-get upgrade --yes
       - run: cargo xtask dist
       - uses: actions/upload-artifact@v4
         with:
@@ -50,18 +58,27 @@ jobs:
           name: arm64
           path: target/dist
       - run: rustup default stable && rustup update stable
+      - name: Install the programs of the image, in the versions whose source is available
+        run: |
+          sudo sed -i 's/^# deb-src/deb-src/' /etc/apt/sources.list
+          sudo apt-get update
+          # The runner's git is from a PPA, whose source is not configured.
+          sudo apt-get install --yes --allow-downgrades "git/$(lsb_release -cs)-updates" "git-man/$(lsb_release -cs)-updates" \
+            openssh-client curl busybox-static libnss-wrapper
+          sudo apt-get upgrade --yes
       - run: cargo xtask dist --url "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/releases/download/$GITHUB_REF_NAME"
       - name: Run the binary from the tarball
         run: |
           tar -xzf target/dist/seaworthy-*-x86_64-*.tar.gz -C "$RUNNER_TEMP" --strip-components=1
           cd "$RUNNER_TEMP"
           ./seaworthy demo
-      - name: Download the source of the libraries in the image, as their licenses require
+      - name: Download the source of the packages in the image, as their licenses require
         run: |
-          sudo sed -i 's/^# deb-src/deb-src/' /etc/apt/sources.list
-          sudo apt-get update
           mkdir "$RUNNER_TEMP/source"
-          (cd "$RUNNER_TEMP/source" && apt-get source --download-only libc6 libgcc-s1)
+          # BusyBox may be built with a glibc version that the archive no longer has. The current version then replaces it.
+          sort -u target/dist/*.sources.txt | while read -r source; do
+            (cd "$RUNNER_TEMP/source" && { apt-get source --download-only "$source" || apt-get source --download-only "${source%%=*}"; })
+          done
           tar -cf target/dist/seaworthy-image-libraries-source.tar -C "$RUNNER_TEMP" source
       - uses: actions/upload-artifact@v4
         with:

@@ -5,8 +5,8 @@
 
 mod image;
 mod krew;
-mod libraries;
 mod notices;
+mod system;
 mod tree;
 
 use crate::{Failure, root, steps};
@@ -19,7 +19,7 @@ const USAGE: &str = "\
 usage: cargo xtask dist [OPTION]...
 
 Builds seaworthy for this machine's target, and writes a tarball with completions and man pages, a container image,
-the checksum of each, and a krew manifest.
+the checksum of each, the list of the image's source packages, and a krew manifest.
 
   --binary PATH    package this binary instead of building one
   --out DIRECTORY  write to this directory [default: target/dist]
@@ -65,7 +65,12 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {
         ("THIRD-PARTY.txt", notices::of(&release)?.into_bytes()),
     ];
     let tarball = tarball(&release, &binary, &documents, &out)?;
-    let image = image::archive(&release, read(&binary)?, &documents, libraries::of(&binary)?)?;
+    let system = system::collect(&binary)?;
+    let sources: Vec<&str> = system.sources.iter().map(String::as_str).collect();
+    let path = out.join(format!("{}.sources.txt", release.name()));
+    std::fs::write(&path, sources.join("\n") + "\n").map_err(|error| unwritable(&path, &error))?;
+    println!("    {}", path.display());
+    let image = image::archive(&release, read(&binary)?, &documents, system)?;
     for (extension, bytes) in [("tar.gz", tarball), ("oci.tar", image)] {
         let name = format!("{}.{extension}", release.name());
         let digest = format!("{}  {name}\n", digest(&bytes)?);

@@ -4,6 +4,7 @@
 //! See <https://github.com/opencontainers/image-spec/blob/v1.1.0/image-layout.md>. Docker before version 25
 //! does not support that layout, so the archive also has a `manifest.json` as `docker save` writes it.
 
+use super::system::System;
 use super::tree::{Tree, digest, zipped};
 use super::{Documents, Failure, Release};
 use base64ct::{Base64, Encoding};
@@ -16,34 +17,27 @@ const USER: &str = "65532:65532";
 /// another user.
 const WORKING_DIRECTORY: &str = "work/";
 
-/// Builds an image from scratch with the binary and its runtime dependencies.
+/// Builds an image from scratch with the binary and the files of `system`.
 pub(super) fn archive(
     release: &Release,
     program: Vec<u8>,
     documents: &Documents,
-    libraries: Vec<(String, Vec<u8>)>,
+    system: System,
 ) -> Result<Vec<u8>, Failure> {
     let architecture = match release.target.split('-').next() {
         Some("x86_64") => "amd64",
         Some("aarch64") => "arm64",
         _ => return Err(Failure::new(format!("no image is known to run on {}", release.target), "")),
     };
-    let licences = if libraries.is_empty() {
-        "Apache-2.0"
-    } else {
-        "Apache-2.0 AND LGPL-2.1-or-later AND GPL-3.0-or-later WITH GCC-exception-3.1"
-    };
-    let mut files = Tree::default();
+    let System { mut files, mut licences, .. } = system;
+    licences.insert("Apache-2.0");
+    let licences = licences.into_iter().collect::<Vec<_>>().join(" AND ");
     files.file("usr/bin/seaworthy", 0o755, program);
     files.file("etc/ssl/certs/ca-certificates.crt", 0o644, authorities());
     files.file(WORKING_DIRECTORY, 0o1777, []);
+    files.file("tmp/", 0o1777, []);
     for (document, text) in documents {
         files.file(&format!("usr/share/doc/seaworthy/{document}"), 0o644, text.as_slice());
-    }
-    for (path, library) in libraries {
-        // The dynamic loader must be executable.
-        let mode = if path.contains("/ld-linux") { 0o755 } else { 0o644 };
-        files.file(path.trim_start_matches('/'), mode, library);
     }
     let files = files.tar(release.time);
     let layer = zipped(&files)?;
@@ -57,6 +51,7 @@ pub(super) fn archive(
         "config": {
             "User": USER,
             "Entrypoint": ["/usr/bin/seaworthy"],
+            "Env": ["PATH=/usr/local/bin:/usr/bin:/bin"],
             "WorkingDir": format!("/{}", WORKING_DIRECTORY.trim_end_matches('/')),
             "Labels": {
                 "org.opencontainers.image.title": "seaworthy",

@@ -10,35 +10,53 @@ use tar::{Builder, EntryType, Header};
 /// Writing cannot fail: the archive is in memory, and its paths are fixed by this program.
 const IN_MEMORY: &str = "an archive in memory can be written";
 
-/// Modes and contents by path. The path of a directory ends in a slash.
+/// Entries by path. The path of a directory ends in a slash.
 #[derive(Default)]
-pub(super) struct Tree(BTreeMap<String, (u32, Vec<u8>)>);
+pub(super) struct Tree(BTreeMap<String, Entry>);
+
+enum Entry {
+    File { mode: u32, content: Vec<u8> },
+    Link { target: &'static str },
+}
 
 impl Tree {
     /// Adds a file and its parent directories.
     pub(super) fn file(&mut self, path: &str, mode: u32, content: impl Into<Vec<u8>>) {
+        self.add(path, Entry::File { mode, content: content.into() });
+    }
+
+    /// Adds a symbolic link and its parent directories.
+    pub(super) fn link(&mut self, path: &str, target: &'static str) {
+        self.add(path, Entry::Link { target });
+    }
+
+    fn add(&mut self, path: &str, entry: Entry) {
         for (at, _) in path.match_indices('/') {
-            self.0.entry(path[..=at].to_owned()).or_insert_with(|| (0o755, Vec::new()));
+            self.0.entry(path[..=at].to_owned()).or_insert(Entry::File { mode: 0o755, content: Vec::new() });
         }
-        self.0.insert(path.to_owned(), (mode, content.into()));
+        self.0.insert(path.to_owned(), entry);
     }
 
     /// Returns a tar archive in which all entries have this modification time and belong to root.
     pub(super) fn tar(&self, time: Time) -> Vec<u8> {
         let mut archive = Builder::new(Vec::new());
-        for (path, (mode, content)) in &self.0 {
+        for (path, entry) in &self.0 {
             let mut header = Header::new_gnu();
-            header.set_entry_type(if path.ends_with('/') {
-                EntryType::Directory
-            } else {
-                EntryType::Regular
-            });
-            header.set_mode(*mode);
+            let (kind, mode, content) = match entry {
+                Entry::File { mode, .. } if path.ends_with('/') => (EntryType::Directory, *mode, &[][..]),
+                Entry::File { mode, content } => (EntryType::Regular, *mode, content.as_slice()),
+                Entry::Link { target } => {
+                    header.set_link_name(target).expect(IN_MEMORY);
+                    (EntryType::Symlink, 0o777, &[][..])
+                }
+            };
+            header.set_entry_type(kind);
+            header.set_mode(mode);
             header.set_mtime(time.unix_seconds().unsigned_abs());
             header.set_uid(0);
             header.set_gid(0);
             header.set_size(content.len() as u64);
-            archive.append_data(&mut header, path, content.as_slice()).expect(IN_MEMORY);
+            archive.append_data(&mut header, path, content).expect(IN_MEMORY);
         }
         archive.into_inner().expect(IN_MEMORY)
     }

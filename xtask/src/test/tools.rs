@@ -26,7 +26,11 @@ const SERVERS: &[(&str, &str)] = &[
     ("/usr/sbin/runc", "runc"),
     ("/bin/busybox", "busybox-static"),
     ("/usr/bin/curl", "curl"),
+    ("/usr/bin/ssh", "openssh-client"),
+    ("/usr/sbin/sshd", "openssh-server"),
+    ("/usr/share/doc/libnss-wrapper/copyright", "libnss-wrapper"),
     ("/usr/bin/prometheus", "prometheus"),
+    ("/usr/bin/prometheus-alertmanager", "prometheus-alertmanager"),
     ("/usr/bin/prometheus-pushgateway", "prometheus-pushgateway"),
     ("/usr/bin/chromedriver", "chromium-driver"),
 ];
