@@ -1,8 +1,11 @@
 //! Tests the tarball and the image that `cargo xtask dist` builds, outside the checkout.
 
+use crate::git::{GitServers, TOKEN};
+use crate::tools::debian_program;
+use serde_json::json;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use testkit::TestDir;
+use testkit::{TestDir, Unavailable, with_tools};
 
 const USER: &str = "65532:65532";
 
@@ -37,6 +40,9 @@ fn a_release_is_whole_and_runs_without_the_checkout() {
     let Ok(xtask) = std::env::var("SEAWORTHY_TEST_XTASK") else {
         return testkit::skip("needs the xtask binary: run it through `cargo xtask test`");
     };
+    if !Path::new("/usr/share/doc/libnss-wrapper").exists() {
+        return crate::tools::missing_debian_package("libnss-wrapper").skip();
+    }
     let test_dir = TestDir::new();
     let [tarball, image] = pack(&xtask, &test_dir.path().join("release"));
     for packed in [&tarball, &image] {
@@ -47,6 +53,7 @@ fn a_release_is_whole_and_runs_without_the_checkout() {
         scope.spawn(|| from_the_tarball(&test_dir, &tarball));
         scope.spawn(|| from_the_image(&test_dir, &image));
     });
+    with_tools(|| clones_and_filters_as_any_user(&test_dir));
 }
 
 fn from_the_tarball(test_dir: &TestDir, tarball: &Path) {
@@ -101,4 +108,45 @@ fn from_the_image(test_dir: &TestDir, image: &Path) {
     tool(&root, &["tar", "-xpzf", &layout.join(blob(&manifest["layers"][0])).display().to_string()]);
     assert!(root.join(entry.trim_start_matches('/')).is_file(), "{entry} is missing");
     assert!(root.join(directory.trim_start_matches('/')).is_dir(), "{directory} is missing");
+    let licences = config["config"]["Labels"]["org.opencontainers.image.licenses"].as_str().expect("a label");
+    assert!(licences.contains("GPL-2.0-only"), "{licences}");
+    let sources = std::fs::read_to_string(image.display().to_string().replace("oci.tar", "sources.txt"))
+        .expect("a list");
+    for (source, package) in
+        [("git=", "git"), ("openssh=", "openssh-client"), ("busybox=", "busybox-static"), ("glibc=", "libc6")]
+    {
+        assert!(sources.lines().any(|line| line.starts_with(source)), "{sources}");
+        assert!(root.join(format!("usr/share/doc/{package}/copyright")).is_file(), "{package}");
+    }
+}
+
+/// Runs the unpacked image with podman, under a UID that has no entry in `/etc/passwd`.
+fn clones_and_filters_as_any_user(test_dir: &TestDir) -> Result<(), Unavailable> {
+    debian_program(&["podman"])?;
+    let podman = "podman --root=$PWD/images --runroot=$PWD/running --storage-driver=vfs --runtime=runc \
+        --cgroup-manager=cgroupfs --events-backend=file run --rm --interactive --network=host --http-proxy=false \
+        --ulimit=nofile=1024:1024 --ulimit=nproc=1024:1024 --user=12345:12345 --passwd=false \
+        --rootfs $PWD/root /bin/busybox sh -c \"$0\" < input";
+    test_dir.write("input", "");
+    crate::tools::run_tool(test_dir.path(), &["sh", "-c", podman, "true"])
+        .map_err(|error| Unavailable::Optional(format!("podman cannot run containers here: {error}")))?;
+    let inside = |script: &str, input: serde_json::Value| {
+        test_dir.write("input", input.to_string());
+        tool(test_dir.path(), &["sh", "-c", podman, script])
+    };
+    let servers = GitServers::start()?;
+    for fields in [
+        json!({"uri": servers.https("token"), "token": TOKEN, "authority": servers.authority, "mountPath": "/work/a"}),
+        json!({"uri": servers.ssh(), "sshKey": servers.read("client"), "paths": ["./tests"], "mountPath": "/work/b"}),
+    ] {
+        let script = format!("seaworthy workflow inside clone && cat {}/tests/a", fields["mountPath"]);
+        assert_eq!(inside(&script, json!({"fields": fields})), "two\n");
+    }
+    let workflow = json!({
+        "apiVersion": "testworkflows.testkube.io/v1", "kind": "TestWorkflow", "metadata": {"name": "jq"},
+        "spec": {"steps": [{"name": "sum {{ jq([40, 2], \"add\") }}", "shell": "true"}]},
+    });
+    let shown = inside("cat > /work/jq.yaml && seaworthy workflow show /work/jq.yaml", workflow);
+    assert!(shown.contains("sum 42"), "{shown}");
+    Ok(())
 }

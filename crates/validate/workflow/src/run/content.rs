@@ -1,16 +1,15 @@
 //! The `content` of a step (inline files, Git repositories and tarballs), and the functions that read from a
 //! sandbox.
 
-use super::CancelToken;
 use super::ConfigSource;
-use super::error::{SandboxError, StepError, ToolError};
+use super::error::{SandboxError, StepError};
 use super::executor::Executor;
+use super::git::{Checkout, run_tool};
 use super::sandbox::{Sandbox, SandboxFiles};
-use super::task::value_from;
+use super::task::{task, value_from};
 use crate::expression::{EvalError, Scope, absolute_path, render, text};
-use host::files::Readers;
-use host::process::{Child, piped};
-use object::Value;
+use host::process::piped;
+use object::{Value, value};
 use std::fs;
 use std::io::Read;
 use std::path::Path;
@@ -23,167 +22,151 @@ const DEFAULT_MOUNT_PATH: &str = "/data/repo";
 /// The default number of fetch attempts, and the delay before the first retry.
 const GIT_ATTEMPTS: i64 = 5;
 const GIT_RETRY_DELAY: Duration = Duration::from_millis(100);
-/// The timeout for git, curl and tar, if the step has no shorter one.
+/// The timeout for curl and tar, if the step has no shorter one.
 const TOOL_TIMEOUT: Duration = Duration::from_mins(30);
+/// The variables of the step's container that git receives. Others could make git run a program outside the sandbox.
+const GIT_ENV: [&str; 7] =
+    ["GIT_SSL_NO_VERIFY", "HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY", "http_proxy", "https_proxy", "no_proxy"];
 
-/// Copies a step's content into its sandbox.
+/// An entry of `content.files`.
+struct File {
+    path: String,
+    body: String,
+    mode: u32,
+}
+
+/// Copies a step's content into its sandbox. Files come last, so that they replace those of a repository.
 pub(crate) fn fetch_content(executor: &mut Executor<'_>, content: &Value) -> Result<(), StepError> {
+    let mut scope = executor.scope.clone();
+    let env = environment(executor, &content["container"], &mut scope);
+    let directory = render(content["container"]["workingDir"].str(), &scope).unwrap_or_default();
+    let directory = absolute_path(&directory, "/data");
+    let path_of =
+        |template: &Value| render(template.str(), &scope).map(|path| absolute_path(&path, &directory));
+    let mut files = Vec::new();
     for file in content["files"].items() {
-        let path = render(file["path"].str(), &executor.scope)?;
-        let from = &file["contentFrom"];
+        let (path, from) = (path_of(&file["path"])?, &file["contentFrom"]);
         let body = if from.is_null() {
-            render(file["content"].str(), &executor.scope)?
+            render(file["content"].str(), &scope)?
         } else {
-            value_from(from, &executor.run.config, &executor.scope)
+            value_from(from, &executor.run.config, &scope)
                 .ok_or_else(|| StepError::FileSourceUnreadable { path: path.clone() })?
         };
-        let mode = file["mode"].as_i64().map_or(0o644, |mode| mode as u32);
-        executor.sandbox.files().write(&path, body.as_bytes(), mode)?;
+        files.push(File { path, body, mode: file["mode"].as_i64().map_or(0o644, |mode| mode as u32) });
     }
-    let temp_dir = host::files::temporary_directory("content").map_err(StepError::Staging)?;
-    if content["git"].as_map().is_some() {
-        clone(executor, &content["git"], temp_dir.path())?;
+    let git = &content["git"];
+    if git.as_map().is_some() {
+        let mut fields = git_fields(executor, git, &scope, &env)?;
+        let has_path = !git["mountPath"].str().is_empty();
+        fields.set(
+            &["mountPath"],
+            if has_path { path_of(&git["mountPath"])? } else { DEFAULT_MOUNT_PATH.to_owned() },
+        );
+        if let Some(path) = env["GIT_SSL_CAINFO"].as_str() {
+            fields.set(&["authority"], read_authority(executor, &files, absolute_path(path, &directory))?);
+        }
+        let checkout = Checkout::new(fields)?;
+        checkout.fetch_into(&*executor.sandbox, &executor.cancel).map_err(|source| StepError::GitFetch {
+            uri: checkout.uri().to_owned(),
+            source: Box::new(source),
+        })?;
     }
     for tarball in content["tarball"].items() {
-        let (url, path) =
-            (render(tarball["url"].str(), &executor.scope)?, render(tarball["path"].str(), &executor.scope)?);
-        let packed = temp_dir.path().join("tarball");
-        run_tool(
-            Command::new("curl")
-                .args(["--fail", "--silent", "--show-error", "--location", "--output"])
-                .arg(&packed)
-                .args(["--", &url]),
-            &executor.cancel,
-        )?;
-        let unpacked = temp_dir.path().join("unpacked");
-        fs::create_dir_all(&unpacked).map_err(StepError::Staging)?;
-        run_tool(
-            Command::new("tar").arg("--extract").arg("--file").arg(&packed).arg("--directory").arg(&unpacked),
-            &executor.cancel,
-        )?;
-        copy(executor, &unpacked, &path)?;
-        drop(fs::remove_dir_all(&unpacked));
+        fetch_tarball(executor, &render(tarball["url"].str(), &scope)?, &path_of(&tarball["path"])?)?;
+    }
+    for file in files {
+        executor.sandbox.files().write(&file.path, file.body.as_bytes(), file.mode)?;
     }
     Ok(())
 }
 
-fn copy(executor: &Executor<'_>, from: &Path, to: &str) -> Result<(), StepError> {
-    let mut packed = tar::Builder::new(Vec::new());
-    packed.follow_symlinks(false);
-    let bytes =
-        packed.append_dir_all(".", from).and_then(|()| packed.into_inner()).map_err(StepError::Staging)?;
-    Ok(executor.sandbox.files().put(to, &mut bytes.as_slice())?)
+/// Returns the container's variables, and defines them as `env.NAME`. A variable that cannot be evaluated yet, because
+/// it needs the content, is left out.
+fn environment(executor: &Executor<'_>, container: &Value, scope: &mut Scope) -> Value {
+    let mut env = Value::map();
+    let from_sources =
+        container["envFrom"].items().iter().map(|source| value!({"envFrom": [source.clone()]}));
+    let own = container["env"].items().iter().map(|variable| value!({"env": [variable.clone()]}));
+    for part in from_sources.chain(own) {
+        for (name, text) in task(&part, scope, &executor.run.config).map(|task| task.env).unwrap_or_default()
+        {
+            scope.set(format!("env.{name}"), text.as_str());
+            env.set(&[&name], text);
+        }
+    }
+    env
 }
 
-fn run_tool(command: &mut Command, cancel: &CancelToken) -> Result<(), ToolError> {
-    let program = command.get_program().to_string_lossy().into_owned();
-    let child = Child::spawn(piped(command))
-        .map_err(|source| ToolError::Spawn { program: program.clone(), source })?;
-    let output = child
-        .output(TOOL_TIMEOUT, &|| cancel.reason().is_some())
-        .map_err(|source| ToolError::Wait { program: program.clone(), source })?;
-    if output.status.success() {
-        return Ok(());
-    }
-    let stderr = String::from_utf8_lossy(&output.stderr);
-    let lines: Vec<&str> = stderr.lines().filter(|line| !line.trim().is_empty()).collect();
-    Err(ToolError::Failed { program, stderr: lines[lines.len().saturating_sub(3)..].join("; ") })
-}
-
-/// Fetches a repository with `git` and copies it into the sandbox. Credentials are never passed as arguments.
-fn clone(executor: &mut Executor<'_>, git: &Value, temp_dir: &Path) -> Result<(), StepError> {
-    let field = |name: &str| render(git[name].str(), &executor.scope);
-    let secret = |name: &str| -> Result<String, StepError> {
-        let from = &git[format!("{name}From").as_str()];
-        if from.is_null() {
-            return Ok(field(name)?);
-        }
-        value_from(from, &executor.run.config, &executor.scope).ok_or_else(|| {
-            StepError::GitCredentialUnreadable { field: name.to_owned(), reference: from.clone() }
-        })
-    };
-    let (uri, revision) = (field("uri")?, field("revision")?);
-    let (user, token, key) = (secret("username")?, secret("token")?, secret("sshKey")?);
-    redact::register(&token);
-    redact::register(&key);
-    let repository = temp_dir.join("repository");
-    let mut config: Vec<(String, String)> = vec![("credential.helper".to_owned(), String::new())];
-    if !token.is_empty() && git["authType"] == "header" {
-        config.push(("http.extraHeader".to_owned(), format!("Authorization: Bearer {token}")));
-    } else if !user.is_empty() || !token.is_empty() {
-        let user = if user.is_empty() { "git" } else { &user };
-        config.push((
-            "credential.helper".to_owned(),
-            "!f() { echo \"username=$GIT_USER\"; echo \"password=$GIT_TOKEN\"; }; f".to_owned(),
-        ));
-        config.push(("credential.username".to_owned(), user.to_owned()));
-    }
-    let ssh = temp_dir.join("key");
-    if !key.is_empty() {
-        let key = key.trim_end().to_owned() + "\n";
-        host::files::write(&ssh, key.as_bytes(), Readers::Owner).map_err(StepError::Staging)?;
-    }
-    let run = |words: &[&str]| {
-        let mut command = Command::new("git");
-        command.args(words).env("GIT_TERMINAL_PROMPT", "0").env("GIT_USER", &user).env("GIT_TOKEN", &token);
-        command.env("GIT_CONFIG_COUNT", config.len().to_string());
-        for (at, (name, value)) in config.iter().enumerate() {
-            command.env(format!("GIT_CONFIG_KEY_{at}"), name).env(format!("GIT_CONFIG_VALUE_{at}"), value);
-        }
-        let identity = if key.is_empty() {
-            String::new()
-        } else {
-            format!(" -i {} -o IdentitiesOnly=yes", ssh.display())
-        };
-        command.env(
-            "GIT_SSH_COMMAND",
-            format!("ssh -o BatchMode=yes -o StrictHostKeyChecking=accept-new{identity}"),
-        );
-        run_tool(&mut command, &executor.cancel)
-    };
-    let at = repository.display().to_string();
-    let paths = git["paths"]
-        .items()
-        .iter()
-        .map(|path| render(&text(path), &executor.scope))
-        .collect::<Result<Vec<_>, _>>()?;
-    let fetch = || -> Result<(), ToolError> {
-        drop(fs::remove_dir_all(&repository));
-        run(&["init", "--quiet", &at])?;
-        run(&["-C", &at, "remote", "add", "origin", "--", &uri])?;
-        if !paths.is_empty() {
-            let cone = if git["cone"].bool() { "--cone" } else { "--no-cone" };
-            let words = ["-C", &at, "sparse-checkout", "set", cone, "--"]
-                .into_iter()
-                .chain(paths.iter().map(String::as_str));
-            run(&words.collect::<Vec<_>>())?;
-        }
-        let wanted = if revision.is_empty() { "HEAD" } else { &revision };
-        let filter: &[&str] = if paths.is_empty() { &[] } else { &["--filter=blob:none"] };
-        let shallow =
-            [&["-C", at.as_str(), "fetch", "--quiet", "--depth=1"], filter, &["origin", wanted]].concat();
-        // A server may refuse to fetch a commit by its hash. Then fall back to a full fetch.
-        if run(&shallow).is_ok() {
-            return run(&["-C", &at, "checkout", "--quiet", "FETCH_HEAD"]);
-        }
-        run(&["-C", &at, "fetch", "--quiet", "--tags", "origin"])?;
-        run(&["-C", &at, "checkout", "--quiet", wanted])
-    };
-    let tries = git["retry"]["count"].as_i64().unwrap_or(GIT_ATTEMPTS);
-    let mut pause =
+/// Evaluates `content.git` for [`Checkout::new`].
+fn git_fields(executor: &Executor<'_>, git: &Value, scope: &Scope, env: &Value) -> Result<Value, StepError> {
+    let delay =
         git["retry"]["delay"].as_str().map_or(Ok(GIT_RETRY_DELAY), |delay| executor.duration(delay))?;
-    let mut fetched = fetch();
-    for _ in 1..tries {
-        if fetched.is_ok() || executor.cancel.sleep(pause).is_some() {
-            break;
-        }
-        tracing::debug!(?pause, "retrying git fetch");
-        pause *= 2;
-        fetched = fetch();
+    let paths = git["paths"].items().iter().map(|path| render(&text(path), scope).map(Value::from));
+    let paths = paths.collect::<Result<Value, _>>()?;
+    let attempts = git["retry"]["count"].as_i64().unwrap_or(GIT_ATTEMPTS);
+    let delay = i64::try_from(delay.as_millis()).unwrap_or(i64::MAX);
+    let mut fields =
+        value!({"paths": paths, "cone": git["cone"].bool(), "attempts": attempts, "delayMs": delay});
+    fields.set(&["knownHosts"], env["GIT_SSH_KNOWN_HOSTS"].str());
+    for name in GIT_ENV {
+        fields.set_or_omit(&["env", name], env[name].clone());
     }
-    fetched.map_err(|source| StepError::GitFetch { uri: uri.clone(), source })?;
-    let to = field("mountPath")?;
-    copy(executor, &repository, if to.is_empty() { DEFAULT_MOUNT_PATH } else { to.trim_end_matches('/') })
+    for name in ["uri", "revision", "authType", "username", "token", "sshKey"] {
+        let from = &git[format!("{name}From").as_str()];
+        let text = if from.is_null() {
+            render(git[name].str(), scope)?
+        } else {
+            value_from(from, &executor.run.config, scope).ok_or_else(|| {
+                StepError::GitCredentialUnreadable { field: name.to_owned(), reference: from.clone() }
+            })?
+        };
+        // A Secret that was created from a file often ends with a newline.
+        fields.set(&[name], text.trim());
+    }
+    Ok(fields)
+}
+
+/// Reads CA certificates from the step's own files, or else from the sandbox.
+fn read_authority(executor: &Executor<'_>, files: &[File], path: String) -> Result<String, StepError> {
+    if let Some(file) = files.iter().find(|file| file.path == path) {
+        return Ok(file.body.clone());
+    }
+    let found = read(executor.sandbox.files(), std::slice::from_ref(&path))?.into_iter().next();
+    let (_, content) = found.ok_or(EvalError::NoSuchFile { path })?;
+    Ok(String::from_utf8_lossy(&content).into_owned())
+}
+
+fn fetch_tarball(executor: &Executor<'_>, url: &str, path: &str) -> Result<(), StepError> {
+    let temp_dir = host::files::temporary_directory("content").map_err(StepError::Staging)?;
+    let (packed, unpacked) = (temp_dir.path().join("tarball"), temp_dir.path().join("unpacked"));
+    let run = |command: &mut Command| {
+        run_tool(piped(command), TOOL_TIMEOUT, &|| executor.cancel.reason().is_some())
+    };
+    run(Command::new("curl")
+        .args(["--fail", "--silent", "--show-error", "--location", "--output"])
+        .arg(&packed)
+        .args(["--", url]))?;
+    fs::create_dir_all(&unpacked).map_err(StepError::Staging)?;
+    run(Command::new("tar").arg("-xf").arg(&packed).arg("-C").arg(&unpacked))?;
+    Ok(copy(executor.sandbox.files(), &unpacked, path)?)
+}
+
+/// Streams a directory of this machine into a sandbox.
+pub(super) fn copy(files: &dyn SandboxFiles, from: &Path, to: &str) -> Result<(), SandboxError> {
+    let (mut reader, writer) = std::io::pipe().map_err(SandboxError::Archive)?;
+    std::thread::scope(|scope| {
+        let packing = scope.spawn(|| {
+            let mut packed = tar::Builder::new(writer);
+            packed.follow_symlinks(false);
+            packed.append_dir_all(".", from).and_then(|()| packed.finish())
+        });
+        let put = files.put(to, &mut reader);
+        // The end of the archive may be unread.
+        let drained = std::io::copy(&mut reader, &mut std::io::sink());
+        drop(reader);
+        put?;
+        drained.and(packing.join().expect("packing does not panic")).map_err(SandboxError::Archive)
+    })
 }
 
 /// Adds `file`, `glob`, `secret` and `credential` to a scope.
