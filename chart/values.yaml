@@ -5,6 +5,16 @@ mode: cronjob
 # The cluster's name in the web UI, in notifications and in the `cluster` label of metrics.
 clusterName: ""
 
+# Replaces "seaworthy" in the names of objects and in the label app.kubernetes.io/name. Set it only at installation.
+nameOverride: ""
+# Replaces the whole name of the objects. Set it only at installation.
+fullnameOverride: ""
+# Labels for all objects and pods of the chart.
+commonLabels: {}
+
+global:
+  # Takes precedence over image.registry.
+  imageRegistry: ""
 image:
   registry: ""
   repository: seaworthy
@@ -51,20 +61,32 @@ serve:
   notifications: []
   # The external URL of the web UI, for links in notifications.
   url: ""
+  # The path of the web UI, such as /seaworthy.
+  pathPrefix: ""
+  # Sign-in through a reverse proxy such as oauth2-proxy.
+  proxy:
+    # The header with the user's name, such as X-Forwarded-User.
+    userHeader: ""
+    # The proxy's addresses, as CIDRs. Anyone who connects from them can sign in under any name.
+    trusted: []
+    # The users who may start and stop runs.
+    admins: []
   # Also listens on IPv6.
   ipv6: false
   # The number of concurrent runs.
   parallel: 2
-  # The number of runs that are kept per task.
-  keep: 20
+  # The number of runs that are kept per task. 0 means 20, or 10,000 with keepDays.
+  keep: 0
+  # Deletes runs after this many days. 0 means no age limit.
+  keepDays: 0
   # The disk limit for the reports, output and artifacts of runs.
   filesMiB: 1024
   # An existing Secret with the read-only login token in the key `token`. If empty, the server generates a token.
   tokenSecret: ""
   # An existing Secret with the admin token in the key `token`. If empty, runs cannot be started or stopped manually.
   adminTokenSecret: ""
-  # Namespaces in which tasks may run workflows with --runner=cluster. Grants permission to create Jobs and read
-  # Secrets there.
+  # Namespaces in which tasks may run workflows. Grants permission to create Jobs and read Secrets there. A task
+  # without --namespace uses `default` if it is listed, else the first, else the release's namespace.
   workflowNamespaces: []
   # Like workflowNamespaces, and the server also runs the TestTriggers and scheduled TestWorkflows in them.
   testkubeNamespaces: []
@@ -75,6 +97,31 @@ serve:
     storageClass: ""
     # An existing PVC to use instead. `helm uninstall` does not delete it.
     existingClaim: ""
+
+# The Service of the web UI and the metrics, with mode=serve.
+service:
+  type: ClusterIP
+  port: 8080
+  # 0 lets Kubernetes choose.
+  nodePort: 0
+  loadBalancerSourceRanges: []
+  labels: {}
+  annotations: {}
+ingress:
+  enabled: false
+  className: ""
+  # Such as [{host: seaworthy.example.com}]. `paths` defaults to [{path: serve.pathPrefix or /, pathType: Prefix}].
+  hosts: []
+  tls: []
+  labels: {}
+  annotations: {}
+networkPolicy:
+  enabled: false
+  # The peers that may connect to the server, such as the ingress controller and Prometheus. Defaults to the pods of
+  # the release's namespace.
+  from: []
+  # Egress rules. If there are any, they must allow DNS and the API server.
+  egress: []
 
 rbac:
   create: true
@@ -113,9 +160,14 @@ podSecurityContext:
   runAsGroup: 65532
   fsGroup: 65532
   seccompProfile: {type: RuntimeDefault}
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: {drop: [ALL]}
 nodeSelector: {}
 tolerations: []
 affinity: {}
+topologySpreadConstraints: []
 priorityClassName: ""
 podLabels: {}
 podAnnotations: {}

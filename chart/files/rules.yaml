@@ -15,9 +15,10 @@ workflows:
 - {apiGroups: [""], resources: [pods], verbs: [get, list]}
 - {apiGroups: [""], resources: [pods/log], verbs: [get]}
 - {apiGroups: [""], resources: [pods/exec], verbs: [get, create]}
-- {apiGroups: [""], resources: [pods/ephemeralcontainers], verbs: [patch]}
 - {apiGroups: [""], resources: [secrets], verbs: [create, get]}
 - {apiGroups: [""], resources: [configmaps], verbs: [get]}
+- {apiGroups: [""], resources: [events], verbs: [list]}
+- {apiGroups: [""], resources: [persistentvolumeclaims], verbs: [create, patch, delete]}
 testkube:
 - {apiGroups: [tests.testkube.io], resources: [testtriggers], verbs: [list, watch]}
 - {apiGroups: [testworkflows.testkube.io], resources: [testworkflows, testworkflowtemplates], verbs: [list, watch]}

@@ -1,6 +1,7 @@
 {{/* The name of namespaced objects. A CronJob's name is limited to 52 characters. */}}
 {{- define "seaworthy.name" -}}
-{{ ternary .Release.Name (print .Release.Name "-seaworthy") (contains "seaworthy" .Release.Name) | replace "." "-" | trunc 52 | trimSuffix "-" }}
+{{ $base := .Values.nameOverride | default "seaworthy" -}}
+{{ .Values.fullnameOverride | default (ternary .Release.Name (print .Release.Name "-" $base) (contains $base .Release.Name)) | replace "." "-" | trunc 52 | trimSuffix "-" }}
 {{- end }}
 
 {{/* The name of objects outside the release's namespace. It is unique across namespaces. */}}
@@ -14,7 +15,7 @@
 {{- end }}
 
 {{- define "seaworthy.selector" -}}
-app.kubernetes.io/name: seaworthy
+app.kubernetes.io/name: {{ .Values.nameOverride | default "seaworthy" | quote }}
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end }}
 
@@ -23,9 +24,42 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
 app.kubernetes.io/managed-by: {{ .Release.Service }}
 helm.sh/chart: {{ print .Chart.Name "-" .Chart.Version | replace "+" "_" }}
+{{- include "seaworthy.commonLabels" . }}
 {{- end }}
 
-{{/* Ends with the labels, so that more can follow. */}}
+{{/* The user's labels, except those that the chart sets. */}}
+{{- define "seaworthy.commonLabels" -}}
+{{- with omit (.Values.commonLabels | default dict) "app.kubernetes.io/name" "app.kubernetes.io/instance" "app.kubernetes.io/component" "app.kubernetes.io/version" "app.kubernetes.io/managed-by" "helm.sh/chart" }}
+{{ toYaml . }}
+{{- end }}
+{{- end }}
+
+{{/* Metadata with more labels, which take precedence. The argument is (list ROOT LABELS). */}}
+{{- define "seaworthy.metadataWith" -}}
+{{- $metadata := (include "seaworthy.metadata" (first .) | fromYaml).metadata }}
+{{- $_ := mergeOverwrite $metadata.labels (last . | default dict) -}}
+metadata: {{- toYaml $metadata | nindent 2 }}
+{{- end }}
+
+{{/* The namespace of workflows that name none. `default` comes first, because version 0.1.0 used it. */}}
+{{- define "seaworthy.workflowNamespace" -}}
+{{ $granted := concat (.Values.serve.workflowNamespaces | default list) (.Values.serve.testkubeNamespaces | default list) -}}
+{{ if has "default" $granted }}default{{ else }}{{ first $granted | default .Release.Namespace }}{{ end }}
+{{- end }}
+
+{{/* The namespaces in which tasks run workflows as Jobs, as a JSON list. A namespace with a variable is not known yet. */}}
+{{- define "seaworthy.taskNamespaces" -}}
+{{- $namespaces := list }}
+{{- range .Values.serve.tasks }}
+{{- $line := print (join " " .run) " " }}
+{{- if and (regexMatch "^(workflow|catalog) run " $line) (not (regexMatch " --runner[ =](process|container) " $line)) }}
+{{- $own := regexReplaceAll "^ (--namespace|-n)[ =]?" (regexFind " (--namespace[ =]|-n[ =]?)[^ ]+" $line) "" }}
+{{- if not (contains "$(" $own) }}{{ $namespaces = append $namespaces ($own | default (include "seaworthy.workflowNamespace" $)) }}{{ end }}
+{{- end }}
+{{- end }}
+{{- toJson $namespaces }}
+{{- end }}
+
 {{- define "seaworthy.metadata" -}}
 metadata:
   name: {{ include "seaworthy.name" . }}
@@ -35,7 +69,7 @@ metadata:
 
 {{- define "seaworthy.image" -}}
 {{- with .Values.image -}}
-{{ with .registry }}{{ . }}/{{ end }}{{ .repository }}{{ with .digest }}@{{ . }}{{ else }}:{{ .tag | default $.Chart.AppVersion }}{{ end }}
+{{ with ($.Values.global | default dict).imageRegistry | default .registry }}{{ . }}/{{ end }}{{ .repository }}{{ with .digest }}@{{ . }}{{ else }}:{{ .tag | default $.Chart.AppVersion }}{{ end }}
 {{- end }}
 {{- end }}
 
@@ -68,12 +102,13 @@ metadata:
 {{/* A pod template. The argument is (dict "root" . "component" check|serve|withdraw "args" LIST). */}}
 {{- define "seaworthy.pod" -}}
 {{- $root := .root }}{{ $values := .root.Values }}{{ $name := include "seaworthy.name" .root }}
+{{- $overridden := list }}{{ range $values.extraEnv }}{{ $overridden = append $overridden .name }}{{ end }}
 {{- $serves := eq .component "serve" }}{{ $isHook := eq .component "withdraw" -}}
 metadata:
   labels:
     {{- include "seaworthy.selector" $root | nindent 4 }}
     app.kubernetes.io/component: {{ .component }}
-    {{- with $values.podLabels }}{{ toYaml . | nindent 4 }}{{ end }}
+    {{- with mergeOverwrite (include "seaworthy.commonLabels" $root | fromYaml) $values.podLabels }}{{ toYaml . | nindent 4 }}{{ end }}
   annotations:
     checksum/files: {{ include (print $root.Template.BasePath "/files.yaml") $root | sha256sum | quote }}
     {{- with $values.podAnnotations }}{{ toYaml . | nindent 4 }}{{ end }}
@@ -86,7 +121,7 @@ spec:
   serviceAccountName: {{ include "seaworthy.account" $root }}
   {{- end }}
   securityContext: {{ toJson $values.podSecurityContext }}
-  {{- range $field := list "imagePullSecrets" "nodeSelector" "tolerations" "affinity" "priorityClassName" }}
+  {{- range $field := list "imagePullSecrets" "nodeSelector" "tolerations" "affinity" "topologySpreadConstraints" "priorityClassName" }}
   {{- with get $values $field }}
   {{ $field }}: {{ toJson . }}
   {{- end }}
@@ -96,11 +131,16 @@ spec:
     image: {{ include "seaworthy.image" $root | quote }}
     imagePullPolicy: {{ $values.image.pullPolicy }}
     args: {{ toJson .args }}
-    {{- with concat (.env | default list) $values.extraEnv }}
+    {{- $env := list }}
+    {{- range $own := .env }}
+    {{- if not (has $own.name $overridden) }}{{ $env = append $env $own }}{{ end }}
+    {{- end }}
+    {{- with concat $env $values.extraEnv }}
     env: {{ toJson . }}
     {{- end }}
     resources: {{ toJson $values.resources }}
-    securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
+    {{- /* `helm upgrade --reuse-values` from version 0.1.0 leaves newer values unset. */}}
+    securityContext: {{ $values.securityContext | default (dict "allowPrivilegeEscalation" false "readOnlyRootFilesystem" true "capabilities" (dict "drop" (list "ALL"))) | toJson }}
     terminationMessagePolicy: FallbackToLogsOnError
     {{- if $serves }}
     ports: [{name: http, containerPort: 8080, protocol: TCP}]

@@ -7,8 +7,7 @@
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
-{{ include "seaworthy.metadata" . }}
-    {{- with .Values.serviceMonitor.labels }}{{ toYaml . | nindent 4 }}{{ end }}
+{{ include "seaworthy.metadataWith" (list . .Values.serviceMonitor.labels) }}
 spec:
   selector:
     matchLabels: {{- include "seaworthy.selector" . | nindent 6 }}
@@ -32,8 +31,7 @@ spec:
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
-{{ include "seaworthy.metadata" . }}
-    {{- with .Values.prometheusRule.labels }}{{ toYaml . | nindent 4 }}{{ end }}
+{{ include "seaworthy.metadataWith" (list . .Values.prometheusRule.labels) }}
 spec:
   groups:
   - name: seaworthy
@@ -49,9 +47,7 @@ kind: ConfigMap
 metadata:
   name: {{ include "seaworthy.name" . }}-dashboard
   namespace: {{ .Release.Namespace | quote }}
-  labels:
-    {{- include "seaworthy.labels" . | nindent 4 }}
-    {{- with .Values.grafanaDashboard.labels }}{{ toYaml . | nindent 4 }}{{ end }}
+  labels: {{- mergeOverwrite (include "seaworthy.labels" . | fromYaml) (.Values.grafanaDashboard.labels | default dict) | toYaml | nindent 4 }}
   annotations: {grafana_folder: {{ .Values.grafanaDashboard.folder | quote }}}
 data:
   seaworthy.json: |- {{- .Files.Get "files/dashboard.json" | nindent 4 }}

@@ -51,7 +51,7 @@ metadata:
 {{- include "seaworthy.role" (list . (print $name ":reports") "" $more.reports) }}
 {{- end }}
 {{- if $serves }}
-{{- range concat .Values.serve.workflowNamespaces .Values.serve.testkubeNamespaces | uniq }}
+{{- range concat .Values.serve.workflowNamespaces .Values.serve.testkubeNamespaces (include "seaworthy.taskNamespaces" . | fromJsonArray) | uniq }}
 {{- $theirs := ternary $more.testkube list (has . $.Values.serve.testkubeNamespaces) }}
 {{- include "seaworthy.role" (list $ $name . (concat $more.workflows $theirs)) }}
 {{- end }}

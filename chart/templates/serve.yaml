@@ -2,7 +2,19 @@
 {{- $args := list "serve" "/etc/seaworthy/tasks.yaml" (print "--listen=" (ternary "[::]" "0.0.0.0" .Values.serve.ipv6) ":8080") }}
 {{- $args = append $args (print "--files-mib=" (int .Values.serve.filesMiB)) }}
 {{- $args = concat $args (include "seaworthy.rules" . | fromJsonArray) }}
+{{- with .Values.serve.pathPrefix }}{{ $args = append $args (print "--path-prefix=" .) }}{{ end }}
+{{- with .Values.serve.proxy }}
+{{- if or (ne (empty .userHeader) (empty .trusted)) (and .admins (not .userHeader)) }}{{ fail "signing in through a proxy requires both serve.proxy.userHeader and serve.proxy.trusted" }}{{ end }}
+{{- with .userHeader }}{{ $args = append $args (print "--proxy-user-header=" .) }}{{ end }}
+{{- range .trusted }}{{ $args = append $args (print "--trusted-proxy=" .) }}{{ end }}
+{{- range .admins }}{{ $args = append $args (print "--proxy-admin=" .) }}{{ end }}
+{{- end }}
+{{- $pullSecrets := list }}{{ range .Values.imagePullSecrets }}{{ $pullSecrets = append $pullSecrets .name }}{{ end }}
 {{- $env := list }}
+{{- range $name, $value := dict "RUNNER" "cluster" "IMAGE" (include "seaworthy.image" .) "NAMESPACE" (include "seaworthy.workflowNamespace" .) "IMAGE_PULL_SECRETS" (join "," $pullSecrets) }}
+{{- if $value }}{{ $env = append $env (dict "name" (print "SEAWORTHY_" $name) "value" $value) }}{{ end }}
+{{- end }}
+{{- $service := .Values.service | default dict }}
 {{- range $option, $secret := dict "token" .Values.serve.tokenSecret "admin-token" .Values.serve.adminTokenSecret }}
 {{- if $secret }}
 {{- $variable := print "SEAWORTHY_" ($option | upper | replace "-" "_") }}
@@ -28,12 +40,19 @@ spec:
 ---
 apiVersion: v1
 kind: Service
-{{ include "seaworthy.metadata" . }}
+{{ include "seaworthy.metadataWith" (list . $service.labels) }}
+  {{- with $service.annotations }}
+  annotations: {{ toJson . }}
+  {{- end }}
 spec:
+  type: {{ $service.type | default "ClusterIP" }}
+  {{- with $service.loadBalancerSourceRanges }}
+  loadBalancerSourceRanges: {{ toJson . }}
+  {{- end }}
   selector:
     {{- include "seaworthy.selector" . | nindent 4 }}
     app.kubernetes.io/component: serve
-  ports: [{name: http, port: 8080, targetPort: http, protocol: TCP}]
+  ports: [{name: http, port: {{ $service.port | default 8080 | int }}, targetPort: http, protocol: TCP{{ with $service.nodePort }}, nodePort: {{ int . }}{{ end }}}]
 {{- with .Values.serve.persistence }}
 {{- if and .enabled (not .existingClaim) }}
 ---

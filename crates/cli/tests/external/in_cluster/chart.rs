@@ -85,6 +85,74 @@ fn rule_files_and_api_groups_reach_the_pod_and_the_role() {
 }
 
 #[test]
+fn the_usual_values_take_effect() {
+    with_tools(|| {
+        let values = "mode=serve,nameOverride=health,fullnameOverride=hc,commonLabels.team=sre,image.registry=own.example,\
+            global.imageRegistry=mirror.example,imagePullSecrets[0].name=pull,securityContext.runAsUser=7,\
+            topologySpreadConstraints[0].maxSkew=2,service.type=NodePort,service.port=80,networkPolicy.enabled=true,\
+            ingress.enabled=true,ingress.hosts[0].host=hc.example,serve.pathPrefix=/health,serve.keepDays=30,\
+            serve.proxy.userHeader=X-User,serve.proxy.trusted={10.1.0.0/24},serviceMonitor.enabled=true";
+        let cli = cli();
+        let objects = render(&cli, values)?;
+        for object in &objects {
+            assert!(object.name().starts_with("hc") && object.label("team") == Some("sre"), "{object}");
+        }
+        let template = &of_kind(&objects, "Deployment")["spec"]["template"];
+        for selector in [
+            &of_kind(&objects, "Service")["spec"]["selector"],
+            &of_kind(&objects, "NetworkPolicy")["spec"]["podSelector"]["matchLabels"],
+        ] {
+            assert_eq!(selector["app.kubernetes.io/name"], "health");
+            assert!(selector.entries().all(|(name, value)| template.label(name.as_str()) == value.as_str()));
+        }
+        let container = &template["spec"]["containers"][0];
+        let env =
+            |name: &str| &container["env"].items().iter().find(|env| env["name"] == *name).unwrap()["value"];
+        assert!(container["image"].str().starts_with("mirror.example/seaworthy:"));
+        assert_eq!(env("SEAWORTHY_IMAGE"), &container["image"]);
+        assert_eq!(
+            [env("SEAWORTHY_RUNNER").str(), env("SEAWORTHY_IMAGE_PULL_SECRETS").str()],
+            ["cluster", "pull"]
+        );
+        assert_eq!(container["securityContext"]["runAsUser"].as_i64(), Some(7));
+        assert!(container["securityContext"]["readOnlyRootFilesystem"].bool());
+        assert_eq!(template["spec"]["topologySpreadConstraints"][0]["maxSkew"].as_i64(), Some(2));
+        assert_eq!(of_kind(&objects, "Service")["spec"]["ports"][0]["port"].as_i64(), Some(80));
+        let path = &of_kind(&objects, "Ingress")["spec"]["rules"][0]["http"]["paths"][0];
+        assert_eq!([path["path"].str(), path["backend"]["service"]["name"].str()], ["/health", "hc"]);
+        // The server accepts the flags and the tasks file.
+        cli.write("tasks.yaml", of_kind(&objects, "ConfigMap")["data"]["tasks.yaml"].str());
+        let flags = container["args"].items()[2..].iter().map(Value::str);
+        cli.run(["serve", "tasks.yaml", "--dry-run"].into_iter().chain(flags)).exits(0);
+        Ok(())
+    });
+}
+
+#[test]
+fn only_namespaces_in_which_a_task_creates_jobs_get_a_role() {
+    with_tools(|| {
+        for (run, expected) in [
+            ("drift,.", &[][..]),
+            ("workflow,run,a.yaml,--runner=process", &[]),
+            ("workflow,run,a.yaml", &["seaworthy"]),
+            ("catalog,run,pod-health,-n,shop", &["shop"]),
+            ("workflow,run,a.yaml,--namespace=shop", &["shop"]),
+            ("workflow,run,a.yaml,--namespace=$(NAMESPACE)", &[]),
+        ] {
+            let objects =
+                render(&cli(), &format!("mode=serve,serve.tasks[0].name=a,serve.tasks[0].run={{{run}}}"))?;
+            let roles = objects.iter().filter(|object| object.kind() == "Role");
+            assert_eq!(
+                roles.map(|role| role["metadata"]["namespace"].str()).collect::<Vec<_>>(),
+                expected,
+                "{run}"
+            );
+        }
+        Ok(())
+    });
+}
+
+#[test]
 fn values_that_would_do_nothing_are_refused() {
     with_tools(|| {
         for (values, said) in [
@@ -94,6 +162,8 @@ fn values_that_would_do_nothing_are_refused() {
             ("mode=serve,serve.tasks[0].name=check,serve.tasks[0].run={drift}", "names must be unique"),
             ("rbac.apiGroups={*}", "apiGroups"),
             ("rbac.apiGroups[0]=", "apiGroups"),
+            ("ingress.enabled=true", "requires mode=serve"),
+            ("mode=serve,serve.proxy.userHeader=X-User", "serve.proxy.trusted"),
             ("prometheusRule.enabled=true", "cannot be scraped"),
         ] {
             let refusal =

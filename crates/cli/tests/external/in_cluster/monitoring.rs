@@ -135,6 +135,37 @@ fn what_the_cronjob_pushes_answers_every_query() {
 }
 
 #[test]
+fn each_cluster_of_a_fleet_has_its_own_panel() {
+    with_tools(|| {
+        let (cli, port) = (cli(), free_port());
+        let mut command = Command::new(debian_program(&["prometheus-pushgateway", "pushgateway"])?);
+        command.args(["--persistence.file=", &format!("--web.listen-address=127.0.0.1:{port}")]);
+        let _gateway = Server::start(&mut command, &cli.directory(), port);
+        let (url, cluster) = (format!("http://127.0.0.1:{port}"), Cluster::start(&cli));
+        let values = |name: &str| {
+            format!("{VALUES},clusterName={name},cronjob.pushgateway={url},check.args={{--layer=networking}}")
+        };
+        let objects = render(&cli, &values("healthy"))?;
+        cli.run(arguments(of_kind(&objects, "CronJob"))).exits(0);
+        cluster.apply(INGRESS, BROKEN);
+        cli.run(arguments(of_kind(&render(&cli, &values("broken"))?, "CronJob"))).exits(0);
+        let dashboard =
+            parsed(objects.iter().find_map(|object| object["data"]["seaworthy.json"].as_str()).unwrap());
+        let panel = dashboard["panels"].items().iter().find(|panel| panel["repeat"] == "cluster").unwrap();
+        let prometheus = Prometheus::start(&cli, objects, &url, "")?;
+        for (name, tests) in [("healthy", ["== 0", "== 0", "< 3600"]), ("broken", [">= 1", "== 0", "< 3600"])]
+        {
+            for (at, test) in tests.into_iter().enumerate() {
+                let query =
+                    panel["targets"][at]["expr"].str().replace("$cluster", name).replace("$task", ".*");
+                prometheus.expect(&format!("({query}) {test}"), true, 0);
+            }
+        }
+        Ok(())
+    });
+}
+
+#[test]
 fn what_the_server_shows_answers_every_query() {
     with_tools(|| {
         let cli = cli();
