@@ -235,6 +235,9 @@ pub(crate) fn run(cli: &Cli, matches: &ArgMatches) -> ExitCode {
             (guard(|| output.write(report, &console)), command.exit_code(report))
         }
     };
+    if let CommandOutput::Report(report) = &answer {
+        workflow::report_to_step(report, code);
+    }
     ExitCode::from([undelivered, unsaved, code_of(written)].into_iter().flatten().fold(code, worse))
 }
 

@@ -13,7 +13,6 @@ use document::DocumentError;
 use object::Value;
 use report::{Chapter, Code, Draft, Finding, Headline, Outcome, Source, Table, plural};
 use std::path::PathBuf;
-use workflow::expression::Scope;
 use workflow::run::agent;
 use workflow::{Library, LookupError, Manifest, Plan, PlanError, workflow_ref};
 
@@ -148,6 +147,7 @@ impl ChoiceArgs {
                     .map_err(|error| Failure::usage(format!("{}: {error}", execution.file)))?;
                 let own = spec["executionRequest"]["config"]
                     .entries()
+                    .filter(|(name, _)| workflow.takes_parameter(name.as_str()))
                     .map(|(name, value)| (name.as_str().to_owned(), value.clone()));
                 Ok((workflow, own.chain(overrides.clone()).collect()))
             };
@@ -210,23 +210,30 @@ pub(super) fn run(args: &WorkflowArgs, console: &Console) -> Result<CommandOutpu
 }
 
 fn lint(args: &LintArgs) -> Result<CommandOutput, Failure> {
-    let library = args.files.read()?;
+    let mut library = Library::read(&args.files.files).map_err(usage)?;
+    let kinds = [&library.workflows, &library.templates, &library.executions, &library.triggers];
+    if kinds.iter().all(|manifests| manifests.is_empty()) && library.errors.is_empty() {
+        return Err(Failure::usage(format!(
+            "no TestWorkflow, TestWorkflowTemplate or TestTrigger found in {}",
+            display_paths(&args.files.files)
+        ))
+        .hint("a workflow starts with `apiVersion: testworkflows.testkube.io/v1` and `kind: TestWorkflow`"));
+    }
+    library.add_all(&args.files.with).map_err(usage)?;
     let of_document = |outcome: Outcome, error: &DocumentError| {
         let position = error.position.map(|position| format!(":{}:{}", position.line, position.column));
         (outcome, error.file.clone() + &position.unwrap_or_default(), error.message.clone())
     };
-    let mut problems: Vec<_> = library.errors.iter().map(|error| of_document(Outcome::Fail, error)).collect();
+    let mut problems: Vec<_> = library
+        .errors
+        .iter()
+        .chain(&library.lint_errors)
+        .map(|error| of_document(Outcome::Fail, error))
+        .collect();
     problems.extend(library.warnings.iter().map(|warning| of_document(Outcome::Warn, warning)));
     for workflow in library.primary_workflows() {
         let is_known_bad = library.errors.iter().any(|error| error.file == workflow.file);
-        // A parameter without a default gets its value only at run time.
-        let overrides = workflow.value["spec"]["config"]
-            .entries()
-            .filter(|(_, parameter)| parameter["default"].is_null());
-        let overrides: Vec<(String, Value)> = overrides
-            .map(|(name, _)| (name.as_str().to_owned(), Value::from(format!("{{{{config.{name}}}}}"))))
-            .collect();
-        if let Err(error) = Plan::new(&library, workflow, &overrides, &Scope::default())
+        if let Err(error) = Plan::check(&library, workflow)
             && !is_known_bad
         {
             // A template that is not in these files may exist in the cluster.
@@ -235,6 +242,12 @@ fn lint(args: &LintArgs) -> Result<CommandOutput, Failure> {
                 _ => Outcome::Fail,
             };
             problems.push((outcome, workflow.file.clone(), format!("workflow {}: {error}", workflow.name)));
+        }
+    }
+    for trigger in &library.triggers {
+        if let Err(error) = daemon::check_trigger(&trigger.value) {
+            let outcome = if error.is_unsupported() { Outcome::Warn } else { Outcome::Fail };
+            problems.push((outcome, trigger.file.clone(), format!("TestTrigger {}: {error}", trigger.name)));
         }
     }
     problems.sort_by_key(|(outcome, ..)| std::cmp::Reverse(*outcome));
@@ -254,10 +267,21 @@ fn lint(args: &LintArgs) -> Result<CommandOutput, Failure> {
 }
 
 fn counts(library: &Library) -> String {
-    let workflows = plural(library.workflows.len(), "workflow");
-    match library.templates.len() {
-        0 => workflows,
-        templates => format!("{workflows} and {}", plural(templates, "template")),
+    let mut parts = vec![plural(library.workflows.len(), "workflow")];
+    for (manifests, noun) in [(&library.templates, "template"), (&library.triggers, "trigger")] {
+        parts.extend((!manifests.is_empty()).then(|| plural(manifests.len(), noun)));
+    }
+    let last = parts.pop().unwrap_or_default();
+    if parts.is_empty() { last } else { format!("{} and {last}", parts.join(", ")) }
+}
+
+/// Passes a report to the workflow step that runs this command, if there is one.
+pub(super) fn report_to_step(report: &report::Report, exit_code: u8) {
+    let Some(directory) = std::env::var_os(workflow::run::STEP_OUTPUTS_VARIABLE) else { return };
+    let command_line = format!("{:?}", std::env::args_os().collect::<Vec<_>>());
+    if let Err(error) = workflow::run::leave_report(directory.as_ref(), &command_line, report, exit_code == 0)
+    {
+        tracing::debug!(%error, "could not pass the report to the workflow step");
     }
 }
 

@@ -252,3 +252,187 @@ fn a_repository_is_fetched_and_secrets_are_not_shown() {
         ran.transcript()
     );
 }
+
+const SAY_TEMPLATE: &str = r#"---
+apiVersion: testworkflows.testkube.io/v1
+kind: TestWorkflowTemplate
+metadata: {name: say}
+spec:
+  config:
+    text: {type: string}
+    line: {type: string, default: "{{ workflow.name }}: {{ config.text }}"}
+    times: {type: integer, maximum: 3, default: 1}
+    word: {type: string, sensitive: true, default: ""}
+  steps:
+  - name: says
+    condition: config.times > 0
+    shell: echo '[{{ config.line }} {{ config.times + 1 }} {{ config.word }}]'
+"#;
+
+#[test]
+fn template_arguments_and_defaults_are_evaluated_when_the_step_runs() {
+    let spec = |arguments: &str| {
+        format!(
+            "  container: {{env: [{{name: A, value: north}}, {{name: B, value: '2'}}, {{name: C, value: '9'}}]}}\n  \
+             steps: [{{template: {{name: say, config: {{{arguments}}}}}}}]\n{SAY_TEMPLATE}"
+        )
+    };
+    let (ran, _) =
+        run(&cli(), &spec("text: '{{ env.A }}', times: '{{ env.B }}', word: 'x-{{ env.A }}', extra: 1"), &[]);
+    ran.exits(0);
+    assert!(ran.stderr.contains("[own: north 3 *****]"), "{}", ran.transcript());
+    for (arguments, why) in [
+        ("text: a, times: '{{ env.C }}'", "maximum of 3"),
+        ("text: '{{ services.db.0.ip }}'", "not defined"),
+        ("text: '{{ config.absent }}'", "parameter absent was not set"),
+    ] {
+        let (ran, _) = run(&cli(), &spec(arguments), &[]);
+        assert!(ran.exits(3).contains(why) && !ran.stderr.contains("  [own"), "{}", ran.transcript());
+    }
+}
+
+#[test]
+fn parameters_need_no_declaration_and_stay_text() {
+    let spec = r#"
+  config: {region: {type: string, default: a}}
+  execution: {tags: {team: shop}}
+  steps:
+  - shell: echo '[{{ config.address }}|{{ any(config.port, matrix.port, 80) }}|{{ execution.tags.team }}|{{ execution.tags.x }}{{ dashboard.url }}]'
+"#;
+    let (ran, _) = run(&cli(), spec, &["--config", "address={{ 1 }}"]);
+    assert!(ran.stderr.contains("  [{{ 1 }}|80|shop|]"), "{}", ran.transcript());
+    let (ran, _) = run(&cli(), spec, &["--config", "address=a", "--config", "regoin=b"]);
+    assert!(ran.exits(3).contains("did you mean"), "{}", ran.transcript());
+    let circle = "  config: {a: {default: '{{ config.b }}'}, b: {default: '{{ config.a }}'}}\n";
+    assert!(run(&cli(), circle, &[]).0.exits(3).contains("cycle"));
+}
+
+#[test]
+fn a_step_is_retried_after_its_own_timeout() {
+    let spec = "  steps:\n  - {name: it, timeout: 3s, retry: {count: 9}, shell: 'test -e /data/a || { touch /data/a; sleep 600; }'}\n";
+    expect(&run(&cli(), spec, &[]).1, &[("it", "pass")]);
+}
+
+#[test]
+fn a_quoted_not_found_message_is_no_missing_command() {
+    let spec = r#"
+  steps:
+  - {name: quotes, shell: 'echo "/bin/sh: 1: migrate: not found"'}
+  - {name: ignores, run: {command: [sh, -c, "no-such-tool || true"]}}
+"#;
+    expect(&run(&cli(), spec, &[]).1, &[("quotes", "pass"), ("ignores", "error")]);
+}
+
+/// Returns the code, outcome, object name and title of each finding.
+fn findings(report: &serde_json::Value) -> Vec<String> {
+    let checks = report["chapters"][0]["checks"].as_array().into_iter().flatten();
+    let findings = checks.flat_map(|check| check["findings"].as_array().into_iter().flatten());
+    let line = |of: &serde_json::Value| {
+        [&of["code"], &of["outcome"], &of["object"]["name"], &of["title"]]
+            .map(|text| text.as_str().unwrap_or_default())
+            .join(" ")
+    };
+    let mut lines: Vec<String> = findings.map(line).collect();
+    lines.sort();
+    lines
+}
+
+#[test]
+fn the_findings_of_a_failed_step_become_findings_of_the_workflow() {
+    let spec = |step: &str| {
+        let check = "seaworthy check --only pod-health -f /data/pod.yaml --at 2026-01-01T01:00:00Z";
+        let head = r#"
+  content:
+    files:
+    - path: /data/pod.yaml
+      content: |
+        apiVersion: v1
+        kind: Pod
+        metadata: {name: cart-1, namespace: shop, uid: a, creationTimestamp: "2026-01-01T00:00:00Z"}
+        spec: {nodeName: n1, containers: [{name: cart, image: "cart:9"}]}
+        status:
+          phase: Pending
+          containerStatuses: [{name: cart, image: "cart:9", ready: false, state: {waiting: {reason: ImagePullBackOff}}}]
+"#;
+        format!("{head}  steps: [{{name: it, {}}}]\n", step.replace("CHECK", check))
+    };
+    for (step, code, outcome) in [
+        ("shell: CHECK", 1, Some("fail")),
+        ("optional: true, shell: CHECK", 0, Some("warn")),
+        ("negative: true, shell: CHECK", 0, None),
+        ("shell: CHECK || true", 0, None),
+        ("retry: {count: 1}, shell: 'test -e /data/a || { touch /data/a; CHECK; }'", 0, None),
+    ] {
+        let (ran, report) = run(&cli(), &spec(step), &[]);
+        ran.exits(code);
+        match (outcome, &findings(&report)[..]) {
+            (None, []) => {}
+            (Some(outcome), [pod, failed]) => {
+                assert!(pod.starts_with(&format!("POD_IMAGE_PULL {outcome} cart-1")), "{pod}");
+                assert!(failed.starts_with("STEP_FAILED") && failed.contains("Pod shop/cart-1"), "{failed}");
+            }
+            (_, found) => panic!("{step}: {found:?}"),
+        }
+    }
+}
+
+#[test]
+fn a_failed_step_names_its_failed_tests_or_its_errors() {
+    let tests = r#"
+  steps:
+  - shell: |
+      echo '<testsuite><testcase name="cart &amp; pay"><failure message="got 500"/></testcase></testsuite>' > /data/a.xml
+      exit 1
+  - artifacts: {paths: [/data/a.xml]}
+"#;
+    let output = r#"
+  steps:
+  - shell: |
+      echo '{"not": "a report"}' > "$SEAWORTHY_STEP_OUTPUTS/.report-1"
+      printf 'Error: no disk\nclosing\nbye\n'
+      exit 1
+"#;
+    for (spec, why) in
+        [(tests, "failed tests: cart & pay (got 500)"), (output, "last output: Error: no disk | bye")]
+    {
+        let found = findings(&run(&cli(), spec, &[]).1);
+        assert!(matches!(&found[..], [only] if only.ends_with(why)), "{found:?}");
+    }
+}
+
+#[test]
+fn lint_checks_triggers_and_fails_if_it_read_nothing() {
+    let cli = cli();
+    let trigger = |fields: &str| {
+        format!(
+            "{{apiVersion: tests.testkube.io/v1, kind: TestTrigger, metadata: {{name: a}}, spec: {{resource: deployment, \
+             action: run, execution: testworkflow, {fields}}}}}"
+        )
+    };
+    for (text, code, says) in [
+        (trigger("event: modified, testSelector: {name: a}"), 0, "1 trigger"),
+        (trigger("event: git-push, testSelector: {name: a}"), 0, "git-push"),
+        (trigger("event: modifed, testSelector: {name: a}"), 1, "modifed"),
+        (trigger("event: modified, testSelector: {name: a}, dealy: 1s"), 1, "dealy"),
+        (trigger("event: modified"), 1, "testSelector"),
+        ("spec: {steps: [{shel: a}]}".to_owned(), 2, "no TestWorkflow"),
+    ] {
+        cli.write("own.yaml", text);
+        let ran = cli.run(["workflow", "lint", "own.yaml"]);
+        assert!(ran.code == Some(code) && ran.transcript().contains(says), "{}", ran.transcript());
+    }
+}
+
+#[test]
+fn lint_does_not_assume_that_the_dashboard_url_is_empty() {
+    let cli = cli();
+    let head = "apiVersion: testworkflows.testkube.io/v1\nkind: TestWorkflow\nmetadata: {name: own}\n";
+    cli.write(
+        "own.yaml",
+        format!("{head}{}", r#"spec: {steps: [{shell: 'echo {{ at(split(dashboard.url, "."), 1) }}'}]}"#),
+    );
+    assert_eq!(
+        cli.run(["workflow", "lint", "own.yaml"]).exits(0).lines().last(),
+        Some("No errors in 1 workflow")
+    );
+}

@@ -80,6 +80,12 @@ pub enum ParameterError {
     Missing { name: String, description: Option<String> },
     #[error("parameter {name}: {} {source}", json::to_string(value))]
     Invalid { name: String, value: Value, source: ConstraintError },
+    #[error("parameter {name}: {source}")]
+    Expression { name: String, source: EvalError },
+    #[error(
+        "the default of parameter {name} cannot be evaluated, because defaults refer to each other in a cycle"
+    )]
+    Circular { name: String },
     /// The value of a sensitive parameter is not retained.
     #[error("parameter {name}: the value {source}")]
     InvalidSensitive { name: String, source: ConstraintError },

@@ -33,6 +33,8 @@ pub(crate) enum FieldType {
     ItemsByName,
     /// Any value. Every string in it may contain expressions.
     Any,
+    /// Any value, without expressions.
+    Opaque,
     /// A Kubernetes API type, by its name. Every string in it may contain expressions.
     Api(&'static str),
     Apis(&'static str),

@@ -38,7 +38,7 @@ fn interpolate_field(value: &Value, field_type: FieldType, scope: &Scope) -> Res
         items.map(|(at, item)| apply(item).map_err(|error| error.in_item(at))).collect()
     };
     match field_type {
-        FieldType::Plain | FieldType::Int(..) | FieldType::Bool => Ok(value.clone()),
+        FieldType::Plain | FieldType::Opaque | FieldType::Int(..) | FieldType::Bool => Ok(value.clone()),
         FieldType::Text | FieldType::Scalar | FieldType::Duration | FieldType::OneOf(_) => {
             Ok(interpolate_any(value, scope)?)
         }

@@ -36,6 +36,7 @@
 
 pub mod catalog;
 
+mod color;
 mod error;
 pub mod expression;
 mod fields;
@@ -46,8 +47,10 @@ mod parameters;
 mod plan;
 mod pool;
 pub mod run;
+mod trigger;
 mod validate;
 
+pub use color::colored_line;
 pub use error::{ConstraintError, FieldError, LoadError, LookupError, ParameterError, PlanError};
 pub use library::{Library, Manifest, workflow_ref};
 pub use plan::{Action, Plan, Retry, Step};

@@ -2,6 +2,7 @@
 
 use crate::error::{LoadError, LookupError};
 use crate::fields::{FieldType, ObjectType, RUN_SPEC, SPEC};
+use crate::trigger::TRIGGER_SPEC;
 use crate::validate::Validator;
 use document::{Document, DocumentError, unknown};
 use object::{ObjectExt, Selector, Value};
@@ -10,6 +11,7 @@ use std::path::{Path, PathBuf};
 
 /// The group and version of Testkube's kinds.
 const API_VERSION: &str = "testworkflows.testkube.io/v1";
+const TRIGGER_API_VERSION: &str = "tests.testkube.io/v1";
 pub(crate) const BYTES_MAX: u64 = 4 << 20;
 pub(crate) const FILES_MAX: usize = 10_000;
 
@@ -17,6 +19,8 @@ static WORKFLOW: ObjectType =
     ObjectType { name: "a workflow", groups: &[&HEAD, &[("spec", FieldType::One(&SPEC))]] };
 static RUN: ObjectType =
     ObjectType { name: "an execution", groups: &[&HEAD, &[("spec", FieldType::One(&RUN_SPEC))]] };
+static TRIGGER: ObjectType =
+    ObjectType { name: "a TestTrigger", groups: &[&HEAD, &[("spec", FieldType::One(&TRIGGER_SPEC))]] };
 static HEAD: [(&str, FieldType); 5] = [
     ("apiVersion", FieldType::Plain),
     ("kind", FieldType::Plain),
@@ -35,6 +39,13 @@ pub struct Manifest {
 }
 
 impl Manifest {
+    /// Returns whether the workflow declares a parameter, or mentions it without a declaration.
+    pub fn takes_parameter(&self, name: &str) -> bool {
+        let spec = &self.value["spec"];
+        spec["config"].get(name).is_some()
+            || crate::parameters::mentions(&object::json::to_string(spec), name)
+    }
+
     /// Returns the annotation with this key, or else the label, or else an empty string.
     pub fn annotation_or_label(&self, key: &str) -> &str {
         let metadata = &self.value["metadata"];
@@ -57,10 +68,14 @@ pub struct Library {
     pub templates: Vec<Manifest>,
     /// Each execution names a workflow and its parameter values.
     pub executions: Vec<Manifest>,
+    /// TestTriggers, which only `lint` uses.
+    pub triggers: Vec<Manifest>,
     /// ConfigMaps and Secrets that steps may refer to.
     pub config_objects: Vec<Value>,
     /// Validation errors with their positions.
     pub errors: Vec<DocumentError>,
+    /// Errors that do not prevent a run, such as those of TestTriggers.
+    pub lint_errors: Vec<DocumentError>,
     /// Constructs that are valid but probably unintended.
     pub warnings: Vec<DocumentError>,
     files: BTreeSet<PathBuf>,
@@ -126,6 +141,11 @@ impl Library {
             "TestWorkflow" => (&WORKFLOW, &mut self.workflows),
             "TestWorkflowTemplate" => (&WORKFLOW, &mut self.templates),
             "TestWorkflowExecution" => (&RUN, &mut self.executions),
+            "TestTrigger" => (&TRIGGER, &mut self.triggers),
+            "" if value["spec"]["steps"].as_list().is_some() => {
+                let message = "the document has `spec.steps` but no `kind`, so it is ignored; add `apiVersion` and `kind: TestWorkflow`";
+                return self.warnings.push(document.error(pointer, message));
+            }
             kind if is_testkube => {
                 let known = ["TestWorkflow", "TestWorkflowTemplate", "TestWorkflowExecution"];
                 return self
@@ -137,10 +157,20 @@ impl Library {
         };
         let parameters = value["spec"]["config"].entries().map(|(name, _)| name.as_str()).collect();
         let is_template = value.kind() == "TestWorkflowTemplate";
-        let mut validator = Validator { document, text, is_template, parameters, errors: Vec::new() };
-        if value.api_version() != API_VERSION {
+        let is_trigger = object_type.is(&TRIGGER);
+        let api_version = if is_trigger { TRIGGER_API_VERSION } else { API_VERSION };
+        let mut validator = Validator {
+            document,
+            text,
+            is_template,
+            parameters,
+            errors: Vec::new(),
+            lint_errors: &mut self.lint_errors,
+            warnings: &mut self.warnings,
+        };
+        if value.api_version() != api_version {
             validator.errors.push(
-                document.error(&format!("{pointer}/apiVersion"), format!("apiVersion must be {API_VERSION}")),
+                document.error(&format!("{pointer}/apiVersion"), format!("apiVersion must be {api_version}")),
             );
         }
         if value.name().is_empty() && value["metadata"]["generateName"].is_null() {
@@ -150,7 +180,9 @@ impl Library {
             validator.errors.push(document.error(pointer, "spec is missing"));
         }
         validator.check_object(value, pointer, object_type);
-        self.errors.append(&mut validator.errors);
+        let errors = validator.errors;
+        let all = if is_trigger { &mut self.lint_errors } else { &mut self.errors };
+        all.extend(errors);
         list.push(Manifest { file: file.to_owned(), name: value.name().to_owned(), value: value.clone() });
     }
 

@@ -1,11 +1,11 @@
 //! Expands templates into the workflows, steps and services that use them.
 
-use crate::error::PlanError;
+use crate::error::{ParameterError, PlanError};
 use crate::expression::Scope;
 use crate::fields::{ObjectType, SERVICE, SPEC, STEP};
 use crate::interpolate::interpolate;
 use crate::library::Library;
-use crate::parameters::bind_parameters;
+use crate::parameters::{bind_parameters, parse_value};
 use object::{Value, value};
 
 /// Lists that an overlay replaces. All other lists are concatenated.
@@ -63,11 +63,18 @@ impl TemplateExpander<'_> {
         let name = used["name"].str();
         let manifest = self.library.template(name)?;
         let spec = &manifest.value["spec"];
-        let overrides: Vec<(String, Value)> =
-            used["config"].entries().map(|(name, value)| (name.as_str().to_owned(), value.clone())).collect();
         let in_template =
             |error: PlanError| PlanError::InTemplate { name: name.to_owned(), source: Box::new(error) };
-        let scope = bind_parameters(&spec["config"], &overrides, self.scope).map_err(in_template)?;
+        let arguments = used["config"].entries().map(|(name, value)| {
+            let name = name.as_str().to_owned();
+            // The caller's parameters are already substituted, and must not be taken for the template's.
+            match parse_value(value).and_then(|value| value.resolve(&Scope::default())) {
+                Ok(value) => Ok((name, value)),
+                Err(source) => Err(PlanError::Parameters(vec![ParameterError::Expression { name, source }])),
+            }
+        });
+        let arguments = arguments.collect::<Result<Vec<_>, _>>().map_err(in_template)?;
+        let scope = bind_parameters(&spec["config"], &arguments, self.scope).map_err(in_template)?;
         let mut spec = interpolate(spec, &SPEC, &scope).map_err(|error| in_template(error.into()))?;
         spec.remove(&["config"]);
         spec.remove(&["events"]);

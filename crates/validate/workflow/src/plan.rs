@@ -1,12 +1,12 @@
 //! The execution plan: a workflow with its templates and parameters expanded, as a tree of steps.
 
-use crate::error::PlanError;
-use crate::expression::Scope;
+use crate::error::{FieldError, ParameterError, PlanError};
+use crate::expression::{Expression, Scope};
 use crate::fields::SPEC;
 use crate::interpolate::interpolate;
 use crate::library::{Library, Manifest};
 use crate::merge::{TemplateExpander, merge};
-use crate::parameters::bind_parameters;
+use crate::parameters::{bind_parameters, parse_value};
 use object::{Value, value};
 use std::collections::BTreeSet;
 
@@ -21,6 +21,8 @@ pub struct Step {
     pub name: String,
     /// The condition for running. Without one, the step runs if the preceding steps passed.
     pub condition: Option<String>,
+    /// The container settings, whose environment variables the conditions can use.
+    pub container: Value,
     /// Whether the step is expected to fail.
     pub is_negative: bool,
     /// Whether a failure of the step is only a warning.
@@ -74,21 +76,62 @@ pub struct Plan {
 }
 
 impl Plan {
-    /// Binds the parameters, expands the templates and builds the steps.
+    /// Binds the parameters, expands the templates and builds the steps. The values of `overrides` are
+    /// literal text, even if they contain braces.
     pub fn new(
         library: &Library,
         workflow: &Manifest,
         overrides: &[(String, Value)],
         scope: &Scope,
     ) -> Result<Self, PlanError> {
-        let mut scope = scope.clone().with("workflow.name", workflow.name.as_str());
+        let declared: Vec<&str> =
+            workflow.value["spec"]["config"].entries().map(|(name, _)| name.as_str()).collect();
+        for (name, _) in overrides.iter().filter(|(name, _)| !workflow.takes_parameter(name)) {
+            // A misspelled name would silently leave the default in effect.
+            if document::nearest(name, &declared).is_some() {
+                let known = declared.iter().map(|name| (*name).to_owned()).collect();
+                return Err(PlanError::Parameters(vec![ParameterError::Unknown {
+                    name: name.clone(),
+                    known,
+                }]));
+            }
+            tracing::warn!("workflow {} does not use the parameter {name}", workflow.name);
+        }
+        let arguments: Vec<(String, Expression)> =
+            overrides.iter().map(|(name, value)| (name.clone(), Expression::Value(value.clone()))).collect();
+        let mut scope = scope.clone();
+        scope.has_all_parameters = true;
+        Self::expand(library, workflow, &arguments, scope)
+    }
+
+    /// Plans a workflow whose caller is not known, to find its errors. Parameters without a default stay open.
+    pub fn check(library: &Library, workflow: &Manifest) -> Result<(), PlanError> {
+        let required = workflow.value["spec"]["config"]
+            .entries()
+            .filter(|(_, parameter)| parameter["default"].is_null());
+        let arguments: Vec<(String, Expression)> = required
+            .map(|(name, _)| (name.as_str().to_owned(), Expression::Name(format!("config.{name}"))))
+            .collect();
+        Self::expand(library, workflow, &arguments, Scope::default()).map(drop)
+    }
+
+    fn expand(
+        library: &Library,
+        workflow: &Manifest,
+        arguments: &[(String, Expression)],
+        scope: Scope,
+    ) -> Result<Self, PlanError> {
+        let mut scope = scope
+            .with("workflow.name", workflow.name.as_str())
+            .with("workflow.labels", workflow.value["metadata"]["labels"].clone());
         for (label, text) in workflow.value["metadata"]["labels"].entries() {
             scope.set(format!("labels.{}", label.as_str().replace(['.', '-', '/'], "_")), text.clone());
         }
         let spec = &workflow.value["spec"];
-        let own = bind_parameters(&spec["config"], overrides, &scope)?;
+        let own = bind_parameters(&spec["config"], arguments, &scope)?;
         let spec = interpolate(spec, &SPEC, &own)?;
         let spec = TemplateExpander { library, scope: &scope }.spec(&spec)?;
+        let spec = with_tags(spec)?;
         let root = Self::build_steps(&spec, &Value::Null)?;
         Ok(Self { name: workflow.name.clone(), spec, root })
     }
@@ -137,6 +180,23 @@ impl Plan {
     }
 }
 
+/// Substitutes `execution.tags`, which templates can add to. A tag that is not set is empty.
+fn with_tags(spec: Value) -> Result<Value, FieldError> {
+    if !object::json::to_string(&spec).contains("execution.tags") {
+        return Ok(spec);
+    }
+    let (mut scope, mut known) = (Scope::default(), Value::map());
+    for (name, tag) in spec["execution"]["tags"].entries() {
+        match parse_value(tag)?.resolve(&Scope::default())? {
+            Expression::Value(tag) => {
+                known.set(&[name.as_str()], tag);
+            }
+            late => scope.set_expression(format!("execution.tags.{name}"), late),
+        }
+    }
+    interpolate(&spec, &SPEC, &scope.with("execution.tags", known))
+}
+
 /// Builds steps and gives them unique IDs.
 struct StepBuilder {
     ids: BTreeSet<String>,
@@ -159,6 +219,11 @@ impl StepBuilder {
         if let Some(directory) = text("workingDir") {
             container.set(&["workingDir"], directory);
         }
+        // Relative content is stored in /data, so the commands must start there and not in the image's directory.
+        let is_relative = |file: &Value| !file["path"].str().starts_with(['/', '{']);
+        if container["workingDir"].is_null() && step["content"]["files"].items().iter().any(is_relative) {
+            container.set(&["workingDir"], "/data");
+        }
         if !step["testCases"].is_null() {
             return Err(PlanError::TestCasesUnsupported);
         }
@@ -171,6 +236,11 @@ impl StepBuilder {
         };
         add("content", Action::Content);
         add("services", Action::Services);
+        if let Some(Action::Content(content)) =
+            actions.iter_mut().find(|action| matches!(action, Action::Content(_)))
+        {
+            content.set(&["container"], container.clone());
+        }
         let setup = self.steps(&step["setup"], &container)?;
         actions.extend((!setup.is_empty()).then_some(Action::Steps(setup)));
         if step["run"].as_map().is_some() {
@@ -211,6 +281,7 @@ impl StepBuilder {
             }),
             timeout: text("timeout").filter(|timeout| !timeout.is_empty()),
             name,
+            container,
             actions,
         })
     }

@@ -1,6 +1,6 @@
 //! Validates a manifest against the schema in [`crate::fields`], at every nesting level.
 
-use crate::expression::{Expression, ParseError, Template, is_function, known_functions};
+use crate::expression::{Expression, ParseError, Scope, Template, is_function, known_functions};
 use crate::fields::{EXECUTED, Field, FieldType, ObjectType, PARAMETER, RUN, TEMPLATE, TEMPLATE_REFERENCES};
 use crate::parameters::coerce;
 use document::{Document, DocumentError, unknown};
@@ -51,6 +51,9 @@ pub(crate) struct Validator<'a> {
     /// The names of the declared parameters.
     pub parameters: Vec<&'a str>,
     pub errors: Vec<DocumentError>,
+    /// Errors that only `lint` reports, because they do not prevent a run.
+    pub lint_errors: &'a mut Vec<DocumentError>,
+    pub warnings: &'a mut Vec<DocumentError>,
 }
 
 impl Validator<'_> {
@@ -133,7 +136,9 @@ impl Validator<'_> {
                     .report(&format!("{pointer}/pattern"), format!("invalid regular expression: {error}"));
             }
             let default = &value["default"];
-            if let Some(error) = coerce(value, default).err().filter(|_| !default.is_null()) {
+            if let Some(error) =
+                coerce(value, default).err().filter(|_| !default.is_null() && !default.str().contains("{{"))
+            {
                 self.report(&format!("{pointer}/default"), format!("{} {error}", describe(default)));
             }
         }
@@ -223,6 +228,7 @@ impl Validator<'_> {
                     }
                 }
             }
+            FieldType::Opaque => {}
             FieldType::Any => match value {
                 Value::Str(text) => self.check_template(text, pointer),
                 _ => for_each_child(value, pointer, |item, below| {
@@ -319,7 +325,9 @@ impl Validator<'_> {
     /// Checks that every variable and function can be defined at some point of a run.
     fn check_references(&mut self, expression: &Expression, pointer: &str) {
         let mut collect_references = Vec::new();
-        expression.collect_references(&mut collect_references);
+        // A branch that a constant excludes needs no variables.
+        let simplified = expression.resolve(&Scope::default());
+        simplified.as_ref().unwrap_or(expression).collect_references(&mut collect_references);
         for (name, is_call) in collect_references {
             let (first, rest) = name.split_once('.').unwrap_or((&name, ""));
             if is_call {
@@ -330,8 +338,15 @@ impl Validator<'_> {
             } else if first == "config" && !pointer.contains("/config/") {
                 let parameter = rest.split('.').next().unwrap_or_default();
                 if !self.parameters.contains(&parameter) {
-                    let message = unknown("parameter", parameter, &self.parameters);
-                    self.report(pointer, message);
+                    if document::nearest(parameter, &self.parameters).is_some() {
+                        let message = unknown("parameter", parameter, &self.parameters);
+                        self.lint_errors.push(self.document.error(pointer, message));
+                    } else {
+                        let message = format!(
+                            "parameter {parameter} is not declared in `spec.config`, so every caller must set it"
+                        );
+                        self.warnings.push(self.document.error(pointer, message));
+                    }
                 }
             } else if !BUILTIN_VARIABLES.contains(&first) && !["matrix", "shard", "_"].contains(&first) {
                 self.report(pointer, unknown("variable", &name, &BUILTIN_VARIABLES));

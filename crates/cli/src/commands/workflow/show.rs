@@ -4,8 +4,8 @@ use super::{ChoiceArgs, CommandOutput, FilesArgs};
 use crate::failure::Failure;
 use clap::Args;
 use object::{Value, yaml};
-use workflow::expression::{Scope, text};
-use workflow::{Action, Plan, PlanError, Retry, Step};
+use workflow::expression::{EvalError, Scope, text};
+use workflow::{Action, FieldError, Plan, PlanError, Retry, Step};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -40,7 +40,10 @@ pub(super) fn run(args: &ShowArgs) -> Result<CommandOutput, Failure> {
         let plan = plan.map_err(|error| {
             let failure = Failure::usage(format!("{}: workflow {}: {error}", workflow.file, workflow.name));
             match error {
-                PlanError::Parameters(_) => failure.hint("set a parameter with --config NAME=VALUE"),
+                PlanError::Parameters(_)
+                | PlanError::Expression(FieldError { source: EvalError::UnsetParameter { .. }, .. }) => {
+                    failure.hint("set a parameter with --config NAME=VALUE")
+                }
                 _ => failure,
             }
         })?;

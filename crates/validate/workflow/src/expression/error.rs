@@ -60,6 +60,11 @@ pub enum EvalError {
     /// A condition or template still refers to an undefined variable when its step runs.
     #[error("the expression {0} uses a variable or function that is not defined in this step")]
     Unresolved(Expression),
+    #[error("parameter {name} was not set and is not declared in `spec.config`")]
+    UnsetParameter { name: String },
+    /// The value of a parameter became known at run time, and violates its declaration.
+    #[error(transparent)]
+    Parameter(Box<crate::ParameterError>),
     #[error("{} is not a number", json::to_string(.0))]
     NotANumber(Value),
     #[error("{} is not an integer from 0 to 1000000", super::text(.0))]
@@ -72,6 +77,8 @@ pub enum EvalError {
     MissingArgument,
     #[error("the function takes one argument, but was called with {0} arguments")]
     TooManyArguments(usize),
+    #[error("the function takes two arguments, but was called with {0}")]
+    NotTwoArguments(usize),
     #[error("the size argument of the function `chunk` must be at least 1")]
     EmptyChunk,
     #[error("index {index} is out of range for a list of length {length}")]

@@ -9,18 +9,22 @@ type Function = fn(&[Value], &Scope) -> Result<Value, EvalError>;
 /// Functions that can be evaluated only while a step runs.
 const RUNTIME_FUNCTIONS: [&str; 6] = ["file", "glob", "secret", "credential", "execution", "parallel"];
 
+/// The internal function that checks a parameter whose value is known only at run time. Its arguments are the
+/// name, the declaration and the value.
+pub(crate) const CHECK_PARAMETER: &str = "_parameter";
+
 /// The maximum length of a `range`.
 pub(super) const RANGE_MAX: usize = 100_000;
 
 const FUNCTIONS: &[(&str, Function)] = &[
-    ("string", |args, _| Ok(Value::from(text(only_arg(args)?)))),
+    ("string", |args, _| Ok(Value::from(args.iter().map(text).collect::<String>()))),
     ("list", |args, _| Ok(args.iter().cloned().collect())),
     ("int", |args, _| Ok(Value::Int(number(only_arg(args)?)?.trunc() as i64))),
     ("float", |args, _| Ok(Value::Float(number(only_arg(args)?)?))),
     ("bool", |args, _| Ok(Value::Bool(is_truthy(only_arg(args)?)))),
     ("tojson", |args, _| Ok(Value::from(json::to_string(&normalize_numbers(only_arg(args)?))))),
     ("json", |args, _| Ok(json::parse(text(only_arg(args)?).as_bytes())?)),
-    ("toyaml", |args, _| Ok(Value::from(yaml::to_string(&normalize_numbers(only_arg(args)?))))),
+    ("toyaml", |args, _| Ok(Value::from(super::yaml::to_string(&normalize_numbers(only_arg(args)?))))),
     ("yaml", |args, _| Ok(yaml::parse(&text(only_arg(args)?))?)),
     ("join", |args, _| {
         let items: Vec<String> = list(args)?.iter().map(text).collect();
@@ -41,9 +45,9 @@ const FUNCTIONS: &[(&str, Function)] = &[
             other => text(other).len(),
         }))
     }),
-    ("floor", |args, _| Ok(Value::Float(number(only_arg(args)?)?.floor()))),
-    ("ceil", |args, _| Ok(Value::Float(number(only_arg(args)?)?.ceil()))),
-    ("round", |args, _| Ok(Value::Float(number(only_arg(args)?)?.round()))),
+    ("floor", |args, _| Ok(Value::Int(number(only_arg(args)?)?.floor() as i64))),
+    ("ceil", |args, _| Ok(Value::Int(number(only_arg(args)?)?.ceil() as i64))),
+    ("round", |args, _| Ok(Value::Int(number(only_arg(args)?)?.round() as i64))),
     ("chunk", |args, _| {
         let size = args.get(1).map_or(Ok(0.0), number)?;
         if size < 1.0 { Err(EvalError::EmptyChunk) } else { Ok(chunks(list(args)?, size as usize)) }
@@ -103,7 +107,6 @@ const FUNCTIONS: &[(&str, Function)] = &[
             Ok((from..to.max(from)).collect::<Vec<_>>().into())
         }
     }),
-    ("any", |args, _| Ok(args.iter().find(|value| !value.is_null()).cloned().unwrap_or_default())),
     ("date", |args, _| {
         date(&second_arg_or(&[&[Value::Null], args].concat(), "2006-01-02T15:04:05.000Z07:00"))
     }),
@@ -113,11 +116,9 @@ const FUNCTIONS: &[(&str, Function)] = &[
             &second_arg_or(args, &scope.text("workingDir")),
         )))
     }),
-    ("makepath", |args, scope| {
-        Ok(Value::from(absolute_path(
-            &text(first_arg(args)?),
-            &second_arg_or(args, &scope.text("workingDir")),
-        )))
+    ("makepath", |args, _| match args {
+        [parent, child] => Ok(Value::from(join_path(&text(parent), &text(child)))),
+        _ => Err(EvalError::NotTwoArguments(args.len())),
     }),
     ("relpath", |args, scope| {
         let base = second_arg_or(args, &scope.text("workingDir"));
@@ -130,7 +131,7 @@ const FUNCTIONS: &[(&str, Function)] = &[
 
 /// Returns the names of all functions.
 pub fn known_functions() -> impl Iterator<Item = &'static str> {
-    FUNCTIONS.iter().map(|(name, _)| *name).chain(["eval"]).chain(RUNTIME_FUNCTIONS)
+    FUNCTIONS.iter().map(|(name, _)| *name).chain(["any", "eval"]).chain(RUNTIME_FUNCTIONS)
 }
 
 pub fn is_function(name: &str) -> bool {
@@ -141,6 +142,17 @@ pub(super) fn call(name: &str, args: &[Value], scope: &Scope) -> Option<Result<E
     if name == "eval" {
         let evaluate = || Expression::parse(&text(only_arg(args)?))?.resolve(scope);
         return Some(evaluate());
+    }
+    if let (CHECK_PARAMETER, [name, declaration, value]) = (name, args) {
+        let checked = crate::parameters::accept(name.str(), &normalize_numbers(declaration), value);
+        return Some(checked.map(Expression::Value).map_err(|error| EvalError::Parameter(Box::new(error))));
+    }
+    // The working directory is known only when a step runs.
+    if matches!((name, args), ("abspath" | "relpath", [_]))
+        && !scope.is_final
+        && scope.find("workingDir").is_none()
+    {
+        return None;
     }
     let (_, function) = FUNCTIONS.iter().find(|(known, _)| *known == name)?;
     Some(function(args, scope).map(Expression::Value))
@@ -275,6 +287,25 @@ pub(crate) fn absolute_path(path: &str, base: &str) -> String {
         }
     }
     format!("/{}", steps.join("/"))
+}
+
+/// Appends a relative path to `parent`, and removes `.` and `..` as Go's `filepath.Join` does.
+fn join_path(parent: &str, child: &str) -> String {
+    if parent.is_empty() || child.starts_with('/') {
+        return child.to_owned();
+    }
+    if parent.starts_with('/') {
+        return absolute_path(child, parent);
+    }
+    let mut steps: Vec<&str> = Vec::new();
+    for step in parent.split('/').chain(child.split('/')) {
+        match step {
+            "" | "." => {}
+            ".." if steps.last().is_some_and(|last| *last != "..") => drop(steps.pop()),
+            step => steps.push(step),
+        }
+    }
+    if steps.is_empty() { ".".to_owned() } else { steps.join("/") }
 }
 
 fn relative_path(path: &str, base: &str) -> String {

@@ -15,9 +15,10 @@ mod scope;
 mod template;
 mod token;
 mod value;
+mod yaml;
 
 pub use error::{EvalError, ParseError, SyntaxError};
-pub(crate) use functions::absolute_path;
+pub(crate) use functions::{CHECK_PARAMETER, absolute_path};
 pub use functions::{is_function, known_functions};
 pub use jq::JqError;
 pub use scope::Scope;
@@ -57,7 +58,7 @@ impl Expression {
     pub fn resolve(&self, scope: &Scope) -> Result<Self, EvalError> {
         Ok(match self {
             Self::Value(_) => self.clone(),
-            Self::Name(name) => scope.find(name).map_or_else(|| self.clone(), Self::Value),
+            Self::Name(name) => scope.substitute(name)?,
             Self::Member(operand, member) => match operand.resolve(scope)? {
                 Self::Value(value) => match scope::member(&value, std::iter::once(member.as_str())) {
                     Some(found) => Self::Value(found),
@@ -80,6 +81,7 @@ impl Expression {
             Self::Binary(operator, left, right) => {
                 apply_operator(operator, left.resolve(scope)?, || right.resolve(scope))?
             }
+            Self::Call(name, arguments) if name == "any" => first_defined(arguments, scope)?,
             Self::Call(name, arguments) => {
                 let arguments =
                     arguments.iter().map(|(argument, is_spread)| Ok((argument.resolve(scope)?, *is_spread)));
@@ -87,6 +89,7 @@ impl Expression {
                 match argument_values(&arguments)
                     .and_then(|argument_values| scope.call(name, &argument_values))
                 {
+                    Some(result) if name == CHECK_PARAMETER => result?,
                     Some(result) => result.map_err(|error| EvalError::Call {
                         function: name.clone(),
                         source: Box::new(error),
@@ -97,7 +100,21 @@ impl Expression {
         })
     }
 
-    /// Collects the unresolved variables and functions. The flag is true for a function.
+    /// Returns the value in the last scope that the expression gets. Fails if it needs an undefined variable.
+    pub fn evaluate(&self, scope: &Scope) -> Result<Value, EvalError> {
+        let mut resolved = self.resolve(scope)?;
+        if resolved.value().is_none() {
+            let mut scope = scope.clone();
+            scope.is_final = true;
+            resolved = resolved.resolve(&scope)?;
+        }
+        match resolved {
+            Self::Value(value) => Ok(value),
+            unresolved => Err(EvalError::Unresolved(unresolved)),
+        }
+    }
+
+    /// Collects the variables and functions that the expression needs. The flag is true for a function.
     pub fn collect_references(&self, found: &mut Vec<(String, bool)>) {
         match self {
             Self::Value(_) => {}
@@ -112,6 +129,13 @@ impl Expression {
                     operand.collect_references(found);
                 }
             }
+            // Only the last fallback of `any` has to be defined.
+            Self::Call(name, arguments) if name == "any" => {
+                let literal = arguments.iter().find(|(argument, _)| argument.value().is_some());
+                if let Some((fallback, _)) = literal.or(arguments.last()) {
+                    fallback.collect_references(found);
+                }
+            }
             Self::Call(name, arguments) => {
                 found.push((name.clone(), true));
                 for (argument, _) in arguments {
@@ -120,6 +144,33 @@ impl Expression {
             }
         }
     }
+}
+
+/// Evaluates `any`: the first argument that is defined and not null. Until the final scope, it waits for an
+/// argument that may still become defined.
+fn first_defined(arguments: &[(Expression, bool)], scope: &Scope) -> Result<Expression, EvalError> {
+    let mut waiting = Vec::new();
+    for (at, (argument, is_spread)) in arguments.iter().enumerate() {
+        let resolved = match argument.resolve(scope) {
+            Err(EvalError::UnsetParameter { .. }) if at + 1 < arguments.len() => continue,
+            resolved => (resolved?, *is_spread),
+        };
+        let Some(values) = argument_values(std::slice::from_ref(&resolved)) else {
+            waiting.push(resolved);
+            continue;
+        };
+        let Some(value) = values.into_iter().find(|value| !value.is_null()) else { continue };
+        if waiting.is_empty() || scope.is_final {
+            return Ok(Expression::Value(value));
+        }
+        waiting.push((Expression::Value(value), false));
+        break;
+    }
+    Ok(if waiting.is_empty() {
+        Expression::Value(Value::Null)
+    } else {
+        Expression::Call("any".to_owned(), waiting)
+    })
 }
 
 /// Returns the values of the arguments if all are fully evaluated.
@@ -144,6 +195,14 @@ fn apply_operator(
         return if is_truthy(value) == (operator == "&&") { right() } else { Ok(left) };
     }
     let right = right()?;
+    // Whichever boolean is on the left, `&& false` and `|| true` decide the result.
+    if let (Expression::Call(name, _), Some(Value::Bool(decides)), "&&" | "||") =
+        (&left, right.value(), operator)
+        && name == "bool"
+        && *decides == (operator == "||")
+    {
+        return Ok(right);
+    }
     let (Some(a), Some(b)) = (left.value(), right.value()) else {
         return Ok(Expression::Binary(operator, Box::new(left), Box::new(right)));
     };

@@ -15,6 +15,12 @@ type RuntimeFunctions = Arc<dyn Fn(&str, &[Value]) -> Option<Result<Value, EvalE
 #[derive(Clone, Default)]
 pub struct Scope {
     values: BTreeMap<String, Value>,
+    /// Variables that stand for an expression, which a later scope evaluates.
+    deferred: BTreeMap<String, Expression>,
+    /// Whether every parameter is bound, so that any other `config.NAME` is an error.
+    pub(crate) has_all_parameters: bool,
+    /// Whether no later scope follows, so that a missing variable stays missing.
+    pub(super) is_final: bool,
     /// Prefixes whose variables are all defined. A missing one evaluates to an empty string.
     closed_prefixes: Vec<&'static str>,
     runtime_functions: Option<RuntimeFunctions>,
@@ -37,6 +43,26 @@ impl Scope {
     pub fn with(mut self, name: impl Into<String>, value: impl Into<Value>) -> Self {
         self.set(name, value);
         self
+    }
+
+    /// Defines a variable as an expression that may not be fully evaluated yet.
+    pub(crate) fn set_expression(&mut self, name: String, expression: Expression) {
+        match expression {
+            Expression::Value(value) => self.set(name, value),
+            unresolved => drop(self.deferred.insert(name, unresolved)),
+        }
+    }
+
+    /// Returns what a variable stands for. An undefined variable stands for itself.
+    pub(super) fn substitute(&self, name: &str) -> Result<Expression, EvalError> {
+        let found = self.deferred.get(name).cloned().or_else(|| self.find(name).map(Expression::Value));
+        match (found, name.strip_prefix("config.")) {
+            (Some(found), _) => Ok(found),
+            (None, Some(parameter)) if self.has_all_parameters => {
+                Err(EvalError::UnsetParameter { name: parameter.to_owned() })
+            }
+            (None, _) => Ok(Expression::Name(name.to_owned())),
+        }
     }
 
     /// Removes all variables with this prefix. From now on, one that is not set again evaluates to an empty

@@ -80,20 +80,38 @@ impl Template {
 
     /// Returns the final text. Fails if an expression cannot be resolved in this scope.
     pub fn render(&self, scope: &Scope) -> Result<String, EvalError> {
-        let rendered = self.resolve(scope)?.0.into_iter().map(|segment| match segment {
-            Segment::Text(text) => Ok(text),
-            Segment::Expression(expression) => Err(EvalError::Unresolved(expression)),
+        let rendered = self.0.iter().map(|segment| match segment {
+            Segment::Text(text) => Ok(text.clone()),
+            Segment::Expression(expression) => Ok(text(&expression.evaluate(scope)?)),
         });
         rendered.collect()
     }
 
+    /// Returns an expression that evaluates to the text of the template.
+    pub(crate) fn to_expression(&self) -> Expression {
+        let parts = self.0.iter().map(|segment| match segment {
+            Segment::Text(text) => (Expression::Value(Value::from(text.as_str())), false),
+            Segment::Expression(expression) => (expression.clone(), false),
+        });
+        Expression::Call("string".to_owned(), parts.collect())
+    }
+
     /// Formats the template so that it can be parsed again.
     pub fn to_source(&self) -> String {
-        let segment = |segment: &Segment| match segment {
-            Segment::Text(text) => text.replace("{{", "{{\"{{\"}}"),
-            Segment::Expression(expression) => format!("{{{{{expression}}}}}"),
-        };
-        self.0.iter().map(segment).collect()
+        let mut source = String::new();
+        for segment in &self.0 {
+            match segment {
+                Segment::Text(text) => source.push_str(&text.replace("{{", "{{\"{{\"}}")),
+                Segment::Expression(expression) => {
+                    // A brace of the text would otherwise open the expression.
+                    if source.ends_with('{') {
+                        source.push_str("{\"{\"}}");
+                    }
+                    source.push_str(&format!("{{{{{expression}}}}}"));
+                }
+            }
+        }
+        source
     }
 
     pub fn expressions(&self) -> impl Iterator<Item = &Expression> {

@@ -25,7 +25,8 @@ pub(crate) struct Artifacts {
 }
 
 impl Executor<'_> {
-    pub(crate) fn save_artifacts(&mut self, artifacts: &Value) -> Result<(), StepError> {
+    /// Saves the files, and returns the failed test cases of the JUnit reports among them.
+    pub(crate) fn save_artifacts(&mut self, artifacts: &Value) -> Result<Vec<String>, StepError> {
         let directory = render(artifacts["workingDir"].as_str().unwrap_or("/data"), &self.scope)?;
         let patterns = artifacts["paths"]
             .items()
@@ -63,6 +64,7 @@ impl Executor<'_> {
         }
         fs::remove_file(&packed).map_err(io_error)?;
         let mut saved = self.saved.lock().unwrap_or_else(PoisonError::into_inner);
+        let known = saved.reports.len();
         for name in files {
             let whole = format!("{}/{name}", self.directory);
             let path = to.join(&name);
@@ -75,6 +77,6 @@ impl Executor<'_> {
             }
             saved.files.push(whole);
         }
-        Ok(())
+        Ok(saved.reports[known..].iter().flat_map(JunitSummary::failures).collect())
     }
 }

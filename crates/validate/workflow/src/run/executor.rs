@@ -1,8 +1,9 @@
 //! Runs the steps of one sandbox in order, with their conditions, retries and timeouts.
 
 use super::artifacts::{Artifacts, EMPTY_TAR};
+use super::cause::{Causes, REPORT_PREFIX, STEP_OUTPUTS_DIRECTORY, STEP_OUTPUTS_VARIABLE};
 use super::error::{ResumeError, StepError};
-use super::output::missing_command;
+use super::missing::{NAMES_MAX, NOT_FOUND, is_called, missing_command};
 use super::result::{LOG_LINES_MAX, StepResult, StepStatus};
 use super::sandbox::{ExitOutcome, Sandbox};
 use super::shell;
@@ -123,10 +124,17 @@ impl<'f> Executor<'f> {
         scope
     }
 
-    fn evaluate_condition(&self, condition: &str, scope: Scope) -> Result<bool, EvalError> {
-        let scope = content::with_runtime_functions(scope, &self.sandbox, &self.run.config);
-        let expression = Expression::parse(condition)?.resolve(&scope)?;
-        expression.value().map(is_truthy).ok_or(EvalError::Unresolved(expression))
+    fn evaluate_condition(&self, step: &Step, condition: &str, scope: Scope) -> Result<bool, StepError> {
+        let mut scope = content::with_runtime_functions(scope, &self.sandbox, &self.run.config);
+        if condition.contains("env.") {
+            let container = object::value!({"env": step.container["env"].clone(), "envFrom": step.container["envFrom"].clone()});
+            let variables = task(&container, &scope, &self.run.config)?.env;
+            scope.close_prefix("env.");
+            for (name, value) in variables {
+                scope.set(format!("env.{name}"), value);
+            }
+        }
+        Ok(is_truthy(&Expression::parse(condition).map_err(EvalError::from)?.evaluate(&scope)?))
     }
 
     fn step(&mut self, step: &Step) -> StepResult {
@@ -136,7 +144,7 @@ impl<'f> Executor<'f> {
             StepResult { name: name.clone(), is_optional: step.is_optional, ..StepResult::default() };
         let skip_reason = match &step.condition {
             None => self.group_has_failed.then(|| "an earlier step failed".to_owned()),
-            Some(condition) => match self.evaluate_condition(condition, self.status_scope(None)) {
+            Some(condition) => match self.evaluate_condition(step, condition, self.status_scope(None)) {
                 Ok(true) => None,
                 Ok(false) => Some(format!("the condition is false: {condition}")),
                 Err(error) => {
@@ -175,12 +183,13 @@ impl<'f> Executor<'f> {
         if has_own_actions && !name.is_empty() {
             (self.run.on_event)(RunEvent::Started(&path));
         }
-        let cancel = self.cancel.child(CancelReason::TimedOut, limit);
-        let outer_cancel = std::mem::replace(&mut self.cancel, cancel);
+        let outer_cancel = self.cancel.clone();
         let outer_path = std::mem::replace(&mut self.path, path);
         let (had_failed, group_had_failed) = (self.has_failed, self.group_has_failed);
         let attempts = step.retry.as_ref().map_or(0, |retry| retry.count) + 1;
         for attempt in 1..=attempts {
+            // Each attempt has the whole timeout.
+            self.cancel = outer_cancel.child(CancelReason::TimedOut, limit);
             (self.has_failed, self.group_has_failed) = (had_failed, false);
             result = StepResult {
                 attempts: attempt,
@@ -193,8 +202,8 @@ impl<'f> Executor<'f> {
                 result.status = StepStatus::Passed;
             }
             let until = step.retry.as_ref().map_or("always", |retry| retry.until.as_str());
-            match self.evaluate_condition(until, self.status_scope(Some(&result))) {
-                Ok(false) if self.cancel.reason().is_none() => {}
+            match self.evaluate_condition(step, until, self.status_scope(Some(&result))) {
+                Ok(false) if outer_cancel.reason().is_none() => {}
                 Ok(_) => break,
                 Err(error) => {
                     result.abort(format!("could not evaluate retry.until {until}: {error}"));
@@ -204,6 +213,8 @@ impl<'f> Executor<'f> {
         }
         self.publish_status(step, &result);
         if step.is_negative {
+            // Its findings are expected.
+            result.causes = Causes::default();
             match result.status {
                 StepStatus::Passed => result
                     .escalate(StepStatus::Failed, "the step passed, but negative: true requires it to fail"),
@@ -293,7 +304,7 @@ impl<'f> Executor<'f> {
                 result.inherit(&inner);
                 result.steps.extend(inner.steps);
             }
-            Action::Artifacts(artifacts) => self.save_artifacts(artifacts)?,
+            Action::Artifacts(artifacts) => result.causes.failed_tests = self.save_artifacts(artifacts)?,
             Action::Services(_) => {}
         }
         Ok(())
@@ -310,15 +321,18 @@ impl<'f> Executor<'f> {
             scope.set("step.results", results.as_str());
             self.scope.set(format!("step.{}.results", step.id), results);
         }
-        let task = task(container, &scope, &self.run.config)?;
-        let (last, missing) = (Mutex::new(VecDeque::new()), Mutex::new(BTreeSet::new()));
+        let mut task = self.prepare_task(container, &scope)?;
+        task.env.push((STEP_OUTPUTS_VARIABLE.to_owned(), STEP_OUTPUTS_DIRECTORY.to_owned()));
+        let (last, reported) = (Mutex::new(VecDeque::new()), Mutex::new(BTreeSet::new()));
         let on_line = |line: &str| {
-            missing
-                .lock()
-                .unwrap_or_else(PoisonError::into_inner)
-                .extend(missing_command(line).map(str::to_owned));
+            if let Some(program) = missing_command(line) {
+                let mut reported = reported.lock().unwrap_or_else(PoisonError::into_inner);
+                if reported.len() < NAMES_MAX {
+                    reported.insert(program.to_owned());
+                }
+            }
+            (self.run.on_event)(RunEvent::Line(&self.path, &crate::colored_line(line)));
             let line = redact::text(line);
-            (self.run.on_event)(RunEvent::Line(&self.path, &line));
             let mut last = last.lock().unwrap_or_else(PoisonError::into_inner);
             if last.len() == LOG_LINES_MAX {
                 last.pop_front();
@@ -326,13 +340,25 @@ impl<'f> Executor<'f> {
             last.push_back(line);
         };
         let outcome = self.sandbox.run(&task, &on_line, &self.cancel);
-        let mut missing = missing.into_inner().unwrap_or_else(PoisonError::into_inner);
+        // The message may be quoted from a log, so it counts only together with the exit code or the script.
+        let (mut missing, quoted): (BTreeSet<String>, BTreeSet<String>) =
+            (reported.into_inner().unwrap_or_else(PoisonError::into_inner).into_iter())
+                .partition(|program| outcome == ExitOutcome::Exited(NOT_FOUND) || is_called(program, &task));
+        result.notes.extend(quoted.iter().map(|program| {
+            format!("the output says that the command {program} was not found, but the step's script does not call it")
+        }));
         result.log = last.into_inner().unwrap_or_else(PoisonError::into_inner).into();
         let outputs = self.sandbox.files().outputs();
         for (key, value) in outputs.as_ref().map_or(&[][..], Vec::as_slice) {
             let value = String::from_utf8_lossy(value);
             if key == shell::MISSING_PROGRAMS_OUTPUT {
                 missing.extend(value.lines().map(str::to_owned));
+            } else if key.starts_with(REPORT_PREFIX) {
+                if !result.causes.add_report(&value) {
+                    result
+                        .notes
+                        .push(format!("output {key} is ignored because it is too large or is not a report"));
+                }
             } else if value.len() > OUTPUT_BYTES_MAX {
                 let line =
                     format!("output {key} is ignored because it is larger than {OUTPUT_BYTES_MAX} bytes");

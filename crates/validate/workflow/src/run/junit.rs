@@ -1,7 +1,7 @@
 //! Summaries of JUnit XML reports.
 
-use quick_xml::Reader;
 use quick_xml::events::{BytesStart, Event};
+use quick_xml::{Reader, XmlVersion};
 
 /// The test counts of one report.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -11,6 +11,8 @@ pub struct JunitSummary {
     pub total: usize,
     /// The names of the tests with a failure or an error.
     pub failed: Vec<String>,
+    /// The first line of the message of each failed test, which may be empty.
+    pub messages: Vec<String>,
     pub skipped: usize,
 }
 
@@ -30,7 +32,9 @@ impl JunitSummary {
                         case = [attribute(&tag, "classname"), attribute(&tag, "name")].concat().join(".");
                     }
                     b"failure" | b"error" if tests.failed.last() != Some(&case) => {
-                        tests.failed.push(case.clone())
+                        tests.failed.push(case.clone());
+                        let message = attribute(&tag, "message").concat();
+                        tests.messages.push(message.lines().next().unwrap_or_default().to_owned());
                     }
                     b"skipped" => tests.skipped += 1,
                     _ => {}
@@ -39,6 +43,14 @@ impl JunitSummary {
                 _ => {}
             }
         }
+    }
+
+    /// Returns the name and message of each failed test.
+    pub(crate) fn failures(&self) -> impl Iterator<Item = String> {
+        let describe = |(name, message): (&String, &String)| {
+            if message.is_empty() { name.clone() } else { format!("{name} ({message})") }
+        };
+        self.failed.iter().zip(&self.messages).map(describe)
     }
 
     pub(crate) fn row(&self) -> Vec<String> {
@@ -52,7 +64,11 @@ impl JunitSummary {
 fn attribute(tag: &BytesStart<'_>, name: &str) -> Vec<String> {
     let found = tag.try_get_attribute(name).ok().flatten();
     found
-        .map(|attribute| String::from_utf8_lossy(&attribute.value).into_owned())
+        .map(|attribute| match attribute.normalized_value(XmlVersion::Implicit1_0) {
+            Ok(value) => value.into_owned(),
+            // Some tools do not escape `&`.
+            Err(_) => String::from_utf8_lossy(&attribute.value).into_owned(),
+        })
         .into_iter()
         .filter(|value| !value.is_empty())
         .collect()

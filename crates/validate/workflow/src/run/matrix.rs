@@ -86,20 +86,14 @@ fn number(given: &Value, scope: &Scope) -> Result<usize, EvalError> {
     if given.as_i64().is_some() {
         return count(given);
     }
-    let expression = Expression::parse(given.str())?.resolve(scope)?;
-    count(expression.value().ok_or_else(|| EvalError::UnresolvedOperand(expression.clone()))?)
+    count(&Expression::parse(given.str())?.evaluate(scope)?)
 }
 
 /// Returns the items of a list, or of an expression's result. A map yields its values.
 pub(crate) fn items(given: &Value, scope: &Scope) -> Result<Vec<Value>, EvalError> {
     let list = match given.as_str() {
         None => interpolate_any(given, scope)?,
-        Some(text) => {
-            let expression = Expression::parse(text)?.resolve(scope)?;
-            normalize_numbers(
-                expression.value().ok_or_else(|| EvalError::UnresolvedOperand(expression.clone()))?,
-            )
-        }
+        Some(text) => normalize_numbers(&Expression::parse(text)?.evaluate(scope)?),
     };
     match &list {
         Value::List(items) => Ok(items.iter().cloned().collect()),

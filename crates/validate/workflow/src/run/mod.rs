@@ -6,6 +6,7 @@
 pub mod agent;
 mod artifacts;
 mod cancel;
+mod cause;
 mod cluster;
 mod concurrency;
 mod config;
@@ -14,8 +15,11 @@ mod content;
 mod directories;
 mod error;
 mod executor;
+mod git;
 mod junit;
 mod matrix;
+mod missing;
+mod open;
 mod output;
 mod parallel;
 mod process;
@@ -26,6 +30,7 @@ mod shell;
 mod task;
 
 pub use cancel::{CancelReason, CancelToken};
+pub use cause::{Causes, STEP_OUTPUTS_VARIABLE, leave_report};
 pub use cluster::{ClusterError, ClusterRunner};
 pub use config::ConfigSource;
 pub use container::ContainerRunner;
@@ -54,6 +59,10 @@ const DEFAULT_IMAGE: &str = "busybox:1";
 
 /// The timeout for short calls of podman, docker and unshare.
 const ENGINE_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// The variables that only Testkube's control plane has values for.
+const EMPTY_VARIABLES: [&str; 5] =
+    ["dashboard.url", "organization.id", "environment.id", "execution.groupId", "resource.fsPrefix"];
 
 /// The maximum nesting of workflows that execute other workflows.
 const DEPTH_MAX: usize = 10;
@@ -143,7 +152,10 @@ impl RunContext<'_> {
             .with("execution.scheduledAt", host::clock::now().rfc3339())
             .with("resource.id", id.as_str())
             .with("resource.root", id.as_str())
+            .with("execution.disableWebhooks", false)
+            .with("execution.runningContext", object::value!({"actor": {}, "interface": {}}))
             .with("namespace", self.namespace.as_str());
+        let scope = EMPTY_VARIABLES.into_iter().fold(scope, |scope, name| scope.with(name, ""));
         let planned = if depth > DEPTH_MAX {
             Err(StepError::TooDeep)
         } else {
@@ -159,8 +171,10 @@ impl RunContext<'_> {
             let pod = SandboxSpec {
                 name: execution.clone(),
                 settings: plan.spec.clone(),
-                shared: task::volumes(&plan.spec)?,
                 limit,
+                cancel: cancel.clone(),
+                has_siblings: depth > 0,
+                ..SandboxSpec::default()
             };
             let queue = plan.spec["timeouts"]["queue"].as_str().filter(|limit| !limit.is_empty());
             let _slot = concurrency::wait(
@@ -168,18 +182,11 @@ impl RunContext<'_> {
                 queue.map(parse_duration).transpose()?,
                 &cancel,
             )?;
-            let sandbox = self.runner.open(&pod)?;
-            task::populate_volumes(&plan.spec, &*sandbox, &self.config)?;
+            let mut scope = scope.with("workflow.name", workflow.name.as_str());
+            let sandbox = self.open_sandbox(pod, &plan.root, &mut scope)?;
             let saved = Mutex::default();
-            let mut executor = Executor::new(
-                self,
-                sandbox,
-                scope.with("workflow.name", workflow.name.as_str()),
-                cancel,
-                &directory_name(&execution),
-                &saved,
-                depth,
-            );
+            let mut executor =
+                Executor::new(self, sandbox, scope, cancel, &directory_name(&execution), &saved, depth);
             let variables = plan.spec["container"]["env"].items().iter();
             executor.globals = variables.filter(|variable| variable["global"].bool()).cloned().collect();
             let steps = executor.steps(&plan.root);

@@ -93,17 +93,6 @@ fn killed(signal: i32) -> ExitOutcome {
     })
 }
 
-/// Returns the program name if the line is a shell's "not found" message.
-pub(crate) fn missing_command(line: &str) -> Option<&str> {
-    let (shell, message) = line.split_once(": ")?;
-    let is_shell = ["sh", "bash", "dash", "ash"].contains(&shell.rsplit('/').next()?);
-    let message = message
-        .strip_suffix(": not found")
-        .or_else(|| message.strip_suffix(": command not found"))
-        .filter(|_| is_shell)?;
-    message.rsplit(": ").next()
-}
-
 fn lines(reader: impl Read + Send + 'static) -> Receiver<String> {
     let (sender, receiver) = sync_channel(LINES_MAX);
     std::thread::spawn(move || {
@@ -121,16 +110,4 @@ fn lines(reader: impl Read + Send + 'static) -> Receiver<String> {
         }
     });
     receiver
-}
-
-#[cfg(test)]
-mod tests {
-    use super::missing_command;
-
-    #[test]
-    fn shells_name_what_they_miss() {
-        let lines = ["sh: jq: not found", "/bin/sh: 1: jq: not found", "bash: line 2: jq: command not found"];
-        assert_eq!(lines.map(missing_command), [Some("jq"); 3]);
-        assert_eq!(["Error: page: not found", "sh: 1: jq"].map(missing_command), [None; 2]);
-    }
 }

@@ -5,7 +5,6 @@ use super::executor::Executor;
 use super::matrix::instances;
 use super::result::{StepResult, StepStatus};
 use super::sandbox::{SandboxFiles, SandboxSpec};
-use super::task;
 use super::{CancelReason, CancelToken};
 use crate::expression::{Scope, render, text};
 use crate::plan::{Plan, Step};
@@ -109,11 +108,13 @@ impl Executor<'_> {
         let pod = SandboxSpec {
             name: name.to_owned(),
             settings: parallel.clone(),
-            shared: task::volumes(parallel)?,
+            cancel: cancel.clone(),
+            has_siblings: true,
             ..SandboxSpec::default()
         };
-        let sandbox = self.run.runner.open(&pod)?;
-        task::populate_volumes(parallel, &*sandbox, &self.run.config)?;
+        let mut scope = scope.clone();
+        let sandbox = self.run.open_sandbox(pod, &root, &mut scope)?;
+        let scope = &scope;
         self.transfer(&parallel["transfer"], scope, self.sandbox.files(), sandbox.files())?;
         let directory = format!("{}/{}/{}", self.directory, step.id, scope.text("index"));
         let mut executor = Executor::new(
@@ -179,7 +180,11 @@ impl Executor<'_> {
                 });
                 let overrides = overrides.collect::<Result<Vec<(String, Value)>, StepError>>()?;
                 let name = entry["executionName"].as_str().map(|name| render(name, &scope)).transpose()?;
-                wanted.extend(workflows.iter().map(|workflow| (*workflow, overrides.clone(), name.clone())));
+                for workflow in &workflows {
+                    let mut taken = overrides.clone();
+                    taken.retain(|(name, _)| workflow.takes_parameter(name));
+                    wanted.push((*workflow, taken, name.clone()));
+                }
             }
         }
         let is_awaited = !execute["async"].bool();

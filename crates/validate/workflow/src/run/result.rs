@@ -1,5 +1,6 @@
 //! The results of steps and workflows, and their conversion to a report.
 
+use super::cause::Causes;
 use super::junit::JunitSummary;
 use super::{CancelReason, ExitOutcome};
 use report::{Chapter, CheckResult, Code, Evidence, Finding, ObjectRef, Outcome, Table, plural};
@@ -7,6 +8,9 @@ use std::time::Duration;
 
 /// How many of a step's last log lines the report includes.
 pub(crate) const LOG_LINES_MAX: usize = 20;
+
+/// How many failed JUnit test cases of a step the report includes.
+const FAILED_TESTS_MAX: usize = 50;
 
 /// The reason shown for workers that `failFast` canceled.
 const FAILED_FAST: &str = "another parallel worker failed (failFast)";
@@ -54,6 +58,9 @@ pub struct StepResult {
     pub duration: Duration,
     /// The last lines of its output.
     pub log: Vec<String>,
+    pub causes: Causes,
+    /// Remarks that do not affect the status.
+    pub notes: Vec<String>,
     /// Whether a failure is only a warning.
     pub is_optional: bool,
     /// The results of nested steps.
@@ -130,8 +137,9 @@ impl WorkflowResult {
     /// Returns a report chapter with one check per step that has its own actions.
     pub fn chapter(&self) -> Chapter {
         let object = crate::workflow_ref(&self.name);
-        let mut checks = Vec::new();
-        add_checks(&self.root, "", false, &object, &mut checks);
+        let mut rows = Vec::new();
+        add_rows(&self.root, "", false, &mut rows);
+        let checks = rows.iter().map(|row| row.check(&object));
         let mut chapter = Chapter::of_checks(&self.name, &format!("Workflow {}", self.name), checks);
         let count = |among: &[StepStatus]| {
             leaves(&self.root).iter().filter(|step| among.contains(&step.status)).count()
@@ -165,48 +173,67 @@ fn leaves(step: &StepResult) -> Vec<&StepResult> {
     if step.steps.is_empty() { vec![step] } else { step.steps.iter().flat_map(leaves).collect() }
 }
 
-fn add_checks(
-    step: &StepResult,
-    parent: &str,
+/// A step that gets a check of its own in the report.
+struct Row<'a> {
+    label: String,
+    step: &'a StepResult,
     is_optional: bool,
-    object: &ObjectRef,
-    checks: &mut Vec<CheckResult>,
-) {
+    causes: Causes,
+}
+
+fn add_rows<'a>(step: &'a StepResult, parent: &str, is_optional: bool, rows: &mut Vec<Row<'a>>) {
     let name =
         [parent, &step.name].into_iter().filter(|name| !name.is_empty()).collect::<Vec<_>>().join(" / ");
     let is_optional = is_optional || step.is_optional;
     for inner in &step.steps {
-        add_checks(inner, &name, is_optional, object, checks);
+        add_rows(inner, &name, is_optional, rows);
     }
     // A step that only groups others gets no check, unless its status is worse than theirs.
     let worst_nested = step.steps.iter().map(|inner| inner.status).max().unwrap_or_default();
-    if !step.steps.is_empty()
+    let is_group = !step.steps.is_empty()
         && (step.exit_code.is_none() || !step.status.is_failure())
-        && (worst_nested >= step.status || !step.status.is_failure())
+        && (worst_nested >= step.status || !step.status.is_failure());
+    // A step that runs no command saves the JUnit reports of an earlier step.
+    if step.exit_code.is_none()
+        && (is_group || !step.status.is_failure())
+        && let Some(failed) = rows.iter_mut().rfind(|row| row.step.status.is_failure())
+        && failed.causes.failed_tests.is_empty()
     {
-        return;
+        failed.causes.failed_tests.clone_from(&step.causes.failed_tests);
     }
-    let label = if name.is_empty() { "workflow".to_owned() } else { name };
-    let mut check = CheckResult::new(&label, "workflow", "the step succeeds");
-    let last = step.log.iter().rfind(|line| !line.trim().is_empty());
-    let last = last.map_or(String::new(), |line| format!("; last output: {}", line.trim()));
-    match step.status {
-        StepStatus::Passed => {}
-        StepStatus::Skipped => check = check.with_skipped(step.reason.clone()),
-        StepStatus::Canceled if step.is_failed_fast => check = check.with_skipped(FAILED_FAST),
-        StepStatus::Aborted | StepStatus::Canceled => {
-            check = check.with_errors([format!("{}{last}", step.reason)]);
-        }
-        StepStatus::Failed | StepStatus::TimedOut => {
-            let outcome = if is_optional { Outcome::Warn } else { Outcome::Fail };
-            let code =
-                if step.status == StepStatus::Failed { Code::STEP_FAILED } else { Code::STEP_TIMED_OUT };
-            let title = format!("step {label:?} failed: {}{last}", step.reason);
-            let mut finding = Finding::new(code, outcome, object.clone(), title)
-                .about([object.name.as_str(), label.as_str()]);
-            finding.evidence.extend(step.log.iter().map(|line| Evidence::new("log", line.as_str())));
-            check = check.with_findings([finding]);
+    if !is_group {
+        let label = if name.is_empty() { "workflow".to_owned() } else { name };
+        rows.push(Row { label, step, is_optional, causes: step.causes.clone() });
+    }
+}
+
+impl Row<'_> {
+    fn check(&self, object: &ObjectRef) -> CheckResult {
+        let Self { label, step, is_optional, causes } = self;
+        let mut check = CheckResult::new(label, "workflow", "the step succeeds");
+        check.notes.clone_from(&step.notes);
+        let reason = || format!("{}{}", step.reason, causes.summary(&step.log));
+        match step.status {
+            StepStatus::Passed => check,
+            StepStatus::Skipped => check.with_skipped(step.reason.clone()),
+            StepStatus::Canceled if step.is_failed_fast => check.with_skipped(FAILED_FAST),
+            StepStatus::Aborted | StepStatus::Canceled => check.with_errors([reason()]),
+            StepStatus::Failed | StepStatus::TimedOut => {
+                let outcome = if *is_optional { Outcome::Warn } else { Outcome::Fail };
+                let code =
+                    if step.status == StepStatus::Failed { Code::STEP_FAILED } else { Code::STEP_TIMED_OUT };
+                let title = format!("step {label:?} failed: {}", reason());
+                let mut finding = Finding::new(code, outcome, object.clone(), title)
+                    .about([object.name.as_str(), label.as_str()]);
+                let tests = causes.failed_tests.iter().take(FAILED_TESTS_MAX);
+                finding.evidence.extend(tests.map(|test| Evidence::new("junit", test.as_str())));
+                finding.evidence.extend(step.log.iter().map(|line| Evidence::new("log", line.as_str())));
+                check.with_findings([finding].into_iter().chain(causes.findings(
+                    &object.name,
+                    label,
+                    outcome,
+                )))
+            }
         }
     }
-    checks.push(check);
 }

@@ -22,6 +22,10 @@ fn answer(case: &Case) -> String {
             .map_err(|error| format!("at {}: {}", error.at, error.kind))
             .and_then(|expression| expression.resolve(&scope()).map_err(|error| error.to_string()))
             .map(|expression| expression.to_string()),
+        "final" => Expression::parse(given)
+            .map_err(|error| error.to_string())
+            .and_then(|expression| expression.evaluate(&scope()).map_err(|error| error.to_string()))
+            .map(|value| Expression::Value(value).to_string()),
         "template" => Template::parse(given)
             .map_err(|error| format!("at {}: {}", error.at, error.kind))
             .and_then(|template| template.resolve(&scope()).map_err(|error| error.to_string()))
