@@ -12,18 +12,22 @@ use crate::files;
 use crate::output::OutputArgs;
 use crate::runtime::block_on;
 use crate::sources::{SourceArgs, parse_duration};
+use api::rbac::{PolicyRule, Role};
 use clap::Args;
 use probe::{
     COMMON_OPTIONS, PROTOCOLS, ProbeResult, ProbeSpec, Protocol, ResolveError, SecretRef, SpecError, Target,
     gpu,
 };
-use report::{Draft, Headline, Source, plural};
+use report::{Draft, Headline, Outcome, Source, plural};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// The largest file that an option may name.
 const FILE_BYTES_MAX: u64 = 16 << 20;
+
+/// The pause between two attempts of `--wait`.
+const RETRY_PAUSE: Duration = Duration::from_secs(1);
 
 const EXAMPLES: &str = "\
 Examples:
@@ -48,7 +52,7 @@ Examples:
 /// connect, TLS, login or query) and how long each phase took. The probe also checks the server's free connections,
 /// memory, replication and certificate expiry.
 ///
-/// Probes do not change data. The exceptions are an S3 probe with the URL option write=true, an HTTP probe with a --method
+/// Probes do not change data. The exceptions are a probe with the URL option write=true, an HTTP probe with a --method
 /// that writes, and a NATS probe with --query, which publishes a message.
 #[derive(Args, Debug)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
@@ -74,7 +78,7 @@ pub(crate) struct ProbeArgs {
     #[arg(long, value_name = "FILE", help_heading = "Queries")]
     remember: Option<PathBuf>,
 
-    /// Print the minimal ClusterRole for --services and --ingresses, and exit
+    /// Print the minimal RBAC roles for --services, --ingresses and the Secrets that the command line names, and exit
     #[arg(long, help_heading = "Source")]
     rbac: bool,
 
@@ -112,6 +116,10 @@ pub(crate) struct ProbeArgs {
     /// The timeout for testing each server
     #[arg(long, value_name = "DURATION", default_value = "10s", value_parser = parse_duration, help_heading = "Queries")]
     timeout: Duration,
+
+    /// Repeat the probes until all of them pass, for at most this long
+    #[arg(long, value_name = "DURATION", value_parser = parse_duration, conflicts_with = "from", help_heading = "Queries")]
+    wait: Option<Duration>,
 
     /// Connect to this address, but keep the URL's host name for TLS and the Host header
     #[arg(long, value_name = "HOST[:PORT]", help_heading = "Connection")]
@@ -162,8 +170,12 @@ pub(super) fn run(args: &ProbeArgs, console: &Console) -> Result<CommandOutput, 
     if args.rbac {
         let reads = [("services", args.services), ("ingresses.networking.k8s.io", args.ingresses)];
         let reads = reads.into_iter().filter(|(_, is_read)| *is_read).map(|(resource, _)| resource);
-        let role = super::check::role(reads);
-        return Ok(CommandOutput::Roles { text: role.to_compact_yaml(), roles: vec![role] });
+        let mut roles = secret_roles(args);
+        if roles.is_empty() || args.services || args.ingresses {
+            roles.insert(0, super::check::role(reads));
+        }
+        let text = roles.iter().map(Role::to_compact_yaml).collect::<Vec<_>>().join("---\n");
+        return Ok(CommandOutput::Roles { text, roles });
     }
     let (devices, servers): (Vec<&String>, Vec<&String>) =
         args.targets.iter().partition(|target| is_gpu(target));
@@ -195,7 +207,12 @@ pub(super) fn run(args: &ProbeArgs, console: &Console) -> Result<CommandOutput, 
         (draft.chapters, draft.problems) = (report.chapters, report.problems);
         return Ok(CommandOutput::Report(Box::new(draft.conclude())));
     }
+    let started = Instant::now();
     let mut results = block_on(probe::probe_all(&targets, args.timeout));
+    while args.wait.is_some_and(|wait| started.elapsed() < wait) && !results.iter().all(has_passed) {
+        std::thread::sleep(RETRY_PAUSE);
+        results = block_on(probe::probe_all(&targets, args.timeout));
+    }
     if let Some(path) = &args.remember {
         remember(path, &names, &mut results)?;
     }
@@ -210,6 +227,25 @@ pub(super) fn run(args: &ProbeArgs, console: &Console) -> Result<CommandOutput, 
     draft.chapters.push(chapter);
     draft.chapters.extend(under_load);
     Ok(CommandOutput::Report(Box::new(draft.conclude())))
+}
+
+fn has_passed(result: &ProbeResult) -> bool {
+    result.unknown.is_empty() && result.findings.iter().all(|finding| finding.outcome < Outcome::Fail)
+}
+
+/// Returns one Role for each namespace with a Secret that a URL, the password or a certificate is read from.
+fn secret_roles(args: &ProbeArgs) -> Vec<Role> {
+    let options = [&args.password, &args.ca, &args.cert, &args.key].into_iter().flatten();
+    let secrets = args.targets.iter().chain(options).filter_map(|text| match SecretRef::parse(text)? {
+        SecretRef::Secret { namespace, name, .. } => Some((namespace, name)),
+        _ => None,
+    });
+    let secrets: Vec<(String, String)> = secrets.collect::<BTreeSet<_>>().into_iter().collect();
+    let role = |secrets: &[(String, String)]| {
+        let rules = secrets.iter().map(|(_, name)| PolicyRule::new("", &["secrets"], &["get"]).named(name));
+        Role::new("seaworthy-probe", &secrets[0].0, rules)
+    };
+    secrets.chunk_by(|a, b| a.0 == b.0).map(role).collect()
 }
 
 /// Applies `--remember`, and updates its file with the servers that have responded.
@@ -258,10 +294,12 @@ fn spec_failure(error: SpecError) -> Failure {
 
 /// Collects the probes from arguments, files, Services and Ingresses.
 fn specs(args: &ProbeArgs, console: &Console) -> Result<Vec<ProbeSpec>, Failure> {
-    let file = |text: &Option<String>| text.as_deref().map(SecretRef::parse_file);
+    // A workflow passes an empty value for a parameter that is not set.
+    let given = |text: &Option<String>| text.clone().filter(|text| !text.is_empty());
+    let file = |text: &Option<String>| given(text).as_deref().map(SecretRef::parse_file);
     let mut own = ProbeSpec::default();
     own.password =
-        args.password.as_deref().map(SecretRef::parse_password).transpose().map_err(spec_failure)?;
+        given(&args.password).as_deref().map(SecretRef::parse_password).transpose().map_err(spec_failure)?;
     (own.query, own.expect) = (args.query.clone(), args.expect.clone());
     (own.expect_regex, own.http) = (args.expect_regex.clone(), args.http.spec());
     (own.connect_to, own.insecure) = (args.connect_to.clone(), args.insecure);

@@ -71,13 +71,18 @@ pub enum StepError {
         "the API server rejected {target}, but its error message lacks the expected text {expected:?}: {source}"
     )]
     WrongRejection { target: Box<Target>, expected: String, source: Box<ApiError> },
-    #[error("timed out after {}s waiting for {target} {condition}{}", timeout.as_secs_f64(), last_response(last_error.as_deref()))]
+    #[error("timed out after {}s waiting for {target} {condition}{details}{}", timeout.as_secs_f64(), last_response(last_error.as_deref()))]
     WaitTimedOut {
         target: Box<Target>,
         condition: Box<Condition>,
         timeout: Duration,
         last_error: Option<Box<ApiError>>,
+        /// The quoted fields of `show`.
+        details: String,
     },
+    /// A field of `failsOn` has one of its values.
+    #[error("{target} failed: {state}{details}")]
+    FinalState { target: Box<Target>, state: String, details: String },
     /// A node could not be cordoned, or its pods could not be listed.
     #[error("Node {node}: {source}")]
     Node { node: String, source: Box<ApiError> },

@@ -2,7 +2,7 @@
 
 use crate::check::check;
 use crate::drain::drain;
-use crate::{Action, Client, Condition, Step, StepError, Target};
+use crate::{Action, Client, Condition, Diagnosis, Step, StepError, Target};
 use api::{ApiError, PatchType, Request};
 use object::{GroupVersionResource, Key, Map, ObjectExt, Value, value};
 use std::cell::Cell;
@@ -51,8 +51,8 @@ pub async fn execute(
             let sent = retry(client, patience, async || client.request(Request::clone(request)).await).await;
             return sent.map_err(|error| StepError::Send(Box::new(error)));
         }
-        Action::WaitFor { target, condition, timeout } => {
-            return wait_for(client, target, condition, *timeout).await;
+        Action::WaitFor { target, condition, timeout, diagnosis } => {
+            return wait_for(client, target, condition, *timeout, diagnosis).await;
         }
         Action::DryRun { object, rejection } => {
             return dry_run(client, object, rejection.as_deref(), patience).await;
@@ -99,9 +99,13 @@ pub async fn execute(
             });
             (target, request)
         }
-        Action::DeleteAll { target, selector } => {
+        Action::DeleteAll { target, selector, grace_s } => {
             let request = Request::delete_collection(&target.resource, &target.namespace);
-            (target, request.with(|options| options.label_selector = selector.as_str().into()))
+            let request = request.with(|options| {
+                options.label_selector = selector.as_str().into();
+                options.grace_period_seconds = *grace_s;
+            });
+            (target, request)
         }
     };
     // An object that is already gone counts as deleted.
@@ -216,6 +220,7 @@ async fn wait_for(
     target: &Target,
     condition: &Condition,
     timeout: Duration,
+    diagnosis: &Diagnosis,
 ) -> Result<(), StepError> {
     let deadline = client.elapsed() + timeout;
     loop {
@@ -225,6 +230,10 @@ async fn wait_for(
             (Err(error), Condition::Gone) => error.is_not_found(),
             (Ok(object), Condition::True(kind)) => object.condition(kind)["status"] == "True",
             (Ok(object), Condition::Field(path, wanted)) => at(object, path) == wanted,
+            (Ok(object), Condition::Selects(query, wanted)) => {
+                let values = query.path.all(object);
+                !values.is_empty() && values.iter().all(|value| value == wanted)
+            }
             (Ok(object), Condition::AtLeast(path, minimum)) => at(object, path).as_i64() >= Some(*minimum),
             (Ok(object), Condition::Changes(path, before)) => {
                 let now = at(object, path);
@@ -235,8 +244,17 @@ async fn wait_for(
         if holds {
             return Ok(());
         }
+        let details = || found.as_ref().map(|object| diagnosis.details(object)).unwrap_or_default();
+        if let Some(state) = found.as_ref().ok().and_then(|object| diagnosis.final_state(object)) {
+            return Err(StepError::FinalState {
+                target: Box::new(target.clone()),
+                state,
+                details: details(),
+            });
+        }
         if client.elapsed() >= deadline {
             return Err(StepError::WaitTimedOut {
+                details: details(),
                 target: Box::new(target.clone()),
                 condition: Box::new(condition.clone()),
                 timeout,

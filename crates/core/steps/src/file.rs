@@ -57,7 +57,9 @@ fn guess_custom_resources(text: &str) -> Vec<Resource> {
     let custom = |((group, version, kind), namespaced): ((String, String, String), bool)| {
         let singular = kind.to_lowercase();
         let plural = match singular.chars().last() {
-            Some('y') if !singular.ends_with("ey") => format!("{}ies", &singular[..singular.len() - 1]),
+            Some('y') if !["ay", "ey"].iter().any(|end| singular.ends_with(end)) => {
+                format!("{}ies", &singular[..singular.len() - 1])
+            }
             Some('s' | 'x') => format!("{singular}es"),
             _ => format!("{singular}s"),
         };
@@ -79,7 +81,11 @@ fn guess_custom_resources(text: &str) -> Vec<Resource> {
 
 fn collect(value: &Value, found: &mut BTreeMap<(String, String, String), bool>) {
     let (group, version) = schema::split_api_version(value["apiVersion"].str());
-    let is_custom = group.contains('.') && !group.ends_with(".k8s.io") && group != "seaworthy.dev";
+    // Some CRDs, such as those of the Gateway API, have a group below k8s.io.
+    let built_in = Schema::for_version(KubernetesVersion::LATEST).resources();
+    let is_custom = group.contains('.')
+        && group != "seaworthy.dev"
+        && !built_in.iter().any(|resource| *resource.group == *group);
     if let Some(kind) = value["kind"].as_str().filter(|_| is_custom) {
         let namespaced =
             [&value["namespace"], &value["metadata"]["namespace"]].iter().any(|name| !name.is_null());

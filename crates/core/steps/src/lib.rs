@@ -27,7 +27,7 @@ pub use drain::is_evicted_by_drain;
 pub use error::{BoxError, ClientError, DrainBlocker, LoadError, StepError, no_files};
 pub use execute::{execute, record_initial_values};
 pub use file::StepsFile;
-pub use model::{Action, Condition, Repeat, Step, Target};
+pub use model::{Action, Condition, Diagnosis, Query, Repeat, Step, Target};
 pub use outcome::{StepFailure, StepOutcome, chapter};
 pub use parse::{StepContext, actions, read_objects, read_plain_steps, read_steps};
 pub use rbac::roles;

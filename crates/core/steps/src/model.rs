@@ -1,7 +1,7 @@
 //! Steps and their actions.
 
 use api::Request;
-use object::{GroupVersionResource, Value, value};
+use object::{GroupVersionResource, JsonPath, Value, value};
 use std::time::Duration;
 
 /// One action of a user, with its schedule.
@@ -90,12 +90,15 @@ pub enum Action {
         /// The resource and namespace; the name is empty.
         target: Target,
         selector: String,
+        /// The grace period in seconds; `None` for each object's own.
+        grace_s: Option<i64>,
     },
     /// Waits until an object meets a condition.
     WaitFor {
         target: Target,
         condition: Condition,
         timeout: Duration,
+        diagnosis: Box<Diagnosis>,
     },
     /// Sends a dry-run create to test admission.
     DryRun {
@@ -154,6 +157,41 @@ impl std::fmt::Display for Target {
     }
 }
 
+/// A JSONPath, with its text for messages.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Query {
+    pub text: String,
+    pub path: JsonPath,
+}
+
+/// When a `waitFor` step fails before its timeout, and what its failure quotes.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Diagnosis {
+    /// Fields, each with the values from which the object does not recover.
+    pub fails_on: Vec<(Query, Vec<Value>)>,
+    /// The fields that the message of a failure quotes.
+    pub show: Vec<Query>,
+}
+
+impl Diagnosis {
+    /// Returns the field and its value if the object is in a final state.
+    pub(crate) fn final_state(&self, object: &Value) -> Option<String> {
+        self.fails_on.iter().find_map(|(query, values)| {
+            let value = query.path.all(object).into_iter().find(|value| values.contains(value))?;
+            Some(format!("{} is {value}", query.text))
+        })
+    }
+
+    /// Quotes each field of `show` that the object has, after a semicolon.
+    pub(crate) fn details(&self, object: &Value) -> String {
+        let quote = |query: &Query| {
+            let values: Vec<String> = query.path.all(object).iter().map(ToString::to_string).collect();
+            (!values.is_empty()).then(|| format!("; {} is {}", query.text, values.join(", ")))
+        };
+        self.show.iter().filter_map(quote).collect()
+    }
+}
+
 /// What a step waits for.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Condition {
@@ -163,6 +201,8 @@ pub enum Condition {
     True(String),
     /// The field at this path has this value.
     Field(Vec<String>, Value),
+    /// The JSONPath selects at least one value, and each equals this value.
+    Selects(Query, Value),
     /// The field at this path is a number of at least this value.
     AtLeast(Vec<String>, i64),
     /// The field at this path differs from this value, which [`crate::record_initial_values`] sets.
@@ -177,6 +217,7 @@ impl std::fmt::Display for Condition {
             Self::True(kind) => write!(out, "to have the condition {kind}=True"),
             // The value is omitted, because it may be secret.
             Self::Field(path, _) => write!(out, "to have the expected value in {}", path.join(".")),
+            Self::Selects(query, _) => write!(out, "to have the expected value in {}", query.text),
             Self::AtLeast(path, minimum) => write!(out, "to have at least {minimum} in {}", path.join(".")),
             Self::Changes(path, _) => write!(out, "to have a new value in {}", path.join(".")),
         }

@@ -1,8 +1,8 @@
 //! Parses steps from YAML.
 
-use crate::{Action, Condition, LoadError, Loader, Repeat, Step, Target};
+use crate::{Action, Condition, Diagnosis, LoadError, Loader, Query, Repeat, Step, Target};
 use document::{Fields, Node, Read};
-use object::{GroupVersionResource, ObjectExt, Selector, Value};
+use object::{GroupVersionResource, JsonPath, ObjectExt, Selector, Value};
 use rules::{Parameters, RuleSet};
 use schema::{KubernetesVersion, Resource, Schema};
 use std::time::Duration;
@@ -175,11 +175,12 @@ const ACTIONS: &[(&str, &str, &str, ReadAction)] = &[
             if let Err(error) = Selector::parse(&selector) {
                 return Err(fields.require("selector")?.error(error.to_string()));
             }
+            let grace_s = fields.maybe("gracePeriodSeconds", |node| node.int(0, i64::from(u32::MAX)))?;
             let (resource, namespace) = read_resource(&mut fields, context)?;
             fields.finish()?;
             let target =
                 Target { resource: resource.group_version_resource(), namespace, name: String::new() };
-            Ok(Action::DeleteAll { target, selector })
+            Ok(Action::DeleteAll { target, selector, grace_s })
         },
     ),
     (
@@ -209,8 +210,9 @@ const ACTIONS: &[(&str, &str, &str, ReadAction)] = &[
             let target = read_target(&mut fields, context)?;
             let timeout = fields.or("timeout", DEFAULT_TIMEOUT, Node::duration)?;
             let condition = read_condition(&mut fields)?;
+            let diagnosis = Box::new(read_diagnosis(&mut fields, &target)?);
             fields.finish()?;
-            Ok(Action::WaitFor { target, condition, timeout })
+            Ok(Action::WaitFor { target, condition, timeout, diagnosis })
         },
     ),
     (
@@ -345,7 +347,36 @@ fn read_action(fields: &mut Fields<'_>, context: &StepContext<'_>) -> Read<(&'st
     })
 }
 
+/// Parses a JSONPath, with or without kubectl's braces.
+fn read_query(text: &str, node: &Node<'_>) -> Read<Query> {
+    let bare = text.strip_prefix('{').and_then(|rest| rest.strip_suffix('}')).unwrap_or(text);
+    let path = JsonPath::parse(bare).filter(|_| bare.starts_with('.') && !bare.contains('}'));
+    let error = || node.error(format!("invalid JSONPath {text:?}; expected a path such as .status.phase"));
+    Ok(Query { text: bare.to_owned(), path: path.ok_or_else(error)? })
+}
+
+fn read_diagnosis(fields: &mut Fields<'_>, target: &Target) -> Read<Diagnosis> {
+    let fails_on = fields.or("failsOn", Vec::new(), |node| {
+        let read = |(path, values): &(&str, Node<'_>)| {
+            let list: Vec<Value> = values.items()?.iter().map(|item| item.value.clone()).collect();
+            Ok((read_query(path, values)?, list))
+        };
+        node.entries()?.iter().map(read).collect()
+    })?;
+    let show = fields.or("show", Vec::new(), |node| {
+        node.items()?.iter().map(|item| read_query(item.text()?, item)).collect()
+    })?;
+    let diagnosis = Diagnosis { fails_on, show };
+    if &*target.resource.resource == "secrets" && diagnosis != Diagnosis::default() {
+        return Err(fields.node().error("failsOn and show would print the values of a Secret; remove them"));
+    }
+    Ok(diagnosis)
+}
+
 fn read_condition(fields: &mut Fields<'_>) -> Read<Condition> {
+    if let Some(query) = fields.maybe("jsonPath", |node| read_query(node.text()?, node))? {
+        return Ok(Condition::Selects(query, fields.require("equals")?.value.clone()));
+    }
     let gone = fields.or("gone", false, Node::bool)?;
     let condition = fields.maybe("condition", |node| node.text().map(str::to_owned))?;
     let field = fields.maybe("field", |node| node.text().map(str::to_owned))?;

@@ -128,5 +128,8 @@ async fn run_session(target: &Target, context: &mut ProbeContext) -> Result<(), 
         Err(_) if works => context.result.add_unknown("timed out while reading the server's health status"),
         _ => {}
     }
+    if works && target.protocol.has_write_test() && target.flag("write") == Some(true) {
+        writes::check_one_write(&mut *session, context).await;
+    }
     Ok(())
 }

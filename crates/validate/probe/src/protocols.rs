@@ -33,7 +33,17 @@ pub(crate) use openapi::{OpenApiError, read as read_contract};
 pub(crate) use postgres::PostgresError;
 pub(crate) use read_only::ReadOnlyError;
 pub(crate) use redis::RedisError;
+use ring::rand::{SystemRandom, generate};
 pub(crate) use s3::S3Error;
+
+/// What a probe with the URL option `write=true` stores.
+pub(crate) const TEST_VALUE: &str = "seaworthy";
+
+/// Returns a random suffix for the name of a test table, key or object.
+pub(crate) fn random_suffix() -> String {
+    let random = generate(&SystemRandom::new()).expect("the operating system gives random bytes");
+    format!("{:016x}", u64::from_be_bytes(random.expose()))
+}
 
 type OpeningSession<'a> = BoxFuture<'a, Result<Box<dyn Session>, ProbeError>>;
 
@@ -46,6 +56,11 @@ pub(crate) trait Session: Send {
 
     /// Runs a statement that may write.
     async fn execute(&mut self, _statement: &str) -> Result<String, ProbeError> {
+        Err(ProbeError::WritesUnsupported)
+    }
+
+    /// Stores [`TEST_VALUE`] under a new name, reads it, and removes it. Returns what was read.
+    async fn write_and_read(&mut self, _name: &str) -> Result<String, ProbeError> {
         Err(ProbeError::WritesUnsupported)
     }
 
@@ -104,6 +119,12 @@ impl Protocol {
 
     pub(crate) fn is_postgres(&self) -> bool {
         std::ptr::eq(self, &raw const postgres::PROTOCOL)
+    }
+
+    /// Returns whether `write=true` runs [`Session::write_and_read`]. The S3 probe reports each of its requests itself.
+    pub(crate) fn has_write_test(&self) -> bool {
+        !std::ptr::eq(self, &raw const s3::PROTOCOL)
+            && self.options.iter().any(|option| option.name == "write")
     }
 
     pub(crate) fn has_unix_sockets(&self) -> bool {

@@ -1,10 +1,10 @@
-//! Writes to a database during a failover, and verifies that no acknowledged write is lost.
+//! Tests that write: one value that is read back, or many rows during a failover.
 
 use crate::chapter::{LAYER, finding};
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
 use crate::format::counted;
-use crate::protocols::Session;
+use crate::protocols::{Session, TEST_VALUE, random_suffix};
 use crate::result::ProbeFinding;
 use crate::target::Target;
 use report::duration::largest_unit;
@@ -13,11 +13,14 @@ use report::{Chapter, CheckResult, Code, Figure, Outcome};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 /// The pause after each write attempt.
 const PAUSE: Duration = Duration::from_millis(20);
 const WRITE_TIMEOUT: Duration = Duration::from_secs(5);
+/// The age at which the writer replaces its session. PostgreSQL's smart shutdown waits for open sessions, so a lasting
+/// session would delay the failover that it measures.
+const SESSION_AGE_MAX: Duration = Duration::from_secs(1);
 /// How long the database may take to recover before the final count.
 const RECOVERY_TIMEOUT: Duration = Duration::from_secs(60);
 /// The limit on failed writes, whose outcome is unknown.
@@ -30,6 +33,25 @@ struct WriteLedger {
     unknown: Vec<u64>,
     longest_pause: Duration,
     missing: u64,
+}
+
+/// Writes a value and reads it back, for the URL option `write=true`.
+pub(crate) async fn check_one_write(session: &mut dyn Session, context: &mut ProbeContext) {
+    if context.target.is_untrusted {
+        context.result.add_unknown("nothing was written, because a Service annotation cannot use write=true");
+        return;
+    }
+    let name = format!("seaworthy_probe_{}", random_suffix());
+    let (code, problem) = match timeout_at(context.deadline(), session.write_and_read(&name)).await {
+        Ok(Ok(read)) if read == TEST_VALUE => {
+            context.result.add_fact("test value written and read back");
+            return;
+        }
+        Ok(Ok(_)) => (Code::SERVER_ANSWER, "the server did not return the written value".to_owned()),
+        Ok(Err(error)) => (error.code().unwrap_or(Code::SERVER_ANSWER), error.to_string()),
+        Err(_) => (Code::SERVER_SILENT, format!("timed out while writing {name}")),
+    };
+    context.result.add_finding(code, format!("the test write failed: {problem}"));
 }
 
 /// Inserts rows into a new table until `is_over` is set, and then counts them. A gap between successful
@@ -72,15 +94,18 @@ pub async fn check_writes(target: &Target, pause_max: Duration, is_over: &Atomic
 }
 
 async fn write_until(target: &Arc<Target>, is_over: &AtomicBool) -> Result<WriteLedger, ProbeError> {
-    let table = format!("seaworthy_writes_{}", std::process::id());
+    let table = format!("seaworthy_writes_{}", random_suffix());
     let mut session = Some(open(target).await?);
     if let Some(session) = &mut session {
         session.execute(&format!("create table {table} (n bigint primary key)")).await?;
     }
     let (mut last, mut ledger) = (Instant::now(), WriteLedger::default());
-    let mut number = 0;
+    let (mut number, mut opened) = (0, Instant::now());
     while !is_over.load(Ordering::Relaxed) {
         number += 1;
+        if opened.elapsed() > SESSION_AGE_MAX {
+            (session, opened) = (None, Instant::now());
+        }
         let written = async {
             if session.is_none() {
                 session = Some(open(target).await?);

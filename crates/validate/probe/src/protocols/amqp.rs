@@ -2,7 +2,7 @@
 //! the probe must see `connection.blocked` in order with its own messages, and time the login on its own connection.
 
 use super::http::HttpClient;
-use super::{Protocol, Session, scheme};
+use super::{Protocol, Session, TEST_VALUE, scheme};
 use crate::connection::Connection;
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
@@ -21,11 +21,14 @@ pub(super) static PROTOCOL: Protocol = Protocol {
     schemes: &[scheme("amqp", 5672, TlsMode::Disabled), scheme("amqps", 5671, TlsMode::Verified)],
     proves: "RabbitMQ accepts a login and messages; with management=PORT in the URL, the probe also checks for alarms",
     query: "a queue name, and the probe returns the number of ready messages",
-    options: &[option(
-        "management",
-        OptionValue::Port,
-        "the port of the management API (usually 15672, or 15671 with TLS), to check nodes and alarms",
-    )],
+    options: &[
+        option(
+            "management",
+            OptionValue::Port,
+            "the port of the management API (usually 15672, or 15671 with TLS), to check nodes and alarms",
+        ),
+        option("write", OptionValue::Flag, "true to publish a message to a temporary queue and consume it"),
+    ],
     variables: &[],
     needs_host: true,
     open: |context| Box::pin(open(context)),
@@ -33,6 +36,7 @@ pub(super) static PROTOCOL: Protocol = Protocol {
 
 const METHOD: u8 = 1;
 const HEADER: u8 = 2;
+const BODY: u8 = 3;
 const END: u8 = 0xce;
 const ACCESS_REFUSED: u16 = 403;
 
@@ -53,8 +57,11 @@ const QUEUE_DECLARE: (u16, u16) = (50, 10);
 const QUEUE_DECLARE_OK: (u16, u16) = (50, 11);
 const QOS: (u16, u16) = (60, 10);
 const QOS_OK: (u16, u16) = (60, 11);
+const CONSUME: (u16, u16) = (60, 20);
+const CONSUME_OK: (u16, u16) = (60, 21);
 const PUBLISH: (u16, u16) = (60, 40);
 const RETURN: (u16, u16) = (60, 50);
+const DELIVER: (u16, u16) = (60, 60);
 
 /// The cluster-wide health checks of the management API, each with the code and outcome of its failure.
 /// <https://www.rabbitmq.com/docs/management#http-api-endpoints>
@@ -137,18 +144,24 @@ impl Amqp {
         self.connection.send(frame(METHOD, channel, &body)).await
     }
 
+    /// Returns the type and the payload of the next frame.
+    async fn read_frame(&mut self) -> Result<(u8, Vec<u8>), ProbeError> {
+        let head = self.connection.bytes(7).await?;
+        if head.starts_with(b"AMQP") {
+            return Err(AmqpError::UnsupportedVersion.into());
+        }
+        let mut body = self.connection.bytes((&head[3..]).get_u32() as usize + 1).await?;
+        if body.pop() != Some(END) {
+            return Err(ProbeError::WrongProtocol { protocol: "AMQP" });
+        }
+        Ok((head[0], body))
+    }
+
     /// Reads frames until the wanted method arrives, and returns its arguments.
     async fn wait(&mut self, wanted: (u16, u16)) -> Result<Vec<u8>, ProbeError> {
         loop {
-            let head = self.connection.bytes(7).await?;
-            if head.starts_with(b"AMQP") {
-                return Err(AmqpError::UnsupportedVersion.into());
-            }
-            let mut body = self.connection.bytes((&head[3..]).get_u32() as usize + 1).await?;
-            if body.pop() != Some(END) {
-                return Err(ProbeError::WrongProtocol { protocol: "AMQP" });
-            }
-            if head[0] != METHOD {
+            let (kind, body) = self.read_frame().await?;
+            if kind != METHOD {
                 continue;
             }
             let mut rest = &*body;
@@ -225,6 +238,26 @@ impl Session for Amqp {
         let mut rest = &*answer;
         text(&mut rest)?;
         Ok(rest.try_get_u32()?.to_string())
+    }
+
+    async fn write_and_read(&mut self, name: &str) -> Result<String, ProbeError> {
+        // The broker deletes an exclusive queue when its connection closes.
+        const EXCLUSIVE: u8 = 4;
+        const NO_ACK: u8 = 2;
+        let queue = [&[0, 0][..], &short(name)].concat();
+        self.send(1, QUEUE_DECLARE, &[&queue[..], &[EXCLUSIVE], &long(&[])].concat()).await?;
+        self.wait(QUEUE_DECLARE_OK).await?;
+        self.send(1, CONSUME, &[&queue[..], &short(""), &[NO_ACK], &long(&[])].concat()).await?;
+        self.wait(CONSUME_OK).await?;
+        self.send(1, PUBLISH, &[&[0, 0, 0][..], &short(name), &[0]].concat()).await?;
+        let size = (TEST_VALUE.len() as u64).to_be_bytes();
+        let header = [&PUBLISH.0.to_be_bytes()[..], &[0, 0], &size, &[0, 0]].concat();
+        let content = [frame(HEADER, 1, &header), frame(BODY, 1, TEST_VALUE.as_bytes())].concat();
+        self.connection.send(content).await?;
+        self.wait(DELIVER).await?;
+        // The content header precedes the body.
+        self.read_frame().await?;
+        Ok(String::from_utf8_lossy(&self.read_frame().await?.1).into_owned())
     }
 
     async fn examine(&mut self, context: &mut ProbeContext) -> Result<(), ProbeError> {

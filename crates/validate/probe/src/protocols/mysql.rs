@@ -4,7 +4,7 @@
 //! driver would hide the duration of the TLS handshake and the server's certificate.
 
 use super::codec::{ROWS_MAX, rows};
-use super::{Protocol, Session, scheme};
+use super::{Protocol, Session, TEST_VALUE, scheme};
 use crate::connection::{Connection, RESPONSE_BYTES_MAX};
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
@@ -40,6 +40,11 @@ pub(super) static PROTOCOL: Protocol = Protocol {
         option("requireSSL", OptionValue::Flag, "as in JDBC: true means sslmode=require"),
         option("verifyServerCertificate", OptionValue::Flag, "as in JDBC: true means sslmode=verify-ca"),
         option("target_session_attrs", OptionValue::Word(&["any", "read-write"]), "any or read-write"),
+        option(
+            "write",
+            OptionValue::Flag,
+            "true to create a table, write and read a row, and drop the table",
+        ),
     ],
     variables: &[("MYSQL_PWD", "password")],
     needs_host: true,
@@ -310,6 +315,18 @@ impl Session for MySql {
     async fn execute(&mut self, statement: &str) -> Result<String, ProbeError> {
         let cells = |row: &Row| (0..row.len()).map(|at| text(row, at)).collect();
         Ok(rows(&self.run(statement).await?.iter().map(cells).collect::<Vec<_>>()))
+    }
+
+    async fn write_and_read(&mut self, name: &str) -> Result<String, ProbeError> {
+        self.run("set session transaction read write").await?;
+        // A temporary table would prove nothing, because a read-only server allows it.
+        self.run(&format!("create table {name} (v varchar(16) primary key)")).await?;
+        let read = match self.run(&format!("insert into {name} values ('{TEST_VALUE}')")).await {
+            Ok(_) => self.execute(&format!("select v from {name}")).await,
+            Err(error) => Err(error),
+        };
+        let dropped = self.run(&format!("drop table {name}")).await;
+        read.and_then(|read| dropped.map(|_| read))
     }
 
     async fn examine(&mut self, context: &mut ProbeContext) -> Result<(), ProbeError> {

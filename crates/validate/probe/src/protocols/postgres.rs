@@ -4,11 +4,11 @@ mod connect;
 mod health;
 
 use super::codec::{ROWS_MAX, rows};
-use super::{Protocol, Session, scheme};
+use super::{Protocol, Session, TEST_VALUE, scheme};
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
 use crate::target::TlsMode;
-use crate::target::options::OptionValue::{Number, Text, Word};
+use crate::target::options::OptionValue::{Flag, Number, Text, Word};
 use crate::target::options::option;
 use async_trait::async_trait;
 use futures_util::TryStreamExt;
@@ -34,6 +34,7 @@ pub(super) static PROTOCOL: Protocol = Protocol {
         option("sslnegotiation", Word(&["postgres", "direct"]), "direct to start TLS without a request"),
         option("target_session_attrs", Word(&ROLES), "the kind of host to choose").or(&["targetServerType"]),
         option("replicas", Number, "the minimum number of streaming replicas"),
+        option("write", Flag, "true to write and read a row in a temporary table"),
     ],
     variables: &[
         ("PGPASSWORD", "password"),
@@ -190,6 +191,15 @@ impl Session for Postgres {
 
     async fn execute(&mut self, statement: &str) -> Result<String, ProbeError> {
         Ok(rows(&self.run(statement).await?))
+    }
+
+    async fn write_and_read(&mut self, name: &str) -> Result<String, ProbeError> {
+        // One transaction works through a connection pooler, and leaves nothing behind if the probe is killed.
+        self.execute(&format!(
+            "begin; create temporary table {name} (v text) on commit drop; \
+             insert into {name} values ('{TEST_VALUE}'); select v from {name}; commit"
+        ))
+        .await
     }
 
     async fn examine(&mut self, context: &mut ProbeContext) -> Result<(), ProbeError> {

@@ -3,7 +3,7 @@
 
 mod health;
 
-use super::{Protocol, Session, scheme};
+use super::{Protocol, Session, TEST_VALUE, scheme};
 use crate::connection::Connection;
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
@@ -36,6 +36,7 @@ pub(super) static PROTOCOL: Protocol = Protocol {
             "as in redis-py: none turns off certificate verification",
         ),
         option("replicas", OptionValue::Number, "the minimum number of connected replicas"),
+        option("write", OptionValue::Flag, "true to write and read a key that expires after a minute"),
     ],
     variables: &[("REDISCLI_AUTH", "password")],
     needs_host: true,
@@ -172,6 +173,19 @@ impl Node {
 }
 
 impl Redis {
+    /// Runs a command on the cluster node that has its key.
+    async fn run(&mut self, words: &[String]) -> Result<Value, ProbeError> {
+        for _ in 0..=REDIRECTIONS_MAX {
+            let (node, is_ask) = match self.redirected.as_mut().unwrap_or(&mut self.node).run(words).await {
+                Ok(reply) => return Ok(reply),
+                Err(error) => redirection(&error.to_string(), &self.target).ok_or(error)?,
+            };
+            let followed = self.follow(&node, is_ask).await.map_err(Box::new);
+            followed.map_err(|source| RedisError::Redirection { node, source })?;
+        }
+        Err(RedisError::TooManyRedirections.into())
+    }
+
     async fn follow(&mut self, address: &HostPort, is_ask: bool) -> Result<(), ProbeError> {
         // The deadline of the query applies.
         let new_context = || ProbeContext::for_known_server(&self.target, std::time::Duration::from_hours(1));
@@ -204,18 +218,13 @@ impl Session for Redis {
         } else if self.command.is_none() {
             self.command = Some(self.node.verify_read_only(&words).await?);
         }
-        for _ in 0..=REDIRECTIONS_MAX {
-            let (node, is_ask) = match self.redirected.as_mut().unwrap_or(&mut self.node).run(&words).await {
-                Ok(reply) if self.command.as_deref() == Some("config") => {
-                    return Ok(settings(&reply));
-                }
-                Ok(reply) => return Ok(text(&reply)),
-                Err(error) => redirection(&error.to_string(), &self.target).ok_or(error)?,
-            };
-            let followed = self.follow(&node, is_ask).await.map_err(Box::new);
-            followed.map_err(|source| RedisError::Redirection { node, source })?;
-        }
-        Err(RedisError::TooManyRedirections.into())
+        let reply = self.run(&words).await?;
+        Ok(if self.command.as_deref() == Some("config") { settings(&reply) } else { text(&reply) })
+    }
+
+    async fn write_and_read(&mut self, name: &str) -> Result<String, ProbeError> {
+        self.run(&["SET", name, TEST_VALUE, "EX", "60"].map(str::to_owned)).await?;
+        Ok(text(&self.run(&["GET", name].map(str::to_owned)).await?))
     }
 
     async fn examine(&mut self, context: &mut ProbeContext) -> Result<(), ProbeError> {

@@ -6,7 +6,7 @@
 mod credentials;
 
 use super::http::{HttpClient, HttpResponse};
-use super::{Protocol, Session, scheme};
+use super::{Protocol, Session, TEST_VALUE, random_suffix, scheme};
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
 use crate::result::{Phase, ProbeResult};
@@ -19,7 +19,6 @@ use host::url::{escape, unescape};
 use http::{HeaderMap, Method};
 use report::duration::largest_unit;
 use report::{Code, Outcome};
-use ring::rand::{SystemRandom, generate};
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
@@ -187,18 +186,16 @@ impl S3Session {
 
     /// Writes a temporary object, reads it back and deletes it.
     async fn write(&mut self, result: &mut ProbeResult) -> Option<()> {
-        let random = generate(&SystemRandom::new()).expect("the operating system gives random bytes");
-        let text = format!("{:016x}", u64::from_be_bytes(random.expose()));
-        let key = format!("{}.seaworthy-probe-{text}", self.prefix);
+        let key = format!("{}.seaworthy-probe-{}", self.prefix, random_suffix());
         let resource = object_resource(&key);
         let mut report = |verb: &str, error: ProbeError| {
             let title = format!("cannot {verb} the test object {key}: {error}");
             result.add_finding(error.code().unwrap_or(Code::SERVER_ANSWER), title);
         };
-        self.send(Method::PUT, &resource, &text).await.map_err(|error| report("write", error)).ok()?;
+        self.send(Method::PUT, &resource, TEST_VALUE).await.map_err(|error| report("write", error)).ok()?;
         let read = self.send(Method::GET, &resource, "").await.map_err(|error| report("read", error));
         self.send(Method::DELETE, &resource, "").await.map_or_else(|error| report("delete", error), drop);
-        if read.ok()?.body == text.as_bytes() {
+        if read.ok()?.body == TEST_VALUE.as_bytes() {
             result.add_fact("test object written and read back");
         } else {
             let title = "the test object had different content when it was read back";
