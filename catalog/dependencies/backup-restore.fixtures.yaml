@@ -76,6 +76,13 @@ fixtures:
   - waitFor: {apiVersion: velero.io/v1, kind: Restore, namespace: velero, name: t, timeout: 20s}
   - patch: {apiVersion: velero.io/v1, kind: Restore, namespace: velero, name: t, subresource: status, merge: {status: {phase: Completed}}}
   finds: the restored Deployment is available
+- name: broken, the backup fails validation long before the timeout
+  config: {namespace: default, deployment: web, name: t, limit: 1h}
+  after: 1m
+  operator:
+  - waitFor: {apiVersion: velero.io/v1, kind: Backup, namespace: velero, name: t, timeout: 60s}
+  - patch: {apiVersion: velero.io/v1, kind: Backup, namespace: velero, name: t, subresource: status, merge: {status: {phase: FailedValidation, validationErrors: [no-storage-location]}}}
+  finds: no-storage-location
 - name: lookalike, the backup starts late
   config: {namespace: default, deployment: web, name: t, limit: 20s}
   after: 1m

@@ -34,7 +34,17 @@ spec:
             metadata: {name: "{{ config.name || execution.id }}", namespace: "{{ config.velero }}"}
             spec: {includedNamespaces: ["{{ config.namespace }}"], ttl: 1h0m0s}
         - name: the backup is complete
-          waitFor: {apiVersion: velero.io/v1, kind: Backup, namespace: "{{ config.velero }}", name: "{{ config.name || execution.id }}", field: status.phase, equals: Completed, timeout: "{{ config.limit }}"}
+          waitFor:
+            apiVersion: velero.io/v1
+            kind: Backup
+            namespace: "{{ config.velero }}"
+            name: "{{ config.name || execution.id }}"
+            field: status.phase
+            equals: Completed
+            timeout: "{{ config.limit }}"
+            failsOn:
+              .status.phase: [FailedValidation, Failed, PartiallyFailed]
+            show: [.status.phase, '.status.validationErrors[*]', .status.failureReason, .status.errors]
         - name: restore the backup into another namespace
           create:
             apiVersion: velero.io/v1
@@ -42,9 +52,19 @@ spec:
             metadata: {name: "{{ config.name || execution.id }}", namespace: "{{ config.velero }}"}
             spec: {backupName: "{{ config.name || execution.id }}", namespaceMapping: {"{{ config.namespace }}": "{{ config.name || execution.id }}"}}
         - name: the restore is complete
-          waitFor: {apiVersion: velero.io/v1, kind: Restore, namespace: "{{ config.velero }}", name: "{{ config.name || execution.id }}", field: status.phase, equals: Completed, timeout: "{{ config.limit }}"}
+          waitFor:
+            apiVersion: velero.io/v1
+            kind: Restore
+            namespace: "{{ config.velero }}"
+            name: "{{ config.name || execution.id }}"
+            field: status.phase
+            equals: Completed
+            timeout: "{{ config.limit }}"
+            failsOn:
+              .status.phase: [FailedValidation, Failed, PartiallyFailed]
+            show: [.status.phase, '.status.validationErrors[*]', .status.failureReason, .status.errors]
         - name: the restored Deployment is available
-          waitFor: {kind: Deployment, namespace: "{{ config.name || execution.id }}", name: "{{ config.deployment }}", condition: Available, timeout: "{{ config.limit }}"}
+          waitFor: {kind: Deployment, namespace: "{{ config.name || execution.id }}", name: "{{ config.deployment }}", condition: Available, timeout: "{{ config.limit }}", show: ['.status.conditions[*].message']}
     - path: /data/clear.yaml
       content: |
         apiVersion: seaworthy.dev/v1alpha1
@@ -63,8 +83,8 @@ spec:
   container:
     image: seaworthy@sha256:d4741bd703b7c02d0d6ea8afcde71f06488e46831bdcff64ebb200541bcf26d7
   steps:
-  - name: saves and restores
+  - name: backs up and restores
     run: {command: [seaworthy, steps, /data/restore.yaml, --created=/data/created.json]}
-  - name: takes away what it made
+  - name: deletes the test objects
     condition: always
     run: {command: [seaworthy, steps, /data/clear.yaml, --created=/data/created.json]}

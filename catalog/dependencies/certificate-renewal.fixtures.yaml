@@ -27,11 +27,18 @@ fixtures:
   operator:
   - waitFor: {apiVersion: cert-manager.io/v1, kind: Certificate, name: shop, condition: Issuing, timeout: 20s}
   - patch: {kind: Secret, name: shop-tls, merge: {data: {tls.crt: dHdv}}}
-  - patch: {apiVersion: cert-manager.io/v1, kind: Certificate, name: shop, subresource: status, merge: {status: {conditions: [{type: Ready, status: "True"}]}}}
+  - patch: {apiVersion: cert-manager.io/v1, kind: Certificate, name: shop, subresource: status, merge: {status: {revision: 2, conditions: [{type: Ready, status: "True"}]}}}
 - name: broken, the certificate is never issued
   config: {certificate: shop, secret: shop-tls, limit: 1s}
   after: 1m
   finds: to have a new value
+- name: broken, the issuer denies the request long before the timeout
+  config: {certificate: shop, secret: shop-tls, limit: 1h}
+  after: 1m
+  operator:
+  - waitFor: {apiVersion: cert-manager.io/v1, kind: Certificate, name: shop, condition: Issuing, timeout: 60s}
+  - setCondition: {apiVersion: cert-manager.io/v1, kind: Certificate, name: shop, condition: {type: Issuing, status: "False", message: denied-by-policy}}
+  finds: denied-by-policy
 - name: lookalike, the issuer is slow
   config: {certificate: shop, secret: shop-tls, limit: 10s}
   after: 1m
@@ -39,4 +46,4 @@ fixtures:
   - waitFor: {apiVersion: cert-manager.io/v1, kind: Certificate, name: shop, condition: Issuing, timeout: 20s}
   - sleep: 1s
   - patch: {kind: Secret, name: shop-tls, merge: {data: {tls.crt: dHdv}}}
-  - patch: {apiVersion: cert-manager.io/v1, kind: Certificate, name: shop, subresource: status, merge: {status: {conditions: [{type: Ready, status: "True"}]}}}
+  - patch: {apiVersion: cert-manager.io/v1, kind: Certificate, name: shop, subresource: status, merge: {status: {revision: 2, conditions: [{type: Ready, status: "True"}]}}}

@@ -16,7 +16,7 @@ objects:
   kind: Cluster
   metadata: {name: db, namespace: default, uid: 00000000-0000-4000-8000-000000000006, creationTimestamp: "2026-01-01T00:00:00Z"}
   spec: {instances: 2}
-  status: {currentPrimary: db-1, conditions: [{type: Ready, status: "True"}]}
+  status: {currentPrimary: db-1, readyInstances: 2, conditions: [{type: Ready, status: "True"}]}
 - apiVersion: v1
   kind: Pod
   metadata: {name: db-1, namespace: default, labels: {cnpg.io/cluster: db, cnpg.io/instanceRole: primary}}
@@ -33,7 +33,7 @@ fixtures:
   after: 1m
   finds: another instance is the primary
 - name: lookalike, the pod of the old primary comes back as a replica
-  config: {cluster: db, limit: 50s, database: ""}
+  config: {cluster: db, grace: "1", limit: 50s, database: ""}
   after: 1m
   operator:
   - waitFor: {kind: Pod, name: db-1, gone: true, timeout: 40s}

@@ -15,6 +15,8 @@ spec:
   config:
     namespace: {type: string, default: "default", description: "The namespace for the temporary test objects"}
     store: {type: string, description: "The SecretStore to test; PushSecrets must be allowed to write to it"}
+    kind: {type: string, default: "SecretStore", enum: [SecretStore, ClusterSecretStore], description: "The kind of the store"}
+    property: {type: string, default: "word", description: "The property of the remote secret; empty for a provider whose secrets have no properties"}
     limit: {type: string, default: "1m", description: "The timeout of each sync"}
     name: {type: string, default: "", description: "The name for the objects that the run creates, which must not exist yet; empty for the execution ID"}
   content:
@@ -38,17 +40,23 @@ spec:
             spec:
               refreshInterval: 5s
               deletionPolicy: Delete
-              secretStoreRefs: [{name: "{{ config.store }}", kind: SecretStore}]
+              secretStoreRefs: [{name: "{{ config.store }}", kind: "{{ config.kind }}"}]
               selector: {secret: {name: "{{ config.name || execution.id }}"}}
-              data: [{match: {secretKey: word, remoteRef: {remoteKey: "{{ config.name }}{{ execution.id }}"}}}]
+              data: [{match: {secretKey: word, remoteRef: {remoteKey: "seaworthy-{{ execution.id }}", property: "{{ config.property }}"}}}]
+        - name: the store accepts the value
+          waitFor: {apiVersion: external-secrets.io/v1alpha1, kind: PushSecret, namespace: "{{ config.namespace }}", name: "{{ config.name || execution.id }}", condition: Ready, timeout: "{{ config.limit }}", show: ['.status.conditions[*].message']}
+        - name: read the value from the store
+          create:
           - apiVersion: external-secrets.io/v1
             kind: ExternalSecret
             metadata: {name: "{{ config.name || execution.id }}-copy", namespace: "{{ config.namespace }}"}
             spec:
               refreshInterval: 5s
-              secretStoreRef: {name: "{{ config.store }}", kind: SecretStore}
+              secretStoreRef: {name: "{{ config.store }}", kind: "{{ config.kind }}"}
               target: {name: "{{ config.name || execution.id }}-copy"}
-              data: [{secretKey: word, remoteRef: {key: "{{ config.name }}{{ execution.id }}"}}]
+              data: [{secretKey: word, remoteRef: {key: "seaworthy-{{ execution.id }}", property: "{{ config.property }}"}}]
+        - name: the ExternalSecret is Ready
+          waitFor: {apiVersion: external-secrets.io/v1, kind: ExternalSecret, namespace: "{{ config.namespace }}", name: "{{ config.name || execution.id }}-copy", condition: Ready, timeout: "{{ config.limit }}", show: ['.status.conditions[*].message']}
         - name: the value is synced into the cluster
           waitFor: {kind: Secret, namespace: "{{ config.namespace }}", name: "{{ config.name || execution.id }}-copy", field: data.word, equals: Zmlyc3Q=, timeout: "{{ config.limit }}"}
         - name: change the value
@@ -67,8 +75,8 @@ spec:
   container:
     image: seaworthy@sha256:d4741bd703b7c02d0d6ea8afcde71f06488e46831bdcff64ebb200541bcf26d7
   steps:
-  - name: rotates a Secret of its own
+  - name: rotates a test Secret
     run: {command: [seaworthy, steps, /data/rotate.yaml, --created=/data/created.json]}
-  - name: takes away what it made
+  - name: deletes the test objects
     condition: always
     run: {command: [seaworthy, steps, /data/clear.yaml, --created=/data/created.json]}

@@ -15,6 +15,9 @@ use clap::{Args, Subcommand};
 use object::{Value, yaml};
 use report::{Chapter, Draft, Headline, Source, Table};
 
+/// The name of the image in a release archive, before it is pushed to a registry.
+const LOCAL_IMAGE: &str = concat!("seaworthy:", env!("CARGO_PKG_VERSION"));
+
 const EXAMPLES: &str = "\
 Examples:
   # List the built-in workflows
@@ -96,8 +99,9 @@ struct ShowArgs {
     #[arg(long, value_name = "NAME=VALUE", value_parser = workflow::parse_pair, requires = "rbac")]
     config: Vec<(String, String)>,
 
-    /// The Seaworthy container image that the workflow will run. Include the digest, as in NAME@sha256:DIGEST
-    #[arg(long, value_name = "NAME@DIGEST", conflicts_with = "rbac")]
+    /// The Seaworthy container image that the workflow will run. To pin the image, write NAME@sha256:DIGEST [default:
+    /// $SEAWORTHY_IMAGE]
+    #[arg(long, value_name = "NAME", conflicts_with = "rbac")]
     image: Option<String>,
 }
 
@@ -116,7 +120,7 @@ impl CatalogArgs {
 pub(super) fn run(args: &CatalogArgs, console: &Console) -> Result<CommandOutput, Failure> {
     match &args.command {
         CatalogCommand::List { .. } => Ok(list()),
-        CatalogCommand::Show(args) => show(args).map(CommandOutput::Text),
+        CatalogCommand::Show(args) => show(args, console).map(CommandOutput::Text),
         CatalogCommand::Run(args) => {
             let names: Vec<String> = args.files().iter().map(|name| name.display().to_string()).collect();
             let mut library = Library::default();
@@ -171,7 +175,7 @@ fn list() -> CommandOutput {
     CommandOutput::Report(Box::new(draft.conclude()))
 }
 
-fn show(args: &ShowArgs) -> Result<String, Failure> {
+fn show(args: &ShowArgs, console: &Console) -> Result<String, Failure> {
     let entry = find(&args.name)?;
     if args.rbac {
         let overrides: Vec<(String, Value)> =
@@ -182,12 +186,19 @@ fn show(args: &ShowArgs) -> Result<String, Failure> {
         let objects = catalog::service_account_manifests(entry.name, &args.namespace, &roles);
         return Ok(objects.iter().map(|object| format!("---\n{}", yaml::to_string(object))).collect());
     }
-    let Some(image) = &args.image else { return Ok(entry.text.to_owned()) };
-    if !image.contains("@sha256:") {
-        let failure = Failure::usage(format!("--image {image} has no digest"));
-        return Err(failure.hint(
-            "pass the image as NAME@sha256:DIGEST; to get the digest, run: podman inspect --format '{{.Digest}}' IMAGE",
-        ));
+    let configured = args.image.clone().or_else(|| std::env::var("SEAWORTHY_IMAGE").ok());
+    let Some(image) = configured.filter(|image| !image.is_empty()) else {
+        console.warn(
+            &format!("the workflow names the image {LOCAL_IMAGE}, which is in no registry"),
+            "push the Seaworthy image to your registry, and pass its name with --image or SEAWORTHY_IMAGE",
+        );
+        return Ok(entry.text_with_image(LOCAL_IMAGE));
+    };
+    let is_allowed = |character: char| character.is_ascii_alphanumeric() || "._-/:@".contains(character);
+    let is_edge = |character: char| character.is_ascii_alphanumeric();
+    if !(image.chars().all(is_allowed) && image.starts_with(is_edge) && !image.ends_with([':', '@'])) {
+        return Err(Failure::usage(format!("{image:?} is not a valid image name"))
+            .hint("set --image or SEAWORTHY_IMAGE to NAME:TAG or NAME@sha256:DIGEST"));
     }
-    Ok(entry.text_with_image(image))
+    Ok(entry.text_with_image(&image))
 }

@@ -9,9 +9,12 @@ mod common;
 
 mod access;
 mod action;
+mod catalog;
 mod clients;
+mod cluster_workflows;
 mod differential;
 mod dist;
+mod git;
 mod go_operators;
 mod in_cluster;
 mod kubectl;

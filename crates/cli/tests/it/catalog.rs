@@ -18,8 +18,8 @@ seaworthy catalog show pod-health
 seaworthy catalog run pod-health --config namespace=shop
 ```
 
-The workflows `rollout`, `volume-data`, `backup-restore`, `certificate-renewal`, `database-failover` and `secret-rotation`
-change the cluster. The source of each workflow is the file `catalog/LAYER/NAME.yaml` in Seaworthy's repository.
+Some workflows [change the cluster or write test data](../guides/workflows.md#what-the-built-in-workflows-change).
+The source of each workflow is the file `catalog/LAYER/NAME.yaml` in Seaworthy's repository.
 
 | Workflow | Layer | Stage | Passes if |
 |---|---|---|---|
@@ -37,7 +37,7 @@ fn catalog() -> String {
 #[test]
 fn entries_see_what_is_wrong_and_only_that() {
     let ran = seaworthy().run(["catalog", "verify", &catalog(), "-v"]);
-    assert!(ran.exits(0).lines().last().is_some_and(|line| line.starts_with("Verified 22 workflows on ")));
+    assert!(ran.exits(0).lines().last().is_some_and(|line| line.starts_with("Verified 31 workflows on ")));
 }
 
 #[test]
@@ -96,6 +96,28 @@ fn the_index_and_the_page_name_every_entry() {
     let index = serde_json::to_string_pretty(&index).expect("it is JSON") + "\n";
     expect_file(env!("CARGO_MANIFEST_DIR"), "../../catalog/catalog-index.json", &index);
     expect_file(env!("CARGO_MANIFEST_DIR"), "../../docs/reference/catalog.md", &page);
+}
+
+#[test]
+fn an_entry_is_shown_with_the_configured_image_and_never_with_the_placeholder() {
+    let ran = seaworthy().run(["catalog", "show", "rollout"]);
+    assert!(
+        !ran.exits(0).contains("sha256") && ran.stderr.contains("SEAWORTHY_IMAGE"),
+        "{}",
+        ran.transcript()
+    );
+    let cli = seaworthy().with_env("SEAWORTHY_IMAGE", "registry.example/seaworthy:7");
+    let ran = cli.run(["catalog", "show", "rollout"]);
+    assert_eq!((ran.exits(0).matches("registry.example/seaworthy:7").count(), &*ran.stderr), (2, ""));
+    assert!(cli.run(["catalog", "show", "rollout", "--image=other:1"]).exits(0).contains("image: other:1\n"));
+    cli.run(["catalog", "show", "rollout", "--image=a\nb: c"]).exits(2);
+    let roles =
+        cli.run(["catalog", "show", "redis", "--rbac", "--config=address=cache", "--config=secret=login"]);
+    assert!(
+        roles.exits(0).contains("- login\n") && !roles.stdout.contains("ClusterRole"),
+        "{}",
+        roles.stdout
+    );
 }
 
 #[test]

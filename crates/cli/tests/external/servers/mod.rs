@@ -5,6 +5,8 @@
 mod certificates;
 mod kafka;
 mod kinds;
+mod minio;
+mod monitoring;
 mod mysql;
 mod postgres;
 mod process;
@@ -12,6 +14,8 @@ mod seaweedfs;
 
 pub use certificates::{Certificate, issue};
 pub use kinds::*;
+pub use minio::minio;
+pub use monitoring::{alertmanager, prometheus};
 pub use mysql::mysql;
 pub use postgres::{openssl_certificate, pgbouncer};
 pub use process::Server;

@@ -51,6 +51,12 @@ fn catalog_entries_leave_existing_objects_alone() {
 }
 
 #[test]
+fn a_wait_cannot_print_the_values_of_a_secret() {
+    let ran = steps(&cli(), "- waitFor: {kind: Secret, name: login, show: [.data.password]}");
+    assert!(ran.code == Some(2) && ran.stderr.contains("values of a Secret"), "{}", ran.transcript());
+}
+
+#[test]
 fn an_object_that_has_taken_the_name_is_not_deleted() {
     let cli = cli();
     let _cluster = up(&cli, "{apiVersion: v1, kind: Namespace, metadata: {name: shop}}", &[]);

@@ -2,6 +2,7 @@
 
 use super::Verifier;
 use super::roles::{RolesError, required_roles};
+use super::server;
 use super::work_dir::{WorkDir, WorkDirError};
 use crate::library::BYTES_MAX;
 use crate::{Library, Manifest};
@@ -10,8 +11,7 @@ use host::files::{ReadError, read_text};
 use host::process::Child;
 use object::yaml::YamlError;
 use object::{Value, value, yaml};
-use std::io::{self, Read, Write};
-use std::net::TcpListener;
+use std::io;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
@@ -22,7 +22,7 @@ const RUN_TIMEOUT: Duration = Duration::from_secs(120);
 const POLL: Duration = Duration::from_millis(20);
 
 /// The fields of a fixture.
-const FIELDS: [&str; 11] = [
+const FIELDS: [&str; 12] = [
     "name",
     "config",
     "after",
@@ -31,6 +31,7 @@ const FIELDS: [&str; 11] = [
     "operator",
     "without",
     "answers",
+    "server",
     "finds",
     "privileged",
     "speed",
@@ -90,6 +91,8 @@ pub(super) struct Fixture {
     spec: Value,
     /// Objects that all fixtures of the entry share.
     common: Value,
+    /// Rules of the test server that all fixtures of the entry share.
+    common_rules: Value,
 }
 
 impl Fixture {
@@ -111,6 +114,7 @@ impl Fixture {
                 name: spec["name"].str().to_owned(),
                 spec: spec.clone(),
                 common: whole["objects"].clone(),
+                common_rules: whole["server"].clone(),
             });
         }
         for kind in ["healthy", "broken", "lookalike"] {
@@ -133,11 +137,16 @@ impl Fixture {
             .entries()
             .map(|(name, value)| (name.as_str().to_owned(), crate::expression::text(value)))
             .collect();
-        let server = (!self.spec["answers"].is_null())
-            .then(|| StubServer::start(&self.spec["answers"]))
-            .transpose()?;
-        if let Some(server) = &server {
-            config.push(("address".to_owned(), server.address.clone()));
+        if !self.spec["answers"].is_null() {
+            config.push(("address".to_owned(), server::with_statuses(&self.spec["answers"])?.to_string()));
+        }
+        let rules: Vec<&Value> =
+            self.spec["server"].items().iter().chain(self.common_rules.items()).collect();
+        if !rules.is_empty() {
+            let address = server::with_rules(&rules)?.to_string();
+            for (_, value) in &mut config {
+                *value = value.replace("$(address)", &address);
+            }
         }
         let overrides: Vec<(String, Value)> =
             config.iter().map(|(name, value)| (name.clone(), Value::from(value))).collect();
@@ -234,29 +243,4 @@ fn spawn(command: &mut Command, log: &Path) -> Result<Child, FixtureError> {
     let spawned = std::fs::File::create(log)
         .and_then(|file| Child::spawn(command.stdin(Stdio::null()).stdout(file.try_clone()?).stderr(file)));
     spawned.map_err(|source| FixtureError::Spawn { log: log.to_owned(), source })
-}
-
-/// An HTTP backend for the cluster's routes. It responds with the given status codes in order, and then
-/// repeats the last.
-struct StubServer {
-    address: String,
-}
-
-impl StubServer {
-    fn start(codes: &Value) -> io::Result<Self> {
-        let codes: Vec<i64> = codes.items().iter().filter_map(Value::as_i64).collect();
-        let listener = TcpListener::bind("127.0.0.1:0")?;
-        let address = listener.local_addr()?.to_string();
-        std::thread::spawn(move || {
-            for (at, stream) in listener.incoming().enumerate() {
-                let Ok(mut stream) = stream else { return };
-                let code = codes.get(at).or(codes.last()).copied().unwrap_or(200);
-                // Errors are ignored, because a client may disconnect early.
-                drop(stream.set_read_timeout(Some(Duration::from_secs(2))));
-                drop(stream.read(&mut [0; 4096]));
-                drop(write!(stream, "HTTP/1.1 {code} X\r\nContent-Length: 2\r\nConnection: close\r\n\r\nok"));
-            }
-        });
-        Ok(Self { address })
-    }
 }

@@ -6,6 +6,7 @@
 mod fixture;
 pub mod policy;
 mod roles;
+mod server;
 mod verify;
 mod work_dir;
 
@@ -45,16 +46,25 @@ pub const ENTRIES: &[Entry] = entries![
     "compute" / "workload-health",
     "storage" / "volume-attachment",
     "storage" / "volume-data",
+    "networking" / "gateway-api",
     "networking" / "gateway-health",
     "networking" / "ingress-health",
+    "networking" / "ingress-nginx",
     "networking" / "route-health",
     "networking" / "service-health",
     "dependencies" / "api-health",
     "dependencies" / "backup-restore",
     "dependencies" / "certificate-renewal",
     "dependencies" / "database-failover",
+    "dependencies" / "kafka",
+    "dependencies" / "minio",
+    "dependencies" / "mysql",
     "dependencies" / "operator-health",
     "dependencies" / "policy-denies",
+    "dependencies" / "postgresql",
+    "dependencies" / "prometheus",
+    "dependencies" / "rabbitmq",
+    "dependencies" / "redis",
     "dependencies" / "secret-rotation",
     "dependencies" / "setting-drift",
     "dependencies" / "setting-health",
@@ -76,12 +86,14 @@ impl Entry {
         library
     }
 
-    /// Returns the entry's YAML with another reference for the Seaworthy image.
+    /// Returns the entry's YAML with a reference to the Seaworthy image, for its own container and for its test pods. The
+    /// digest in the source is a placeholder.
     pub fn text_with_image(&self, image: &str) -> String {
+        let text = self.text.replace(r#"default: "seaworthy:0.1.0""#, &format!("default: {image:?}"));
         let line = |line: &str| {
             let head = line.split_once("image: seaworthy@sha256:").map(|(head, _)| head);
             head.map_or_else(|| format!("{line}\n"), |head| format!("{head}image: {image}\n"))
         };
-        self.text.lines().map(line).collect()
+        text.lines().map(line).collect()
     }
 }
