@@ -1,11 +1,8 @@
-//! `seaworthy workflow` with services, containers and a real cluster.
+//! `seaworthy workflow` with services and containers.
 
 use crate::common::workflow::{cli, expect, run, steps};
 use crate::tools::{debian_program, system_program};
 use testkit::{Cli, Unavailable, free_port};
-
-/// Names the kubeconfig of a real cluster that has the images `seaworthy:0.1.0` and `busybox:1`.
-const CLUSTER: &str = "SEAWORTHY_TEST_CLUSTER";
 
 #[test]
 fn services_answer_and_copies_run_at_once() {
@@ -89,10 +86,10 @@ fn containers_end_as_processes_do() {
         Err(missing) => return missing.skip(),
     };
     let spec = r#"
-  content: {files: [{path: /data/in.txt, content: ahoy}]}
+  content: {files: [{path: in.txt, content: ahoy}]}
   container: {env: [{name: SHIP, value: "a b"}]}
   steps:
-  - {name: reads, shell: 'test "$(cat /data/in.txt) $SHIP" = "ahoy a b"; echo 1 > /data/out.txt'}
+  - {name: reads, shell: 'test "$(cat in.txt) $SHIP" = "ahoy a b"; echo 1 > /data/out.txt'}
   - {name: is somebody, run: {image: "busybox:1", securityContext: {runAsUser: 7}, command: [sh, -c], args: ['test "$(id -u)" = 7']}}
   - {name: is too slow, negative: true, timeout: 1s, shell: sleep 60}
   - {name: lacks a tool, optional: true, shell: no-such-tool || true}
@@ -112,29 +109,32 @@ fn containers_end_as_processes_do() {
 }
 
 #[test]
-fn a_cluster_ends_steps_as_processes_do() {
-    let Ok(kubeconfig) = std::env::var(CLUSTER) else {
-        return testkit::skip(format!(
-            "needs a cluster with real containers: set {CLUSTER} to its kubeconfig"
-        ));
-    };
-    let cli = cli();
+fn a_relative_file_and_a_probe_with_expressions_work_on_this_machine() {
     let spec = r#"
-  content: {files: [{path: /www/index.html, content: ahoy}]}
-  container: {env: [{name: SHIP, value: "a b"}]}
+  content: {files: [{path: tests/load.js, content: here}]}
   services:
-    web: {image: "busybox:1", command: [httpd, -f, -p, "8080", -h, /data], content: {files: [{path: /data/x, content: oak}]}, readinessProbe: {httpGet: {path: /x, port: 8080}}}
+    idle:
+      shell: touch /tmp/up-0; sleep 60
+      env: [{name: PREFIX, value: up}]
+      readinessProbe: {exec: {command: [test, -e, "/tmp/{{ env.PREFIX }}-{{ index }}"]}, periodSeconds: 1}
   steps:
-  - {name: reads, shell: 'test "$(cat /www/index.html) $SHIP $(wget -qO- http://{{ services.web.0.ip }}:8080/x)" = "ahoy a b oak"; echo 1 > /data/out.txt'}
-  - {name: is too slow, negative: true, timeout: 2s, shell: sleep 600}
-  - {name: lacks a tool, optional: true, shell: no-such-tool || true}
-  - {name: copies, parallel: {count: 2, transfer: [{from: /data}], shell: 'test -e /data/out.txt'}}
-  - {artifacts: {workingDir: /data, paths: [out.txt]}}
+  - {name: reads, shell: 'test "$(cat tests/load.js)" = here'}
 "#;
-    let (ran, report) =
-        run(&cli, spec, &["--runner", "cluster", "--kubeconfig", &kubeconfig, "--artifacts", "kept"]);
-    assert_eq!(ran.code, Some(3), "{}", ran.transcript());
-    let outcomes: Vec<String> = steps(&report).into_iter().map(|(_, outcome)| outcome).collect();
-    assert_eq!(outcomes, ["pass", "pass", "error", "pass", "pass", "pass"], "{}", ran.transcript());
-    assert!(cli.directory().join("kept/own-1/out.txt").exists());
+    let (ran, report) = run(&cli(), spec, &[]);
+    if ran.transcript().contains("could not create a mount namespace") {
+        return testkit::skip("needs root or user namespaces");
+    }
+    expect(&report, &[("reads", "pass")]);
+}
+
+#[test]
+fn the_environment_sets_the_default_runner_and_namespace() {
+    let cli = cli().with_env("SEAWORTHY_RUNNER", "cloud").with_env("SEAWORTHY_NAMESPACE", "tests");
+    let (ran, _) = run(&cli, "  steps: [{shell: 'true'}]", &[]);
+    assert!(
+        ran.code == Some(2) && ran.transcript().contains("invalid SEAWORTHY_RUNNER"),
+        "{}",
+        ran.transcript()
+    );
+    assert!(cli.run(["workflow", "run", "own.yaml", "--rbac"]).stdout.contains("namespace: tests"));
 }

@@ -5,7 +5,7 @@ use crate::args::EXIT_CODES;
 use crate::console::Console;
 use crate::failure::Failure;
 use crate::files;
-use crate::output::{OutputArgs, print_stderr};
+use crate::output::{OutputArgs, print_stderr, print_stderr_with_label};
 use crate::sources::SourceArgs;
 use clap::{Args, ValueEnum};
 use kubeclient::ClientConfig;
@@ -25,6 +25,8 @@ use workflow::run::{
 const RUNNER_REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 /// The timeout of a request for a Secret or ConfigMap.
 const CONFIG_REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
+
+const DEFAULT_IMAGE: &str = concat!("seaworthy:", env!("CARGO_PKG_VERSION"));
 
 const EXAMPLES: &str = "\
 Examples:
@@ -55,9 +57,9 @@ pub(in crate::commands) struct RunArgs {
     #[arg(long, value_name = "NAME=REF", value_parser = parse_pair)]
     config_from: Vec<(String, String)>,
 
-    /// Where the steps of the workflows run
-    #[arg(long, value_name = "WHERE", default_value = "process", help_heading = "Runner")]
-    runner: RunnerKind,
+    /// Where the steps of the workflows run [default: $SEAWORTHY_RUNNER or process]
+    #[arg(long, value_name = "WHERE", help_heading = "Runner")]
+    runner: Option<RunnerKind>,
 
     /// Set an environment variable for the workflow steps, as NAME=VALUE. Pass only NAME to copy the value from your
     /// shell. Can be repeated
@@ -78,14 +80,21 @@ pub(in crate::commands) struct RunArgs {
     kubeconfig: Option<PathBuf>,
 
     /// The namespace from which workflows read Secrets and ConfigMaps. With `--runner cluster`, Seaworthy also creates
-    /// the workflows' Jobs in this namespace
-    #[arg(long, short, value_name = "NAME", default_value = "default", help_heading = "Cluster")]
+    /// the workflows' Jobs in this namespace [default: $SEAWORTHY_NAMESPACE or default]
+    #[arg(long, short, value_name = "NAME", help_heading = "Cluster")]
+    #[arg(default_value = default_from("SEAWORTHY_NAMESPACE", "default"), hide_default_value = true)]
     namespace: String,
 
     /// The Seaworthy container image for running workflows as Kubernetes Jobs (`--runner cluster`). The cluster's nodes
-    /// must be able to pull the image
-    #[arg(long, value_name = "NAME", default_value = concat!("seaworthy:", env!("CARGO_PKG_VERSION")), help_heading = "Cluster")]
+    /// must be able to pull the image [default: $SEAWORTHY_IMAGE or seaworthy:VERSION]
+    #[arg(long, value_name = "NAME", help_heading = "Cluster")]
+    #[arg(default_value = default_from("SEAWORTHY_IMAGE", DEFAULT_IMAGE), hide_default_value = true)]
     image: String,
+
+    /// The ServiceAccount of workflow pods that do not set `pod.serviceAccountName` (`--runner cluster`) [default:
+    /// $SEAWORTHY_SERVICE_ACCOUNT or the namespace's default]
+    #[arg(long, value_name = "NAME", help_heading = "Cluster")]
+    service_account: Option<String>,
 
     /// Print the RBAC Role for running workflows as Kubernetes Jobs (`--runner cluster`), and exit
     #[arg(long, help_heading = "Cluster")]
@@ -103,6 +112,16 @@ enum RunnerKind {
     Container,
     /// Run the steps as Jobs in the cluster
     Cluster,
+}
+
+/// Returns an environment variable, unless it is unset or empty.
+fn variable(name: &str) -> Option<String> {
+    std::env::var(name).ok().filter(|value| !value.is_empty())
+}
+
+/// Returns the default of an option. clap needs a string that lives as long as the process.
+fn default_from(name: &str, otherwise: &'static str) -> &'static str {
+    variable(name).map_or(otherwise, |value| value.leak())
 }
 
 impl RunArgs {
@@ -143,7 +162,8 @@ pub(in crate::commands) fn run_workflows(
     let current_step = Mutex::new(String::new());
     let on_event = |event: RunEvent<'_>| {
         if !console.quiet {
-            print_event(event, &mut current_step.lock().unwrap_or_else(PoisonError::into_inner));
+            let mut current_step = current_step.lock().unwrap_or_else(PoisonError::into_inner);
+            print_event(event, &mut current_step, console.colours_errors());
         }
     };
     let pause = |_: &str| {
@@ -210,7 +230,7 @@ fn headline(draft: &Draft) -> Headline {
 }
 
 /// Prints progress. When the output of concurrent steps interleaves, the name of the step is repeated.
-fn print_event(event: RunEvent<'_>, current_step: &mut String) {
+fn print_event(event: RunEvent<'_>, current_step: &mut String, is_coloured: bool) {
     match event {
         RunEvent::Started(step) => {
             current_step.clear();
@@ -223,7 +243,11 @@ fn print_event(event: RunEvent<'_>, current_step: &mut String) {
                 current_step.push_str(step);
                 print_stderr(&format!("> {step}"));
             }
-            print_stderr(&format!("  {line}"));
+            if is_coloured {
+                print_stderr_with_label(&format!("  {}", workflow::colored_line(line)), "");
+            } else {
+                print_stderr(&format!("  {line}"));
+            }
         }
         RunEvent::Ended(step, result) => {
             let reason =
@@ -262,7 +286,16 @@ impl RunArgs {
         host_env.extend(self.step_kubeconfig(temp_dir)?.map(|path| ("KUBECONFIG".to_owned(), path)));
 
         let temp_dir = temp_dir.to_owned();
-        let runner: Arc<dyn Runner> = match self.runner {
+        let kind = match (self.runner, variable("SEAWORTHY_RUNNER")) {
+            (Some(kind), _) => kind,
+            (None, None) => RunnerKind::Process,
+            (None, Some(name)) => RunnerKind::from_str(&name, false).map_err(|_| {
+                Failure::usage(format!("invalid SEAWORTHY_RUNNER {name:?}"))
+                    .hint("use process, container or cluster")
+            })?,
+        };
+        let pull_secrets = variable("SEAWORTHY_IMAGE_PULL_SECRETS").unwrap_or_default();
+        let runner: Arc<dyn Runner> = match kind {
             RunnerKind::Process => Arc::new(ProcessRunner::new(temp_dir, host_env).map_err(usage)?),
             RunnerKind::Container => Arc::new(ContainerRunner::new(temp_dir, host_env).map_err(usage)?),
             RunnerKind::Cluster if !self.env.is_empty() => {
@@ -274,6 +307,16 @@ impl RunArgs {
                 client_config: self.client_config(RUNNER_REQUEST_TIMEOUT),
                 namespace: self.namespace.clone(),
                 image: self.image.clone(),
+                service_account: self
+                    .service_account
+                    .clone()
+                    .or_else(|| variable("SEAWORTHY_SERVICE_ACCOUNT")),
+                pull_secrets: pull_secrets
+                    .split(',')
+                    .map(str::trim)
+                    .filter(|name| !name.is_empty())
+                    .map(str::to_owned)
+                    .collect(),
                 runtime: crate::runtime::handle().clone(),
             }),
         };

@@ -1,20 +1,44 @@
-//! The agent that runs in the cluster runner's pods, as `seaworthy workflow inside`. It keeps the pod alive
-//! and transfers files.
+//! The agent that runs in the cluster runner's pods, as `seaworthy workflow inside`. It keeps the pod alive,
+//! transfers files and starts the commands of steps.
+
+mod snapshot;
+mod steps;
+mod tools;
 
 use super::directories::{SharedDirectories, make_world_writable};
 use super::{SandboxError, SandboxFiles};
+use object::{Value, json};
 use probe::Target;
 use std::fs;
 use std::io::{Read, Write};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 use tokio::runtime::Handle;
 
+/// The volume with the agent's binary, BusyBox and the files through which the containers communicate.
+pub(super) const TOOLS: &str = "/.seaworthy/tools";
+/// The script that starts the agent in any image.
+pub(super) const LAUNCHER: &str = "/.seaworthy/tools/agent";
+/// A second mount of [`TOOLS`], which only a container that runs its image's entrypoint has.
+pub(super) const ENTRYPOINT_MARK: &str = "/.seaworthy/entrypoint";
+/// The agent's container has every volume that ends with the pod in a subdirectory of this directory.
+pub(super) const VOLUMES: &str = "/.seaworthy/volumes";
+/// The volume for content whose path is outside all other volumes.
+pub(super) const FILES_VOLUME: &str = "seaworthy-files";
+/// The downward API volume with the limits of each container, as `CONTAINER/RESOURCE`.
+pub(super) const LIMITS: &str = "/.seaworthy/limits";
+/// The variable that lists, as JSON, the directories that the agent has at the same path as the steps.
+pub(super) const MOUNTS_VARIABLE: &str = "SEAWORTHY_MOUNTS";
+/// Lists the paths in [`FILES_VOLUME`] that steps need, one JSON string per line.
+const CONTENT_LIST: &str = "/.seaworthy/tools/content";
+
 /// The runner touches this file periodically.
-const HEARTBEAT_FILE: &str = "/testkube/.alive";
+const HEARTBEAT_FILE: &str = "/.seaworthy/tools/alive";
+/// The init container exits when this file exists.
+const RELEASE_FILE: &str = "/.seaworthy/tools/released";
 /// The pod exits after this long without a heartbeat.
 const HEARTBEAT_TIMEOUT: Duration = Duration::from_secs(180);
-const POLL: Duration = Duration::from_secs(2);
+const POLL: Duration = Duration::from_millis(50);
 
 /// Why a command of the agent failed.
 #[derive(Debug, thiserror::Error)]
@@ -25,20 +49,51 @@ pub enum AgentError {
     Files(#[from] SandboxError),
     #[error("{url} did not respond")]
     Unreachable { url: String },
+    #[error("the readiness probe failed")]
+    NotReady,
+    #[error("the Seaworthy process that started this pod has stopped sending heartbeats")]
+    Abandoned,
     #[error("do not run this command manually; Seaworthy uses it internally in workflow pods")]
     UnknownCommand,
 }
 
 /// Runs one agent command. Files are transferred on stdin and stdout.
 pub fn run(args: &[String], runtime: &Handle) -> Result<(), AgentError> {
-    let directories = SharedDirectories::host_root();
+    let mounts =
+        json::parse(std::env::var(MOUNTS_VARIABLE).unwrap_or_default().as_bytes()).unwrap_or_default();
+    let mounts = mounts.items().iter().map(|path| path.str().to_owned()).collect();
+    let directories = SharedDirectories::in_pod(Path::new(VOLUMES).join(FILES_VOLUME), mounts);
     let args: Vec<&str> = args.iter().map(String::as_str).collect();
     let (mut input, mut output) = (std::io::stdin().lock(), std::io::stdout().lock());
     match &args[..] {
-        ["hold"] => hold()?,
-        ["beat"] => {
-            fs::write(HEARTBEAT_FILE, "").map_err(|error| SandboxError::file(HEARTBEAT_FILE, error))?
+        ["prepare"] => prepare()?,
+        ["release"] => fs::write(RELEASE_FILE, "")?,
+        ["beat"] => fs::write(HEARTBEAT_FILE, "")?,
+        ["guard"] => {
+            let abandoned = wait_until(|| false);
+            steps::kill_entrypoint()?;
+            abandoned?;
         }
+        ["serve", container] => steps::serve(container, &mut output)?,
+        ["submit", container] => steps::submit(container, &mut input)?,
+        ["stop", container] => steps::stop(container)?,
+        ["probe", seconds] => steps::probe(&mut input, Duration::from_secs(seconds.parse().unwrap_or(1)))?,
+        ["save"] => snapshot::save(Path::new(VOLUMES), &mut output)?,
+        ["restore"] => snapshot::restore(Path::new(VOLUMES), &mut input)?,
+        ["content"] if Path::new(CONTENT_LIST).exists() => output.write_all(&fs::read(CONTENT_LIST)?)?,
+        ["content"] => {}
+        ["occupied", paths @ ..] => {
+            let is_free = |path: &str| match fs::read_dir(path) {
+                Ok(mut entries) => entries.next().is_none(),
+                Err(error) => error.kind() == std::io::ErrorKind::NotFound,
+            };
+            write!(
+                output,
+                "{}",
+                json::to_string(&paths.iter().map(|path| Value::from(!is_free(path))).collect())
+            )?;
+        }
+        ["clone"] => super::git::clone_in_pod(&mut input, &directories, &mut output)?,
         ["put", directory] => directories.put(directory, &mut input)?,
         ["get", directory, patterns @ ..] => {
             let patterns: Vec<String> = patterns.iter().map(|pattern| (*pattern).to_owned()).collect();
@@ -50,16 +105,15 @@ pub fn run(args: &[String], runtime: &Handle) -> Result<(), AgentError> {
             directories.write(path, &content, u32::from_str_radix(mode, 8).unwrap_or(0o644))?;
         }
         ["outputs"] => {
-            let mut packed = tar::Builder::new(output);
+            let mut packed = tar::Builder::new(&mut output);
             for (name, content) in directories.outputs()? {
                 let mut header = tar::Header::new_gnu();
                 header.set_size(content.len() as u64);
                 header.set_mode(0o644);
                 packed.append_data(&mut header, name, content.as_slice())?;
             }
-            packed.into_inner()?.flush()?;
+            packed.finish()?;
         }
-        ["end"] => kill_steps()?,
         ["answers", url, seconds] => {
             let limit = Duration::from_secs(seconds.parse().unwrap_or(1));
             if !is_reachable(url, limit, runtime) {
@@ -68,37 +122,39 @@ pub fn run(args: &[String], runtime: &Handle) -> Result<(), AgentError> {
         }
         _ => return Err(AgentError::UnknownCommand),
     }
+    record_content(&directories.all())?;
+    Ok(output.flush()?)
+}
+
+/// Records the paths that a command wrote outside the volumes. The path of a directory ends with `/`.
+fn record_content(added: &[(String, PathBuf)]) -> std::io::Result<()> {
+    for (path, at) in added {
+        let path = if at.is_dir() { format!("{path}/") } else { path.clone() };
+        let line = json::to_string(&Value::from(path)) + "\n";
+        fs::OpenOptions::new().create(true).append(true).open(CONTENT_LIST)?.write_all(line.as_bytes())?;
+    }
     Ok(())
 }
 
-/// Keeps the pod alive until the heartbeat stops.
-fn hold() -> std::io::Result<()> {
+/// Runs in the init container: installs the tools, and delays the other containers until their files are there.
+fn prepare() -> Result<(), AgentError> {
+    fs::write(HEARTBEAT_FILE, "")?;
     for directory in ["/testkube/outputs", "/testkube/results"] {
         fs::create_dir_all(directory)?;
         make_world_writable(Path::new(directory))?;
     }
-    fs::write(HEARTBEAT_FILE, "")?;
-    loop {
-        std::thread::sleep(POLL);
-        let last = fs::metadata(HEARTBEAT_FILE)?.modified()?;
-        if SystemTime::now().duration_since(last).is_ok_and(|silence| silence > HEARTBEAT_TIMEOUT) {
-            return Ok(());
-        }
-    }
+    tools::install()?;
+    wait_until(|| Path::new(RELEASE_FILE).exists())
 }
 
-/// Kills the processes of all other containers in this pod, which are recognized by their mount namespace.
-fn kill_steps() -> std::io::Result<()> {
-    let mount_namespace = |process: &str| fs::read_link(format!("/proc/{process}/ns/mnt"));
-    let own = mount_namespace("self")?;
-    for entry in fs::read_dir("/proc")?.flatten() {
-        let name = entry.file_name().to_string_lossy().into_owned();
-        let id = name.parse().ok().and_then(rustix::process::Pid::from_raw);
-        // The namespace of another user's process cannot be read. That excludes the pod's pause process.
-        if let Some(id) = id.filter(|_| mount_namespace(&name).is_ok_and(|other| other != own)) {
-            // The process may have exited already.
-            let _ = rustix::process::kill_process(id, rustix::process::Signal::KILL);
+/// Waits for a condition, and fails if the heartbeat stops first.
+fn wait_until(mut is_done: impl FnMut() -> bool) -> Result<(), AgentError> {
+    while !is_done() {
+        let last = fs::metadata(HEARTBEAT_FILE)?.modified()?;
+        if SystemTime::now().duration_since(last).is_ok_and(|silence| silence > HEARTBEAT_TIMEOUT) {
+            return Err(AgentError::Abandoned);
         }
+        std::thread::sleep(POLL);
     }
     Ok(())
 }

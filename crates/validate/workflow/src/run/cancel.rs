@@ -1,7 +1,7 @@
 //! Cancellation of steps, with deadlines and a reason.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 use tokio::runtime::Handle;
 
@@ -23,17 +23,71 @@ pub struct CancelToken(Arc<TokenState>);
 #[derive(Debug)]
 struct TokenState {
     parent: Option<CancelToken>,
-    deadline: Option<Instant>,
+    timer: Mutex<Timer>,
     reason: CancelReason,
     is_canceled: AtomicBool,
 }
 
+#[derive(Clone, Copy, Debug)]
+enum Timer {
+    Off,
+    Until(Instant),
+    /// Holds the remaining time.
+    Paused(Duration),
+}
+
+impl Timer {
+    fn start(timeout: Option<Duration>) -> Self {
+        timeout.map_or(Self::Off, |timeout| Self::Until(Instant::now() + timeout))
+    }
+}
+
+/// Resumes paused timeouts when it is dropped.
+pub(crate) struct Paused(Vec<CancelToken>);
+
+impl Drop for Paused {
+    fn drop(&mut self) {
+        for token in &self.0 {
+            let mut timer = token.timer();
+            if let Timer::Paused(left) = *timer {
+                *timer = Timer::start(Some(left));
+            }
+        }
+    }
+}
+
+impl Default for CancelToken {
+    fn default() -> Self {
+        Self::new(CancelReason::Canceled, None)
+    }
+}
+
 impl CancelToken {
+    fn timer(&self) -> MutexGuard<'_, Timer> {
+        self.0.timer.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Pauses the timeouts of this token and of its parents below `ancestor`.
+    pub(crate) fn pause_below(&self, ancestor: &Self) -> Paused {
+        let chain = std::iter::successors(Some(self), |token| token.0.parent.as_ref());
+        let tokens: Vec<Self> =
+            chain.take_while(|token| !Arc::ptr_eq(&token.0, &ancestor.0)).cloned().collect();
+        for token in &tokens {
+            let mut timer = token.timer();
+            if let Timer::Until(deadline) = *timer
+                && let Some(left) = deadline.checked_duration_since(Instant::now())
+            {
+                *timer = Timer::Paused(left);
+            }
+        }
+        Paused(tokens)
+    }
+
     /// Creates a token that reports `reason` once it is canceled or the timeout has passed.
     pub fn new(reason: CancelReason, timeout: Option<Duration>) -> Self {
         Self(Arc::new(TokenState {
             parent: None,
-            deadline: timeout.map(|timeout| Instant::now() + timeout),
+            timer: Mutex::new(Timer::start(timeout)),
             reason,
             is_canceled: AtomicBool::new(false),
         }))
@@ -42,10 +96,9 @@ impl CancelToken {
     /// Creates a token that is also canceled when this one is.
     #[must_use]
     pub fn child(&self, reason: CancelReason, timeout: Option<Duration>) -> Self {
-        let deadline = timeout.map(|timeout| Instant::now() + timeout);
         Self(Arc::new(TokenState {
             parent: Some(self.clone()),
-            deadline,
+            timer: Mutex::new(Timer::start(timeout)),
             reason,
             is_canceled: AtomicBool::new(false),
         }))
@@ -69,7 +122,7 @@ impl CancelToken {
     /// Returns the reason if the token is canceled. The reason of a parent takes precedence.
     pub fn reason(&self) -> Option<CancelReason> {
         let own = self.0.is_canceled.load(Ordering::Relaxed)
-            || self.0.deadline.is_some_and(|deadline| Instant::now() >= deadline);
+            || matches!(*self.timer(), Timer::Until(deadline) if Instant::now() >= deadline);
         self.0.parent.as_ref().and_then(Self::reason).or(own.then_some(self.0.reason))
     }
 

@@ -1,6 +1,7 @@
 //! The directories that the containers of a sandbox share, stored on the local file system.
 
 use super::{SandboxError, SandboxFiles};
+use crate::expression::absolute_path;
 use globset::{GlobBuilder, GlobMatcher};
 use object::Value;
 use std::fs;
@@ -22,12 +23,19 @@ pub(crate) struct SharedDirectories {
     mounts: Mutex<Vec<String>>,
     /// Whether paths outside the mounts refer to the host's own files.
     falls_back_to_host: bool,
+    /// The directories that this process has at the same path as the containers.
+    in_place: Vec<String>,
+}
+
+/// Returns whether a path is a directory or lies in it.
+pub(crate) fn is_below(path: &str, directory: &str) -> bool {
+    path.strip_prefix(directory).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
 }
 
 impl SharedDirectories {
     /// Creates the standard directories and those of the volume mounts in `shared`.
     pub(crate) fn create(root: PathBuf, shared: &[Value], falls_back_to_host: bool) -> std::io::Result<Self> {
-        let directories = Self { root, mounts: Mutex::default(), falls_back_to_host };
+        let directories = Self { root, mounts: Mutex::default(), falls_back_to_host, in_place: Vec::new() };
         let shared = shared.iter().map(|mount| mount["mountPath"].str());
         for path in SHARED_MOUNTS.into_iter().chain(shared).chain(["/testkube/outputs", "/testkube/results"])
         {
@@ -38,9 +46,13 @@ impl SharedDirectories {
         Ok(directories)
     }
 
-    /// Maps every path to itself. The agent uses this inside a pod.
-    pub(crate) fn host_root() -> Self {
-        Self { root: PathBuf::from("/"), mounts: Mutex::default(), falls_back_to_host: true }
+    /// Maps the paths in a pod's volumes to themselves, and stores other files below `root`.
+    pub(crate) fn in_pod(root: PathBuf, volumes: Vec<String>) -> Self {
+        Self { root, mounts: Mutex::default(), falls_back_to_host: true, in_place: volumes }
+    }
+
+    fn is_in_place(&self, path: &str) -> bool {
+        self.in_place.iter().any(|directory| is_below(path, directory))
     }
 
     /// Returns the container path and host path of each mount.
@@ -50,6 +62,9 @@ impl SharedDirectories {
     }
 
     fn host_path(&self, path: &str) -> PathBuf {
+        if self.is_in_place(path) {
+            return PathBuf::from(path);
+        }
         let mut host_path = self.root.clone();
         // As in a container, `..` cannot leave the root.
         for part in Path::new(path).components() {
@@ -69,7 +84,7 @@ impl SharedDirectories {
             fs::remove_file(at)?;
         }
         let existing = at.ancestors().find(|ancestor| ancestor.exists()).unwrap_or(&self.root);
-        if existing.canonicalize()?.starts_with(self.root.canonicalize()?) {
+        if !self.in_place.is_empty() || existing.canonicalize()?.starts_with(self.root.canonicalize()?) {
             return Ok(());
         }
         Err(std::io::Error::other("a symlink points outside the directories that steps share"))
@@ -77,14 +92,14 @@ impl SharedDirectories {
 
     fn is_mounted(&self, path: &str) -> bool {
         let mounts = self.mounts.lock().unwrap_or_else(PoisonError::into_inner);
-        mounts.iter().any(|one| {
-            path == one || path.strip_prefix(one.as_str()).is_some_and(|rest| rest.starts_with('/'))
-        })
+        self.is_in_place(path) || mounts.iter().any(|one| is_below(path, one))
     }
 
-    /// Returns the host path for writing, and adds a mount if none contains the path.
+    /// Returns the host path for writing, and adds a mount if none contains the path. A relative path starts at
+    /// `/data`.
     pub(crate) fn add(&self, path: &str) -> PathBuf {
-        let path = path.trim_end_matches('/');
+        let path = absolute_path(path, "/data");
+        let path = path.as_str();
         if !self.is_mounted(path) {
             self.mounts.lock().unwrap_or_else(PoisonError::into_inner).push(path.to_owned());
         }
@@ -93,7 +108,8 @@ impl SharedDirectories {
 
     /// Returns the host path for reading.
     pub(crate) fn find(&self, path: &str) -> Option<PathBuf> {
-        if self.is_mounted(path) {
+        let is_stored = !self.in_place.is_empty() && self.host_path(path).exists();
+        if is_stored || self.is_mounted(path) {
             Some(self.host_path(path))
         } else {
             self.falls_back_to_host.then(|| PathBuf::from(path))
@@ -102,7 +118,7 @@ impl SharedDirectories {
 
     /// Returns the files that match the globs. A glob that starts with `!` excludes files.
     pub(crate) fn glob(&self, directory: &str, patterns: &[String]) -> Result<Vec<String>, SandboxError> {
-        let whole = |pattern: &str| crate::expression::absolute_path(pattern, directory);
+        let whole = |pattern: &str| absolute_path(pattern, directory);
         let (excluded, included): (Vec<&String>, Vec<&String>) =
             patterns.iter().partition(|pattern| pattern.starts_with('!'));
         let excluded =
@@ -145,6 +161,9 @@ impl SandboxFiles for SharedDirectories {
     }
 
     fn put(&self, directory: &str, tar: &mut dyn Read) -> Result<(), SandboxError> {
+        if absolute_path(directory, "/data") == "/" {
+            return Err(SandboxError::NotShared { path: "/".to_owned() });
+        }
         let to = self.add(directory);
         let unpacked = self.reject_escape(&to).and_then(|()| fs::create_dir_all(&to)).and_then(|()| {
             let mut archive = tar::Archive::new(tar);

@@ -32,7 +32,7 @@ own() {
 # Tells whether a path lies in a folder that was put there: what is made in it is no entry of this machine.
 in_put() {
     dir=$1
-    while [ "$dir" != / ]; do
+    while [ "$dir" != / ] && [ "$dir" != . ]; do
         dir=$(dirname "$dir")
         case "$put" in *" $dir "*) return 0 ;; esac
     done

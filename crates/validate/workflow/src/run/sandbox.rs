@@ -24,10 +24,41 @@ pub struct SandboxSpec {
     pub shared: Vec<Value>,
     /// The maximum lifetime.
     pub limit: Option<Duration>,
+    /// Fires when the whole sandbox must end.
+    pub cancel: CancelToken,
+    /// The name and spec of each PVC to create.
+    pub claims: Vec<(String, Value)>,
+    /// Outlines of the commands that will probably run, in order. They may contain expressions.
+    pub expected: Vec<ContainerTask>,
+    /// Whether other sandboxes use its address.
+    pub is_service: bool,
+    /// Whether other sandboxes of the run may end meanwhile, and free a quota.
+    pub has_siblings: bool,
 }
 
 /// A pod, or its local equivalent. Its containers share `/data`, `/tmp` and `/testkube`.
 pub trait Sandbox: Send + Sync {
+    /// Gets ready to run a command. The time for this does not count toward the timeout of `cancel`.
+    fn prepare(&self, _task: &ContainerTask, _cancel: &CancelToken) -> Result<(), SandboxError> {
+        Ok(())
+    }
+
+    /// Returns the pod, with the `resources` of the container that was prepared last. Null if there is no pod.
+    fn describe(&self) -> Result<Value, SandboxError> {
+        Ok(Value::Null)
+    }
+
+    /// Returns whether the container of the first command has started.
+    fn has_started(&self) -> bool {
+        true
+    }
+
+    /// Returns whether the command of a readiness probe succeeds next to the running command.
+    fn passes_probe(&self, task: &ContainerTask, limit: Duration) -> bool {
+        self.run(task, &|_| {}, &CancelToken::new(CancelReason::TimedOut, Some(limit)))
+            == ExitOutcome::Exited(0)
+    }
+
     /// Runs a command until it exits or is canceled.
     fn run(&self, task: &ContainerTask, on_line: &(dyn Fn(&str) + Sync), cancel: &CancelToken)
     -> ExitOutcome;
@@ -46,6 +77,17 @@ pub trait Sandbox: Send + Sync {
     /// files.
     fn has_volumes(&self) -> bool {
         false
+    }
+
+    /// Runs a command of the agent in the pod, and returns its stdout. Returns early with an error when `cancel`
+    /// fires. `None` if the sandbox is on this machine.
+    fn run_agent(
+        &self,
+        _args: &[&str],
+        _input: &[u8],
+        _cancel: &CancelToken,
+    ) -> Option<Result<Vec<u8>, SandboxError>> {
+        None
     }
 
     fn files(&self) -> &dyn SandboxFiles;

@@ -5,9 +5,10 @@ use super::executor::Executor;
 use super::matrix::instances;
 use super::result::{StepResult, StepStatus};
 use super::sandbox::{ContainerTask, ExitOutcome, Sandbox, SandboxSpec};
-use super::task::task;
+use super::task::{outline, render_all};
 use super::{CancelReason, CancelToken, RunEvent, content};
-use crate::expression::{Scope, render};
+use crate::expression::{render, text};
+use crate::interpolate::interpolate_any;
 use crate::plan::{Action, Step};
 use object::{Value, value};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -16,12 +17,16 @@ use tokio::runtime::Handle;
 
 /// How long a service without a readiness probe is watched for an immediate crash.
 const STARTUP_GRACE: Duration = Duration::from_millis(300);
+/// How long a service without a `timeout` may take to become ready.
+const DEFAULT_TIMEOUT: Duration = Duration::from_mins(5);
 /// The upper limit for `periodSeconds`.
 const PERIOD_MAX: Duration = Duration::from_secs(10);
 
 struct RunningService {
     name: String,
     spec: Value,
+    /// The readiness probe, with its expressions evaluated.
+    probe: Value,
     task: ContainerTask,
     sandbox: Arc<dyn Sandbox>,
     cancel: CancelToken,
@@ -107,7 +112,7 @@ impl Executor<'_> {
     fn prepare(&mut self, name: &str, spec: &Value) -> Result<Vec<RunningService>, StepError> {
         let scope = content::with_runtime_functions(self.scope.clone(), &self.sandbox, &self.run.config);
         let (mut services, mut addresses) = (Vec::new(), Vec::new());
-        for scope in instances(spec, &scope)? {
+        for mut scope in instances(spec, &scope)? {
             // A service inherits only the environment variables that are marked `global`.
             let mut container = spec.clone();
             let global = self
@@ -115,16 +120,21 @@ impl Executor<'_> {
                 .iter()
                 .filter(|global| !spec["env"].items().iter().any(|own| own["name"] == global["name"]));
             container.set(&["env"], global.chain(spec["env"].items()).cloned().collect::<Value>());
-            let task = task(&container, &scope, &self.run.config)?;
             let label = if scope.text("count") == "1" {
                 name.to_owned()
             } else {
                 format!("{name} {}", scope.text("index"))
             };
-            let mut settings = spec.clone();
-            settings.set_or_omit(&["container", "resources"], spec["resources"].clone());
-            let pod = SandboxSpec { name: label.clone(), settings, ..SandboxSpec::default() };
-            let sandbox = self.run.runner.open(&pod)?;
+            let expected = interpolate_any(&container, &scope).unwrap_or_else(|_| container.clone());
+            let pod = SandboxSpec {
+                name: label.clone(),
+                settings: spec.clone(),
+                cancel: self.cancel.clone(),
+                expected: vec![outline(&expected)],
+                is_service: true,
+                ..SandboxSpec::default()
+            };
+            let sandbox = self.run.open_sandbox(pod, &[], &mut scope)?;
             self.transfer(&spec["transfer"], &scope, self.sandbox.files(), sandbox.files())?;
             let mut inner = Executor::new(
                 self.run,
@@ -135,7 +145,14 @@ impl Executor<'_> {
                 self.saved,
                 self.depth,
             );
-            content::fetch_content(&mut inner, &spec["content"])?;
+            let files = spec["content"].clone().with(&["container"], container.clone());
+            content::fetch_content(&mut inner, &files)?;
+            let task = inner.prepare_task(&container, &scope)?;
+            let mut with_env = scope.clone();
+            for (name, value) in &task.env {
+                with_env.set(format!("env.{name}"), value);
+            }
+            let probe = render_all(&interpolate_any(&spec["readinessProbe"], &with_env)?)?;
             addresses.push(value!({
                 "ip": sandbox.address(), "index": scope.text("index"), "description": render(spec["description"].str(), &scope)?,
             }));
@@ -143,6 +160,7 @@ impl Executor<'_> {
             services.push(RunningService {
                 name: label,
                 spec: spec.clone(),
+                probe,
                 task,
                 sandbox,
                 cancel,
@@ -156,13 +174,19 @@ impl Executor<'_> {
     /// Waits until the readiness probe succeeds. Without a probe, the service must survive its startup or
     /// exit with code 0.
     fn await_ready(&self, service: &RunningService) -> Result<(), ReadinessError> {
-        let limit = self.duration(service.spec["timeout"].str()).ok();
-        let started = Instant::now();
-        let probe = &service.spec["readinessProbe"];
+        let has_ended = || service.outcome.lock().unwrap_or_else(PoisonError::into_inner).is_some();
+        // The sandbox has its own timeout for pulling the image.
+        while !service.sandbox.has_started()
+            && !has_ended()
+            && self.cancel.sleep(Duration::from_millis(20)).is_none()
+        {}
+        let (started, probe) = (Instant::now(), &service.probe);
         let seconds = |field: &str, default: i64| {
             Duration::from_secs(probe[field].as_i64().unwrap_or(default).max(0) as u64)
         };
-        self.cancel.sleep(seconds("initialDelaySeconds", 0));
+        let delay = seconds("initialDelaySeconds", 0);
+        let limit = self.duration(service.spec["timeout"].str()).unwrap_or(DEFAULT_TIMEOUT + delay);
+        self.cancel.sleep(delay);
         loop {
             let outcome = service.outcome.lock().unwrap_or_else(PoisonError::into_inner).clone();
             match outcome {
@@ -174,7 +198,6 @@ impl Executor<'_> {
                         service,
                         probe,
                         seconds("timeoutSeconds", 1).max(Duration::from_secs(1)),
-                        &self.scope,
                         &self.run.runtime,
                     ) =>
                 {
@@ -182,7 +205,7 @@ impl Executor<'_> {
                 }
                 None => {}
             }
-            if limit.is_some_and(|limit| started.elapsed() > limit) {
+            if started.elapsed() > limit {
                 return Err(ReadinessError::TimedOut {
                     service: service.name.clone(),
                     seconds: started.elapsed().as_secs(),
@@ -207,20 +230,13 @@ impl Executor<'_> {
 }
 
 /// Runs a readiness probe as the kubelet would.
-fn is_ready(
-    service: &RunningService,
-    probe: &Value,
-    limit: Duration,
-    scope: &Scope,
-    runtime: &Handle,
-) -> bool {
+fn is_ready(service: &RunningService, probe: &Value, limit: Duration, runtime: &Handle) -> bool {
     let address = service.sandbox.address();
-    let port = |of: &Value| render(&crate::expression::text(&of["port"]), scope).unwrap_or_default();
+    let port = |of: &Value| text(&of["port"]);
     let url = if probe["exec"].as_map().is_some() {
-        let command = probe["exec"]["command"].items().iter().map(crate::expression::text).collect();
+        let command = probe["exec"]["command"].items().iter().map(text).collect();
         let task = ContainerTask { command: Some(command), args: None, shell: None, ..service.task.clone() };
-        return service.sandbox.run(&task, &|_| {}, &CancelToken::new(CancelReason::TimedOut, Some(limit)))
-            == ExitOutcome::Exited(0);
+        return service.sandbox.passes_probe(&task, limit);
     } else if probe["httpGet"].as_map().is_some() {
         let get = &probe["httpGet"];
         let scheme = get["scheme"].as_str().unwrap_or("HTTP").to_lowercase();

@@ -5,36 +5,55 @@ use kubeclient::{OpenError, RequestError};
 /// Why a Job or one of its steps could not run. `status` describes the state of the pod.
 #[derive(Debug, thiserror::Error)]
 pub enum ClusterError {
-    #[error(
-        "with `--runner cluster`, a workflow cannot put files in the system directory {directory}; put the files under /data"
-    )]
-    SystemDirectory { directory: &'static str },
     #[error(transparent)]
     Open(Box<OpenError>),
-    #[error("could not create Job {namespace}/{name}: {source}")]
-    CreateJob { namespace: String, name: String, source: Box<RequestError> },
-    #[error("could not list pods: {0}")]
-    ListPods(#[source] Box<RequestError>),
+    /// `action` completes "could not".
+    #[error("could not {action}: {source}{}", permission_hint(source))]
+    Request { action: String, source: Box<RequestError> },
+    #[error("the API server rejected the workflow's pod in namespace {namespace}: {message}")]
+    Rejected { namespace: String, message: String },
     #[error(
-        "the Job in namespace {namespace} created no pod; look for a ResourceQuota or an admission error with: kubectl get events -n {namespace}"
+        "the Job in namespace {namespace} created no pod; see why with: kubectl get events -n {namespace}"
     )]
     NoPod { namespace: String },
     #[error(
-        "the workflow's pod in namespace {namespace} did not start: {status}; set --image to a Seaworthy image that the nodes can pull"
+        "the Job in namespace {namespace} created no pod{}; Seaworthy needs the permission to list events to report the reason (see --rbac), which is also in: kubectl get events -n {namespace}",
+        account.as_ref().map(|name| format!(" with ServiceAccount {name}")).unwrap_or_default()
     )]
-    ImageUnavailable { namespace: String, status: String },
+    NoPodOrEvents { namespace: String, account: Option<String> },
+    #[error(
+        "the workflow's pod in namespace {namespace} did not start: {status}; set --image to the image of this Seaworthy version, which the nodes must be able to pull"
+    )]
+    AgentUnavailable { namespace: String, status: String },
     #[error("the workflow's pod in namespace {namespace} did not start: {status}")]
     PodNotRunning { namespace: String, status: String },
-    #[error("could not create the Secret that stores the step's script and environment variables: {0}")]
-    CreateSecret(#[source] Box<RequestError>),
-    #[error("could not add the step's ephemeral container to the pod: {0}")]
-    AddContainer(#[source] Box<RequestError>),
-    #[error("could not get the workflow's pod: {0}")]
-    GetPod(#[source] Box<RequestError>),
-    #[error("could not read the step's log: {0}")]
-    ReadLog(#[source] Box<RequestError>),
-    #[error(transparent)]
-    Exec(Box<RequestError>),
-    #[error("could not kill the step's process; check that the step and its pod have the same `runAsUser`")]
-    KillFailed,
+    #[error("the step's container did not start: {status}")]
+    ContainerNotRunning { status: String },
+    #[error(
+        "the field `pod.volumes` contains an expression that has no value when the pod is created: {volume}"
+    )]
+    UnresolvedVolume { volume: String },
+    #[error("the service's container has terminated, and a new pod would have another IP address")]
+    ServiceEnded,
+    #[error("could not store the files of the workflow's pod in a temporary directory: {0}")]
+    Snapshot(#[source] std::io::Error),
+    #[error("the workflow's pod did not respond in time")]
+    Unresponsive,
+    #[error("the workflow timed out or was canceled while it waited for its pod")]
+    Canceled,
+}
+
+impl ClusterError {
+    pub(super) fn request(action: impl Into<String>) -> impl FnOnce(RequestError) -> Self {
+        |source| Self::Request { action: action.into(), source: Box::new(source) }
+    }
+}
+
+fn permission_hint(error: &RequestError) -> &'static str {
+    // A quota or an admission webhook also responds with 403.
+    if error.code() == Some(403) && error.to_string().contains(" cannot ") {
+        "; apply the Role that `seaworthy workflow run --rbac` prints"
+    } else {
+        ""
+    }
 }

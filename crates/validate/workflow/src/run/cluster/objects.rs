@@ -1,17 +1,28 @@
-//! The objects that the cluster runner creates: a Job per sandbox, and an ephemeral container and a Secret
-//! per step.
+//! The objects that the cluster runner creates: Jobs, PVCs, and a Secret for a step that runs its image's entrypoint.
 
+use super::super::agent::{ENTRYPOINT_MARK, FILES_VOLUME, LAUNCHER, LIMITS, MOUNTS_VARIABLE, TOOLS, VOLUMES};
 use super::super::directories::SHARED_MOUNTS;
 use super::super::sandbox::{ContainerTask, SandboxSpec};
-use super::super::{DEFAULT_IMAGE, shell};
-use super::{AGENT_CONTAINER, DEFAULT_DEADLINE_SECONDS, LABEL, PROGRAM, VOLUME_PREFIX};
+use super::layout::{Layout, SHARED_RESOURCES};
+use super::{AGENT_CONTAINER, INIT_CONTAINER, LABEL, PROGRAM};
 use crate::fields::POD;
 use crate::merge::merge;
 use active_checks::USER;
-use object::{ObjectExt, Value, value};
+use object::{ObjectExt, Quantity, Value, json, value};
+
+const TOOLS_VOLUME: &str = "seaworthy-tools";
+const LIMITS_VOLUME: &str = "seaworthy-limits";
+/// The Job's `activeDeadlineSeconds` if the workflow sets none: one day.
+const DEFAULT_DEADLINE_SECONDS: i64 = 86_400;
+/// How often the kubelet may restart a service's container. Kubernetes has the same default.
+const RESTARTS_MAX: i64 = 6;
+/// The agent's request and limit for each of [`SHARED_RESOURCES`].
+const AGENT_RESOURCES: [(&str, &str); 3] = [("10m", "500m"), ("32Mi", "256Mi"), ("256Mi", "512Mi")];
+/// Directories that the agent's container does not mount, because it needs its image's files there.
+const SYSTEM_DIRECTORIES: [&str; 8] = ["/", "/etc", "/usr", "/usr/bin", "/usr/lib", "/bin", "/lib", "/lib64"];
 
 /// Returns a valid Job name.
-pub(super) fn job_name(wanted: &str, run: &str) -> String {
+fn job_name(wanted: &str, run: &str) -> String {
     let sanitize = |character: char| {
         if character.is_ascii_alphanumeric() { character.to_ascii_lowercase() } else { '-' }
     };
@@ -20,59 +31,185 @@ pub(super) fn job_name(wanted: &str, run: &str) -> String {
     if characters.is_empty() { format!("workflow-{run}") } else { format!("{characters}-{run}") }
 }
 
-/// Collects the directories that receive content. An ephemeral container can mount only whole directories,
-/// not single files.
-fn collect_content_directories(value: &Value, directories: &mut Vec<String>) {
-    for (key, value) in value.entries() {
-        if key.as_str() == "content" {
-            let files = value["files"]
-                .items()
-                .iter()
-                .filter_map(|file| Some(file["path"].as_str()?.rsplit_once('/')?.0));
-            let whole = [&value["git"]["mountPath"]]
-                .into_iter()
-                .chain(value["tarball"].items().iter().map(|tarball| &tarball["path"]));
-            directories.extend(files.chain(whole.filter_map(Value::as_str)).map(str::to_owned));
-        } else if !["services", "parallel"].contains(&key.as_str()) {
-            collect_content_directories(value, directories);
+/// Converts the IDs in a security context, which expressions yield as strings.
+fn with_numeric_ids(context: &Value) -> Value {
+    let mut context = merge(&Value::map(), context);
+    for field in ["runAsUser", "runAsGroup", "fsGroup"] {
+        if let Ok(id) = context[field].str().parse::<i64>() {
+            context.set(&[field], id);
         }
     }
-    value.items().iter().for_each(|item| collect_content_directories(item, directories));
+    context
 }
 
-/// Returns the volume mounts that all containers of the pod have.
-pub(super) fn mounts(pod: &SandboxSpec) -> Vec<Value> {
-    let own = SHARED_MOUNTS.into_iter().enumerate();
-    let mut mounts: Vec<Value> =
-        own.map(|(at, path)| value!({"name": format!("{VOLUME_PREFIX}{at}"), "mountPath": path})).collect();
-    for mount in &pod.shared {
-        if !mounts.iter().any(|known| known["mountPath"] == mount["mountPath"]) {
-            mounts.push(mount.clone());
-        }
+/// Returns the security contexts of the pod and of its containers. They meet the `restricted` Pod Security
+/// Standard unless the workflow asks for root or for privileges.
+fn security_contexts(pod: &Value, container: &Value) -> (Value, Value) {
+    let (own_pod, own) = (with_numeric_ids(&pod["securityContext"]), with_numeric_ids(container));
+    let is_root = own["runAsUser"].as_i64().or(own_pod["runAsUser"].as_i64()) == Some(0);
+    let mut for_pod = value!({"runAsUser": USER, "seccompProfile": {"type": "RuntimeDefault"}});
+    for_pod.set_or_omit(&["runAsNonRoot"], !is_root && own_pod["runAsUser"] != 0);
+    if !pod["disableFsGroupDefaulting"].bool() {
+        for_pod.set(&["fsGroup"], USER);
     }
-    let mut directories = Vec::new();
-    collect_content_directories(&pod.settings, &mut directories);
-    directories.sort();
-    for directory in directories {
-        let directory = directory.trim_end_matches('/');
-        let is_below = |mount: &Value| {
-            let rest = directory.strip_prefix(mount["mountPath"].str().trim_end_matches('/'));
-            rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+    let defaults = if is_root || own["privileged"].bool() {
+        Value::map()
+    } else {
+        value!({"allowPrivilegeEscalation": false, "capabilities": {"drop": ["ALL"]}})
+    };
+    (merge(&for_pod, &own_pod), merge(&defaults, &own))
+}
+
+/// Returns the resources of a step container. Steps run one after another, so only the container with the largest
+/// request for a resource keeps that request.
+fn step_resources(layout: &Layout, at: usize) -> Value {
+    let mut resources = merge(&Value::map(), &layout.containers[at].resources);
+    for name in SHARED_RESOURCES {
+        let request = |at: &usize| {
+            let own = &layout.containers[*at].resources;
+            let quantity = own["requests"].get(name).or(own["limits"].get(name));
+            quantity.and_then(|quantity| Quantity::of(quantity).ok()).map(Quantity::nano_value)
         };
-        if directory.starts_with('/') && !directory.contains("{{") && !mounts.iter().any(is_below) {
-            mounts.push(value!({"name": format!("{VOLUME_PREFIX}{}", mounts.len()), "mountPath": directory}));
+        if request(&at).is_some() && (0..layout.containers.len()).rev().max_by_key(request) != Some(at) {
+            resources.set(&["requests", name], "0");
         }
     }
-    mounts
+    resources
 }
 
-/// Adds the defaults that the `restricted` Pod Security Standard requires of a container.
-fn restricted(own: &Value) -> Value {
-    merge(&value!({"allowPrivilegeEscalation": false, "capabilities": {"drop": ["ALL"]}}), own)
+/// Returns the agent's resources. It names the same ones as the steps, because a ResourceQuota may require them.
+fn agent_resources(layout: &Layout) -> Value {
+    let mut resources = Value::map();
+    for (name, (request, limit)) in SHARED_RESOURCES.into_iter().zip(AGENT_RESOURCES) {
+        let of_steps = |kind: &str| layout.containers.iter().find_map(|step| step.resources[kind].get(name));
+        if layout.copies_resources {
+            for kind in ["requests", "limits"] {
+                resources.set_or_omit(&[kind, name], of_steps(kind).cloned());
+            }
+        } else {
+            resources.set_or_omit(
+                &["requests", name],
+                of_steps("requests").or(of_steps("limits")).map(|_| request),
+            );
+            resources.set_or_omit(&["limits", name], of_steps("limits").map(|_| limit));
+        }
+    }
+    resources
 }
 
-pub(super) fn job(pod: &SandboxSpec, name: &str, run: &str, image: &str) -> Value {
-    let settings = &pod.settings["pod"];
+fn mount(name: &str, path: &str) -> Value {
+    value!({"name": name, "mountPath": path})
+}
+
+fn shared_volume(path: &str) -> String {
+    format!("seaworthy-{}", path.trim_start_matches('/'))
+}
+
+/// Returns the mounts that all steps of the pod have.
+fn common_mounts(layout: &Layout) -> Vec<Value> {
+    let own = &layout.common.mounts;
+    let standard = SHARED_MOUNTS.into_iter().filter(|path| !own.iter().any(|own| own["mountPath"] == *path));
+    standard.map(|path| mount(&shared_volume(path), path)).chain(own.iter().cloned()).collect()
+}
+
+fn step_container(layout: &Layout, at: usize, job: &str, security_context: &Value) -> Value {
+    let (step, name) = (&layout.containers[at], layout.name(at));
+    let mut mounts = common_mounts(layout);
+    for path in &step.content {
+        if !mounts.iter().any(|mount| mount["mountPath"] == path.as_str()) {
+            mounts.push(mount(FILES_VOLUME, path).with(&["subPath"], path.trim_start_matches('/')));
+        }
+    }
+    mounts.push(mount(TOOLS_VOLUME, TOOLS));
+    let mut container = value!({
+        "name": name.as_str(), "image": step.image.as_str(), "securityContext": security_context.clone(),
+        "resources": step_resources(layout, at), "env": layout.common.env.clone(),
+    });
+    container.set_or_omit(&["imagePullPolicy"], step.pull_policy.clone());
+    container.set_or_omit(&["workingDir"], step.directory.as_str());
+    match step.entrypoint_args {
+        None => container.set(&["command"], value!([LAUNCHER, "serve", name])),
+        Some(count) => {
+            let args: Value = (0..count).map(|at| Value::from(format!("$(SEAWORTHY_ARGS_{at})"))).collect();
+            container.set_or_omit(&["args"], args);
+            container.set(&["envFrom"], value!([{"secretRef": {"name": job}}]));
+            mounts.push(mount(TOOLS_VOLUME, ENTRYPOINT_MARK));
+        }
+    }
+    container.with(&["volumeMounts"], mounts)
+}
+
+/// Returns the agent's container without its name and command.
+fn agent_container(layout: &Layout, volumes: &[Value], image: &str, security_context: &Value) -> Value {
+    let mut mounts = common_mounts(layout);
+    mounts.retain(|mount| !SYSTEM_DIRECTORIES.contains(&mount["mountPath"].str()));
+    let paths: Value = mounts.iter().map(|mount| mount["mountPath"].clone()).collect();
+    let mut env = layout.common.env.clone();
+    env.push(value!({"name": MOUNTS_VARIABLE, "value": json::to_string(&paths)}));
+    for volume in volumes {
+        // A volume without a source is an emptyDir.
+        let has_source =
+            volume.entries().any(|(key, _)| !["name", "emptyDir", "ephemeral"].contains(&key.as_str()));
+        if !has_source {
+            mounts.push(mount(volume["name"].str(), &format!("{VOLUMES}/{}", volume["name"].str())));
+        }
+    }
+    mounts.extend([mount(TOOLS_VOLUME, TOOLS), mount(LIMITS_VOLUME, LIMITS)]);
+    value!({
+        "image": image, "imagePullPolicy": "IfNotPresent", "env": env, "volumeMounts": mounts,
+        "securityContext": security_context.clone(), "resources": agent_resources(layout),
+        "terminationMessagePolicy": "FallbackToLogsOnError",
+    })
+}
+
+/// Returns the volume with the effective limits. Only the kubelet knows them for a container without limits.
+fn limits_volume(layout: &Layout) -> Value {
+    let mut items = Vec::new();
+    for container in (0..layout.containers.len()).map(|at| layout.name(at)) {
+        items.extend(SHARED_RESOURCES.map(|name| {
+            let divisor = if name == "cpu" { "1m" } else { "1" };
+            let field = value!({"containerName": container.as_str(), "resource": format!("limits.{name}"), "divisor": divisor});
+            value!({"path": format!("{container}/{name}"), "resourceFieldRef": field})
+        }));
+    }
+    value!({"name": LIMITS_VOLUME, "downwardAPI": {"items": items}})
+}
+
+/// Returns whether the kubelet restarts the pod's entrypoint, which keeps the IP address of a service.
+pub(super) fn restarts(sandbox: &SandboxSpec, layout: &Layout) -> bool {
+    sandbox.settings["restartPolicy"] == "OnFailure" && has_entrypoint(layout)
+}
+
+fn has_entrypoint(layout: &Layout) -> bool {
+    layout.containers.iter().any(|step| step.entrypoint_args.is_some())
+}
+
+pub(super) fn job(sandbox: &SandboxSpec, layout: &Layout, run: &str, image: &str) -> Value {
+    let (settings, name) = (&sandbox.settings["pod"], job_name(&sandbox.name, run));
+    let (pod_context, context) = security_contexts(settings, &layout.common.security_context);
+    let empty = |name: &str| value!({"name": name, "emptyDir": {}});
+    let mut volumes: Vec<Value> = SHARED_MOUNTS.iter().map(|path| empty(&shared_volume(path))).collect();
+    volumes.push(empty(FILES_VOLUME));
+    volumes.extend(settings["volumes"].items().iter().cloned());
+    let agent = agent_container(layout, &volumes, image, &context);
+    let agent = |name: &str, command: &str| {
+        agent
+            .clone()
+            .with(&["name"], name)
+            .with(&["command"], value!([PROGRAM, "workflow", "inside", command]))
+    };
+    volumes.extend([empty(TOOLS_VOLUME), limits_volume(layout)]);
+    let steps = (0..layout.containers.len()).map(|at| step_container(layout, at, &name, &context));
+    let containers: Value = [agent(AGENT_CONTAINER, "guard")].into_iter().chain(steps).collect();
+    let (policy, restarts_max) =
+        if restarts(sandbox, layout) { ("OnFailure", RESTARTS_MAX) } else { ("Never", 0) };
+    let mut spec = value!({
+        "restartPolicy": policy, "terminationGracePeriodSeconds": 0, "enableServiceLinks": false,
+        "securityContext": pod_context, "volumes": volumes,
+        "initContainers": [agent(INIT_CONTAINER, "prepare")], "containers": containers,
+    });
+    // The agent must see the entrypoint's processes in order to kill them.
+    spec.set_or_omit(&["shareProcessNamespace"], has_entrypoint(layout) && !settings["hostPID"].bool());
     let own = [
         "labels",
         "annotations",
@@ -82,122 +219,90 @@ pub(super) fn job(pod: &SandboxSpec, name: &str, run: &str, image: &str) -> Valu
         "securityContext",
         "resources",
     ];
-    let mut spec = value!({
-        "restartPolicy": "Never", "terminationGracePeriodSeconds": 0, "enableServiceLinks": false,
-        // The agent must see a step's processes in order to kill them.
-        "shareProcessNamespace": true,
-        "securityContext": merge(
-            &value!({"runAsNonRoot": true, "runAsUser": USER, "fsGroup": USER, "seccompProfile": {"type": "RuntimeDefault"}}),
-            &settings["securityContext"],
-        ),
-        "containers": [{
-            "name": AGENT_CONTAINER, "image": image, "imagePullPolicy": "IfNotPresent",
-            "command": [PROGRAM, "workflow", "inside", "hold"],
-            "securityContext": restricted(&Value::Null), "volumeMounts": mounts(pod),
-            "resources": merge(&pod.settings["container"]["resources"], &settings["resources"]),
-        }],
-    });
     for (field, _) in POD.fields() {
         if !own.contains(field) && !settings[*field].is_null() {
             spec.set(&[field], settings[*field].clone());
         }
     }
-    let mounts = mounts(pod);
-    let directories = mounts.iter().filter(|mount| mount["name"].str().starts_with(VOLUME_PREFIX));
-    let volumes = directories.map(|mount| value!({"name": mount["name"].clone(), "emptyDir": {}}));
-    spec.set(&["volumes"], volumes.chain(settings["volumes"].items().iter().cloned()).collect::<Value>());
     let label = value!({LABEL: run});
-    let seconds =
-        pod.limit.and_then(|limit| i64::try_from(limit.as_secs()).ok()).unwrap_or(DEFAULT_DEADLINE_SECONDS);
+    let seconds = sandbox
+        .limit
+        .and_then(|limit| i64::try_from(limit.as_secs()).ok())
+        .unwrap_or(DEFAULT_DEADLINE_SECONDS);
     let metadata = |own: &Value| value!({"labels": merge(&own["labels"], &label), "annotations": merge(&Value::map(), &own["annotations"])});
-    let mut job = value!({
-        "apiVersion": "batch/v1", "kind": "Job", "metadata": metadata(&pod.settings["job"]),
+    value!({
+        "apiVersion": "batch/v1", "kind": "Job", "metadata": metadata(&sandbox.settings["job"]).with(&["name"], name),
         "spec": {
-            "backoffLimit": 0, "ttlSecondsAfterFinished": 60, "activeDeadlineSeconds": seconds,
+            "backoffLimit": restarts_max, "ttlSecondsAfterFinished": 60, "activeDeadlineSeconds": seconds,
             "template": {"metadata": metadata(settings), "spec": spec},
         },
-    });
-    job.set(&["metadata", "name"], name);
-    job
+    })
 }
 
-/// Returns the ephemeral container of a step, and a Secret with its command, arguments and environment.
-/// Permission to read pods therefore reveals none of them.
-pub(super) fn container(job: &Value, mounts: &[Value], task: &ContainerTask, name: &str) -> (Value, Value) {
-    let own = &task.container;
-    let secret_name = format!("{}-{name}", job.name());
-    let (mut texts, mut env) = (Value::map(), Vec::new());
-    let mut add_env = |variable: &str, text: &str| {
-        let key = format!("text-{}", env.len());
-        texts.set(&[&key], text);
-        env.push(value!({"name": variable, "valueFrom": {"secretKeyRef": {"name": secret_name.as_str(), "key": key}}}));
-    };
-    for (variable, text) in &task.env {
-        add_env(variable, text);
-    }
-    let mut words = |kind: &str, words: &[String]| -> Value {
-        let word = |(at, word): (usize, &String)| {
-            let variable = format!("SEAWORTHY_{kind}_{at}");
-            add_env(&variable, word);
-            Value::from(format!("$({variable})"))
-        };
-        words.iter().enumerate().map(word).collect()
-    };
-    let mut container = value!({
-        "name": name, "image": own["image"].as_str().unwrap_or(DEFAULT_IMAGE),
-        "securityContext": restricted(&own["securityContext"]), "terminationMessagePolicy": "FallbackToLogsOnError",
-    });
-    let script = task.shell.as_ref().map(|script| shell::argv(script).to_vec());
-    if let Some(command) = script.as_ref().or(task.command.as_ref()) {
-        container.set(&["command"], words("COMMAND", command));
-    }
-    if let Some(given) = task.args.as_ref().filter(|_| script.is_none()) {
-        container.set(&["args"], words("ARGS", given));
-    }
-    container.set(&["env"], env.into_iter().collect::<Value>());
-    container.set(&["volumeMounts"], mounts.iter().cloned().collect::<Value>());
-    container.set_or_omit(&["imagePullPolicy"], own["imagePullPolicy"].clone());
-    if !task.directory.is_empty() {
-        container.set(&["workingDir"], task.directory.as_str());
-    }
+/// Returns the metadata of an object that is deleted together with a Job.
+pub(super) fn owned_by(job: &Value, name: &str) -> Value {
     let owner = value!({"apiVersion": "batch/v1", "kind": "Job", "name": job.name(), "uid": job.uid()});
-    let secret = value!({
-        "apiVersion": "v1", "kind": "Secret", "stringData": texts,
-        "metadata": {"name": secret_name, "labels": {LABEL: job["metadata"]["labels"][LABEL].clone()}, "ownerReferences": [owner]},
-    });
-    (container, secret)
+    value!({"name": name, "labels": {LABEL: job["metadata"]["labels"][LABEL].clone()}, "ownerReferences": [owner]})
+}
+
+/// Returns the Secret with the arguments and environment of an entrypoint. Permission to read pods therefore
+/// reveals neither.
+pub(super) fn secret(job: &Value, task: &ContainerTask) -> Value {
+    let mut texts = Value::map();
+    for (name, text) in &task.env {
+        texts.set(&[name.as_str()], text);
+    }
+    for (at, word) in task.args.iter().flatten().enumerate() {
+        texts.set(&[format!("SEAWORTHY_ARGS_{at}").as_str()], word);
+    }
+    value!({"apiVersion": "v1", "kind": "Secret", "metadata": owned_by(job, job.name()), "stringData": texts})
 }
 
 #[cfg(test)]
 mod tests {
+    use super::super::layout::{Common, StepContainer};
     use super::*;
 
-    /// The pod spec must not reveal a step's script or environment, and must meet the `restricted` Pod
-    /// Security Standard.
+    fn check(tasks: &[ContainerTask]) -> Value {
+        let spec = SandboxSpec { name: "Smoke Test-1".to_owned(), ..SandboxSpec::default() };
+        let mut needs =
+            tasks.iter().map(|task| (Common::of(&spec, task), StepContainer::of(&spec, task, Vec::new())));
+        let (common, first) = needs.next().unwrap();
+        job(&spec, &Layout::new(common, first, needs), "0badf00d", "seaworthy:1")
+    }
+
+    fn script(container: Value) -> ContainerTask {
+        ContainerTask { container, shell: Some("echo hunter2".to_owned()), ..ContainerTask::default() }
+    }
+
     #[test]
-    fn pods_tell_nothing_and_may_do_little() {
-        let settings = value!({"pod": {"nodeSelector": {"disk": "fast"}}, "content": {"files": [{"path": "/www/index.html"}]}});
-        let pod = SandboxSpec { name: "Smoke Test-1".to_owned(), settings, ..SandboxSpec::default() };
-        let job = job(&pod, &job_name(&pod.name, "0badf00d"), "0badf00d", "seaworthy:1");
-        let spec = &job["spec"]["template"]["spec"];
+    fn a_pod_is_restricted_and_reveals_no_script_argument_or_variable() {
+        let (args, env) =
+            (Some(vec!["hunter3".to_owned()]), vec![("TOKEN".to_owned(), "hunter4".to_owned())]);
+        let entrypoint = ContainerTask { args, env, ..ContainerTask::default() };
+        let job = check(&[entrypoint.clone(), script(Value::Null)]);
         assert_eq!(job.name(), "smoke-test-1-0badf00d");
+        assert!(!job.to_string().contains("hunter"), "{job}");
         assert_eq!(
-            (&spec["nodeSelector"]["disk"], &spec["securityContext"]["runAsNonRoot"]),
-            (&"fast".into(), &true.into())
+            secret(&job, &entrypoint)["stringData"],
+            value!({"TOKEN": "hunter4", "SEAWORTHY_ARGS_0": "hunter3"})
         );
-        assert!(mounts(&pod).iter().any(|mount| mount["mountPath"] == "/www"));
-        let (container, secret) = container(
-            &job,
-            &mounts(&pod),
-            &ContainerTask {
-                shell: Some("echo hunter2".to_owned()),
-                env: vec![("TOKEN".to_owned(), "hunter3".to_owned())],
-                ..ContainerTask::default()
-            },
-            "step-0",
+        let spec = &job["spec"]["template"]["spec"];
+        assert_eq!(spec["securityContext"]["runAsNonRoot"], true);
+        for container in spec["containers"].items().iter().chain(spec["initContainers"].items()) {
+            assert_eq!(container["securityContext"]["capabilities"]["drop"], value!(["ALL"]));
+        }
+    }
+
+    #[test]
+    fn a_pod_requests_the_largest_step_and_not_the_sum() {
+        let job = check(
+            &["1Gi", "3Gi", "2Gi"].map(|size| script(value!({"resources": {"limits": {"memory": size}}}))),
         );
-        assert!(!container.to_string().contains("hunter"), "{container}");
-        assert_eq!(secret["stringData"]["text-0"], "hunter3");
-        assert_eq!(container["securityContext"]["capabilities"]["drop"], value!(["ALL"]));
+        let containers = job["spec"]["template"]["spec"]["containers"].items().iter();
+        let requests: Value =
+            containers.map(|container| container["resources"]["requests"]["memory"].clone()).collect();
+        // Without a request, Kubernetes requests the limit.
+        assert_eq!(requests, value!(["32Mi", "0", (Value::Null), "0"]));
     }
 }
