@@ -21,6 +21,7 @@ mod steps;
 mod test;
 mod tidy;
 mod upgrades;
+mod workflows;
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -96,6 +97,11 @@ const COMMANDS: &[Command] = &[
         name: "upgrades",
         about: "upgrade real clusters and compare the outcome with the rehearsal (needs root)",
         run: upgrades::run,
+    },
+    Command {
+        name: "workflows",
+        about: "run workflows and the chart on real clusters (needs root)",
+        run: workflows::run,
     },
     Command {
         name: "dist",
