@@ -194,7 +194,34 @@ fn parse_ldd(text: &str) -> Result<BTreeSet<String>, String> {
 
 #[cfg(test)]
 mod tests {
-    use super::{BTreeSet, licence_of, parse_ldd};
+    use super::{BTreeSet, Path, collect, licence_of, parse_ldd};
+
+    /// Building the image takes a minute, so this test shows sooner that a package update added a library.
+    #[test]
+    fn the_licences_of_this_machines_packages_are_reviewed() {
+        let system = match collect(&std::env::current_exe().expect("a path")) {
+            Ok(system) => system,
+            Err(failure) => {
+                assert!(!Path::new("/usr/share/doc/libnss-wrapper").exists(), "{}", failure.message);
+                return;
+            }
+        };
+        for source in ["git=1:", "openssh=1:", "busybox=1:", "glibc=2."] {
+            assert!(system.sources.iter().any(|known| known.starts_with(source)), "{:?}", system.sources);
+        }
+        let packed = system.files.tar(object::Time::from_unix_seconds(0));
+        let mut archive = tar::Archive::new(packed.as_slice());
+        let entries = archive.entries().expect("an archive").map(|entry| {
+            let entry = entry.expect("an entry");
+            [entry.path_bytes(), entry.link_name_bytes().unwrap_or_default()].join(&b' ')
+        });
+        let entries: Vec<Vec<u8>> = entries.collect();
+        for entry in
+            ["bin/sh busybox", "usr/share/doc/git/copyright ", "usr/share/doc/busybox-static/copyright "]
+        {
+            assert!(entries.contains(&entry.into()), "{entry}");
+        }
+    }
 
     #[test]
     fn finds_what_a_program_needs() {

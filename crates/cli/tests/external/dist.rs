@@ -139,7 +139,8 @@ fn clones_and_filters_as_any_user(test_dir: &TestDir) -> Result<(), Unavailable>
         json!({"uri": servers.https("token"), "token": TOKEN, "authority": servers.authority, "mountPath": "/work/a"}),
         json!({"uri": servers.ssh(), "sshKey": servers.read("client"), "paths": ["./tests"], "mountPath": "/work/b"}),
     ] {
-        let script = format!("seaworthy workflow inside clone && cat {}/tests/a", fields["mountPath"]);
+        let clone = r#"SEAWORTHY_MOUNTS='["/work"]' seaworthy workflow inside clone"#;
+        let script = format!("{clone} && cat {}/tests/a", fields["mountPath"]);
         assert_eq!(inside(&script, json!({"fields": fields})), "two\n");
     }
     let workflow = json!({

@@ -143,7 +143,7 @@ fn tokens_and_keys_open_a_repository_and_wrong_ones_are_named() {
             json!({"uri": servers.https("github"), "authType": "github", "token": TOKEN}),
             json!({"uri": servers.https("bearer"), "authType": "header", "token": TOKEN, "paths": ["tests"]}),
             json!({"uri": with_login("ada:made-up%2Ft0ken%40%24x")}),
-            json!({"uri": servers.ssh(), "sshKeyFrom": from_secret("key")}),
+            json!({"uri": servers.ssh(), "sshKeyFrom": from_secret("key"), "paths": ["tests"]}),
         ] {
             servers.check(&cli, git, "host", "grep two tests/a").unwrap_or_else(|output| panic!("{output}"));
         }

@@ -32,7 +32,7 @@ const REJECTIONS: [&str; 5] = [
     "Authentication failed",
     "could not read Username",
     "returned error: 403",
-    "Permission denied",
+    "Permission denied (",
     "Host key verification failed",
 ];
 
@@ -157,7 +157,9 @@ pub(super) fn clone_in_pod(
 ) -> io::Result<()> {
     let request = json::parse(io::read_to_string(input)?.as_bytes()).map_err(io::Error::other)?;
     let is_canceled = || Path::new(request["stopFile"].str()).exists();
-    match Checkout(request["fields"].clone()).fetch(files, &is_canceled) {
+    let mut fields = request["fields"].clone();
+    fields.set(&["isInPod"], true);
+    match Checkout(fields).fetch(files, &is_canceled) {
         Ok(()) => Ok(()),
         Err(error) => write!(output, "{error}").and_then(|()| output.flush()),
     }
@@ -188,6 +190,13 @@ impl Git<'_> {
     }
 
     fn check_out(&self, login: Option<(&str, &str)>) -> Result<(), GitError> {
+        let result = self.check_out_with(login, &["--filter=blob:none"]);
+        // Over protocol version 0, a server may accept the filter and then refuse to send single files.
+        if mentions(&result, &["promisor remote"]) { self.check_out_with(login, &[]) } else { result }
+    }
+
+    /// `filter` applies only to a sparse checkout.
+    fn check_out_with(&self, login: Option<(&str, &str)>, filter: &[&str]) -> Result<(), GitError> {
         let repository = self.directory.join("repository");
         drop(fs::remove_dir_all(&repository));
         fs::create_dir(&repository)?;
@@ -195,7 +204,7 @@ impl Git<'_> {
         let run = |args: &[&str]| self.run(&env, args, None);
         let (uri, revision) = (self.fields["uri"].str(), self.fields["revision"].str());
         let patterns = sparse_patterns(&self.fields["paths"], self.fields["cone"].bool());
-        let filter: &[&str] = if patterns.is_empty() { &[] } else { &["--filter=blob:none"] };
+        let filter: &[&str] = if patterns.is_empty() { &[] } else { filter };
         let download = |command: &[&str], operands: &[&str]| {
             let result = run(&[command, &["--quiet", "--depth=1"], filter, &["--"], operands].concat());
             // The dumb HTTP protocol has no shallow clones.
@@ -274,6 +283,10 @@ impl Git<'_> {
             Some(hosts) => {
                 let file = redact::shell_word(&self.write("known_hosts", hosts)?);
                 format!(" -o StrictHostKeyChecking=yes -o UserKnownHostsFile={file}")
+            }
+            // A pod has no home directory in which ssh could record the key.
+            None if self.fields["isInPod"].bool() => {
+                " -o StrictHostKeyChecking=accept-new -o UserKnownHostsFile=/dev/null".to_owned()
             }
             None => " -o StrictHostKeyChecking=accept-new".to_owned(),
         };
