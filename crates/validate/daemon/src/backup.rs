@@ -32,6 +32,8 @@ pub enum BackupError {
     NoDatabase(PathBuf),
     #[error("{} exists and is not a Seaworthy backup; choose another file", .0.display())]
     WouldOverwrite(PathBuf),
+    #[error("the directory of {} does not exist", .0.display())]
+    NoDirectory(PathBuf),
     #[error("the file is incomplete, or was not written by `seaworthy serve --backup`")]
     NotABackup,
     #[error("the backup is damaged: {0}")]
@@ -105,11 +107,16 @@ pub fn write(state: &Path, output: &mut dyn Write) -> Result<Contents, BackupErr
 /// Writes a backup to a file, atomically. It replaces only an empty file or an earlier backup.
 pub fn save(state: &Path, path: &Path) -> Result<Contents, BackupError> {
     let path = std::path::absolute(path)?;
+    // The directory is never created: `missing/../file` would then name a file that the check below did not see.
+    let parent = path
+        .parent()
+        .filter(|parent| parent.is_dir())
+        .ok_or_else(|| BackupError::NoDirectory(path.clone()))?;
     let is_backup = || File::open(&path).is_ok_and(|file| stored_trailer(&file).is_some());
     if path.symlink_metadata().is_ok_and(|about| !about.is_file() || about.len() > 0 && !is_backup()) {
         return Err(BackupError::WouldOverwrite(path));
     }
-    let directory = temporary_directory_in(path.parent().unwrap_or(&path), "backup")?;
+    let directory = temporary_directory_in(parent, "backup")?;
     let copy = directory.path().join(DATABASE);
     let contents = snapshot(state, &copy)?;
     fs::rename(copy, path)?;

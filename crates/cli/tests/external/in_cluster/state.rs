@@ -26,6 +26,7 @@ fn a_backup_of_a_running_server_is_restored_and_nothing_else_is() {
     };
     refuses("--restore=file.db", "locked by another");
     refuses("--backup=seaworthy-state/state.db", "is not a Seaworthy backup");
+    refuses("--backup=missing/../tasks.yaml", "does not exist");
     drop(daemon);
 
     let mut changed = backup.clone();

@@ -14,7 +14,7 @@ pub(super) fn pass_rate(of: &Figures) -> Item {
 }
 
 pub(super) fn durations(of: &Figures) -> String {
-    format!("mean {:.1}s, P95 {}s", of.mean_seconds, of.p95_seconds)
+    format!("mean {:.1}s\nP95 {}s", of.mean_seconds, of.p95_seconds)
 }
 
 impl RequestContext<'_> {
