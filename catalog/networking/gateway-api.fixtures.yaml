@@ -33,6 +33,7 @@ fixtures:
 - name: healthy
   config: {address: "$(address)", gateway: front, name: t, limit: 60s}
   after: 1m
+  speed: 10x
   operator:
   - setCondition: {apiVersion: gateway.networking.k8s.io/v1, kind: Gateway, name: front, condition: {type: Programmed, status: "True"}}
   - waitFor: {apiVersion: gateway.networking.k8s.io/v1, kind: HTTPRoute, name: t, timeout: 60s}
@@ -40,6 +41,7 @@ fixtures:
 - name: broken, no listener allows the route
   config: {address: "$(address)", gateway: front, name: t, limit: 10s}
   after: 1m
+  speed: 10x
   operator:
   - setCondition: {apiVersion: gateway.networking.k8s.io/v1, kind: Gateway, name: front, condition: {type: Programmed, status: "True"}}
   - waitFor: {apiVersion: gateway.networking.k8s.io/v1, kind: HTTPRoute, name: t, timeout: 60s}
@@ -48,6 +50,7 @@ fixtures:
 - name: lookalike, the controller is slow
   config: {address: "$(address)", gateway: front, name: t, limit: 60s}
   after: 1m
+  speed: 10x
   operator:
   - setCondition: {apiVersion: gateway.networking.k8s.io/v1, kind: Gateway, name: front, condition: {type: Programmed, status: "True"}}
   - waitFor: {apiVersion: gateway.networking.k8s.io/v1, kind: HTTPRoute, name: t, timeout: 60s}
