@@ -10,6 +10,7 @@ use rustix::process::{Pid, Signal, WaitOptions, getpid, kill_process, wait};
 use std::fs;
 use std::io::{self, Read, Write};
 use std::os::unix::fs::MetadataExt;
+use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Duration;
@@ -105,7 +106,8 @@ fn command(request: &Value) -> Command {
     let lacks_shell = request["isScript"].bool() && !Path::new(program).exists();
     let mut command = Command::new(if lacks_shell { format!("{TOOLS}/bin/sh") } else { program.to_owned() });
     command.args(request["argv"].items().iter().skip(1).map(Value::str)).stdin(Stdio::null());
-    command.env_remove(PRELOAD_VARIABLE);
+    // A script's `kill 0` must not reach the agent.
+    command.process_group(0).env_remove(PRELOAD_VARIABLE);
     command.envs(
         std::env::var_os(PRELOAD_VARIABLE).filter(|list| !list.is_empty()).map(|list| ("LD_PRELOAD", list)),
     );

@@ -121,7 +121,9 @@ impl Layout {
 /// Returns whether the outline of a task has all that its container depends on.
 pub(super) fn is_known(task: &ContainerTask) -> bool {
     let fields = ["image", "imagePullPolicy", "resources", "securityContext", "volumeMounts", "workingDir"];
-    fields.iter().all(|field| !task.container[*field].to_string().contains("{{"))
+    // An outline has no variables, which `subPathExpr` needs.
+    task.container["volumeMounts"].items().iter().all(|mount| mount["subPathExpr"].is_null())
+        && fields.iter().all(|field| !task.container[*field].to_string().contains("{{"))
 }
 
 /// Returns the directory of a file in a list of content, unless that is the root directory.

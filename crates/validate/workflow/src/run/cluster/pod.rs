@@ -118,7 +118,12 @@ impl Job {
                     return Ok(pod);
                 }
                 if let Some(status) = failure(init) {
-                    return Err(ClusterError::AgentUnavailable { namespace, status });
+                    // The init container has the workflow's mounts and security context, which may be at fault.
+                    return Err(if init["state"]["waiting"]["reason"] == "CreateContainerConfigError" {
+                        ClusterError::PodNotRunning { namespace, status }
+                    } else {
+                        ClusterError::AgentUnavailable { namespace, status }
+                    });
                 }
                 if pod.is_finished() || is_late {
                     let warning = api.warning(&pod, cancel).ok().flatten().unwrap_or_default();
