@@ -99,13 +99,13 @@ fn steps_get_ordinary_containers() {
 "#;
     user.check(spec, &[], "pass error pass", &["OOMKilled"]);
 
-    let spec = r#"
+    let spec = r"
   pod: {volumes: [{name: cache, emptyDir: {}}]}
   container:
     env: [{name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}]
     volumeMounts: [{name: cache, mountPath: /own, subPathExpr: $(POD)}, {name: cache, mountPath: /all}]
   steps: [{shell: 'touch /own/a; test -e /all/$POD/a'}]
-"#;
+";
     user.check(spec, &[], "pass", &[]);
 
     // CoreDNS's image has no shell and no libc.

@@ -3,6 +3,7 @@
 use super::DEPTH_MAX;
 use super::cluster::ClusterError;
 use super::directories::FILES_MAX;
+use super::git::GitError;
 use super::matrix::INSTANCES_MAX;
 use crate::error::{FieldError, LookupError, PlanError};
 use crate::expression::EvalError;
@@ -109,7 +110,9 @@ pub(crate) enum StepError {
     #[error("could not read the Git credential `{field}` from {}", json::to_string(reference))]
     GitCredentialUnreadable { field: String, reference: Value },
     #[error("{uri} could not be fetched: {source}")]
-    GitFetch { uri: String, source: ToolError },
+    GitFetch { uri: String, source: Box<GitError> },
+    #[error(transparent)]
+    Git(#[from] GitError),
     /// Content could not be staged in a temporary directory.
     #[error(transparent)]
     Staging(io::Error),
