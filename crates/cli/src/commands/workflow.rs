@@ -53,7 +53,7 @@ pub(crate) struct WorkflowArgs {
 
 #[derive(Debug, Subcommand)]
 enum WorkflowCommand {
-    Run(run::RunArgs),
+    Run(Box<run::RunArgs>),
     Lint(LintArgs),
     List(ListArgs),
     Show(show::ShowArgs),

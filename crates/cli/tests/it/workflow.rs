@@ -293,12 +293,12 @@ fn template_arguments_and_defaults_are_evaluated_when_the_step_runs() {
 
 #[test]
 fn parameters_need_no_declaration_and_stay_text() {
-    let spec = r#"
+    let spec = r"
   config: {region: {type: string, default: a}}
   execution: {tags: {team: shop}}
   steps:
   - shell: echo '[{{ config.address }}|{{ any(config.port, matrix.port, 80) }}|{{ execution.tags.team }}|{{ execution.tags.x }}{{ dashboard.url }}]'
-"#;
+";
     let (ran, _) = run(&cli(), spec, &["--config", "address={{ 1 }}"]);
     assert!(ran.stderr.contains("  [{{ 1 }}|80|shop|]"), "{}", ran.transcript());
     let (ran, _) = run(&cli(), spec, &["--config", "address=a", "--config", "regoin=b"]);
