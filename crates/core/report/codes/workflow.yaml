@@ -6,7 +6,8 @@ STEP_FAILED:
     - A `waitFor`, `drain` or `check` step reached its `timeout` before the cluster was in the expected state.
     - The API server rejected the request of a step, for example because the object already exists.
   fix:
-    - Read the error in the title. For a workflow, run again with `-v` to see the last 20 lines of the step's output.
+    - Read the error in the title. If a workflow step ran `seaworthy check` or `probe`, fix the findings that are listed with this one.
+    - For a workflow, run again with `-v` to see the failed JUnit test cases and the last 20 lines of the step's output.
     - Inspect the object that the step waited for with `kubectl describe`.
     - If the cluster is only slow, raise the `timeout` of the step, or add `retry` to a workflow step.
 
@@ -25,7 +26,9 @@ WORKFLOW_INVALID:
   example: 'smoke.yaml:9:5: unknown field "shel" in a step; did you mean "shell"?'
   causes:
     - A field is misspelled, has the wrong type, or is at the wrong level of indentation.
-    - An expression has a syntax error, or uses a parameter that is not declared in `spec.config`.
+    - An expression has a syntax error, or uses an unknown variable or function.
+    - An expression uses a parameter that is not declared in `spec.config`. This is a warning, because the caller may still set the parameter.
+    - A TestTrigger has an unknown field, event or resource, or has no `testSelector`.
     - The workflow uses a template that is not in the given files. This is a warning, because the template may be in the cluster.
   fix:
     - Correct the file at the line and column in the finding, and run `seaworthy workflow lint FILE` again.
