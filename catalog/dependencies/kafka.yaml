@@ -20,6 +20,7 @@ spec:
     key: {type: string, default: "password", description: "The key in that Secret"}
     brokers: {type: integer, default: 1, description: "The minimum number of brokers"}
     topic: {type: string, default: "", description: "A topic that must exist; empty for none"}
+    testTopic: {type: string, default: "", description: "A topic that no application reads, in which test records are produced and fetched; empty to write nothing"}
     options: {type: string, default: "", description: "More URL options of seaworthy probe, such as tls=true&sasl=plain"}
     ca: {type: string, default: "", description: "The CA certificates for TLS, as secret:NAMESPACE/NAME/KEY; empty for those of the system"}
   pod: {serviceAccountName: kafka}
@@ -31,7 +32,7 @@ spec:
       command:
       - seaworthy
       - probe
-      - 'kafka://{{ config.user == "" ? "" : config.user + "@" }}{{ config.address }}?brokers={{ config.brokers }}&{{ config.options }}'
+      - 'kafka://{{ config.user == "" ? "" : config.user + "@" }}{{ config.address }}?brokers={{ config.brokers }}&{{ config.testTopic == "" ? "" : "write=true&topic=" + config.testTopic + "&" }}{{ config.options }}'
       - '--query={{ config.topic }}'
       - '--password={{ config.secret == "" ? "" : "secret:" + config.namespace + "/" + config.secret + "/" + config.key }}'
       - '--ca={{ config.ca }}'

@@ -50,7 +50,7 @@ pub(crate) enum Command {
     Check(Box<check::CheckArgs>),
     Rules(rules::RulesArgs),
     Drift(drift::DriftArgs),
-    Probe(probe::ProbeArgs),
+    Probe(Box<probe::ProbeArgs>),
     Rehearse(Box<rehearse::RehearseArgs>),
     Copy(copy::CopyArgs),
     Simulate(simulate::SimulateArgs),

@@ -150,6 +150,13 @@ fn kafka_must_have_enough_replicas_in_sync() {
         kafka.topic(directory.path(), &brokers, "orders", &["--config", "min.insync.replicas=2"]);
         entry.passes(&format!("{config} topic=orders"));
         entry.fails(&format!("{config} topic=other"), "not found");
+        entry.passes(&format!("{config} testTopic=orders"));
+        entry.fails(&format!("{config} testTopic=other"), "not found");
+        kafka.topic(directory.path(), &brokers, "packed", &["--config", "compression.type=zstd"]);
+        entry.passes(&format!("{config} testTopic=packed"));
+        // The metadata of this topic is healthy, but it rejects every record.
+        kafka.topic(directory.path(), &brokers, "tiny", &["--config", "max.message.bytes=10"]);
+        entry.fails(&format!("{config} testTopic=tiny"), "MessageTooLarge");
         brokers.remove(1).kill();
         entry.fails(&config, "below min.insync.replicas");
         Ok(())

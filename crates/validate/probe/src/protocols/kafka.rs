@@ -1,8 +1,9 @@
 //! The Kafka probe: the cluster's brokers, and the leaders and replicas of its partitions.
 
 mod client;
+mod records;
 
-use super::{Protocol, Session, scheme};
+use super::{Protocol, Session, TEST_VALUE, scheme};
 use crate::connection;
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
@@ -18,6 +19,7 @@ use kafka_protocol::messages::MetadataResponse;
 use kafka_protocol::messages::metadata_response::{MetadataResponseBroker, MetadataResponsePartition};
 use report::{Code, Outcome};
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 pub(super) static PROTOCOL: Protocol = Protocol {
@@ -33,11 +35,16 @@ pub(super) static PROTOCOL: Protocol = Protocol {
         )
         .or(&["sasl.mechanism", "sasl.mechanisms", "sasl_mechanism"]),
         option("brokers", OptionValue::Number, "the minimum number of brokers"),
+        option("write", OptionValue::Flag, "true to produce and fetch a record on each broker that leads a partition of `topic`"),
+        option("topic", OptionValue::Text, "the topic for write=true; the test records stay in it"),
     ],
     variables: &[],
     needs_host: true,
     open: |context| {
-        Box::pin(async { Ok(Box::new(Kafka { client: Client::open(context).await?, metadata: None }) as _) })
+        Box::pin(async {
+            let client = Client::open(context, None).await?;
+            Ok(Box::new(Kafka { client, target: context.target.clone(), metadata: None }) as _)
+        })
     },
 };
 
@@ -50,6 +57,7 @@ const ABSENT_TOPIC: &str = "seaworthy-acl-check";
 
 struct Kafka {
     client: Client,
+    target: Arc<Target>,
     metadata: Option<MetadataResponse>,
 }
 
@@ -78,6 +86,12 @@ pub(crate) enum KafkaError {
     TlsRequired,
     #[error("topic {topic:?} not found")]
     UnknownTopic { topic: String },
+    #[error("write=true needs the URL option topic=NAME; choose a topic that no application reads")]
+    NoTopicToWrite,
+    #[error("no partition of topic {topic:?} has a leader")]
+    NoLeader { topic: String },
+    #[error("cannot {action} partition {partition}: the broker returned the error {error}")]
+    Record { action: &'static str, partition: String, error: ResponseError },
 }
 
 impl Kafka {
@@ -118,9 +132,13 @@ fn partition_name((topic, partition): &Partition<'_>) -> String {
     format!("{topic}-{}", partition.partition_index)
 }
 
+fn advertised_address(broker: &MetadataResponseBroker) -> HostPort {
+    HostPort { host: broker.host.to_string(), port: broker.port.try_into().unwrap_or(0) }
+}
+
 /// Returns a finding's title if a broker accepts no connection at its advertised address.
 async fn unreachable(broker: &MetadataResponseBroker, target: &Target) -> Option<String> {
-    let address = HostPort { host: broker.host.to_string(), port: broker.port.try_into().unwrap_or(0) };
+    let address = advertised_address(broker);
     if target.hosts.contains(&address) {
         return None;
     }
@@ -148,6 +166,30 @@ impl Session for Kafka {
             0 => Err(KafkaError::UnknownTopic { topic: topic.to_owned() }.into()),
             count => Ok(count.to_string()),
         }
+    }
+
+    async fn write_and_read(&mut self, name: &str) -> Result<String, ProbeError> {
+        let target = self.target.clone();
+        let topic =
+            target.option("topic").filter(|topic| !topic.is_empty()).ok_or(KafkaError::NoTopicToWrite)?;
+        self.query(topic).await?;
+        let metadata = self.metadata.take().unwrap_or_default();
+        let mut outcome = Err(KafkaError::NoLeader { topic: topic.to_owned() }.into());
+        for broker in &metadata.brokers {
+            let is_led =
+                |(name, partition): &Partition<'_>| *name == topic && partition.leader_id == broker.node_id;
+            let Some((_, partition)) = partitions(&metadata).find(is_led) else { continue };
+            let address = Some(advertised_address(broker)).filter(|address| !address.is_socket());
+            let address = address.ok_or(ProbeError::WrongProtocol { protocol: "Kafka" })?;
+            // The deadline of the probe applies.
+            let mut context = ProbeContext::for_known_server(&target, Duration::from_hours(1));
+            let mut leader = Client::open(&mut context, Some(&address)).await?;
+            if !records::round_trip(&mut leader, topic, partition.partition_index, name).await? {
+                return Ok(String::new());
+            }
+            outcome = Ok(TEST_VALUE.to_owned());
+        }
+        outcome
     }
 
     async fn examine(&mut self, context: &mut ProbeContext) -> Result<(), ProbeError> {

@@ -8,7 +8,7 @@ use crate::connection::Connection;
 use crate::context::ProbeContext;
 use crate::error::ProbeError;
 use crate::result::Phase;
-use crate::target::Target;
+use crate::target::{HostPort, Target};
 use bytes::{Buf, Bytes, TryGetError};
 use kafka_protocol::error::{ParseResponseErrorCode, ResponseError};
 use kafka_protocol::messages::describe_configs_request::DescribeConfigsResource;
@@ -41,10 +41,10 @@ pub(super) struct Client {
 }
 
 impl Client {
-    /// Connects, and logs in if the target has a password.
-    pub(super) async fn open(context: &mut ProbeContext) -> Answer<Self> {
+    /// Connects to a broker, by default to the target's, and logs in if the target has a password.
+    pub(super) async fn open(context: &mut ProbeContext, broker: Option<&HostPort>) -> Answer<Self> {
         let target = context.target.clone();
-        let mut client = Self { connection: context.connect_with_tls().await?, is_admitted: false };
+        let mut client = Self { connection: connect(context, broker).await?, is_admitted: false };
         let named = MECHANISMS.into_iter().find(|name| target.option("sasl") == Some(name));
         if target.password.is_none() && named.is_none() {
             return Ok(client);
@@ -56,7 +56,7 @@ impl Client {
         if let Some(common) = common.filter(|common| named.is_none() && *common != mechanism) {
             // A broker closes the connection after it refuses a mechanism. Connecting again repeats the findings so far.
             let findings = context.result.findings.len();
-            (client.connection, mechanism) = (context.connect_with_tls().await?, common);
+            (client.connection, mechanism) = (connect(context, broker).await?, common);
             context.result.findings.truncate(findings);
             offered = context.phase(Phase::Login, client.handshake(mechanism)).await?;
         }
@@ -64,7 +64,11 @@ impl Client {
         Ok(Self { is_admitted: true, ..client })
     }
 
-    async fn send<R: Decodable>(&mut self, (key, version): Api, request: impl Encodable) -> Answer<R> {
+    pub(super) async fn send<R: Decodable>(
+        &mut self,
+        (key, version): Api,
+        request: impl Encodable,
+    ) -> Answer<R> {
         let header = messages::RequestHeader::default().with_request_api_key(key as i16);
         let header = header.with_request_api_version(version).with_correlation_id(1);
         let mut frame = Vec::new();
@@ -172,6 +176,13 @@ impl Client {
             }
         });
         minimums.collect()
+    }
+}
+
+async fn connect(context: &mut ProbeContext, broker: Option<&HostPort>) -> Answer<Connection> {
+    match broker {
+        Some(address) => context.connect_to_peer(address).await,
+        None => context.connect_with_tls().await,
     }
 }
 
