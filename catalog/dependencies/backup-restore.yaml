@@ -50,7 +50,11 @@ spec:
             apiVersion: velero.io/v1
             kind: Restore
             metadata: {name: "{{ config.name || execution.id }}", namespace: "{{ config.velero }}"}
-            spec: {backupName: "{{ config.name || execution.id }}", namespaceMapping: {"{{ config.namespace }}": "{{ config.name || execution.id }}"}}
+            spec:
+              backupName: "{{ config.name || execution.id }}"
+              namespaceMapping: {"{{ config.namespace }}": "{{ config.name || execution.id }}"}
+              # The copy of a route would claim the host name of the original.
+              excludedResources: [ingresses.networking.k8s.io, httproutes.gateway.networking.k8s.io, grpcroutes.gateway.networking.k8s.io]
         - name: the restore is complete
           waitFor:
             apiVersion: velero.io/v1

@@ -23,7 +23,7 @@ spec:
     testTopic: {type: string, default: "", description: "A topic that no application reads, in which test records are produced and fetched; empty to write nothing"}
     options: {type: string, default: "", description: "More URL options of seaworthy probe, such as tls=true&sasl=plain"}
     ca: {type: string, default: "", description: "The CA certificates for TLS, as secret:NAMESPACE/NAME/KEY; empty for those of the system"}
-  pod: {serviceAccountName: kafka}
+  pod: {serviceAccountName: seaworthy-kafka}
   container:
     image: seaworthy@sha256:d4741bd703b7c02d0d6ea8afcde71f06488e46831bdcff64ebb200541bcf26d7
   steps:

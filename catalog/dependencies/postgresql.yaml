@@ -23,7 +23,7 @@ spec:
     write: {type: boolean, default: true, description: "Whether to write a row; false for a replica"}
     options: {type: string, default: "", description: "More URL options of seaworthy probe, such as sslmode=verify-full"}
     ca: {type: string, default: "", description: "The CA certificates for TLS, as secret:NAMESPACE/NAME/KEY; empty for those of the system"}
-  pod: {serviceAccountName: postgresql}
+  pod: {serviceAccountName: seaworthy-postgresql}
   container:
     image: seaworthy@sha256:d4741bd703b7c02d0d6ea8afcde71f06488e46831bdcff64ebb200541bcf26d7
   steps:

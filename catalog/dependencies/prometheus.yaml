@@ -24,7 +24,7 @@ spec:
     secret: {type: string, default: "", description: "The Secret with the password or bearer token of both servers; empty for no login"}
     key: {type: string, default: "password", description: "The key in that Secret"}
     ca: {type: string, default: "", description: "The CA certificates for TLS, as secret:NAMESPACE/NAME/KEY; empty for those of the system"}
-  pod: {serviceAccountName: prometheus}
+  pod: {serviceAccountName: seaworthy-prometheus}
   container:
     image: seaworthy@sha256:d4741bd703b7c02d0d6ea8afcde71f06488e46831bdcff64ebb200541bcf26d7
   steps:

@@ -22,7 +22,7 @@ spec:
     write: {type: boolean, default: true, description: "Whether to write a key; false for a replica or a Sentinel"}
     options: {type: string, default: "", description: "More URL options of seaworthy probe, such as tls=true"}
     ca: {type: string, default: "", description: "The CA certificates for TLS, as secret:NAMESPACE/NAME/KEY; empty for those of the system"}
-  pod: {serviceAccountName: redis}
+  pod: {serviceAccountName: seaworthy-redis}
   container:
     image: seaworthy@sha256:d4741bd703b7c02d0d6ea8afcde71f06488e46831bdcff64ebb200541bcf26d7
   steps:

@@ -100,7 +100,7 @@ spec:
         - delete: {apiVersion: gateway.networking.k8s.io/v1, kind: HTTPRoute, namespace: '{{ config.namespace }}', name: '{{ config.name || "seaworthy-" + execution.id }}'}
         - delete: {kind: Service, namespace: '{{ config.namespace }}', name: '{{ config.name || "seaworthy-" + execution.id }}'}
         - delete: {kind: Pod, namespace: '{{ config.namespace }}', name: '{{ config.name || "seaworthy-" + execution.id }}'}
-  pod: {serviceAccountName: gateway-api}
+  pod: {serviceAccountName: seaworthy-gateway-api}
   container:
     image: seaworthy@sha256:d4741bd703b7c02d0d6ea8afcde71f06488e46831bdcff64ebb200541bcf26d7
   steps:

@@ -87,7 +87,7 @@ spec:
         - delete: {apiVersion: networking.k8s.io/v1, kind: Ingress, namespace: '{{ config.namespace }}', name: '{{ config.name || "seaworthy-" + execution.id }}'}
         - delete: {kind: Service, namespace: '{{ config.namespace }}', name: '{{ config.name || "seaworthy-" + execution.id }}'}
         - delete: {kind: Pod, namespace: '{{ config.namespace }}', name: '{{ config.name || "seaworthy-" + execution.id }}'}
-  pod: {serviceAccountName: ingress-nginx}
+  pod: {serviceAccountName: seaworthy-ingress-nginx}
   container:
     image: seaworthy@sha256:d4741bd703b7c02d0d6ea8afcde71f06488e46831bdcff64ebb200541bcf26d7
   steps:

@@ -183,7 +183,10 @@ fn show(args: &ShowArgs, console: &Console) -> Result<String, Failure> {
         let library = entry.library();
         let workflow = library.workflow(entry.name).map_err(|error| Failure::internal(error.to_string()))?;
         let roles = catalog::required_roles(&library, workflow, &overrides, &command_roles).map_err(usage)?;
-        let objects = catalog::service_account_manifests(entry.name, &args.namespace, &roles);
+        // A component has RBAC objects with its own name, such as ingress-nginx, which must not be replaced.
+        let name = workflow.value["spec"]["pod"]["serviceAccountName"].as_str().unwrap_or(entry.name);
+        let roles: Vec<Role> = roles.into_iter().map(|role| Role { name: name.to_owned(), ..role }).collect();
+        let objects = catalog::service_account_manifests(name, &args.namespace, &roles);
         return Ok(objects.iter().map(|object| format!("---\n{}", yaml::to_string(object))).collect());
     }
     let configured = args.image.clone().or_else(|| std::env::var("SEAWORTHY_IMAGE").ok());

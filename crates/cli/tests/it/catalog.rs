@@ -121,6 +121,17 @@ fn an_entry_is_shown_with_the_configured_image_and_never_with_the_placeholder() 
 }
 
 #[test]
+fn the_rbac_objects_of_an_entry_do_not_replace_those_of_the_component() {
+    let roles = seaworthy().run(["catalog", "show", "ingress-nginx", "--rbac"]);
+    let text = roles.exits(0);
+    assert!(
+        text.contains("kind: ClusterRole\n") && text.contains("name: seaworthy-ingress-nginx\n"),
+        "{text}"
+    );
+    assert!(!text.contains("name: ingress-nginx"), "{text}");
+}
+
+#[test]
 fn an_entry_is_shown_for_ones_own_registry_with_its_roles() {
     let cli = seaworthy();
     let image = format!("registry.example/seaworthy@sha256:{}", "a".repeat(64));

@@ -27,7 +27,7 @@ pub(crate) struct SharedDirectories {
     in_place: Vec<String>,
 }
 
-/// Returns whether a path is a directory or lies in it.
+/// Returns whether a path is the directory or is inside it.
 pub(crate) fn is_below(path: &str, directory: &str) -> bool {
     path.strip_prefix(directory).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
 }
