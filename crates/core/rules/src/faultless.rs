@@ -2,6 +2,9 @@
 //! must have created and deleted each one equally often (Sun and others, "Automatic Reliability Testing for
 //! Cluster Management Controllers", OSDI 2022).
 
+mod lists;
+mod updates;
+
 use crate::equivalence::{GeneratedNames, is_sign_of_life};
 use crate::format::plural;
 use crate::property::{KindName, Outcome, Subject, Verdict, Violation};
@@ -10,8 +13,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::time::Duration;
 use store::{Event, EventKind, Snapshot};
+use updates::Updates;
 
 pub const RULE: &str = "same-as-faultless";
+/// The last part of a mask's field that ignores only the value, but not whether the field is set and updated.
+pub const VALUE: &str = "<value>";
 const LISTED_MAX: usize = 20;
 /// Values in messages are truncated to this many characters.
 const SHOWN_MAX: usize = 60;
@@ -86,6 +92,7 @@ struct Group {
 pub struct Tally {
     names: GeneratedNames,
     groups: BTreeMap<Name, Group>,
+    updates: Updates,
     /// When the deletion of still existing objects was requested, by UID.
     marked: BTreeMap<Text, Stamp>,
     end: Stamp,
@@ -102,14 +109,73 @@ pub struct Difference {
     pub how: String,
     /// The value in the run without faults.
     pub faultless: String,
-    /// The first surplus creation or deletion.
-    surplus: Option<Stamp>,
+    /// The revision and the time of the first surplus creation or deletion.
+    pub surplus: Option<(u64, Duration)>,
+    pub deviation: Deviation,
+    /// How often such objects were created and deleted, and how many are left: with faults, and without.
+    pub counts: [Counts; 2],
+}
+
+/// How many objects of one name a run created, deleted and left.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Counts {
+    pub created: usize,
+    pub deleted: usize,
+    pub left: usize,
+}
+
+/// What is different about the objects of one name.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Deviation {
+    Missing,
+    LeftOver,
+    MoreOften,
+    LessOften,
+    /// A pod was replaced less often, and so has not started with the current data of a ConfigMap or Secret.
+    NotRestarted,
+    /// A field, with its normalized values with faults and without.
+    Field(FieldPath, [Value; 2]),
+    /// A field whose value is not compared was not updated after the last change of a spec.
+    NotUpdated(FieldPath),
+}
+
+impl Deviation {
+    fn words(&self) -> String {
+        match self {
+            Self::Missing => "missing at the end".to_owned(),
+            Self::LeftOver => "left over at the end".to_owned(),
+            Self::MoreOften => "created and deleted more often".to_owned(),
+            Self::LessOften => "created and deleted less often".to_owned(),
+            Self::NotRestarted => "is not restarted after its configuration changed".to_owned(),
+            Self::Field(field, _) => format!("ends with another {}", field.0.join(".")),
+            Self::NotUpdated(field) => format!("ends with an outdated {}", field.0.join(".")),
+        }
+    }
+
+    /// Returns the narrowest part that a mask must hide.
+    fn hides(&self) -> Hides {
+        match self {
+            Self::Missing | Self::LeftOver => Hides::Object,
+            Self::MoreOften | Self::NotRestarted => Hides::Counts,
+            Self::LessOften => Hides::Fewer,
+            Self::Field(field, values) if !values.iter().any(Value::is_null) => {
+                Hides::Field(field.child(VALUE))
+            }
+            Self::Field(field, _) | Self::NotUpdated(field) => Hides::Field(field.clone()),
+        }
+    }
+}
+
+impl fmt::Display for Counts {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(out, "{} created, {} deleted, {} left", self.created, self.deleted, self.left)
+    }
 }
 
 impl Tally {
     /// Starts from the initial state of a run.
     pub fn begin(state: &Snapshot) -> Self {
-        Self { names: GeneratedNames::of(state), ..Self::default() }
+        Self { names: GeneratedNames::of(state), updates: Updates::begin(state), ..Self::default() }
     }
 
     fn group(&mut self, object: &Value) -> &mut Group {
@@ -123,9 +189,9 @@ impl Tally {
 
     /// Records a commit.
     pub fn observe(&mut self, at: Duration, events: &[Event]) {
-        for Event { kind, object, resource, revision, .. } in
-            events.iter().filter(|it| !is_sign_of_life(&it.object))
-        {
+        for event in events.iter().filter(|it| !is_sign_of_life(&it.object)) {
+            let Event { kind, object, resource, revision, .. } = event;
+            self.updates.observe(event);
             match kind {
                 EventKind::Created => {
                     self.names.learn(&resource.resource, object);
@@ -151,13 +217,25 @@ impl Tally {
         Self { end: (state.revision(), at), ..self }
     }
 
+    fn definitions(&self) -> Vec<&Value> {
+        const KIND: &str = "CustomResourceDefinition";
+        let from = self.groups.range([KIND.to_owned(), String::new(), String::new()]..);
+        from.take_while(|([kind, ..], _)| kind == KIND).flat_map(|(_, group)| &group.left).collect()
+    }
+
     /// Returns the objects in normalized form, sorted by content.
     fn reduce(&self, objects: &[Value], hidden: &[&Hides]) -> Vec<Value> {
+        let fields =
+            hidden.iter().filter_map(|it| if let Hides::Field(path) = it { Some(path) } else { None });
+        // Positions refer to the lists as they are stored, so those masks are applied before the lists become maps.
+        let (keyed, others): (Vec<&FieldPath>, Vec<&FieldPath>) =
+            fields.partition(|path| path.0.iter().any(|part| lists::is_item(part)));
+        let definitions = self.definitions();
         let reduce = |object: &Value| {
             let mut reduced = self.names.reduce(object, "");
-            let owners =
-                object.owners().map(|it| Value::from(format!("{} {}", it.kind, self.names.stable(it.name))));
-            reduced.set_or_omit(&["metadata", "ownerReferences"], owners.collect::<Value>());
+            let owners: BTreeSet<String> =
+                object.owners().map(|it| format!("{} {}", it.kind, self.names.stable(it.name))).collect();
+            reduced.set_or_omit(&["metadata", "ownerReferences"], Vec::from_iter(owners));
             // The order of conditions depends on timing.
             let conditions = reduced.conditions().to_vec();
             if !conditions.is_empty() && conditions.iter().all(|it| !it["type"].str().is_empty()) {
@@ -168,14 +246,33 @@ impl Tally {
             let mut finalizers = reduced["metadata"]["finalizers"].items().to_vec();
             finalizers.sort_by_cached_key(json::to_string);
             reduced.set_or_omit(&["metadata", "finalizers"], finalizers);
-            hidden.iter().fold(reduced, |object, hides| match hides {
-                Hides::Field(path) => path.replace(&object, &Value::Null),
-                _ => object,
-            })
+            // A mask may hide the fields by which the type is found.
+            let mut masked = others.iter().copied().fold(reduced, hide);
+            for key in ["apiVersion", "kind"] {
+                masked.set(&[key], &object[key]);
+            }
+            keyed.iter().copied().fold(lists::by_key(&masked, &definitions), hide)
         };
         let mut reduced: Vec<Value> = objects.iter().map(reduce).collect();
         reduced.sort_by_cached_key(json::to_string);
         reduced
+    }
+
+    /// Returns the fields with uncompared values that only the run without faults updated after the last change of a spec.
+    fn not_updated(&self, faultless: &Self, objects: [&Value; 2], reduced: [&Value; 2]) -> Vec<FieldPath> {
+        let [own, other] = [(self, objects[0]), (faultless, objects[1])].map(|(tally, object)| {
+            let (before, definitions) = (tally.updates.before(object), tally.definitions());
+            let [old, new] = [before, object].map(|it| lists::by_key(it, &definitions));
+            (!before.is_null()).then(|| FieldPath::default().differences(&old, &new))
+        });
+        let (Some(own), Some(mut fields)) = (own, other) else { return Vec::new() };
+        fields.retain(|field| {
+            let is_annotation = field.0.iter().any(|part| part == "annotations");
+            let is_uncompared =
+                |it: &&Value| *field.get(it) == VALUE || (is_annotation && *field.get(it) == "<time>");
+            field.0[0] != "status" && !own.contains(field) && reduced.iter().all(is_uncompared)
+        });
+        fields
     }
 
     /// Returns the differences, with likely causes before their effects.
@@ -197,38 +294,56 @@ impl Tally {
                 continue;
             }
             let [own, other] = [self, faultless].map(|tally| tally.groups.get(key).unwrap_or(&none));
-            let mut add = |hides: Hides, [observed, faultless]: [String; 2], surplus| {
-                let how = match &hides {
-                    Hides::Object if own.left.len() < other.left.len() => "missing at the end".to_owned(),
-                    Hides::Object => "left over at the end".to_owned(),
-                    Hides::Counts => "created and deleted more often".to_owned(),
-                    Hides::Fewer => "created and deleted less often".to_owned(),
-                    Hides::Field(field) => format!("ends with another {}", field.0.join(".")),
-                };
+            let counts = [own, other].map(|it| Counts {
+                created: it.created.len(),
+                deleted: it.deleted.len(),
+                left: it.left.len(),
+            });
+            let mut add = |deviation: Deviation, [observed, faultless]: [String; 2], surplus| {
+                let (how, hides) = (deviation.words(), deviation.hides());
                 let mask =
                     Mask { kind: kind.clone(), namespace: namespace.clone(), name: name.clone(), hides };
-                found.push(Difference { mask, observed, how, faultless, surplus });
+                found.push(Difference { mask, observed, how, faultless, surplus, deviation, counts });
             };
             let extra = [own.created.get(other.created.len()), own.deleted.get(other.deleted.len())];
             let surplus = extra.into_iter().flatten().min().copied();
-            let counts = [own, other].map(|it| {
-                format!("{} created, {} deleted, {} left", it.created.len(), it.deleted.len(), it.left.len())
-            });
+            let mut told = counts.map(|it| it.to_string());
             if own.left.len() != other.left.len() {
-                add(Hides::Object, counts, surplus);
+                add(
+                    if own.left.len() < other.left.len() { Deviation::Missing } else { Deviation::LeftOver },
+                    told,
+                    surplus,
+                );
                 continue;
             }
-            let hides = if surplus.is_some() { Hides::Counts } else { Hides::Fewer };
-            if counts[0] != counts[1] && !hidden.contains(&&Hides::Counts) && !hidden.contains(&&hides) {
-                add(hides, counts, surplus);
-            }
-            if own.left != other.left {
-                for (path, values) in
-                    fields(self.reduce(&own.left, &hidden), faultless.reduce(&other.left, &hidden))
-                {
-                    let told = values.map(|value| format!("{path} is {value}"));
-                    add(Hides::Field(path), told, None);
+            if counts[0] != counts[1] && !hidden.contains(&&Hides::Counts) {
+                let outdated =
+                    |tally: &Self, group: &Group| group.left.iter().find_map(|it| tally.updates.outdated(it));
+                if surplus.is_some() {
+                    add(Deviation::MoreOften, told, surplus);
+                } else if let (Some(source), None) = (outdated(self, own), outdated(faultless, other)) {
+                    told[0] = format!("started before the last change of {source} and was not restarted");
+                    told[1] = "restarted with the new data".to_owned();
+                    add(Deviation::NotRestarted, told, None);
+                } else if !hidden.contains(&&Hides::Fewer) {
+                    add(Deviation::LessOften, told, None);
                 }
+            }
+            if own.left == other.left {
+                continue;
+            }
+            let reduced = [self.reduce(&own.left, &hidden), faultless.reduce(&other.left, &hidden)];
+            if let ([one], [another]) = (&own.left[..], &other.left[..]) {
+                for path in self.not_updated(faultless, [one, another], [&reduced[0][0], &reduced[1][0]]) {
+                    let told = ["is not updated", "is updated"]
+                        .map(|it| format!("{path} {it} after the last change"));
+                    add(Deviation::NotUpdated(path), told, None);
+                }
+            }
+            let [own, other] = reduced;
+            for (path, values) in fields(own, other) {
+                let told = excerpts(&values).map(|value| format!("{path} is {value}"));
+                add(Deviation::Field(path, values), told, None);
             }
         }
         found.sort_by_cached_key(|difference| {
@@ -290,19 +405,52 @@ impl Verdict {
 }
 
 /// Returns the fields in which two equally long lists of objects differ, with both values.
-fn fields(mut own: Vec<Value>, mut other: Vec<Value>) -> BTreeMap<FieldPath, [String; 2]> {
+fn fields(mut own: Vec<Value>, mut other: Vec<Value>) -> BTreeMap<FieldPath, [Value; 2]> {
     own.retain(|object| other.iter().position(|it| it == object).map(|at| other.remove(at)).is_none());
     let mut found = BTreeMap::new();
     for (own, other) in own.iter().zip(&other) {
-        for path in FieldPath::default().differences(own, other) {
-            let [left, right] = [own, other].map(|object| written(path.get(object)));
-            // Long values are shown from just before their first difference.
-            let same = left.chars().zip(right.chars()).take_while(|(one, other)| one == other).count();
-            let values = [left, right].map(|text| excerpt(&text, same.saturating_sub(SHOWN_MAX / 2)));
+        for mut path in FieldPath::default().differences(own, other) {
+            // A list item that only one object has is one difference.
+            let is_lone = |end: &usize| {
+                let item = FieldPath(path.0[..*end].to_vec());
+                lists::is_item(&path.0[end - 1]) && (item.get(own).is_null() || item.get(other).is_null())
+            };
+            let end = (1..path.0.len()).find(is_lone).unwrap_or(path.0.len());
+            path.0.truncate(end);
+            let values = [own, other].map(|object| path.get(object).clone());
             found.entry(path).or_insert(values);
         }
     }
     found
+}
+
+/// Formats two values for a message. Long values are shown from just before their first difference.
+fn excerpts(values: &[Value; 2]) -> [String; 2] {
+    let [left, right] = values.each_ref().map(written);
+    let same = left.chars().zip(right.chars()).take_while(|(one, other)| one == other).count();
+    [left, right].map(|text| excerpt(&text, same.saturating_sub(SHOWN_MAX / 2)))
+}
+
+/// Applies the field of a mask to an object.
+fn hide(object: Value, field: &FieldPath) -> Value {
+    match field.0.split_last() {
+        Some((last, path)) if last == VALUE => hide_value(&object, path),
+        _ => field.replace(&object, &Value::Null),
+    }
+}
+
+/// Replaces the values at a path with [`VALUE`]. Unlike [`FieldPath::replace`], it adds no field.
+fn hide_value(value: &Value, path: &[String]) -> Value {
+    let Some((part, rest)) = path.split_first() else {
+        return if value.is_null() { Value::Null } else { VALUE.into() };
+    };
+    let child =
+        |key: &str, it: &Value| if part == "*" || part == key { hide_value(it, rest) } else { it.clone() };
+    match value {
+        Value::Map(map) => map.iter().map(|(key, it)| (key.clone(), child(key.as_str(), it))).collect(),
+        Value::List(list) => list.iter().enumerate().map(|(at, it)| child(&at.to_string(), it)).collect(),
+        other => other.clone(),
+    }
 }
 
 /// Formats a value for a one-line message.
