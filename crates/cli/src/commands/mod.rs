@@ -15,6 +15,7 @@ mod explore;
 #[cfg(feature = "guest")]
 mod guest;
 mod manual;
+mod operator_args;
 mod probe;
 mod programs;
 mod real_control_plane;

@@ -1,7 +1,7 @@
 //! `seaworthy guest new`: generating a scenario from the manifests of an operator.
 
 use crate::common::cli;
-use object::{value, yaml};
+use object::{ObjectExt, Value, value, yaml};
 
 /// The manifests of a typical kubebuilder operator.
 const CONFIG: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../examples/go-operator/config");
@@ -43,7 +43,7 @@ fn what_is_no_operator_is_refused() {
     cli.write("map.yaml", "{apiVersion: v1, kind: ConfigMap, metadata: {name: a}}");
     let said = cli.run(["guest", "new", "map.yaml"]);
     said.exits(2);
-    assert!(said.transcript().contains("map.yaml contains no Deployment with an image"));
+    assert!(said.transcript().contains("map.yaml contains no CRD"));
 }
 
 const MANAGER: &str = include_str!("../fixtures/operator-manager.yaml");
@@ -76,6 +76,179 @@ fn of_several_deployments_one_has_to_be_named() {
     );
     cli.run(["guest", "new", "--deployment", "other"]).exits(0);
     assert!(cli.read("scenario.yaml").contains("\n    other:\n"));
+}
+
+/// Returns a CRD in the group `example.com` whose `spec` has the schema in `spec`.
+fn crd(kind: &str, spec: &str) -> String {
+    let plural = format!("{}s", kind.to_lowercase());
+    format!(
+        "---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: {{name: {plural}.example.com}}
+spec:
+  group: example.com
+  scope: Namespaced
+  names: {{kind: {kind}, plural: {plural}}}
+  versions:
+  - {{name: v1, served: true, storage: true, schema: {{openAPIV3Schema: {{type: object, properties: {{spec: {spec}}}}}}}}}
+"
+    )
+}
+
+fn sample(kind: &str, name: &str, spec: &str) -> String {
+    format!("---\napiVersion: example.com/v1\nkind: {kind}\nmetadata: {{name: {name}}}\nspec: {spec}\n")
+}
+
+/// Returns a ServiceAccount without a namespace that may read all of `example.com`, and write one status.
+fn rbac(status_of: &str) -> String {
+    format!(
+        "---
+{{apiVersion: v1, kind: ServiceAccount, metadata: {{name: runner}}}}
+---
+apiVersion: rbac.authorization.k8s.io/v1beta1
+kind: ClusterRole
+metadata: {{name: runner}}
+rules:
+- {{apiGroups: [example.com], resources: ['*'], verbs: [list, watch]}}
+- {{apiGroups: [example.com], resources: [{status_of}/status], verbs: [update]}}
+---
+apiVersion: rbac.authorization.k8s.io/v1beta1
+kind: ClusterRoleBinding
+metadata: {{name: runner}}
+roleRef: {{kind: ClusterRole, name: runner}}
+subjects: [{{kind: ServiceAccount, name: runner}}]
+"
+    )
+}
+
+const SIZED: &str = "{type: object, properties: {size: {type: integer, maximum: 5}}}";
+
+/// Runs `guest new` in a directory with `files`. Returns the objects that the scenario creates, after checking that the
+/// simulated API server accepts them.
+fn created(files: &[(&str, &str)], options: &str) -> Vec<Value> {
+    let cli = cli();
+    for (path, text) in files {
+        cli.write(path, text);
+    }
+    cli.run(["guest", "new"].into_iter().chain(options.split_whitespace())).exits(0);
+    let mut scenario = yaml::parse(&cli.read("scenario.yaml")).unwrap();
+    scenario.remove(&["topology", "components"]);
+    scenario.remove(&["faults"]);
+    cli.write("alone.yaml", yaml::to_string(&scenario));
+    cli.run(["simulate", "alone.yaml", "--seeds", "1"]).exits(0);
+    scenario["steps"][0]["create"].items().to_vec()
+}
+
+fn names(objects: &[Value]) -> Vec<String> {
+    objects.iter().map(|object| format!("{} {}", object.kind(), object.full_name())).collect()
+}
+
+#[test]
+fn the_main_kind_is_the_one_that_the_operator_reconciles() {
+    let both = crd("Bell", SIZED) + &crd("Warehouse", SIZED);
+    let main = |files: &[(&str, &str)]| created(files, "")[0].kind().to_owned();
+    assert_eq!(main(&[("config/all.yaml", &both)]), "Bell");
+    assert_eq!(main(&[("config/all.yaml", &(both.clone() + &rbac("warehouses")))]), "Warehouse");
+    assert_eq!(
+        main(&[("config/all.yaml", &both), ("PROJECT", "resources: [{kind: Warehouse}]")]),
+        "Warehouse"
+    );
+    let named = MANAGER.replace("controller-manager", "warehouse-operator") + &both;
+    assert_eq!(main(&[("config/all.yaml", &named)]), "Warehouse");
+    let refers =
+        crd("Bell", "{type: object, properties: {warehouseRef: {type: string}}}") + &crd("Warehouse", SIZED);
+    assert_eq!(main(&[("config/all.yaml", &refers)]), "Warehouse");
+}
+
+#[test]
+fn several_kinds_get_the_simplest_valid_samples_of_the_repository() {
+    let secret = "{apiVersion: v1, kind: Secret, metadata: {name: key}, stringData: {key: hunter2}}\n";
+    let open = "{type: object, x-kubernetes-preserve-unknown-fields: true}";
+    let objects = created(
+        &[
+            ("go.mod", "module shop"),
+            ("deploy/crds.yaml", &(crd("Shop", SIZED) + &crd("Bell", open))),
+            ("config/samples/shop.yaml", &sample("Shop", "placeholder", "")),
+            ("examples/invalid.yaml", &sample("Shop", "invalid", "{size: 6}")),
+            ("examples/shop.yaml", &sample("Shop", "corner", "{size: 2}")),
+            ("test/shop.yaml", &sample("Shop", "fixture", "{size: 1}")),
+            ("examples/bell.yaml", &(secret.to_owned() + &sample("Bell", "door", "{secretName: key}"))),
+        ],
+        "deploy --kind bells --kind Shop -n town",
+    );
+    assert_eq!(names(&objects), ["Secret town/key", "Bell town/door", "Shop town/corner"]);
+    assert!(!objects[0].to_string().contains("hunter2"));
+}
+
+#[test]
+fn a_generated_sample_satisfies_the_rules_of_its_crd() {
+    let spec = "{type: object, required: [code], x-kubernetes-validations: [{rule: has(self.url)}], properties: \
+                {code: {type: string, pattern: '^[A-Z]{3}$'}, note: {type: string}, url: {type: string, format: uri}}}";
+    let objects = created(&[("config/crd.yaml", &crd("Shop", spec))], "");
+    assert_eq!(objects[0]["spec"], value!({"code": "AAA", "url": "https://example.com"}));
+}
+
+#[test]
+fn manifests_need_no_deployment_no_namespace_and_no_crd() {
+    let cli = cli();
+    cli.write("go.mod", "module shop");
+    cli.write("deploy/rbac.yaml", rbac("shops"));
+    cli.write("api/shop.yaml", crd("Shop", SIZED));
+    cli.write("more.yaml", "{apiVersion: v1, kind: LimitRange, metadata: {name: more}}");
+    let said = cli.run(["guest", "new", "--namespace", "town", "--include", "more.yaml"]);
+    assert!(said.exits(0).contains("shops.example.com is taken from api/shop.yaml"));
+    assert!(cli.read("scenario.yaml").contains("account: town/runner"));
+    let objects = yaml::parse_all(&cli.read("scenario.objects.yaml")).unwrap();
+    let binding = objects.iter().find(|object| object.kind() == "ClusterRoleBinding").unwrap();
+    assert_eq!(binding["subjects"][0]["namespace"], "town");
+    assert!(names(&objects).contains(&"LimitRange town/more".to_owned()));
+}
+
+#[test]
+fn a_v1beta1_crd_keeps_its_validation_and_prunes_nothing() {
+    let cli = cli();
+    cli.write("deploy/crd.yaml", include_str!("../fixtures/operator-v1beta1-crd.yaml"));
+    assert!(cli.run(["guest", "new"]).exits(0).contains("converted from apiextensions.k8s.io/v1beta1"));
+    let mut scenario = yaml::parse(&cli.read("scenario.yaml")).unwrap();
+    scenario.remove(&["topology", "components"]);
+    scenario.remove(&["faults"]);
+    let kept = "object.spec.unknown == 1 && object.spec.disk.unknown == 1";
+    scenario.set(
+        &["properties"],
+        value!([{"rule": "holds", "parameters": {"kind": "Shop", "expression": kept}}]),
+    );
+    for (size, code) in [(1, 0), (0, 1)] {
+        let spec = value!({"size": size, "unknown": 1, "disk": {"unknown": 1, "space": "1Gi"}, "any": [1]});
+        let shop = scenario["steps"][0]["create"][0].clone().with(&["spec"], spec);
+        scenario.set(&["steps"], value!([{"at": "5s", "create": [shop]}]));
+        cli.write("alone.yaml", yaml::to_string(&scenario));
+        let said = cli.run(["simulate", "alone.yaml", "--seeds", "1"]);
+        assert_eq!(said.exits(code).contains("spec.size"), size == 0, "{}", said.transcript());
+    }
+}
+
+#[test]
+fn guest_new_and_explore_take_the_same_options_and_reject_the_same_mistakes() {
+    let cli = cli();
+    cli.write("a.yaml", format!("{MANAGER}{DEFINITION}"));
+    cli.write("b.yaml", MANAGER.replace("controller-manager", "other"));
+    for (options, says) in [
+        ("--include b.yaml", "--deployment NAME"),
+        ("--deployment absent", "no Deployment named \"absent\"; it contains controller-manager"),
+        ("--kind Table", "their kinds are Database"),
+        ("--namespace Not_One", "not a valid name"),
+        ("--include absent.yaml", "absent.yaml"),
+    ] {
+        for command in ["guest new", "explore guest:operator.wasm"] {
+            let said = cli.run(format!("{command} --config a.yaml {options}").split(' '));
+            said.exits(2);
+            assert!(said.transcript().contains(says), "{}", said.transcript());
+        }
+    }
+    let line = "explore guest:operator.wasm --config a.yaml --include b.yaml --deployment other --kind database -n a";
+    let said = cli.run(line.split(' ')).transcript();
+    assert!(said.contains("other: file operator.wasm not found"), "{said}");
 }
 
 #[test]

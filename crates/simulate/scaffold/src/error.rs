@@ -17,13 +17,21 @@ pub enum ScaffoldError {
     TooManyFiles { path: PathBuf },
     #[error("kustomize could not build {}: {source}", path.display())]
     Kustomize { path: PathBuf, source: KustomizeError },
-    #[error("{} contains no Deployment with an image", path.display())]
-    NoDeployment { path: PathBuf },
-    /// There are several Deployments and none was selected, or the selected one does not exist.
+    #[error("{} contains no Deployment named {name:?}{}", path.display(), listed("; it contains", names))]
+    NoDeployment { path: PathBuf, name: String, names: Vec<String> },
+    /// There are several Deployments and none was selected.
     #[error("{} contains several Deployments: {}", path.display(), names.join(", "))]
     AmbiguousDeployment { path: PathBuf, names: Vec<String> },
     #[error("{} contains no CRD", path.display())]
     NoCrd { path: PathBuf },
+    #[error("the manifests contain no CRD of the kind {kind:?}{}", listed("; their kinds are", known))]
+    UnknownKind { kind: String, known: Vec<String> },
+    #[error("the CRD of {kind} serves no version")]
+    NotServed { kind: String },
+}
+
+fn listed(introduction: &str, names: &[String]) -> String {
+    if names.is_empty() { String::new() } else { format!("{introduction} {}", names.join(", ")) }
 }
 
 /// Why a kustomization could not be built.

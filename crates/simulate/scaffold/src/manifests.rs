@@ -1,5 +1,6 @@
 //! Reads an operator's manifests, through kustomize if there is a kustomization.
 
+use crate::convert;
 use crate::error::{KustomizeError, ScaffoldError};
 use object::{ObjectExt, Value, yaml};
 use std::collections::BTreeMap;
@@ -10,9 +11,68 @@ use std::time::Duration;
 /// The maximum number of directory entries that are visited.
 pub(crate) const FILES_MAX: usize = 10_000;
 const KUSTOMIZATIONS: [&str; 3] = ["kustomization.yaml", "kustomization.yml", "Kustomization"];
+/// The directories in which operators keep their manifests, by the conventions of kubebuilder, the Operator SDK and others.
+const DEFAULT_PATHS: [&str; 5] = ["config", "deploy", "manifests", "deployments/kubernetes", "artifacts"];
+/// Where the kustomization that installs the operator is, relative to the manifests.
+const OVERLAYS: [&str; 5] =
+    ["default", "installation", "install", "overlays/default", "kustomize/overlays/default"];
 
-/// Returns the objects that a file or directory deploys, and adds a note for each skipped file.
+/// Returns the first usual directory of manifests that exists in the working directory, or else `config`.
+pub fn default_path() -> PathBuf {
+    DEFAULT_PATHS.into_iter().find(|path| Path::new(path).is_dir()).unwrap_or(DEFAULT_PATHS[0]).into()
+}
+
+pub(crate) fn is_manifest(file_name: &str) -> bool {
+    [".yaml", ".yml", ".json"].iter().any(|end| file_name.ends_with(end))
+        && !file_name.starts_with("kustomiz")
+}
+
+/// Returns whether two manifests describe one object. A manifest without a namespace fits any namespace.
+pub(crate) fn is_same(one: &Value, other: &Value) -> bool {
+    let namespaces = [one.namespace(), other.namespace()];
+    (one.kind(), one.name()) == (other.kind(), other.name())
+        && (namespaces[0] == namespaces[1] || namespaces.contains(&""))
+}
+
+/// Returns whether the kind of an object is namespaced. `others` may contain its CRD.
+pub(crate) fn is_namespaced(object: &Value, others: &[Value]) -> bool {
+    let (group, version) = schema::split_api_version(object.api_version());
+    let built_in = schema::Schema::for_version(schema::KubernetesVersion::LATEST);
+    let is_cluster_scoped =
+        |it: &Value| it["spec"]["names"]["kind"] == object["kind"] && it["spec"]["scope"] == "Cluster";
+    match built_in.resource_for_kind(group, version, object.kind()) {
+        Some(resource) => resource.namespaced,
+        None => !others.iter().any(is_cluster_scoped),
+    }
+}
+
+/// Returns the objects that a file or directory deploys, in current API versions. Adds a note for each skipped file and
+/// each converted CRD.
 pub(crate) fn read(path: &Path, notes: &mut Vec<String>) -> Result<Vec<Value>, ScaffoldError> {
+    let written = read_as_written(path, notes)?;
+    let mut objects = Vec::new();
+    for object in &written {
+        match convert::to_current(object) {
+            None => objects.push(object.clone()),
+            // Some operators ship each CRD in both versions.
+            Some(new)
+                if written.iter().any(|it| it.api_version() == new.api_version() && is_same(it, &new)) => {}
+            Some(new) => {
+                if new.kind() == crate::operator::CRD_KIND {
+                    notes.push(format!(
+                        "CRD {} was converted from {} to v1",
+                        new.name(),
+                        object.api_version()
+                    ));
+                }
+                objects.push(new);
+            }
+        }
+    }
+    Ok(objects)
+}
+
+fn read_as_written(path: &Path, notes: &mut Vec<String>) -> Result<Vec<Value>, ScaffoldError> {
     if !path.is_dir() {
         return read_file(path);
     }
@@ -21,7 +81,8 @@ pub(crate) fn read(path: &Path, notes: &mut Vec<String>) -> Result<Vec<Value>, S
     }
     let is_kustomized =
         |directory: &PathBuf| KUSTOMIZATIONS.iter().any(|name| directory.join(name).is_file());
-    match [path.to_owned(), path.join("default")].into_iter().find(is_kustomized) {
+    match [path.to_owned()].into_iter().chain(OVERLAYS.map(|overlay| path.join(overlay))).find(is_kustomized)
+    {
         Some(directory) => kustomize(&directory),
         None => read_directory(path, notes),
     }
@@ -44,9 +105,7 @@ pub(crate) fn read_directory(directory: &Path, notes: &mut Vec<String>) -> Resul
         let Some(path) = waiting.pop() else { return Ok(found.into_values().collect()) };
         waiting.extend(std::fs::read_dir(&path).into_iter().flatten().flatten().map(|entry| entry.path()));
         waiting.sort();
-        let name = path.file_name().unwrap_or_default().to_string_lossy();
-        let is_manifest = [".yaml", ".yml", ".json"].iter().any(|end| name.ends_with(end));
-        if !is_manifest || name.starts_with("kustomiz") {
+        if !is_manifest(&path.file_name().unwrap_or_default().to_string_lossy()) {
             continue;
         }
         let read = read_file(&path).map_err(|error| notes.push(format!("skipped a file: {error}")));

@@ -1,11 +1,12 @@
 //! Translates an operator's Deployment into a scenario component and the objects that it needs.
 
 use crate::error::ScaffoldError;
+use crate::inputs::Options;
+use crate::manifests;
 use base64ct::{Base64, Encoding};
 use controlplane::Component;
 use object::{ObjectExt, Value, value};
-use std::collections::BTreeMap;
-use std::path::Path;
+use std::collections::{BTreeMap, BTreeSet};
 
 pub(crate) const CRD_KIND: &str = "CustomResourceDefinition";
 /// The kinds that are copied into the scenario, namespaced and cluster-scoped.
@@ -25,10 +26,13 @@ const NAME_BYTES_MAX: usize = 60;
 
 pub(crate) struct Operator<'a> {
     manifests: &'a [Value],
+    /// Null if the manifests contain no Deployment, as are `template` and `container`.
     deployment: &'a Value,
     template: &'a Value,
     container: &'a Value,
     namespace: &'a str,
+    /// The operator's ServiceAccount, if the manifests contain it.
+    account: Option<&'a Value>,
     /// The component name in the scenario.
     pub(crate) name: String,
 }
@@ -47,41 +51,74 @@ fn webhook_services(object: &Value) -> impl Iterator<Item = &Value> {
     hooks.map(|hook| &hook["clientConfig"]["service"])
 }
 
+/// Returns whether the subject of a binding has the name of a ServiceAccount.
+fn is_subject(subject: &Value, account: Option<&Value>) -> bool {
+    subject["kind"] == "ServiceAccount" && account.is_some_and(|account| subject["name"] == *account.name())
+}
+
 impl<'a> Operator<'a> {
-    /// Finds the Deployment named `wanted`, or else the only one. `path` is for error messages.
-    pub(crate) fn find(
-        manifests: &'a [Value],
-        path: &Path,
-        wanted: Option<&str>,
-    ) -> Result<Self, ScaffoldError> {
+    /// Finds the Deployment that the options name, or else the only one, if there is any.
+    pub(crate) fn find(manifests: &'a [Value], options: &'a Options) -> Result<Self, ScaffoldError> {
         let workloads = manifests.iter().filter(|it| matches!(it.kind(), "Deployment" | "StatefulSet"));
-        let mut found: Vec<_> = workloads.filter_map(|it| Some((it, main_container(it)?))).collect();
-        let names: Vec<&str> = found.iter().map(|(it, _)| it.name()).collect();
-        if names.is_empty() {
-            return Err(ScaffoldError::NoDeployment { path: path.to_owned() });
-        }
-        found.retain(|(it, _)| wanted.is_none_or(|name| it.name() == name));
-        let Some(&(deployment, container)) = found.first().filter(|_| wanted.is_some() || names.len() == 1)
-        else {
-            let names = names.into_iter().map(str::to_owned).collect();
-            return Err(ScaffoldError::AmbiguousDeployment { path: path.to_owned(), names });
+        let found: Vec<_> = workloads.filter_map(|it| Some((it, main_container(it)?))).collect();
+        let (path, mut names): (_, Vec<_>) =
+            (options.manifests.clone(), found.iter().map(|(it, _)| it.name().to_owned()).collect());
+        names.dedup();
+        let (deployment, container) = match &options.deployment {
+            Some(name) => match found.iter().find(|(it, _)| it.name() == name) {
+                Some(named) => *named,
+                None => return Err(ScaffoldError::NoDeployment { path, name: name.clone(), names }),
+            },
+            None if names.len() > 1 => return Err(ScaffoldError::AmbiguousDeployment { path, names }),
+            None => found.first().copied().unwrap_or((&Value::Null, &Value::Null)),
         };
         // Kubebuilder names every operator controller-manager, which in a scenario means the Kubernetes
         // component.
         let own = deployment.name().trim_end_matches("-controller-manager");
-        let is_taken = own == "user"
+        let is_taken = own.is_empty()
+            || own == "user"
             || own == "etcd"
             || Component::of(&format!("kube-{own}")).or(Component::of(own)).is_some();
         let name = if is_taken || own.len() > NAME_BYTES_MAX { "operator" } else { own }.to_owned();
-        let namespace = if deployment.namespace().is_empty() { "default" } else { deployment.namespace() };
-        Ok(Self {
-            manifests,
-            deployment,
-            template: &deployment["spec"]["template"],
-            container,
-            namespace,
-            name,
-        })
+        let template = &deployment["spec"]["template"];
+        let accounts: Vec<_> = manifests.iter().filter(|it| it.kind() == "ServiceAccount").collect();
+        let wanted =
+            template["spec"].get("serviceAccountName").unwrap_or(&template["spec"]["serviceAccount"]);
+        let account = match accounts[..] {
+            [only] if deployment.is_null() => Some(only),
+            _ => accounts.into_iter().find(|it| it.name() == wanted.str()),
+        };
+        // Manifests without namespaces still name one in their ClusterRoleBindings.
+        let subjects = manifests.iter().flat_map(|it| it["subjects"].items());
+        let bound = subjects.filter(|it| is_subject(it, account)).map(|it| it["namespace"].str());
+        let bound = bound.filter(|placeholder| object::names::dns1123_label_errors(placeholder).is_empty());
+        let given = [deployment.namespace(), account.map_or("", ObjectExt::namespace)].into_iter();
+        let mut namespaces = given.chain(options.namespace.as_deref()).chain(bound);
+        let namespace = namespaces.find(|it| !it.is_empty()).unwrap_or("default");
+        Ok(Self { manifests, deployment, template, container, namespace, account, name })
+    }
+
+    /// Returns the bindings of the operator's ServiceAccount.
+    fn bindings(&self) -> impl Iterator<Item = &'a Value> {
+        self.manifests
+            .iter()
+            .filter(|it| it["subjects"].items().iter().any(|it| is_subject(it, self.account)))
+    }
+
+    /// Returns the RBAC rules of the operator's ServiceAccount.
+    pub(crate) fn rules(&self) -> Vec<&'a Value> {
+        let roles =
+            self.bindings().filter_map(|it| self.named(it["roleRef"]["kind"].str(), &it["roleRef"]["name"]));
+        roles.flat_map(|role| role["rules"].items()).collect()
+    }
+
+    /// Returns the namespace of the operator's RoleBindings, if it has no permissions in other namespaces.
+    pub(crate) fn only_namespace(&self) -> Option<&'a str> {
+        let namespace = |binding: &'a Value| {
+            Some(binding.namespace()).filter(|it| !it.is_empty()).unwrap_or(self.namespace)
+        };
+        let first = namespace(self.bindings().next()?);
+        self.bindings().all(|it| it.kind() == "RoleBinding" && namespace(it) == first).then_some(first)
     }
 
     /// Returns the process name of each replica.
@@ -94,13 +131,19 @@ impl<'a> Operator<'a> {
 
     /// Returns its entry under `components`.
     pub(crate) fn component(&self, program: &str, notes: &mut Vec<String>) -> Value {
-        let mut component = value!({"program": format!("guest:{program}")});
+        let mut component = value!({"program": program});
+        if self.deployment.is_null() {
+            notes.push(
+                "the manifests contain no Deployment, so the operator runs without arguments and environment variables"
+                    .to_owned(),
+            );
+        }
         let words = self.container["command"].items().iter().skip(1).chain(self.container["args"].items());
         component.set_or_omit(&["args"], words.cloned().collect::<Value>());
         if let replicas @ 2.. = self.processes().len() {
             component.set(&["replicas"], replicas as i64);
         }
-        match self.named("ServiceAccount", &self.template["spec"]["serviceAccountName"]) {
+        match self.account {
             Some(account) => component.set(&["account"], format!("{}/{}", self.namespace, account.name())),
             None => notes.push(
                 "the operator's ServiceAccount is not in the manifests, so it runs without RBAC restrictions"
@@ -119,16 +162,17 @@ impl<'a> Operator<'a> {
         component
     }
 
-    /// Returns the objects that the operator needs. These include its own Pod and Deployment, which operators
-    /// often look up.
-    pub(crate) fn objects(&self, notes: &mut Vec<String>) -> Vec<Value> {
-        let mut objects = Vec::new();
+    /// Returns the objects that the operator needs, and the `included` ones. Operators often look up their own Pod and
+    /// Deployment, so these exist too.
+    pub(crate) fn objects(&self, included: &[Value], notes: &mut Vec<String>) -> Vec<Value> {
+        let (mut objects, mut known) = (Vec::new(), BTreeSet::new());
         let own = self.service().map(|service| &service["name"]);
-        for kind in CLUSTER_SCOPED.into_iter().chain(NAMESPACED) {
-            for mut object in self.manifests.iter().filter(|object| object.kind() == kind).cloned() {
-                if NAMESPACED.contains(&kind) && object.namespace().is_empty() {
-                    object.set(&["metadata", "namespace"], self.namespace);
-                }
+        let of_kind = |kind| self.manifests.iter().filter(move |object| object.kind() == kind);
+        let needed = CLUSTER_SCOPED.into_iter().chain(NAMESPACED).flat_map(of_kind);
+        for object in needed.chain(included.iter().filter(|it| *it != self.deployment)) {
+            let mut object = self.placed(object);
+            let kind = object.kind().to_owned();
+            if known.insert((kind.clone(), object.full_name())) {
                 if webhook_services(&object).any(|service| Some(&service["name"]) != own) {
                     notes.push(format!(
                         "the webhooks of {kind} {} are not called, because the operator does not serve them",
@@ -138,6 +182,9 @@ impl<'a> Operator<'a> {
                 }
                 objects.push(object);
             }
+        }
+        if self.deployment.is_null() {
+            return objects;
         }
         let placed = |object: Value| object.with(&["metadata", "namespace"], self.namespace);
         objects.push(placed(self.deployment.clone().with(&["spec", "replicas"], 0)));
@@ -151,6 +198,32 @@ impl<'a> Operator<'a> {
             placed(value!({"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": &spec}))
         }));
         objects
+    }
+
+    /// Puts an object without a namespace into the operator's namespace, and makes bindings follow their ServiceAccounts.
+    fn placed(&self, object: &Value) -> Value {
+        let mut placed = object.clone();
+        if !manifests::is_namespaced(object, self.manifests) {
+            placed.remove(&["metadata", "namespace"]);
+        } else if object.namespace().is_empty() {
+            placed.set(&["metadata", "namespace"], self.namespace);
+        }
+        let subjects = object["subjects"].items().iter().map(|subject| {
+            let account = self
+                .named("ServiceAccount", &subject["name"])
+                .filter(|_| subject["kind"] == "ServiceAccount");
+            match account.map(ObjectExt::namespace) {
+                Some("") => subject.clone().with(&["namespace"], self.namespace),
+                Some(namespace) if subject["namespace"].is_empty() => {
+                    subject.clone().with(&["namespace"], namespace)
+                }
+                _ => subject.clone(),
+            }
+        });
+        if !object["subjects"].is_empty() {
+            placed.set(&["subjects"], subjects.collect::<Value>());
+        }
+        placed
     }
 
     fn named(&self, kind: &str, name: &Value) -> Option<&'a Value> {

@@ -16,15 +16,17 @@ pub(super) fn read(
     console: &Console,
 ) -> Result<(ScenarioFile, bool), Failure> {
     let is_operator = args.target.as_deref().and_then(GuestCommand::parse).is_some();
-    if !is_operator && (args.config.is_some() || args.sample.is_some() || args.secrets) {
+    if !is_operator && args.operator.is_given() {
         return Err(Failure::usage(
-            "--config, --sample and --secrets can be used only when you test an operator",
+            "--config, --include, --deployment, --kind, --sample and --secrets can be used only when you test an operator",
         )
         .hint("to test an operator, pass its WebAssembly file: seaworthy explore guest:operator.wasm"));
     }
     let rules = args.rules.read()?;
     draft.source = Source::new("simulation", args.target.clone().unwrap_or_default());
-    let written = match (&args.target, args.source.is_given() || args.source.narrows().is_some()) {
+    // For an operator, --namespace is the namespace to deploy to.
+    let narrows = args.source.narrows().is_some_and(|option| !is_operator || option != "--namespace");
+    let written = match (&args.target, args.source.is_given() || narrows) {
         (Some(target), false) if is_operator => of_operator(args, target, &mut draft.notes)?,
         (Some(target), false) => return Ok((scenario_input::read_with_rules(target, rules)?, false)),
         (None, true) if args.source.is_given() => of_cluster(args, draft, console)?,
@@ -35,7 +37,7 @@ pub(super) fn read(
         }
     };
     let file = written.build().map_err(|error| Failure::usage(error.to_string()))?;
-    Ok((file.with_rules(rules), true))
+    Ok((file.with_rules(rules), !is_operator))
 }
 
 #[cfg(feature = "guest")]
@@ -44,15 +46,13 @@ fn of_operator(
     command: &str,
     notes: &mut Vec<String>,
 ) -> Result<ScenarioBuilder, Failure> {
-    let options = scaffold::Options {
-        manifests: args.config.clone().unwrap_or_else(|| "config".into()),
-        deployment: None,
-        sample: args.sample.clone(),
-        keep_secrets: args.secrets,
-    };
-    let (written, samples) = scaffold::for_search(&options, command, notes)
-        .map_err(|error| Failure::from(error).hint("use --config PATH to select the operator's manifests"))?;
-    Ok(written.section("steps", workload::of_samples(&samples)))
+    scaffold::for_search(&args.operator.options(args.source.namespace())?, command, notes).map_err(|error| {
+        let failure = Failure::from(error);
+        match args.operator.config {
+            Some(_) => failure,
+            None => failure.hint("use --config PATH to select the operator's manifests"),
+        }
+    })
 }
 
 #[cfg(not(feature = "guest"))]

@@ -1,10 +1,11 @@
 //! `seaworthy guest new`: writes a scenario for an operator.
 
+use crate::commands::operator_args::OperatorArgs;
 use crate::commands::{CommandOutput, scenario_input};
 use crate::failure::Failure;
 use crate::files;
 use clap::Args;
-use scaffold::{Options, ScaffoldError};
+use scaffold::ScaffoldError;
 use std::path::{Path, PathBuf};
 
 const EXAMPLES: &str = "\
@@ -13,6 +14,8 @@ Examples:
   seaworthy guest new
   # Read a single install file, and create the objects in sample.yaml
   seaworthy guest new dist/install.yaml --sample sample.yaml
+  # Test two kinds, whose CRDs are not among the manifests
+  seaworthy guest new deploy --include crds --kind Cluster --kind Backup
   # Read a rendered Helm chart
   helm template --include-crds ./chart | seaworthy guest new -";
 
@@ -23,23 +26,9 @@ Examples:
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct NewArgs {
-    /// The file or directory with the operator's manifests, or `-` for stdin
-    #[arg(value_name = "PATH", default_value = "config")]
-    manifests: PathBuf,
-
-    /// The name of the Deployment that runs the operator. Needed if the manifests contain several Deployments
-    #[arg(long, value_name = "NAME")]
-    deployment: Option<String>,
-
-    /// The file with sample objects for your operator to reconcile [default: a file in the `samples` subdirectory of
-    /// the manifests]
-    #[arg(long, value_name = "FILE")]
-    sample: Option<PathBuf>,
-
-    /// Keep the values of the Secrets in the operator's manifests. By default, the copied values are replaced with
-    /// "redacted"
-    #[arg(long)]
-    secrets: bool,
+    /// The file or directory with the operator's manifests, or `-` for stdin. The same as --config
+    #[arg(value_name = "PATH", conflicts_with = "config")]
+    manifests: Option<PathBuf>,
 
     /// Your operator, compiled to a WebAssembly file. To create the file, run `seaworthy guest build`
     #[arg(long, value_name = "FILE", default_value = "operator.wasm")]
@@ -48,6 +37,13 @@ pub(super) struct NewArgs {
     /// The scenario file to write. Seaworthy saves a copy of the operator's manifests next to this file
     #[arg(long, short, value_name = "FILE", default_value = "scenario.yaml")]
     out: PathBuf,
+
+    #[command(flatten)]
+    operator: OperatorArgs,
+
+    /// The namespace for the operator's manifests and samples that name none
+    #[arg(long, short, value_name = "NAME", help_heading = "Operator")]
+    namespace: Option<String>,
 }
 
 pub(super) fn run(args: &NewArgs) -> Result<CommandOutput, Failure> {
@@ -58,12 +54,8 @@ pub(super) fn run(args: &NewArgs) -> Result<CommandOutput, Failure> {
             Failure::usage(message).hint("remove the existing file, or choose another file with --out")
         );
     }
-    let options = Options {
-        manifests: args.manifests.clone(),
-        deployment: args.deployment.clone(),
-        sample: args.sample.clone(),
-        keep_secrets: args.secrets,
-    };
+    let mut options = args.operator.options(args.namespace.as_deref())?;
+    options.manifests = args.manifests.clone().unwrap_or(options.manifests);
     let objects_file = objects_path.file_name().unwrap_or_default().to_string_lossy();
     let relative = |path: &Path| files::relative(path, &args.out.with_file_name("."));
     let generated = scaffold::generate(&options, Path::new(&args.program), &objects_file, &relative)?;
@@ -89,7 +81,7 @@ impl From<ScaffoldError> for Failure {
         let failure = Self::usage(error.to_string());
         let hint = match error {
             ScaffoldError::Source(error) => return Self::from(*error),
-            ScaffoldError::Manifest(_) => return failure,
+            ScaffoldError::Manifest(_) | ScaffoldError::NotServed { .. } => return failure,
             ScaffoldError::HelmChart { .. } => {
                 "run: helm template --include-crds --namespace NAME CHART | seaworthy guest new -"
             }
@@ -99,14 +91,13 @@ impl From<ScaffoldError> for Failure {
             ScaffoldError::Kustomize { .. } => {
                 "give a single file with all manifests instead, such as dist/install.yaml from make build-installer"
             }
-            ScaffoldError::NoDeployment { .. } => {
-                "give the directory or file with the manifests that deploy the operator"
-            }
+            ScaffoldError::NoDeployment { .. } => "correct or omit --deployment",
+            ScaffoldError::UnknownKind { .. } => "correct --kind, or add the CRD with --include PATH",
             ScaffoldError::AmbiguousDeployment { .. } => {
                 "select the operator's Deployment with --deployment NAME"
             }
             ScaffoldError::NoCrd { .. } => {
-                "use --sample FILE to give the objects that the operator reconciles"
+                "add the CRDs with --include PATH, or use --sample FILE to give the objects that the operator reconciles"
             }
         };
         failure.hint(hint)

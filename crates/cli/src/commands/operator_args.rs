@@ -1,0 +1,60 @@
+//! The options that select an operator's manifests and samples, shared by `guest new` and `explore guest:…`.
+
+use clap::Args;
+use std::path::PathBuf;
+
+/// `--namespace` belongs here too, but `explore` also uses it for clusters, so each command declares it.
+#[derive(Args, Debug, Default, PartialEq)]
+pub(super) struct OperatorArgs {
+    /// The file or directory with the manifests that deploy the operator [default: config, deploy or manifests]
+    #[arg(long, value_name = "PATH", help_heading = "Operator")]
+    pub config: Option<PathBuf>,
+
+    /// A file or directory with more objects that the operator needs, such as CRDs. Can be repeated
+    #[arg(long, value_name = "PATH", help_heading = "Operator")]
+    include: Vec<PathBuf>,
+
+    /// The name of the Deployment that runs the operator. Needed if the manifests contain several Deployments
+    #[arg(long, value_name = "NAME", help_heading = "Operator")]
+    deployment: Option<String>,
+
+    /// The kind of custom resource to test. Can be repeated [default: the operator's main kind]
+    #[arg(long, value_name = "KIND", help_heading = "Operator")]
+    kind: Vec<String>,
+
+    /// A file with sample objects for your operator to reconcile. Can be repeated [default: a sample from
+    /// config/samples, or from the examples in the repository]
+    #[arg(long, value_name = "FILE", help_heading = "Operator")]
+    sample: Vec<PathBuf>,
+
+    /// Keep the values of the Secrets in the operator's manifests. By default, the values are replaced with "redacted"
+    #[arg(long, help_heading = "Operator")]
+    secrets: bool,
+}
+
+impl OperatorArgs {
+    pub(super) fn is_given(&self) -> bool {
+        *self != Self::default()
+    }
+
+    #[cfg(feature = "guest")]
+    pub(super) fn options(
+        &self,
+        namespace: Option<&str>,
+    ) -> Result<scaffold::Options, crate::failure::Failure> {
+        if let Some(name) = namespace.filter(|name| !object::names::dns1123_label_errors(name).is_empty()) {
+            let message = format!("--namespace {name:?}: not a valid name of a namespace");
+            return Err(crate::failure::Failure::usage(message)
+                .hint("use at most 63 lowercase letters, digits and hyphens"));
+        }
+        Ok(scaffold::Options {
+            manifests: self.config.clone().unwrap_or_else(scaffold::default_path),
+            includes: self.include.clone(),
+            deployment: self.deployment.clone(),
+            namespace: namespace.map(str::to_owned),
+            samples: self.sample.clone(),
+            kinds: self.kind.clone(),
+            keep_secrets: self.secrets,
+        })
+    }
+}
