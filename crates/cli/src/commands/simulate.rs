@@ -1,6 +1,7 @@
 //! `seaworthy simulate`: a scenario over many seeds.
 
 mod curves;
+mod health;
 mod summary;
 mod twin;
 
@@ -15,7 +16,7 @@ use crate::sources::parse_duration;
 
 use clap::Args;
 use explore::campaign_report;
-use scenario::{Campaign, RunResult, SharedPrefix};
+use scenario::{Campaign, SharedPrefix};
 use serde::Serialize;
 use std::num::NonZeroUsize;
 use std::ops::Range;
@@ -36,6 +37,8 @@ Examples:
 /// A scenario file describes a simulated cluster, the faults to inject, and the rules (properties) that must hold. This
 /// command runs the scenario once for each random seed, and reports which rules were violated. No real cluster is used.
 /// The same scenario, seed and options give the same run on any machine.
+///
+/// If the scenario runs your own controller, the command first checks that the controller works in a run without faults.
 #[derive(Args, Debug)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
 pub(crate) struct SimulateArgs {
@@ -132,8 +135,7 @@ pub(super) fn run(args: &SimulateArgs, console: &Console) -> Result<CommandOutpu
         return curves::run(args, &campaign, own, console, &bar);
     }
     let started = Instant::now();
-    let result = campaign
-        .run(&|_: &RunResult| bar.inc(1))
+    let result = health::run(&campaign, own, &bar)
         .map_err(|error| Failure::usage(error.to_string()).hint("see seaworthy simulate --help"))?;
     bar.finish_and_clear();
     let code = campaign_report::exit_code(&result);

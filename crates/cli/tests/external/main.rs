@@ -9,6 +9,7 @@ mod common;
 
 mod access;
 mod action;
+mod bug_reports;
 mod catalog;
 mod clients;
 mod cluster_workflows;
@@ -19,6 +20,7 @@ mod go_operators;
 mod in_cluster;
 mod kubectl;
 mod manual;
+mod operator_health;
 mod probe;
 mod real_control_plane;
 mod real_upgrade;

@@ -86,3 +86,16 @@ BUG_FOUND:
     - Read `bug.md` in the directory that the finding names.
     - Reproduce the bug with `seaworthy replay DIR`. After a fix, verify it with `seaworthy simulate DIR/scenario.yaml`.
     - If the difference is harmless, add a mask to the `same-as-faultless` property in a copy of `scenario.yaml`, and search that copy.
+
+CONTROLLER_UNHEALTHY:
+  meaning: your controller keeps failing in a simulation without any fault, so runs with faults would prove nothing
+  example: 'Scenario mine: without faults, operator may not create pods/exec (denied 12 times between 48s and 3m10s)'
+  causes:
+    - The controller's RBAC roles lack a permission, or admission rejects one of its requests.
+    - The controller uses a kind or an API version that the simulated cluster does not serve.
+    - The controller runs a command in a pod or sends an HTTP request, and no rule under `behaviours` answers it.
+    - The controller keeps logging the same error, or its custom resource never becomes ready.
+  fix:
+    - Add the line that the finding suggests to the scenario file.
+    - Read the controller's log with the `seaworthy replay` command from the finding, and add `--trace --process NAME`.
+    - If the problem is expected, list its key under `acceptedProblems` in the scenario file.

@@ -271,6 +271,9 @@ pub struct Finding {
     /// How the finding was established. Only `rehearse` sets it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub basis: Option<Basis>,
+    /// The position among the bugs of a search; 1 is the most severe. Only `explore` sets it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rank: Option<usize>,
 }
 
 impl Finding {
@@ -305,6 +308,7 @@ impl Finding {
             caused_by: None,
             location: None,
             basis: None,
+            rank: None,
         }
     }
 
@@ -385,6 +389,7 @@ impl Finding {
         (
             !self.counts(),
             Reverse(self.outcome),
+            self.rank,
             (self.impact.is_none(), self.impact),
             Reverse(self.consequences.len()),
             &object.namespace,

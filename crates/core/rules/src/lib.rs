@@ -70,7 +70,7 @@ mod workload;
 mod workloads;
 
 pub use check::{ALL, Check, Layer, Stage, find, find_rule, run_all};
-pub use operators::{OPERATOR_FILES, not_checked};
+pub use operators::{OPERATOR_FILES, not_checked, unfinished_state};
 pub use parameters::{Arguments, Parameter, ParameterError, ParameterType, Parameters};
 pub use report::Rule;
 pub use rule_file::{FileRule, Grace, KindName, RuleSet, TestResult, USER_RULES};

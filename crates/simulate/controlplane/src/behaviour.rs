@@ -87,12 +87,16 @@ pub struct ResourceUsage {
     pub disk: ByteUsage,
 }
 
+/// The command of an [`ExecStub`] that applies if no other stub matches and the command is not trivial.
+pub const ANY_COMMAND: &str = "*";
+
 /// A canned result for a command run with `kubectl exec`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ExecStub {
-    /// The prefix to match against the command's arguments, joined by spaces.
+    /// The prefix to match against the command's arguments, joined by spaces, or [`ANY_COMMAND`].
     pub command: Text,
     pub output: Text,
+    pub stderr: Text,
     pub code: u8,
 }
 
@@ -140,6 +144,48 @@ impl Default for Behaviour {
     }
 }
 
+/// The fields of a [`Behaviour`] that a rule sets.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct BehaviourPatch {
+    pub image_missing: Option<bool>,
+    pub ready_after: Option<Readiness>,
+    pub course: Option<ExitBehaviour>,
+    pub stop: Option<DurationRange>,
+    pub cpu_milli: Option<i64>,
+    pub memory: Option<ByteUsage>,
+    pub disk: Option<ByteUsage>,
+    pub log: Option<Text>,
+    /// Added after the existing ones, over which they take precedence.
+    pub replies: Vec<ExecStub>,
+    /// Added after the existing ones, over which they take precedence.
+    pub pages: Vec<HttpStub>,
+}
+
+/// The value of [`Behaviour::ready_after`].
+pub type Readiness = Option<DurationRange>;
+
+impl BehaviourPatch {
+    /// Returns a behaviour with the fields of this patch.
+    pub fn applied_to(&self, mut base: Behaviour) -> Behaviour {
+        base.replies.extend_from_slice(&self.replies);
+        base.pages.extend_from_slice(&self.pages);
+        Behaviour {
+            image_missing: self.image_missing.unwrap_or(base.image_missing),
+            ready_after: self.ready_after.unwrap_or(base.ready_after),
+            course: self.course.unwrap_or(base.course),
+            stop: self.stop.unwrap_or(base.stop),
+            usage: ResourceUsage {
+                cpu_milli: self.cpu_milli.unwrap_or(base.usage.cpu_milli),
+                memory: self.memory.unwrap_or(base.usage.memory),
+                disk: self.disk.unwrap_or(base.usage.disk),
+            },
+            log: self.log.clone().unwrap_or(base.log),
+            replies: base.replies,
+            pages: base.pages,
+        }
+    }
+}
+
 /// Selects the containers that a rule applies to. Empty fields match everything.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ContainerSelector {
@@ -148,8 +194,10 @@ pub struct ContainerSelector {
     pub label: Option<(Text, Text)>,
     /// A prefix of the pod's name.
     pub name_prefix: Text,
-    /// The exact image. Without one, ephemeral containers (`kubectl debug`) do not match.
+    /// The exact image. Without one or a container name, ephemeral containers (`kubectl debug`) do not match.
     pub image: Text,
+    /// The exact name of the container.
+    pub container: Text,
 }
 
 impl ContainerSelector {
@@ -162,16 +210,19 @@ impl ContainerSelector {
         (self.namespace.is_empty() || *self.namespace == *pod.namespace())
             && self.label.as_ref().is_none_or(|(key, value)| pod.label(key) == Some(value))
             && pod.name().starts_with(&*self.name_prefix)
-            && (if self.image.is_empty() { !is_added() } else { container["image"] == *self.image })
+            && (self.image.is_empty() || container["image"] == *self.image)
+            && (self.container.is_empty() || container["name"] == *self.container)
+            && !(self.image.is_empty() && self.container.is_empty() && is_added())
     }
 }
 
-/// The configured rules. The last match wins.
+/// The configured rules. The last matching rule wins, and then all matching patches are applied in order.
 #[derive(Clone, Debug, Default)]
 pub struct Behaviours {
     rules: Vec<(ContainerSelector, Behaviour)>,
     /// The positions of the rules, by the namespace of their selector.
     by_namespace: Map<Text, Vec<usize>>,
+    patches: Vec<(ContainerSelector, BehaviourPatch)>,
     are_measured: bool,
 }
 
@@ -187,6 +238,13 @@ impl Behaviours {
         self.rules.push((target, behaviour));
     }
 
+    /// Adds a rule that changes only the fields that it sets.
+    pub fn merge(&mut self, target: ContainerSelector, patch: BehaviourPatch) {
+        assert!(self.patches.len() < RULES_MAX, "more than {RULES_MAX} rules of behaviour");
+        self.are_measured |= patch.applied_to(Behaviour::default()).usage != ResourceUsage::default();
+        self.patches.push((target, patch));
+    }
+
     /// Returns whether any rule sets resource usage.
     pub(crate) fn are_measured(&self) -> bool {
         self.are_measured
@@ -197,7 +255,7 @@ impl Behaviours {
     /// Always, and runs forever if it is.
     pub fn of(&self, pod: &Value, container: &Value, is_init: bool) -> Behaviour {
         if let Some(behaviour) = self.rule(pod, container) {
-            return behaviour.clone();
+            return self.patched(pod, container, behaviour.clone());
         }
         let image = container["image"].str();
         let ends = !is_pause(image)
@@ -210,7 +268,18 @@ impl Behaviours {
         };
         let scripted = Script::of(&words(container), Time::default()).and_then(|script| script.course());
         let image_missing = is_obviously_missing(image);
-        Behaviour { course: scripted.unwrap_or(course), image_missing, ..Behaviour::default() }
+        let usual = Behaviour { course: scripted.unwrap_or(course), image_missing, ..Behaviour::default() };
+        self.patched(pod, container, usual)
+    }
+
+    fn patched(&self, pod: &Value, container: &Value, base: Behaviour) -> Behaviour {
+        let matching = self.patches.iter().filter(|(target, _)| target.covers(pod, container));
+        matching.fold(base, |behaviour, (_, patch)| patch.applied_to(behaviour))
+    }
+
+    /// Returns what the rules say about a container, without interpreting its command.
+    fn configured(&self, pod: &Value, container: &Value) -> Behaviour {
+        self.patched(pod, container, self.rule(pod, container).cloned().unwrap_or_default())
     }
 
     /// Returns the rule that applies to a container.
@@ -230,7 +299,7 @@ impl Behaviours {
         resource: &str,
         running: Duration,
     ) -> Option<i64> {
-        let usage = self.rule(pod, container)?.usage;
+        let usage = self.configured(pod, container).usage;
         match resource {
             _ if usage == ResourceUsage::default() => None,
             "cpu" => Some(usage.cpu_milli),
@@ -241,9 +310,9 @@ impl Behaviours {
 
     /// Returns the log output of a container, each piece with its offset from the start time.
     pub(crate) fn log(&self, pod: &Value, container: &Value, started: Time) -> Vec<(Duration, String)> {
-        match self.rule(pod, container).filter(|behaviour| !behaviour.log.is_empty()) {
-            Some(behaviour) => vec![(Duration::ZERO, behaviour.log.to_string())],
-            None => Script::of(&words(container), started).unwrap_or_default().output,
+        match &*self.configured(pod, container).log {
+            "" => Script::of(&words(container), started).unwrap_or_default().output,
+            log => vec![(Duration::ZERO, log.to_owned())],
         }
     }
 
@@ -256,11 +325,10 @@ impl Behaviours {
         now: Time,
     ) -> Option<Script> {
         let line = command.join(" ");
-        let replies = self.rule(pod, container).map_or(&[][..], |behaviour| &behaviour.replies);
-        match replies.iter().rev().find(|reply| line.starts_with(&*reply.command)) {
-            Some(reply) => Some(Script::replying(&reply.output, reply.code)),
-            None => Script::of(command, now),
-        }
+        let replies = self.configured(pod, container).replies;
+        let reply = replies.iter().rfind(|reply| line.starts_with(&*reply.command));
+        let fallback = || replies.iter().rfind(|reply| *reply.command == *ANY_COMMAND).map(Script::replying);
+        reply.map(Script::replying).or_else(|| Script::of(command, now)).or_else(fallback)
     }
 }
 

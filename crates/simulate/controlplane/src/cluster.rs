@@ -19,6 +19,7 @@ use crate::machinery::{Client, Election, LeaderElector, Transport};
 use crate::observed_behaviour::infer_behaviours;
 use crate::program::{Component, ComponentOptions, Hosting, Program, ProgramContext, Programs};
 use crate::provisioner::{self, StorageConfig};
+use crate::resizer;
 use crate::scheduler;
 use crate::server::{self, ServerConfig};
 use crate::world::{PortGuard, World};
@@ -78,6 +79,8 @@ pub struct ClusterConfig {
     pub provisioner: bool,
     /// Whether the CSI attachers run.
     pub attacher: bool,
+    /// Whether the CSI resizer runs.
+    pub resizer: bool,
     /// How volumes are provisioned and attached.
     pub storage: StorageConfig,
     /// Whether a volume that an unready node still uses is force-detached after six minutes
@@ -130,6 +133,7 @@ impl ClusterConfig {
             kubelets: true,
             provisioner: true,
             attacher: true,
+            resizer: false,
             storage: StorageConfig::default(),
             force_detach: true,
             records_events: false,
@@ -272,6 +276,13 @@ impl Cluster {
             sim.spawn_process(provisioner::NAME, move |ctx| {
                 let transport = Transport::new(&ctx, &servers);
                 provisioner::run(ctx, transport, storage.clone())
+            });
+        }
+        if config.resizer {
+            let (servers, storage) = (servers.clone(), config.storage.clone());
+            sim.spawn_process(resizer::NAME, move |ctx| {
+                let transport = Transport::new(&ctx, &servers);
+                resizer::run(ctx, transport, storage.clone())
             });
         }
         if config.attacher {

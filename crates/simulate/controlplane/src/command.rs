@@ -1,7 +1,7 @@
 //! Interprets trivial container commands: `sleep 5`, `exit 3`, `echo hello`, or a shell script made only of
 //! those.
 
-use crate::behaviour::{DurationRange, ExitBehaviour};
+use crate::behaviour::{DurationRange, ExecStub, ExitBehaviour};
 use object::{Time, Value};
 use std::time::Duration;
 
@@ -15,6 +15,8 @@ const SYNTAX: [char; 8] = ['|', '&', '$', '`', '(', '{', '<', '\\'];
 pub(crate) struct Script {
     /// The output, each piece with its offset from the start.
     pub output: Vec<(Duration, String)>,
+    /// What it writes to standard error before it exits.
+    pub stderr: String,
     /// The run time; `None` if it never exits.
     pub lasts: Option<Duration>,
     pub code: u8,
@@ -64,10 +66,10 @@ impl Script {
         }
     }
 
-    /// Returns a script that prints a text and exits.
-    pub(crate) fn replying(text: &str, code: u8) -> Self {
-        let output = vec![(Duration::ZERO, text.to_owned())];
-        Self { output, lasts: Some(Duration::ZERO), code, is_significant: true }
+    /// Returns a script that prints a canned result and exits.
+    pub(crate) fn replying(reply: &ExecStub) -> Self {
+        let (output, stderr) = (vec![(Duration::ZERO, reply.output.to_string())], reply.stderr.to_string());
+        Self { output, stderr, lasts: Some(Duration::ZERO), code: reply.code, is_significant: true }
     }
 
     /// Returns how a container that runs this script exits, if the script determines that.

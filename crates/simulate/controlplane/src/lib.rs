@@ -53,9 +53,11 @@ mod metrics_api;
 mod observed_behaviour;
 mod pod_http;
 mod program;
+mod program_errors;
 mod provisioner;
 mod receipt;
 mod reorder;
+mod resizer;
 pub mod scheduler;
 mod server;
 mod stand_ins;
@@ -84,6 +86,7 @@ pub use pod_http::DialError;
 pub use program::{
     Component, ComponentOptions, Hosting, KUBERNETES, Placeholder, Program, ProgramContext, Programs,
 };
+pub use program_errors::{ErrorCause, ProgramError, ProgramErrors};
 pub use provisioner::{Reach, StorageConfig};
 pub use receipt::{Receipt, ReceiptKind, ReceiptObserver};
 pub use reorder::{Ordering, Reorder};

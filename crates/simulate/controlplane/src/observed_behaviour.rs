@@ -59,6 +59,7 @@ impl<'a> Template<'a> {
             label: self.own_name.map(|name| (POD_NAME.into(), name.into())),
             name_prefix: name_prefix.into(),
             image: self.image.into(),
+            ..ContainerSelector::default()
         }
     }
 }

@@ -4,6 +4,7 @@
 
 use crate::behaviour::HttpStub;
 use crate::dataplane::{Reachability, of_service};
+use crate::program_errors::ErrorCause;
 use crate::world::World;
 use object::Value;
 use sim::{ConnectError, Ctx};
@@ -31,11 +32,51 @@ impl World {
         port: i64,
         path: &str,
     ) -> Result<(u16, String), DialError> {
+        let path = path.split('?').next().unwrap_or_default();
+        let connection =
+            ErrorCause::Connection { host: self.is_outside(host).then(|| host.to_owned()), port };
+        let page = self.request_page(ctx, host, port, path, &connection).await;
+        let mut errors = self.program_errors.borrow_mut();
+        let page = page.inspect_err(|error| errors.add(ctx, connection.clone(), &error.to_string()))?;
+        errors.remove(&connection);
+        // The rest of a path often names an object.
+        let start = path.split('/').take(2).collect::<Vec<_>>().join("/");
+        let Some(page) = page else {
+            errors.add(ctx, ErrorCause::Http { port, path: start }, path);
+            return Ok((404, "404 page not found\n".to_owned()));
+        };
+        Ok((page.code, page.output.to_string()))
+    }
+
+    /// Returns whether a host name cannot be that of a pod or Service.
+    fn is_outside(&self, host: &str) -> bool {
+        let last = host.trim_end_matches('.').rsplit('.').next().unwrap_or_default();
+        host.parse::<std::net::IpAddr>().is_err()
+            && !matches!(last, "svc" | "local")
+            && self.snapshot().get("namespaces", "", last).is_none()
+    }
+
+    /// Returns the response of the pod behind an address; `None` if no rule has one.
+    async fn request_page(
+        &self,
+        ctx: &Ctx,
+        host: &str,
+        port: i64,
+        path: &str,
+        connection: &ErrorCause,
+    ) -> Result<Option<HttpStub>, DialError> {
         let address = self.address(ctx, host, port)?;
         let (ip, port) = address.rsplit_once(':').unwrap_or_default();
         let refused = || DialError::Refused { address: address.clone() };
         let machine = self.data_plane.borrow().machine(&ctx.control(), ip);
-        let Some(machine) = machine else { return pending().await };
+        let Some(machine) = machine else {
+            self.program_errors.borrow_mut().add(
+                ctx,
+                connection.clone(),
+                &format!("no pod has the address {ip}"),
+            );
+            return pending().await;
+        };
         // A refused connection to an unused port shows that the node is reachable in both directions.
         while let Err(ConnectError::TimedOut) = ctx.connect(machine, MACHINE_PORT).await {}
         let reach = self.data_plane.borrow().reach(&ctx.control(), ip, port.parse().unwrap_or_default());
@@ -45,10 +86,7 @@ impl World {
             Reachability::Answers => {
                 let state = self.snapshot();
                 let pod = state.list("pods", None).find(|pod| pod["status"]["podIP"] == *ip);
-                let page = pod.and_then(|pod| self.page(pod, path));
-                Ok(page.map_or((404, "404 page not found\n".to_owned()), |page| {
-                    (page.code, page.output.to_string())
-                }))
+                Ok(pod.and_then(|pod| self.page(pod, path)))
             }
         }
     }
@@ -84,7 +122,6 @@ impl World {
         let behaviours = self.behaviours.borrow();
         let containers = pod["spec"]["containers"].items().iter();
         let mut pages = containers.flat_map(|container| behaviours.of(pod, container, false).pages);
-        let path = path.split('?').next().unwrap_or_default();
         pages.rfind(|page| path.starts_with(&*page.path))
     }
 }

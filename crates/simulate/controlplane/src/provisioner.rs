@@ -45,7 +45,7 @@ pub struct StorageConfig {
     pub installed: Vec<String>,
     /// The topology of provisioned volumes.
     pub reach: Reach,
-    /// How long provisioning takes.
+    /// How long provisioning or expanding a volume takes.
     pub create: DurationRange,
     /// How long the deletion of a volume takes.
     pub delete: DurationRange,

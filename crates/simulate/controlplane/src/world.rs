@@ -3,7 +3,7 @@
 //! Simulated processes never read cluster state from here, except etcd, which owns the disk. Tests,
 //! properties and scenarios may read it freely.
 
-use crate::behaviour::{Behaviour, Behaviours, ContainerSelector};
+use crate::behaviour::{Behaviour, BehaviourPatch, Behaviours, ContainerSelector};
 use crate::costs::CostTracker;
 use crate::dataplane::DataPlane;
 use crate::etcd::Etcd;
@@ -13,6 +13,7 @@ use crate::holds::Holds;
 use crate::idle::IdleTracker;
 use crate::kubelet::InitialPods;
 use crate::metrics::Metrics;
+use crate::program_errors::ProgramErrors;
 use crate::receipt::{Receipt, ReceiptObserver};
 use crate::stand_ins::StandIns;
 use crate::webhooks::ExternalWebhookCaller;
@@ -124,6 +125,8 @@ pub struct World {
     pub program_requests: RefCell<BTreeMap<(Text, Text), u64>>,
     /// The last lines that programs logged, by process.
     pub program_logs: RefCell<BTreeMap<Text, VecDeque<String>>>,
+    /// The unresolved errors of users' programs.
+    pub program_errors: RefCell<ProgramErrors>,
     /// How often programs were started again in a row, by process.
     pub(crate) restarts: RefCell<BTreeMap<String, u32>>,
     /// Users' programs that serve webhooks, each with its Service if one was named.
@@ -153,6 +156,11 @@ pub struct ProgramFailure {
     pub log: Vec<String>,
     /// Whether it crashed instead of exiting in an orderly way.
     pub is_crash: bool,
+}
+
+impl ProgramFailure {
+    /// How `why` starts if the program reached code that does not compile for WASI (`guests/go/seaworthy/stub`).
+    pub const STUB_CALLED: &str = "the program called a stub";
 }
 
 /// The active etcd faults.
@@ -323,9 +331,13 @@ impl World {
         out
     }
 
-    /// Adds a behaviour rule for containers.
-    pub fn behave(&self, target: ContainerSelector, behaviour: Behaviour) {
-        self.behaviours.borrow_mut().add(target, behaviour);
+    /// Adds a behaviour rule for containers. Unless it `merges`, it replaces the defaults and all earlier rules.
+    pub fn behave(&self, target: ContainerSelector, patch: BehaviourPatch, merges: bool) {
+        if merges {
+            self.behaviours.borrow_mut().merge(target, patch);
+        } else {
+            self.behaviours.borrow_mut().add(target, patch.applied_to(Behaviour::default()));
+        }
         self.idle.wake_nodes();
     }
 

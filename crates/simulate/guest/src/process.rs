@@ -6,9 +6,10 @@
 
 use crate::container::Container;
 use crate::error::StartError;
+use crate::failed_tests::FailedTests;
 use crate::frames::{GuestMessage, HostMessage};
 use crate::instance::{Snapshot, Template, Termination};
-use crate::recording::{GuestExecutor, PrefixRecordings, TerminationWithLog};
+use crate::recording::{GuestExecutor, Recordings, TerminationWithLog};
 use apiserver::{EventEncoder, HttpRequest, HttpResponse, User};
 use controlplane::{
     ComponentOptions, Program, ProgramContext, ProgramFailure, SERVING, WebhookRequest, WebhookResponse,
@@ -45,7 +46,7 @@ pub struct LoadedProgram {
     container: Container,
     /// The Kubernetes release of a component; `None` for a user's program.
     release: Option<KubernetesVersion>,
-    past: Option<Arc<PrefixRecordings>>,
+    past: Option<Arc<Recordings>>,
 }
 
 impl LoadedProgram {
@@ -73,10 +74,7 @@ impl Program for LoadedProgram {
     fn run(&self, ctx: Ctx, place: ProgramContext) -> Pin<Box<dyn Future<Output = ()>>> {
         let process = ctx.process_name();
         let seed = ctx.choose("guest-entropy", &process, u64::MAX);
-        let name = (&*process, ctx.incarnation());
-        // A process that starts after the shared prefix is not recorded.
-        let past = self.past.as_ref().filter(|past| past.includes(nanoseconds(ctx.now())));
-        let actor = GuestExecutor::start(&self.template, &self.booted, seed, past, name);
+        let actor = GuestExecutor::start(&self.template, &self.booted, seed, self.past.as_ref());
         let draws = ctx.choose("guest-draws", &process, DRAWS_MAX) as u32;
         let mailbox = Rc::new(Mailbox::of(self.container.user(&process)));
         HostMessage::Start { draws, args: &self.arguments(&place.options), environment: &[] }
@@ -90,7 +88,10 @@ impl Program for LoadedProgram {
             if place.options.component.is_none() {
                 ctx.spawn("serving", take_questions(ctx.clone(), mailbox.clone()));
             }
-            let TerminationWithLog { end, mut log, lines } = run(&ctx, &actor, &place, &mailbox).await;
+            // Only Go tests must end.
+            let mut tests = place.hosting.must_end.then(FailedTests::default);
+            let TerminationWithLog { end, mut log, lines } =
+                run(&ctx, &actor, &place, &mailbox, &mut tests).await;
             ctx.trace("guest-end", &process, || end.to_string());
             // A component that lost its Lease exits by design, and is restarted (`leaderElectAndRun`
             // upstream).
@@ -102,8 +103,18 @@ impl Program for LoadedProgram {
                 log = lines[at..at + log.len()].to_vec();
             }
             let is_crash = !matches!(end, Termination::Exited(_)) || panic.is_some();
+            let reasons = tests.map(FailedTests::into_reasons).unwrap_or_default();
+            if !reasons.is_empty() {
+                log = if is_crash { [reasons, log].concat() } else { reasons };
+            }
+            let stub = panic.and_then(|at| lines[at].strip_prefix("fatal error: "));
+            let stub = stub.filter(|why| why.starts_with(ProgramFailure::STUB_CALLED));
+            if stub.is_some() {
+                log.retain(|line| !line.is_empty() && !line.contains(ProgramFailure::STUB_CALLED));
+            }
             let failure = (end != Termination::Exited(0) && !lost_lease).then(|| {
-                let (process, why) = (process.to_string(), end.to_string());
+                let (process, why) =
+                    (process.to_string(), stub.map_or_else(|| end.to_string(), str::to_owned));
                 ProgramFailure { process, at: ctx.now(), why, log, is_crash }
             });
             place.end(&ctx, failure);
@@ -112,10 +123,7 @@ impl Program for LoadedProgram {
     }
 
     fn remembering(&self, until: Instant) -> Option<Arc<dyn Program>> {
-        Some(Arc::new(Self {
-            past: Some(Arc::new(PrefixRecordings::new(nanoseconds(until)))),
-            ..self.clone()
-        }))
+        Some(Arc::new(Self { past: Some(Arc::new(Recordings::new(nanoseconds(until)))), ..self.clone() }))
     }
 }
 
@@ -169,6 +177,7 @@ async fn run(
     guest: &RefCell<GuestExecutor>,
     place: &ProgramContext,
     mailbox: &Rc<Mailbox>,
+    tests: &mut Option<FailedTests>,
 ) -> TerminationWithLog {
     let process = ctx.process_name();
     loop {
@@ -179,6 +188,12 @@ async fn run(
         let began = ctx.now();
         let began_ns = nanoseconds(began);
         let outcome = guest.borrow_mut().step(&frames, began_ns, ctx.wall() - began_ns.cast_signed());
+        if let Some(tests) = tests {
+            let lines = outcome.as_ref().map_or_else(|ended| &ended.lines, |step| &step.lines);
+            for line in lines {
+                tests.read(line);
+            }
+        }
         let step = match outcome {
             Ok(step) => step,
             Err(ended) => {
@@ -234,6 +249,9 @@ fn log(ctx: &Ctx, place: &ProgramContext, lines: &[String]) {
     kept.extend((0..lines.len()).filter(|at| !is_frame(*at)).map(|at| lines[at].clone()));
     kept.drain(..kept.len().saturating_sub(LINES_KEPT));
     for line in lines {
+        if place.options.component.is_none() {
+            place.world.program_errors.borrow_mut().logged(ctx, line);
+        }
         ctx.trace("guest-log", &ctx.process_name(), || line.clone());
     }
 }
@@ -262,9 +280,15 @@ fn carry_out(ctx: &Ctx, said: GuestMessage, place: &ProgramContext, mailbox: &Rc
             *place.world.program_requests.borrow_mut().entry(asked).or_default() += 1;
             request.certificate_user = Some(mailbox.user.clone());
             let (ctx, mailbox) = (ctx.clone(), mailbox.clone());
+            let (method, target) = (request.method.clone(), request.target.clone());
+            let sent = HttpRequest { method, target, ..HttpRequest::default() };
+            let world = place.options.component.is_none().then(|| place.world.clone());
             let mut form = EventEncoder::default();
             let listener = move |heard: controlplane::HttpEvent| match heard {
                 controlplane::HttpEvent::Response(response) => {
+                    if let Some(world) = &world {
+                        world.program_received(&ctx, &sent, &response);
+                    }
                     let HttpResponse { code, headers, body } = *response;
                     mailbox.put(&HostMessage::Head { id, code, headers: &headers });
                     if let Some(wanted) = body.events() {

@@ -39,9 +39,9 @@ pub use key::{Key, KeyError, KeySyntaxError};
 pub use plan::PlannedFault;
 pub use replay::{ReplayError, TraceFilter, prove, replay, replay_with};
 pub use run::{
-    FaultReport, Figure, Finding, FindingKind, OutageTracker, RecordOptions, Run, RunError, RunResult,
-    RunningCopy, ServiceOutage, SimulatedUser, StepResult, TimeSeries, Writes, check, describe_outcome, run,
-    run_on, set_up,
+    FaultReport, Figure, Finding, FindingKind, OutageTracker, Problem, ProblemKind, RecordOptions, Run,
+    RunError, RunResult, RunningCopy, ServiceOutage, SimulatedUser, SkipIdle, StepResult, TimeSeries, Writes,
+    check, describe_outcome, is_activity, run, run_on, set_up,
 };
 
 pub use twin::{TwinRuns, WriteCounts};

@@ -58,7 +58,8 @@ pub(super) fn run(
     bar.set_length((args.seeds.end - args.seeds.start).saturating_mul(points.len() as u64));
     let mut results = Vec::new();
     for point in &points {
-        results.push(Campaign { settings: point.settings.clone(), ..campaign.clone() }.run(&|_| bar.inc(1))?);
+        let campaign = Campaign { settings: point.settings.clone(), ..campaign.clone() };
+        results.push(super::health::run(&campaign, own, bar)?);
     }
     let mut curves = chapter(file, own, &axis, &points, &results)?;
     if let Some(Point { text, settings, .. }) =

@@ -330,6 +330,7 @@ codes! {
         PROGRAM_FAILED: Fail,
         UNEXPECTED_RESULT: Fail,
         BUG_FOUND: Fail,
+        CONTROLLER_UNHEALTHY: Fail,
     }
     Workflow {
         STEP_FAILED: Fail,

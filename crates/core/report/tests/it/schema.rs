@@ -123,6 +123,10 @@ fn samples() -> Vec<Value> {
     for kind in [ChartKind::Line, ChartKind::Step, ChartKind::Bar] {
         chapter.charts.push(Chart::new("chart", kind, "", ""));
     }
+    let scenario = report::ObjectRef::new("seaworthy.dev/v1alpha1", "Scenario", "", "mine");
+    let mut bug = report::Finding::new(report::Code::BUG_FOUND, Outcome::Fail, scenario, "bug 1");
+    bug.rank = Some(1);
+    chapter.findings.push(bug);
     draft.chapters.push(chapter);
     vec![whole, serde_json::to_value(draft.conclude()).unwrap()]
 }

@@ -29,6 +29,7 @@ use conventions::Plan;
 pub use files::OPERATOR_FILES;
 pub(crate) use files::RULES;
 pub(crate) use paused::is_paused;
+pub use status::unfinished_state;
 pub use unchecked::not_checked;
 
 pub(crate) const CHECK: Check = Check {

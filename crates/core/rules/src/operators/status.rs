@@ -6,6 +6,7 @@ use object::{ObjectExt, Time, Value};
 use report::{Code, Evidence, Outcome};
 use view::View;
 
+use super::is_paused;
 use super::words::{CHANGING, FINISHED, STOPPED, Tone, WORKING, ends_with, has_word, is_in, tone, words};
 use crate::age::Age;
 use crate::condition;
@@ -199,6 +200,21 @@ pub(super) fn read(view: &View, object: &Value, grace: Duration) -> Reading {
         reader.replicas(status);
     }
     reader.reading
+}
+
+/// Describes a state such as `status.phase is Pending`. The checks do not report it, because a snapshot does not show
+/// how long it has lasted.
+pub fn unfinished_state(object: &Value) -> Option<String> {
+    let is_ready = |it: &Value| is_in(it["type"].str(), READINESS) && truth(&it["status"]) == Some(true);
+    if is_paused(object) || object.conditions().iter().any(is_ready) {
+        return None;
+    }
+    let mut states = object["status"].entries().filter(|(key, _)| ends_with(key.as_str(), STATES));
+    let (key, state) = states.find(|(key, state)| {
+        let is_over = [WORKING, FINISHED, STOPPED].iter().any(|table| has_word(state.str(), table));
+        has_word(state.str(), CHANGING) && !is_over && !has_word(key.as_str(), NOT_CURRENT)
+    })?;
+    Some(format!("status.{} is {}", key.as_str(), cause(state.str())))
 }
 
 /// Reads `true`, `"True"` and `"true"`.

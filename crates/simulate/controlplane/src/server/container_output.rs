@@ -19,6 +19,8 @@ const FOLLOW_POLL: Duration = Duration::from_millis(500);
 const MACHINE_PORT: &str = "kubelet";
 /// The shell's result for an unknown command.
 const NOT_FOUND: u8 = 127;
+/// The channel of standard error in `v4.channel.k8s.io`.
+const STDERR: i64 = 2;
 
 impl RequestDriver {
     /// Returns whether a node's kubelet responds. A dead node does not refuse connections, so the request
@@ -100,6 +102,13 @@ impl ApiServer {
         for (after, text) in &script.output {
             self.ctx.sleep_until(began + *after).await;
             if !stream.send(WatchEvent::output(Channel::Output, text)).await {
+                return;
+            }
+        }
+        if !script.stderr.is_empty() {
+            let mut event = WatchEvent::output(Channel::Output, &script.stderr);
+            event.object.set(&["channel"], STDERR);
+            if !stream.send(event).await {
                 return;
             }
         }

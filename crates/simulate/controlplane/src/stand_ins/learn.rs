@@ -179,7 +179,7 @@ impl StandIns {
                     namespace: pod.namespace().into(),
                     name_prefix: prefix.into(),
                     image: container["image"].str().into(),
-                    label: None,
+                    ..ContainerSelector::default()
                 });
             }
         }

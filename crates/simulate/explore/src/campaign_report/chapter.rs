@@ -241,6 +241,10 @@ impl ChapterBuilder<'_> {
             FindingKind::Unexpected => {
                 (Code::UNEXPECTED_RESULT, "the result differs from the `expect` section of the scenario")
             }
+            FindingKind::Unhealthy => (
+                Code::CONTROLLER_UNHEALTHY,
+                "faults test nothing in a controller that already fails without them",
+            ),
             FindingKind::Undecided => {
                 (Code::PROPERTY_UNDECIDED, "the run was too short to show whether the property holds")
             }

@@ -3,37 +3,36 @@
 use super::model::BehaviourRule;
 use controlplane::HttpStub;
 use controlplane::behaviour::{
-    Behaviour, ByteUsage, ContainerSelector, DurationRange, ExecStub, ExitBehaviour, ResourceUsage,
+    BehaviourPatch, ByteUsage, ContainerSelector, DurationRange, ExecStub, ExitBehaviour, RULES_MAX,
 };
 use document::{Fields, Node, Read};
 use object::Quantity;
 use std::time::Duration;
 
-/// Parses the list of behaviours. The last one that matches a container wins.
+/// Parses the list of behaviours.
 pub(crate) fn read_behaviours(node: &Node<'_>) -> Read<Vec<BehaviourRule>> {
-    node.items()?.iter().map(read_behaviour).collect()
+    let rules = node.items()?;
+    if rules.len() > RULES_MAX {
+        return Err(node.error(format!("a scenario can have at most {RULES_MAX} rules under behaviours")));
+    }
+    rules.iter().map(read_behaviour).collect()
 }
 
 fn read_behaviour(node: &Node<'_>) -> Read<BehaviourRule> {
     let mut fields = node.fields()?;
     let at = fields.or("at", Duration::ZERO, Node::duration)?;
     let target = fields.or("pods", ContainerSelector::default(), read_target)?;
-    let default = Behaviour::default();
-    let behaviour = Behaviour {
-        image_missing: fields.or("imageMissing", default.image_missing, Node::bool)?,
-        ready_after: match fields.get("readyAfter") {
-            Some(node) if *node.value == "never" => None,
-            Some(node) => Some(read_span(&node)?),
-            None => default.ready_after,
-        },
-        course: read_course(&mut fields)?.unwrap_or(default.course),
-        stop: fields.or("stopsAfter", default.stop, read_span)?,
-        usage: ResourceUsage {
-            cpu_milli: fields.or("cpu", 0, read_cores)?,
-            memory: fields.or("memory", ByteUsage::default(), read_use)?,
-            disk: fields.or("disk", ByteUsage::default(), read_use)?,
-        },
-        log: fields.text("log")?.into(),
+    let behaviour = BehaviourPatch {
+        image_missing: fields.maybe("imageMissing", Node::bool)?,
+        ready_after: fields.maybe("readyAfter", |node| {
+            if *node.value == "never" { Ok(None) } else { read_span(node).map(Some) }
+        })?,
+        course: read_course(&mut fields)?,
+        stop: fields.maybe("stopsAfter", read_span)?,
+        cpu_milli: fields.maybe("cpu", read_cores)?,
+        memory: fields.maybe("memory", read_use)?,
+        disk: fields.maybe("disk", read_use)?,
+        log: fields.maybe("log", |node| node.text().map(Into::into))?,
         replies: fields.or("exec", Vec::new(), |node| node.items()?.iter().map(read_reply).collect())?,
         pages: fields.or("http", Vec::new(), |node| node.items()?.iter().map(read_page).collect())?,
     };
@@ -47,6 +46,7 @@ fn read_reply(node: &Node<'_>) -> Read<ExecStub> {
     let reply = ExecStub {
         command: fields.require("command")?.text()?.into(),
         output: fields.text("output")?.into(),
+        stderr: fields.text("stderr")?.into(),
         code: fields.or("code", 0, |node| node.int(0, 255))?.try_into().unwrap_or(u8::MAX),
     };
     fields.finish()?;
@@ -77,6 +77,7 @@ fn read_target(node: &Node<'_>) -> Read<ContainerSelector> {
         label,
         name_prefix: fields.text("namePrefix")?.into(),
         image: fields.text("image")?.into(),
+        container: fields.text("container")?.into(),
     };
     fields.finish()?;
     Ok(target)
@@ -85,6 +86,9 @@ fn read_target(node: &Node<'_>) -> Read<ContainerSelector> {
 /// Parses how the container exits, if it does.
 fn read_course(fields: &mut Fields<'_>) -> Read<Option<ExitBehaviour>> {
     let exits = fields.maybe("exits", |node| {
+        if *node.value == "never" {
+            return Ok(ExitBehaviour::Forever);
+        }
         let mut fields = node.fields()?;
         let after = read_span(&fields.require("after")?)?;
         let code = fields.or("code", 0, |node| node.int(0, 255))?;

@@ -2,6 +2,7 @@
 
 use super::rewrite::{scenario_text, span};
 use super::{API_VERSION, ScenarioError, ScenarioFile};
+use controlplane::behaviour::ANY_COMMAND;
 use object::{Time, Value, value};
 use schema::KubernetesVersion;
 use std::time::Duration;
@@ -43,6 +44,15 @@ impl ScenarioBuilder {
     /// Sets `topology.fastPaths`.
     pub fn fast_paths(self) -> Self {
         self.set(&["topology", "fastPaths"], true.into())
+    }
+
+    /// Lets volumes expand, and makes every command and HTTP request in a pod succeed unless a later rule says
+    /// otherwise.
+    pub fn for_operator(self) -> Self {
+        let succeeds = value!({"exec": [{"command": ANY_COMMAND}], "http": [{"path": "/", "output": "{}"}]});
+        self.set(&["topology", "mergeBehaviours"], true.into())
+            .set(&["topology", "volumeExpansion"], true.into())
+            .set(&["behaviours"], vec![succeeds].into())
     }
 
     /// Sets the number of nodes.

@@ -32,6 +32,8 @@ pub struct Scenario {
     pub objects: Vec<Value>,
     /// How simulated containers behave.
     pub behaviours: Vec<BehaviourRule>,
+    /// The keys of the problems that do not count. A final `*` matches any rest.
+    pub accepted_problems: Vec<String>,
     pub steps: Vec<Step>,
     pub faults: Vec<FaultPlan>,
     /// The user's own rules.
@@ -80,6 +82,10 @@ pub struct Topology {
     pub provisioner: bool,
     /// Whether a CSI attacher runs.
     pub attacher: bool,
+    /// Whether a CSI resizer runs, and the default StorageClass allows expansion.
+    pub volume_expansion: bool,
+    /// Whether a rule under `behaviours` changes only the fields that it sets.
+    pub merge_behaviours: bool,
     /// Whether a volume that a NotReady node still uses is force-detached after six minutes.
     pub force_detach: bool,
     /// The minimum and maximum latency of an etcd write.
@@ -116,7 +122,7 @@ pub struct ProgramConfig {
 pub struct BehaviourRule {
     pub at: Duration,
     pub target: controlplane::behaviour::ContainerSelector,
-    pub behaviour: controlplane::behaviour::Behaviour,
+    pub behaviour: controlplane::behaviour::BehaviourPatch,
 }
 
 /// Times from the start of the run.

@@ -37,6 +37,8 @@ pub(crate) fn read_scenario(
     // These were parsed earlier. Mark them as known fields.
     fields.get("parameters");
     fields.get("matrix");
+    // Only a search uses this field.
+    fields.or("generateWorkloads", false, |node| node.bool())?;
     let version = fields.or("kubernetesVersion", KubernetesVersion::LATEST, |node| {
         // YAML reads 1.36 as a number.
         let text = node.value.as_f64().map_or_else(|| node.value.str().to_owned(), |n| format!("{n:.2}"));
@@ -65,15 +67,18 @@ pub(crate) fn read_scenario(
     let objects = given.as_ref().map_or(Ok(Vec::new()), |node| read_objects(node, &context))?;
     let mut objects: Vec<Value> = objects.into_iter().map(|(_, object)| object).collect();
     let has_kinds = objects.iter().any(|object| object.kind() == "CustomResourceDefinition");
-    if !crds.is_empty() || topology.places.values().any(|place| has_kinds || place.account.is_some()) {
+    let has_operator = topology.places.values().any(|place| has_kinds || place.account.is_some());
+    if !crds.is_empty() || has_operator || topology.volume_expansion {
         let accounts = topology.places.values().filter_map(|place| place.account.as_ref());
-        let added = setup::default_objects(&objects, accounts.map(|(namespace, _)| namespace.as_str()));
+        let namespaces = accounts.map(|(namespace, _)| namespace.as_str());
+        let added = setup::default_objects(&objects, namespaces, topology.volume_expansion);
         objects.splice(0..0, added);
     }
     let objects = crds.into_iter().chain(objects);
     let objects = setup::complete(version, objects.collect())
         .map_err(|error| given.unwrap_or(root.clone()).error(error.to_string()))?;
     let behaviours = fields.or("behaviours", Vec::new(), read_behaviours)?;
+    let accepted_problems = fields.or("acceptedProblems", Vec::new(), read_texts)?;
     let steps = fields.or("steps", Vec::new(), |node| read_steps(node, &context))?;
     if let Some(step) = steps.iter().find(|step| topology.components.contains_key(&step.actor)) {
         let (step, actor) = (&step.name, &step.actor);
@@ -118,6 +123,7 @@ pub(crate) fn read_scenario(
         topology,
         objects,
         behaviours,
+        accepted_problems,
         steps,
         faults,
         rules: rules.all,
@@ -126,6 +132,10 @@ pub(crate) fn read_scenario(
         figures,
         expectations,
     })
+}
+
+fn read_texts(node: &Node<'_>) -> Read<Vec<String>> {
+    node.items()?.iter().map(|item| item.text().map(str::to_owned)).collect()
 }
 
 /// Loads CRDs from files and directories.

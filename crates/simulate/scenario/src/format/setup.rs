@@ -28,7 +28,11 @@ pub(crate) enum ObjectError {
 
 /// Returns the objects that every cluster has and a file may omit: the namespaces in use, the default roles,
 /// and a default StorageClass with its CSI driver.
-pub(crate) fn default_objects<'a>(objects: &'a [Value], used: impl Iterator<Item = &'a str>) -> Vec<Value> {
+pub(crate) fn default_objects<'a>(
+    objects: &'a [Value],
+    used: impl Iterator<Item = &'a str>,
+    allows_expansion: bool,
+) -> Vec<Value> {
     const DRIVER: &str = "disk.csi.example";
     let is_given = |kind: &str, name: &str| {
         objects.iter().any(|object| object.kind() == kind && (name.is_empty() || object.name() == name))
@@ -50,13 +54,17 @@ pub(crate) fn default_objects<'a>(objects: &'a [Value], used: impl Iterator<Item
     }
     if !is_given("StorageClass", "") {
         let default = value!({"storageclass.kubernetes.io/is-default-class": "true"});
+        let mut class = value!({
+            "apiVersion": "storage.k8s.io/v1", "kind": "StorageClass",
+            "metadata": {"name": "standard", "annotations": default},
+            "provisioner": DRIVER, "volumeBindingMode": "WaitForFirstConsumer",
+        });
+        if allows_expansion {
+            class.set(&["allowVolumeExpansion"], true);
+        }
         added.extend([
             value!({"apiVersion": "storage.k8s.io/v1", "kind": "CSIDriver", "metadata": {"name": DRIVER}}),
-            value!({
-                "apiVersion": "storage.k8s.io/v1", "kind": "StorageClass",
-                "metadata": {"name": "standard", "annotations": default},
-                "provisioner": DRIVER, "volumeBindingMode": "WaitForFirstConsumer",
-            }),
+            class,
         ]);
     }
     added

@@ -38,6 +38,8 @@ pub(super) fn default_topology() -> Topology {
         kubelets: true,
         provisioner: true,
         attacher: true,
+        volume_expansion: false,
+        merge_behaviours: false,
         force_detach: true,
         etcd_write: (etcd.write_min, etcd.write_max),
         strategy: sim::Strategy::default(),
@@ -78,6 +80,8 @@ pub(super) fn read_topology(node: &Node<'_>, version: KubernetesVersion, load: L
         provisioner,
         // By default, the attacher runs only if the provisioner does.
         attacher: fields.or("attacher", provisioner, Node::bool)?,
+        volume_expansion: fields.or("volumeExpansion", false, Node::bool)?,
+        merge_behaviours: fields.or("mergeBehaviours", false, Node::bool)?,
         force_detach: fields.or("forceDetach", default.force_detach, Node::bool)?,
         etcd_write,
         strategy: fields.or("strategy", default.strategy, read_strategy)?,

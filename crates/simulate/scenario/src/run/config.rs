@@ -1,7 +1,7 @@
 //! Builds the cluster configuration of a scenario.
 
 use super::RecordOptions;
-use crate::format::{BehaviourRule, Scenario, Settings};
+use crate::format::{Scenario, Settings};
 use controlplane::{Cluster, ClusterConfig, StandIns};
 use object::{ObjectExt, Time};
 use sim::{Control, Instant};
@@ -39,6 +39,7 @@ pub(super) fn cluster_config(
     config.nodes = topology.nodes.clone();
     config.provisioner = topology.provisioner;
     config.attacher = topology.attacher;
+    config.resizer = topology.volume_expansion;
     config.force_detach = topology.force_detach;
     (config.etcd.write_min, config.etcd.write_max) = topology.etcd_write;
     config.objects = scenario.objects.clone();
@@ -96,10 +97,11 @@ pub(super) fn has_kind(scenario: &Scenario, kind: &str) -> bool {
 }
 
 /// Applies container behaviours, immediately or at their scheduled time.
-pub(super) fn set_behaviours(cluster: &Cluster, rules: &[BehaviourRule]) {
-    for rule in rules {
+pub(super) fn set_behaviours(cluster: &Cluster, scenario: &Scenario) {
+    let merges = scenario.topology.merge_behaviours;
+    for rule in &scenario.behaviours {
         let (world, target, behaviour) = (cluster.world.clone(), rule.target.clone(), rule.behaviour.clone());
-        let begin = move || world.behave(target.clone(), behaviour.clone());
+        let begin = move || world.behave(target.clone(), behaviour.clone(), merges);
         if rule.at.is_zero() { begin() } else { cluster.sim.at(Instant::START + rule.at, move |_| begin()) }
     }
 }

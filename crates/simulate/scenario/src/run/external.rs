@@ -30,7 +30,7 @@ pub fn set_up(
     }
     let waiting = Faults::default();
     start_users(&mut cluster, &scenario.steps, &waiting, &super::Users::default());
-    set_behaviours(&cluster, &scenario.behaviours);
+    set_behaviours(&cluster, &scenario);
     let control = cluster.sim.control().clone();
     start_load(&scenario, &control);
     let choose = |site: &'static str, entity: &str, n: u64| control.choose(site, entity, n);

@@ -157,6 +157,13 @@ impl Injector {
         Ok(())
     }
 
+    /// Returns when the last of the faults ends that have started or are scheduled.
+    pub(crate) fn last_end(&self) -> Duration {
+        let states = self.states.borrow();
+        let scheduled = states.iter().filter(|state| state.fault.waits.is_none());
+        scheduled.map(|state| state.fault.until).max().unwrap_or_default()
+    }
+
     /// Returns each fault with the number of its effects.
     pub(crate) fn fired(&self, control: &Control) -> Vec<FaultReport> {
         let faults = self.world.faults.borrow();

@@ -6,6 +6,8 @@ mod config;
 mod external;
 mod figures;
 mod findings;
+mod health;
+mod idle;
 mod inject;
 mod outages;
 mod result;
@@ -16,6 +18,8 @@ mod workload;
 
 pub use external::set_up;
 pub use figures::TimeSeries;
+pub use health::{Problem, ProblemKind};
+pub use idle::{SkipIdle, is_activity};
 pub use outages::ServiceOutage;
 pub use result::{FaultReport, Figure, Finding, FindingKind, RunResult, Writes, describe_outcome};
 pub use running_copy::RunningCopy;
@@ -32,6 +36,8 @@ use config::{cluster_config, set_behaviours, start_at, start_load};
 use controlplane::{Cluster, ClusterError, HotLoop, HotLoops};
 use figures::Figures;
 use findings::{failure, findings};
+use health::Health;
+use idle::IdleDetector;
 use inject::Injector;
 use object::Time;
 pub use outages::OutageTracker;
@@ -63,6 +69,8 @@ pub struct RecordOptions {
     /// End the run this long after its last step, if that is before its scheduled end. Time in which the controllers
     /// work through a backlog does not count.
     pub after_steps: Option<Duration>,
+    /// Stop simulating once the run is idle. The run key is then not valid.
+    pub skip_idle: Option<SkipIdle>,
     /// Record the history and the tally.
     pub history: bool,
     /// The tally of the fault-free run, if it is already known.
@@ -76,6 +84,7 @@ impl Default for RecordOptions {
             trace_entries_max: 0,
             silences: false,
             after_steps: None,
+            skip_idle: None,
             history: false,
             faultless: None,
         }
@@ -105,6 +114,8 @@ pub struct Run {
     pub tally: Option<Arc<Tally>>,
     /// The differences from the fault-free run, if a property compares them.
     pub differences: Vec<Difference>,
+    /// The signs that a user's program does not work, causes first. Faults also cause them.
+    pub problems: Vec<Problem>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -138,6 +149,9 @@ pub enum RunError {
     /// A fault names a process that does not exist.
     #[error("{file}: fault {fault:?}: {message}")]
     Process { file: String, fault: String, message: String },
+    /// A run on which all others depend was aborted by the [`crate::RunMonitor`].
+    #[error("{file}: the run without faults did not finish: {why}")]
+    TimedOut { file: String, why: String },
     /// A fault to skip does not exist.
     #[error("{file}: {message}")]
     Without { file: String, message: String },
@@ -212,6 +226,7 @@ struct PreparedRun {
     answers: Option<Rc<RefCell<OutageTracker>>>,
     tally: Option<Rc<RefCell<Tally>>>,
     history: Option<Rc<RefCell<History>>>,
+    health: Option<Rc<RefCell<Health>>>,
     commits: Rc<Cell<u64>>,
     injector: Injector,
     log: StepLog,
@@ -224,6 +239,7 @@ struct PreparedRun {
     /// For a run with a shared prefix: when it switches to its own seed, and that seed.
     fork: Option<(Duration, u64)>,
     after_steps: Option<Duration>,
+    idle: Option<IdleDetector>,
 }
 
 impl PreparedRun {
@@ -259,7 +275,7 @@ impl PreparedRun {
         let waiting = Faults::default();
         let users = Users::new(RefCell::new([controlplane::LOAD_AGENT.to_owned()].into()));
         let log = start_users(&mut cluster, &scenario.steps, &waiting, &users);
-        set_behaviours(&cluster, &scenario.behaviours);
+        set_behaviours(&cluster, scenario);
         let control = cluster.sim.control().clone();
 
         let state = cluster.world.snapshot();
@@ -315,6 +331,8 @@ impl PreparedRun {
         let _ = waiting.set((injector.clone(), control.clone()));
         let fork = settings.past.map(|past| (past.until, seed));
         Ok(Self {
+            idle: record.skip_idle.map(|rule| IdleDetector::begin(rule, &cluster.world)),
+            health: Health::follow(scenario, &cluster.world, epoch, &users),
             scenario: scenario.clone(),
             began: Duration::ZERO,
             users,
@@ -386,7 +404,15 @@ impl PreparedRun {
         }
         let length = self.began + self.scenario.deadlines.run_length;
         let mut at = self.cluster.sim.now().elapsed();
-        while at + watchdog::EVERY < until {
+        loop {
+            let is_idle = |idle: &&mut IdleDetector| idle.is_idle(at, &self.log.borrow(), &self.injector);
+            if let Some(idle) = self.idle.as_mut().filter(is_idle) {
+                idle.skipped_to = Some(until);
+                return None;
+            }
+            if at + watchdog::EVERY >= until {
+                break;
+            }
             if let Some(why) = self.watchdog.check(&self.cluster.world, at, length) {
                 return Some(why);
             }
@@ -408,7 +434,8 @@ impl PreparedRun {
     }
 
     fn now(&self) -> (Duration, View) {
-        let at = self.cluster.sim.now().elapsed();
+        let skipped_to = self.idle.as_ref().and_then(|idle| idle.skipped_to);
+        let at = skipped_to.unwrap_or(self.cluster.sim.now().elapsed());
         (at, View::new(self.cluster.world.snapshot(), self.epoch + at))
     }
 
@@ -505,6 +532,10 @@ impl PreparedRun {
             history,
             tally,
             differences,
+            problems: self
+                .health
+                .as_ref()
+                .map_or(Vec::new(), |it| it.borrow().problems(world, control.now())),
         }
     }
 }

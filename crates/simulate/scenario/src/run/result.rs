@@ -103,6 +103,8 @@ pub enum FindingKind {
     ProgramFailed,
     /// A user's rule could not be evaluated.
     RuleFailed,
+    /// A user's program does not work in a run without faults.
+    Unhealthy,
 }
 
 impl Finding {

@@ -1,7 +1,7 @@
 //! Periodically checks whether a run has timed out or has stopped making progress.
 
 use crate::format::{RunMonitor, TimeoutCheck};
-use controlplane::World;
+use controlplane::{ProgramFailure, World};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -33,6 +33,10 @@ impl Watchdog {
 
     /// Returns a reason to abort the run, if there is one.
     pub(crate) fn check(&mut self, world: &World, at: Duration, length: Duration) -> Option<String> {
+        let is_stub = |failure: &&ProgramFailure| failure.why.starts_with(ProgramFailure::STUB_CALLED);
+        if let Some(ProgramFailure { process, why, .. }) = world.failures.borrow().iter().find(is_stub) {
+            return Some(format!("{process}: {why}"));
+        }
         let why = self.idle(world, at);
         let why = why.or_else(|| {
             let why = self.timeout_check.as_mut()?(at, length)?;

@@ -16,6 +16,7 @@ mod listed;
 mod missed_add;
 mod overload;
 mod pinned_keys;
+mod pods;
 mod reading;
 mod replaced;
 mod running_copy;

@@ -1,0 +1,123 @@
+//! `seaworthy simulate` reports a controller that fails without faults, and the suggested line fixes the problem.
+
+use crate::go_operators::cli_with_go;
+use testkit::Cli;
+
+const SCENARIO: &str = r#"
+apiVersion: seaworthy.dev/v1alpha1
+kind: Scenario
+metadata: {name: health}
+topology:
+  nodes: 1
+  components:
+    operator: {program: "guest:operator.wasm", account: default/operator, args: ['REQUEST']}
+  # topology
+objects:
+- {apiVersion: v1, kind: ServiceAccount, metadata: {name: operator}}
+- apiVersion: rbac.authorization.k8s.io/v1
+  kind: RoleBinding
+  metadata: {name: operator}
+  roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: manager}
+  subjects: [{kind: ServiceAccount, name: operator, namespace: default}]
+- apiVersion: rbac.authorization.k8s.io/v1
+  kind: Role
+  metadata: {name: manager}
+  rules:
+  - {apiGroups: ["*"], resources: [configmaps, persistentvolumeclaims, pods/exec, widgets/status, cronjobs], verbs: [create, patch]}
+  # rules
+- apiVersion: apiextensions.k8s.io/v1
+  kind: CustomResourceDefinition
+  metadata: {name: widgets.example.com}
+  spec:
+    group: example.com
+    scope: Namespaced
+    names: {kind: Widget, plural: widgets}
+    versions:
+    - {name: v1, served: true, storage: true, subresources: {status: {}},
+       schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}}
+- {apiVersion: v1, kind: Service, metadata: {name: db}, spec: {selector: {app: db}, ports: [{port: 80}]}}
+- {apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data}, spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}
+behaviours:
+- {pods: {image: unused}}
+# behaviours
+steps:
+- at: 20s
+  create:
+  - {apiVersion: example.com/v1, kind: Widget, metadata: {name: one}}
+  - apiVersion: v1
+    kind: Pod
+    metadata: {name: db, labels: {app: db}}
+    spec: {containers: [{name: db, image: db}], volumes: [{name: data, persistentVolumeClaim: {claimName: data}}]}
+# steps
+faults: [{at: 5s, for: 1s, crash: {process: operator}}]
+# accepted
+"#;
+
+const SET_STATUS: &str = "PATCH /apis/example.com/v1/namespaces/default/widgets/one/status";
+
+/// Runs a controller that retries a request, with a line in place of a comment. Returns the output.
+#[track_caller]
+fn check(cli: &Cli, request: &str, (comment, line): (&str, &str), code: i32) -> String {
+    cli.write("scenario.yaml", SCENARIO.replace("REQUEST", request).replace(&format!("# {comment}"), line));
+    cli.run(["simulate", "scenario.yaml", "--seeds", "1"]).exits(code).to_owned()
+}
+
+/// Checks that a request causes a problem whose fix has a text, and returns the first line that the fix quotes.
+#[track_caller]
+fn problem(cli: &Cli, request: &str, key: &str, fix: &str) -> String {
+    let output = check(cli, request, ("accepted", ""), 1);
+    let (before, _) = output.split_once(&format!("acceptedProblems: [\"{key}\"]")).expect(&output);
+    let (_, suggested) = before.rsplit_once("fix: ").expect(&output);
+    assert!(suggested.contains(fix), "{output}");
+    suggested.split('`').nth(1).unwrap_or_default().to_owned()
+}
+
+#[test]
+fn each_problem_is_reported_with_a_fix_that_works() {
+    let Some(cli) = cli_with_go() else { return };
+    cli.write("go.mod", "module retrying\ngo 1.24\n");
+    cli.write("main.go", include_str!("../fixtures/retrying-controller.go"));
+    cli.run(["guest", "build", "-o", "operator.wasm"]).exits(0);
+
+    // In each fixed scenario, the request still fails until the Widget or the pod exists.
+    let request = "GET /api/v1/namespaces/default/pods/db";
+    let line = problem(&cli, request, "denied get pods", "to the rules of Role manager");
+    check(&cli, request, ("rules", &line), 0);
+
+    let request = "POST /api/v1/namespaces/default/pods/db/exec?command=dbctl&command=-phunter2&stdout=true";
+    let line = problem(&cli, request, "exec dbctl", "to `behaviours`");
+    assert!(!check(&cli, request, ("accepted", ""), 1).contains("hunter2"));
+    check(&cli, request, ("behaviours", &line), 0);
+    check(&cli, request, ("behaviours", "- exec: [{command: '*'}]"), 0);
+    let output =
+        check(&cli, request, ("behaviours", "- exec: [{command: dbctl, code: 1}, {command: '*'}]"), 1);
+    assert!(
+        output.contains("keeps logging an error: request failed") && !output.contains("exec dbctl"),
+        "{output}"
+    );
+
+    let request = "GET http://db.default.svc/health/db";
+    let line = problem(&cli, request, "http 80 /health", "to `behaviours`");
+    check(&cli, request, ("behaviours", &line), 0);
+
+    let request = r#"PATCH /api/v1/namespaces/default/persistentvolumeclaims/data {"spec":{"resources":{"requests":{"storage":"2Gi"}}}}"#;
+    problem(&cli, request, "rejected patch persistentvolumeclaims", "topology.volumeExpansion: true");
+    check(&cli, request, ("topology", "volumeExpansion: true"), 0);
+
+    let request = "POST /apis/batch/v1beta1/namespaces/default/cronjobs {}";
+    problem(&cli, request, "not-served batch/v1beta1 cronjobs", "kubernetesVersion");
+
+    let request = "GET http://updates.example/latest";
+    problem(&cli, request, "connect updates.example:80", "no hosts outside the cluster");
+    check(&cli, request, ("accepted", "acceptedProblems: ['connect updates.example:80']"), 1);
+    check(&cli, request, ("accepted", "acceptedProblems: ['connect updates.example:80', 'log *']"), 0);
+
+    let with_status = |status: &str| format!(r#"{SET_STATUS} {{"status":{status}}}"#);
+    for status in [r#"{"phase":"Creating"}"#, r#"{"conditions":[{"type":"Ready","status":"False"}]}"#] {
+        problem(&cli, &with_status(status), "not-ready Widget default/one", "`objects`");
+    }
+    let delete = ("steps", "- {at: 2m, delete: {kind: Widget, name: one}}");
+    assert!(check(&cli, &with_status(r#"{"phase":"Failed"}"#), delete, 1).contains("status.phase is Failed"));
+    check(&cli, &with_status(r#"{"phase":"Running"}"#), delete, 0);
+    check(&cli, &with_status(r#"{"phase":"Running"}"#), ("accepted", ""), 0);
+}
