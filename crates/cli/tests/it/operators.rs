@@ -76,6 +76,13 @@ fn of_several_deployments_one_has_to_be_named() {
     );
     cli.run(["guest", "new", "--deployment", "other"]).exits(0);
     assert!(cli.read("scenario.yaml").contains("\n    other:\n"));
+    // No name is needed if only one of them may update the status of a custom resource.
+    let mut other = yaml::parse_all(&MANAGER.replace("controller-manager", "other")).unwrap();
+    other.retain(|object| object.kind() == "Deployment");
+    other[0].set(&["spec", "template", "spec", "serviceAccountName"], "runner");
+    cli.write("config/b.yaml", yaml::to_string_all(&other) + &rbac("shops") + &crd("Shop", SIZED));
+    cli.run(["guest", "new", "-o", "second.yaml"]).exits(0);
+    assert!(cli.read("second.yaml").contains("\n    other:\n"));
 }
 
 /// Returns a CRD in the group `example.com` whose `spec` has the schema in `spec`.
@@ -172,6 +179,7 @@ fn several_kinds_get_the_simplest_valid_samples_of_the_repository() {
             ("config/samples/shop.yaml", &sample("Shop", "placeholder", "")),
             ("examples/invalid.yaml", &sample("Shop", "invalid", "{size: 6}")),
             ("examples/shop.yaml", &sample("Shop", "corner", "{size: 2}")),
+            ("examples/shop-tls.yaml", &sample("Shop", "special", "{size: 1}")),
             ("test/shop.yaml", &sample("Shop", "fixture", "{size: 1}")),
             ("examples/bell.yaml", &(secret.to_owned() + &sample("Bell", "door", "{secretName: key}"))),
         ],
@@ -197,7 +205,7 @@ fn manifests_need_no_deployment_no_namespace_and_no_crd() {
     cli.write("api/shop.yaml", crd("Shop", SIZED));
     cli.write("more.yaml", "{apiVersion: v1, kind: LimitRange, metadata: {name: more}}");
     let said = cli.run(["guest", "new", "--namespace", "town", "--include", "more.yaml"]);
-    assert!(said.exits(0).contains("shops.example.com is taken from api/shop.yaml"));
+    assert!(said.exits(0).contains("the CRDs in ./api are used"));
     assert!(cli.read("scenario.yaml").contains("account: town/runner"));
     let objects = yaml::parse_all(&cli.read("scenario.objects.yaml")).unwrap();
     let binding = objects.iter().find(|object| object.kind() == "ClusterRoleBinding").unwrap();

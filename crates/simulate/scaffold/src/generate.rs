@@ -60,15 +60,17 @@ fn with_faults(inputs: &Inputs) -> ScenarioBuilder {
 
 /// Returns a scenario that creates the samples. `seaworthy explore` derives further steps from them.
 fn without_faults(inputs: &Inputs, title: &str) -> ScenarioBuilder {
-    ScenarioBuilder::new(&inputs.name, title)
+    let scenario = ScenarioBuilder::new(&inputs.name, title)
         .nodes(3)
         .for_operator()
         .component(&inputs.name, inputs.component.clone())
         .section("steps", value!([{"name": "create", "at": "20s", "create": inputs.samples.clone()}]))
         .section("generateWorkloads", true.into())
         .liveness(Duration::from_mins(3))
-        .property("no-orphans")
-        .property("replicas-converge")
+        .property("no-orphans");
+    // A property that applies to nothing fails, and not every operator creates workloads.
+    let has_workload = inputs.objects.iter().any(|it| matches!(it.kind(), "Deployment" | "StatefulSet"));
+    if has_workload { scenario.property("replicas-converge") } else { scenario }
 }
 
 /// Returns a comment for the end of the file, with a property that users can adapt.

@@ -2,12 +2,12 @@
 
 use crate::error::ScaffoldError;
 use crate::kinds::{self, Evidence, kind_of};
-use crate::operator::{CRD_KIND, Operator};
+use crate::operator::{CRD_KIND, Operator, allows};
 use crate::project::{File, Project};
 use crate::{manifests, samples};
 use object::{ObjectExt, Value, value};
 use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 /// Selects the operator and its samples.
 #[derive(Clone, Debug)]
@@ -116,26 +116,23 @@ fn missing_crds(
     let rules = operator.rules();
     let is_needed = |crd: &Value| {
         let is_named = |rule: &&Value| rule["apiGroups"].items().contains(&crd["spec"]["group"]);
-        rules
-            .iter()
-            .copied()
-            .filter(is_named)
-            .any(|rule| kinds::allows(rule, &["get", "list", "watch"], crd, ""))
+        rules.iter().copied().filter(is_named).any(|rule| allows(rule, &["get", "list", "watch"], crd, ""))
             || given.iter().any(|sample| samples::is_instance(sample, crd))
     };
-    let mut crds = Vec::<Value>::new();
+    let (mut crds, mut directories) = (Vec::<Value>::new(), BTreeSet::new());
     for file in project.crds() {
         for crd in file.objects.into_iter().filter(|it| it.kind() == CRD_KIND && is_needed(it)) {
             if crds.iter().all(|known| known.name() != crd.name()) {
-                notes.push(format!(
-                    "the manifests contain no CRD, so {} is taken from {}",
-                    crd.name(),
-                    file.path.display()
-                ));
+                directories.insert(format!("./{}", file.path.parent().unwrap_or(&file.path).display()));
                 crds.push(crd);
             }
         }
     }
+    notes.extend(
+        directories
+            .iter()
+            .map(|path| format!("the manifests contain no CRD, so the CRDs in {path} are used")),
+    );
     crds
 }
 
@@ -151,7 +148,9 @@ fn choose_samples(
     let no_crd = || ScaffoldError::NoCrd { path: options.manifests.clone() };
     let groups: Vec<&str> = evidence.crds.iter().map(|crd| crd["spec"]["group"].str()).collect();
     let mut files = project.samples(&groups);
-    files.push(File { path: Path::new("").to_owned(), objects: all.to_vec() });
+    // The files of a directory are among those of the repository, unless they are large.
+    let distance = if options.manifests.is_dir() { usize::MAX } else { 1 };
+    files.push(File { path: options.manifests.clone(), distance, objects: all.to_vec() });
     let known = || evidence.crds.iter().map(|crd| kind_of(crd).to_owned()).collect::<Vec<_>>();
     let mut chosen = Vec::new();
     for name in &options.kinds {

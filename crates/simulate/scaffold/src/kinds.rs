@@ -1,6 +1,6 @@
 //! Decides which of an operator's kinds is the main one.
 
-use crate::operator::Operator;
+use crate::operator::{Operator, allows};
 use explore::search::changes::schema_of;
 use object::Value;
 use std::collections::BTreeSet;
@@ -76,22 +76,13 @@ impl<'a> Evidence<'a> {
         let kind = kind_of(crd).to_lowercase();
         let initials = kind_of(crd).matches(char::is_uppercase).collect::<String>().to_lowercase();
         let group = crd["spec"]["group"].str().split('.').next().unwrap_or_default();
-        let words = self.operator.name.split('-').chain(group.split('-'));
         let score = |word: &str| match word {
             _ if word.len() < 3 || FILLERS.contains(&word) => 0,
             _ if word == kind || word == initials => 6,
             _ if kind.starts_with(word) => 4,
             _ => 0,
         };
-        words.map(score).max().unwrap_or(0)
+        let best = |name: &str| name.split('-').map(score).max().unwrap_or(0);
+        best(&self.operator.name) + best(group) / 2
     }
-}
-
-/// Returns whether an RBAC rule allows one of the verbs on a CRD's resource, or on a subresource such as `/status`.
-pub(crate) fn allows(rule: &Value, verbs: &[&str], crd: &Value, subresource: &str) -> bool {
-    let has = |list: &str, wanted: &str| rule[list].items().iter().any(|it| *it == wanted || *it == "*");
-    let resource = format!("{}{subresource}", crd["spec"]["names"]["plural"].str());
-    has("apiGroups", crd["spec"]["group"].str())
-        && has("resources", &resource)
-        && verbs.iter().any(|it| has("verbs", it))
 }

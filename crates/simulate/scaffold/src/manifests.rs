@@ -3,7 +3,7 @@
 use crate::convert;
 use crate::error::{KustomizeError, ScaffoldError};
 use object::{ObjectExt, Value, yaml};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
@@ -13,9 +13,8 @@ pub(crate) const FILES_MAX: usize = 10_000;
 const KUSTOMIZATIONS: [&str; 3] = ["kustomization.yaml", "kustomization.yml", "Kustomization"];
 /// The directories in which operators keep their manifests, by the conventions of kubebuilder, the Operator SDK and others.
 const DEFAULT_PATHS: [&str; 5] = ["config", "deploy", "manifests", "deployments/kubernetes", "artifacts"];
-/// Where the kustomization that installs the operator is, relative to the manifests.
-const OVERLAYS: [&str; 5] =
-    ["default", "installation", "install", "overlays/default", "kustomize/overlays/default"];
+/// Where the kustomization that installs the operator may be, if not in kubebuilder's `default`.
+const OVERLAYS: [&str; 4] = ["installation", "install", "overlays/default", "kustomize/overlays/default"];
 
 /// Returns the first usual directory of manifests that exists in the working directory, or else `config`.
 pub fn default_path() -> PathBuf {
@@ -47,10 +46,10 @@ pub(crate) fn is_namespaced(object: &Value, others: &[Value]) -> bool {
 }
 
 /// Returns the objects that a file or directory deploys, in current API versions. Adds a note for each skipped file and
-/// each converted CRD.
+/// each converted API version.
 pub(crate) fn read(path: &Path, notes: &mut Vec<String>) -> Result<Vec<Value>, ScaffoldError> {
     let written = read_as_written(path, notes)?;
-    let mut objects = Vec::new();
+    let (mut objects, mut converted) = (Vec::new(), BTreeSet::new());
     for object in &written {
         match convert::to_current(object) {
             None => objects.push(object.clone()),
@@ -58,17 +57,14 @@ pub(crate) fn read(path: &Path, notes: &mut Vec<String>) -> Result<Vec<Value>, S
             Some(new)
                 if written.iter().any(|it| it.api_version() == new.api_version() && is_same(it, &new)) => {}
             Some(new) => {
-                if new.kind() == crate::operator::CRD_KIND {
-                    notes.push(format!(
-                        "CRD {} was converted from {} to v1",
-                        new.name(),
-                        object.api_version()
-                    ));
-                }
+                converted.insert(object.api_version());
                 objects.push(new);
             }
         }
     }
+    notes.extend(
+        converted.iter().map(|old| format!("objects in {} were converted from {old} to v1", path.display())),
+    );
     Ok(objects)
 }
 
@@ -81,11 +77,20 @@ fn read_as_written(path: &Path, notes: &mut Vec<String>) -> Result<Vec<Value>, S
     }
     let is_kustomized =
         |directory: &PathBuf| KUSTOMIZATIONS.iter().any(|name| directory.join(name).is_file());
-    match [path.to_owned()].into_iter().chain(OVERLAYS.map(|overlay| path.join(overlay))).find(is_kustomized)
-    {
-        Some(directory) => kustomize(&directory),
-        None => read_directory(path, notes),
+    if let Some(directory) = [path.to_owned(), path.join("default")].into_iter().find(is_kustomized) {
+        return kustomize(&directory);
     }
+    // Such an overlay is only a guess, and an old one may not build with today's kustomize.
+    let built =
+        OVERLAYS.map(|overlay| path.join(overlay)).into_iter().find(is_kustomized).map(|it| kustomize(&it));
+    match built {
+        Some(Ok(objects)) => return Ok(objects),
+        Some(Err(error)) => {
+            notes.push(format!("the files in {} are read as they are, because {error}", path.display()))
+        }
+        None => {}
+    }
+    read_directory(path, notes)
 }
 
 fn read_file(path: &Path) -> Result<Vec<Value>, ScaffoldError> {

@@ -56,22 +56,43 @@ fn is_subject(subject: &Value, account: Option<&Value>) -> bool {
     subject["kind"] == "ServiceAccount" && account.is_some_and(|account| subject["name"] == *account.name())
 }
 
+/// Returns whether an RBAC rule allows one of the verbs on a CRD's resource, or on a subresource such as `/status`.
+pub(crate) fn allows(rule: &Value, verbs: &[&str], crd: &Value, subresource: &str) -> bool {
+    let has = |list: &str, wanted: &str| rule[list].items().iter().any(|it| *it == wanted || *it == "*");
+    let resource = format!("{}{subresource}", crd["spec"]["names"]["plural"].str());
+    has("apiGroups", crd["spec"]["group"].str())
+        && has("resources", &resource)
+        && verbs.iter().any(|it| has("verbs", it))
+}
+
 impl<'a> Operator<'a> {
-    /// Finds the Deployment that the options name, or else the only one, if there is any.
+    /// Finds the Deployment that the options name, or else the only one that may update the status of a custom resource.
+    /// Manifests without a Deployment give an operator too.
     pub(crate) fn find(manifests: &'a [Value], options: &'a Options) -> Result<Self, ScaffoldError> {
         let workloads = manifests.iter().filter(|it| matches!(it.kind(), "Deployment" | "StatefulSet"));
-        let found: Vec<_> = workloads.filter_map(|it| Some((it, main_container(it)?))).collect();
-        let (path, mut names): (_, Vec<_>) =
-            (options.manifests.clone(), found.iter().map(|(it, _)| it.name().to_owned()).collect());
-        names.dedup();
-        let (deployment, container) = match &options.deployment {
-            Some(name) => match found.iter().find(|(it, _)| it.name() == name) {
-                Some(named) => *named,
-                None => return Err(ScaffoldError::NoDeployment { path, name: name.clone(), names }),
-            },
-            None if names.len() > 1 => return Err(ScaffoldError::AmbiguousDeployment { path, names }),
-            None => found.first().copied().unwrap_or((&Value::Null, &Value::Null)),
-        };
+        let new = |deployment| Self::new(manifests, deployment, options.namespace.as_deref());
+        let mut found: Vec<_> = workloads.filter(|it| main_container(it).is_some()).map(new).collect();
+        found.dedup_by(|one, other| one.deployment.name() == other.deployment.name());
+        let path = options.manifests.clone();
+        let names: Vec<_> = found.iter().map(|it| it.deployment.name().to_owned()).collect();
+        if let Some(name) = options.deployment.clone() {
+            let named = found.into_iter().find(|it| it.deployment.name() == name);
+            return named.ok_or(ScaffoldError::NoDeployment { path, name, names });
+        }
+        if names.len() > 1 {
+            let crds = || manifests.iter().filter(|it| it.kind() == CRD_KIND);
+            let reconciles =
+                |rule: &&Value| crds().any(|crd| allows(rule, &["update", "patch"], crd, "/status"));
+            found.retain(|it| it.rules().iter().any(reconciles));
+            if found.len() != 1 {
+                return Err(ScaffoldError::AmbiguousDeployment { path, names });
+            }
+        }
+        Ok(found.pop().unwrap_or_else(|| new(&Value::Null)))
+    }
+
+    fn new(manifests: &'a [Value], deployment: &'a Value, namespace: Option<&'a str>) -> Self {
+        let container = main_container(deployment).unwrap_or(&Value::Null);
         // Kubebuilder names every operator controller-manager, which in a scenario means the Kubernetes
         // component.
         let own = deployment.name().trim_end_matches("-controller-manager");
@@ -93,9 +114,9 @@ impl<'a> Operator<'a> {
         let bound = subjects.filter(|it| is_subject(it, account)).map(|it| it["namespace"].str());
         let bound = bound.filter(|placeholder| object::names::dns1123_label_errors(placeholder).is_empty());
         let given = [deployment.namespace(), account.map_or("", ObjectExt::namespace)].into_iter();
-        let mut namespaces = given.chain(options.namespace.as_deref()).chain(bound);
+        let mut namespaces = given.chain(namespace).chain(bound);
         let namespace = namespaces.find(|it| !it.is_empty()).unwrap_or("default");
-        Ok(Self { manifests, deployment, template, container, namespace, account, name })
+        Self { manifests, deployment, template, container, namespace, account, name }
     }
 
     /// Returns the bindings of the operator's ServiceAccount.

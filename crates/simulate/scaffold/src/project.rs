@@ -30,6 +30,8 @@ pub(crate) struct Project {
 pub(crate) struct File {
     /// The path below the root of the repository.
     pub(crate) path: PathBuf,
+    /// How far the file is from the usual places of samples; kubebuilder's `config/samples` has 0.
+    pub(crate) distance: usize,
     pub(crate) objects: Vec<Value>,
 }
 
@@ -86,22 +88,20 @@ impl Project {
         let wanted = small.filter(|path| std::fs::read_to_string(path).is_ok_and(|text| is_wanted(&text)));
         let read = |path: &PathBuf| {
             let objects = manifests::read(path, &mut Vec::new()).ok()?;
-            Some(File { path: path.strip_prefix(&self.root).ok()?.to_owned(), objects })
+            let path = path.strip_prefix(&self.root).ok()?;
+            Some(File { path: path.to_owned(), distance: distance(path), objects })
         };
         wanted.filter_map(read).collect()
     }
 }
 
-impl File {
-    /// Returns how far the file is from the usual places of samples; kubebuilder's `config/samples` gives 0.
-    pub(crate) fn distance(&self) -> usize {
-        let directory = self.path.parent().map(Path::to_string_lossy).unwrap_or_default();
-        if directory.starts_with("config/samples") || directory.starts_with("samples") {
-            return 0;
-        }
-        // Samples and examples are equally good, and so is a file in the root directory.
-        let position =
-            SAMPLE_DIRECTORIES.iter().position(|part| directory.contains(part) || directory.is_empty());
-        position.unwrap_or(SAMPLE_DIRECTORIES.len()).max(1)
+fn distance(path: &Path) -> usize {
+    let directory = path.parent().map(Path::to_string_lossy).unwrap_or_default();
+    if directory.starts_with("config/samples") || directory.starts_with("samples") {
+        return 0;
     }
+    // Samples and examples are equally good, and so is a file in the root directory.
+    let position =
+        SAMPLE_DIRECTORIES.iter().position(|part| directory.contains(part) || directory.is_empty());
+    position.unwrap_or(SAMPLE_DIRECTORIES.len()).max(1)
 }

@@ -4,9 +4,29 @@ use crate::kinds::kind_of;
 use crate::project::File;
 use explore::search::changes::{Rejected, Validator, example, schema_of};
 use object::{ObjectExt, Value, value};
+use std::path::Path;
 
-/// Parts of the paths of samples that need nothing else to work.
-const SIMPLE: [&str; 6] = ["basic", "minimal", "simple", "hello", "getting-started", "quickstart"];
+/// Words in the path of a sample that do not name a special feature.
+const PLAIN_WORDS: [&str; 18] = [
+    "basic",
+    "minimal",
+    "simple",
+    "default",
+    "hello",
+    "world",
+    "getting",
+    "started",
+    "quickstart",
+    "sample",
+    "samples",
+    "example",
+    "examples",
+    "cr",
+    "crds",
+    "base",
+    "manifest",
+    "manifests",
+];
 /// The kinds that are created with a sample if they are in its file.
 const COMPANIONS: [&str; 4] = ["Namespace", "ServiceAccount", "ConfigMap", "Secret"];
 /// The maximum number of samples, or of variants of a generated sample, that are validated.
@@ -25,8 +45,8 @@ pub(crate) fn find(crd: &Value, files: &[File], notes: &mut Vec<String>) -> Opti
     let mut found: Vec<_> =
         all.filter(|(_, it)| is_instance(it, crd) && it.get("spec") != Some(&Value::Null)).collect();
     found.sort_by_cached_key(|(file, object)| {
-        let is_simple = SIMPLE.iter().any(|word| file.path.to_string_lossy().contains(word));
-        (object["spec"].is_empty(), file.distance(), !is_simple, object["spec"].to_string().len())
+        let size = object["spec"].to_string().len();
+        (object["spec"].is_empty(), file.distance, special_words(&file.path, object), size)
     });
     found.truncate(ATTEMPTS_MAX);
     let check = |object: &Value| Validator::new(crd, object.api_version())?.check(object);
@@ -34,17 +54,23 @@ pub(crate) fn find(crd: &Value, files: &[File], notes: &mut Vec<String>) -> Opti
     let (file, sample) = found
         .iter()
         .find(|(_, it)| check(it).is_ok())
-        .or(found.first().filter(|(file, _)| file.distance() == 0))?;
-    let mut objects = Vec::new();
-    if !file.path.as_os_str().is_empty() {
-        notes.push(format!("the sample is {} {} from {}", sample.kind(), sample.name(), file.path.display()));
-        let text = sample.to_string();
-        let is_needed =
-            |it: &&Value| COMPANIONS.contains(&it.kind()) && text.contains(&format!("{:?}", it.name()));
-        objects.extend(file.objects.iter().filter(is_needed).cloned());
-    }
-    objects.push((*sample).clone());
-    Some(objects)
+        .or(found.first().filter(|(file, _)| file.distance == 0))?;
+    notes.push(format!("the sample is {} {} from {}", sample.kind(), sample.name(), file.path.display()));
+    let text = sample.to_string();
+    let is_needed =
+        |it: &&Value| COMPANIONS.contains(&it.kind()) && text.contains(&format!("{:?}", it.name()));
+    Some(file.objects.iter().filter(is_needed).chain([*sample]).cloned().collect())
+}
+
+/// Counts the words in the names of a sample's file and directory that suggest a special feature, such as `tls`.
+fn special_words(path: &Path, sample: &Value) -> usize {
+    let own = format!("{} {}", sample.api_version(), sample.kind()).to_lowercase();
+    let names = [path.parent().and_then(Path::file_name), path.file_stem()].map(Option::unwrap_or_default);
+    let names = names.map(|name| name.to_string_lossy().to_lowercase()).join(" ");
+    names
+        .split(|it: char| !it.is_alphanumeric())
+        .filter(|word| !own.contains(word) && !PLAIN_WORDS.contains(word))
+        .count()
 }
 
 /// Generates a sample from the schema of the storage version. Returns `None` if the CRD serves no version.

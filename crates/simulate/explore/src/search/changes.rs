@@ -116,7 +116,7 @@ pub fn of(crd: Option<&Value>, sample: &Value) -> Vec<Change> {
 fn sort(candidates: &mut [Candidate]) {
     candidates.sort_by_key(|candidate| candidate.rank);
     let mut earlier = BTreeMap::<FieldPath, usize>::new();
-    for candidate in &mut *candidates {
+    for candidate in candidates.iter_mut().filter(|candidate| candidate.embedded.is_none()) {
         let siblings = earlier.entry(candidate.parent.clone()).or_default();
         // The fields directly below `spec` are unrelated to each other.
         candidate.rank += *siblings * if candidate.parent.0.len() > 1 { RANK_PER_SIBLING } else { 1 };
