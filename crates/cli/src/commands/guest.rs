@@ -9,7 +9,7 @@ use crate::console::Console;
 use crate::failure::Failure;
 use clap::{Args, Subcommand};
 use controlplane::KUBERNETES;
-use guest::go::{BuildError, Program};
+use guest::go::{BuildError, Options, Program, Repair};
 use guest::{Library, kubernetes};
 use std::path::{Path, PathBuf};
 
@@ -26,6 +26,8 @@ const BUILD_EXAMPLES: &str = "\
 Examples:
   # Compile your Go operator
   seaworthy guest build ./cmd -o operator.wasm
+  # Only check that it compiles, and list the stubs that it gets
+  seaworthy guest build ./cmd --check
   # Compile kube-controller-manager and kube-scheduler (about 10 minutes)
   seaworthy guest build kubernetes@1.36.3";
 
@@ -59,7 +61,8 @@ enum GuestSubcommand {
 
 /// Compile a Go operator or Kubernetes for the simulation
 ///
-/// This command requires Go, and does not change your source files. Building Kubernetes takes about 10 minutes, and is
+/// This command requires Go, and does not change your source files. Code that compiles only for Linux is replaced with
+/// stubs. Building Kubernetes takes about 10 minutes, and is
 /// needed only once for each version.
 #[derive(Args, Debug)]
 #[command(after_help = BUILD_EXAMPLES)]
@@ -72,6 +75,31 @@ struct BuildArgs {
     /// The WebAssembly file to write [default: the package name with .wasm]
     #[arg(long, short, value_name = "FILE")]
     out: Option<PathBuf>,
+
+    /// Stop after the type check, and list the packages that need repairs or stubs
+    #[arg(long, conflicts_with = "out")]
+    check: bool,
+
+    #[command(flatten)]
+    go: GoArgs,
+}
+
+/// The options that are passed on to Go.
+#[derive(Args, Debug)]
+struct GoArgs {
+    /// Build tags, separated by commas, as for `go build -tags` [default: those in GOFLAGS]
+    #[arg(long, value_name = "TAGS")]
+    tags: Option<String>,
+
+    /// Linker flags, as for `go build -ldflags` [default: those in GOFLAGS]
+    #[arg(long, value_name = "FLAGS", allow_hyphen_values = true)]
+    ldflags: Option<String>,
+}
+
+impl GoArgs {
+    fn options(&self) -> Options<'_> {
+        Options { tags: self.tags.as_deref(), linker_flags: self.ldflags.as_deref(), ..Options::default() }
+    }
 }
 
 pub(super) fn run(args: &GuestArgs, console: &Console) -> Result<CommandOutput, Failure> {
@@ -94,6 +122,11 @@ pub(super) fn run(args: &GuestArgs, console: &Console) -> Result<CommandOutput, 
                 if args.out.is_some() {
                     return Err(Failure::usage(
                         "--out cannot be used with kubernetes@VERSION, because the Kubernetes controllers are always saved in the cache directory",
+                    ));
+                }
+                if args.check || args.go.tags.is_some() || args.go.ldflags.is_some() {
+                    return Err(Failure::usage(
+                        "--check, --tags and --ldflags apply only to your own programs, not to kubernetes@VERSION",
                     ));
                 }
                 let bar = console.progress(&args.package);
@@ -128,29 +161,48 @@ fn build(args: &BuildArgs, library: &Library, console: &Console) -> Result<Comma
         directory: &here,
         package: &args.package,
         tests: false,
-        linker_flags: "-s -w",
-        output: &out,
+        options: args.go.options(),
         scratch: scratch.path(),
+        checked: &library.checked(),
     };
+    let bar = console.progress(&format!("type-checking {}", args.package));
+    let checked = program.check();
+    bar.finish_and_clear();
+    let checked = checked.map_err(|error| build_failure(&error))?;
+    let repairs = &checked.repairs;
+    let stubs = report::plural(repairs.iter().map(|repair| repair.stubs.len()).sum(), "stub");
+    let repaired = format!("Repaired {} for WASI, with {stubs}", report::plural(repairs.len(), "package"));
+    if args.check {
+        let mut text: String = repairs.iter().map(describe).collect();
+        if !repairs.is_empty() {
+            text += &format!("\n{repaired}. A run is aborted if the program calls a stub.\n");
+        }
+        return Ok(CommandOutput::Text(format!(
+            "{text}ok: {} passed the type check for WASI\n",
+            args.package
+        )));
+    }
     let bar = console.progress(&format!("building {}", args.package));
-    let built = program.build();
+    let built = checked.compile(&out);
     bar.finish_and_clear();
     built.map_err(|error| build_failure(&error))?;
     let shown = out.strip_prefix(&here).unwrap_or(&out).display();
+    let note =
+        if repairs.is_empty() { String::new() } else { format!("{repaired}. To list them, add --check.\n") };
     Ok(CommandOutput::Text(format!(
-        "Wrote {shown}. To use it, run:\n  seaworthy simulate SCENARIO --component NAME=guest:{shown}\n"
+        "{note}Wrote {shown}. To use it, run:\n  seaworthy simulate SCENARIO --component NAME=guest:{shown}\n"
     )))
+}
+
+fn describe(repair: &Repair) -> String {
+    let stubs = if repair.stubs.is_empty() { "no stubs".to_owned() } else { repair.stubs.join(", ") };
+    format!("{}: {stubs}\n", repair.package)
 }
 
 fn build_failure(error: &BuildError) -> Failure {
     let failure = Failure::usage(error.to_string());
     match error {
-        BuildError::NoGo => {
-            failure.hint("install Go from https://go.dev/dl, or with your package manager")
-        }
-        BuildError::Go { output, .. } if output.contains("undefined: ") || output.contains("build constraints") => {
-            failure.hint("check your program with `go build`. If that build succeeds, one of your dependencies does not support WebAssembly (WASI); see \"Limits\" in docs/simulation/go-operators.md")
-        }
+        BuildError::NoGo => failure.hint("install Go from https://go.dev/dl, or with your package manager"),
         _ => failure,
     }
 }

@@ -13,7 +13,7 @@ const DEFINITION: &str =
     include_str!("../../../../examples/go-operator/config/crd/bases/data.example_databases.yaml");
 
 /// Returns the binary with Go and its caches, or records a skip if Go is not installed.
-fn cli_with_go() -> Option<Cli> {
+pub(crate) fn cli_with_go() -> Option<Cli> {
     let go = system_program("go").map_err(|missing| missing.skip()).ok()?;
     let names = ["GOCACHE", "GOMODCACHE", "GOPROXY", "GOSUMDB"];
     let values = Command::new(go).arg("env").args(names).output().expect("go starts").stdout;
@@ -125,4 +125,132 @@ fn four_operators_fail_broken_and_hold_correct_without_a_property_of_their_own()
     }
     cli.run("explore tls.yaml --blind --faults crash --runs 32 -o found".split(' ')).exits(1);
     assert!(cli.run(["replay", "found/1-secret-missing-at-the-end"]).exits(1).contains("matches the key"));
+}
+
+const SHORT: &str = "{apiVersion: seaworthy.dev/v1alpha1, kind: Scenario, metadata: {name: short}}";
+
+/// Writes the files of a text in which a line `-- NAME --` starts each file.
+fn write_files(cli: &Cli, archive: &str) {
+    for file in archive.split("\n-- ").skip(1) {
+        let (name, text) = file.split_once(" --\n").expect("a file name");
+        cli.write(name, format!("{text}\n"));
+    }
+}
+
+#[test]
+fn code_for_linux_is_repaired_and_a_stub_that_is_called_aborts_the_run() {
+    let Some(cli) = cli_with_go() else { return };
+    write_files(&cli, include_str!("../fixtures/linux-program.txt"));
+    cli.write("short.yaml", SHORT);
+    let cli = cli.with_env("GOFLAGS", "-tags=blue '-ldflags=-X main.version=1.2'");
+    let checked = cli.run(["guest", "build", "--check"]);
+    let said = checked.exits(0);
+    assert!(
+        said.contains("example.com/agent: changed (main.go:24), syscall.Exec, syscall.Sysinfo\n"),
+        "{said}"
+    );
+    assert!(said.contains("example.com/library: no stubs\n"), "{said}");
+    assert_eq!(cli.run(["guest", "build", "--check"]).exits(0), said, "the cache changes nothing");
+    let untagged = cli.run(["guest", "build", "--check", "--tags", "red"]);
+    assert!(untagged.transcript().contains("undefined: color"), "{}", untagged.transcript());
+
+    cli.run(["guest", "build", "-o", "a.wasm"]).exits(0);
+    assert!(!cli.directory().join("seaworthyguest").exists());
+    let run = |argument: &str| {
+        cli.run([
+            "simulate",
+            "short.yaml",
+            "--seeds",
+            "1",
+            "--component",
+            &format!("a=guest:a.wasm {argument}"),
+        ])
+    };
+    let quiet = run("wait").transcript();
+    assert!(!quiet.contains("stub") && !quiet.contains("PROGRAM_FAILED"), "{quiet}");
+    let said = run("exec").transcript();
+    assert!(said.contains("the run was aborted: a: the program called a stub: syscall.Exec"), "{said}");
+    assert!(said.contains("1.2 blue /run/agent true") && !said.contains("recovered"), "{said}");
+    let said = run("stat").transcript();
+    assert!(said.contains("the program called a stub: changed (main.go:24) of example.com/agent"), "{said}");
+}
+
+#[test]
+fn every_package_that_cannot_be_repaired_is_listed_with_advice() {
+    let Some(cli) = cli_with_go() else { return };
+    write_files(&cli, include_str!("../fixtures/unportable-program.txt"));
+    let built = cli.run(["guest", "build", "-o", "a.wasm"]);
+    built.exits(2);
+    let said = built.transcript();
+    for expected in [
+        "3 packages do not compile for WebAssembly (WASI)",
+        "ship/native (imported by ship)",
+        "This code needs cgo",
+        "group.go:5:33: unknown field Setpgid",
+        "A stub cannot replace this declaration",
+        "typo.go:3:13: undefined: mistyped",
+        "does not compile for Linux either",
+    ] {
+        assert!(said.contains(expected), "{expected}: {said}");
+    }
+    assert!(cli.run(["guest", "build", "./typo"]).transcript().contains("./typo is not a main package"));
+    assert!(cli.run(["guest", "build", "./..."]).transcript().contains("specify one package"));
+}
+
+#[test]
+fn a_mistake_in_a_package_that_passed_an_earlier_check_is_found() {
+    let Some(cli) = cli_with_go() else { return };
+    write_files(
+        &cli,
+        "\n-- go.work --\ngo 1.24\nuse (\n.\n./part\n)\n-- go.mod --\nmodule ship\ngo 1.24\n\
+         -- main_linux.go --\npackage main\nimport \"part\"\nfunc main() { part.Turn() }\n\
+         -- part/go.mod --\nmodule part\ngo 1.13\n-- part/part.go --\npackage part\nfunc Turn() {}",
+    );
+    assert!(cli.run(["guest", "build", "--check"]).exits(0).starts_with("ship: no stubs\n"));
+    cli.write("part/part.go", "package part\nfunc Turn() { return 1 }\n");
+    assert!(
+        cli.run(["guest", "build", "--check"]).transcript().contains("part.go:2:22: too many return values")
+    );
+}
+
+#[test]
+fn each_failed_test_has_its_reason_and_controllers_can_be_turned_off() {
+    let Some(cli) = cli_with_go() else { return };
+    write_files(&cli, include_str!("../fixtures/envtest-like-tests.txt"));
+    let failed = cli.run(["guest", "test", "--seeds", "1"]);
+    let said = failed.exits(1);
+    assert!(
+        said.contains("--- FAIL: TestNothingRunsThePod") && said.contains("the pod was scheduled"),
+        "{said}"
+    );
+    assert!(!said.contains("chatter") && said.contains("add --no-controllers"), "{said}");
+    cli.run(["guest", "test", "--seeds", "1", "--no-controllers"]).exits(0);
+}
+
+#[test]
+fn old_and_new_versions_of_common_dependencies_compile() {
+    if !cfg!(feature = "real-controllers") {
+        return testkit::skip("downloads Go modules: `cargo xtask guests` runs it");
+    }
+    let watch = "w, _ := it.NewWatcher(); w.Add(\".\"); <-w.Events; <-w.Errors";
+    let fsnotify = ["v1.4.9", "v1.5.4", "v1.6.0", "v1.7.0", "v1.8.0", "v1.9.0"];
+    let others = [
+        ("gopkg.in/fsnotify.v1", "", "v1.4.7", watch),
+        ("github.com/prometheus/procfs", "", "v0.10.1", "it.NewDefaultFS()"),
+        ("golang.org/x/crypto", "/ssh/terminal", "v0.0.0-20201002170205-7f63de1d35b0", "it.IsTerminal(1)"),
+        ("github.com/lib/pq", "", "v1.10.9", "it.NewConnector(\"\")"),
+    ];
+    let fsnotify = fsnotify.map(|version| ("github.com/fsnotify/fsnotify", "", version, watch));
+    for (module, package, version, code) in fsnotify.into_iter().chain(others) {
+        let Some(cli) = cli_with_go() else { return };
+        let cli = cli.with_env("GOFLAGS", "-mod=mod");
+        cli.write("go.mod", format!("module old\ngo 1.13\nrequire {module} {version}\n"));
+        cli.write(
+            "main.go",
+            format!("package main\nimport it \"{module}{package}\"\nfunc main() {{ {code} }}\n"),
+        );
+        let built = cli.run(["guest", "build", "-o", "a.wasm"]);
+        assert!(code != watch || built.exits(0).starts_with("Wrote"), "fsnotify {version} needs no repair");
+        built.exits(0);
+    }
 }

@@ -1,15 +1,32 @@
 //! Kubernetes's own programs, built from their Go modules.
 
-use crate::go::{BuildError, Program, go, write};
+use crate::go::{BuildError, Go, Options, Program, go_file, read, write};
 use crate::library::{Library, LibraryError};
 use controlplane::Component;
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 /// The release that the module in `guests/go` is pinned to. Other releases use their own requirements.
 const PINNED: &str = "1.36.3";
 const MODULE: &str = include_str!("../../../../guests/go/go.mod");
 const SUMS: &str = include_str!("../../../../guests/go/go.sum");
+
+/// Replacements for the files that do not compile for WASI. The components call some of these functions when they start.
+/// Generated repairs would also change their code, and so their runs.
+const REPLACED_FILES: &[(&str, &str)] = &[
+    go_file!("_overlay/", "github.com/coreos/go-systemd/v22/journal/journal_unix.go"),
+    go_file!("_overlay/", "github.com/moby/term/term_unix.go"),
+    go_file!("_overlay/", "github.com/moby/term/termios_nonbsd.go"),
+    go_file!("_overlay/", "github.com/moby/term/termios_unix.go"),
+    go_file!("_overlay/", "go.etcd.io/etcd/client/pkg/v3/fileutil/lock_flock.go"),
+    go_file!("_overlay/", "go.etcd.io/etcd/client/pkg/v3/transport/sockopt_unix.go"),
+    go_file!("_overlay/", "go.etcd.io/etcd/client/pkg/v3/transport/sockopt_wasm.go"),
+    go_file!("_overlay/", "k8s.io/apiserver/pkg/server/options/serving_unix.go"),
+    go_file!("_overlay/", "k8s.io/kubernetes/pkg/probe/dialer_others.go"),
+    go_file!("_overlay/", "k8s.io/kubernetes/pkg/securitycontext/util_wasip1.go"),
+    go_file!("_overlay/", "k8s.io/kubernetes/pkg/util/filesystem/util_wasip1.go"),
+    go_file!("_overlay/", "k8s.io/mount-utils/mount_helper_unix.go"),
+];
 
 /// Returns the `main.go` of a component.
 fn main_source(component: Component) -> &'static str {
@@ -33,7 +50,7 @@ pub fn build(library: &Library, release: &str, progress: &dyn Fn(&str)) -> Resul
 
 /// Returns whether Go, which [`build`] needs, is installed.
 pub fn can_build() -> bool {
-    !matches!(go(Path::new("."), &["env", "GOROOT"]), Err(crate::go::BuildError::NoGo))
+    !matches!(Go::in_directory(Path::new(".")).run(&["env", "GOROOT"]), Err(BuildError::NoGo))
 }
 
 fn build_in(
@@ -54,9 +71,9 @@ fn build_in(
         progress("downloading Go modules");
         write(&module.join("go.mod"), &requirements(&module, release)?)?;
         // This also records the indirect requirements and checksums.
-        go(&module, &["list", "-mod=mod", "-deps", "./..."])?;
+        Go::in_directory(&module).run(&["list", "-mod=mod", "-deps", "./..."])?;
     }
-    let mut flags = "-s -w".to_owned();
+    let mut flags = Vec::new();
     for package in ["k8s.io/component-base/version", "k8s.io/client-go/pkg/version"] {
         for (name, value) in [
             ("gitVersion", format!("v{release}").as_str()),
@@ -64,7 +81,7 @@ fn build_in(
             ("gitMinor", minor),
             ("gitTreeState", "clean"),
         ] {
-            flags += &format!(" -X {package}.{name}={value}");
+            flags.push(format!("-X {package}.{name}={value}"));
         }
     }
     let directory = library.release(release);
@@ -75,11 +92,16 @@ fn build_in(
             directory: &module,
             package: &format!("./{}", component.name()),
             tests: false,
-            linker_flags: &flags,
-            output: &library.program_file(release, component),
+            options: Options {
+                tags: None,
+                linker_flags: Some(&flags.join(" ")),
+                ignores_environment: true,
+                replaced_files: REPLACED_FILES,
+            },
+            checked: &library.checked(),
             scratch: &scratch.join("work"),
         };
-        program.build()?;
+        program.check()?.compile(&library.program_file(release, component))?;
     }
     Ok(())
 }
@@ -88,10 +110,9 @@ fn build_in(
 /// published with the same minor and patch version, such as 0.36.3 for 1.36.3.
 fn requirements(directory: &Path, release: &str) -> Result<String, BuildError> {
     let of_release = format!("k8s.io/kubernetes@v{release}");
-    let found = go(directory, &["mod", "download", "-json", &of_release])?;
+    let found = Go::in_directory(directory).run(&["mod", "download", "-json", &of_release])?;
     let found: serde_json::Value = serde_json::from_str(&found).unwrap_or_default();
-    let path = PathBuf::from(found["GoMod"].as_str().unwrap_or_default());
-    let text = fs::read_to_string(&path).map_err(|source| BuildError::File { path, source })?;
+    let text = read(Path::new(found["GoMod"].as_str().unwrap_or_default()))?;
     let published = format!("v0{}", &release[1..]);
     let mut module = format!("module seaworthy/guests\n\nrequire k8s.io/kubernetes v{release}\n");
     for line in text.lines().filter(|line| !line.starts_with("module ")) {

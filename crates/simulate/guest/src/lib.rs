@@ -10,9 +10,8 @@
 //! program. The virtual time for its instructions passes afterwards, and each message is delivered at the
 //! time it was sent.
 //!
-//! When runs share a prefix, the first one records each guest's steps and a snapshot at the fork. The others
-//! replay those steps without executing the guest, and continue from the snapshot. The models always run. A
-//! test compares this with runs that share nothing.
+//! When runs share a prefix, a guest executes its steps in that prefix at most twice. Later runs get the recorded
+//! output, and continue from a snapshot. The models always run. A test compares this with runs that share nothing.
 //!
 //! # Invariants
 //!
@@ -31,6 +30,7 @@ mod cache;
 mod code;
 mod container;
 mod error;
+mod failed_tests;
 mod files;
 mod frames;
 pub mod go;

@@ -66,6 +66,11 @@ impl Library {
         self.directory.join("compiled")
     }
 
+    /// Returns the file that lists the Go packages that passed the type check.
+    pub fn checked(&self) -> PathBuf {
+        self.directory.join("checked-packages")
+    }
+
     /// Creates a private temporary directory for one build.
     pub fn scratch(&self) -> Result<host::files::TempDir, BuildError> {
         let path = self.directory.join("build");

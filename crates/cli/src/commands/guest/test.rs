@@ -21,6 +21,8 @@ const EXAMPLES: &str = "\
 Examples:
   # Run the controller tests with 100 seeds
   seaworthy guest test ./internal/controller --seeds 100
+  # Run them as envtest does, without the Kubernetes controllers
+  seaworthy guest test ./internal/controller --no-controllers
   # Run one test under the faults of a scenario
   seaworthy guest test ./internal/controller --run TestSync --scenario f.yaml";
 
@@ -48,6 +50,14 @@ pub(super) struct TestArgs {
     #[arg(long, value_name = "FILE")]
     scenario: Option<String>,
 
+    /// Run without nodes, the scheduler and the Kubernetes controllers, as envtest does. Use this if your tests write the
+    /// status of Pods, Deployments or StatefulSets themselves
+    #[arg(long, conflicts_with = "scenario")]
+    no_controllers: bool,
+
+    #[command(flatten)]
+    go: super::GoArgs,
+
     #[command(flatten)]
     limit: TimeLimit,
 }
@@ -68,7 +78,7 @@ pub(super) fn run(
     let root = here.ancestors().find(|directory| directory.join("go.mod").is_file()).unwrap_or(&here);
     let file = match &args.scenario {
         Some(name) => read(name)?,
-        None => default_scenario(root)?,
+        None => default_scenario(root, args.no_controllers)?,
     };
     // Report an invalid scenario before building anything.
     let mut settings = Settings::default();
@@ -90,12 +100,19 @@ pub(super) fn run(
     Ok(answer(args, &result?.runs))
 }
 
-/// Returns the scenario for tests that name none: three nodes, and the CRDs of the module.
-fn default_scenario(root: &Path) -> Result<ScenarioFile, Failure> {
-    let mut scenario = ScenarioBuilder::new("go-test", "The tests of a Go package")
-        .nodes(3)
-        .liveness(Duration::from_mins(11))
-        .property("no-orphans");
+/// Returns the scenario for tests that name none: a cluster with the CRDs of the module.
+fn default_scenario(root: &Path, is_like_envtest: bool) -> Result<ScenarioFile, Failure> {
+    let scenario =
+        ScenarioBuilder::new("go-test", "The tests of a Go package").liveness(Duration::from_mins(11));
+    let mut scenario = if is_like_envtest {
+        // envtest turns off the admission plugin ServiceAccount. Here it is on, so pods need the default ServiceAccount.
+        let topology = object::value!({
+            "controllers": ["serviceaccount-controller"], "schedulers": 0, "kubelets": false, "provisioner": false,
+        });
+        scenario.section("topology", topology)
+    } else {
+        scenario.nodes(3).property("no-orphans")
+    };
     let crds = root.join(DEFINITIONS);
     if crds.is_dir() {
         let invalid = |error: &dyn std::error::Error| Failure::usage(format!("{DEFINITIONS}: {error}"));
@@ -124,13 +141,13 @@ fn build(args: &TestArgs, here: &Path, root: &Path, library: &mut Library) -> Re
         directory: here,
         package: &args.package,
         tests: true,
-        linker_flags: "-s -w",
-        output,
+        options: args.go.options(),
         scratch,
+        checked: &library.checked(),
     };
-    program.build().map_err(|error| super::build_failure(&error)).and_then(|()| {
-        library.program(container, "tests.wasm", scratch).map_err(|error| Failure::usage(error.to_string()))
-    })
+    let built = program.check().and_then(|checked| checked.compile(output));
+    built.map_err(|error| super::build_failure(&error))?;
+    library.program(container, "tests.wasm", scratch).map_err(|error| Failure::usage(error.to_string()))
 }
 
 /// Returns the failures of a run. An aborted run counts as failed.
@@ -156,12 +173,23 @@ fn answer(args: &TestArgs, runs: &[RunResult]) -> CommandOutput {
     let seed = first.seed;
     let mut text: String =
         failures(first).iter().map(|failure| format!("seed {seed}: {failure}\n\n")).collect();
-    let given =
-        [("--run", Some(&args.run).filter(|run| !run.is_empty())), ("--scenario", args.scenario.as_ref())];
-    let given: String = given
+    let given = [
+        ("--run", Some(&args.run).filter(|run| !run.is_empty())),
+        ("--scenario", args.scenario.as_ref()),
+        ("--tags", args.go.tags.as_ref()),
+        ("--ldflags", args.go.ldflags.as_ref()),
+    ];
+    let mut given: String = given
         .iter()
         .filter_map(|(name, value)| Some(format!(" {name} {}", redact::shell_word(value.as_ref()?))))
         .collect();
+    if args.no_controllers {
+        given += " --no-controllers";
+    } else if args.scenario.is_none() && first.findings.iter().any(|it| it.kind == FindingKind::ProgramFailed)
+    {
+        text +=
+            "If the tests expect that no Kubernetes controller runs, as in envtest, add --no-controllers.\n";
+    }
     text += &format!(
         "To run only this seed:\n  seaworthy guest test {package}{given} --seeds {seed}..{}\n",
         seed + 1

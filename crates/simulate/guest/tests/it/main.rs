@@ -4,7 +4,7 @@ use controlplane::{
     Cluster, ClusterConfig, Fault, Hosting, Program as _, Programs, SERVING, Target, WebhookRequest,
     WebhookResponse,
 };
-use guest::go::{BuildError, Program};
+use guest::go::{BuildError, Options, Program};
 use guest::{Container, Guest, HostMessage, Limits, LoadedProgram, RunningGuest, Template, Termination};
 use schema::KubernetesVersion;
 use sim::{Instant, TraceLevel};
@@ -30,8 +30,8 @@ static PROGRAM: LazyLock<Option<Guest>> = LazyLock::new(|| {
         directory: &Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/program"),
         package: ".",
         tests: false,
-        linker_flags: "-s -w",
-        output: &output,
+        options: Options::default(),
+        checked: &directory.join("checked"),
         scratch: &directory.join("scratch"),
     };
     // Each test may run in its own process, so the first one builds the program for all. The test binary embeds the program's
@@ -41,7 +41,8 @@ static PROGRAM: LazyLock<Option<Guest>> = LazyLock::new(|| {
     let modified = |path: &Path| path.metadata().and_then(|metadata| metadata.modified()).ok();
     let is_current =
         modified(&output) > modified(&std::env::current_exe().expect("the test binary has a path"));
-    let built = if is_current { Ok(()) } else { program.build() };
+    let built =
+        if is_current { Ok(()) } else { program.check().and_then(|checked| checked.compile(&output)) };
     drop(lock);
     match built {
         Ok(()) => Some(Guest::load(&output, Some(&directory)).expect("it was just built")),
@@ -225,9 +226,9 @@ fn a_changed_program_finds_the_code_of_its_unchanged_functions() {
     let (output, scratch) = (&directory.join("program.wasm"), &directory.join("scratch"));
     let run = |source: &str| {
         std::fs::write(directory.join("main.go"), source).expect("written");
-        Program { directory, package: ".", tests: false, linker_flags: "-s -w", output, scratch }
-            .build()
-            .expect("built");
+        let (options, checked) = (Options::default(), &directory.join("checked"));
+        let program = Program { directory, package: ".", tests: false, options, scratch, checked };
+        program.check().and_then(|checked| checked.compile(output)).expect("built");
         let guest = Guest::load(output, Some(&directory.join("cache"))).expect("it was built");
         let (_, lines, _) =
             play(&mut start(&Template::new(&guest, LIMITS).expect("a guest"), "order", SEED), 1);
