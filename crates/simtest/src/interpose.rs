@@ -6,8 +6,8 @@
 //! This is the crate's only module with unsafe code, and it must contain no logic of its own.
 
 use crate::ambient;
-use std::ptr::from_mut;
-use tokio::runtime::Builder;
+#[cfg(not(tokio_unstable))]
+use {std::ptr::from_mut, tokio::runtime::Builder};
 
 #[cfg(all(target_os = "linux", target_pointer_width = "64"))]
 use libc::{SYS_clock_gettime, SYS_getrandom, c_int, c_uint, c_void, clockid_t, size_t, ssize_t, timespec};
@@ -64,6 +64,7 @@ pub unsafe extern "C" fn clock_gettime(clock: clockid_t, time: *mut timespec) ->
 }
 
 /// Overwrites the runtime's RNG seed, which is at byte offset `offset` in the builder.
+#[cfg(not(tokio_unstable))]
 pub(crate) fn seed_runtime(builder: &mut Builder, offset: usize, seed: u64) {
     assert!(offset + size_of::<u64>() <= size_of::<Builder>(), "the seed is within the builder");
     // tokio's generator never leaves the all-zero state.

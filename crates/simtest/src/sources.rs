@@ -12,10 +12,9 @@ const SEED: u64 = 42;
 
 /// Whether the C library's functions are replaced on this platform.
 const IS_SUPPORTED: bool = cfg!(all(target_os = "linux", target_pointer_width = "64"));
-const SELECT: &str = "the first branch of tokio::select!";
+const HASH_MAPS: &str = "the iteration order of std's hash maps";
+/// Few operators depend on this, and a program may have used ahash before its first run.
 const AHASH: &str = "the iteration order of ahash maps, which kube-rs stores use";
-/// Few operators depend on these, and a program may have used ahash before its first run.
-const TOLERATED: [&str; 2] = [SELECT, AHASH];
 
 static LEAKS: OnceLock<Vec<&'static str>> = OnceLock::new();
 
@@ -25,7 +24,12 @@ static LEAKS: OnceLock<Vec<&'static str>> = OnceLock::new();
 /// If one is not, on a platform that supports this. The message names the sources.
 pub(crate) fn check() {
     let leaks = LEAKS.get_or_init(leaks);
-    let is_as_it_should = !IS_SUPPORTED || leaks.iter().all(|leak| TOLERATED.contains(leak));
+    // Without the replaced C functions the seed cannot be found either, but that has another remedy.
+    #[cfg(not(tokio_unstable))]
+    if let Err(error) = runtime::private_seed::offset() {
+        assert!(!IS_SUPPORTED || leaks.contains(&HASH_MAPS), "runs are not reproducible: {error}");
+    }
+    let is_as_it_should = !IS_SUPPORTED || leaks.iter().all(|leak| *leak == AHASH);
     assert!(
         is_as_it_should,
         "runs are not reproducible, because the seed does not control: {}. The test binary must use getrandom and \
@@ -78,10 +82,10 @@ fn draw() -> Vec<(&'static str, u128)> {
     std::thread::yield_now();
     let wall = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
     vec![
-        ("the iteration order of std's hash maps", digest),
+        (HASH_MAPS, digest),
         ("fastrand", u128::from(fastrand::u64(..))),
         (AHASH, u128::from(ahash)),
-        (SELECT, u128::from(branches)),
+        ("the first branch of tokio::select!", u128::from(branches)),
         ("the monotonic clock", begin.elapsed().as_nanos()),
         ("the wall clock", wall.as_nanos()),
     ]
