@@ -43,6 +43,8 @@ pub(crate) struct Code {
     list: String,
     /// The number of modules that were not in the cache when they were needed.
     misses: AtomicUsize,
+    /// The number of groups that have replaced their parts.
+    groups: AtomicUsize,
 }
 
 /// The machine code of a part or a group.
@@ -91,6 +93,7 @@ impl Code {
             ahead: Default::default(),
             list: format!("{digest}.groups"),
             misses: AtomicUsize::new(0),
+            groups: AtomicUsize::new(0),
             engine,
             parts,
         });
@@ -130,6 +133,11 @@ impl Code {
     /// Returns how many modules were not in the cache when they were needed.
     pub(crate) fn misses(&self) -> usize {
         self.misses.load(Ordering::Relaxed)
+    }
+
+    /// Returns how many optimized groups have replaced their parts.
+    pub(crate) fn groups(&self) -> usize {
+        self.groups.load(Ordering::Relaxed)
     }
 
     /// Compiles a module without optimization, or loads it from the cache.
@@ -192,6 +200,7 @@ impl Code {
         for part in parts {
             *lock(&self.ready[*part]) = Some(group.clone());
         }
+        self.groups.fetch_add(1, Ordering::Relaxed);
         Some(())
     }
 }

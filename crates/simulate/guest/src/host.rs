@@ -13,7 +13,7 @@ use crate::wasi_files;
 use std::collections::VecDeque;
 use std::sync::Arc;
 use wasmtime::{
-    Caller, Extern, FuncType, Global, GlobalType, Instance, Linker, Memory, Mutability, StoreLimits, Val,
+    Caller, Extern, FuncType, Global, GlobalType, Instance, Linker, Memory, Mutability, ResourceLimiter, Val,
     ValType,
 };
 
@@ -73,9 +73,37 @@ pub(crate) struct Host {
     pub(crate) files: Files,
     /// The exports of the core module that parts import; see [`crate::parts`].
     pub(crate) links: Arc<[Extern]>,
-    pub(crate) limits: StoreLimits,
+    pub(crate) limits: MemoryLimit,
     /// The tail of its log.
     pub(crate) log: VecDeque<String>,
+}
+
+/// Counts the memory that a guest has requested. A recycled instance has more, because memory cannot shrink. A Go
+/// program cannot tell: it reads the size of its memory only at startup (`runtime/mem_wasm.go`).
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct MemoryLimit {
+    pub(crate) bytes: usize,
+    pub(crate) bytes_max: usize,
+}
+
+impl ResourceLimiter for MemoryLimit {
+    fn memory_growing(&mut self, current: usize, desired: usize, _: Option<usize>) -> wasmtime::Result<bool> {
+        let bytes = self.bytes.saturating_add(desired - current);
+        let is_allowed = bytes <= self.bytes_max;
+        if is_allowed {
+            self.bytes = bytes;
+        }
+        Ok(is_allowed)
+    }
+
+    fn table_growing(&mut self, _: usize, _: usize, _: Option<usize>) -> wasmtime::Result<bool> {
+        Ok(true)
+    }
+
+    /// Each part that is called is an instance.
+    fn instances(&self) -> usize {
+        usize::MAX
+    }
 }
 
 impl Host {

@@ -4,21 +4,27 @@
 //! functions is on the stack at that point, so copying its memory and globals copies the guest. This module
 //! does not depend on the kernel.
 
+use crate::code::Code;
 use crate::container::Container;
 use crate::error::StartError;
 use crate::frames::{GuestMessage, HostMessage};
-use crate::host::{self, Exit, Host, time_of};
+use crate::host::{self, Exit, Host, MemoryLimit, time_of};
 use crate::module::Guest;
 use crate::parts::LINK;
-use std::sync::Arc;
-use wasmtime::{
-    Extern, Global, InstancePre, Memory, Mutability, Store, StoreLimitsBuilder, Trap, TypedFunc, Val,
-};
+use std::sync::{Arc, Mutex, PoisonError};
+use wasmtime::{Extern, Global, InstancePre, Memory, Mutability, Store, Trap, TypedFunc, Val};
 
 /// The granularity at which memory is compared and copied.
 const PAGE_BYTES: usize = 4096;
 /// The size of a WebAssembly page, the unit of memory growth.
 const WASM_PAGE_BYTES: usize = 65_536;
+/// The maximum address space that a recycled instance has beyond the memory of its guest.
+const SURPLUS_BYTES_MAX: usize = 1 << 30;
+/// The maximum number of instances that wait to be reused.
+const RECYCLED_MAX: usize = 64;
+
+/// The pages of a memory. `None` is a page that is the same as in a new instance.
+type Pages = Arc<[Option<Arc<[u8; PAGE_BYTES]>>]>;
 
 /// The resource limits of a guest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -63,9 +69,9 @@ pub struct Step {
 /// The complete state of an idle guest.
 #[derive(Clone)]
 pub struct Snapshot {
-    bytes: usize,
-    /// The pages that differ from those of a new instance.
-    pages: Vec<(u32, Arc<[u8; PAGE_BYTES]>)>,
+    pages: Pages,
+    /// The number of pages that it does not share with the guest's previous snapshot.
+    added_pages: usize,
     globals: Vec<Val>,
     host: Host,
 }
@@ -73,7 +79,12 @@ pub struct Snapshot {
 impl Snapshot {
     /// Returns the memory that the snapshot uses in addition to the module's.
     pub fn size_bytes(&self) -> usize {
-        self.pages.len() * PAGE_BYTES
+        self.pages.iter().flatten().count() * PAGE_BYTES
+    }
+
+    /// Returns the memory that the snapshot uses in addition to the guest's previous snapshot.
+    pub(crate) fn added_bytes(&self) -> usize {
+        self.added_pages * PAGE_BYTES + size_of_val(&*self.pages)
     }
 }
 
@@ -83,6 +94,9 @@ pub struct Template {
     /// The memory of a new instance.
     fresh: Arc<[u8]>,
     bounds: Limits,
+    code: Arc<Code>,
+    /// Instances whose guests have ended. They have thousands of parts linked and their pages mapped.
+    recycled: Mutex<Vec<RunningGuest>>,
 }
 
 pub struct RunningGuest {
@@ -92,6 +106,10 @@ pub struct RunningGuest {
     start: TypedFunc<(), ()>,
     step: TypedFunc<(), ()>,
     bounds: Limits,
+    /// The pages of its latest snapshot.
+    pages: Pages,
+    /// The number of optimized groups when the instance was created. It keeps the code that it has linked.
+    groups: usize,
 }
 
 impl Template {
@@ -99,7 +117,13 @@ impl Template {
     pub fn new(guest: &Guest, bounds: Limits) -> Result<Self, StartError> {
         let linker = host::linker(guest).map_err(StartError::Instantiate)?;
         let prepared = linker.instantiate_pre(&guest.core).map_err(StartError::Instantiate)?;
-        let mut template = Self { prepared, fresh: Arc::new([]), bounds };
+        let mut template = Self {
+            prepared,
+            fresh: Arc::new([]),
+            bounds,
+            code: guest.code.clone(),
+            recycled: Mutex::default(),
+        };
         let first = template.instantiate().map_err(StartError::Instantiate)?;
         template.fresh = first.memory.data(&first.store).into();
         Ok(template)
@@ -124,9 +148,7 @@ impl Template {
     }
 
     fn instantiate(&self) -> wasmtime::Result<RunningGuest> {
-        // Each part that is called is an instance.
-        let limits =
-            StoreLimitsBuilder::new().instances(usize::MAX).memory_size(self.bounds.memory_bytes_max).build();
+        let limits = MemoryLimit { bytes: 0, bytes_max: self.bounds.memory_bytes_max };
         let engine = self.prepared.module().engine();
         let mut store = Store::new(engine, Host { limits, ..Host::default() });
         store.limiter(|host| &mut host.limits);
@@ -141,7 +163,8 @@ impl Template {
         store.data_mut().links = links;
         let start = instance.get_typed_func(&mut store, "_initialize")?;
         let step = instance.get_typed_func(&mut store, "seaworthy_step")?;
-        Ok(RunningGuest { store, memory, globals, start, step, bounds: self.bounds })
+        let (pages, groups) = (Pages::default(), self.code.groups());
+        Ok(RunningGuest { store, memory, globals, start, step, bounds: self.bounds, pages, groups })
     }
 
     /// Creates a guest from a snapshot.
@@ -149,15 +172,24 @@ impl Template {
     /// # Panics
     /// If the snapshot is of another module.
     pub fn resume(&self, from: &Snapshot) -> RunningGuest {
-        let mut running = self.instantiate().expect("the same was done before");
-        let present = running.memory.data_size(&running.store);
-        let more = from.bytes.checked_sub(present).expect("memory never shrinks") / WASM_PAGE_BYTES;
+        let recycled = self.recycled.lock().unwrap_or_else(PoisonError::into_inner).pop();
+        let used = recycled.as_ref().map_or(0, RunningGuest::memory_bytes);
+        let mut running = recycled.unwrap_or_else(|| self.instantiate().expect("the same was done before"));
+        let (wanted, present) = (from.host.limits.bytes, running.memory.data_size(&running.store));
+        let more = wanted.saturating_sub(present) / WASM_PAGE_BYTES;
         running.memory.grow(&mut running.store, more as u64).expect("the copied guest had this much");
-        let memory = running.memory.data_mut(&mut running.store);
-        for (page, bytes) in &from.pages {
-            let at = *page as usize * PAGE_BYTES;
-            memory[at..at + PAGE_BYTES].copy_from_slice(&bytes[..]);
+        let memory = &mut running.memory.data_mut(&mut running.store)[..wanted.max(used)];
+        for (number, page) in memory.chunks_exact_mut(PAGE_BYTES).enumerate() {
+            match from.pages.get(number) {
+                Some(Some(bytes)) => page.copy_from_slice(&bytes[..]),
+                // Most of these pages are read-only data. Writing would unshare them.
+                _ if number * PAGE_BYTES < used && *page != *self.fresh_page(number) => {
+                    page.copy_from_slice(self.fresh_page(number));
+                }
+                _ => {}
+            }
         }
+        running.pages = from.pages.clone();
         for (global, value) in running.globals.clone().iter().zip(&from.globals) {
             global.set(&mut running.store, *value).expect("both are of one module");
         }
@@ -166,20 +198,37 @@ impl Template {
         running
     }
 
+    /// Keeps the instance of a guest that has ended, so that [`Self::resume`] can reuse it.
+    pub(crate) fn recycle(&self, running: RunningGuest) {
+        let surplus = running.memory.data_size(&running.store) - running.memory_bytes();
+        let mut recycled = self.recycled.lock().unwrap_or_else(PoisonError::into_inner);
+        let is_fit = running.groups == self.code.groups() && surplus <= SURPLUS_BYTES_MAX;
+        if is_fit && recycled.len() < RECYCLED_MAX && !std::thread::panicking() {
+            recycled.push(running);
+        }
+    }
+
+    fn fresh_page(&self, number: usize) -> &[u8] {
+        self.fresh.get(number * PAGE_BYTES..(number + 1) * PAGE_BYTES).unwrap_or(&[0; PAGE_BYTES])
+    }
+
     /// Takes a snapshot of an idle guest.
     pub fn copy(&self, running: &mut RunningGuest) -> Snapshot {
-        let memory = running.memory.data(&running.store);
-        let blank = [0_u8; PAGE_BYTES];
-        let pages = memory.chunks_exact(PAGE_BYTES).enumerate().filter_map(|(page, bytes)| {
-            let at = page * PAGE_BYTES;
-            let fresh = self.fresh.get(at..at + PAGE_BYTES).unwrap_or(&blank);
-            let bytes: &[u8; PAGE_BYTES] = bytes.try_into().expect("chunks are exact");
-            (bytes[..] != *fresh).then(|| (page as u32, Arc::new(*bytes)))
+        let memory = &running.memory.data(&running.store)[..running.memory_bytes()];
+        let mut added_pages = 0;
+        let pages = memory.as_chunks::<PAGE_BYTES>().0.iter().enumerate().map(|(number, bytes)| {
+            let previous = running.pages.get(number).and_then(Option::as_ref);
+            if bytes[..] == *previous.map_or(self.fresh_page(number), |page| &page[..]) {
+                return previous.cloned();
+            }
+            added_pages += 1;
+            Some(Arc::new(*bytes))
         });
-        let (pages, bytes) = (pages.collect(), memory.len());
+        let pages: Pages = pages.collect();
+        running.pages = pages.clone();
         let globals = running.globals.clone();
         let globals = globals.iter().map(|global| global.get(&mut running.store)).collect();
-        Snapshot { bytes, pages, globals, host: running.store.data().clone() }
+        Snapshot { pages, added_pages, globals, host: running.store.data().clone() }
     }
 }
 
@@ -265,6 +314,6 @@ impl RunningGuest {
     }
 
     pub fn memory_bytes(&self) -> usize {
-        self.memory.data_size(&self.store)
+        self.store.data().limits.bytes
     }
 }

@@ -1,13 +1,21 @@
-//! Records and replays guests during a prefix that several runs share.
+//! Lets runs reuse the work that a guest did in earlier runs.
 //!
-//! Runs that use the same seed up to some time are identical until then. Models are cheap enough to run
-//! again, but guests are not. So the first run records each step of its guests and a snapshot at the end of
-//! the prefix. In the other runs, a guest replays those steps without executing, and continues from the
-//! snapshot.
+//! A guest's output depends only on its seed and on its input so far. So each step is recorded under a digest of
+//! both, and a later run that gives the guest the same input gets the recorded output. At the first input that is
+//! new, the guest is restored from the latest snapshot and executes the steps since then. It takes snapshots on the
+//! way, because two runs have now needed these steps. Models are cheap enough to run again.
 
 use crate::instance::{RunningGuest, Snapshot, Step, Template, Termination};
 use std::collections::BTreeMap;
+use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+/// The memory after which the older half of a program's recordings is dropped.
+const GENERATION_BYTES_MAX: usize = 512 << 20;
+/// The work between two snapshots, in virtual time. It takes a few times as long as a snapshot.
+const SNAPSHOT_EVERY_NS: u64 = 5_000_000;
+/// The approximate size of a recorded message or log line.
+const ITEM_BYTES: usize = 2 << 10;
 
 /// A termination with the guest's log.
 #[derive(Clone, Debug)]
@@ -19,88 +27,103 @@ pub(crate) struct TerminationWithLog {
     pub(crate) log: Vec<String>,
 }
 
+/// The messages and the clocks of one step.
+#[derive(Hash)]
+struct Input {
+    frames: Vec<u8>,
+    now_ns: u64,
+    wall_offset_ns: i64,
+}
+
+#[derive(Clone)]
 struct RecordedStep {
-    /// A digest of the input, which must match on replay.
-    input_digest: u64,
-    outcome: Result<Step, TerminationWithLog>,
+    outcome: Arc<Result<Step, TerminationWithLog>>,
     /// The digest of the guest's output so far.
     digest: u64,
+    /// The guest after this step.
+    snapshot: Option<Arc<Snapshot>>,
 }
 
-/// The steps of one incarnation of a process, and its state at the end of the prefix.
-struct Recording {
-    steps: Vec<RecordedStep>,
-    then: Snapshot,
+impl RecordedStep {
+    fn bytes(&self) -> usize {
+        let items = self.outcome.as_ref().as_ref().map_or(0, |step| step.said.len() + step.lines.len());
+        size_of::<Step>() + items * ITEM_BYTES + self.snapshot.as_ref().map_or(0, |it| it.added_bytes())
+    }
 }
 
-/// The recordings of all guests during a shared prefix.
-pub(crate) struct PrefixRecordings {
-    /// The last instant of the prefix, on the guests' monotonic clock.
+/// The recorded steps of a program, by the digest of the seed and of all input up to them.
+pub(crate) struct Recordings {
+    /// Later steps are not recorded. The time is on the guests' monotonic clock.
     until_ns: u64,
-    recordings: Mutex<BTreeMap<(String, u32), Arc<Recording>>>,
+    generations: Mutex<Generations>,
 }
 
-impl PrefixRecordings {
+#[derive(Default)]
+struct Generations {
+    young: BTreeMap<u64, RecordedStep>,
+    young_bytes: usize,
+    old: BTreeMap<u64, RecordedStep>,
+}
+
+impl Generations {
+    fn get(&mut self, key: u64) -> Option<RecordedStep> {
+        if let Some(step) = self.old.remove(&key) {
+            self.insert(key, step.clone());
+            return Some(step);
+        }
+        self.young.get(&key).cloned()
+    }
+
+    fn insert(&mut self, key: u64, step: RecordedStep) {
+        if self.young_bytes > GENERATION_BYTES_MAX {
+            (self.old, self.young_bytes) = (std::mem::take(&mut self.young), 0);
+        }
+        self.young_bytes += step.bytes();
+        self.young.insert(key, step);
+    }
+}
+
+impl Recordings {
     pub(crate) fn new(until_ns: u64) -> Self {
-        Self { until_ns, recordings: Mutex::default() }
+        Self { until_ns, generations: Mutex::default() }
     }
 
-    /// Returns whether an instant is within the prefix.
-    pub(crate) fn includes(&self, now_ns: u64) -> bool {
-        now_ns <= self.until_ns
-    }
-
-    fn recordings(&self) -> MutexGuard<'_, BTreeMap<(String, u32), Arc<Recording>>> {
-        self.recordings.lock().unwrap_or_else(PoisonError::into_inner)
+    fn lock(&self) -> MutexGuard<'_, Generations> {
+        self.generations.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-/// A guest that either executes or replays a recording.
+/// One incarnation of a guest, which executes only the steps that are not recorded.
 pub(crate) struct GuestExecutor {
     template: Arc<Template>,
-    state: ExecutorState,
+    recordings: Option<Arc<Recordings>>,
+    /// The digest of the seed and of all input so far.
+    key: u64,
     digest: u64,
-}
-
-enum ExecutorState {
-    Runs(RunningGuest),
-    Recorded {
-        running: RunningGuest,
-        steps: Vec<RecordedStep>,
-        past: Arc<PrefixRecordings>,
-        name: (String, u32),
-    },
-    Played {
-        recording: Arc<Recording>,
-        next: usize,
-    },
-    Over,
+    /// The guest, once it has to execute.
+    running: Option<RunningGuest>,
+    /// Until then, the latest snapshot and the steps since it. The first snapshot lacks the seed.
+    snapshot: (Arc<Snapshot>, Option<u64>),
+    skipped: Vec<(u64, Input, RecordedStep)>,
 }
 
 impl GuestExecutor {
     /// Starts an incarnation of a process from a snapshot, with `seed` for its entropy.
     pub(crate) fn start(
         template: &Arc<Template>,
-        from: &Snapshot,
+        from: &Arc<Snapshot>,
         seed: u64,
-        past: Option<&Arc<PrefixRecordings>>,
-        name: (&str, u32),
+        recordings: Option<&Arc<Recordings>>,
     ) -> Self {
-        let name = (name.0.to_owned(), name.1);
-        let state = match past.map(|past| (past, past.recordings().get(&name).cloned())) {
-            Some((_, Some(recording))) => ExecutorState::Played { recording, next: 0 },
-            recorded => {
-                let mut running = template.resume(from);
-                running.seed(seed);
-                match recorded {
-                    Some((past, _)) => {
-                        ExecutorState::Recorded { running, steps: Vec::new(), past: past.clone(), name }
-                    }
-                    None => ExecutorState::Runs(running),
-                }
-            }
-        };
-        Self { template: template.clone(), state, digest: 0 }
+        Self {
+            template: template.clone(),
+            recordings: recordings.cloned(),
+            key: seed,
+            digest: 0,
+            running: None,
+            snapshot: (from.clone(), Some(seed)),
+            skipped: Vec::new(),
+        }
     }
 
     /// Delivers messages and runs the guest until it is idle, like [`RunningGuest::step`].
@@ -110,100 +133,90 @@ impl GuestExecutor {
         now_ns: u64,
         wall_offset_ns: i64,
     ) -> Result<Step, TerminationWithLog> {
-        match &mut self.state {
-            ExecutorState::Recorded { past, .. } if !past.includes(now_ns) => self.keep(),
-            ExecutorState::Played { recording, next } if *next == recording.steps.len() => {
-                self.state = ExecutorState::Runs(self.template.resume(&recording.then));
+        let input = Input { frames: frames.to_vec(), now_ns, wall_offset_ns };
+        let recordings = self.recordings.clone().filter(|it| now_ns <= it.until_ns);
+        if let Some(recordings) = &recordings {
+            let mut hasher = DefaultHasher::new();
+            (self.key, &input).hash(&mut hasher);
+            self.key = hasher.finish();
+            let recorded = self.running.is_none().then(|| recordings.lock().get(self.key)).flatten();
+            if let Some(recorded) = recorded {
+                let outcome = (*recorded.outcome).clone();
+                self.digest = recorded.digest;
+                match recorded.snapshot {
+                    Some(snapshot) => (self.snapshot, self.skipped) = ((snapshot, None), Vec::new()),
+                    None => self.skipped.push((self.key, input, recorded)),
+                }
+                return outcome;
             }
-            _ => {}
         }
-        match &mut self.state {
-            ExecutorState::Runs(running) => {
-                let outcome = run(running, frames, now_ns, wall_offset_ns);
-                self.digest = running.digest();
-                outcome
+        let running = self.running();
+        let (outcome, digest) = (execute(running, &input), running.digest());
+        self.digest = digest;
+        if let Some(recordings) = recordings {
+            let step = RecordedStep { outcome: Arc::new(outcome.clone()), digest, snapshot: None };
+            let mut recordings = recordings.lock();
+            // A parallel run may have recorded the step with a snapshot.
+            if recordings.get(self.key).is_none() {
+                recordings.insert(self.key, step);
             }
-            ExecutorState::Recorded { running, steps, .. } => {
-                let outcome = run(running, frames, now_ns, wall_offset_ns);
-                self.digest = running.digest();
-                steps.push(RecordedStep {
-                    input_digest: digest(frames, now_ns, wall_offset_ns),
-                    outcome: outcome.clone(),
-                    digest: self.digest,
-                });
-                outcome
-            }
-            ExecutorState::Played { recording, next } => {
-                let done = &recording.steps[*next];
-                *next += 1;
-                let input_digest = digest(frames, now_ns, wall_offset_ns);
-                assert_eq!(
-                    done.input_digest, input_digest,
-                    "runs that share their past tell a program the same"
-                );
-                self.digest = done.digest;
-                done.outcome.clone()
-            }
-            ExecutorState::Over => unreachable!("a finished executor is not run again"),
         }
+        outcome
     }
 
-    /// Requests a path from the program. This ends recording or replay.
-    pub(crate) fn ask(&mut self, path: &str) -> Option<String> {
-        match &mut self.state {
-            ExecutorState::Recorded { .. } => self.keep(),
-            ExecutorState::Played { recording, .. } => {
-                self.state = ExecutorState::Runs(self.template.resume(&recording.then))
+    /// Returns the guest in its current state, and restores it first if its steps were skipped so far.
+    fn running(&mut self) -> &mut RunningGuest {
+        self.running.get_or_insert_with(|| {
+            let mut running = self.template.resume(&self.snapshot.0);
+            if let Some(seed) = self.snapshot.1 {
+                running.seed(seed);
             }
-            ExecutorState::Runs(_) | ExecutorState::Over => {}
-        }
-        match &mut self.state {
-            ExecutorState::Runs(running) => running.ask(path),
-            _ => None,
-        }
+            let mut busy_ns = 0;
+            for (key, input, recorded) in self.skipped.drain(..) {
+                let outcome = execute(&mut running, &input);
+                assert_eq!(
+                    running.digest(),
+                    recorded.digest,
+                    "a guest gives the same output for the same input"
+                );
+                let (Ok(step), Some(recordings)) = (outcome, &self.recordings) else { continue };
+                busy_ns += step.busy_ns;
+                if busy_ns >= SNAPSHOT_EVERY_NS {
+                    let snapshot = Some(Arc::new(self.template.copy(&mut running)));
+                    recordings.lock().insert(key, RecordedStep { snapshot, ..recorded });
+                    busy_ns = 0;
+                }
+            }
+            running
+        })
+    }
+
+    /// Requests a path from the program. The request is not part of the recorded input, so recording ends.
+    pub(crate) fn ask(&mut self, path: &str) -> Option<String> {
+        let answer = self.running().ask(path);
+        self.recordings = None;
+        answer
     }
 
     /// Returns a digest of all its output, which is equal in identical runs.
     pub(crate) fn digest(&self) -> u64 {
         self.digest
     }
+}
 
-    /// Stores the recording and continues without one.
-    fn keep(&mut self) {
-        match std::mem::replace(&mut self.state, ExecutorState::Over) {
-            ExecutorState::Recorded { mut running, steps, past, name } => {
-                let then = self.template.copy(&mut running);
-                past.recordings().entry(name).or_insert_with(|| Arc::new(Recording { steps, then }));
-                self.state = ExecutorState::Runs(running);
-            }
-            other => self.state = other,
+impl Drop for GuestExecutor {
+    fn drop(&mut self) {
+        if let Some(running) = self.running.take() {
+            self.template.recycle(running);
         }
     }
 }
 
-impl Drop for GuestExecutor {
-    /// A process that was killed, or has been idle since the prefix ended, also needs its recording stored.
-    fn drop(&mut self) {
-        self.keep();
-    }
-}
-
-fn run(
-    running: &mut RunningGuest,
-    frames: &[u8],
-    now_ns: u64,
-    wall_offset_ns: i64,
-) -> Result<Step, TerminationWithLog> {
-    running.tell_bytes(frames);
-    running.step(now_ns, wall_offset_ns).map_err(|end| TerminationWithLog {
+fn execute(running: &mut RunningGuest, input: &Input) -> Result<Step, TerminationWithLog> {
+    running.tell_bytes(&input.frames);
+    running.step(input.now_ns, input.wall_offset_ns).map_err(|end| TerminationWithLog {
         end,
         lines: running.take_lines(),
         log: running.log().map(ToOwned::to_owned).collect(),
     })
-}
-
-/// Returns a digest of a step's input and clocks.
-fn digest(frames: &[u8], now_ns: u64, wall_offset_ns: i64) -> u64 {
-    let clocks = [now_ns.to_le_bytes(), wall_offset_ns.to_le_bytes()];
-    object::fnv::digest(frames.iter().chain(clocks.iter().flatten()))
 }
