@@ -34,7 +34,7 @@ fn a_blind_search_finds_a_bug_shrinks_it_and_tells_it() {
     assert!(run(&cli, &format!("{search} out"), 1).contains(&format!("{bug}/bug.md")));
     let read = |name: &str| cli.read(&format!("{bug}/{name}"));
     let story = read("bug.md");
-    assert!(story.lines().count() <= 10, "{story}");
+    assert!(story.lines().count() <= 12 && story.contains("Verdict: bug found (wrong state)"), "{story}");
     for words in ["user creates ReplicaSet web", "watch of pods stalls", "its cache did not have Pod web-"] {
         assert!(story.contains(words), "{words}: {story}");
     }
@@ -48,6 +48,22 @@ fn a_blind_search_finds_a_bug_shrinks_it_and_tells_it() {
     assert!(run(&cli, &format!("replay {bug}"), 1).contains("matches the key"));
     run(&cli, &format!("simulate {bug}/scenario.yaml --seeds 3 --fixed"), 0);
     run(&cli, &format!("{search} fixed --fixed"), 0);
+}
+
+#[test]
+fn bugs_share_their_crds_also_after_a_merge() {
+    let cli = cli();
+    let crd = include_str!("../../../../examples/go-operator/config/crd/bases/data.example_databases.yaml");
+    cli.write("crd.yaml", crd);
+    let scenario = include_str!("../../../../scenarios/corpus/k8s-10147.yaml");
+    cli.write("mine.yaml", format!("{scenario}\ncrds: crd.yaml\n"));
+    run(&cli, "explore mine.yaml --runs 1 --shard 0 -o part", 0);
+    run(&cli, "explore mine.yaml --merge part -o all", 1);
+    let bug = "all/1-replicaset-pods-bounded-violated";
+    let written = cli.read(&format!("{bug}/scenario.yaml"));
+    assert!(written.contains("../crds-") && !written.contains("openAPIV3Schema"), "{written}");
+    assert!(run(&cli, &format!("replay {bug}"), 1).contains("matches the key"));
+    assert!(cli.read("all/search.json").contains("storedCrd"));
 }
 
 #[test]

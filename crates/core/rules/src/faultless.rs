@@ -132,7 +132,10 @@ pub enum Deviation {
     MoreOften,
     LessOften,
     /// A pod was replaced less often, and so has not started with the current data of a ConfigMap or Secret.
-    NotRestarted,
+    NotRestarted {
+        kind: &'static str,
+        name: Text,
+    },
     /// A field, with its normalized values with faults and without.
     Field(FieldPath, [Value; 2]),
     /// A field whose value is not compared was not updated after the last change of a spec.
@@ -146,7 +149,7 @@ impl Deviation {
             Self::LeftOver => "left over at the end".to_owned(),
             Self::MoreOften => "created and deleted more often".to_owned(),
             Self::LessOften => "created and deleted less often".to_owned(),
-            Self::NotRestarted => "is not restarted after its configuration changed".to_owned(),
+            Self::NotRestarted { .. } => "is not restarted after its configuration changed".to_owned(),
             Self::Field(field, _) => format!("ends with another {}", field.0.join(".")),
             Self::NotUpdated(field) => format!("ends with an outdated {}", field.0.join(".")),
         }
@@ -156,7 +159,7 @@ impl Deviation {
     fn hides(&self) -> Hides {
         match self {
             Self::Missing | Self::LeftOver => Hides::Object,
-            Self::MoreOften | Self::NotRestarted => Hides::Counts,
+            Self::MoreOften | Self::NotRestarted { .. } => Hides::Counts,
             Self::LessOften => Hides::Fewer,
             Self::Field(field, values) if !values.iter().any(Value::is_null) => {
                 Hides::Field(field.child(VALUE))
@@ -321,10 +324,11 @@ impl Tally {
                     |tally: &Self, group: &Group| group.left.iter().find_map(|it| tally.updates.outdated(it));
                 if surplus.is_some() {
                     add(Deviation::MoreOften, told, surplus);
-                } else if let (Some(source), None) = (outdated(self, own), outdated(faultless, other)) {
-                    told[0] = format!("started before the last change of {source} and was not restarted");
+                } else if let (Some((kind, name)), None) = (outdated(self, own), outdated(faultless, other)) {
+                    told[0] =
+                        format!("started before the last change of {kind} {name} and was not restarted");
                     told[1] = "restarted with the new data".to_owned();
-                    add(Deviation::NotRestarted, told, None);
+                    add(Deviation::NotRestarted { kind, name }, told, None);
                 } else if !hidden.contains(&&Hides::Fewer) {
                     add(Deviation::LessOften, told, None);
                 }

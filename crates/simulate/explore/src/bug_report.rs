@@ -1,12 +1,14 @@
 //! Generates the files of a bug's directory: its explanation, its trace, its run key and a regression test.
 
-use crate::search::{Bug, Symptom, describe_symptom};
+use crate::search::{Bug, Severity, Symptom, Writes, describe_symptom};
 use crate::story::{Operation, Story, describe};
 use controlplane::ReceiptKind;
 use object::{ObjectExt, Value, value};
 use report::duration::timestamp;
 use report::write::{BugPage, LaneRow, WriteError};
-use scenario::{HistoryEntry, RecordOptions, Run, RunError, RunRule, ScenarioError, ScenarioFile, Settings};
+use scenario::{
+    HistoryEntry, Loader, RecordOptions, Run, RunError, RunRule, ScenarioError, ScenarioFile, Settings,
+};
 
 /// The scenario, in the directory of a search and in that of each bug.
 pub const SCENARIO_FILE: &str = "scenario.yaml";
@@ -14,6 +16,9 @@ pub const SCENARIO_FILE: &str = "scenario.yaml";
 pub const KEY_FILE: &str = "replay.key";
 /// The summary of a bug. It is the last of [`files`], so its presence shows that the directory is complete.
 pub const SUMMARY_FILE: &str = "bug.md";
+
+/// The sections of a scenario that can contain CRDs.
+pub(crate) const CRD_SECTIONS: [&str; 2] = ["crds", "objects"];
 
 /// The maximum number of rows in the HTML page: before the first fault, and in total.
 const ROWS_BEFORE: usize = 100;
@@ -59,27 +64,53 @@ pub enum BugReportError {
     Html(#[from] WriteError),
 }
 
+pub(crate) fn is_crd(object: &Value) -> bool {
+    object.kind() == "CustomResourceDefinition"
+}
+
+/// Moves the CRDs of a bug's scenario into files in the directory of the search, which all bugs share. Returns the
+/// scenario that refers to them, and their paths from the bug's directory with their contents.
+pub fn share_crds(scenario: &Value) -> (Value, Vec<(String, String)>) {
+    let (mut scenario, mut files) = (scenario.clone(), Vec::new());
+    for section in CRD_SECTIONS {
+        let (crds, others): (Vec<Value>, Vec<Value>) =
+            scenario[section].items().iter().cloned().partition(is_crd);
+        if crds.is_empty() {
+            continue;
+        }
+        let text = object::yaml::to_string_all(&crds);
+        // A run key covers only the text of the scenario, so the name depends on the content.
+        let path = format!("../crds-{:08x}.yaml", object::fnv::digest(text.as_bytes()) >> 32);
+        let reference = if section == "crds" { Value::from(&path) } else { value!({"file": &path}) };
+        scenario.set(&[section], [reference].into_iter().chain(others).collect::<Value>());
+        files.push((path, text));
+    }
+    (scenario, files)
+}
+
 /// Runs a bug's scenario with and without its faults, and returns the names and contents of the files that belong beside it.
 ///
-/// `text` is the content of the bug's [`SCENARIO_FILE`], and `settings` contains the loaded programs.
+/// `text` is the content of the bug's [`SCENARIO_FILE`], `load` reads its CRDs, and `settings` contains the loaded programs.
 pub fn files(
     text: &str,
+    load: Loader<'_>,
     settings: &Settings,
     bug: &Bug,
 ) -> Result<Vec<(&'static str, String)>, BugReportError> {
-    let file = ScenarioFile::parse(SCENARIO_FILE, text, &scenario::no_files)?;
+    let file = ScenarioFile::parse(SCENARIO_FILE, text, load)?;
     let scenario = file.resolve(settings)?;
     let without = scenario.faults.iter().map(|plan| plan.name.clone()).collect();
     let record = RecordOptions { history: true, ..RecordOptions::default() };
     let faultless = scenario::run(&file, &Settings { without, ..settings.clone() }, bug.seed, &record)?;
-    let run = scenario::run(
-        &file,
-        settings,
-        bug.seed,
-        &RecordOptions { faultless: faultless.tally.clone(), ..record },
-    )?;
+    let record = RecordOptions { faultless: faultless.tally.clone(), ..record };
+    let faulty = (!scenario.faults.is_empty())
+        .then(|| scenario::run(&file, settings, bug.seed, &record))
+        .transpose()?;
+    let run = faulty.as_ref().unwrap_or(&faultless);
+    let writes = faulty.is_some().then(|| Writes::of(&faultless, &bug.scenario));
     let mut files = vec![(KEY_FILE, format!("{}\n", run.result.key))];
-    let Some(symptom) = Symptom::all(&run, &bug.scenario).into_iter().min_by_key(|it| it.key != bug.symptom)
+    let Some(symptom) =
+        Symptom::all(run, &bug.scenario, writes.as_ref()).into_iter().min_by_key(|it| it.key != bug.symptom)
     else {
         files.push((
             SUMMARY_FILE,
@@ -90,7 +121,7 @@ pub fn files(
         ));
         return Ok(files);
     };
-    let story = Story::of(&scenario, &run, &faultless, &symptom);
+    let story = Story::of(&scenario, run, &faultless, &symptom);
     let masks = scenario.properties.iter().find_map(|it| {
         if let Some(RunRule::Faultless(masks)) = &it.of_run { Some(&masks[..]) } else { None }
     });
@@ -158,7 +189,7 @@ pub fn files(
             "Final state, compared with the run without faults:\n{end}\n\nOperations (+ only with faults, - only without faults):\n{apart}{log}"
         )),
     ));
-    files.push(("trace.jsonl", redact::json(&trace(&run)).into_owned()));
+    files.push(("trace.jsonl", redact::json(&trace(run)).into_owned()));
     files.push(("report.html", page.html()?));
     let (name, test) =
         if settings.programs.is_empty() { ("test.rs", RUST_TEST) } else { ("bug_test.go", GO_TEST) };
@@ -174,8 +205,17 @@ pub fn files(
         escape_markdown(&redact::text(result)),
         [0, 1].map(|at| &page.commands[at]),
     );
+    let verdict = match symptom.severity {
+        Severity::Harmless => format!("bug found (probably harmless: {})", symptom.cause),
+        severity => format!("bug found ({})", severity.words()),
+    };
+    let unfinished = if bug.is_minimal {
+        ""
+    } else {
+        ". The scenario is not fully shrunk, so some faults and steps may be unrelated."
+    };
     files.push((SUMMARY_FILE, format!(
-            "# {title}\n{lines}- Result: {result}\n- Reproduce: Seaworthy found this bug in a simulation. In this directory, run `{replay}`, or run `{up}` to inspect the cluster with kubectl.\n")));
+            "# {title}\n{lines}- Result: {result}\n- Verdict: {verdict}{unfinished}\n- Reproduce: Seaworthy found this bug in a simulation. In this directory, run `{replay}`, or run `{up}` to inspect the cluster with kubectl.\n")));
     Ok(files)
 }
 

@@ -1,7 +1,7 @@
 //! Builds the report of a search.
 
 use crate::bug_report::{SCENARIO_FILE, SUMMARY_FILE};
-use crate::search::{BUGS_MAX, SearchState, describe_doubt, describe_symptom};
+use crate::search::{BUGS_MAX, SearchState, Severity, describe_doubt, describe_symptom};
 use object::ObjectExt;
 use report::{
     Chapter, CheckResult, Code, Draft, Finding, Headline, ObjectRef, Outcome, Report, ResourceCount, Table,
@@ -28,11 +28,24 @@ pub fn report(directory: &Path, mut draft: Draft, progress: &SearchState) -> Rep
         ]);
     }
     let mut table = Table::new(
-        "Bugs, sorted by fewest faults, then by most affected objects",
-        ["bug", "found by", "found in run", "time (s)", "failing runs", "faults", "affected objects"],
+        "Bugs, sorted by severity, then by fewest faults, then by most affected objects",
+        [
+            "bug",
+            "severity",
+            "found by",
+            "found in run",
+            "time (s)",
+            "failing runs",
+            "faults",
+            "affected objects",
+        ],
     );
     let mut bugs: Vec<_> = progress.bugs.iter().enumerate().collect();
-    bugs.sort_by_key(|(_, bug)| (bug.scenario["faults"].items().len(), std::cmp::Reverse(bug.damage)));
+    bugs.sort_by_key(|(_, bug)| {
+        let severity = bug.severity.unwrap_or(Severity::WrongState);
+        (severity, bug.scenario["faults"].items().len(), std::cmp::Reverse(bug.damage))
+    });
+    let worst = bugs.first().map(|(at, bug)| bug_directory(directory, *at, &bug.symptom));
     let mut findings = Vec::new();
     for (at, bug) in bugs {
         let (path, faults) = (
@@ -46,18 +59,28 @@ pub fn report(directory: &Path, mut draft: Draft, progress: &SearchState) -> Rep
             faults.to_string(),
             bug.damage.to_string(),
         ];
-        table.row([(at + 1).to_string(), bug.strategy.clone()].into_iter().chain(numbers));
+        let severity = bug.severity.map_or("not rated", Severity::words);
+        table.row(
+            [(at + 1).to_string(), severity.to_owned(), bug.strategy.clone()].into_iter().chain(numbers),
+        );
         let object = ObjectRef::new(scenario::API_VERSION, "Scenario", "", bug.scenario.name());
         let change = &bug.scenario["faults"][0]["changeField"];
         let cause = change["field"].as_str().map_or(String::new(), |field| {
             format!(" when {field} of {} {} changes", change["kind"].str(), change["name"].str())
         });
         let subject = format!("bug {}: {}{cause}", at + 1, bug.symptom);
-        let title = format!("bug {}: {}{cause}", at + 1, describe_symptom(&bug.symptom));
-        let finding = Finding::new(Code::BUG_FOUND, Outcome::Fail, object, &title)
+        let is_harmless = bug.severity == Some(Severity::Harmless);
+        let rating = match bug.severity {
+            None => String::new(),
+            Some(_) if is_harmless => format!(" ({severity}: {})", bug.cause),
+            Some(_) => format!(" ({severity})"),
+        };
+        let title = format!("bug {}: {}{cause}{rating}", at + 1, describe_symptom(&bug.symptom));
+        let mut finding = Finding::new(Code::BUG_FOUND, Outcome::Fail, object, &title)
             .about([bug.scenario.name(), &subject]);
+        finding.rank = Some(findings.len() + 1);
         findings.push(finding.remedy(format!("read {}", path.display())));
-        draft.notes.extend((!bug.is_minimal).then(|| {
+        draft.notes.extend((!bug.is_minimal && !is_harmless).then(|| {
             format!("bug {} is not fully shrunk; run seaworthy explore on its {SCENARIO_FILE} to shrink it further", at + 1)
         }));
     }
@@ -67,15 +90,20 @@ pub fn report(directory: &Path, mut draft: Draft, progress: &SearchState) -> Rep
     draft.notes.extend(progress.doubts.iter().map(|(why, runs)| {
         format!("no result in {}: {}", plural(*runs as usize, "run"), describe_doubt(why))
     }));
+    draft.notes.extend(crate::workload_report::notes(&progress.workloads));
     let is_unknown = findings.is_empty() && progress.strategies.values().all(|score| score.valid == 0);
     let mut chapter = Chapter::new("explore", "Bug search");
     let runs = progress.runs() as usize;
     let [bugs, made, states] = [(findings.len(), "bug"), (runs, "run"), (progress.coverage.len(), "state")]
         .map(|(count, noun)| plural(count, noun));
     chapter.headline = format!("{bugs} found in {made} ({:.0}s); {states} reached", progress.seconds);
+    let harmless = match progress.bugs.iter().filter(|bug| bug.severity == Some(Severity::Harmless)).count() {
+        0 => String::new(),
+        count => format!(" ({count} probably harmless)"),
+    };
     draft.headline = Headline::default()
         .passed(format!("No bug found in {made}"))
-        .failed(format!("Found {bugs} in {made}"));
+        .failed(format!("Found {bugs} in {made}{harmless}"));
     if findings.is_empty() && !is_unknown {
         draft
             .notes
@@ -89,14 +117,13 @@ pub fn report(directory: &Path, mut draft: Draft, progress: &SearchState) -> Rep
             .with_findings(findings)
             .with_errors(is_unknown.then(|| unknown.to_owned())),
     );
-    chapter.tables.extend([table, strategies].into_iter().filter(|table| !table.rows.is_empty()));
-    draft.chapters.push(chapter);
-    draft.next.extend(
-        progress
-            .bugs
-            .first()
-            .map(|bug| format!("seaworthy replay {}", quoted(&bug_directory(directory, 0, &bug.symptom)))),
+    chapter.tables.extend(
+        [table, strategies, crate::workload_report::table(&progress.workloads)]
+            .into_iter()
+            .filter(|table| !table.rows.is_empty()),
     );
+    draft.chapters.push(chapter);
+    draft.next.extend(worst.map(|path| format!("seaworthy replay {}", quoted(&path))));
     draft.next.push(format!(
         "seaworthy explore {} -o {} --budget 10m",
         quoted(&directory.join(SCENARIO_FILE)),

@@ -132,9 +132,15 @@ impl SearchDirectory {
         std::fs::create_dir_all(path).map_err(|error| {
             Failure::usage(format!("cannot create directory {}: {error}", path.display()))
         })?;
-        let text = self.text(&bug.scenario, &|module| files::relative(module, path));
+        let (scenario, crds) = bug_report::share_crds(&bug.scenario);
+        crds.iter().try_for_each(|(name, text)| files::write_private(&path.join(name), text))?;
+        let load = |wanted: &str| {
+            let found = crds.iter().find(|(name, _)| name == wanted);
+            found.map_or_else(|| scenario::no_files(wanted), |(_, text)| Ok(text.clone()))
+        };
+        let text = self.text(&scenario, &|module| files::relative(module, path));
         files::write_private(&path.join(SCENARIO_FILE), &text)?;
-        let contents = bug_report::files(&text, &self.settings, bug).map_err(|error| match error {
+        let contents = bug_report::files(&text, &load, &self.settings, bug).map_err(|error| match error {
             BugReportError::Html(_) => Failure::internal(error.to_string()),
             BugReportError::Scenario(_) | BugReportError::Run(_) => Failure::usage(error.to_string()),
         })?;

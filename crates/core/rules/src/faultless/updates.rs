@@ -56,11 +56,11 @@ impl Updates {
         self.before.entry(object.uid().into()).or_insert(previous);
     }
 
-    /// Returns a ConfigMap or Secret, as `ConfigMap NAME`, whose data differs from what a pod started with.
-    pub(super) fn outdated(&self, pod: &Value) -> Option<String> {
+    /// Returns the kind and name of a ConfigMap or Secret whose data differs from what a pod started with.
+    pub(super) fn outdated(&self, pod: &Value) -> Option<(&'static str, Text)> {
         let mut started_with = self.started_with.get(pod.uid())?.iter();
         let ((kind, _, name), _) = started_with.find(|(source, data)| self.data.get(source) != Some(data))?;
-        Some(format!("{kind} {name}"))
+        Some((kind, name.clone()))
     }
 
     /// Returns an object as it was before the last change of a spec; null if it did not exist.

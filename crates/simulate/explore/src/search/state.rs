@@ -1,6 +1,8 @@
 //! The persistent state of a search, which is enough to resume it and to merge shards.
 
-use super::{Attempt, AttemptResult};
+use super::{Attempt, AttemptResult, Workloads};
+use super::{Severity, Symptom};
+use crate::bug_report::{CRD_SECTIONS, is_crd};
 use object::Value;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -11,6 +13,9 @@ const FORKS_MAX: usize = 256;
 const FAULTS_MAX: usize = 4;
 /// The start of a serialized state, by which it is found in a file or in the log of a pod.
 const MARKER: &str = "{\"seaworthySearch\":";
+
+/// The only field of an object that stands for a CRD in the stored form.
+const STORED_CRD: &str = "storedCrd";
 
 /// A stored search state could not be parsed.
 #[derive(Debug, thiserror::Error)]
@@ -55,7 +60,12 @@ pub struct SearchState {
     /// How often a kind of fault at a kind of event reached no new state.
     pub(super) barren: BTreeMap<String, u64>,
     forks: Vec<Fork>,
+    #[serde(default, skip_serializing_if = "Workloads::is_empty")]
+    pub workloads: Workloads,
     pub bugs: Vec<Bug>,
+    /// Only in the stored form: the CRDs of the bugs' scenarios, which refer to them by index.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    crds: Vec<Value>,
 }
 
 /// How many runs had each verdict.
@@ -77,6 +87,8 @@ pub(super) struct Fork {
     pub(super) seed: u64,
     pub(super) faults: Vec<Value>,
     pub(super) at_ms: u64,
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub(super) workload: String,
 }
 
 /// A shrunk failure.
@@ -85,6 +97,11 @@ pub(super) struct Fork {
 pub struct Bug {
     /// The key of its symptom.
     pub symptom: String,
+    /// The cause of its symptom. Version 0.1.0 stored neither a cause nor a severity.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub cause: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub severity: Option<Severity>,
     /// The strategy that found it.
     pub strategy: String,
     /// The number of runs before it was found.
@@ -102,7 +119,35 @@ pub struct Bug {
     pub scenario: Value,
 }
 
-/// Returns the classes of faults. Failures with one symptom and the same classes count as one bug.
+impl Bug {
+    /// Returns whether a failure with a symptom key, a cause, a severity and faults is this bug.
+    fn explains(&self, key: &str, cause: &str, severity: Option<Severity>, faults: &[Value]) -> bool {
+        let own = self.scenario["faults"].items();
+        if self.cause.is_empty() || cause.is_empty() {
+            return self.symptom == key && classes(own).is_subset(&classes(faults));
+        }
+        // Each corrupted field is a finding of its own, and a milder bug must not hide a worse failure.
+        let is_same_field =
+            own.iter().all(|it| it["changeField"].is_null()) || classes(own).is_subset(&classes(faults));
+        self.cause == cause && self.severity <= severity && is_same_field
+    }
+
+    fn is(&self, other: &Self) -> bool {
+        self.explains(&other.symptom, &other.cause, other.severity, other.scenario["faults"].items())
+    }
+}
+
+/// Applies a function to the items of the sections of a scenario that can contain CRDs.
+fn map_objects(scenario: &mut Value, mut change: impl FnMut(&Value) -> Value) {
+    for section in CRD_SECTIONS {
+        if let Some(items) = scenario[section].as_list() {
+            let changed: Value = items.iter().map(&mut change).collect();
+            scenario.set(&[section], changed);
+        }
+    }
+}
+
+/// Returns the classes of faults.
 fn classes(faults: &[Value]) -> BTreeSet<String> {
     let late = [
         "pauseWatch",
@@ -134,7 +179,19 @@ impl SearchState {
 
     /// Serializes the state as one line of JSON.
     pub fn to_line(&self) -> Result<String, serde_json::Error> {
-        serde_json::to_string(self).map(|json| json + "\n")
+        let mut stored = self.clone();
+        let crds = &mut stored.crds;
+        for bug in &mut stored.bugs {
+            map_objects(&mut bug.scenario, |object| {
+                if !is_crd(object) {
+                    return object.clone();
+                }
+                let at = crds.iter().position(|known| known == object).unwrap_or(crds.len());
+                crds.extend((at == crds.len()).then(|| object.clone()));
+                Value::map().with(&[STORED_CRD], at)
+            });
+        }
+        serde_json::to_string(&stored).map(|json| json + "\n")
     }
 
     /// Parses every state in a text, such as `search.json` or the logs of several pods. Other lines and prefixes are ignored.
@@ -145,12 +202,27 @@ impl SearchState {
             if !text[start + MARKER.len()..].starts_with(&format!("{},", Self::FORMAT)) {
                 return Err(StateError::NewerFormat { line });
             }
-            all.push(
-                serde_json::from_str(&text[start..])
-                    .map_err(|source| StateError::Damaged { line, source })?,
-            );
+            let state = serde_json::from_str(&text[start..]).and_then(Self::with_crds);
+            all.push(state.map_err(|source| StateError::Damaged { line, source })?);
         }
         Ok(all)
+    }
+
+    /// Puts the stored CRDs back into the bugs' scenarios.
+    fn with_crds(mut self) -> Result<Self, serde_json::Error> {
+        let (crds, mut is_whole) = (std::mem::take(&mut self.crds), true);
+        for bug in &mut self.bugs {
+            map_objects(&mut bug.scenario, |object| {
+                let crd = object[STORED_CRD].as_i64().map(|at| crds.get(at as usize));
+                is_whole &= crd != Some(None);
+                crd.flatten().unwrap_or(object).clone()
+            });
+        }
+        if is_whole {
+            Ok(self)
+        } else {
+            Err(serde::de::Error::custom("a bug refers to a CRD that is missing"))
+        }
     }
 
     /// Returns the total number of runs.
@@ -187,6 +259,7 @@ impl SearchState {
                     seed: attempt.seed,
                     faults: attempt.faults.clone(),
                     at_ms: at.as_millis() as u64,
+                    workload: attempt.workload.clone(),
                 });
             }
         }
@@ -196,23 +269,29 @@ impl SearchState {
         *self.shards.entry(shard).and_modify(|runs| *runs += 1).or_insert(1)
     }
 
-    /// Removes and returns the fork point with the rarest state. Fewer faults break a tie.
-    pub(super) fn take_fork(&mut self) -> Option<Fork> {
+    /// Removes and returns the workload's fork point with the rarest state. Fewer faults break a tie.
+    pub(super) fn take_fork(&mut self, workload: &str) -> Option<Fork> {
         let rarity = |at: &usize| (self.coverage.get(&self.forks[*at].state), self.forks[*at].faults.len());
-        (0..self.forks.len()).min_by_key(rarity).map(|at| self.forks.remove(at))
+        let own = (0..self.forks.len()).filter(|at| self.forks[*at].workload == workload);
+        own.min_by_key(rarity).map(|at| self.forks.remove(at))
     }
 
-    /// Attributes failures to a known bug, and returns whether one matched.
-    pub(super) fn count_known(&mut self, symptom: &str, faults: &[Value], hits: u64) -> bool {
-        let explains = |bug: &&mut Bug| {
-            bug.symptom == symptom && classes(bug.scenario["faults"].items()).is_subset(&classes(faults))
-        };
-        self.bugs.iter_mut().find(explains).map(|bug| bug.hits += hits).is_some()
+    /// Attributes a failure to a known bug, and returns whether one matched.
+    pub(super) fn count_known(&mut self, symptom: &Symptom, faults: &[Value]) -> bool {
+        let explains =
+            |bug: &&mut Bug| bug.explains(&symptom.key, &symptom.cause, Some(symptom.severity), faults);
+        self.bugs.iter_mut().find(explains).map(|bug| bug.hits += 1).is_some()
+    }
+
+    /// Returns whether a known bug explains a failure.
+    pub(super) fn knows(&self, symptom: &Symptom, faults: &[Value]) -> bool {
+        self.bugs.iter().any(|bug| bug.explains(&symptom.key, &symptom.cause, Some(symptom.severity), faults))
     }
 
     pub(super) fn add(&mut self, bug: Bug) {
-        if !self.count_known(&bug.symptom, bug.scenario["faults"].items(), bug.hits) {
-            self.bugs.push(bug);
+        match self.bugs.iter_mut().find(|known| known.is(&bug)) {
+            Some(known) => known.hits += bug.hits,
+            None => self.bugs.push(bug),
         }
     }
 
@@ -221,7 +300,7 @@ impl SearchState {
         if other.target != self.target {
             return Err(MergeError::DifferentTarget);
         }
-        let is_here = |bug: &Bug| self.bugs.iter().any(|own| own.symptom == bug.symptom);
+        let is_here = |bug: &Bug| self.bugs.iter().any(|own| own.symptom == bug.symptom || own.is(bug));
         if other.shards.iter().all(|(shard, runs)| self.shards.get(shard) >= Some(runs))
             && other.bugs.iter().all(is_here)
         {
@@ -232,6 +311,7 @@ impl SearchState {
         }
         self.seconds += other.seconds;
         self.shards.extend(other.shards);
+        self.workloads.merge(other.workloads);
         self.forks.extend(other.forks.into_iter().take(FORKS_MAX.saturating_sub(self.forks.len())));
         for (name, VerdictCounts { valid, invalid, unknown }) in other.strategies {
             let own = self.strategies.entry(name).or_default();
@@ -271,19 +351,58 @@ mod tests {
         assert!(matches!(newer, Err(StateError::NewerFormat { line: 1 })));
     }
 
+    /// A bug as version 0.1.0 stored it.
+    const OLD: &str = r#"{"symptom":"Pod missing at the end","strategy":"random","runs":1,"seconds":1.0,"hits":1,
+        "damage":1,"isMinimal":true,"seed":1,"scenario":{"faults":[{"crash":{}}]}}"#;
+
+    fn bug(symptom: &str, cause: &str, severity: Severity, fault: &str) -> Bug {
+        let scenario = Value::map().with(&["faults"], vec![Value::map().with(&[fault], Value::map())]);
+        let (symptom, cause, severity) = (symptom.to_owned(), cause.to_owned(), Some(severity));
+        Bug { symptom, cause, severity, scenario, ..serde_json::from_str(OLD).unwrap() }
+    }
+
+    #[test]
+    fn one_cause_is_one_bug_unless_it_does_more_harm() {
+        let mut state = SearchState::default();
+        state.add(serde_json::from_str(OLD).unwrap());
+        for (symptom, cause, severity, fault) in [
+            ("Pod missing at the end", "any", Severity::WrongState, "crash"),
+            ("a", "one", Severity::WrongState, "crash"),
+            ("b", "one", Severity::Temporary, "delayWatch"),
+            ("a", "other", Severity::WrongState, "crash"),
+            ("c", "one", Severity::Critical, "crash"),
+        ] {
+            state.add(bug(symptom, cause, severity, fault));
+        }
+        let bugs: Vec<_> = state.bugs.iter().map(|bug| (&*bug.cause, bug.hits)).collect();
+        assert_eq!(bugs, [("", 2), ("one", 2), ("other", 1), ("one", 1)]);
+    }
+
+    #[test]
+    fn a_crd_is_stored_once_for_all_bugs() {
+        let crd = object::value!({"kind": "CustomResourceDefinition", "metadata": {"name": "shops.example"}});
+        let mut state = SearchState::new("digest".to_owned());
+        for section in CRD_SECTIONS {
+            let mut bug = bug("a", section, Severity::Critical, "crash");
+            bug.scenario.set(&[section], vec![object::value!({"kind": "Role"}), crd.clone()]);
+            state.add(bug);
+        }
+        let line = state.to_line().unwrap();
+        assert_eq!(line.matches("shops.example").count(), 1);
+        assert_eq!(SearchState::parse_all(&line).unwrap(), [state]);
+        let damaged = SearchState::parse_all(&line.replace(r#""storedCrd":0"#, r#""storedCrd":1"#));
+        assert!(matches!(damaged, Err(StateError::Damaged { line: 1, .. })));
+    }
+
     #[test]
     fn only_runs_that_reach_a_new_state_are_forked_and_the_rarest_first() {
         let mut progress = SearchState::default();
         for (seed, state) in [(1, "common"), (2, "rare"), (3, "common")] {
-            let attempt = Attempt { strategy: String::new(), seed, faults: Vec::new(), aims: Vec::new() };
+            let attempt = Attempt::without_faults(seed);
             let cells = BTreeMap::from([(state.to_owned(), Duration::from_secs(seed))]);
-            progress.count(
-                0,
-                &attempt,
-                &AttemptResult { symptom: None, doubt: None, struck: Vec::new(), cells },
-            );
+            progress.count(0, &attempt, &AttemptResult { cells, ..AttemptResult::default() });
         }
-        let forks = std::iter::from_fn(|| progress.take_fork()).map(|fork| (fork.seed, fork.at_ms));
+        let forks = std::iter::from_fn(|| progress.take_fork("")).map(|fork| (fork.seed, fork.at_ms));
         assert_eq!(forks.collect::<Vec<_>>(), [(2, 2_000), (1, 1_000)]);
     }
 }

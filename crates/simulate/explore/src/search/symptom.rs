@@ -1,8 +1,12 @@
 //! Decides whether a run failed or was inconclusive.
 
-use object::Value;
+use super::severity::{Context, ROLLOUTS, Severity};
+use super::writes::{Divergence, Writes};
+use object::{Text, Value};
+use rules::faultless::{Deviation, Difference};
 use rules::property::{KindName, Outcome, Subject};
 use scenario::{FindingKind, Run};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 /// The prefix of the symptom keys of steps.
@@ -11,6 +15,10 @@ pub(super) const STEP: &str = "step ";
 const NOT_EVALUATED: &str = " cannot be evaluated";
 /// The symptom key of an aborted run.
 const ABORTED: &str = "the run gets nowhere";
+/// The suffix of the symptom keys of objects that are created again.
+const COMES_BACK: &str = " comes back after the user deleted it";
+/// The maximum number of differences that become symptoms of one run.
+const DIFFERENCES_MAX: usize = 200;
 
 /// A failure that was observed in a run.
 #[derive(Clone, Debug)]
@@ -18,6 +26,9 @@ pub struct Symptom {
     /// An identifier that stays the same while the run is shrunk. It is stored, and is part of finding identities, so
     /// its wording must not change; [`describe_symptom`] words it for people.
     pub key: String,
+    /// What failures with one defect have in common, whatever their faults and workloads. It is stored.
+    pub cause: String,
+    pub severity: Severity,
     /// One sentence.
     pub text: String,
     /// The property, if it is a violation.
@@ -26,98 +37,196 @@ pub struct Symptom {
     pub is_rule_violation: bool,
     /// The object, if it is about one.
     pub object: Option<Subject>,
+    /// Another object whose writes explain it.
+    pub related: Option<Subject>,
     /// When it appeared.
     pub at: Duration,
     /// The offending commit, if any.
     pub revision: Option<u64>,
 }
 
+/// The order of equally severe symptoms, the most informative first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Order {
+    Failure,
+    AtCommit,
+    AtDeadline,
+    Surplus,
+    Step,
+    /// A missed restart or rollout, which explains the differences in fields.
+    Restart,
+    /// A final difference in a kind that the controllers under test wrote differently.
+    Written,
+    Final,
+}
+
 impl Symptom {
-    /// Returns the symptoms of a run of a self-contained scenario, the most informative first.
-    pub fn all(run: &Run, written: &Value) -> Vec<Self> {
-        let (result, end) = (&run.result, run.result.virtual_time);
-        let plain = |key: String, text: &str| Self {
+    fn new(key: String, text: &str, severity: Severity, at: Duration) -> Self {
+        Self {
+            cause: key.clone(),
             key,
+            severity,
             text: text.to_owned(),
             property: None,
             is_rule_violation: false,
             object: None,
-            at: end,
+            related: None,
+            at,
             revision: None,
-        };
-        let failed = result.findings_of(FindingKind::ProgramFailed);
-        let mut found: Vec<(u8, Self)> =
-            failed.map(|it| (0, plain(format!("{} fails", it.subject), &it.message))).collect();
-        found.extend(result.findings_of(FindingKind::RuleFailed).map(|it| {
-            let symptom = plain(format!("{}{NOT_EVALUATED}", it.subject), &it.message);
-            (2, Self { property: Some(it.subject.clone()), ..symptom })
-        }));
-        let broken_off = result.broken_off.as_ref().filter(|_| !result.is_timed_out());
-        found.extend(broken_off.map(|why| (0, plain(ABORTED.to_owned(), why))));
+        }
+    }
+
+    /// Returns the symptoms of a run of a self-contained scenario, the most severe first. `faultless` are the
+    /// writes of the same run without faults.
+    pub fn all(run: &Run, written: &Value, faultless: Option<&Writes>) -> Vec<Self> {
+        let (result, end) = (&run.result, run.result.virtual_time);
+        let mut found = failures(run);
+        let violated = || result.verdicts.iter().filter(|verdict| verdict.outcome == Outcome::Violated);
+        let is_suspect = violated().next().is_some() || !are_steps_done(run);
+        let own = faultless.filter(|_| is_suspect).map(|_| Writes::of(run, written)).unwrap_or_default();
+        let divergence = faultless.map(|faultless| own.compare(faultless)).unwrap_or_default();
+        let judges: Vec<&str> = written["properties"]
+            .items()
+            .iter()
+            .filter(|it| it["rule"] == rules::faultless::RULE)
+            .map(|it| it.get("name").unwrap_or(&it["rule"]).str())
+            .collect();
         let stuck = stuck_step(run, written).filter(|_| result.broken_off.is_none());
         // After a failed step, the user's actions differ from those in the fault-free run.
         let is_comparable =
             run.steps.iter().all(|step| step.failure.is_none()) && (stuck.is_some() || are_steps_done(run));
-        for verdict in result.verdicts.iter().filter(|verdict| verdict.outcome == Outcome::Violated) {
+        if let (Some(faultless), Some(judge)) = (faultless, judges.first()) {
+            found.extend(comeback(run, &own, faultless, judge).map(|it| (Order::Failure, it)));
+        }
+        for verdict in violated().filter(|verdict| is_comparable || verdict.kind != KindName::Eventually) {
             let Some(violation) = &verdict.violation else { continue };
             let (name, object) = (&verdict.property, &violation.object);
-            let is_judge = |it: &Value| {
-                it["rule"] == rules::faultless::RULE && *it.get("name").unwrap_or(&it["rule"]) == **name
-            };
-            let difference =
-                run.differences.first().filter(|_| written["properties"].items().iter().any(is_judge));
-            let is_commit =
-                verdict.kind != KindName::Eventually || (difference.is_some() && violation.at < end);
-            if verdict.kind == KindName::Eventually && !is_comparable {
+            if judges.contains(&name.as_str()) {
+                let differences = differences(run, &own, &divergence, name).into_iter();
+                // The objects of the steps after a stuck one are missing only because those steps never ran.
+                found.extend(differences.filter(|(order, _)| stuck.is_none() || *order == Order::Surplus));
                 continue;
             }
-            let symptom = match difference {
-                Some(difference) => {
-                    plain(format!("{} {}", object.kind, difference.how), &difference.to_string())
-                }
-                None if violation.observed == "false" => plain(
-                    format!("{name} violated"),
-                    &format!("the expression is false for {object}: {}", violation.allowed),
-                ),
-                None => plain(
-                    format!("{name} violated"),
-                    &format!("{object}: {}; allowed: {}", violation.observed, violation.allowed),
-                ),
-            };
-            let (property, revision) = (Some(name.clone()), is_commit.then_some(violation.revision));
-            let rank = match (is_commit, difference) {
-                (true, None) => 1,
-                (false, None) => 2,
-                (true, Some(_)) => 3,
-                (false, Some(_)) => 5,
-            };
-            found.push((
-                rank,
-                Self {
-                    property,
-                    revision,
-                    is_rule_violation: difference.is_none(),
-                    object: Some(object.clone()),
-                    at: violation.at,
-                    ..symptom
-                },
-            ));
-        }
-        found.extend(stuck.map(|step| {
-            let (name, wait) = (step["name"].str(), &step["waitFor"]);
-            let mut asked = wait.clone();
-            asked.remove(&["timeout"]);
-            let text = if wait.is_null() {
-                format!("step {name:?} never finishes")
+            let text = if violation.observed == "false" {
+                format!("the expression is false for {object}: {}", violation.allowed)
             } else {
-                format!("step {name:?} never finishes waiting for {asked}")
+                format!("{object}: {}; allowed: {}", violation.observed, violation.allowed)
             };
-            let object = Subject::of(&object::value!({"kind": &wait["kind"], "metadata": wait}));
-            (4, Self { object: Some(object), ..plain(format!("{STEP}{name:?} never ends"), &text) })
-        }));
-        found.sort_by_key(|(rank, symptom)| (*rank, symptom.at));
-        found.into_iter().map(|(_, symptom)| symptom).collect()
+            let plain = Self::new(format!("{name} violated"), &text, Severity::WrongState, violation.at);
+            let is_commit = verdict.kind != KindName::Eventually;
+            let cause = divergence.cause(&object.kind).filter(|_| !is_commit);
+            let symptom = Self {
+                cause: cause.unwrap_or_else(|| plain.key.clone()),
+                property: Some(name.clone()),
+                revision: is_commit.then_some(violation.revision),
+                is_rule_violation: true,
+                object: Some(object.clone()),
+                ..plain
+            };
+            found.push((if is_commit { Order::AtCommit } else { Order::AtDeadline }, symptom));
+        }
+        found.extend(stuck.map(|step| (Order::Step, Self::of_stuck(step, &divergence, end))));
+        found.sort_by_key(|(order, symptom)| (symptom.severity, *order, symptom.at));
+        let mut keys = BTreeSet::new();
+        found.into_iter().map(|(_, symptom)| symptom).filter(|it| keys.insert(it.key.clone())).collect()
     }
+
+    fn of_stuck(step: &Value, divergence: &Divergence<'_>, end: Duration) -> Self {
+        let (name, wait) = (step["name"].str(), &step["waitFor"]);
+        let mut asked = wait.clone();
+        asked.remove(&["timeout"]);
+        let text = if wait.is_null() {
+            format!("step {name:?} never finishes")
+        } else {
+            format!("step {name:?} never finishes waiting for {asked}")
+        };
+        let object = Subject::of(&object::value!({"kind": &wait["kind"], "metadata": wait}));
+        let plain = Self::new(format!("{STEP}{name:?} never ends"), &text, Severity::WrongState, end);
+        let (severity, cause) = if wait["gone"].bool() {
+            (Severity::Critical, format!("{} is never deleted", object.kind))
+        } else {
+            (Severity::WrongState, divergence.cause(&object.kind).unwrap_or_else(|| plain.key.clone()))
+        };
+        Self { severity, cause, object: Some(object), ..plain }
+    }
+}
+
+/// Returns the symptoms of failed programs and rules, and of an aborted run.
+fn failures(run: &Run) -> Vec<(Order, Symptom)> {
+    let (result, end) = (&run.result, run.result.virtual_time);
+    let failed = result.findings_of(FindingKind::ProgramFailed).map(|it| {
+        let symptom = Symptom::new(format!("{} fails", it.subject), &it.message, Severity::Critical, end);
+        (
+            Order::Failure,
+            Symptom { cause: format!("{}{}", symptom.key, panic_reason(&it.message)), ..symptom },
+        )
+    });
+    let not_evaluated = result.findings_of(FindingKind::RuleFailed).map(|it| {
+        let symptom =
+            Symptom::new(format!("{}{NOT_EVALUATED}", it.subject), &it.message, Severity::WrongState, end);
+        (Order::AtDeadline, Symptom { property: Some(it.subject.clone()), ..symptom })
+    });
+    let broken_off = result.broken_off.as_ref().filter(|_| !result.is_timed_out());
+    let aborted = broken_off
+        .map(|why| (Order::Failure, Symptom::new(ABORTED.to_owned(), why, Severity::Critical, end)));
+    failed.chain(not_evaluated).chain(aborted).collect()
+}
+
+/// Returns the start of a Go panic's message, up to the first number or quoted value, with a colon before it.
+fn panic_reason(log: &str) -> String {
+    let found = ["runtime error: ", "panic: "].into_iter().find_map(|mark| log.split_once(mark));
+    found.map_or(String::new(), |(_, rest)| {
+        let words = rest.split(|c: char| !c.is_ascii_alphabetic() && c != ' ').next().unwrap_or_default();
+        redact::text(&format!(": {}", words.trim_end()))
+    })
+}
+
+/// Returns the symptom of an object that a controller creates again only in the run with faults.
+fn comeback(run: &Run, own: &Writes, faultless: &Writes, judge: &str) -> Option<Symptom> {
+    let is_expected = |object: &Subject| {
+        faultless.comebacks.iter().any(|it| it.object.kind == object.kind && it.object.name == object.name)
+    };
+    // Otherwise a mask hides the object.
+    let matters = |object: &Subject| {
+        !are_steps_done(run)
+            || run.differences.iter().any(|it| *it.mask.kind == *object.kind && *it.mask.name == *object.name)
+    };
+    let found = own.comebacks.iter().find(|it| !is_expected(&it.object) && matters(&it.object))?;
+    let (object, by) = (&found.object, &found.by);
+    let text = format!("{object}: {by} creates the object again after the user deleted it");
+    Some(Symptom {
+        property: Some(judge.to_owned()),
+        object: Some(object.clone()),
+        revision: Some(found.revision),
+        ..Symptom::new(format!("{}{COMES_BACK}", object.kind), &text, Severity::Critical, found.at)
+    })
+}
+
+/// Returns a symptom for each difference from the run without faults.
+fn differences(run: &Run, own: &Writes, divergence: &Divergence<'_>, judge: &str) -> Vec<(Order, Symptom)> {
+    let reverted =
+        run.history.as_ref().zip(own.reverted_from).map(|(it, place)| [it.state(place), &run.state]);
+    let context = Context { differences: &run.differences, divergence, reverted };
+    let symptom = |difference: &Difference| {
+        let (mask, (severity, cause)) = (&difference.mask, context.rate(difference));
+        let subject = |kind: &str, name: &str| {
+            let [kind, namespace, name, uid, part] = [kind, &*mask.namespace, name, "", ""].map(Text::from);
+            Subject { kind, namespace, name, uid, part }
+        };
+        let (order, related) = match &difference.deviation {
+            _ if difference.surplus.is_some() => (Order::Surplus, None),
+            Deviation::NotRestarted { kind, name } => (Order::Restart, Some(subject(kind, name))),
+            _ if cause == ROLLOUTS => (Order::Restart, None),
+            _ if divergence.concerns(&mask.kind) => (Order::Written, None),
+            _ => (Order::Final, None),
+        };
+        let at = difference.surplus.map_or(run.result.virtual_time, |(_, at)| at);
+        let plain =
+            Symptom::new(format!("{} {}", mask.kind, difference.how), &difference.to_string(), severity, at);
+        let (object, revision) = (Some(subject(&mask.kind, &mask.name)), difference.surplus.map(|it| it.0));
+        (order, Symptom { cause, property: Some(judge.to_owned()), object, related, revision, ..plain })
+    };
+    run.differences.iter().take(DIFFERENCES_MAX).map(symptom).collect()
 }
 
 /// Returns a wait step that lasted at least half of the time after the faults. One that started later may
@@ -146,7 +255,10 @@ pub fn describe_symptom(key: &str) -> String {
     if let Some(property) = key.strip_suffix(" violated") {
         return format!("property {property} is violated");
     }
-    if key.ends_with(" fails") || key.ends_with(NOT_EVALUATED) {
+    if [" fails", NOT_EVALUATED, COMES_BACK, " its configuration changed"]
+        .iter()
+        .any(|end| key.ends_with(end))
+    {
         return key.to_owned();
     }
     format!(

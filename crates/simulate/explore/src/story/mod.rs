@@ -9,6 +9,7 @@ use crate::search::Symptom;
 use object::{ObjectExt, Value};
 use operations::{acts, differing, mark_extra, name_of, named, value_of};
 use report::duration::timestamp;
+use rules::property::Subject;
 use scenario::History;
 use scenario::Scenario;
 use scenario::{FaultReport, Run};
@@ -17,6 +18,10 @@ use std::time::Duration;
 
 /// The maximum number of lines between title and result, unless there are more faults.
 const LINES_MAX: usize = 7;
+/// The maximum number of further lines for the writes to the object of the symptom. The last writes are kept.
+const WRITES_MAX: usize = 12;
+/// The same for a symptom that is about several objects with generated names, and for a related object.
+const OTHER_WRITES_MAX: usize = 3;
 /// How long before a commit its writer may have decided on the write.
 const DECIDED_WITHIN: Duration = Duration::from_millis(50);
 /// The normal delivery time of a watch event.
@@ -213,12 +218,7 @@ impl Story {
         }
         let acts =
             &self.acts[..self.acts.partition_point(|act| act.at <= wrong.map_or(symptom.at, |it| it.at))];
-        let is_about = |act: &Operation| {
-            let both = act.event.as_ref().zip(symptom.object.as_ref());
-            both.is_some_and(|(event, it)| {
-                *it.kind == *event.object.kind() && object::name_fits(&it.name, event.name())
-            })
-        };
+        let is_about = |act: &Operation| symptom.object.as_ref().is_some_and(|it| is_write_to(act, it));
         let is_struck = |act: &Operation| {
             struck
                 .iter()
@@ -267,8 +267,10 @@ impl Story {
             lines.push(StoryLine { at: *at, text, is_missing: false });
         }
         let lacking = self.missing.iter().filter(is_own).filter(|act| act.is_major || is_about(act));
+        // What is missing before the user's last step has had time to heal.
+        let last_step = acts.iter().rfind(|act| act.is_step).map_or(Duration::ZERO, |act| act.at);
         let lacking = lacking
-            .min_by_key(|act| (!is_struck(act), !act.is_major, !is_about(act)))
+            .min_by_key(|act| (!is_struck(act), !act.is_major, act.at < last_step, !is_about(act)))
             .filter(|_| wrong.is_none());
         let never = lacking.map(|act| StoryLine {
             at: symptom.at,
@@ -346,7 +348,38 @@ impl Story {
                 lines.push(StoryLine { at: act.at, text: line(act, is_culprit), is_missing: false });
             }
         }
+        for act in writes_to(acts, symptom).into_iter().filter(|act| told.insert(act.place)) {
+            lines.push(StoryLine { at: act.at, text: line(act, false), is_missing: false });
+        }
         lines.sort_by_key(|line| line.at);
         lines
     }
+}
+
+fn is_write_to(act: &Operation, object: &Subject) -> bool {
+    act.event.as_ref().is_some_and(|event| {
+        *object.kind == *event.object.kind()
+            && object::name_fits(&object.namespace, event.namespace())
+            && object::name_fits(&object.name, event.name())
+    })
+}
+
+/// Returns the writes to the objects of a symptom that every story has: all but the updates of a status.
+fn writes_to<'a>(acts: &'a [Operation], symptom: &Symptom) -> Vec<&'a Operation> {
+    let last = |object: &Subject, most: usize| {
+        // The scheduler's binding is not worth a line.
+        let is_telling = |act: &&Operation| act.is_major && !act.process.starts_with("kube-scheduler");
+        let writes: Vec<&Operation> =
+            acts.iter().rev().filter(is_telling).filter(|act| is_write_to(act, object)).collect();
+        // Of the repetitions of one write, the last two are enough.
+        let is_repeat = |at: &usize| {
+            writes[..*at].iter().filter(|it| it.signature == writes[*at].signature).nth(1).is_some()
+        };
+        (0..writes.len()).filter(|at| !is_repeat(at)).map(|at| writes[at]).take(most).collect::<Vec<_>>()
+    };
+    let own = symptom
+        .object
+        .iter()
+        .flat_map(|it| last(it, if it.name.ends_with('*') { OTHER_WRITES_MAX } else { WRITES_MAX }));
+    own.chain(symptom.related.iter().flat_map(|it| last(it, OTHER_WRITES_MAX))).collect()
 }

@@ -1,0 +1,165 @@
+//! Rates a difference from the run without faults, and names its cause.
+
+use super::writes::{Divergence, section};
+use object::{FieldPath, ObjectExt, Value, name_fits};
+use rules::faultless::{Deviation, Difference, Mask};
+use serde::{Deserialize, Serialize};
+use store::Snapshot;
+
+/// Kinds whose deletion loses data.
+const STATEFUL: [&str; 4] = ["PersistentVolumeClaim", "PersistentVolume", "StatefulSet", "Secret"];
+/// Kinds that record past rollouts.
+const REVISIONS: [&str; 2] = ["ControllerRevision", "ReplicaSet"];
+/// Why a difference in those kinds is harmless.
+pub(super) const ROLLOUTS: &str = "the number of rollouts differs, as with one restart instead of two";
+/// The endings of field names that hold a time, in any format.
+const TIMES: [&str; 8] = ["Time", "imestamp", "edAt", "StartAt", "startAt", "-at", "-time", "_time"];
+/// The endings of field names that count intermediate steps.
+const COUNTERS: [&str; 6] =
+    ["eneration", "/revision", "/revision-history", "esourceVersion", "collisionCount", "restartCount"];
+
+/// How bad a symptom is. The worst is first. The names are stored in `search.json`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum Severity {
+    /// A crash, lost data, or an object that comes back or never goes away.
+    Critical,
+    /// A violated property, or a missing, surplus or wrong object.
+    WrongState,
+    /// Only a status or an annotation is wrong.
+    WrongStatus,
+    /// The final state is right, but objects were replaced or existed for a while.
+    Temporary,
+    Harmless,
+}
+
+impl Severity {
+    /// Returns the text for people.
+    pub fn words(self) -> &'static str {
+        match self {
+            Self::Critical => "critical",
+            Self::WrongState => "wrong state",
+            Self::WrongStatus => "wrong status or annotation",
+            Self::Temporary => "temporary",
+            Self::Harmless => "probably harmless",
+        }
+    }
+}
+
+/// What is known about a run with faults, apart from a single difference.
+pub(super) struct Context<'a> {
+    pub(super) differences: &'a [Difference],
+    pub(super) divergence: &'a Divergence<'a>,
+    /// If the user reverted a change: the state before that change, and the final state.
+    pub(super) reverted: Option<[&'a Snapshot; 2]>,
+}
+
+impl Context<'_> {
+    /// Returns the severity and the cause of a difference. The cause of a harmless one says why it is harmless.
+    pub(super) fn rate(&self, difference: &Difference) -> (Severity, String) {
+        let (kind, [own, faultless]) = (&*difference.mask.kind, difference.counts);
+        let is_deleted_more = own.deleted > faultless.deleted;
+        if let Some(cause) =
+            self.divergence.extra_deletion(kind).filter(|_| is_deleted_more && self.is_loss(difference))
+        {
+            return (Severity::Critical, cause);
+        }
+        if let Some(why) = self.why_harmless(difference) {
+            return (Severity::Harmless, why.to_owned());
+        }
+        let cause = |how: &str| self.divergence.cause(kind).unwrap_or_else(|| format!("{kind} {how}"));
+        match &difference.deviation {
+            Deviation::NotRestarted { kind, .. } => {
+                (Severity::WrongState, format!("no restart for a changed {kind}"))
+            }
+            Deviation::Missing | Deviation::LeftOver => (Severity::WrongState, cause(&difference.how)),
+            Deviation::MoreOften | Deviation::LessOften => (
+                Severity::Temporary,
+                self.divergence.extra_deletion(kind).unwrap_or_else(|| cause(&difference.how)),
+            ),
+            Deviation::Field(field, _) | Deviation::NotUpdated(field) => {
+                if field.0[0] == "status" || field.0.iter().any(|part| part == "annotations") {
+                    (Severity::WrongStatus, format!("{kind} {}", section(field)))
+                } else {
+                    (Severity::WrongState, cause(&section(field)))
+                }
+            }
+        }
+    }
+
+    /// Returns whether an extra deletion removed data that the run without faults keeps.
+    fn is_loss(&self, difference: &Difference) -> bool {
+        let Mask { kind, name, .. } = &difference.mask;
+        let is_lost_pod = |it: &Difference| {
+            it.mask.kind == "Pod"
+                && it.mask.name.starts_with(name)
+                && it.counts[0].deleted > it.counts[1].deleted
+        };
+        // Operators replace a StatefulSet without its pods in order to change an immutable field.
+        let is_orphaned = kind == "StatefulSet"
+            && difference.deviation == Deviation::MoreOften
+            && !self.differences.iter().any(is_lost_pod);
+        let is_counted = matches!(difference.deviation, Deviation::Missing | Deviation::MoreOften);
+        is_counted && STATEFUL.contains(&&**kind) && difference.counts[1].left > 0 && !is_orphaned
+    }
+
+    fn why_harmless(&self, difference: &Difference) -> Option<&'static str> {
+        let Mask { kind, name, .. } = &difference.mask;
+        let is_generated = name.ends_with('*');
+        let are_some_left = difference.counts.iter().all(|it| it.left > 0);
+        match &difference.deviation {
+            Deviation::NotRestarted { .. } => return None,
+            _ if is_generated && are_some_left && REVISIONS.contains(&&**kind) => {
+                return Some(ROLLOUTS);
+            }
+            Deviation::LessOften if kind != "PersistentVolumeClaim" => {
+                return Some("an object is replaced less often");
+            }
+            Deviation::Missing | Deviation::LeftOver if kind == "EndpointSlice" && are_some_left => {
+                return Some("the endpoints are split into a different number of EndpointSlices");
+            }
+            Deviation::Field(_, values) if values.iter().any(|it| *it == "<time>") => {
+                return Some("only a timestamp differs");
+            }
+            Deviation::Field(field, _) | Deviation::NotUpdated(field) => {
+                let last = field.0.last().map_or("", String::as_str);
+                if TIMES.iter().any(|end| last.ends_with(end)) {
+                    return Some("only a timestamp differs");
+                }
+                if COUNTERS.iter().any(|end| last.ends_with(end)) {
+                    return Some("only a counter of intermediate steps differs");
+                }
+                if field.0[0] == "status" && matches!(last, "message" | "reason") {
+                    return Some("only a message or a reason in a status differs");
+                }
+            }
+            _ => {}
+        }
+        self.is_as_before(difference).then_some("the controller skipped a change that the user reverted")
+    }
+
+    /// Returns whether the differing part is as it was before a change that the user reverted.
+    fn is_as_before(&self, difference: &Difference) -> bool {
+        let Some(states) = self.reverted else { return false };
+        let Mask { kind, namespace, name, .. } = &difference.mask;
+        let [before, after] = states.map(|state| {
+            let is_it =
+                |it: &&Value| it.kind() == kind && it.namespace() == namespace && name_fits(name, it.name());
+            state.iter().map(|(_, object)| object).filter(is_it).collect::<Vec<_>>()
+        });
+        match &difference.deviation {
+            Deviation::Missing => {
+                before.len() == after.len() && difference.counts[0].created < difference.counts[1].created
+            }
+            Deviation::Field(field, _) | Deviation::NotUpdated(field) => {
+                // Stored objects have lists where the comparison has keys.
+                let is_list = |at: &usize| field.0[*at].contains('=') || field.0[at - 1] == "conditions";
+                let stored =
+                    FieldPath(field.0[..(1..field.0.len()).find(is_list).unwrap_or(field.0.len())].to_vec());
+                !after.is_empty()
+                    && after.iter().all(|now| before.iter().any(|then| stored.get(then) == stored.get(now)))
+            }
+            _ => false,
+        }
+    }
+}
