@@ -15,6 +15,8 @@ use std::time::Duration;
 use store::{Event, EventKind, Snapshot};
 use updates::Updates;
 
+pub use lists::is_reordered;
+
 pub const RULE: &str = "same-as-faultless";
 /// The last part of a mask's field that ignores only the value, but not whether the field is set and updated.
 pub const VALUE: &str = "<value>";
@@ -414,12 +416,14 @@ fn fields(mut own: Vec<Value>, mut other: Vec<Value>) -> BTreeMap<FieldPath, [Va
     let mut found = BTreeMap::new();
     for (own, other) in own.iter().zip(&other) {
         for mut path in FieldPath::default().differences(own, other) {
-            // A list item that only one object has is one difference.
-            let is_lone = |end: &usize| {
-                let item = FieldPath(path.0[..*end].to_vec());
-                lists::is_item(&path.0[end - 1]) && (item.get(own).is_null() || item.get(other).is_null())
+            // A list item that only one object has is one difference, and so is another order of a list.
+            let is_whole = |end: &usize| {
+                let part = FieldPath(path.0[..*end].to_vec());
+                let (own, other) = (part.get(own), part.get(other));
+                let is_lone = lists::is_item(&path.0[end - 1]) && (own.is_null() || other.is_null());
+                is_lone || lists::is_reordered(own, other)
             };
-            let end = (1..path.0.len()).find(is_lone).unwrap_or(path.0.len());
+            let end = (1..path.0.len()).find(is_whole).unwrap_or(path.0.len());
             path.0.truncate(end);
             let values = [own, other].map(|object| path.get(object).clone());
             found.entry(path).or_insert(values);

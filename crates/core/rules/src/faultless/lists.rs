@@ -6,6 +6,19 @@ use schema::{CustomType, KubernetesVersion, ListType, Schema, TypeRef, split_api
 /// Lists that have merge keys, but whose items run or are evaluated in order.
 const ORDERED: [&str; 5] = ["initContainers", "webhooks", "variables", "podIPs", "hostIPs"];
 
+/// Types whose lists have no meaningful order, although the schema calls them atomic.
+const UNORDERED: [&str; 3] = ["discovery.v1.EndpointPort", "core.v1.EndpointPort", "core.v1.EndpointSubset"];
+
+/// Returns whether two values are lists with the same items, in whatever order.
+pub fn is_reordered(one: &Value, other: &Value) -> bool {
+    let sorted = |list: &Value| {
+        let mut items: Vec<String> = list.items().iter().map(json::to_string).collect();
+        items.sort_unstable();
+        items
+    };
+    one.items().len() > 1 && one.items().len() == other.items().len() && sorted(one) == sorted(other)
+}
+
 /// Returns whether a part of a field path names a list item by its key, as in `name=web`.
 pub(super) fn is_item(part: &str) -> bool {
     part.contains('=')
@@ -44,7 +57,9 @@ fn convert(value: &Value, field: &str, ty: Option<TypeRef<'_>>) -> Value {
             if has_references || ORDERED.contains(&field) {
                 return items.into();
             }
-            if ty.is_some_and(|ty| ty.list_type() == ListType::Set) {
+            let is_unordered =
+                inner("").and_then(TypeRef::name).is_some_and(|name| UNORDERED.contains(&name));
+            if is_unordered || ty.is_some_and(|ty| ty.list_type() == ListType::Set) {
                 items.sort_by_cached_key(json::to_string);
             }
             let mut keys: Vec<&str> = ty.iter().flat_map(|ty| ty.map_keys()).map(|key| &**key).collect();

@@ -2,7 +2,7 @@
 
 use super::writes::{Divergence, section};
 use object::{FieldPath, ObjectExt, Value, name_fits};
-use rules::faultless::{Deviation, Difference, Mask};
+use rules::faultless::{Deviation, Difference, Mask, is_reordered};
 use serde::{Deserialize, Serialize};
 use store::Snapshot;
 
@@ -12,6 +12,8 @@ const STATEFUL: [&str; 4] = ["PersistentVolumeClaim", "PersistentVolume", "State
 const REVISIONS: [&str; 2] = ["ControllerRevision", "ReplicaSet"];
 /// Why a difference in those kinds is harmless.
 pub(super) const ROLLOUTS: &str = "the number of rollouts differs, as with one restart instead of two";
+/// Lists whose order changes what a container does.
+const ORDERED: [&str; 4] = ["initContainers", "env", "command", "args"];
 /// The endings of field names that hold a time, in any format.
 const TIMES: [&str; 8] = ["Time", "imestamp", "edAt", "StartAt", "startAt", "-at", "-time", "_time"];
 /// The endings of field names that count intermediate steps.
@@ -117,6 +119,12 @@ impl Context<'_> {
             }
             Deviation::Missing | Deviation::LeftOver if kind == "EndpointSlice" && are_some_left => {
                 return Some("the endpoints are split into a different number of EndpointSlices");
+            }
+            Deviation::Field(field, [own, faultless])
+                if is_reordered(own, faultless)
+                    && field.0.last().is_some_and(|last| !ORDERED.contains(&&**last)) =>
+            {
+                return Some("only the order of a list differs");
             }
             Deviation::Field(_, values) if values.iter().any(|it| *it == "<time>") => {
                 return Some("only a timestamp differs");

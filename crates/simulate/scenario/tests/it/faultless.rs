@@ -58,6 +58,7 @@ const LISTS: &str = r"
 topology: {controllers: [], schedulers: 0, kubelets: false, provisioner: false}
 objects:
 - {apiVersion: v1, kind: Service, metadata: {name: a}, spec: {ports: [{name: x, port: 1}, {name: z, port: 2}]}}
+- {apiVersion: discovery.k8s.io/v1, kind: EndpointSlice, metadata: {name: a}, addressType: IPv4, endpoints: [], ports: [{name: x, port: 1}, {name: z, port: 2}]}
 - apiVersion: v1
   kind: PodTemplate
   metadata: {name: a}
@@ -116,6 +117,7 @@ fn differences(body: &str, fault: &str, masks: &str) -> Vec<String> {
 fn the_order_of_a_list_matters_only_if_it_has_a_meaning() {
     for (kind, field, matters) in [
         ("Service", "spec.ports", false),
+        ("EndpointSlice", "ports", false),
         ("PodTemplate", "template.spec.containers", false),
         ("PodTemplate", "template.spec.containers.0.env", false),
         ("PodTemplate", "template.spec.containers.1.env", true),
@@ -125,7 +127,7 @@ fn the_order_of_a_list_matters_only_if_it_has_a_meaning() {
         ("Shop", "atomic", true),
     ] {
         let found = after_change(kind, field, |list| list.items().iter().rev().cloned().collect(), "");
-        assert_eq!(!found.is_empty(), matters, "{kind} {field}: {found:?}");
+        assert_eq!(found.len(), usize::from(matters), "{kind} {field}: {found:?}");
     }
 }
 
