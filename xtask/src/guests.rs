@@ -33,7 +33,8 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {
     if !arguments.is_empty() {
         return Ok(());
     }
-    let filter = "binary(/^real_/) | (binary_id(seaworthy::external) & test(/^go_operators::/))";
+    let filter =
+        "binary(/^real_/) | (binary_id(seaworthy::external) & test(/^(go_operators|operator_health)::/))";
     let mut summary = Summary::default();
     let outcome =
         Nextest::find_or_install()?.run("guests", &["--features", FEATURES, "-E", filter], &mut summary);

@@ -96,6 +96,9 @@ fn each_problem_is_reported_with_a_fix_that_works() {
         "{output}"
     );
 
+    let output = check(&cli, request, ("behaviours", "- exec: [{command: '*', code: 1}]"), 1);
+    assert!(output.contains(r#"add `- {exec: [{command: "dbctl", output: "{}"}]}`"#), "{output}");
+
     let request = "GET http://db.default.svc/health/db";
     let line = problem(&cli, request, "http 80 /health", "to `behaviours`");
     check(&cli, request, ("behaviours", &line), 0);
@@ -120,4 +123,21 @@ fn each_problem_is_reported_with_a_fix_that_works() {
     assert!(check(&cli, &with_status(r#"{"phase":"Failed"}"#), delete, 1).contains("status.phase is Failed"));
     check(&cli, &with_status(r#"{"phase":"Running"}"#), delete, 0);
     check(&cli, &with_status(r#"{"phase":"Running"}"#), ("accepted", ""), 0);
+}
+
+#[test]
+fn exec_keeps_its_method_and_passes_both_streams() {
+    if !cfg!(feature = "real-controllers") {
+        return testkit::skip("too slow for every run: `cargo xtask guests` runs it");
+    }
+    let Some(cli) = cli_with_go() else { return };
+    let cli = cli.with_env("GOFLAGS", "-mod=mod");
+    cli.write("go.mod", "module exec\ngo 1.26.0\nrequire k8s.io/client-go v0.36.3\n");
+    cli.write("main.go", include_str!("../fixtures/exec-controller.go"));
+    cli.run(["guest", "build", "-o", "operator.wasm"]).exits(0);
+    // The role allows `create` but not `get`.
+    let rule = "- exec: [{command: dbctl, output: half, stderr: broken, code: 3}]";
+    let output = check(&cli, "", ("behaviours", rule), 1);
+    assert!(output.contains("stdout=half stderr=broken err=command terminated with exit code 3"), "{output}");
+    assert!(!output.contains("RBAC"), "{output}");
 }

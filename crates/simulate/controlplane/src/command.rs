@@ -1,7 +1,7 @@
 //! Interprets trivial container commands: `sleep 5`, `exit 3`, `echo hello`, or a shell script made only of
 //! those.
 
-use crate::behaviour::{DurationRange, ExecStub, ExitBehaviour};
+use crate::behaviour::{ANY_COMMAND, DurationRange, ExecStub, ExitBehaviour};
 use object::{Time, Value};
 use std::time::Duration;
 
@@ -20,6 +20,8 @@ pub(crate) struct Script {
     /// The run time; `None` if it never exits.
     pub lasts: Option<Duration>,
     pub code: u8,
+    /// Whether it is the result of the rule for any command.
+    pub is_guess: bool,
     /// Whether it contains more than instantaneous commands.
     is_significant: bool,
 }
@@ -69,7 +71,8 @@ impl Script {
     /// Returns a script that prints a canned result and exits.
     pub(crate) fn replying(reply: &ExecStub) -> Self {
         let (output, stderr) = (vec![(Duration::ZERO, reply.output.to_string())], reply.stderr.to_string());
-        Self { output, stderr, lasts: Some(Duration::ZERO), code: reply.code, is_significant: true }
+        let is_guess = *reply.command == *ANY_COMMAND;
+        Self { output, stderr, is_guess, lasts: Some(Duration::ZERO), code: reply.code, is_significant: true }
     }
 
     /// Returns how a container that runs this script exits, if the script determines that.

@@ -5,7 +5,7 @@
 mod log;
 
 use crate::world::World;
-use apiserver::{ContainerRequest, ContainerStream, HttpBody, HttpRequest, HttpResponse, Request, Verb};
+use apiserver::{ContainerStream, HttpBody, HttpRequest, HttpResponse, Request, Verb};
 use object::{ObjectExt, Text, Time, json};
 use sim::Ctx;
 use std::collections::BTreeMap;
@@ -62,15 +62,21 @@ pub struct ProgramError {
     pub last: Duration,
     /// The time between the last two attempts.
     pub interval: Duration,
+    /// The start of a command just before the last occurrence, if only the rule for any command answered it.
+    pub after_guess: Option<String>,
 }
 
 /// The errors that were not followed by a success.
 #[derive(Clone, Debug, Default)]
-pub struct ProgramErrors(BTreeMap<ErrorCause, ProgramError>);
+pub struct ProgramErrors {
+    errors: BTreeMap<ErrorCause, ProgramError>,
+    /// The time and the start of the last command that only the rule for any command answered.
+    last_guess: Option<(Duration, String)>,
+}
 
 impl ProgramErrors {
     pub fn iter(&self) -> impl Iterator<Item = (&ErrorCause, &ProgramError)> {
-        self.0.iter()
+        self.errors.iter()
     }
 
     /// Records a line of a program's log if it reports an error.
@@ -82,37 +88,41 @@ impl ProgramErrors {
     }
 
     pub(crate) fn add(&mut self, ctx: &Ctx, cause: ErrorCause, detail: &str) {
-        if self.0.len() >= ERRORS_MAX && !self.0.contains_key(&cause) {
-            let least = self.0.iter().min_by_key(|(cause, it)| (cause.is_permanent(), it.count, it.last));
+        if self.errors.len() >= ERRORS_MAX && !self.errors.contains_key(&cause) {
+            let least =
+                self.errors.iter().min_by_key(|(cause, it)| (cause.is_permanent(), it.count, it.last));
             let least = least.map(|(cause, _)| cause.clone());
-            self.0.retain(|cause, _| Some(cause) != least.as_ref());
+            self.errors.retain(|cause, _| Some(cause) != least.as_ref());
         }
         let now = ctx.now().elapsed();
-        let error = self.0.entry(cause).or_insert_with(|| ProgramError {
+        let error = self.errors.entry(cause).or_insert_with(|| ProgramError {
             process: Text::from(&*ctx.process_name()),
             detail: String::new(),
             count: 0,
             first: now,
             last: now,
             interval: Duration::ZERO,
+            after_guess: None,
         });
         let since = now.saturating_sub(error.last);
         if since > SAME_ATTEMPT {
             error.interval = since;
         }
         (error.count, error.last) = (error.count + 1, now);
+        let guess = self.last_guess.as_ref().filter(|(at, _)| now <= *at + SAME_ATTEMPT);
+        error.after_guess = guess.map(|(_, prefix)| prefix.clone());
         error.detail = shortened(detail, DETAIL_BYTES_MAX);
     }
 
     pub(crate) fn remove(&mut self, cause: &ErrorCause) {
-        self.0.remove(cause);
+        self.errors.remove(cause);
     }
 
     /// Forgets the errors that a successful request resolves.
     fn succeeded(&mut self, request: &Request) {
         let (own_resource, own_object) = (resource_of(request), object_of(request));
         let is_read = |verb: Verb| matches!(verb, Verb::Get | Verb::List | Verb::Watch);
-        self.0.retain(|cause, _| match cause {
+        self.errors.retain(|cause, _| match cause {
             // Clients that are denied a WebSocket, which is a GET, fall back to a POST.
             ErrorCause::Denied { verb, group, resource, namespace } => {
                 (group, resource, namespace) != (&request.group, &own_resource, &request.namespace)
@@ -137,11 +147,16 @@ impl World {
         {
             let words: Vec<&str> = words.iter().map(|word| &**word).collect();
             let now = Time::from_nanos(ctx.wall());
-            if self.behaviours.borrow().answer(&call.pod, call.spec(), &words, now).is_none() {
-                errors.add(ctx, unanswered(call, &words), &call.pod.full_name());
+            let (program, prefix) = describe_command(&words);
+            match self.behaviours.borrow().answer(&call.pod, call.spec(), &words, now) {
+                None => {
+                    let cause = ErrorCause::Exec { program, prefix, container: call.container.clone() };
+                    errors.add(ctx, cause, &call.pod.full_name());
+                }
+                Some(script) => errors.last_guess = script.is_guess.then(|| (ctx.now().elapsed(), prefix)),
             }
         }
-        if response.code < 400 && errors.0.is_empty() {
+        if response.code < 400 && errors.errors.is_empty() {
             return;
         }
         let parsed = apiserver::parse_request(&request.method, &request.target, "", None).ok();
@@ -212,8 +227,8 @@ fn object_of(request: &Request) -> String {
     format!("{}/{}", request.namespace, request.name)
 }
 
-/// Describes a command without its arguments and variables, which may contain passwords.
-fn unanswered(call: &ContainerRequest, command: &[&str]) -> ErrorCause {
+/// Returns the program of a command, and the command up to it. Arguments and variables may contain passwords.
+fn describe_command(command: &[&str]) -> (String, String) {
     let name = |word: &str| word.rsplit('/').next().unwrap_or_default().to_owned();
     let is_shell = matches!(command, [shell, option, _, ..]
         if name(shell).ends_with("sh") && option.starts_with('-') && option.ends_with('c'));
@@ -221,11 +236,8 @@ fn unanswered(call: &ContainerRequest, command: &[&str]) -> ErrorCause {
     let script = rest.first().copied().unwrap_or_default();
     let program = script.split_whitespace().next().filter(|word| !word.contains('='));
     let prefix = shell.iter().copied().chain(program.filter(|word| script.starts_with(word)));
-    ErrorCause::Exec {
-        program: name(program.or(shell.first().copied()).unwrap_or_default()),
-        prefix: shortened(&prefix.collect::<Vec<_>>().join(" "), DETAIL_BYTES_MAX),
-        container: call.container.clone(),
-    }
+    let prefix = prefix.collect::<Vec<_>>().join(" ");
+    (name(program.or(shell.first().copied()).unwrap_or_default()), prefix)
 }
 
 /// Returns the words of a text that fit into a length, on one line.

@@ -244,7 +244,7 @@ mod tests {
         let [first, last, by_others, by_programs, now] = times.map(Duration::from_secs_f64);
         let (process, detail, interval) =
             ("operator".into(), String::new(), Duration::from_secs_f64(interval));
-        let error = ProgramError { process, detail, count, first, last, interval };
+        let error = ProgramError { process, detail, count, first, last, interval, after_guess: None };
         Changes { by_steps: Duration::ZERO, by_programs, by_others }.is_ongoing(&error, now)
     }
 

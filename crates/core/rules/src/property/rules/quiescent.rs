@@ -1,5 +1,6 @@
 //! Eventually only heartbeats are written.
 
+use crate::equivalence::is_sign_of_life;
 use crate::parameters::Arguments;
 use crate::property::rule::{
     AffectedSubjects, Change, EVIDENCE_MAX, EvaluationPoint, Explanation, Judge, Judgement,
@@ -92,7 +93,7 @@ impl Judge for Quiescent {
 
     fn observe(&mut self, change: &Change<'_>, touched: &mut AffectedSubjects) {
         let is_ignored = || self.ignored.iter().any(|resource| change.is_of(resource));
-        if change.initial || is_ignored() || is_node_heartbeat(change) {
+        if change.initial || is_ignored() || is_node_heartbeat(change) || is_sign_of_life(change.object) {
             return;
         }
         self.last = Some(change.at);

@@ -144,6 +144,8 @@ fn quiet_means_nothing_but_heartbeats() {
     let mut run = start();
     run.put("nodes", node("2026-01-01T00:00:40Z", "True"));
     run.put("leases.coordination.k8s.io", lease("n1"));
+    let leader = value!({"name": "lock", "annotations": {"control-plane.alpha.kubernetes.io/leader": "{}"}});
+    run.put("configmaps", value!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": leader}));
     run.wait(20);
     let verdict = check(run, Outcome::Held, "");
     assert_eq!(verdict.recovered_after, Some(Duration::ZERO), "the last write was before the faults stopped");

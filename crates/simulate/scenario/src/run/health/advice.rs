@@ -86,7 +86,7 @@ pub(super) fn of_error(
             format!("create the Service under `objects`, with a Ready pod that has `containerPort: {port}`"),
         ),
         ErrorCause::Log(pattern) => {
-            let (kind, fix) = for_log(scenario, detail);
+            let (kind, fix) = for_log(scenario, error);
             (kind, format!("log {pattern}"), format!("{process} keeps logging an error: {detail}"), fix)
         }
     };
@@ -115,7 +115,12 @@ pub(super) fn of_resource(
     (first_seen, last_seen): (Duration, Duration),
 ) -> Problem {
     let name = format!("{} {}", object.kind(), object.full_name());
-    let is_unready = |pod: &&Value| !pod.is_finished() && pod.condition("Ready")["status"] != "True";
+    // A pod with the name of a program is only a placeholder for it.
+    let is_unready = |pod: &&Value| {
+        !pod.is_finished()
+            && pod.condition("Ready")["status"] != "True"
+            && !scenario.topology.places.contains_key(pod.name())
+    };
     let fix = match state.list("pods", Some(object.namespace())).find(is_unready) {
         Some(pod) => for_pod(scenario, pod),
         None => "add what the status asks for to `objects`, or the output that the controller expects from its pods to \
@@ -232,7 +237,16 @@ fn for_missing_kind(scenario: &Scenario) -> String {
 }
 
 /// Classifies the errors that only a log shows, because no request reaches the simulation.
-fn for_log(scenario: &Scenario, error: &str) -> (ProblemKind, String) {
+fn for_log(scenario: &Scenario, error: &ProgramError) -> (ProblemKind, String) {
+    if let Some(prefix) = &error.after_guess {
+        let rule = format!("exec: [{{command: {}, output: \"{{}}\"}}]", quoted(prefix));
+        let fix = format!("{}, with the output that the controller expects", add_rule(scenario, &rule));
+        return (
+            ProblemKind::Log,
+            format!("the error follows a command that only `command: \"*\"` answers; {fix}"),
+        );
+    }
+    let error = &error.detail;
     if ["no matches for kind", "if kind is a CRD"].iter().any(|text| error.contains(text)) {
         return (ProblemKind::NotServed, for_missing_kind(scenario));
     }
