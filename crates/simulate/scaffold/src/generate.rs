@@ -55,7 +55,7 @@ fn with_faults(inputs: &Inputs) -> ScenarioBuilder {
         ],
     }}]);
     let title = format!("{} under faults", inputs.samples.last().map_or("", ObjectExt::kind));
-    without_faults(inputs, &title).fast_paths().section("faults", faults).property("quiescent")
+    without_faults(inputs, &title).section("faults", faults).property("quiescent")
 }
 
 /// Returns a scenario that creates the samples. `seaworthy explore` derives further steps from them.
@@ -66,7 +66,6 @@ fn without_faults(inputs: &Inputs, title: &str) -> ScenarioBuilder {
         .component(&inputs.name, inputs.component.clone())
         .section("steps", value!([{"name": "create", "at": "20s", "create": inputs.samples.clone()}]))
         .section("generateWorkloads", true.into())
-        .liveness(Duration::from_mins(3))
         .property("no-orphans");
     // A property that applies to nothing fails, and not every operator creates workloads.
     let has_workload = inputs.objects.iter().any(|it| matches!(it.kind(), "Deployment" | "StatefulSet"));
@@ -93,5 +92,5 @@ pub fn for_search(
     notes: &mut Vec<String>,
 ) -> Result<ScenarioBuilder, ScaffoldError> {
     let inputs = inputs::read(options, command, notes)?;
-    Ok(without_faults(&inputs, "").objects(inputs.objects))
+    Ok(without_faults(&inputs, "").liveness(Duration::from_mins(3)).objects(inputs.objects))
 }

@@ -62,11 +62,14 @@ pub(crate) fn find(crd: &Value, files: &[File], notes: &mut Vec<String>) -> Opti
     Some(file.objects.iter().filter(is_needed).chain([*sample]).cloned().collect())
 }
 
-/// Counts the words in the names of a sample's file and directory that suggest a special feature, such as `tls`.
+/// Counts the words in a sample's path, below the directory of examples, that suggest a special feature, such as `tls`.
 fn special_words(path: &Path, sample: &Value) -> usize {
     let own = format!("{} {}", sample.api_version(), sample.kind()).to_lowercase();
-    let names = [path.parent().and_then(Path::file_name), path.file_stem()].map(Option::unwrap_or_default);
-    let names = names.map(|name| name.to_string_lossy().to_lowercase()).join(" ");
+    let path = path.with_extension("").to_string_lossy().to_lowercase();
+    let parts: Vec<&str> = path.split('/').collect();
+    let top =
+        parts[..parts.len() - 1].iter().rposition(|part| part.contains("sample") || part.contains("example"));
+    let names = parts[top.unwrap_or(parts.len().saturating_sub(2))..].join(" ");
     names
         .split(|it: char| !it.is_alphanumeric())
         .filter(|word| !own.contains(word) && !PLAIN_WORDS.contains(word))

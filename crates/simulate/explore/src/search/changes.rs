@@ -140,6 +140,10 @@ impl Walk<'_> {
         let is_list = field.value.as_list().is_some() || field.schema["type"] == "array";
         let is_map = field.value.as_map().is_some() || field.schema["type"] == "object";
         match field.embedded {
+            Some(names::CLAIM) if field.value.is_empty() && names::is_claim(field.schema) => {
+                vec![self.candidate(field, Meaning::Storage, names::embedded_values(names::CLAIM))]
+            }
+            Some(names::CLAIM) if field.value.is_empty() => Vec::new(),
             Some(name) if field.value.is_empty() && (is_list || is_map) => {
                 vec![self.candidate(field, Meaning::Other, names::embedded_values(name))]
             }
@@ -168,19 +172,20 @@ impl Walk<'_> {
             field.value.entries().chain(declared).map(|(key, _)| key.as_str()).collect();
         let mut found = Vec::new();
         for name in names {
+            let schema = properties.get(name).unwrap_or(additional);
             found.extend(self.visit(&Field {
                 path: field.path.child(name),
                 name,
-                schema: properties.get(name).unwrap_or(additional),
+                schema,
                 value: &field.value[name],
                 absent_parents: field.absent_parents + usize::from(is_absent),
-                embedded: field.embedded.or_else(|| names::embedded(name)),
+                embedded: field.embedded.or_else(|| names::embedded(name, schema)),
             }));
         }
         let is_open = additional.as_map().is_some()
             || field.schema["x-kubernetes-preserve-unknown-fields"].bool() && properties.is_empty()
             || field.schema.is_null() && names::is_open_map(field.name);
-        if is_open && self.sample.kind() != "Secret" {
+        if is_open && field.embedded != Some(names::CLAIM) && self.sample.kind() != "Secret" {
             let entry = Field { path: field.path.child(values::KEY), value: &Value::Null, ..field.clone() };
             let value =
                 if additional.as_map().is_some() { example("", additional) } else { values::WORD.into() };

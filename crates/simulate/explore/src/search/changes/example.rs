@@ -55,7 +55,10 @@ pub(super) fn filled(schema: &Value, object: &Value) -> Value {
     };
     let mut object = with_strings(schema, object);
     for (key, property) in schema["properties"].entries().map(|(key, property)| (key.as_str(), property)) {
-        if !property["properties"].is_empty() && names::embedded(key).is_none() && !names::is_reference(key) {
+        if !property["properties"].is_empty()
+            && names::embedded(key, property).is_none()
+            && !names::is_reference(key)
+        {
             object.set_or_omit(&[key], with_strings(property, &object[key]));
         }
     }

@@ -26,9 +26,10 @@ pub(super) enum Meaning {
     Other,
 }
 
-const SCALES: [&str; 9] = [
+const SCALES: [&str; 10] = [
     "replicas",
     "replicacount",
+    "replicationfactor",
     "instances",
     "members",
     "nodes",
@@ -75,6 +76,7 @@ const STRINGS: [(&str, &[&str]); 21] = [
     ("path", &["/example"]),
 ];
 
+pub(super) const CLAIM: &str = "PersistentVolumeClaimSpec";
 /// Fields that hold a Kubernetes type.
 const EMBEDDED: [&str; 27] = [
     "affinity",
@@ -111,9 +113,14 @@ fn ends_with(name: &str, ends: &[&str]) -> bool {
     ends.iter().any(|end| name.ends_with(end))
 }
 
-/// Returns the entry of [`EMBEDDED`] for a field that holds a Kubernetes type.
-pub(super) fn embedded(name: &str) -> Option<&'static str> {
-    EMBEDDED.into_iter().find(|end| ends_with(name, &[end]))
+/// Returns whether a schema is that of a PersistentVolumeClaimSpec, which operators give many names.
+pub(super) fn is_claim(schema: &Value) -> bool {
+    ["accessModes", "resources", "volumeMode"].iter().all(|name| schema["properties"].get(name).is_some())
+}
+
+/// Returns [`CLAIM`] or an entry of [`EMBEDDED`] for a field that holds a Kubernetes type.
+pub(super) fn embedded(name: &str, schema: &Value) -> Option<&'static str> {
+    is_claim(schema).then_some(CLAIM).or_else(|| EMBEDDED.into_iter().find(|end| ends_with(name, &[end])))
 }
 
 /// Returns values for an absent field of an embedded type. None of them keeps a pod from running.
@@ -124,6 +131,9 @@ pub(super) fn embedded_values(embedded: &str) -> Vec<Value> {
             let term = value!({"matchExpressions": [{"key": "kubernetes.io/os", "operator": "Exists"}]});
             let preferred = value!([{"weight": 1, "preference": term}]);
             vec![value!({"nodeAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": preferred}})]
+        }
+        CLAIM => {
+            vec![value!({"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "50Gi"}}})]
         }
         "tolerations" => vec![value!([{"key": "example", "operator": "Exists"}])],
         "securitycontext" => vec![value!({"runAsUser": 1001})],

@@ -110,9 +110,30 @@ properties:
 }
 
 #[test]
+fn a_claim_is_added_whole_or_grows() {
+    let crd = crd("
+properties:
+  disk:
+    type: object
+    properties:
+      accessModes: {type: array, items: {type: string}}
+      volumeMode: {type: string}
+      resources: {type: object, x-kubernetes-preserve-unknown-fields: true}
+");
+    assert_eq!(
+        check(Some(&crd), &queue(value!({}))),
+        [r#"spec.disk {"accessModes":["ReadWriteOnce"],"resources":{"requests":{"storage":"50Gi"}}}"#]
+    );
+    assert_eq!(
+        check(Some(&crd), &queue(value!({"disk": {"resources": {"requests": {"storage": "500Mi"}}}}))),
+        [r#"spec.disk.resources.requests.storage "1000Mi""#]
+    );
+}
+
+#[test]
 fn the_number_of_changes_is_limited() {
     let mut spec = Value::map();
-    for number in 0..2 * FIELDS_MAX {
+    for number in 0..2 * CHANGES_MAX {
         spec.set(&[&format!("field{number}")], true);
     }
     assert_eq!(check(None, &queue(spec)).len(), CHANGES_MAX);

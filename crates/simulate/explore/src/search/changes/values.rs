@@ -38,7 +38,7 @@ pub(super) fn others(name: &str, meaning: Meaning, schema: &Value, value: &Value
         (_, &Value::Float(number)) => vec![(number * 2.0).into(), (number / 2.0).into()],
         (Meaning::Configuration, Value::Null | Value::Str(_)) => vec![with_setting(value.str()).into()],
         (Meaning::Image, Value::Str(_)) => vec![with_other_tag(value.str()).into()],
-        (_, Value::Str(_)) => {
+        (_, Value::Str(_)) if !value.is_empty() => {
             let text = value.str();
             let known = super::names::strings(name).iter().map(|it| Value::from(*it));
             let flipped = text.parse::<bool>().ok().map(|it| Value::from((!it).to_string()));
