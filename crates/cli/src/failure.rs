@@ -62,7 +62,10 @@ impl Failure {
 
 impl From<scenario::RunError> for Failure {
     fn from(error: scenario::RunError) -> Self {
-        Self::usage(error.to_string())
+        match error {
+            scenario::RunError::TimedOut { .. } => Self::unchecked(error.to_string()),
+            _ => Self::usage(error.to_string()),
+        }
     }
 }
 

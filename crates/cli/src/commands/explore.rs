@@ -1,5 +1,6 @@
 //! `seaworthy explore`: searches for bugs within a time budget.
 
+mod budget;
 mod directory;
 mod job;
 mod target;
@@ -11,10 +12,13 @@ use crate::console::Console;
 use crate::failure::Failure;
 use crate::output::{Format, Output};
 use crate::sources::{SourceArgs, parse_duration};
+use budget::Budget;
 use clap::Args;
 use clap::builder::PossibleValuesParser;
 use directory::SearchDirectory;
-use explore::search::{STRATEGIES, Search, SearchOptions, SearchState, fault_names};
+use explore::search::{
+    STRATEGIES, SYSTEMATIC, Search, SearchOptions, SearchState, fault_names, generates_workloads,
+};
 use indicatif::ProgressBar;
 use report::{Draft, Source};
 use std::num::NonZeroUsize;
@@ -25,8 +29,10 @@ use std::time::{Duration, Instant};
 const DIRECTORY: &str = "seaworthy-explore";
 /// The budget if neither `--budget` nor `--runs` is given.
 const BUDGET: Duration = Duration::from_secs(60);
-/// The maximum time for shrinking after the budget is used up.
-const GRACE: Duration = Duration::from_secs(120);
+/// The same for an operator with generated workloads.
+const OPERATOR_BUDGET: Duration = Duration::from_secs(600);
+/// Runs share the work of their programs up to this simulated time, which no search reaches.
+const SHARED_UNTIL: sim::Instant = sim::Instant::from_secs(365 * 24 * 3600);
 
 const EXAMPLES: &str = "\
 Examples:
@@ -49,7 +55,8 @@ pub(crate) struct ExploreArgs {
     #[arg(value_name = "TARGET")]
     pub target: Option<String>,
 
-    /// How long to search for bugs. If you pass neither --budget nor --runs, the search takes 1 minute
+    /// How long the whole command may take. If you pass neither --budget nor --runs, the search takes 1 minute, or 10
+    /// minutes if Seaworthy generates the workloads of an operator
     #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
     budget: Option<Duration>,
 
@@ -57,8 +64,9 @@ pub(crate) struct ExploreArgs {
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     runs: Option<u64>,
 
-    /// The strategies for finding bugs, separated by commas. The strategies run one after another [default: all]
-    #[arg(long, value_name = "NAME", value_delimiter = ',', value_parser = STRATEGIES)]
+    /// The strategies for finding bugs, separated by commas. `systematic` runs first, and the others take turns
+    /// [default: all; `systematic` only if you test an operator]
+    #[arg(long, value_name = "NAME", value_delimiter = ',', value_parser = PossibleValuesParser::new([SYSTEMATIC].into_iter().chain(STRATEGIES)))]
     strategy: Vec<String>,
 
     /// The kinds of failures to inject into the simulated cluster. The default is all kinds except `changeField`, which
@@ -85,17 +93,8 @@ pub(crate) struct ExploreArgs {
     #[command(flatten)]
     limit: super::time_limit::TimeLimit,
 
-    /// File or directory with the manifests that deploy the operator [default: config]
-    #[arg(long, value_name = "PATH", help_heading = "Operator")]
-    config: Option<PathBuf>,
-
-    /// The file with sample custom resources for your operator to reconcile [default: a file in config/samples]
-    #[arg(long, value_name = "FILE", help_heading = "Operator")]
-    sample: Option<PathBuf>,
-
-    /// Keep the values of the Secrets in the operator's manifests; by default they are replaced with "redacted"
-    #[arg(long, help_heading = "Operator")]
-    secrets: bool,
+    #[command(flatten)]
+    operator: super::operator_args::OperatorArgs,
 
     #[command(flatten)]
     pub source: SourceArgs,
@@ -128,18 +127,32 @@ impl ExploreArgs {
         Output::to_folder_or_format(self.format, self.output.as_deref().unwrap_or(default), default)
     }
 
-    fn budget(&self) -> Option<Duration> {
-        self.budget.or(self.runs.is_none().then_some(BUDGET))
+    fn budget(&self, generates_workloads: bool) -> Option<Duration> {
+        self.budget.or(self.runs.is_none().then_some(if generates_workloads {
+            OPERATOR_BUDGET
+        } else {
+            BUDGET
+        }))
     }
 }
 
 pub(super) fn run(args: &ExploreArgs, console: &Console) -> Result<CommandOutput, Failure> {
+    let began = Instant::now();
     sim::quiet_panics();
     let mut draft = Draft::new("explore", Source::default());
     let (file, has_made_up_steps) = target::read(args, &mut draft, console)?;
     let mut settings = args.changes.settings(&file)?;
     programs::load(&file, &mut settings, console)?;
-    args.limit.watch(&mut settings, &ProgressBar::hidden());
+    settings.programs = settings.programs.remembering(SHARED_UNTIL);
+    // With --job, the budget is that of each pod.
+    let is_searching = !args.job.job && args.job.merge.is_empty();
+    let generates = !settings.programs.is_empty()
+        && generates_workloads(&file.flatten(&settings).map_err(scenario::RunError::from)?);
+    // The short default would not cover the preparation of a large cluster, so it starts afterwards.
+    let includes_preparation = args.budget.is_some() || generates;
+    let mut budget =
+        Budget::new(began, args.budget(generates).filter(|_| is_searching && includes_preparation));
+    args.limit.watch_until(budget.deadline(), &mut settings, &ProgressBar::hidden());
     let options = SearchOptions {
         strategies: args.strategy.clone(),
         faults: args.faults.clone(),
@@ -152,7 +165,18 @@ pub(super) fn run(args: &ExploreArgs, console: &Console) -> Result<CommandOutput
     };
     let bar = console.progress(file.name()).with_finish(indicatif::ProgressFinish::AndClear);
     bar.set_message("running without faults");
-    let search = Search::new(&file, &settings, options)?;
+    let search = Search::new(&file, &settings, options);
+    if budget.is_search_over() {
+        return Err(Failure::unchecked("the time of --budget was used up before the runs without faults had finished")
+            .hint("increase --budget; the first runs of a new build are slow, because its code is compiled and cached"));
+    }
+    let search = search?;
+    if !includes_preparation {
+        budget = Budget::new(Instant::now(), args.budget(generates));
+    }
+    budget.end_preparation();
+    // The runs that explain a bug must finish.
+    args.limit.watch(&mut settings, &ProgressBar::hidden());
     let default = Path::new(DIRECTORY).join(file.name());
     let output = args.output_in(&default);
     let path = output.folder().unwrap_or(&default).to_owned();
@@ -161,7 +185,8 @@ pub(super) fn run(args: &ExploreArgs, console: &Console) -> Result<CommandOutput
         return job::write(args, &directory, &search.written).map(CommandOutput::Text);
     }
     if args.job.merge.is_empty() {
-        spend(args, &search, &directory, &mut progress, &bar)?;
+        spend(args, &search, &directory, &mut progress, &mut budget, &bar)?;
+        draft.notes.push(budget.note());
     } else {
         directory::merge(&mut progress, &args.job.merge)?;
     }
@@ -182,29 +207,32 @@ fn spend(
     search: &Search,
     directory: &SearchDirectory,
     progress: &mut SearchState,
+    budget: &mut Budget,
     bar: &ProgressBar,
 ) -> Result<(), Failure> {
-    let (began, before, known) = (Instant::now(), progress.seconds, progress.bugs.len());
+    let (before, known) = (progress.seconds, progress.bugs.len());
     let end = args.runs.map_or(u64::MAX, |runs| progress.runs().saturating_add(runs));
-    let is_over = || args.budget().is_some_and(|budget| began.elapsed() >= budget);
-    let is_overdue = || args.budget().is_some_and(|budget| began.elapsed() >= budget + budget.min(GRACE));
-    let mut saved = (began, known);
-    bar.set_length(args.budget().map_or(end, |budget| budget.as_secs()));
-    while progress.runs() < end && !is_over() && (!args.stop_at_violation || progress.bugs.len() == known) {
-        bar.set_position(args.budget().map_or(progress.runs(), |_| began.elapsed().as_secs()));
-        let unit = args.budget().map_or("runs".to_owned(), |_| format!("seconds; runs: {}", progress.runs()));
+    let mut saved = (Instant::now(), known);
+    bar.set_length(budget.total.map_or(end, |total| total.as_secs()));
+    while progress.runs() < end
+        && !budget.is_search_over()
+        && (!args.stop_at_violation || progress.bugs.len() == known)
+    {
+        bar.set_position(budget.total.map_or(progress.runs(), |_| budget.used().as_secs()));
+        let unit = budget.total.map_or("runs".to_owned(), |_| format!("seconds; runs: {}", progress.runs()));
         bar.set_message(format!(
             "{unit}, states: {}, bugs: {}",
             progress.coverage.len(),
             progress.bugs.len()
         ));
-        let mut hits = search.batch(progress, end - progress.runs(), &is_over)?;
+        let mut hits = search.batch(progress, end - progress.runs(), &|| budget.is_search_over())?;
         hits.truncate(if args.stop_at_violation { 1 } else { hits.len() });
         if !hits.is_empty() {
             bar.set_message(format!("{unit}, bugs: {}; shrinking the failing run", progress.bugs.len()));
         }
-        search.file_bugs(progress, hits, before + began.elapsed().as_secs_f64(), &is_overdue);
-        progress.seconds = before + began.elapsed().as_secs_f64();
+        let found = before + budget.used().as_secs_f64();
+        budget.shrink(args.stop_at_violation, |is_over| search.file_bugs(progress, hits, found, is_over));
+        progress.seconds = before + budget.used().as_secs_f64();
         if saved.0.elapsed() > Duration::from_secs(2) || saved.1 < progress.bugs.len() {
             directory.save(progress)?;
             saved = (Instant::now(), progress.bugs.len());

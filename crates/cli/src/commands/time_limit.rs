@@ -22,6 +22,11 @@ pub(crate) struct TimeLimit {
 impl TimeLimit {
     /// Installs a monitor that enforces the timeout and updates the progress bar.
     pub(crate) fn watch(&self, settings: &mut Settings, bar: &ProgressBar) {
+        self.watch_until(None, settings, bar);
+    }
+
+    /// Like [`Self::watch`], and also aborts every run at the end of a `--budget`.
+    pub(crate) fn watch_until(&self, deadline: Option<Instant>, settings: &mut Settings, bar: &ProgressBar) {
         let limit = self.time_limit.or(settings.programs.others().next().map(|_| DEFAULT));
         let bar = bar.clone();
         settings.watch = RunMonitor::new(move |seed| {
@@ -35,6 +40,9 @@ impl TimeLimit {
                         at.as_secs(),
                         length.as_secs()
                     ));
+                }
+                if deadline.is_some_and(|deadline| Instant::now() >= deadline) {
+                    return Some("the time of --budget is used up".to_owned());
                 }
                 let limit = limit.filter(|limit| taken > *limit)?;
                 Some(format!("the run exceeded the time limit of {}s (--time-limit)", limit.as_secs_f64()))

@@ -106,7 +106,9 @@ pub fn is_sign_of_life(object: &Value) -> bool {
     matches!(
         (object.kind(), object.api_version()),
         ("Event", "v1" | "events.k8s.io/v1") | ("Lease", "coordination.k8s.io/v1")
-    )
+    ) || matches!(object.kind(), "ConfigMap" | "Endpoints")
+        // Before client-go 0.24, leader election could use these kinds instead of a Lease.
+        && object.annotation("control-plane.alpha.kubernetes.io/leader").is_some()
 }
 
 /// Returns the stable name of a provisioned PV or of its VolumeAttachment. Both real names contain a UID.

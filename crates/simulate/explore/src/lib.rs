@@ -13,3 +13,4 @@ pub mod campaign_report;
 pub mod search;
 pub mod search_report;
 pub mod story;
+mod workload_report;

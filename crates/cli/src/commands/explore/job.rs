@@ -62,7 +62,10 @@ pub(super) fn write(
         "explore /scenario/{SCENARIO_FILE} --output=/tmp/search --shard=$(JOB_COMPLETION_INDEX) --quiet --jobs={jobs}"
     );
     let mut words: Vec<String> = fixed.split(' ').map(str::to_owned).collect();
-    for (option, time) in [("budget", args.budget()), ("time-limit", args.limit.time_limit)] {
+    for (option, time) in [
+        ("budget", args.budget(explore::search::generates_workloads(written))),
+        ("time-limit", args.limit.time_limit),
+    ] {
         words.extend(time.map(|time| format!("--{option}={}", report::duration::timestamp(time))));
     }
     words.extend(args.runs.map(|runs| format!("--runs={runs}")));
@@ -74,7 +77,8 @@ pub(super) fn write(
     for (option, is_on) in [("--blind", args.blind), ("--stop-at-violation", args.stop_at_violation)] {
         words.extend(is_on.then(|| option.to_owned()));
     }
-    let memory_mi = jobs * if directory.settings.programs.is_empty() { 256 } else { 2048 };
+    // Real controllers need another GiB for their snapshots.
+    let memory_mi = if directory.settings.programs.is_empty() { jobs * 256 } else { jobs * 2048 + 1024 };
     let container = value!({
         "name": "explore", "image": &args.job.image, "args": words,
         "env": [{"name": "XDG_CACHE_HOME", "value": PROGRAMS}],

@@ -37,22 +37,22 @@ impl Rng {
     }
 }
 
-struct TriggerPoint {
-    at: Duration,
-    event: Event,
-    writer: String,
+pub(super) struct TriggerPoint {
+    pub(super) at: Duration,
+    pub(super) event: Event,
+    pub(super) writer: String,
     /// The processes under test that saw it.
-    watchers: BTreeSet<Text>,
+    pub(super) watchers: BTreeSet<Text>,
 }
 
 /// The changes of a run.
 pub(super) struct TriggerPoints {
-    all: Vec<TriggerPoint>,
+    pub(super) all: Vec<TriggerPoint>,
     /// The changes that can trigger a fault, grouped by class, so that a thousand pods get no more faults
     /// than one Job.
     classes: BTreeMap<String, Vec<usize>>,
-    processes: Vec<String>,
-    window: Range<Duration>,
+    pub(super) processes: Vec<String>,
+    pub(super) window: Range<Duration>,
 }
 
 /// The inputs for generating a fault.
@@ -234,7 +234,7 @@ impl TriggerPoints {
     }
 
     /// Returns a trigger that still matches the change in a slightly different run.
-    fn trigger(&self, at: usize) -> Value {
+    pub(super) fn trigger(&self, at: usize) -> Value {
         let TriggerPoint { event, writer, .. } = &self.all[at];
         let (object, stem) = (&event.object, event.object["metadata"]["generateName"].str());
         let name = match object.kind() {
@@ -264,13 +264,35 @@ impl TriggerPoints {
 
     /// Generates one fault of the given kinds, or two related ones. Also returns what it targets.
     pub(super) fn invent(&self, kinds: &[String], name: &str, rng: &mut Rng) -> Option<(String, Vec<Value>)> {
-        let (kind, template) =
-            rng.pick(TEMPLATES.iter().filter(|(kind, _)| kinds.iter().any(|it| it == kind)))?;
+        let template = rng.pick(TEMPLATES.iter().filter(|(kind, _)| kinds.iter().any(|it| it == kind)))?;
         let (class, members) = rng.pick(&self.classes)?;
         // Favour the first change of a class, when the controller has not seen one like it yet.
         let at = if rng.below(3) == 0 { members[0] } else { *rng.pick(members)? };
         let left = self.window.end.saturating_sub(self.all[at].at).as_secs() + 1;
         let length = Duration::from_secs(rng.pick(LENGTHS)?.min(left));
+        Some((format!("{} at {class}", template.0), self.make(template, at, length, name, rng)?))
+    }
+
+    /// Generates the first kind of fault with this name at a change.
+    pub(super) fn fault_at(
+        &self,
+        kind: &str,
+        at: usize,
+        length: Duration,
+        name: &str,
+        rng: &mut Rng,
+    ) -> Option<Vec<Value>> {
+        self.make(TEMPLATES.iter().find(|(own, _)| *own == kind)?, at, length, name, rng)
+    }
+
+    fn make(
+        &self,
+        (kind, template): &(&str, FaultGenerator),
+        at: usize,
+        length: Duration,
+        name: &str,
+        rng: &mut Rng,
+    ) -> Option<Vec<Value>> {
         let made = template(&mut FaultContext {
             moments: self,
             at,
@@ -286,7 +308,7 @@ impl TriggerPoints {
                 faults[0].set_or_omit(&[key], default);
             }
         }
-        Some((format!("{kind} at {class}"), faults))
+        Some(faults)
     }
 
     /// Returns a fault that reorders the messages of a process under test by a strategy, from some change on.

@@ -3,27 +3,35 @@
 //! Runs are made in batches. Each batch depends only on earlier batches, never on thread timing. This module
 //! does not read the clock; the caller decides when to stop.
 
+pub mod changes;
 mod coverage;
 mod generate;
+mod generated;
 mod prepare;
+mod severity;
 mod shrink;
 mod state;
 mod symptom;
+mod systematic;
 pub mod workload;
+mod writes;
 
 pub use generate::fault_names;
+pub use generated::{Workload, Workloads, generates_workloads};
+pub use severity::Severity;
 pub use state::{Bug, MergeError, SearchState, StateError, VerdictCounts};
 pub use symptom::{Symptom, describe_doubt, describe_symptom};
+pub use writes::Writes;
 
 use generate::{Rng, TriggerPoints};
 use object::Value;
 use rules::faultless::Tally;
 use scenario::for_each_on;
 use scenario::rewrite::with_faults;
-use scenario::{RecordOptions, Run, RunError, run};
+use scenario::{RecordOptions, Run, RunError, SkipIdle, run};
 use scenario::{ScenarioFile, Settings};
 use state::Fork;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroUsize;
 use std::sync::Arc;
 use std::time::Duration;
@@ -35,7 +43,14 @@ const SHARD: u64 = 1_000_000_000;
 /// The maximum number of bugs that are shrunk and stored. Further failures only count as invalid runs.
 pub const BUGS_MAX: usize = 100;
 
-/// The strategies, see `docs/simulation/search.md`.
+/// How long the run of a user's program must be quiet to end early, in addition to a leader election.
+const QUIET: Duration = Duration::from_secs(10);
+/// Every so many random runs are simulated to their end, in case a fault has started a long timer.
+const FULL_RUN_EVERY: u64 = 8;
+
+/// The strategy that comes before the others for a user's program. It has a limited number of runs.
+pub const SYSTEMATIC: &str = "systematic";
+/// The random strategies, see `docs/simulation/search.md`.
 pub const STRATEGIES: [&str; 4] = ["random", "priority", "partial-order", "fork"];
 
 #[derive(Clone, Debug, Default)]
@@ -68,6 +83,16 @@ pub struct Search {
     /// The self-contained scenario that is searched, including its own faults.
     pub written: Value,
     faults_stop: Duration,
+    /// How long a run continues after the faults.
+    after_faults: Duration,
+    is_systematic: bool,
+    /// The processes that perform the steps.
+    users: BTreeSet<String>,
+    /// The changes from which workloads are generated, and when the controllers have settled after the scenario's steps.
+    candidates: Vec<generated::Candidate>,
+    settled: Duration,
+    /// Faults begin no earlier. Before its first step, an operator with generated workloads has nothing to reconcile.
+    first_step: Duration,
     /// Notes for the user on how the scenario was changed.
     pub notes: Vec<String>,
 }
@@ -75,12 +100,18 @@ pub struct Search {
 /// The results of a fault-free run.
 struct Baseline {
     tally: Option<Arc<Tally>>,
+    writes: Writes,
     symptoms: Vec<Symptom>,
     are_steps_done: bool,
+    is_healthy: bool,
+    /// The time of the last write that is not a heartbeat.
+    last_write: Duration,
+    /// How long a restarted program waits to become the leader.
+    election: Duration,
 }
 
 /// One run of a batch.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct Attempt {
     /// The strategy that planned it.
     pub strategy: String,
@@ -90,6 +121,14 @@ pub struct Attempt {
     pub faults: Vec<Value>,
     /// The combinations of fault kind and event class that it tries.
     aims: Vec<String>,
+    /// The name of its workload.
+    workload: String,
+}
+
+impl Attempt {
+    fn without_faults(seed: u64) -> Self {
+        Self { strategy: "no fault".to_owned(), seed, ..Self::default() }
+    }
 }
 
 /// A run that showed a symptom.
@@ -100,9 +139,13 @@ pub struct FailedRun {
     /// The number of runs up to and including this one.
     pub runs: u64,
     pub symptom: Symptom,
+    /// The scenario of its workload.
+    scenario: Value,
 }
 
+#[derive(Default)]
 struct AttemptResult {
+    is_timed_out: bool,
     symptom: Option<Symptom>,
     doubt: Option<&'static str>,
     struck: Vec<Value>,
@@ -115,14 +158,16 @@ impl Search {
         written: Value,
         seed: u64,
         baseline: Option<&Baseline>,
+        skip_idle: Option<SkipIdle>,
     ) -> Result<(Run, Vec<Symptom>), RunError> {
         let record = RecordOptions {
             history: true,
+            skip_idle,
             faultless: baseline.and_then(|it| it.tally.clone()),
             ..RecordOptions::default()
         };
         let run = run(&self.file.with_contents(written.clone()), &self.settings, seed, &record)?;
-        let mut symptoms = Symptom::all(&run, &written);
+        let mut symptoms = Symptom::all(&run, &written, baseline.map(|it| &it.writes));
         symptoms.retain(|it| !(self.options.only_properties && it.key.starts_with(symptom::STEP)));
         symptoms.retain(|it| {
             baseline.is_none_or(|baseline| baseline.symptoms.iter().all(|known| known.key != it.key))
@@ -130,18 +175,35 @@ impl Search {
         Ok((run, symptoms))
     }
 
+    /// Returns whether the scenario runs a program of the user's.
+    fn has_programs(&self) -> bool {
+        self.settings.programs.others().next().is_some()
+    }
+
     fn baseline(&self, written: &Value, seed: u64) -> Result<(Run, Baseline), RunError> {
-        let (run, symptoms) = self.run(with_faults(written, &[]), seed, None)?;
+        let (run, symptoms) = self.run(with_faults(written, &[]), seed, None, None)?;
         let tally = run.tally.clone().filter(|_| run.result.broken_off.is_none());
-        let baseline = Baseline { tally, symptoms, are_steps_done: symptom::are_steps_done(&run) };
+        let baseline = Baseline {
+            tally,
+            symptoms,
+            are_steps_done: symptom::are_steps_done(&run),
+            writes: Writes::of(&run, written),
+            is_healthy: run.problems.is_empty(),
+            last_write: prepare::last_write(&run).unwrap_or_default(),
+            election: prepare::election(&run, &self.options.processes),
+        };
         Ok((run, baseline))
     }
 
     /// Returns whether this search's scenario passes an attempt that failed in another search.
     pub fn withstands(&self, hit: &FailedRun) -> Result<bool, RunError> {
         let (run, symptoms) =
-            self.run(with_faults(&self.written, &hit.attempt.faults), hit.attempt.seed, None)?;
+            self.run(with_faults(&self.written, &hit.attempt.faults), hit.attempt.seed, None, None)?;
         Ok(run.result.broken_off.is_none() && symptoms.iter().all(|it| it.key != hit.symptom.key))
+    }
+
+    fn generates_workloads(&self) -> bool {
+        generates_workloads(&self.written)
     }
 
     /// Makes the next batch of runs, up to the given number, and returns those that failed. No run starts
@@ -152,71 +214,123 @@ impl Search {
         most: u64,
         is_over: &(dyn Fn() -> bool + Sync),
     ) -> Result<Vec<FailedRun>, RunError> {
+        if progress.workloads.is_empty() && (self.is_systematic || self.generates_workloads()) {
+            progress.workloads.kept.push(Workload::default());
+            progress.workloads.changes = self.candidates.len() as u64;
+        }
+        if progress.workloads.needs_trials() {
+            return self.try_changes(progress, is_over);
+        }
+        let at = progress.workloads.next();
+        let mut workload = progress.workloads.kept.get(at).cloned().unwrap_or_default();
+        if workload.masks.is_none() && !workload.steps.is_empty() {
+            let skip_idle = SkipIdle { not_before: Duration::from_secs(workload.settled), quiet: QUIET };
+            workload.masks = Some(self.learn_masks(&self.scenario_of(&workload), &[], Some(skip_idle))?);
+        }
+        let hits = self.batch_of(&mut workload, progress, most.min(BATCH), is_over)?;
+        // Runs that were aborted have taught nothing about masks and plans.
+        if let Some(kept) =
+            progress.workloads.kept.get_mut(at).filter(|it| !is_over() || it.runs < workload.runs)
+        {
+            *kept = workload;
+        }
+        Ok(hits)
+    }
+
+    fn batch_of(
+        &self,
+        workload: &mut Workload,
+        progress: &mut SearchState,
+        most: u64,
+        is_over: &(dyn Fn() -> bool + Sync),
+    ) -> Result<Vec<FailedRun>, RunError> {
+        let written = self.scenario_of(workload);
         let done = progress.shards.get(&self.options.shard).copied().unwrap_or_default();
-        let first = u64::from(self.options.shard) * SHARD + done;
+        let origin = u64::from(self.options.shard) * SHARD;
+        let (first, is_systematic) =
+            (origin + done, self.is_systematic && workload.has_systematic_runs_left());
+        // Workloads use the same seeds, so that their runs share the operator's work on the scenario's own steps.
+        let seed = 1 + match (is_systematic, self.generates_workloads()) {
+            (true, _) => origin,
+            (false, true) => origin + 1 + (workload.runs - workload.systematic_runs) / (2 * BATCH),
+            (false, false) => first,
+        };
         let strategy =
             |number: u64| &self.options.strategies[number as usize % self.options.strategies.len()];
-        let numbers = first..first + most.min(BATCH);
-        let fork =
-            numbers.clone().any(|number| strategy(number) == "fork").then(|| progress.take_fork()).flatten();
-        let fresh = Fork { seed: first + 1, ..Fork::default() };
+        let has_own_faults = done == 0 && !self.options.is_blind && !written["faults"].is_empty();
+        let numbers = first..first + if is_systematic { most.min(has_own_faults.into()) } else { most };
+        let wants_fork = numbers.clone().any(|number| strategy(number) == "fork");
+        let fork = wants_fork.then(|| progress.take_fork(&workload.name)).flatten();
+        let fresh = Fork { seed, workload: workload.name.clone(), ..Fork::default() };
         let starts: Vec<Fork> = [fresh].into_iter().chain(fork).collect();
-        let grounds = for_each_on(self.options.jobs, &starts, |start| self.start(start));
+        let grounds = for_each_on(self.options.jobs, &starts, |start| self.start(&written, workload, start));
         let grounds = grounds.into_iter().collect::<Result<Vec<_>, _>>()?;
         let mut planned = Vec::new();
         for number in numbers {
             let at = if strategy(number) == "fork" { starts.len() - 1 } else { 0 };
-            planned.push((
-                self.plan(strategy(number), number, &starts[at], &grounds[at].1, progress),
-                &grounds[at].0,
-            ));
+            let attempt =
+                self.plan(strategy(number), number, (&written, &starts[at]), &grounds[at].1, progress);
+            planned.push((attempt, &grounds[at].0, number.is_multiple_of(FULL_RUN_EVERY)));
         }
-        let faultless = Attempt {
-            strategy: "no fault".to_owned(),
-            seed: first + 1,
-            faults: Vec::new(),
-            aims: Vec::new(),
-        };
-        let faultless = |symptom: &Symptom| FailedRun {
-            attempt: faultless.clone(),
-            runs: done,
-            symptom: symptom.clone(),
-        };
-        let mut hits: Vec<FailedRun> = grounds[0].0.symptoms.first().map(faultless).into_iter().collect();
-        let tried = for_each_on(self.options.jobs, &planned, |(attempt, baseline)| {
-            (!is_over()).then(|| self.attempt(attempt, baseline))
+        if is_systematic {
+            let from = Duration::from_secs(workload.last_step);
+            let plans = systematic::plans(&grounds[0].1, &self.users, from, &self.options.faults);
+            workload.planned = Some(plans.len() as u64);
+            let next =
+                plans.into_iter().skip(workload.systematic_runs as usize).take(most as usize - planned.len());
+            planned.extend(next.map(|faults| {
+                let (strategy, workload) = (SYSTEMATIC.to_owned(), workload.name.clone());
+                (Attempt { strategy, seed, faults, aims: Vec::new(), workload }, &grounds[0].0, false)
+            }));
+        }
+        let failed = |attempt, runs, symptom| FailedRun { attempt, runs, symptom, scenario: written.clone() };
+        let faultless = grounds[0].0.symptoms.first().cloned();
+        let mut hits =
+            Vec::from_iter(faultless.map(|symptom| failed(Attempt::without_faults(seed), done, symptom)));
+        let tried = for_each_on(self.options.jobs, &planned, |(attempt, baseline, is_full)| {
+            let tried =
+                (!is_over()).then(|| self.attempt(&written, attempt, baseline, *is_full, progress))?;
+            // The end of the budget aborts the runs in progress.
+            Some(tried).filter(|it| !(is_over() && it.as_ref().is_ok_and(|it| it.is_timed_out)))
         });
-        for ((mut attempt, _), tried) in planned.into_iter().zip(tried.into_iter().map_while(|tried| tried)) {
+        for ((mut attempt, ..), tried) in planned.into_iter().zip(tried.into_iter().map_while(|tried| tried))
+        {
             let tried = tried?;
             let runs = progress.count(self.options.shard, &attempt, &tried);
+            workload.runs += 1;
+            workload.systematic_runs += u64::from(attempt.strategy == SYSTEMATIC);
             attempt.faults = tried.struck;
-            hits.extend(tried.symptom.map(|symptom| FailedRun { attempt, runs, symptom }));
+            hits.extend(tried.symptom.map(|symptom| failed(attempt, runs, symptom)));
         }
         Ok(hits)
     }
 
     /// Returns the baseline for runs that continue from `start`, and the events at which they can get faults.
-    fn start(&self, start: &Fork) -> Result<(Baseline, TriggerPoints), RunError> {
-        let (mut run, baseline) = self.baseline(&self.written, start.seed)?;
+    fn start(
+        &self,
+        written: &Value,
+        workload: &Workload,
+        start: &Fork,
+    ) -> Result<(Baseline, TriggerPoints), RunError> {
+        let (mut run, baseline) = self.baseline(written, start.seed)?;
         if !start.faults.is_empty() {
-            (run, _) = self.run(with_faults(&self.written, &start.faults), start.seed, Some(&baseline))?;
+            (run, _) = self.run(with_faults(written, &start.faults), start.seed, Some(&baseline), None)?;
         }
         let history = run.history.expect("it was kept");
-        Ok((
-            baseline,
-            TriggerPoints::of(
-                &history,
-                &self.options.processes,
-                Duration::from_millis(start.at_ms)..self.faults_stop,
-            ),
-        ))
+        // The first workload has covered the scenario's own steps.
+        let (from, until) = match workload.steps[..] {
+            [] => (self.first_step, self.faults_stop),
+            _ => (self.settled + Duration::from_secs(1), workload.faults_stop()),
+        };
+        let window = from.max(Duration::from_millis(start.at_ms))..until;
+        Ok((baseline, TriggerPoints::of(&history, &self.options.processes, window)))
     }
 
     fn plan(
         &self,
         strategy: &str,
         number: u64,
-        start: &Fork,
+        (written, start): (&Value, &Fork),
         moments: &TriggerPoints,
         progress: &mut SearchState,
     ) -> Attempt {
@@ -226,12 +340,10 @@ impl Search {
             seed: start.seed,
             faults: start.faults.clone(),
             aims: Vec::new(),
+            workload: start.workload.clone(),
         };
-        let own = if self.options.is_blind || !start.faults.is_empty() {
-            &[]
-        } else {
-            self.written["faults"].items()
-        };
+        let own =
+            if self.options.is_blind || !start.faults.is_empty() { &[] } else { written["faults"].items() };
         let is_first = number.is_multiple_of(SHARD);
         if !own.is_empty() && (is_first || rng.below(4) == 0) {
             // Random choices are keyed by the name.
@@ -273,15 +385,33 @@ impl Search {
         attempt
     }
 
-    fn attempt(&self, attempt: &Attempt, baseline: &Baseline) -> Result<AttemptResult, RunError> {
-        let (run, symptoms) =
-            self.run(with_faults(&self.written, &attempt.faults), attempt.seed, Some(baseline))?;
+    /// Makes one run. Unless `is_full`, the run of a user's program ends once it is idle and shows no new bug.
+    fn attempt(
+        &self,
+        written: &Value,
+        attempt: &Attempt,
+        baseline: &Baseline,
+        is_full: bool,
+        progress: &SearchState,
+    ) -> Result<AttemptResult, RunError> {
+        let written = with_faults(written, &attempt.faults);
+        let stops = |fault: &Value| ["crash", "pause", "isolate"].iter().any(|kind| !fault[*kind].is_null());
+        let quiet = QUIET + if attempt.faults.iter().any(stops) { baseline.election } else { Duration::ZERO };
+        let skip_idle = Some(SkipIdle { not_before: baseline.last_write, quiet })
+            .filter(|_| !is_full && self.has_programs());
+        let (mut run, mut symptoms) = self.run(written.clone(), attempt.seed, Some(baseline), skip_idle)?;
+        if !baseline.is_healthy {
+            symptoms.clear();
+        } else if skip_idle.is_some()
+            && symptoms.first().is_some_and(|it| !progress.knows(it, &attempt.faults))
+        {
+            (run, symptoms) = self.run(written, attempt.seed, Some(baseline), None)?;
+        }
         Ok(AttemptResult {
+            is_timed_out: run.result.is_timed_out(),
             symptom: symptoms.into_iter().next(),
-            doubt: baseline
-                .symptoms
-                .first()
-                .map(|_| "the run without faults fails, too")
+            doubt: (!baseline.is_healthy || !baseline.symptoms.is_empty())
+                .then_some("the run without faults fails, too")
                 .or(symptom::doubt(&run)),
             struck: shrink::decided(&attempt.faults, &run),
             cells: coverage::cells(&run, &self.options.processes),
@@ -297,17 +427,17 @@ impl Search {
         seconds: f64,
         is_over: &(dyn Fn() -> bool + Sync),
     ) {
-        hits.sort_by_key(|hit| hit.attempt.faults.len());
+        hits.sort_by_key(|hit| (hit.symptom.severity, hit.attempt.faults.len()));
         while !hits.is_empty() {
             let (mut new, mut later): (Vec<FailedRun>, _) = (Vec::new(), Vec::new());
             for hit in hits {
-                if progress.count_known(&hit.symptom.key, &hit.attempt.faults, 1)
+                if progress.count_known(&hit.symptom, &hit.attempt.faults)
                     || progress.bugs.len() + new.len() >= BUGS_MAX
                 {
                     continue;
                 }
                 // It may turn out to be the same bug as an earlier failure.
-                if new.iter().any(|it| it.symptom.key == hit.symptom.key) {
+                if new.iter().any(|it| it.symptom.cause == hit.symptom.cause) {
                     later.push(hit)
                 } else {
                     new.push(hit)

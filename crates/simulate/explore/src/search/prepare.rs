@@ -1,16 +1,17 @@
 //! Prepares a scenario for a search: adds time for faults, makes steps outlast them, and adds the comparison
 //! with the fault-free run.
 
-use super::{STRATEGIES, Search, SearchOptions, fault_names, shrink};
+use super::{STRATEGIES, SYSTEMATIC, Search, SearchOptions, fault_names, generated, shrink};
 use controlplane::Component;
 use document::unknown;
-use object::{Value, value};
+use object::{ObjectExt, Value, value};
+use rules::equivalence::is_sign_of_life;
 use rules::faultless::{Hides, Mask, RULE};
 use rules::property::Outcome;
 use scenario::for_each_on;
-use scenario::rewrite::{span, stop_faults_at};
+use scenario::rewrite::{span, stop_faults_at, with_faults};
 use scenario::write_mask;
-use scenario::{FindingKind, Run, RunError};
+use scenario::{FindingKind, Run, RunError, SkipIdle, is_activity};
 use scenario::{Scenario, ScenarioError, ScenarioFile, Settings};
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -20,7 +21,13 @@ use std::time::Duration;
 const ROOM: Duration = Duration::from_secs(6 * 60);
 
 /// The same for users' programs, which are slow to simulate even while they only renew their Leases.
-const ROOM_OF_PROGRAMS: Duration = Duration::from_secs(90);
+pub(super) const ROOM_OF_PROGRAMS: Duration = Duration::from_secs(90);
+
+/// The longest time that an operator is given to finish its work on one step.
+pub(super) const SETTLE_MAX: Duration = Duration::from_secs(120);
+/// controller-runtime's default duration of a leader's Lease, and the time in which a candidate retries.
+const LEASE: Duration = Duration::from_secs(15);
+const LEASE_RETRY: Duration = Duration::from_secs(5);
 
 impl Search {
     /// Prepares a scenario, which takes a few fault-free runs. An already prepared scenario stays unchanged.
@@ -31,6 +38,9 @@ impl Search {
         mut options: SearchOptions,
     ) -> Result<Self, RunError> {
         scenario::check(file, settings)?;
+        let is_systematic = options.strategies.iter().any(|name| name == SYSTEMATIC)
+            || options.strategies.is_empty() && settings.programs.others().next().is_some();
+        options.strategies.retain(|name| name != SYSTEMATIC);
         if options.strategies.is_empty() {
             options.strategies = STRATEGIES.map(str::to_owned).into();
         }
@@ -49,15 +59,32 @@ impl Search {
             options,
             written,
             faults_stop: Duration::ZERO,
+            after_faults: Duration::ZERO,
+            is_systematic,
+            users: BTreeSet::new(),
+            candidates: Vec::new(),
+            settled: Duration::ZERO,
+            first_step: Duration::ZERO,
             notes: Vec::new(),
         };
         let pilot = search.pilot()?;
         let scenario = search.scenario()?;
+        search.check_health(&pilot)?;
         search.check_user_rules(&pilot, &scenario)?;
         search.choose_processes(&pilot, &scenario)?;
         let room = if scenario.topology.places.is_empty() { ROOM } else { ROOM_OF_PROGRAMS };
-        if scenario.deadlines.faults_stop.is_zero() {
-            let last = pilot.steps.iter().filter_map(|step| step.at).max().unwrap_or_default();
+        let last = pilot.steps.iter().filter_map(|step| step.at).max().unwrap_or_default();
+        search.users = scenario.steps.iter().map(|step| step.actor.clone()).collect();
+        if search.generates_workloads() {
+            search.candidates = generated::candidates(&scenario);
+            search.first_step = scenario.steps.first().and_then(|step| step.at).unwrap_or_default();
+            search.settled = settled_at(&pilot, last);
+            stop_faults_at(
+                &mut search.written,
+                scenario.deadlines.faults_stop.max(search.settled + room),
+                &scenario,
+            );
+        } else if scenario.deadlines.faults_stop.is_zero() {
             stop_faults_at(&mut search.written, Duration::from_secs(last.as_secs()) + room, &scenario);
         }
         let needs_judge =
@@ -66,17 +93,10 @@ impl Search {
         let length =
             deadlines.run_length.max(deadlines.faults_stop + if needs_judge { room } else { Duration::ZERO });
         search.faults_stop = deadlines.faults_stop;
-        search.written.set(&["deadlines", "runLength"], span(length));
-        let steps = search.written["steps"].items().iter().map(|step| {
-            match ["waitFor", "drain", "check"].into_iter().find(|wait| step[*wait].as_map().is_some()) {
-                Some(wait) => step.clone().with(&[wait, "timeout"], span(length)),
-                None if step["sleep"].is_null() => step.clone().with(&["patience"], span(length)),
-                None => step.clone(),
-            }
-        });
-        search.written.set_or_omit(&["steps"], steps.collect::<Value>());
+        search.after_faults = length.saturating_sub(deadlines.faults_stop);
+        set_length(&mut search.written, length);
         if needs_judge {
-            let masks = search.learn_masks()?;
+            let masks = search.masks()?;
             search.written.push(
                 &["properties"],
                 value!({"rule": RULE, "within": span(room), "parameters": {"masks": masks}}),
@@ -97,16 +117,19 @@ impl Search {
                 written.set(&["deadlines", "runLength"], span(ROOM + ROOM_OF_PROGRAMS));
             }
             let (run, _) = self.baseline(&written, 1)?;
+            if let Some(why) = run.result.broken_off.as_ref().filter(|_| run.result.is_timed_out()) {
+                return Err(RunError::TimedOut { file: self.file.file().to_owned(), why: why.clone() });
+            }
             let failed = run
                 .steps
                 .iter()
                 .find(|step| step.failure.is_some())
-                .filter(|_| self.options.has_made_up_steps);
+                .filter(|_| self.options.has_made_up_steps || self.generates_workloads());
             let Some(failed) = failed else { return Ok(run) };
             let why = failed.failure.as_deref().unwrap_or_default();
             let mut units = shrink::units(&self.written["steps"]);
             units.retain(|unit| unit.iter().all(|step| step["name"] != *failed.name));
-            if units.is_empty() || failed.name == super::workload::CREATE {
+            if units.is_empty() || self.generates_workloads() {
                 return Err(self.refuse(format!(
                     "step {:?} fails even without faults, so the search cannot start: {why}",
                     failed.name
@@ -120,6 +143,18 @@ impl Search {
 
     fn refuse(&self, message: String) -> RunError {
         ScenarioError::of_file(self.file.file(), message).into()
+    }
+
+    /// Rejects a controller that is unhealthy even without faults, because every run is compared with that one.
+    fn check_health(&self, pilot: &Run) -> Result<(), RunError> {
+        if pilot.problems.is_empty() {
+            return Ok(());
+        }
+        let problems: String =
+            pilot.problems.iter().map(|it| format!("\n- {}", it.finding().message)).collect();
+        Err(self.refuse(format!(
+            "the search cannot start, because the run without faults is not healthy:{problems}"
+        )))
     }
 
     /// Rejects a rule that fails even without faults, and notes the rules that apply to no object.
@@ -154,22 +189,16 @@ impl Search {
         Ok(())
     }
 
-    /// Returns masks for what differs between seeds even without faults, such as passwords.
-    fn learn_masks(&mut self) -> Result<Value, RunError> {
-        let tallies = for_each_on(self.options.jobs, &[1, 2, 3, 4], |seed| {
-            self.baseline(&self.written, *seed).map(|(_, it)| it.tally)
-        });
-        let tallies: Vec<_> = tallies.into_iter().filter_map(Result::transpose).collect::<Result<_, _>>()?;
+    /// Returns the masks of the comparison with the fault-free run.
+    fn masks(&mut self) -> Result<Value, RunError> {
         // A cluster in use is never quiescent, so compare only which objects exist, unless the search changes
         // fields.
         let is_restless =
             !self.written["startTime"].is_null() && self.options.faults.iter().all(|it| it != "changeField");
         let mut given = Vec::from_iter(is_restless.then(|| Mask::field("", "*")));
-        let pairs = tallies.windows(2).flat_map(|pair| pair[0].differences(&pair[1], &given));
-        let masks = pairs.map(|it| {
-            if it.mask.hides == Hides::Fewer { Mask { hides: Hides::Counts, ..it.mask } } else { it.mask }
-        });
-        let masks: BTreeSet<Mask> = masks.collect();
+        let skip_idle = SkipIdle { not_before: self.settled, quiet: generated::TRIAL_QUIET };
+        let masks =
+            self.learn_masks(&self.written, &given, self.generates_workloads().then_some(skip_idle))?;
         if !masks.is_empty() {
             self.notes.push(format!(
                 "the search ignores fields and objects that also vary without faults ({} in scenario.yaml)",
@@ -178,6 +207,67 @@ impl Search {
         }
         // A lagging controller may skip a change that the user has since reverted.
         given.push(Mask { hides: Hides::Fewer, ..Mask::default() });
-        Ok(given.iter().chain(&masks).map(write_mask).collect())
+        Ok(given.iter().map(write_mask).chain(masks).collect())
     }
+
+    /// Returns masks for what differs between seeds even without faults, such as passwords.
+    pub(super) fn learn_masks(
+        &self,
+        written: &Value,
+        given: &[Mask],
+        skip_idle: Option<SkipIdle>,
+    ) -> Result<Vec<Value>, RunError> {
+        let runs = for_each_on(self.options.jobs, &[1, 2, 3, 4], |seed| {
+            let (run, _) = self.run(with_faults(written, &[]), *seed, None, skip_idle)?;
+            Ok(run.tally.filter(|_| run.result.broken_off.is_none()))
+        });
+        let tallies: Vec<_> =
+            runs.into_iter().filter_map(Result::transpose).collect::<Result<_, RunError>>()?;
+        let pairs = tallies.windows(2).flat_map(|pair| pair[0].differences(&pair[1], given));
+        let masks = pairs.map(|it| {
+            if it.mask.hides == Hides::Fewer { Mask { hides: Hides::Counts, ..it.mask } } else { it.mask }
+        });
+        Ok(masks.collect::<BTreeSet<Mask>>().iter().map(write_mask).collect())
+    }
+}
+
+pub(super) fn is_judge(property: &Value) -> bool {
+    property["rule"] == RULE
+}
+
+/// Sets the length of a run, and lets each step wait that long.
+pub(super) fn set_length(written: &mut Value, length: Duration) {
+    written.set(&["deadlines", "runLength"], span(length));
+    let steps = written["steps"].items().iter().map(|step| {
+        match ["waitFor", "drain", "check"].into_iter().find(|wait| step[*wait].as_map().is_some()) {
+            Some(wait) => step.clone().with(&[wait, "timeout"], span(length)),
+            None if step["sleep"].is_null() => step.clone().with(&["patience"], span(length)),
+            None => step.clone(),
+        }
+    });
+    written.set_or_omit(&["steps"], steps.collect::<Value>());
+}
+
+/// Returns the time of the last write that is not a heartbeat.
+pub(super) fn last_write(run: &Run) -> Option<Duration> {
+    run.history
+        .as_ref()?
+        .commits()
+        .rfind(|(_, commit)| is_activity(commit))
+        .map(|(_, commit)| commit.at.elapsed())
+}
+
+/// Returns the first whole second after the controllers have finished their work on a step.
+pub(super) fn settled_at(run: &Run, step: Duration) -> Duration {
+    Duration::from_secs(last_write(run).unwrap_or_default().clamp(step, step + SETTLE_MAX).as_secs() + 1)
+}
+
+/// Returns how long the processes may need to become the leader; zero without leader election.
+pub(super) fn election(run: &Run, processes: &[String]) -> Duration {
+    let commits = run.history.iter().flat_map(|history| history.commits()).map(|(_, commit)| commit);
+    let own = commits.filter(|commit| processes.iter().any(|name| *name == commit.process()));
+    let locks = own.flat_map(|commit| &*commit.events).map(|event| &event.object);
+    let locks = locks.filter(|object| is_sign_of_life(object) && object.kind() != "Event");
+    let seconds = locks.map(|lock| lock["spec"]["leaseDurationSeconds"].int().unsigned_abs()).max();
+    seconds.map_or(Duration::ZERO, |seconds| Duration::from_secs(seconds).max(LEASE) + LEASE_RETRY)
 }

@@ -58,7 +58,7 @@ struct Shrinker<'a> {
 }
 
 pub(super) fn shrink(search: &Search, hit: &FailedRun, is_over: &dyn Fn() -> bool) -> Bug {
-    let best = with_faults(&search.written, &hit.attempt.faults);
+    let best = with_faults(&hit.scenario, &hit.attempt.faults);
     let mut it = Shrinker {
         search,
         hit,
@@ -89,6 +89,8 @@ pub(super) fn shrink(search: &Search, hit: &FailedRun, is_over: &dyn Fn() -> boo
     let (symptom, strategy, seed) = (hit.symptom.key.clone(), hit.attempt.strategy.clone(), hit.attempt.seed);
     Bug {
         symptom,
+        cause: hit.symptom.cause.clone(),
+        severity: Some(hit.symptom.severity),
         strategy,
         runs: hit.runs,
         seconds: 0.0,
@@ -102,11 +104,33 @@ pub(super) fn shrink(search: &Search, hit: &FailedRun, is_over: &dyn Fn() -> boo
 
 impl Shrinker<'_> {
     fn round(&mut self) {
-        let each = |list: &Value| list.items().iter().map(|item| vec![item.clone()]).collect::<Vec<_>>();
         self.fewer(each(&self.best["faults"]), &|best, faults| with_faults(best, &faults));
+        // A generated workload is short already, and each change to it would repeat the operator's startup. The
+        // durations of systematic faults follow from the workload.
+        let sections: &[&str] = if !self.search.generates_workloads() {
+            self.fewer_steps_and_objects();
+            &["steps", "objects", "topology", "faults"]
+        } else if self.hit.attempt.strategy == super::SYSTEMATIC {
+            &[]
+        } else {
+            &["faults"]
+        };
+        for section in sections {
+            for path in numbers(&FieldPath::parse(section), &self.best[*section]) {
+                self.smaller(&path);
+            }
+        }
+        let reports = self.run.as_ref().map(|run| run.result.faults.clone()).unwrap_or_default();
+        for (at, report) in reports.iter().enumerate().filter(|(_, report)| report.kind == "reorder") {
+            let path = FieldPath::parse(&format!("faults.{at}.reorder.only"));
+            self.fewer(each(&report.details["only"]), &|best, keys| path.replace(best, &keys.into()));
+        }
+    }
+
+    fn fewer_steps_and_objects(&mut self) {
         self.fewer(units(&self.best["steps"]), &|best, steps| best.clone().with(&["steps"], steps));
         // Without the objects that it is installed with, even a fixed program would fail.
-        let has_programs = self.search.settings.programs.others().next().is_some();
+        let has_programs = self.search.has_programs();
         let is_installed = |it: &Value| {
             has_programs && !it["spec"]["template"].as_map().is_some_and(|_| it["spec"]["replicas"] != 0)
         };
@@ -120,16 +144,6 @@ impl Shrinker<'_> {
             if path.get(&self.best).items().len() > 1 {
                 self.fewer(each(path.get(&self.best)), &|best, objects| path.replace(best, &objects.into()));
             }
-        }
-        for section in ["steps", "objects", "topology", "faults"] {
-            for path in numbers(&FieldPath::parse(section), &self.best[section]) {
-                self.smaller(&path);
-            }
-        }
-        let reports = self.run.as_ref().map(|run| run.result.faults.clone()).unwrap_or_default();
-        for (at, report) in reports.iter().enumerate().filter(|(_, report)| report.kind == "reorder") {
-            let path = FieldPath::parse(&format!("faults.{at}.reorder.only"));
-            self.fewer(each(&report.details["only"]), &|best, keys| path.replace(best, &keys.into()));
         }
     }
 
@@ -160,10 +174,14 @@ impl Shrinker<'_> {
             fresh = Some((plain, baseline));
         }
         let baseline = fresh.as_ref().or(known).map(|(_, baseline)| baseline);
-        let Ok((run, symptoms)) = self.search.run(candidate.clone(), seed, baseline) else { return false };
+        let Ok((run, symptoms)) = self.search.run(candidate.clone(), seed, baseline, None) else {
+            return false;
+        };
         // Without faults there is no baseline to compare with, so the text of the symptom must match too.
         let is_same = |it: &super::Symptom| {
-            it.key == self.hit.symptom.key && (baseline.is_some() || it.text == self.hit.symptom.text)
+            it.key == self.hit.symptom.key
+                && it.severity <= self.hit.symptom.severity
+                && (baseline.is_some() || it.text == self.hit.symptom.text)
         };
         let is_kept = symptoms.iter().any(is_same)
             && (baseline.is_some() || self.run.is_none() || super::symptom::are_steps_done(&run));
@@ -232,6 +250,11 @@ impl Shrinker<'_> {
         }
         self.test(tidy);
     }
+}
+
+/// Makes a unit of each item.
+fn each(list: &Value) -> Vec<Vec<Value>> {
+    list.items().iter().map(|item| vec![item.clone()]).collect()
 }
 
 /// Groups each object with its dependents, which would be garbage-collected without it.

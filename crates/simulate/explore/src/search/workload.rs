@@ -1,20 +1,16 @@
-//! Generates steps for targets that have none: an operator or a cluster.
+//! Generates the steps for a search of a cluster.
 
 use object::{FieldPath, ObjectExt, Value, value};
 use scenario::InitialState;
 use scenario::ScenarioBuilder;
 use std::collections::BTreeSet;
 
-/// The name of the step that creates the operator's samples.
-pub(super) const CREATE: &str = "create";
 /// How long a change is given to take effect.
 const SETTLE: &str = "30s";
-/// The maximum number of changed fields of a sample.
-const FIELDS_MAX: usize = 4;
 /// The maximum number of changed workloads of each kind.
 const WORKLOADS_MAX: usize = 3;
 
-fn target(object: &Value) -> Value {
+pub(super) fn target(object: &Value) -> Value {
     let mut target =
         value!({"apiVersion": object.api_version(), "kind": object.kind(), "name": object.name()});
     target.set_or_omit(&["namespace"], object.namespace());
@@ -25,31 +21,6 @@ fn set(object: &Value, field: &FieldPath, to: &Value) -> [Value; 2] {
     let name = format!("set {field} of {} {} to {to}", object.kind(), object.full_name());
     let patch = target(object).with(&["merge"], field.replace(&Value::map(), to));
     [value!({"name": name, "patch": patch}), value!({"sleep": SETTLE})]
-}
-
-/// Returns the life cycle of an operator's last sample: create it, change and revert its numbers and
-/// booleans, delete it, and create it again.
-pub fn of_samples(samples: &[Value]) -> Value {
-    let mut steps =
-        vec![value!({"name": CREATE, "at": "20s", "create": samples.to_vec()}), value!({"sleep": SETTLE})];
-    let Some(sample) = samples.last() else { return steps.into() };
-    let mut fields = FieldPath::parse("spec").differences(&sample["spec"], &Value::Null);
-    fields.sort_by_key(|field| field.0.len());
-    let changes = fields.iter().filter_map(|field| {
-        let is = field.get(sample);
-        // An odd number of members stays odd.
-        let other =
-            is.as_bool().map(|is| Value::from(!is)).or_else(|| Some(is.as_i64()?.checked_add(2)?.into()))?;
-        Some([set(sample, field, &other), set(sample, field, is)].concat())
-    });
-    steps.extend(changes.take(FIELDS_MAX).flatten());
-    steps.extend([
-        value!({"name": "delete", "delete": target(sample)}),
-        value!({"name": "wait until it is gone", "waitFor": target(sample).with(&["gone"], true)}),
-        value!({"sleep": SETTLE}),
-        value!({"name": "create again", "create": sample}),
-    ]);
-    steps.into()
 }
 
 /// Returns a scenario that rolls out the largest workloads of a cluster and scales them up and down.
