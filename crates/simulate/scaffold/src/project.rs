@@ -82,7 +82,7 @@ impl Project {
         self.read(CRD_BYTES_MAX, |text| text.contains("apiextensions.k8s.io/"))
     }
 
-    /// Reads the files whose text `is_wanted`. Invalid files are skipped: nobody asked for them.
+    /// Reads the files whose text `is_wanted`. Invalid files are skipped, because the user did not name them.
     fn read(&self, bytes_max: u64, is_wanted: impl Fn(&str) -> bool) -> Vec<File> {
         let small = self.files.iter().filter(|(_, bytes)| *bytes <= bytes_max).map(|(path, _)| path);
         let wanted = small.filter(|path| std::fs::read_to_string(path).is_ok_and(|text| is_wanted(&text)));
