@@ -64,6 +64,8 @@ pub(super) struct TestArgs {
 
 /// The process name of the tests, which faults refer to.
 const TEST_PROCESS: &str = "go-test";
+/// A little more than `-test.timeout`, so that Go reports a test that hangs.
+const TESTS_TIME_MAX: Duration = Duration::from_mins(11);
 /// Where kubebuilder puts CRDs and webhook configurations, and where envtest looks for them.
 const DEFINITIONS: &str = "config/crd/bases";
 const WEBHOOKS: &str = "config/webhook";
@@ -102,14 +104,14 @@ pub(super) fn run(
 
 /// Returns the scenario for tests that name none: a cluster with the CRDs of the module.
 fn default_scenario(root: &Path, is_like_envtest: bool) -> Result<ScenarioFile, Failure> {
-    let scenario =
-        ScenarioBuilder::new("go-test", "The tests of a Go package").liveness(Duration::from_mins(11));
+    let scenario = ScenarioBuilder::new("go-test", "The tests of a Go package").liveness(TESTS_TIME_MAX);
     let mut scenario = if is_like_envtest {
         // envtest turns off the admission plugin ServiceAccount. Here it is on, so pods need the default ServiceAccount.
         let topology = object::value!({
             "controllers": ["serviceaccount-controller"], "schedulers": 0, "kubelets": false, "provisioner": false,
         });
-        scenario.section("topology", topology)
+        // Without a property, the deadline for liveness does not extend the run.
+        scenario.section("topology", topology).run_length(TESTS_TIME_MAX)
     } else {
         scenario.nodes(3).property("no-orphans")
     };
