@@ -70,7 +70,7 @@ fn each_bug_has_its_own_title_and_tells_the_writes_to_its_object(cli: &Cli) {
             refused,
             [
                 "PersistentVolumeClaim missing",
-                "(critical)",
+                "(critical; extra write: deletes PersistentVolumeClaim",
                 "operator deletes PersistentVolumeClaim data",
                 "HTTP 500",
             ],

@@ -51,6 +51,29 @@ fn a_blind_search_finds_a_bug_shrinks_it_and_tells_it() {
 }
 
 #[test]
+fn the_story_of_a_wrong_status_names_the_update_that_never_happens() {
+    let cli = cli();
+    let template = "{metadata: {labels: {app: web}}, spec: {containers: [{name: web, image: web}]}}";
+    let set = format!(
+        "{{apiVersion: apps/v1, kind: ReplicaSet, metadata: {{name: web}}, spec: {{selector: {{matchLabels: {{app: web}}}}, template: {template}}}}}"
+    );
+    let fault =
+        "{at: 8500ms, changeField: {kind: ReplicaSet, name: web, field: spec.minReadySeconds, to: 9000}}";
+    let judge = "{rule: same-as-faultless, parameters: {masks: [{field: spec}]}}";
+    let body = format!(
+        "topology: {{nodes: 1}}, steps: [{{at: 8s, create: {set}}}], faults: [{fault}], properties: [{judge}]"
+    );
+    cli.write(
+        "slow.yaml",
+        format!("{{apiVersion: seaworthy.dev/v1alpha1, kind: Scenario, metadata: {{name: slow}}, {body}}}"),
+    );
+    run(&cli, "explore slow.yaml --runs 1 -o out", 1);
+    let story = cli.read("out/1-replicaset-ends-with-another-status-availablereplicas/bug.md");
+    let never = "NEVER HAPPENS: replicaset-controller updates ReplicaSet web: status.availableReplicas = 1";
+    assert!(story.contains(never) && story.contains("(wrong status or annotation)"), "{story}");
+}
+
+#[test]
 fn bugs_share_their_crds_also_after_a_merge() {
     let cli = cli();
     let crd = include_str!("../../../../examples/go-operator/config/crd/bases/data.example_databases.yaml");

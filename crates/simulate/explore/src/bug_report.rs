@@ -1,6 +1,6 @@
 //! Generates the files of a bug's directory: its explanation, its trace, its run key and a regression test.
 
-use crate::search::{Bug, Severity, Symptom, Writes, describe_symptom};
+use crate::search::{Bug, Symptom, Writes, describe_symptom};
 use crate::story::{Operation, Story, describe};
 use controlplane::ReceiptKind;
 use object::{ObjectExt, Value, value};
@@ -205,10 +205,7 @@ pub fn files(
         escape_markdown(&redact::text(result)),
         [0, 1].map(|at| &page.commands[at]),
     );
-    let verdict = match symptom.severity {
-        Severity::Harmless => format!("bug found (probably harmless: {})", symptom.cause),
-        severity => format!("bug found ({})", severity.words()),
-    };
+    let verdict = format!("bug found ({})", escape_markdown(&symptom.severity.with_cause(&symptom.cause)));
     let unfinished = if bug.is_minimal {
         ""
     } else {

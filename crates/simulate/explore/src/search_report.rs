@@ -70,11 +70,7 @@ pub fn report(directory: &Path, mut draft: Draft, progress: &SearchState) -> Rep
         });
         let subject = format!("bug {}: {}{cause}", at + 1, bug.symptom);
         let is_harmless = bug.severity == Some(Severity::Harmless);
-        let rating = match bug.severity {
-            None => String::new(),
-            Some(_) if is_harmless => format!(" ({severity}: {})", bug.cause),
-            Some(_) => format!(" ({severity})"),
-        };
+        let rating = bug.severity.map_or(String::new(), |it| format!(" ({})", it.with_cause(&bug.cause)));
         let title = format!("bug {}: {}{cause}{rating}", at + 1, describe_symptom(&bug.symptom));
         let mut finding = Finding::new(Code::BUG_FOUND, Outcome::Fail, object, &title)
             .about([bug.scenario.name(), &subject]);

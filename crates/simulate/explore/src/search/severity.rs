@@ -46,6 +46,15 @@ impl Severity {
             Self::Harmless => "probably harmless",
         }
     }
+
+    /// Returns the text for people, with the cause if that says more than the symptom.
+    pub fn with_cause(self, cause: &str) -> String {
+        match self {
+            Self::Harmless => format!("{}: {cause}", self.words()),
+            _ if cause.contains(" write: ") => format!("{}; {cause}", self.words()),
+            _ => self.words().to_owned(),
+        }
+    }
 }
 
 /// What is known about a run with faults, apart from a single difference.
@@ -75,9 +84,10 @@ impl Context<'_> {
                 (Severity::WrongState, format!("no restart for a changed {kind}"))
             }
             Deviation::Missing | Deviation::LeftOver => (Severity::WrongState, cause(&difference.how)),
+            // A controller that applies a stale spec replaces its pods, whichever field the user changed.
             Deviation::MoreOften | Deviation::LessOften => (
                 Severity::Temporary,
-                self.divergence.extra_deletion(kind).unwrap_or_else(|| cause(&difference.how)),
+                self.divergence.extra_deletion(kind).unwrap_or_else(|| format!("{kind} {}", difference.how)),
             ),
             Deviation::Field(field, _) | Deviation::NotUpdated(field) => {
                 if field.0[0] == "status" || field.0.iter().any(|part| part == "annotations") {

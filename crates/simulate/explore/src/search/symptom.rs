@@ -2,7 +2,7 @@
 
 use super::severity::{Context, ROLLOUTS, Severity};
 use super::writes::{Divergence, Writes};
-use object::{Text, Value};
+use object::{FieldPath, Text, Value};
 use rules::faultless::{Deviation, Difference};
 use rules::property::{KindName, Outcome, Subject};
 use scenario::{FindingKind, Run};
@@ -37,6 +37,8 @@ pub struct Symptom {
     pub is_rule_violation: bool,
     /// The object, if it is about one.
     pub object: Option<Subject>,
+    /// The field of the object, if it is about one.
+    pub field: Option<FieldPath>,
     /// Another object whose writes explain it.
     pub related: Option<Subject>,
     /// When it appeared.
@@ -70,6 +72,7 @@ impl Symptom {
             property: None,
             is_rule_violation: false,
             object: None,
+            field: None,
             related: None,
             at,
             revision: None,
@@ -224,7 +227,12 @@ fn differences(run: &Run, own: &Writes, divergence: &Divergence<'_>, judge: &str
         let plain =
             Symptom::new(format!("{} {}", mask.kind, difference.how), &difference.to_string(), severity, at);
         let (object, revision) = (Some(subject(&mask.kind, &mask.name)), difference.surplus.map(|it| it.0));
-        (order, Symptom { cause, property: Some(judge.to_owned()), object, related, revision, ..plain })
+        let field =
+            if let Deviation::Field(field, _) = &difference.deviation { Some(field.clone()) } else { None };
+        (
+            order,
+            Symptom { cause, property: Some(judge.to_owned()), object, field, related, revision, ..plain },
+        )
     };
     run.differences.iter().take(DIFFERENCES_MAX).map(symptom).collect()
 }

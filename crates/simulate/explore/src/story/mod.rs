@@ -192,17 +192,24 @@ impl Story {
         mark_extra(&mut missing, &own);
         let struck: Vec<&FaultReport> = run.result.faults.iter().filter(|fault| fault.fired > 0).collect();
         let first = struck.iter().map(|fault| fault.at).min().unwrap_or_default();
+        let lost = lost_update(&own, &missing, symptom);
         missing.retain(|act| act.is_extra && act.at >= first);
         let apart = own.iter().chain(&missing).filter(|act| act.is_extra && act.at >= first);
         let parting = apart.min_by_key(|act| (!act.is_major, act.at)).map(|act| act.at);
         let faults = struck.iter().map(|fault| (fault.at, fault_words(fault))).collect();
         let mut story = Self { lines: Vec::new(), faults, acts: own, missing, parting };
-        story.lines = story.choose(history, &struck, symptom);
+        story.lines = story.choose(history, &struck, symptom, lost.as_ref());
         story
     }
 
     /// Selects lines by importance, and returns them in chronological order.
-    fn choose(&self, history: &History, struck: &[&FaultReport], symptom: &Symptom) -> Vec<StoryLine> {
+    fn choose(
+        &self,
+        history: &History,
+        struck: &[&FaultReport],
+        symptom: &Symptom,
+        lost: Option<&Operation>,
+    ) -> Vec<StoryLine> {
         let is_wrong = |act: &&Operation| {
             act.event.as_ref().is_some_and(|event| Some(event.revision) == symptom.revision)
         };
@@ -272,6 +279,7 @@ impl Story {
         let lacking = lacking
             .min_by_key(|act| (!is_struck(act), !act.is_major, act.at < last_step, !is_about(act)))
             .filter(|_| wrong.is_none());
+        let lacking = lacking.filter(|act| act.is_major).or(lost).or(lacking);
         let never = lacking.map(|act| StoryLine {
             at: symptom.at,
             text: format!(
@@ -354,6 +362,27 @@ impl Story {
         lines.sort_by_key(|line| line.at);
         lines
     }
+}
+
+/// Returns the write that gives the symptom's field its final value without faults, if the run with faults lacks it.
+///
+/// Updates of a status all look alike to [`mark_extra`], and their descriptions name only the first fields.
+fn lost_update(own: &[Operation], faultless: &[Operation], symptom: &Symptom) -> Option<Operation> {
+    let (object, field) = symptom.object.as_ref().zip(symptom.field.as_ref())?;
+    let value = |object: &Value| match &field.0[..] {
+        [_, list, kind, key] if list == "conditions" => object.condition(kind)[key.as_str()].clone(),
+        _ => field.get(object).clone(),
+    };
+    let new_value = |act: &Operation| {
+        let event = act.event.as_ref().filter(|_| is_write_to(act, object))?;
+        Some(value(&event.object)).filter(|new| event.previous.as_ref().is_some_and(|old| value(old) != *new))
+    };
+    let (last, wanted) = faultless.iter().rev().find_map(|act| Some((act, new_value(act)?)))?;
+    let count =
+        |acts: &[Operation]| acts.iter().filter(|act| new_value(act).as_ref() == Some(&wanted)).count();
+    let name = named(&last.event.as_ref()?.object);
+    let text = format!("updates {name}: {} = {}", field.0.join("."), rules::faultless::shown(&wanted));
+    (count(own) < count(faultless)).then(|| Operation { text, ..last.clone() })
 }
 
 fn is_write_to(act: &Operation, object: &Subject) -> bool {
