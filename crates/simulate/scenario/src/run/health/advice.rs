@@ -250,13 +250,14 @@ fn for_log(scenario: &Scenario, error: &ProgramError) -> (ProblemKind, String) {
     if ["no matches for kind", "if kind is a CRD"].iter().any(|text| error.contains(text)) {
         return (ProblemKind::NotServed, for_missing_kind(scenario));
     }
-    let fix = if error.contains("dial tcp") || error.contains("dial udp") {
-        "a simulated pod answers only HTTP requests and `exec`; turn this feature off in the custom resource, or with the \
-         `args` or `env` of the component"
-    } else {
-        "add what the controller needs to `objects` or to its `args`, `env` and `files`, or the output that it expects from \
-         its pods to `behaviours`"
-    };
+    // Go's resolver fails with `write udp`, because a simulation has no DNS server for programs.
+    if ["dial tcp", "dial udp", "write udp"].iter().any(|text| error.contains(text)) {
+        let fix = "a simulated pod answers only HTTP requests and `exec`; turn off the feature that opens this connection, in \
+                   the custom resource or with the `args` or `env` of the component";
+        return (ProblemKind::Connection, fix.to_owned());
+    }
+    let fix = "add what the controller needs to `objects` or to its `args`, `env` and `files`, or the output that it expects \
+               from its pods to `behaviours`";
     (ProblemKind::Log, fix.to_owned())
 }
 
