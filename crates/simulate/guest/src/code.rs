@@ -73,6 +73,7 @@ fn engine(optimize: bool) -> Engine {
         .cranelift_nan_canonicalization(true)
         .cranelift_opt_level(if optimize { OptLevel::Speed } else { OptLevel::None })
         .parallel_compilation(optimize)
+        .table_lazy_init(false)
         .generate_address_map(false)
         .native_unwind_info(cfg!(windows))
         .max_wasm_stack(STACK_BYTES_MAX)

@@ -70,8 +70,6 @@ pub struct Step {
 #[derive(Clone)]
 pub struct Snapshot {
     pages: Pages,
-    /// The number of pages that it does not share with the guest's previous snapshot.
-    added_pages: usize,
     globals: Vec<Val>,
     host: Host,
 }
@@ -82,9 +80,14 @@ impl Snapshot {
         self.pages.iter().flatten().count() * PAGE_BYTES
     }
 
-    /// Returns the memory that the snapshot uses in addition to the guest's previous snapshot.
-    pub(crate) fn added_bytes(&self) -> usize {
-        self.added_pages * PAGE_BYTES + size_of_val(&*self.pages)
+    /// Returns the memory that the snapshot uses in addition to an earlier snapshot of the same guest.
+    pub(crate) fn bytes_beyond(&self, earlier: &Self) -> usize {
+        let shared = self
+            .pages
+            .iter()
+            .zip(&*earlier.pages)
+            .filter(|pair| matches!(pair, (Some(own), Some(other)) if Arc::ptr_eq(own, other)));
+        self.size_bytes() - shared.count() * PAGE_BYTES + size_of_val(&*self.pages)
     }
 }
 
@@ -215,20 +218,18 @@ impl Template {
     /// Takes a snapshot of an idle guest.
     pub fn copy(&self, running: &mut RunningGuest) -> Snapshot {
         let memory = &running.memory.data(&running.store)[..running.memory_bytes()];
-        let mut added_pages = 0;
         let pages = memory.as_chunks::<PAGE_BYTES>().0.iter().enumerate().map(|(number, bytes)| {
             let previous = running.pages.get(number).and_then(Option::as_ref);
             if bytes[..] == *previous.map_or(self.fresh_page(number), |page| &page[..]) {
                 return previous.cloned();
             }
-            added_pages += 1;
             Some(Arc::new(*bytes))
         });
         let pages: Pages = pages.collect();
         running.pages = pages.clone();
         let globals = running.globals.clone();
         let globals = globals.iter().map(|global| global.get(&mut running.store)).collect();
-        Snapshot { pages, added_pages, globals, host: running.store.data().clone() }
+        Snapshot { pages, globals, host: running.store.data().clone() }
     }
 }
 

@@ -5,6 +5,7 @@
 //! holds a few adjacent functions. A call to another part goes through the table; if its slot is empty, that
 //! part is loaded first. This module does not know how parts are executed.
 
+mod jumps;
 mod part;
 
 use crate::error::WasmError;

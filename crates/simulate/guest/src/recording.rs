@@ -10,10 +10,11 @@ use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-/// The memory after which the older half of a program's recordings is dropped.
-const GENERATION_BYTES_MAX: usize = 512 << 20;
-/// The work between two snapshots, in virtual time. It takes a few times as long as a snapshot.
-const SNAPSHOT_EVERY_NS: u64 = 5_000_000;
+/// The memory for the recorded steps and for the snapshots of one program.
+const STEPS_BYTES_MAX: usize = 256 << 20;
+const SNAPSHOTS_BYTES_MAX: usize = 768 << 20;
+/// The work that takes about as long as a snapshot, in virtual time.
+const SNAPSHOT_WORTH_NS: u64 = 1_000_000;
 /// The approximate size of a recorded message or log line.
 const ITEM_BYTES: usize = 2 << 10;
 
@@ -35,95 +36,96 @@ struct Input {
     wall_offset_ns: i64,
 }
 
-#[derive(Clone)]
 struct RecordedStep {
-    outcome: Arc<Result<Step, TerminationWithLog>>,
+    outcome: Result<Step, TerminationWithLog>,
     /// The digest of the guest's output so far.
     digest: u64,
-    /// The guest after this step.
-    snapshot: Option<Arc<Snapshot>>,
 }
 
 impl RecordedStep {
     fn bytes(&self) -> usize {
-        let items = self.outcome.as_ref().as_ref().map_or(0, |step| step.said.len() + step.lines.len());
-        size_of::<Step>() + items * ITEM_BYTES + self.snapshot.as_ref().map_or(0, |it| it.added_bytes())
+        let items = self.outcome.as_ref().map_or(0, |step| step.said.len() + step.lines.len());
+        size_of::<Self>() + items * ITEM_BYTES
+    }
+
+    fn busy_ns(&self) -> u64 {
+        self.outcome.as_ref().map_or(0, |step| step.busy_ns)
     }
 }
 
-/// The recorded steps of a program, by the digest of the seed and of all input up to them.
+/// The steps and snapshots of a program, by the digest of the seed and of all input up to them.
 pub(crate) struct Recordings {
     /// Later steps are not recorded. The time is on the guests' monotonic clock.
     until_ns: u64,
-    generations: Mutex<Generations>,
-}
-
-#[derive(Default)]
-struct Generations {
-    young: BTreeMap<u64, RecordedStep>,
-    young_bytes: usize,
-    old: BTreeMap<u64, RecordedStep>,
-}
-
-impl Generations {
-    fn get(&mut self, key: u64) -> Option<RecordedStep> {
-        if let Some(step) = self.old.remove(&key) {
-            self.insert(key, step.clone());
-            return Some(step);
-        }
-        self.young.get(&key).cloned()
-    }
-
-    fn insert(&mut self, key: u64, step: RecordedStep) {
-        if self.young_bytes > GENERATION_BYTES_MAX {
-            (self.old, self.young_bytes) = (std::mem::take(&mut self.young), 0);
-        }
-        self.young_bytes += step.bytes();
-        self.young.insert(key, step);
-    }
+    steps: Mutex<Recent<RecordedStep>>,
+    snapshots: Mutex<Recent<Snapshot>>,
 }
 
 impl Recordings {
     pub(crate) fn new(until_ns: u64) -> Self {
-        Self { until_ns, generations: Mutex::default() }
+        Self { until_ns, steps: Recent::new(STEPS_BYTES_MAX), snapshots: Recent::new(SNAPSHOTS_BYTES_MAX) }
+    }
+}
+
+/// A map of limited size, which drops its less recently used half when it is full.
+struct Recent<T> {
+    bytes_max: usize,
+    young_bytes: usize,
+    /// The entries with their sizes.
+    young: BTreeMap<u64, (Arc<T>, usize)>,
+    old: BTreeMap<u64, (Arc<T>, usize)>,
+}
+
+impl<T> Recent<T> {
+    fn new(bytes_max: usize) -> Mutex<Self> {
+        Mutex::new(Self { bytes_max, young_bytes: 0, young: BTreeMap::new(), old: BTreeMap::new() })
     }
 
-    fn lock(&self) -> MutexGuard<'_, Generations> {
-        self.generations.lock().unwrap_or_else(PoisonError::into_inner)
+    fn get(&mut self, key: u64) -> Option<Arc<T>> {
+        if let Some((entry, bytes)) = self.old.remove(&key) {
+            self.insert(key, entry, bytes);
+        }
+        self.young.get(&key).map(|(entry, _)| entry.clone())
     }
+
+    fn insert(&mut self, key: u64, entry: Arc<T>, bytes: usize) {
+        if self.young_bytes + bytes > self.bytes_max / 2 {
+            (self.old, self.young_bytes) = (std::mem::take(&mut self.young), 0);
+        }
+        self.young_bytes += bytes;
+        self.young.insert(key, (entry, bytes));
+    }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// One incarnation of a guest, which executes only the steps that are not recorded.
 pub(crate) struct GuestExecutor {
     template: Arc<Template>,
+    /// The guest before its first step, and the seed for its entropy.
+    booted: Arc<Snapshot>,
+    seed: u64,
     recordings: Option<Arc<Recordings>>,
     /// The digest of the seed and of all input so far.
     key: u64,
     digest: u64,
-    /// The guest, once it has to execute.
+    /// The guest, once it has to execute. Until then, the steps that it has skipped, with their keys.
     running: Option<RunningGuest>,
-    /// Until then, the latest snapshot and the steps since it. The first snapshot lacks the seed.
-    snapshot: (Arc<Snapshot>, Option<u64>),
-    skipped: Vec<(u64, Input, RecordedStep)>,
+    skipped: Vec<(u64, Input, Arc<RecordedStep>)>,
 }
 
 impl GuestExecutor {
     /// Starts an incarnation of a process from a snapshot, with `seed` for its entropy.
     pub(crate) fn start(
         template: &Arc<Template>,
-        from: &Arc<Snapshot>,
+        booted: &Arc<Snapshot>,
         seed: u64,
         recordings: Option<&Arc<Recordings>>,
     ) -> Self {
-        Self {
-            template: template.clone(),
-            recordings: recordings.cloned(),
-            key: seed,
-            digest: 0,
-            running: None,
-            snapshot: (from.clone(), Some(seed)),
-            skipped: Vec::new(),
-        }
+        let (template, booted, recordings) = (template.clone(), booted.clone(), recordings.cloned());
+        Self { template, booted, seed, recordings, key: seed, digest: 0, running: None, skipped: Vec::new() }
     }
 
     /// Delivers messages and runs the guest until it is idle, like [`RunningGuest::step`].
@@ -139,56 +141,66 @@ impl GuestExecutor {
             let mut hasher = DefaultHasher::new();
             (self.key, &input).hash(&mut hasher);
             self.key = hasher.finish();
-            let recorded = self.running.is_none().then(|| recordings.lock().get(self.key)).flatten();
-            if let Some(recorded) = recorded {
-                let outcome = (*recorded.outcome).clone();
+            if let Some(recorded) =
+                self.running.is_none().then(|| lock(&recordings.steps).get(self.key)).flatten()
+            {
                 self.digest = recorded.digest;
-                match recorded.snapshot {
-                    Some(snapshot) => (self.snapshot, self.skipped) = ((snapshot, None), Vec::new()),
-                    None => self.skipped.push((self.key, input, recorded)),
-                }
-                return outcome;
+                self.skipped.push((self.key, input, recorded.clone()));
+                return recorded.outcome.clone();
             }
         }
         let running = self.running();
         let (outcome, digest) = (execute(running, &input), running.digest());
         self.digest = digest;
         if let Some(recordings) = recordings {
-            let step = RecordedStep { outcome: Arc::new(outcome.clone()), digest, snapshot: None };
-            let mut recordings = recordings.lock();
-            // A parallel run may have recorded the step with a snapshot.
-            if recordings.get(self.key).is_none() {
-                recordings.insert(self.key, step);
-            }
+            let step = RecordedStep { outcome: outcome.clone(), digest };
+            let bytes = step.bytes();
+            lock(&recordings.steps).insert(self.key, Arc::new(step), bytes);
         }
         outcome
     }
 
-    /// Returns the guest in its current state, and restores it first if its steps were skipped so far.
     fn running(&mut self) -> &mut RunningGuest {
-        self.running.get_or_insert_with(|| {
-            let mut running = self.template.resume(&self.snapshot.0);
-            if let Some(seed) = self.snapshot.1 {
-                running.seed(seed);
+        let running = self.running.take().unwrap_or_else(|| self.restore());
+        self.running.insert(running)
+    }
+
+    /// Returns the guest after the steps that it has skipped.
+    fn restore(&mut self) -> RunningGuest {
+        let skipped = std::mem::take(&mut self.skipped);
+        let snapshots = self.recordings.as_ref().map(|it| &it.snapshots);
+        let latest = snapshots.and_then(|snapshots| {
+            let mut snapshots = lock(snapshots);
+            (0..skipped.len()).rev().find_map(|at| Some((at + 1, snapshots.get(skipped[at].0)?)))
+        });
+        let (done, snapshot) = latest.unwrap_or((0, self.booted.clone()));
+        let mut running = self.template.resume(&snapshot);
+        if done == 0 {
+            running.seed(self.seed);
+        }
+        let mut left_ns: u64 = skipped[done..].iter().map(|(.., recorded)| recorded.busy_ns()).sum();
+        tracing::trace!(
+            skipped = skipped.len(),
+            repeated = skipped.len() - done,
+            left_ns,
+            "restoring a guest"
+        );
+        // Later runs mostly continue from near the same step, so each snapshot is three quarters of the way there.
+        let mut snapshot_at_ns = Some(left_ns).filter(|left| *left >= SNAPSHOT_WORTH_NS).map(|left| left / 4);
+        for (key, input, recorded) in &skipped[done..] {
+            let is_alive = execute(&mut running, input).is_ok();
+            assert_eq!(running.digest(), recorded.digest, "a guest gives the same output for the same input");
+            left_ns -= recorded.busy_ns();
+            let is_due = snapshot_at_ns.is_some_and(|at_ns| left_ns <= at_ns);
+            if let Some(snapshots) = snapshots.filter(|_| is_due && is_alive) {
+                let snapshot = self.template.copy(&mut running);
+                let bytes = snapshot.bytes_beyond(&self.booted);
+                tracing::trace!(bytes, "took a snapshot of a guest");
+                lock(snapshots).insert(*key, Arc::new(snapshot), bytes);
+                snapshot_at_ns = Some(left_ns).filter(|left| *left >= SNAPSHOT_WORTH_NS).map(|left| left / 4);
             }
-            let mut busy_ns = 0;
-            for (key, input, recorded) in self.skipped.drain(..) {
-                let outcome = execute(&mut running, &input);
-                assert_eq!(
-                    running.digest(),
-                    recorded.digest,
-                    "a guest gives the same output for the same input"
-                );
-                let (Ok(step), Some(recordings)) = (outcome, &self.recordings) else { continue };
-                busy_ns += step.busy_ns;
-                if busy_ns >= SNAPSHOT_EVERY_NS {
-                    let snapshot = Some(Arc::new(self.template.copy(&mut running)));
-                    recordings.lock().insert(key, RecordedStep { snapshot, ..recorded });
-                    busy_ns = 0;
-                }
-            }
-            running
-        })
+        }
+        running
     }
 
     /// Requests a path from the program. The request is not part of the recorded input, so recording ends.

@@ -4,6 +4,7 @@
 //! most of them. A part can import these constants instead. Its bytes, and so its compiled code, are then the
 //! same in every build with the same functions.
 
+use super::jumps::{Jumps, SKIPPED_INSTRUCTIONS};
 use super::{DefinedFunction, Parts, malformed, trampoline};
 use crate::error::WasmError;
 use std::collections::BTreeMap;
@@ -50,7 +51,7 @@ pub(crate) struct PartModule {
     pub(crate) callees: Vec<u32>,
 }
 
-/// An instruction that depends on the rest of the program.
+/// An instruction that is rewritten.
 enum Site {
     /// A call of the host.
     Host(u32),
@@ -59,6 +60,8 @@ enum Site {
     /// An indirect call, with its type.
     Indirect(u32),
     Number(Import),
+    /// A forward jump, with the depth of its target.
+    Jump(u32),
 }
 
 /// Assigns indexes in the order of first use.
@@ -115,9 +118,14 @@ impl Parts {
             FunctionBody::new(BinaryReader::new(&self.bytes[function.body.clone()], function.body.start));
         let (mut operators, mut sites) = (body.get_operators_reader().map_err(malformed)?, Vec::new());
         let is_large = |number: i64| number.unsigned_abs() >= ADDRESS_MIN;
+        let mut jumps = Jumps::default();
         while !operators.eof() {
             let at = operators.original_position();
-            let site = match operators.read().map_err(malformed)? {
+            let operator = operators.read().map_err(malformed)?;
+            if let Some(depth) = jumps.follow(&operator).map_err(malformed)? {
+                sites.push((at..operators.original_position(), Site::Jump(depth)));
+            }
+            let site = match operator {
                 Operator::Call { function_index } => match function_index.checked_sub(self.load()) {
                     None => Site::Host(function_index),
                     Some(own) if (own as usize) < self.own.len() => Site::Call(own as usize),
@@ -201,6 +209,11 @@ impl Writer<'_> {
                 Site::Host(host) => Instruction::Call(self.hosts.of(*host)),
                 Site::Indirect(ty) => self.call_trampoline(*ty),
                 Site::Call(callee) => self.call(*callee, &mut code),
+                Site::Jump(depth) => {
+                    // Virtual time is the same as without the shortcut.
+                    code.extend([NOP; SKIPPED_INSTRUCTIONS]);
+                    Instruction::Br(*depth)
+                }
             };
             instruction.encode(&mut code);
         }
