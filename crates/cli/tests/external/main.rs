@@ -15,6 +15,7 @@ mod clients;
 mod cluster_workflows;
 mod differential;
 mod dist;
+mod generated_workloads;
 mod git;
 mod go_operators;
 mod in_cluster;
