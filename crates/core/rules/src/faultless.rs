@@ -359,6 +359,7 @@ impl Tally {
             };
             (
                 difference.surplus.unwrap_or((u64::MAX, Duration::ZERO)),
+                !matches!(difference.deviation, Deviation::NotRestarted { .. }),
                 rank,
                 difference.mask.kind == "PersistentVolume",
             )

@@ -19,7 +19,6 @@ use crate::machinery::{Client, Election, LeaderElector, Transport};
 use crate::observed_behaviour::infer_behaviours;
 use crate::program::{Component, ComponentOptions, Hosting, Program, ProgramContext, Programs};
 use crate::provisioner::{self, StorageConfig};
-use crate::resizer;
 use crate::scheduler;
 use crate::server::{self, ServerConfig};
 use crate::world::{PortGuard, World};
@@ -79,8 +78,6 @@ pub struct ClusterConfig {
     pub provisioner: bool,
     /// Whether the CSI attachers run.
     pub attacher: bool,
-    /// Whether the CSI resizer runs.
-    pub resizer: bool,
     /// How volumes are provisioned and attached.
     pub storage: StorageConfig,
     /// Whether a volume that an unready node still uses is force-detached after six minutes
@@ -133,7 +130,6 @@ impl ClusterConfig {
             kubelets: true,
             provisioner: true,
             attacher: true,
-            resizer: false,
             storage: StorageConfig::default(),
             force_detach: true,
             records_events: false,
@@ -156,7 +152,8 @@ pub struct Cluster {
     pub sim: Sim,
     /// The state outside the simulated processes.
     pub world: Rc<World>,
-    servers: Rc<[String]>,
+    pub(crate) servers: Rc<[String]>,
+    pub(crate) storage: StorageConfig,
     has_node_proxies: bool,
     /// The nodes that have kubelets. A node's index determines its pod addresses.
     nodes: Vec<Text>,
@@ -278,22 +275,16 @@ impl Cluster {
                 provisioner::run(ctx, transport, storage.clone())
             });
         }
-        if config.resizer {
-            let (servers, storage) = (servers.clone(), config.storage.clone());
-            sim.spawn_process(resizer::NAME, move |ctx| {
-                let transport = Transport::new(&ctx, &servers);
-                resizer::run(ctx, transport, storage.clone())
-            });
-        }
         if config.attacher {
-            let (servers, storage) = (servers.clone(), config.storage);
+            let (servers, storage) = (servers.clone(), config.storage.clone());
             sim.spawn_process(attacher::NAME, move |ctx| {
                 let transport = Transport::new(&ctx, &servers);
                 attacher::run(ctx, transport, storage.clone())
             });
         }
         let has_node_proxies = plane.node_proxies;
-        let mut cluster = Self { sim, world, servers, has_node_proxies, nodes: Vec::new() };
+        let mut cluster =
+            Self { sim, world, servers, storage: config.storage, has_node_proxies, nodes: Vec::new() };
         for node in nodes {
             cluster.add_node(node);
         }

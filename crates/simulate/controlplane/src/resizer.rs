@@ -3,6 +3,7 @@
 //! The simulated drivers expand a volume online and need no step on the node, so a PVC never has the condition
 //! `FileSystemResizePending`.
 
+use crate::cluster::Cluster;
 use crate::constants::{PROVISIONER_BURST, PROVISIONER_QPS, PROVISIONER_RETRY_MAX, PROVISIONER_RETRY_MIN};
 use crate::kinds::{CLAIMS, CSIDRIVERS, VOLUMES};
 use crate::machinery::{
@@ -15,7 +16,7 @@ use sim::Ctx;
 use std::rc::Rc;
 
 /// The name of the process.
-pub(crate) const NAME: &str = "csi-resizer";
+const NAME: &str = "csi-resizer";
 /// The default of `--workers`.
 const WORKERS: usize = 10;
 /// The condition of a PVC whose volume is being expanded.
@@ -29,7 +30,18 @@ struct Resizer {
     drivers: Lister,
 }
 
-pub(crate) async fn run(ctx: Ctx, transport: Rc<Transport>, config: StorageConfig) {
+impl Cluster {
+    /// Starts the CSI resizer, which does not run by default.
+    pub fn start_resizer(&self) {
+        let (servers, storage) = (self.servers.clone(), self.storage.clone());
+        self.sim.spawn_process(NAME, move |ctx| {
+            let transport = Transport::new(&ctx, &servers);
+            run(ctx, transport, storage.clone())
+        });
+    }
+}
+
+async fn run(ctx: Ctx, transport: Rc<Transport>, config: StorageConfig) {
     let client = Client::new(&ctx, &transport, NAME, PROVISIONER_QPS, PROVISIONER_BURST);
     let lister = |resource| Informer::start(&ctx, &client, resource, ListScope::default()).lister();
     let (claims, drivers) = (lister(&CLAIMS), lister(&CSIDRIVERS));

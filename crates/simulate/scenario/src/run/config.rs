@@ -39,7 +39,6 @@ pub(super) fn cluster_config(
     config.nodes = topology.nodes.clone();
     config.provisioner = topology.provisioner;
     config.attacher = topology.attacher;
-    config.resizer = topology.volume_expansion;
     config.force_detach = topology.force_detach;
     (config.etcd.write_min, config.etcd.write_max) = topology.etcd_write;
     config.objects = scenario.objects.clone();
@@ -94,6 +93,13 @@ pub(super) fn has_kind(scenario: &Scenario, kind: &str) -> bool {
         .chain(created.map(|(_, object)| object))
         .chain(sent)
         .any(|object| object.kind() == kind)
+}
+
+/// Starts the resizer if the scenario asks for it.
+pub(super) fn start_resizer(scenario: &Scenario, cluster: &Cluster) {
+    if scenario.topology.volume_expansion {
+        cluster.start_resizer();
+    }
 }
 
 /// Applies container behaviours, immediately or at their scheduled time.

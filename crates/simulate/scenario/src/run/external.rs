@@ -2,7 +2,10 @@
 
 use super::inject::Injector;
 use super::workload::Faults;
-use super::{RecordOptions, RunError, check_names, cluster_config, set_behaviours, start_load, start_users};
+use super::{
+    RecordOptions, RunError, check_names, cluster_config, set_behaviours, start_load, start_resizer,
+    start_users,
+};
 use crate::format::{FaultKind, ScenarioFile, Settings};
 use crate::plan;
 use controlplane::{Cluster, ClusterConfig, StandIns};
@@ -25,6 +28,7 @@ pub fn set_up(
     let stand_ins = change(&mut config).or_else(|| super::config::stand_ins(&scenario, &mut config));
     let in_file = |why| RunError::Cluster { file: file.file().to_owned(), why };
     let mut cluster = Cluster::new(config).map_err(in_file)?;
+    start_resizer(&scenario, &cluster);
     if let Some(stand_ins) = stand_ins {
         cluster.start_stand_ins(stand_ins);
     }

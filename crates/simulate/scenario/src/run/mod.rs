@@ -3,6 +3,7 @@
 mod backlog;
 mod check;
 mod config;
+mod error;
 mod external;
 mod figures;
 mod findings;
@@ -16,6 +17,7 @@ mod running_copy;
 mod watchdog;
 mod workload;
 
+pub use error::RunError;
 pub use external::set_up;
 pub use figures::TimeSeries;
 pub use health::{Problem, ProblemKind};
@@ -24,7 +26,7 @@ pub use outages::ServiceOutage;
 pub use result::{FaultReport, Figure, Finding, FindingKind, RunResult, Writes, describe_outcome};
 pub use running_copy::RunningCopy;
 
-use crate::format::{Deadlines, RunRule, Scenario, ScenarioError, ScenarioFile, Settings};
+use crate::format::{Deadlines, RunRule, Scenario, ScenarioFile, Settings};
 use crate::history::History;
 use crate::initial_state::InitialState;
 use crate::key::Key;
@@ -32,8 +34,8 @@ use crate::plan;
 use backlog::Backlog;
 pub use check::check;
 use check::check_names;
-use config::{cluster_config, set_behaviours, start_at, start_load};
-use controlplane::{Cluster, ClusterError, HotLoop, HotLoops};
+use config::{cluster_config, set_behaviours, start_at, start_load, start_resizer};
+use controlplane::{Cluster, HotLoop, HotLoops};
 use figures::Figures;
 use findings::{failure, findings};
 use health::Health;
@@ -126,35 +128,6 @@ pub struct StepResult {
     pub failure: Option<String>,
     /// The pods that made a drain time out.
     pub drain_blockers: Vec<steps::DrainBlocker>,
-}
-
-/// A run could not be started.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum RunError {
-    #[error(transparent)]
-    Scenario(#[from] ScenarioError),
-    /// The cluster could not be created.
-    #[error("{file}: {why}")]
-    Cluster { file: String, why: ClusterError },
-    /// A process needs a program that was not loaded.
-    #[error(
-        "{file}: cannot start the simulated process {process}, because Seaworthy has not loaded the WebAssembly program {what}"
-    )]
-    Program {
-        file: String,
-        process: String,
-        /// Its component value in the scenario.
-        what: String,
-    },
-    /// A fault names a process that does not exist.
-    #[error("{file}: fault {fault:?}: {message}")]
-    Process { file: String, fault: String, message: String },
-    /// A run on which all others depend was aborted by the [`crate::RunMonitor`].
-    #[error("{file}: the run without faults did not finish: {why}")]
-    TimedOut { file: String, why: String },
-    /// A fault to skip does not exist.
-    #[error("{file}: {message}")]
-    Without { file: String, message: String },
 }
 
 /// Runs a scenario once. Failures during the run are part of the result, not errors.
@@ -268,6 +241,7 @@ impl PreparedRun {
             .or_else(|| config::stand_ins(scenario, &mut config));
         let in_file = |why| RunError::Cluster { file: file.file().to_owned(), why };
         let mut cluster = Cluster::with_stand_ins(config, stand_ins).map_err(in_file)?;
+        start_resizer(scenario, &cluster);
         if scenario.topology.fast_paths || initial_state.is_some() {
             cluster.world.enable_fast_paths();
         }
