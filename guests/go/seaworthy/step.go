@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"io"
 	"math/rand/v2"
+	"net/http"
 	"os"
 	"syscall"
 	_ "unsafe" // for go:linkname
@@ -31,6 +32,7 @@ func step() {
 			panic(err)
 		}
 		simulation = os.NewFile(0, "simulation")
+		http.Simulated = roundTrip
 		makeCertificates()
 	}
 	for {

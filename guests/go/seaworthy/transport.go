@@ -35,7 +35,12 @@ var (
 	lastID    uint32
 )
 
-func init() { http.Simulated = roundTrip }
+// Packages are initialized once for all runs, before there is a cluster. The first step replaces this function.
+func init() {
+	http.Simulated = func(*http.Request) (*http.Response, error) {
+		return nil, errors.New("Seaworthy cannot send a request while Go packages are initialized; send it from main")
+	}
+}
 
 // roundTrip sends a request into the simulation, whichever client it comes from, and waits for the head of its answer; the body
 // follows as it is read. What a server of this program answers stays within: then it gives neither answer nor error.

@@ -152,7 +152,7 @@ mod tests {
             "2026-01-01T00:00:48Z\tINFO\terror budget is fine\t{\"error\": \"none\"}",
             r#"{"level":"info","msg":"retrying","error":"level=error"}"#,
             r#"{"ts":1.7,"v":0,"msg":"retrying","err":"no db"}"#,
-            r#"I0101 00:00:48.000000       1 main.go:3] error count is 0"#,
+            "I0101 00:00:48.000000       1 main.go:3] error count is 0",
             r#"W0101 00:00:48.000000       1 main.go:3] "retrying" err="no db""#,
             r#"time="2026-01-01T00:00:48Z" msg="saw level=error here" level=warning"#,
             "2026/01/01 00:00:48 no error occurred",

@@ -121,6 +121,14 @@ fn a_copy_at_rest_goes_on_as_the_original_does() {
 }
 
 #[test]
+fn a_request_during_package_initialization_fails_instead_of_blocking() {
+    let Some(program) = &*PROGRAM else { return };
+    let template = Template::new(program, LIMITS).expect("a guest");
+    let (_, log, _) = play(&mut start(&template, "early", 1), 1);
+    assert!(log[0].contains("cannot send a request while Go packages are initialized"), "{log:?}");
+}
+
+#[test]
 fn a_program_that_hangs_or_panics_says_so_with_its_log() {
     let Some(program) = &*PROGRAM else { return };
     let template = Template::new(program, LIMITS).expect("a guest");

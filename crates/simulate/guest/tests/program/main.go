@@ -20,8 +20,13 @@ var (
 	zone, _     = time.LoadLocation("Europe/Berlin")
 )
 
+// There is no cluster yet.
+var _, earlyError = http.Get("https://kubernetes.default.svc/version")
+
 func main() {
 	switch os.Args[0] {
+	case "early":
+		fmt.Println(earlyError)
 	case "order":
 		order()
 	case "hang":
