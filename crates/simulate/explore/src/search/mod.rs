@@ -33,7 +33,7 @@ use scenario::{ScenarioFile, Settings};
 use state::Fork;
 use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroUsize;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 /// The number of runs in a batch. They share a simulation seed, and therefore one fault-free run.
@@ -93,9 +93,14 @@ pub struct Search {
     settled: Duration,
     /// Faults begin no earlier. Before its first step, an operator with generated workloads has nothing to reconcile.
     first_step: Duration,
+    /// The last fault-free run of each workload, with its seed. Later batches with that seed need not repeat it.
+    grounds: Mutex<BTreeMap<String, (u64, Ground)>>,
     /// Notes for the user on how the scenario was changed.
     pub notes: Vec<String>,
 }
+
+/// The baseline for some runs, and the events at which they can get faults.
+type Ground = Arc<(Baseline, TriggerPoints)>;
 
 /// The results of a fault-free run.
 struct Baseline {
@@ -305,13 +310,13 @@ impl Search {
         Ok(hits)
     }
 
-    /// Returns the baseline for runs that continue from `start`, and the events at which they can get faults.
-    fn start(
-        &self,
-        written: &Value,
-        workload: &Workload,
-        start: &Fork,
-    ) -> Result<(Baseline, TriggerPoints), RunError> {
+    /// Returns the ground for runs that continue from `start`.
+    fn start(&self, written: &Value, workload: &Workload, start: &Fork) -> Result<Ground, RunError> {
+        let grounds = || self.grounds.lock().unwrap_or_else(PoisonError::into_inner);
+        let is_fresh = start.faults.is_empty() && start.at_ms == 0;
+        if let Some((_, ground)) = grounds().get(&workload.name).filter(|it| is_fresh && it.0 == start.seed) {
+            return Ok(ground.clone());
+        }
         let (mut run, baseline) = self.baseline(written, start.seed)?;
         if !start.faults.is_empty() {
             (run, _) = self.run(with_faults(written, &start.faults), start.seed, Some(&baseline), None)?;
@@ -323,7 +328,11 @@ impl Search {
             _ => (self.settled + Duration::from_secs(1), workload.faults_stop()),
         };
         let window = from.max(Duration::from_millis(start.at_ms))..until;
-        Ok((baseline, TriggerPoints::of(&history, &self.options.processes, window)))
+        let ground = Arc::new((baseline, TriggerPoints::of(&history, &self.options.processes, window)));
+        if is_fresh && !run.result.is_timed_out() {
+            grounds().insert(workload.name.clone(), (start.seed, ground.clone()));
+        }
+        Ok(ground)
     }
 
     fn plan(

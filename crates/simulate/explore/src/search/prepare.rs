@@ -65,6 +65,7 @@ impl Search {
             candidates: Vec::new(),
             settled: Duration::ZERO,
             first_step: Duration::ZERO,
+            grounds: std::sync::Mutex::default(),
             notes: Vec::new(),
         };
         let pilot = search.pilot()?;
