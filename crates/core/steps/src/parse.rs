@@ -461,7 +461,11 @@ pub fn read_objects<'s>(node: &Node<'_>, context: &StepContext<'s>) -> Read<Vec<
                     objects.push(resolve_object(&file, object, context)?);
                 }
             }
-            None => objects.push(resolve_object(item, item.value.clone(), context)?),
+            None => {
+                for object in without_list(item.value.clone()) {
+                    objects.push(resolve_object(item, object, context)?);
+                }
+            }
         }
         if objects.len() > OBJECTS_MAX {
             return Err(item.error(format!("the list has more than {OBJECTS_MAX} objects")));
