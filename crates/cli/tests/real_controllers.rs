@@ -37,6 +37,20 @@ fn the_real_replicaset_controller_creates_pods_again_and_its_gate_cures_it() {
 }
 
 #[test]
+fn load_alone_makes_the_real_controllers_create_pods_twice_unless_their_gates_are_on() {
+    for name in ["overload-replicaset", "overload-daemonset"] {
+        for (fix, code, violated) in [(None, 1, 20), (Some("--fixed"), 0, 0)] {
+            let ran = with_programs().run(["simulate", name, "--component", MANAGER].into_iter().chain(fix));
+            assert!(
+                ran.exits(code).contains(&format!("20 runs, {violated} with a violation")),
+                "{}",
+                ran.stdout
+            );
+        }
+    }
+}
+
+#[test]
 fn after_a_restore_the_real_endpointslice_controller_stands_still_with_some_seeds() {
     let ask = ["simulate", "etcd-restored-endpoints", "--seeds", "12"];
     for (more, violated) in [(&[][..], 12), (&["--component", MANAGER], 4)] {
@@ -57,9 +71,12 @@ const DIFFER: &[&str] = &[
 #[test]
 fn models_and_real_controllers_end_alike_in_every_scenario() {
     let mut differ = Vec::new();
-    // Corpus scenarios are specific to one release or to one injected bug.
-    let is_general =
-        |name: &&str| scenario::library::scenario(name).is_some_and(|it| !it.file().contains("corpus/"));
+    // Corpus scenarios are specific to one release or to one injected bug. Under overload, the final objects
+    // depend on which requests were rejected.
+    let is_general = |name: &&str| {
+        scenario::library::scenario(name)
+            .is_some_and(|it| !it.file().contains("corpus/") && !it.file().contains("overload/"))
+    };
     for name in scenario::library::names().filter(is_general) {
         let ran = with_programs().run(["simulate", name, "--twin", "--component", MANAGER, "--seeds", "3"]);
         println!("{}", ran.stdout);

@@ -3,7 +3,7 @@
 use crate::console::Console;
 use crate::failure::Failure;
 use clap::ValueEnum;
-use controlplane::{Component, KUBERNETES, is_known_gate};
+use controlplane::{Component, KUBERNETES, is_capacity_gate, is_known_gate};
 use scenario::simulation::{RealControllerManager, Release};
 use scenario::{GuestCommand, MODEL, ProgramConfig, ScenarioFile, Settings, Topology};
 use schema::KubernetesVersion;
@@ -77,7 +77,7 @@ fn check(topology: &Topology, gates: &BTreeMap<String, bool>) -> Result<(), Fail
             .hint(format!("to use simulated controllers, add --component {manager}=model")));
     }
     let is_missing = |name: &String| !releases.iter().any(|release| is_known_gate(name, *release));
-    match gates.iter().find(|(name, on)| **on && is_missing(name)) {
+    match gates.iter().find(|(name, on)| **on && !is_capacity_gate(name) && is_missing(name)) {
         Some((name, _)) => Err(Failure::usage(format!("Kubernetes {newest} has no feature gate {name}"))
             .hint(format!("use a newer Kubernetes version, or add --gate {name}=false"))),
         None => Ok(()),

@@ -156,7 +156,7 @@ pub struct Cluster {
     pub(crate) storage: StorageConfig,
     has_node_proxies: bool,
     /// The nodes that have kubelets. A node's index determines its pod addresses.
-    nodes: Vec<Text>,
+    pub(crate) nodes: Vec<Text>,
 }
 
 /// Why a cluster could not be created.
@@ -171,6 +171,10 @@ pub enum ClusterError {
     /// A program has the name of a built-in process.
     #[error("{0} is the name of a cluster process; give the component another name")]
     Taken(String),
+    #[error(
+        "topology.apiserverOf: unknown process {0:?}; expected a client, or a name such as kube-controller-manager-0"
+    )]
+    UnknownPinned(String),
     #[error("{object} cannot be loaded: no resource of {api_version} has this kind")]
     UnknownKind { object: String, api_version: String },
     #[error("{object} cannot be loaded: {source}")]
@@ -394,6 +398,13 @@ impl Cluster {
             let transport = Transport::new(&ctx, &servers);
             kubelet::run(ctx, world.clone(), transport, node.clone(), number)
         });
+    }
+
+    /// Makes a process connect only to one API server, instead of a random one.
+    pub fn pin(&self, process: &str, server: &str) -> Result<(), ClusterError> {
+        self.sim.control().find(process).ok_or_else(|| ClusterError::UnknownPinned(process.to_owned()))?;
+        self.world.holds.pins.borrow_mut().insert(process.to_owned(), server.to_owned());
+        Ok(())
     }
 
     /// Activates an API fault.

@@ -69,9 +69,10 @@ pub(crate) struct Backlog {
 }
 
 impl Backlog {
-    /// Adds background work.
-    pub(crate) fn add(&mut self, now: Instant, cost: Duration) {
+    /// Adds background work, and returns when it is done.
+    pub(crate) fn add(&mut self, now: Instant, cost: Duration) -> Duration {
         self.until = self.until.max(now.elapsed()) + cost;
+        self.until
     }
 
     /// Returns the number of waiting items.

@@ -1,5 +1,6 @@
 //! The etcd process: it owns the disk, serves reads and writes, and streams events.
 
+use crate::capacity::{CapacityModel, Measure, times};
 use crate::constants::PROGRESS_NOTIFY_PERIOD;
 use crate::costs::{Backlog, QueueKind};
 use crate::server::ApiServer;
@@ -86,6 +87,9 @@ pub async fn run(ctx: Ctx, world: Rc<World>, times: EtcdTimes) {
     });
     etcd.world.etcd_process.replace(Rc::downgrade(&etcd));
     ctx.spawn("progress", etcd.clone().notify_progress());
+    if let Some(model) = etcd.world.capacity.get() {
+        ctx.spawn("database", etcd.clone().keep_database(model.clone()));
+    }
     let listener = ctx.listen(PORT);
     loop {
         let connection = Rc::new(listener.accept().await);
@@ -172,6 +176,12 @@ impl Etcd {
             EtcdRequest::Compact { revision } => {
                 // With several API servers a revision may already be compacted, which is harmless.
                 let _ = self.world.disk.borrow_mut().compact(revision);
+                if let Some(model) = self.world.capacity.get() {
+                    let removed = model.database.borrow_mut().compact(revision);
+                    self.backlog
+                        .borrow_mut()
+                        .add(self.ctx.now(), times(model.capacity.etcd.compaction, removed));
+                }
                 EtcdReply::Done
             }
         }
@@ -218,6 +228,32 @@ impl Etcd {
         while self.world.etcd.stalled.get() {
             self.ctx.sleep(STALL_POLL).await;
         }
+        let until = self.world.capacity.get().map(|model| model.database.borrow().defragments_until);
+        if let Some(until) = until.filter(|until| *until > self.ctx.now()) {
+            self.ctx.sleep_until(until).await;
+        }
+    }
+
+    /// Once a second, follows the size of the database, and defragments it when that is due.
+    async fn keep_database(self: Rc<Self>, model: Rc<CapacityModel>) {
+        let capacity = &model.capacity.etcd;
+        let mut defragmented = self.ctx.now();
+        loop {
+            let now = self.ctx.now();
+            {
+                let (mut database, mut log) = (model.database.borrow_mut(), model.log.borrow_mut());
+                database.grow(model.bytes(&self.world.snapshot(), now).values().sum(), capacity);
+                log.record(Measure::EtcdSize, NAME, now, database.file_bytes as f64);
+                log.etcd_full = log.etcd_full.or(database.is_full.then_some(now.elapsed()));
+                if capacity.defragment_every.is_some_and(|period| now >= defragmented + period) {
+                    database.defragment(now, capacity);
+                    defragmented = database.defragments_until;
+                    self.world.count(NAME, "defragmentations");
+                    self.world.work.measure(QueueKind::Etcd, now, 0, defragmented.since(now));
+                }
+            }
+            self.ctx.sleep(Duration::from_secs(1)).await;
+        }
     }
 
     fn watch(&self, connection: &Rc<Connection>, after: u64, server: Weak<ApiServer>) -> EtcdReply {
@@ -251,6 +287,10 @@ impl Etcd {
                 let subject = [resource, dot, group, " ", event.key.as_str()].concat();
                 let detail = || format!("{:?} as revision {} by {user_agent}", event.kind, event.revision);
                 self.ctx.trace("commit", &subject, detail);
+                if let Some(model) = self.world.capacity.get().filter(|_| event.kind != EventKind::Created) {
+                    let size = model.size(&event.resource.to_string(), &after, self.ctx.now());
+                    model.database.borrow_mut().replace(event.revision, size);
+                }
             }
             let wall = Time::from_nanos(self.ctx.wall());
             self.world.committed(&Commit { at: self.ctx.now(), wall, user_agent, events, after });

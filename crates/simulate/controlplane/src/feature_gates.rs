@@ -31,10 +31,26 @@ const GATES: &[Gate] = &[
     Gate { name: "WatchListClient", since: 30, default_since: Some(35) },
 ];
 
+/// The gates of the API server's capacity model (`k8s.io/apiserver/pkg/features`). The API server is always simulated,
+/// so real components never get them.
+const CAPACITY_GATES: &[Gate] = &[
+    Gate { name: "ConsistentListFromCache", since: 28, default_since: Some(31) },
+    Gate { name: "ConsistentListFromCacheSkipTimeoutFallback", since: 37, default_since: None },
+    Gate { name: "ListFromCacheSnapshot", since: 33, default_since: Some(34) },
+    Gate { name: "ResilientWatchCacheInitialization", since: 31, default_since: Some(31) },
+    Gate { name: "SizeBasedListCostEstimate", since: 34, default_since: Some(34) },
+    Gate { name: "StreamingCollectionEncodingToJSON", since: 33, default_since: Some(33) },
+];
+
 /// Returns whether a version has a gate. A real component does not start with an unknown gate. Simulated
 /// components accept every gate in every version, so that a mitigation can be tried where it never shipped.
 pub fn is_known_gate(name: &str, version: KubernetesVersion) -> bool {
     GATES.iter().any(|gate| gate.name == name && u32::from(version.minor()) >= gate.since)
+}
+
+/// Returns whether a gate has an effect only in the capacity model.
+pub fn is_capacity_gate(name: &str) -> bool {
+    CAPACITY_GATES.iter().any(|gate| gate.name == name)
 }
 
 /// A gate that does not exist was set.
@@ -53,7 +69,7 @@ impl FeatureGates {
     /// Returns the defaults of a Kubernetes version.
     pub fn of(version: KubernetesVersion) -> Self {
         let on = |gate: &Gate| gate.default_since.is_some_and(|since| u32::from(version.minor()) >= since);
-        Self(GATES.iter().map(|gate| (gate.name, on(gate))).collect())
+        Self(GATES.iter().chain(CAPACITY_GATES).map(|gate| (gate.name, on(gate))).collect())
     }
 
     /// Sets one gate.
@@ -65,7 +81,7 @@ impl FeatureGates {
             }
             None => Err(UnknownGate {
                 name: name.to_owned(),
-                known: GATES.iter().map(|gate| gate.name).collect(),
+                known: GATES.iter().chain(CAPACITY_GATES).map(|gate| gate.name).collect(),
             }),
         }
     }

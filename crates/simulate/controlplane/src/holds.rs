@@ -74,6 +74,8 @@ pub struct Holds {
     missed: RefCell<BTreeSet<(Text, Text)>>,
     /// The API server that each process connects to, as long as it is reachable.
     pub routes: RefCell<BTreeMap<String, String>>,
+    /// The only API server of a process, and of its parts `NAME/PART`.
+    pub(crate) pins: RefCell<BTreeMap<String, String>>,
     /// Whether API servers also cache resources that no client has requested yet, so that those caches can
     /// lag.
     pub caches_everything: Cell<bool>,

@@ -11,7 +11,7 @@
 //! - [`constants`] lists the real timers, limits and channel sizes, and [`BUGS`] the historical bugs that a
 //!   scenario can enable.
 //! - A [`Trigger`] waits for an event, a [`Receipt`] reports what reached a client, and [`Costs`] make work
-//!   queue up.
+//!   queue up. A [`Capacity`] adds Priority and Fairness, memory and etcd's size, and [`Clients`] add load.
 //! - A process can also be a real [`Program`], which uses [`HttpClient`] like an external client.
 //! - [`IdleTracker`] skips the periodic work of an idle cluster while that cannot be observed.
 //! - In a copy of a real cluster, [`StandIns`] replace what does not run here: operators, metrics and other
@@ -29,6 +29,8 @@ mod attacher;
 pub mod behaviour;
 mod bugs;
 mod by_labels;
+mod capacity;
+mod clients;
 mod cluster;
 mod command;
 pub mod constants;
@@ -38,6 +40,7 @@ pub mod dataplane;
 pub mod etcd;
 mod faults;
 mod feature_gates;
+mod flow_control;
 mod gateway;
 mod hashed;
 mod holds;
@@ -71,10 +74,14 @@ mod world;
 pub use apiserver::ANSWER_ANNOTATION;
 pub use behaviour::HttpStub;
 pub use bugs::{BUGS, Mutants};
+pub use capacity::{
+    Capacity, EtcdCapacity, LoadLog, Measure, Population, RequestStats, ServerCapacity, service_account,
+};
+pub use clients::{Clients, Pace, Rate};
 pub use cluster::{Cluster, ClusterConfig, ClusterError, SYSTEM_NAMESPACES};
 pub use costs::{CostTracker, Costs, OVERLOADED, QueueKind, QueueStats};
 pub use faults::{Fault, FaultId, Faults, Relist, Target};
-pub use feature_gates::{FeatureGates, UnknownGate, is_known_gate};
+pub use feature_gates::{FeatureGates, UnknownGate, is_capacity_gate, is_known_gate};
 pub use gateway::{Gateway, WebhookHandler};
 pub use holds::{Hold, Holding, Holds, SPARE_SERVER};
 pub use hot_loop::{HotLoop, HotLoops};

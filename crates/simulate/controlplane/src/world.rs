@@ -88,6 +88,7 @@ pub struct World {
     pub holds: Holds,
     /// Processing costs and queue statistics.
     pub work: CostTracker,
+    pub(crate) capacity: OnceCell<Rc<crate::capacity::CapacityModel>>,
     /// Whether the cluster shows a recorded run and rejects writes.
     pub is_recording: Cell<bool>,
     /// The API servers behind the load balancer.

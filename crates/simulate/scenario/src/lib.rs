@@ -39,9 +39,10 @@ pub use key::{Key, KeyError, KeySyntaxError};
 pub use plan::PlannedFault;
 pub use replay::{ReplayError, TraceFilter, prove, replay, replay_with};
 pub use run::{
-    FaultReport, Figure, Finding, FindingKind, OutageTracker, Problem, ProblemKind, RecordOptions, Run,
-    RunError, RunResult, RunningCopy, ServiceOutage, SimulatedUser, SkipIdle, StepResult, TimeSeries, Writes,
-    check, describe_outcome, is_activity, run, run_on, set_up,
+    FaultReport, FeedbackLoop, Figure, Finding, FindingKind, LoadSummary, OutageTracker, Problem,
+    ProblemKind, RecordOptions, RequestSummary, Run, RunError, RunResult, RunningCopy, ServiceOutage,
+    SimulatedUser, SkipIdle, StepResult, TimeSeries, Writes, check, describe_outcome, is_activity, run,
+    run_on, set_up,
 };
 
 pub use twin::{TwinRuns, WriteCounts};

@@ -24,6 +24,12 @@ const FILES: &[(&str, &str, &str)] = files![
     "rolling-update" "",
     "control-plane-storm" "",
     "retry-storm" "",
+    "overload/overload-replicaset" "gate.StaleControllerConsistencyReplicaSet=true",
+    "overload/overload-daemonset" "gate.StaleControllerConsistencyDaemonSet=true",
+    "overload/overload-etcd-fallback" "gate.ConsistentListFromCacheSkipTimeoutFallback=true",
+    "overload/overload-node-agent" "set.scope=node",
+    "overload/overload-relist-storm" "gate.WatchListClient=true",
+    "overload/overload-heartbeats" "set.priorityAndFairness=true",
     "corpus/k8s-10147" "with.fix",
     "corpus/k8s-24200" "with.fix",
     "corpus/k8s-37365" "with.fix",
@@ -78,8 +84,10 @@ const FILES: &[(&str, &str, &str)] = files![
     "corpus/kep-6268" "gate.WatchCacheStallResume=true",
 ];
 
+const OVERLOAD: &str = "overload/";
+
 fn name_of(path: &str) -> &str {
-    path.trim_start_matches("corpus/")
+    path.rsplit('/').next().unwrap_or(path)
 }
 
 /// Returns the names of all scenarios.
@@ -89,7 +97,10 @@ pub fn names() -> impl Iterator<Item = &'static str> {
 
 /// Returns the names of the historical failures that have a fix.
 pub fn corpus() -> impl Iterator<Item = &'static str> {
-    FILES.iter().filter(|(_, fix, _)| !fix.is_empty()).map(|(path, ..)| name_of(path))
+    FILES
+        .iter()
+        .filter(|(path, fix, _)| !fix.is_empty() && !path.starts_with(OVERLOAD))
+        .map(|(path, ..)| name_of(path))
 }
 
 /// Returns the settings that fix a scenario: the corpus entry for its name, or else the models without its

@@ -108,6 +108,9 @@ impl Drop for WorkersGuard {
 }
 
 pub async fn run(ctx: Ctx, world: Rc<World>, transport: Rc<Transport>, config: NodeConfig, number: u32) {
+    if let Some(model) = world.capacity.get() {
+        ctx.sleep_until(model.kubelet_start(number)).await;
+    }
     // The containers of a dormant kubelet have survived its crash.
     world.data_plane.borrow_mut().sockets.open_deferred(&config.name);
     let agent = format!("kubelet/{}", config.name);

@@ -159,6 +159,7 @@ impl Client {
                 Some(seconds) if tries < RETRIES_MAX && (response.code == 429 || response.code >= 500) => {
                     tries += 1;
                     self.ctx.sleep(Duration::from_secs(seconds.into())).await;
+                    self.ctx.world::<crate::World>().retried(&self.ctx, &request);
                 }
                 _ => return Err(response.to_error()),
             }

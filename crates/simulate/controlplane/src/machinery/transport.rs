@@ -189,11 +189,13 @@ impl Transport {
     }
 }
 
-/// Connects to a random API server, unless a fault routes the process to a particular one.
+/// Connects to a random API server, unless a fault or the topology routes the process to a particular one.
 pub(crate) async fn dial(ctx: &Ctx, servers: &[String]) -> Option<Connection> {
     let (world, process) = (ctx.world::<World>(), ctx.process_name());
     let pick = ctx.choose("apiserver", &process, servers.len() as u64) as usize;
-    let server = world.holds.routes.borrow().get(&*process).unwrap_or(&servers[pick]).clone();
+    let pinned = || world.holds.pins.borrow().get(process.split('/').next()?).cloned();
+    let routed = world.holds.routes.borrow().get(&*process).cloned();
+    let server = routed.or_else(pinned).unwrap_or_else(|| servers[pick].clone());
     let dialled =
         ctx.timeout(DIAL_TIMEOUT, ctx.connect(server.as_str(), PORT)).await.ok().and_then(Result::ok);
     if dialled.is_none() {

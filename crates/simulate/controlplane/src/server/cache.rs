@@ -256,6 +256,7 @@ impl Watchers {
         watcher.set_end_flag(&self.has_ended);
         self.all.push(watcher.clone());
         let list = match watcher.node() {
+            _ if watcher.is_silent() => return,
             Some(node) => self.by_node.entry(node.into()).or_default(),
             None => &mut self.general,
         };

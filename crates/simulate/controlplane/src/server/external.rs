@@ -25,15 +25,19 @@ impl ApiServer {
             .unwrap_or_else(|_| Request::new(Verb::Get, &GroupVersionResource::new("", "", ""), ""));
         let info = RequestInfo::new(client, &about);
         let now = Time::from_nanos(self.ctx.wall());
-        let response: HttpResponse = match self.admit(&info).await {
-            Some(refusal) => HttpResponse::of(refusal, &request, now),
-            None => {
+        let response: HttpResponse = match self.admit(&info, &about).await {
+            Err(refusal) => HttpResponse::of(refusal, &request, now),
+            Ok(ticket) => {
                 let driver = RequestDriver::for_http(self.clone(), info.client.clone(), &about);
                 let target = request.target.clone();
                 let handled = self.in_time(Box::pin(self.config.api.handle_http(&driver, request))).await;
-                handled.unwrap_or_else(|| {
+                let response = handled.unwrap_or_else(|| {
                     HttpResponse::of(injected(504), &HttpRequest { target, ..HttpRequest::default() }, now)
-                })
+                });
+                if let Some(ticket) = ticket {
+                    Box::pin(ticket.finish(response.code)).await;
+                }
+                response
             }
         };
         if self.loses_response(&info).await {

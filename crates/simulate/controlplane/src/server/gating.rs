@@ -1,5 +1,6 @@
 //! The faults, limits and queues that a request passes before it is handled and before its response is sent.
 
+use super::limits::Ticket;
 use super::process::ApiServer;
 use crate::costs::QueueKind;
 use crate::receipt::{Receipt, ReceiptKind};
@@ -22,6 +23,8 @@ pub(super) struct RequestInfo {
     name: Text,
     /// The namespace of a list that must scan every object in it; empty for all.
     scans: Option<Text>,
+    /// The namespace of a watch that receives the events of many objects; empty for all.
+    pub(super) audience: Option<Text>,
 }
 
 impl RequestInfo {
@@ -36,10 +39,11 @@ impl RequestInfo {
             verb: request.verb,
             name: request.name.clone(),
             scans: scans.then(|| request.namespace.clone()),
+            audience: Self::audience(request),
         }
     }
 
-    fn is_write(&self) -> bool {
+    pub(super) fn is_write(&self) -> bool {
         !matches!(self.verb, Verb::Get | Verb::List | Verb::Watch)
     }
 
@@ -57,21 +61,34 @@ impl RequestInfo {
 }
 
 impl ApiServer {
-    /// Waits for a request's turn. Returns a response if the request is rejected.
-    pub(super) async fn admit(self: &Rc<Self>, info: &RequestInfo) -> Option<Response> {
+    /// Waits for a request's turn. Returns a response if the request is rejected, and else its ticket if the server has
+    /// limits.
+    pub(super) async fn admit(
+        self: &Rc<Self>,
+        info: &RequestInfo,
+        request: &Request,
+    ) -> Result<Option<Ticket>, Response> {
         self.hold(info, false).await;
         if info.is_write() {
             self.world.holds.turn(&self.ctx, &info.client, "writes", &info.resource).await;
         }
-        let obstacle = self.obstacle(info);
-        if let (None, Some(costs)) = (&obstacle, self.world.work.costs.get()) {
+        if let Some(refusal) = self.obstacle(info) {
+            return Err(refusal);
+        }
+        if let Some(limits) = &self.limits {
+            if limits.is_free(&info.client) {
+                return Ok(None);
+            }
+            return Box::pin(self.charge(limits, info, request)).await.map(Some);
+        }
+        if let Some(costs) = self.world.work.costs.get() {
             let objects = info.scans.as_ref().map_or(0, |namespace| self.count(&info.resource, namespace));
             let cost = (costs.request + costs.object * objects) / costs.cores;
             let wait =
                 self.world.work.enter(QueueKind::Server, &mut self.cores.borrow_mut(), self.ctx.now(), cost);
             self.ctx.sleep(wait).await;
         }
-        obstacle
+        Ok(None)
     }
 
     fn count(&self, resource: &str, namespace: &str) -> u32 {
@@ -106,7 +123,7 @@ impl ApiServer {
             );
         }
         let in_flight = self.in_flight.get() + self.cores.borrow_mut().length(self.ctx.now());
-        if in_flight >= self.config.in_flight_max && *verb != Verb::Watch {
+        if in_flight >= self.config.in_flight_max && *verb != Verb::Watch && self.limits.is_none() {
             self.world.count("kube-apiserver", "requests_refused");
             self.world.work.refuse(self.ctx.now());
             return Some(injected(429));

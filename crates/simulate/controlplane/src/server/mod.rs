@@ -10,6 +10,7 @@ mod crds;
 mod driver;
 mod external;
 mod gating;
+mod limits;
 mod process;
 mod session;
 mod watcher;

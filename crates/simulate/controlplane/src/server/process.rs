@@ -4,6 +4,7 @@ use super::cache::{CacheInput, UncachedHistory, WatchCache};
 use super::crds::{CrdTaskState, is_definition};
 use super::driver::RequestDriver;
 use super::gating::RequestInfo;
+use super::limits::Limits;
 use super::watcher::{FlowWindow, Watcher, WatcherConfig};
 use crate::constants::{
     BOOKMARK_TICK, CACHE_RESTART_PAUSE, COMPACTION_PERIOD, PROGRESS_REQUEST_PERIOD, READ_WAIT,
@@ -68,7 +69,7 @@ pub(crate) struct ApiServer {
     next_call: Cell<u64>,
     /// The revision up to which all events have arrived from etcd.
     pub(crate) received: Cell<u64>,
-    caches: RefCell<BTreeMap<GroupResource, WatchCache>>,
+    pub(super) caches: RefCell<BTreeMap<GroupResource, WatchCache>>,
     /// The latest state received from etcd, for caches created later.
     pub(super) seen: RefCell<Option<Snapshot>>,
     /// The state when the etcd connection broke. Cached reads, such as those for authorization, use it until
@@ -87,10 +88,16 @@ pub(crate) struct ApiServer {
     /// Whether the cache of a custom resource is being filled, where that takes time.
     pub(super) converting: RefCell<BTreeMap<Text, bool>>,
     pub(super) tending: CrdTaskState,
+    pub(super) limits: Option<Rc<Limits>>,
 }
 
 pub async fn run(ctx: Ctx, world: Rc<World>, config: ServerConfig) {
+    let limits = Limits::of(&ctx, &world);
+    if let Some(limits) = &limits {
+        limits.start().await;
+    }
     let server = Rc::new(ApiServer {
+        limits,
         ctx: ctx.clone(),
         world,
         config,
@@ -113,6 +120,9 @@ pub async fn run(ctx: Ctx, world: Rc<World>, config: ServerConfig) {
     ctx.spawn("etcd-link", server.clone().keep_etcd_link());
     ctx.spawn("bookmarks", server.clone().tick_bookmarks());
     ctx.spawn("compaction", server.clone().compact_regularly());
+    if let Some(limits) = &server.limits {
+        ctx.spawn("limits", server.clone().keep_limits(limits.clone()));
+    }
     // Real servers begin to serve once their caches are there.
     while server.seen.borrow().is_none() {
         server.advanced.notified().await;
@@ -120,6 +130,7 @@ pub async fn run(ctx: Ctx, world: Rc<World>, config: ServerConfig) {
     let listener = ctx.listen(SERVER_PORT);
     loop {
         let connection = Rc::new(listener.accept().await);
+        server.limits.iter().for_each(|limits| limits.accept());
         ctx.spawn("client", super::session::serve(server.clone(), connection));
     }
 }
@@ -170,10 +181,13 @@ impl ApiServer {
         let after = snapshot.revision();
         // A cache created without etcd would let watches skip everything that it missed.
         self.drop_caches();
-        self.stale.take();
+        let is_first_link = self.stale.take().is_none();
         *self.past.borrow_mut() = self.config.keeps_past.then(|| UncachedHistory::new(snapshot.clone()));
         *self.seen.borrow_mut() = Some(snapshot);
         self.received.set(after);
+        if let Some(limits) = &self.limits {
+            self.fill_caches(limits, is_first_link);
+        }
         self.call(EtcdRequest::Watch { after, server: Rc::downgrade(&self) }).await;
         self.advanced.notify_all();
     }
@@ -250,11 +264,13 @@ impl ApiServer {
         drop(faults);
         let now = self.ctx.now();
         let is_change = matches!(entry, CacheInput::Put(..));
-        if let Some(costs) = self.world.work.costs.get().filter(|_| is_change) {
+        let needs_turn = is_change && self.limits.is_some();
+        if let Some(costs) = self.world.work.costs.get().filter(|_| is_change && !needs_turn) {
             lag += self.world.work.enter(QueueKind::Cache, &mut cache.backlog, now, costs.cache_event);
         }
         if !self.is_stalled(resource, entry.revision(), is_change)
             && lag.is_zero()
+            && !needs_turn
             && cache.lagging.is_empty()
         {
             return cache.take_in(entry, now);
@@ -283,11 +299,23 @@ impl ApiServer {
             while self.is_stalled(&resource, revision, false) {
                 self.ctx.sleep(STALL_POLL).await;
             }
+            let count = match &self.limits {
+                Some(limits) => self.decode_events(limits, &resource).await,
+                None => 1,
+            };
             let mut caches = self.caches.borrow_mut();
-            if let Some(cache) = caches.get_mut(&resource)
-                && let Some((_, entry)) = cache.lagging.pop_front()
-            {
-                cache.take_in(entry, self.ctx.now());
+            let cache = caches.get_mut(&resource);
+            // A cache that was reinitialized in the meantime has its own task.
+            let is_same = |cache: &&mut WatchCache| cache.lagging.front().is_some_and(|(at, _)| *at == due);
+            match cache {
+                Some(cache) if self.limits.is_none() || is_same(&cache) => {
+                    for _ in 0..count {
+                        let Some((_, entry)) = cache.lagging.pop_front() else { break };
+                        cache.take_in(entry, self.ctx.now());
+                    }
+                }
+                Some(_) => return,
+                None => {}
             }
             self.advanced.notify_all();
         }
@@ -362,7 +390,7 @@ impl ApiServer {
         self.seen.borrow().as_ref().filter(|seen| is_fast && seen.count(resource) == 0).cloned()
     }
 
-    fn with_cache<T>(&self, resource: &GroupResource, f: impl FnOnce(&mut WatchCache) -> T) -> T {
+    pub(super) fn with_cache<T>(&self, resource: &GroupResource, f: impl FnOnce(&mut WatchCache) -> T) -> T {
         let mut caches = self.caches.borrow_mut();
         if let Some(cache) = caches.get_mut(resource) {
             return f(cache);
@@ -414,7 +442,9 @@ impl ApiServer {
         window: Rc<FlowWindow>,
     ) {
         let ctx = &self.ctx;
-        let RequestInfo { client, resource, .. } = info;
+        let RequestInfo { client, resource, audience, .. } = info;
+        let _counted =
+            self.limits.as_ref().zip(audience).map(|(it, namespace)| it.count_watcher(&resource, namespace));
         let timeout = match start.timeout_s {
             Some(seconds) => Duration::from_secs(seconds),
             None => {
@@ -432,6 +462,7 @@ impl ApiServer {
             deadline: ctx.now() + timeout,
             window,
             cores: self.cores.clone(),
+            is_silent: self.limits.as_ref().is_some_and(|limits| limits.discards(&client)),
             resumes: self.config.gates.enabled("WatchCacheStallResume"),
         };
         let frozen = self.world.faults.borrow_mut().frozen(&client, &resource);

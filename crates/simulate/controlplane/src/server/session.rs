@@ -103,14 +103,20 @@ impl Session {
     fn handle(&self, request: Rc<Request>, by_reflector: bool) -> Handling {
         let (server, info) = (self.server.clone(), RequestInfo::new(&self.client, &request));
         Box::pin(async move {
-            let response = match server.admit(&info).await {
-                Some(refusal) => refusal,
-                None => {
+            let response = match server.admit(&info, &request).await {
+                Err(refusal) => refusal,
+                Ok(ticket) => {
+                    let narrowed = ticket.as_ref().and_then(|it| it.without_objects(&server, &request));
+                    let request = narrowed.map_or(request, Rc::new);
                     let driver =
                         RequestDriver::new(server.clone(), info.client.clone(), by_reflector, &request);
                     // It is large, and would be copied each time it is handed on.
                     let handling = Box::pin(server.config.api.respond(&driver, &request));
-                    server.in_time(handling).await.unwrap_or_else(|| injected(504))
+                    let response = server.in_time(handling).await.unwrap_or_else(|| injected(504));
+                    if let Some(ticket) = ticket {
+                        Box::pin(ticket.finish(response.code)).await;
+                    }
+                    response
                 }
             };
             (!server.loses_response(&info).await).then_some((info, response))

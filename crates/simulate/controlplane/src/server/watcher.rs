@@ -47,6 +47,8 @@ pub(super) struct WatcherConfig {
     pub(super) cores: Rc<RefCell<Backlog>>,
     /// Whether a slow watch goes on for as long as the cache has its events (KEP-6268).
     pub(super) resumes: bool,
+    /// Whether the client ignores objects, so that it gets only bookmarks.
+    pub(super) is_silent: bool,
 }
 
 /// Flow control: how many more events the client of a watch accepts.
@@ -199,6 +201,10 @@ impl Watcher {
     /// Returns the node whose pods this watch selects, if it is limited to one.
     pub(super) fn node(&self) -> Option<&str> {
         self.config.filter.node()
+    }
+
+    pub(super) fn is_silent(&self) -> bool {
+        self.config.is_silent
     }
 
     /// Returns when the next bookmark is due.

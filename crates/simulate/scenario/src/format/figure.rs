@@ -54,7 +54,9 @@ pub const FIGURES: [(&str, &str, &str); 9] = [
         ": WHAT",
         "requires `topology.costs`. `serverQueue`, `etcdQueue`, `cacheQueue`, `clientQueue`: the maximum queue length. `wait`: the \
          longest wait in a queue, in seconds. `recovery`: seconds from the end of the faults until no queue is overloaded. \
-         `requestAmplification`: requests sent, including retries, per intended request",
+         `requestAmplification`: requests sent, including retries, per intended request. With the capacity model also `memory` and \
+         `etcdSize`: the peak in GiB. `watchLag`: the longest lag of a watch cache, in seconds. `rejected`: the percentage of \
+         requests that got status 429. `oomKills`: the number of OOM-killed API servers",
     ),
 ];
 
@@ -70,7 +72,24 @@ pub enum LoadFigure {
     Recovery,
     /// Requests sent by the load, including retries, per intended request.
     Amplification,
+    /// The peak memory of an API server, and the peak size of etcd's database, in GiB.
+    Memory,
+    EtcdSize,
+    /// The longest lag of a watch cache, in seconds.
+    WatchLag,
+    /// The percentage of requests that got status 429.
+    Rejected,
+    OomKills,
 }
+
+/// The figures that need the capacity model.
+pub(super) const CAPACITY_FIGURES: [(&str, LoadFigure); 5] = [
+    ("memory", LoadFigure::Memory),
+    ("etcdSize", LoadFigure::EtcdSize),
+    ("watchLag", LoadFigure::WatchLag),
+    ("rejected", LoadFigure::Rejected),
+    ("oomKills", LoadFigure::OomKills),
+];
 
 pub(super) const LOAD_FIGURES: [(&str, LoadFigure); 7] = [
     ("serverQueue", LoadFigure::Length(QueueKind::Server)),
@@ -90,7 +109,7 @@ fn read_figure(fields: &mut Fields<'_>, properties: &[PropertySpec]) -> Read<Fig
         return Err(fields.node().error(format!("a figure must have exactly one of {known}")));
     }
     if let Some(node) = load {
-        return node.word(&LOAD_FIGURES).map(FigureKind::Load);
+        return node.word(&[&LOAD_FIGURES[..], &CAPACITY_FIGURES].concat()).map(FigureKind::Load);
     }
     if let Some(node) = max_pods {
         return read_owner(node).map(FigureKind::MaxLivePods);

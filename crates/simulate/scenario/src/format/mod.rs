@@ -5,6 +5,7 @@
 
 mod behaviour;
 mod builder;
+mod clients;
 mod components;
 mod costs;
 mod expression;
@@ -26,6 +27,7 @@ mod user_rules;
 pub use builder::ScenarioBuilder;
 pub use components::REPLICAS_MAX;
 pub use components::{GuestCommand, MODEL};
+pub use costs::PROFILE_KIND;
 pub use document::DocumentError as ScenarioError;
 pub(crate) use document::unknown;
 pub use expression::Scalar;

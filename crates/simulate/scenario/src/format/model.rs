@@ -45,6 +45,20 @@ pub struct Scenario {
     pub expectations: Vec<Expectation>,
 }
 
+impl Scenario {
+    /// Returns the settings of all feature gates.
+    ///
+    /// # Panics
+    /// If a gate is unknown, which parsing has ruled out.
+    pub(crate) fn feature_gates(&self) -> controlplane::FeatureGates {
+        let mut gates = controlplane::FeatureGates::of(self.version);
+        for (name, on) in &self.gates {
+            gates.set(name, *on).expect("checked when the file was read");
+        }
+        gates
+    }
+}
+
 /// The processes of a cluster.
 #[derive(Clone, Debug)]
 pub struct Topology {
@@ -71,6 +85,11 @@ pub struct Topology {
     pub bugs: Vec<String>,
     /// Processing costs; `None` if work takes no time.
     pub costs: Option<controlplane::Costs>,
+    /// The limits of the control plane, if `costs` turns the capacity model on.
+    pub capacity: Option<controlplane::Capacity>,
+    pub clients: Vec<controlplane::Clients>,
+    /// The processes that bypass the load balancer, each with its API server.
+    pub apiserver_of: Vec<(String, String)>,
     /// Constant background load.
     pub load: Option<controlplane::Traffic>,
     pub schedulers: usize,

@@ -45,7 +45,8 @@ pub(crate) fn read_scenario(
         KubernetesVersion::parse(&text).map_err(|error| node.error(error.to_string()))
     })?;
     let gates = fields.or("featureGates", BTreeMap::new(), |node| read_gates(node, version))?;
-    let topology = fields.or("topology", default_topology(), |node| read_topology(node, version, load))?;
+    let mut topology =
+        fields.or("topology", default_topology(), |node| read_topology(node, version, load))?;
     let faults = fields.or("faults", Vec::new(), read_faults)?;
     let (deadlines, liveness) = read_deadlines(&mut fields, &faults)?;
     let waiting: Vec<&str> = faults.iter().filter(|fault| fault.waits()).map(|fault| &*fault.name).collect();
@@ -63,6 +64,8 @@ pub(crate) fn read_scenario(
         user_rules: &rules.all,
     };
     check_faults(document, &faults, &context)?;
+    topology.clients =
+        fields.or("topology", Vec::new(), |node| super::clients::read(node, &topology, &context))?;
     let given = fields.get("objects");
     let objects = given.as_ref().map_or(Ok(Vec::new()), |node| read_objects(node, &context))?;
     let mut objects: Vec<Value> = objects.into_iter().map(|(_, object)| object).collect();

@@ -1,6 +1,7 @@
 //! Checks references within a scenario, so that a wrong name is reported before the run and with a clear
 //! message.
 
+use super::figure::CAPACITY_FIGURES;
 use super::{FigureKind, FigureSpec, PropertySpec, RunRule, Topology};
 use document::{Node, Read};
 use object::{ObjectExt, Value};
@@ -58,6 +59,13 @@ pub(super) fn check_measures(
             _ => continue,
         };
         return Err(root.document.error(&format!("/properties/{index}"), message));
+    }
+    let needs_capacity =
+        |figure: &FigureSpec| CAPACITY_FIGURES.iter().any(|(_, it)| figure.of == FigureKind::Load(*it));
+    if let Some(index) = figures.iter().position(needs_capacity).filter(|_| topology.capacity.is_none()) {
+        let message =
+            "this measurement needs the capacity model; add `costs: {apiserver: {}}` under `topology`";
+        return Err(root.document.error(&format!("/figures/{index}"), message));
     }
     match figures
         .iter()

@@ -105,6 +105,9 @@ pub(super) fn flatten(
     }
     inline_at(&mut written, &["objects"]);
     inline_at(&mut written, &["crds"]);
+    if let Some(text) = files.get(written["topology"]["costs"]["profile"].str()) {
+        written.set(&["topology", "costs", "profile"], yaml::parse(text).unwrap_or_default());
+    }
     // Default names depend on the list index, so they would change with the list.
     let steps = written["steps"].items().iter().zip(&scenario.steps).map(|(step, read)| {
         let mut step = step.clone().with(&["name"], &read.name);

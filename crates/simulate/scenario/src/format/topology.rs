@@ -32,6 +32,9 @@ pub(super) fn default_topology() -> Topology {
         stand_ins: false,
         bugs: Vec::new(),
         costs: None,
+        capacity: None,
+        clients: Vec::new(),
+        apiserver_of: Vec::new(),
         load: None,
         schedulers: 1,
         nodes: Vec::new(),
@@ -65,9 +68,19 @@ pub(super) fn read_topology(node: &Node<'_>, version: KubernetesVersion, load: L
     let provisioner = fields.or("provisioner", default.provisioner, Node::bool)?;
     let (components, places) =
         fields.or("components", Default::default(), |node| components::read(node, load))?;
+    let (costs, capacity) = fields.maybe("costs", |node| read_costs(node, load))?.unzip();
+    // They are read once the custom resources are known.
+    fields.get("clients");
+    let apiservers = fields.or("apiservers", default.apiservers, |node| {
+        node.int(1, PROCESSES_MAX.into()).map(|n| usize::try_from(n).unwrap_or(1))
+    })?;
     let topology = Topology {
-        apiservers: fields.or("apiservers", default.apiservers, |node| {
-            node.int(1, PROCESSES_MAX.into()).map(|n| usize::try_from(n).unwrap_or(1))
+        apiservers,
+        apiserver_of: fields.or("apiserverOf", Vec::new(), |node| {
+            let pin = |(process, server): (&str, Node<'_>)| {
+                Ok((process.to_owned(), format!("kube-apiserver-{}", server.count(apiservers as u32 - 1)?)))
+            };
+            node.entries()?.into_iter().map(pin).collect()
         })?,
         controller_managers: fields.or("controllerManagers", 1, |node| node.count(PROCESSES_MAX))?,
         leader_elect: fields.or("leaderElect", false, Node::bool)?,
@@ -93,7 +106,9 @@ pub(super) fn read_topology(node: &Node<'_>, version: KubernetesVersion, load: L
         fast_paths: fields.or("fastPaths", false, Node::bool)?,
         stand_ins: fields.or("standIns", false, Node::bool)?,
         bugs: fields.or("bugs", Vec::new(), |node| read_names(node, "bug", &bugs))?,
-        costs: fields.maybe("costs", read_costs)?,
+        costs,
+        capacity: capacity.flatten(),
+        clients: Vec::new(),
         load: fields.maybe("load", |node| {
             let mut fields = node.fields()?;
             let traffic = read_traffic(&mut fields)?;

@@ -2,9 +2,9 @@
 
 use super::RecordOptions;
 use crate::format::{Scenario, Settings};
-use controlplane::{Cluster, ClusterConfig, StandIns};
+use controlplane::{Cluster, ClusterConfig, ClusterError, StandIns};
 use object::{ObjectExt, Time};
-use sim::{Control, Instant};
+use sim::Instant;
 use std::sync::Arc;
 use steps::Action;
 
@@ -71,10 +71,23 @@ pub(super) fn start_at(sim: &mut sim::Config, now: Time) {
     sim.seed = sim.seed.wrapping_add((now.as_nanos() as u64) << 8);
 }
 
-pub(super) fn start_load(scenario: &Scenario, control: &Control) {
-    if let Some(traffic) = &scenario.topology.load {
-        traffic.start(control, controlplane::LOAD_AGENT);
+/// Limits the capacity of the control plane, and starts the load and the clients.
+pub(super) fn start_load(scenario: &Scenario, cluster: &Cluster) -> Result<(), ClusterError> {
+    let topology = &scenario.topology;
+    if let Some(capacity) = &topology.capacity {
+        cluster.limit_capacity(capacity.clone());
+        for (process, place) in &topology.places {
+            let (namespace, name) =
+                place.account.as_ref().map_or(("default", &**process), |it| (&it.0, &it.1));
+            cluster.world.run_as(process, controlplane::service_account(namespace, name));
+        }
     }
+    if let Some(traffic) = &topology.load {
+        traffic.start(cluster.sim.control(), controlplane::LOAD_AGENT);
+    }
+    let streams_lists = scenario.feature_gates().enabled("WatchListClient");
+    topology.clients.iter().try_for_each(|clients| cluster.start_clients(clients, streams_lists))?;
+    topology.apiserver_of.iter().try_for_each(|(process, server)| cluster.pin(process, server))
 }
 
 /// Returns whether objects of a kind exist initially or are created by a step.

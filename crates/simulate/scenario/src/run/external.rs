@@ -36,7 +36,7 @@ pub fn set_up(
     start_users(&mut cluster, &scenario.steps, &waiting, &super::Users::default());
     set_behaviours(&cluster, &scenario);
     let control = cluster.sim.control().clone();
-    start_load(&scenario, &control);
+    start_load(&scenario, &cluster).map_err(in_file)?;
     let choose = |site: &'static str, entity: &str, n: u64| control.choose(site, entity, n);
     let faults = plan::draw(&scenario.faults, &settings.without, scenario.deadlines.faults_stop, &choose);
     let below_the_api =

@@ -3,7 +3,6 @@
 use super::workload::StepProgress;
 use super::{Finding, FindingKind, RunResult, figures};
 use crate::format::Scenario;
-use controlplane::FeatureGates;
 use rules::property::Outcome;
 
 /// Reports a program that failed, with the tail of its log.
@@ -68,10 +67,7 @@ pub(super) fn findings(
             add(FindingKind::StepFailed, &step.name, message);
         }
     }
-    let mut gates = FeatureGates::of(scenario.version);
-    for (name, on) in &scenario.gates {
-        gates.set(name, *on).expect("the cluster was made with these gates");
-    }
-    findings.extend(figures::compare(&scenario.expectations, &gates, result));
+    findings.extend(result.load.iter().flat_map(|load| super::load::idle_clients(scenario, load)));
+    findings.extend(figures::compare(&scenario.expectations, &scenario.feature_gates(), result));
     findings
 }

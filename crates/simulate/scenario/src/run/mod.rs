@@ -10,6 +10,7 @@ mod findings;
 mod health;
 mod idle;
 mod inject;
+mod load;
 mod outages;
 mod result;
 mod run_rules;
@@ -22,6 +23,7 @@ pub use external::set_up;
 pub use figures::TimeSeries;
 pub use health::{Problem, ProblemKind};
 pub use idle::{SkipIdle, is_activity};
+pub use load::{FeedbackLoop, LoadSummary, RequestSummary};
 pub use outages::ServiceOutage;
 pub use result::{FaultReport, Figure, Finding, FindingKind, RunResult, Writes, describe_outcome};
 pub use running_copy::RunningCopy;
@@ -110,6 +112,8 @@ pub struct Run {
     pub silences: Vec<ServiceOutage>,
     /// The wait times in each kind of queue.
     pub waits: Vec<TimeSeries>,
+    /// What the capacity model measured, by subject.
+    pub load: BTreeMap<controlplane::Measure, Vec<TimeSeries>>,
     /// Every commit and what clients received, if that was recorded.
     pub history: Option<History>,
     /// What the run created, deleted and left behind, if the history was recorded or a property needs it.
@@ -247,7 +251,8 @@ impl PreparedRun {
         }
         cluster.world.taken_over_at.set(epoch);
         let waiting = Faults::default();
-        let users = Users::new(RefCell::new([controlplane::LOAD_AGENT.to_owned()].into()));
+        let clients = scenario.topology.clients.iter().map(|clients| clients.name.clone());
+        let users = Users::new(RefCell::new(clients.chain([controlplane::LOAD_AGENT.to_owned()]).collect()));
         let log = start_users(&mut cluster, &scenario.steps, &waiting, &users);
         set_behaviours(&cluster, scenario);
         let control = cluster.sim.control().clone();
@@ -275,7 +280,7 @@ impl PreparedRun {
             }));
             tally
         });
-        start_load(scenario, &control);
+        start_load(scenario, &cluster).map_err(in_file)?;
         check::check_triggers(file, scenario, &control)?;
         let hot_loop = watch_for_loops(&cluster, users.clone());
 
@@ -469,6 +474,7 @@ impl PreparedRun {
             faults: self.injector.fired(control),
             writes: writes(&self.cluster),
             findings: Vec::new(),
+            load: load::summary(world),
         };
         result.findings = findings(&self.scenario, &result, &self.log.borrow(), &errors);
         result.findings.extend(self.cluster.world.failures.borrow().iter().map(failure));
@@ -503,6 +509,7 @@ impl PreparedRun {
             steps,
             silences,
             waits,
+            load: load::series(world, at),
             history,
             tally,
             differences,

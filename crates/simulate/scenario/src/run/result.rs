@@ -33,6 +33,9 @@ pub struct RunResult {
     pub writes: Vec<Writes>,
     /// Problems other than violations.
     pub findings: Vec<Finding>,
+    /// Set if the scenario uses the capacity model.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub load: Option<super::LoadSummary>,
 }
 
 /// A measurement.

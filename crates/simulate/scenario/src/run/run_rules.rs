@@ -2,13 +2,16 @@
 
 use super::{Figure, TimeSeries};
 use crate::format::{Deadlines, LoadFigure, PropertySpec, RunRule};
-use controlplane::{OVERLOADED, QueueKind, World};
+use controlplane::{Measure, OVERLOADED, QueueKind, RequestStats, World};
 use object::Value;
 use rules::property::{Kind, Outcome, Subject, Verdict, Violation};
 use std::time::Duration;
 
 /// Queues must stay short this long before a deadline, because an overloaded queue can be short for a moment.
 const CALM: Duration = Duration::from_secs(10);
+/// With the capacity model, the time must also cover the longest `Retry-After`, during which the queues can be empty.
+const CALM_WITH_CAPACITY: Duration = Duration::from_secs(60);
+const GIB: f64 = (1 << 30) as f64;
 
 fn queue_name(queue: QueueKind) -> &'static str {
     match queue {
@@ -27,14 +30,28 @@ fn last_overload(world: &World) -> Option<(Duration, QueueKind)> {
 /// Returns how long after the faults the queues recovered; `None` if they did not within `within`.
 fn recovery(world: &World, faults_stop: Duration, within: Duration) -> Option<Duration> {
     let took = last_overload(world)?.0.saturating_sub(faults_stop);
-    (took + CALM.min(within / 2) < within).then_some(took)
+    let calm = if world.load_log().is_some() { CALM_WITH_CAPACITY } else { CALM };
+    (took + calm.min(within / 2) < within).then_some(took)
 }
 
 pub(super) fn measure(figure: LoadFigure, world: &World, deadlines: Deadlines) -> Option<f64> {
     let (meters, Deadlines { faults_stop, run_length }) = (world.work.meters.borrow(), deadlines);
     let count =
         |what| world.counters().get(&(controlplane::LOAD_AGENT.into(), what)).map(|count| *count as f64);
+    let peak =
+        |measure| Some(super::load::peaks(&*world.load_log()?, measure).map(|it| it.1).fold(0.0, f64::max));
     let value = match figure {
+        LoadFigure::Memory => peak(Measure::Memory)? / GIB,
+        LoadFigure::EtcdSize => peak(Measure::EtcdSize)? / GIB,
+        LoadFigure::WatchLag => peak(Measure::WatchLag)?,
+        LoadFigure::OomKills => world.load_log()?.oom_kills.len() as f64,
+        LoadFigure::Rejected => {
+            let add = |(rejected, all), (_, stats): (_, RequestStats)| {
+                (rejected + stats.rejected, all + stats.requests)
+            };
+            let (rejected, all) = world.load_log()?.requests().fold((0, 0), add);
+            100.0 * rejected as f64 / all.max(1) as f64
+        }
         LoadFigure::Length(queue) => meters.get(&queue)?.length_max as f64,
         LoadFigure::Wait => meters.values().flat_map(|meter| meter.waits.values()).max()?.as_secs_f64(),
         LoadFigure::Recovery => {
@@ -82,7 +99,10 @@ pub(super) fn leaves_overload(property: &PropertySpec, world: &World, faults_sto
     let recovered_after = recovery(world, faults_stop, within);
     let judged = last_overload(world).map(|(until, queue)| {
         let (name, after) = (queue_name(queue), until.saturating_sub(faults_stop).min(within).as_secs());
-        let observed = format!("the {name} queue is still overloaded {after}s after the faults stopped");
+        let observed = match world.load_log() {
+            Some(_) => format!("the {name} queue is still overloaded at {}s", faults_stop.as_secs() + after),
+            None => format!("the {name} queue is still overloaded {after}s after the faults stopped"),
+        };
         let allowed =
             format!("at most {}s of work in a queue, and no rejected requests", OVERLOADED.as_secs());
         recovered_after.is_none().then(|| violation(world, faults_stop + within, observed, allowed))

@@ -1,6 +1,7 @@
 //! Scenarios, runs, campaigns and replay as users see them.
 
 mod campaigns;
+mod capacity;
 mod codes;
 mod custom;
 mod events;
@@ -15,6 +16,7 @@ mod k8s_134937;
 mod listed;
 mod missed_add;
 mod overload;
+mod overload_scenarios;
 mod pinned_keys;
 mod pods;
 mod reading;

@@ -1,0 +1,168 @@
+//! What the capacity model records: totals for each kind of request, and measurements for each second.
+
+use super::CapacityModel;
+use apiserver::Verb;
+use object::Text;
+use sim::Instant;
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::rc::Rc;
+use std::time::Duration;
+
+/// A quantity that is recorded for each second, separately for each subject.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Measure {
+    /// By client.
+    Requests,
+    /// Responses with status 429, by client.
+    Rejections,
+    /// Seconds of API server CPU, by client.
+    Cpu,
+    /// The most waiting requests in one API server, by priority level.
+    Queued,
+    /// The most seconds by which one watch cache is behind etcd, by resource.
+    WatchLag,
+    /// Bytes, by API server.
+    Memory,
+    /// The bytes of the database file.
+    EtcdSize,
+    /// Write requests other than heartbeats, by client.
+    Writes,
+    /// Those of `Writes` that repeat an earlier request, by client.
+    WriteRetries,
+}
+
+/// The requests of one client with one verb on one resource.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct RequestStats {
+    /// The priority level of the last request.
+    pub priority_level: Text,
+    pub requests: u64,
+    /// The requests that the server completed in time.
+    pub served: u64,
+    /// The responses with status 429.
+    pub rejected: u64,
+    /// The requests that repeat a failed one. Only simulated clients report them.
+    pub retries: u64,
+    /// The lists by which an informer replaces an earlier list.
+    pub relists: u64,
+    /// The consistent lists that went to etcd because the watch cache was behind.
+    pub fallbacks: u64,
+    pub cpu: Duration,
+}
+
+#[derive(Debug, Default)]
+pub struct LoadLog {
+    requests: BTreeMap<(Text, Verb, Text), Rc<RefCell<RequestStats>>>,
+    /// The seconds without a value are omitted.
+    series: BTreeMap<Measure, BTreeMap<Text, Vec<(u64, f64)>>>,
+    /// When API servers were OOM-killed.
+    pub oom_kills: Vec<Duration>,
+    /// When etcd raised its `NOSPACE` alarm first.
+    pub etcd_full: Option<Duration>,
+}
+
+impl LoadLog {
+    /// Returns the totals by client, verb and resource.
+    pub fn requests(&self) -> impl Iterator<Item = (&(Text, Verb, Text), RequestStats)> {
+        self.requests.iter().map(|(key, stats)| (key, stats.borrow().clone()))
+    }
+
+    /// Returns the values of each subject, by second.
+    pub fn series(&self, measure: Measure) -> impl Iterator<Item = (&str, &[(u64, f64)])> {
+        self.series.get(&measure).into_iter().flatten().map(|(subject, values)| (&**subject, &values[..]))
+    }
+
+    /// Adds to the value of the current second, or raises it if the measure is a level.
+    pub(crate) fn record(&mut self, measure: Measure, subject: &str, now: Instant, value: f64) {
+        let (subjects, second) = (self.series.entry(measure).or_default(), now.elapsed().as_secs());
+        let Some(values) = subjects.get_mut(subject) else {
+            subjects.insert(subject.into(), vec![(second, value)]);
+            return;
+        };
+        match values.last_mut() {
+            Some((last, known)) if *last == second && measure.is_level() => *known = known.max(value),
+            Some((last, known)) if *last == second => *known += value,
+            _ => values.push((second, value)),
+        }
+    }
+}
+
+impl Measure {
+    pub const ALL: [Self; 9] = [
+        Self::Requests,
+        Self::Rejections,
+        Self::Cpu,
+        Self::Queued,
+        Self::WatchLag,
+        Self::Memory,
+        Self::EtcdSize,
+        Self::Writes,
+        Self::WriteRetries,
+    ];
+
+    /// Returns whether it is a level, such as memory, and not an amount per second.
+    pub fn is_level(self) -> bool {
+        matches!(self, Self::Queued | Self::WatchLag | Self::Memory | Self::EtcdSize)
+    }
+}
+
+/// Records what one request does.
+#[derive(Clone)]
+pub(crate) struct Account {
+    model: Rc<CapacityModel>,
+    client: Text,
+    is_write: bool,
+    pub stats: Rc<RefCell<RequestStats>>,
+}
+
+impl Account {
+    pub(crate) fn new(model: &Rc<CapacityModel>, client: &Text, verb: Verb, resource: &Text) -> Self {
+        let key = (client.clone(), verb, resource.clone());
+        let stats = model.log.borrow_mut().requests.entry(key).or_default().clone();
+        let is_heartbeat =
+            &**resource == "leases.coordination.k8s.io" || &**resource == "nodes" && &**client == "kubelets";
+        let is_write = !is_heartbeat && !matches!(verb, Verb::Get | Verb::List | Verb::Watch);
+        Self { model: model.clone(), client: client.clone(), is_write, stats }
+    }
+
+    fn record(&self, measure: Measure, now: Instant, value: f64) {
+        self.model.log.borrow_mut().record(measure, &self.client, now, value);
+    }
+
+    pub(crate) fn requested(&self, now: Instant) {
+        self.stats.borrow_mut().requests += 1;
+        self.record(Measure::Requests, now, 1.0);
+        if self.is_write {
+            self.record(Measure::Writes, now, 1.0);
+        }
+    }
+
+    pub(crate) fn rejected(&self, now: Instant) {
+        self.stats.borrow_mut().rejected += 1;
+        self.record(Measure::Rejections, now, 1.0);
+    }
+
+    pub(crate) fn retried(&self, now: Instant) {
+        self.stats.borrow_mut().retries += 1;
+        if self.is_write {
+            self.record(Measure::WriteRetries, now, 1.0);
+        }
+    }
+
+    pub(crate) fn worked(&self, now: Instant, cpu: Duration) {
+        self.stats.borrow_mut().cpu += cpu;
+        self.record(Measure::Cpu, now, cpu.as_secs_f64());
+    }
+}
+
+impl crate::World {
+    /// Records that a client is about to repeat a request.
+    pub(crate) fn retried(&self, ctx: &sim::Ctx, request: &apiserver::Request) {
+        if let Some(model) = self.capacity.get() {
+            let (client, resource) =
+                (model.identity(&ctx.process_name()), request.group_resource().to_string());
+            Account::new(model, &client.label, request.verb, &resource.into()).retried(ctx.now());
+        }
+    }
+}

@@ -1,0 +1,233 @@
+//! Groups of identical clients, such as an agent on every node, that load the API servers as client-go would.
+//!
+//! They ignore the objects that they read. The servers charge for those objects but do not send them, so thousands of
+//! clients can list and watch a large cluster.
+
+use crate::capacity::Identity;
+use crate::machinery::{Client, Informer, ListScope, Purpose, Transport};
+use crate::{Cluster, ClusterError, World};
+use apiserver::{PatchType, Request, User, Verb};
+use object::{GroupVersionResource, ObjectExt, Text, Value, value};
+use sim::{Ctx, Instant};
+use std::cell::RefCell;
+use std::ops::Range;
+use std::rc::Rc;
+use std::time::Duration;
+
+/// The annotation that updates change.
+const ANNOTATION: &str = "seaworthy.dev/load";
+/// The delay before a retry, unless the server names one.
+const RETRY_DELAY: Duration = Duration::from_secs(1);
+/// client-go's default rate limit.
+const QPS: f64 = 5.0;
+const BURST: f64 = 10.0;
+
+#[derive(Clone, Debug, PartialEq)]
+pub struct Clients {
+    /// The name of their process.
+    pub name: String,
+    pub user: User,
+    /// Get, list, patch, or watch for an informer.
+    pub verb: Verb,
+    pub resource: GroupVersionResource,
+    /// Empty for all.
+    pub namespace: Text,
+    pub label_selector: Text,
+    /// Whether each replica selects only the pods of its own node.
+    pub is_node_scoped: bool,
+    /// Whether lists ask for the latest state, instead of `resourceVersion=0`.
+    pub is_consistent: bool,
+    pub pace: Pace,
+    /// The pace from a later time on. It has no more replicas than the first.
+    pub then: Option<(Duration, Pace)>,
+    pub from: Duration,
+    pub until: Option<Duration>,
+    /// The time over which the replicas start.
+    pub rollout: Duration,
+    pub timeout: Duration,
+    pub retries: u32,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct Pace {
+    /// Each replica has its own connection.
+    pub replicas: usize,
+    pub rate: Rate,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum Rate {
+    /// Each replica sends one request in each period, unless it is still waiting for the last one.
+    Every(Duration),
+    /// The replicas together start this many requests, however slow the responses are.
+    PerSecond(f64),
+}
+
+impl Clients {
+    /// Returns whether they are meant to send any request.
+    pub fn has_work(&self) -> bool {
+        self.pace.replicas > 0 && (self.verb == Verb::Watch || self.pace.rate != Rate::PerSecond(0.0))
+    }
+}
+
+impl Cluster {
+    /// Starts a group of clients. `streams_lists` is client-go's gate `WatchListClient`.
+    ///
+    /// # Panics
+    /// If the cluster has no [`Capacity`](crate::Capacity).
+    pub fn start_clients(&self, clients: &Clients, streams_lists: bool) -> Result<(), ClusterError> {
+        if self.sim.control().find(&clients.name).is_some() {
+            return Err(ClusterError::Taken(clients.name.clone()));
+        }
+        let (label, user) = (clients.name.as_str().into(), clients.user.clone());
+        let identity = Identity { label, user, timeout: Some(clients.timeout), discards: true };
+        self.world.capacity.get().expect("clients need a capacity").introduce(&clients.name, identity);
+        let (lowered_at, staying) =
+            clients.then.map_or((None, clients.pace.replicas), |(at, pace)| (Some(at), pace.replicas));
+        // The replicas that stop earlier have their own process, whose exit closes their connections.
+        let leaving = (format!("{}/leaving", clients.name), staying..clients.pace.replicas, lowered_at);
+        let parts = [
+            Some((clients.name.clone(), 0..staying, clients.until)),
+            Some(leaving).filter(|it| !it.1.is_empty()),
+        ];
+        for (process, replicas, until) in parts.into_iter().flatten() {
+            let (clients, servers) = (clients.clone(), self.servers.clone());
+            self.sim.spawn_process(&process, move |ctx| {
+                let (clients, servers, round) = (clients.clone(), servers.clone(), RefCell::default());
+                let group = Group { world: ctx.world(), ctx, clients, servers, streams_lists, round };
+                Rc::new(group).run(replicas.clone(), until)
+            });
+        }
+        Ok(())
+    }
+}
+
+struct Group {
+    ctx: Ctx,
+    world: Rc<World>,
+    clients: Clients,
+    servers: Rc<[String]>,
+    streams_lists: bool,
+    /// The objects that gets and updates have yet to visit.
+    round: RefCell<Vec<Value>>,
+}
+
+impl Group {
+    async fn run(self: Rc<Self>, replicas: Range<usize>, until: Option<Duration>) {
+        for replica in replicas {
+            self.ctx.spawn("replica", self.clone().run_replica(replica));
+        }
+        match until {
+            Some(until) => self.ctx.sleep_until(Instant::START + until).await,
+            None => std::future::pending().await,
+        }
+    }
+
+    /// Returns the time between the requests of one replica, and whether it waits for each; `None` at a rate of zero.
+    fn period(&self) -> Option<(Duration, bool)> {
+        let later = self.clients.then.filter(|(at, _)| self.ctx.now().elapsed() >= *at);
+        let Pace { replicas, rate } = later.map_or(self.clients.pace, |(_, pace)| pace);
+        match rate {
+            Rate::Every(period) => Some((period, true)),
+            Rate::PerSecond(rate) => Some((Duration::try_from_secs_f64(replicas as f64 / rate).ok()?, false)),
+        }
+    }
+
+    async fn run_replica(self: Rc<Self>, replica: usize) {
+        let Self { ctx, clients, .. } = &*self;
+        let start = clients.from + clients.rollout.mul_f64(replica as f64 / clients.pace.replicas as f64);
+        ctx.sleep_until(Instant::START + start).await;
+        let transport = Transport::new(ctx, &self.servers);
+        let scope = ListScope {
+            namespace: clients.namespace.clone(),
+            label_selector: clients.label_selector.clone(),
+            field_selector: if clients.is_node_scoped {
+                format!("spec.nodeName=node-{}", replica + 1).into()
+            } else {
+                Text::default()
+            },
+        };
+        if clients.verb == Verb::Watch {
+            let client = Client::new(ctx, &transport, &clients.name, QPS, BURST);
+            client.set_watch_list(self.streams_lists);
+            Informer::start(ctx, &client, &clients.resource, scope);
+            return;
+        }
+        let mut next = None;
+        loop {
+            let change = clients.then.map(|(at, _)| Instant::START + at).filter(|at| *at > ctx.now());
+            let due = self.period().map(|(period, waits)| {
+                let phase =
+                    || ctx.now() + ctx.choose_duration("client-phase", &clients.name, Duration::ZERO, period);
+                (next.unwrap_or_else(phase).max(ctx.now()), period, waits)
+            });
+            match (due.filter(|(due, ..)| change.is_none_or(|change| *due < change)), change) {
+                (Some((due, period, waits)), _) => {
+                    ctx.sleep_until(due).await;
+                    next = Some(due + period);
+                    let Some(request) = self.request(&scope) else { continue };
+                    let sending = ctx.spawn("request", self.clone().send(transport.clone(), request));
+                    if waits {
+                        // It is aborted only with the process.
+                        let _ = sending.await;
+                    }
+                }
+                (None, Some(change)) => {
+                    ctx.sleep_until(change).await;
+                    next = None;
+                }
+                (None, None) => return,
+            }
+        }
+    }
+
+    /// Returns the next request; `None` if there is no object to get or update.
+    fn request(&self, scope: &ListScope) -> Option<Rc<Request>> {
+        let Clients { verb, resource, namespace, .. } = &self.clients;
+        let next_object = || {
+            let mut round = self.round.borrow_mut();
+            if round.is_empty() {
+                let namespace = Some(&**namespace).filter(|namespace| !namespace.is_empty());
+                round.extend(self.world.snapshot().list(&resource.group_resource(), namespace).cloned());
+            }
+            round.pop()
+        };
+        let request = match verb {
+            Verb::List => Request::list(resource, namespace).with(|options| {
+                options.label_selector = scope.label_selector.clone();
+                options.field_selector = scope.field_selector.clone();
+                options.resource_version = if self.clients.is_consistent { "" } else { "0" }.into();
+            }),
+            Verb::Get => next_object().map(|it| Request::get(resource, it.namespace(), it.name()))?,
+            _ => {
+                let patch = value!({"metadata": {"annotations": {ANNOTATION: self.ctx.now().as_nanos().to_string()}}});
+                next_object()
+                    .map(|it| Request::patch(resource, it.namespace(), it.name(), PatchType::Merge, patch))?
+            }
+        };
+        Some(Rc::new(request.by(&self.clients.name.as_str().into())))
+    }
+
+    async fn send(self: Rc<Self>, transport: Rc<Transport>, request: Rc<Request>) {
+        let Self { ctx, world, clients, .. } = &*self;
+        world.count(crate::LOAD_AGENT, "load_wanted");
+        for retries_left in (0..=clients.retries).rev() {
+            world.count(crate::LOAD_AGENT, "load_sent");
+            let delay = match ctx.timeout(clients.timeout, transport.send(&request, Purpose::Answer)).await {
+                Ok(Ok((response, _))) if response.code != 429 && response.code < 500 => return,
+                Ok(Ok((response, _))) => {
+                    response.retry_after_s.map(|seconds| Duration::from_secs(seconds.into()))
+                }
+                Ok(Err(_)) => None,
+                Err(_) => {
+                    world.work.refuse(ctx.now());
+                    None
+                }
+            };
+            if retries_left > 0 {
+                ctx.sleep(delay.unwrap_or(RETRY_DELAY)).await;
+                world.retried(ctx, &request);
+            }
+        }
+    }
+}

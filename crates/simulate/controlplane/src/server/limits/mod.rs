@@ -1,0 +1,218 @@
+//! The CPU, memory and flow control of one API server process, if the run has a [`Capacity`](crate::Capacity).
+
+mod caches;
+mod cores;
+mod reads;
+mod request;
+
+pub(super) use request::Ticket;
+
+use super::ApiServer;
+use crate::World;
+use crate::capacity::{Account, CapacityModel, Measure, per_kib};
+use crate::constants::{CONTAINER_BACKOFF_MAX, CONTAINER_BACKOFF_MIN, CONTAINER_BACKOFF_RESET};
+use crate::costs::QueueKind;
+use crate::flow_control::FlowControl;
+use cores::{Cores, TURN};
+use object::Text;
+use sim::{Ctx, Instant};
+use std::cell::{Cell, RefCell};
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
+use std::time::Duration;
+
+/// The memory of an API server without objects.
+const BASE_BYTES: u64 = 250 << 20;
+/// The memory of the watch cache as a multiple of its objects' JSON, including the slack of Go's collector.
+const CACHED_COPIES: u64 = 4;
+/// How often priority levels lend seats, in seconds.
+const BORROWING_PERIOD_S: u64 = 10;
+
+pub(super) struct Limits {
+    ctx: Ctx,
+    model: Rc<CapacityModel>,
+    cores: RefCell<Cores>,
+    flow_control: RefCell<FlowControl>,
+    /// The bytes of the process at rest, and of the lists in flight.
+    resident: Cell<u64>,
+    in_flight: Cell<u64>,
+    is_killed: Cell<bool>,
+    /// The numbers of watches that receive the events of many objects, by resource and namespace.
+    watchers: RefCell<BTreeMap<Text, BTreeMap<Text, u64>>>,
+    /// The resources whose watch cache is initializing.
+    cold: RefCell<BTreeSet<Text>>,
+}
+
+impl Limits {
+    pub(super) fn of(ctx: &Ctx, world: &World) -> Option<Rc<Self>> {
+        let model = world.capacity.get()?;
+        Some(Rc::new(Self {
+            ctx: ctx.clone(),
+            model: model.clone(),
+            cores: RefCell::new(Cores::new(model.costs.cores)),
+            flow_control: RefCell::new(FlowControl::new(ctx, &model.capacity.server)),
+            resident: Cell::new(BASE_BYTES),
+            in_flight: Cell::new(0),
+            is_killed: Cell::new(false),
+            watchers: RefCell::default(),
+            cold: RefCell::default(),
+        }))
+    }
+
+    /// Waits for as long as a restarted process takes to start.
+    pub(super) async fn start(&self) {
+        if self.ctx.incarnation() > 1 {
+            self.ctx.sleep(self.model.capacity.server.startup).await;
+        }
+    }
+
+    /// Charges the TLS handshake of a new connection.
+    pub(super) fn accept(&self) {
+        self.cores.borrow_mut().reserve(self.ctx.now(), self.model.capacity.server.connection);
+    }
+
+    pub(super) fn is_free(&self, client: &str) -> bool {
+        self.model.is_registering(client, self.ctx.now())
+    }
+
+    pub(super) fn discards(&self, client: &str) -> bool {
+        self.model.identity(client).discards
+    }
+
+    /// Runs on one core, in turns.
+    async fn work(&self, mut cpu: Duration, account: &Account) {
+        while !cpu.is_zero() {
+            let turn = cpu.min(TURN);
+            let done = self.cores.borrow_mut().reserve(self.ctx.now(), turn);
+            self.ctx.sleep_until(done).await;
+            account.worked(done, turn);
+            cpu -= turn;
+        }
+    }
+
+    async fn read_etcd(&self, bytes: u64) {
+        if bytes > 0 {
+            let cost = per_kib(self.model.capacity.etcd.read_per_kib, bytes);
+            let done = self.model.database.borrow_mut().reads.add(self.ctx.now(), cost);
+            self.ctx.sleep_until(Instant::START + done).await;
+        }
+    }
+
+    fn is_cold(&self, resource: &str) -> bool {
+        self.cold.borrow().contains(resource)
+    }
+
+    /// Returns the number of watches that receive an event in a namespace.
+    fn watchers(&self, resource: &str, namespace: &str) -> u64 {
+        let watchers = self.watchers.borrow();
+        let count =
+            |namespace: &str| watchers.get(resource).and_then(|of| of.get(namespace)).copied().unwrap_or(0);
+        count("") + if namespace.is_empty() { 0 } else { count(namespace) }
+    }
+
+    /// Counts a watch until the result is dropped.
+    pub(super) fn count_watcher(self: &Rc<Self>, resource: &Text, namespace: Text) -> CountedWatcher {
+        let watcher = CountedWatcher { limits: self.clone(), resource: resource.clone(), namespace };
+        watcher.change(1);
+        watcher
+    }
+
+    /// Records the memory. Above the limit the process is killed, and restarted with the kubelet's backoff.
+    fn check_memory(&self) {
+        let (bytes, now) = (self.resident.get() + self.in_flight.get(), self.ctx.now());
+        let (name, limit) = (self.ctx.process_name(), self.model.capacity.server.memory.unwrap_or(u64::MAX));
+        self.model.log.borrow_mut().record(Measure::Memory, &name, now, bytes.min(limit) as f64);
+        if bytes <= limit || self.is_killed.replace(true) {
+            return;
+        }
+        let mut kills = self.model.kills.borrow_mut();
+        let recent = kills.get(&*name).filter(|(at, _)| now.since(*at) < CONTAINER_BACKOFF_RESET);
+        let delay = recent.map_or(Duration::ZERO, |(_, delay)| *delay);
+        kills.insert(
+            name.to_string(),
+            (now + delay, (delay * 2).clamp(CONTAINER_BACKOFF_MIN, CONTAINER_BACKOFF_MAX)),
+        );
+        self.model.log.borrow_mut().oom_kills.push(now.elapsed());
+        self.ctx
+            .trace("oom-killed", &name, || format!("{} MiB; restart in {}s", bytes >> 20, delay.as_secs()));
+        let (world, process) = (self.ctx.world::<World>(), self.ctx.process());
+        world.count("kube-apiserver", "oom_kills");
+        world.work.refuse(now + delay + self.model.capacity.server.startup);
+        self.ctx.control().after(Duration::ZERO, move |control| control.restart(process, delay));
+    }
+}
+
+pub(super) struct CountedWatcher {
+    limits: Rc<Limits>,
+    resource: Text,
+    namespace: Text,
+}
+
+impl CountedWatcher {
+    fn change(&self, by: i64) {
+        let mut watchers = self.limits.watchers.borrow_mut();
+        let count =
+            watchers.entry(self.resource.clone()).or_default().entry(self.namespace.clone()).or_default();
+        *count = count.saturating_add_signed(by);
+    }
+}
+
+impl Drop for CountedWatcher {
+    fn drop(&mut self) {
+        self.change(-1);
+    }
+}
+
+/// Memory that is freed when this is dropped.
+struct Memory<'a> {
+    limits: &'a Limits,
+    bytes: u64,
+}
+
+impl<'a> Memory<'a> {
+    fn new(limits: &'a Limits) -> Self {
+        Self { limits, bytes: 0 }
+    }
+
+    fn grow(&mut self, bytes: u64) {
+        self.bytes += bytes;
+        self.limits.in_flight.update(|held| held + bytes);
+        self.limits.check_memory();
+    }
+}
+
+impl Drop for Memory<'_> {
+    fn drop(&mut self) {
+        self.limits.in_flight.update(|held| held - self.bytes);
+    }
+}
+
+impl ApiServer {
+    /// Once a second, follows the cluster's configuration and size, and records the queues.
+    pub(super) async fn keep_limits(self: Rc<Self>, limits: Rc<Limits>) {
+        for second in 0_u64.. {
+            let (state, now) = (self.known_state(), self.ctx.now());
+            if self.seen.borrow().is_some() {
+                limits.flow_control.borrow_mut().configure(&state);
+                limits
+                    .resident
+                    .set(BASE_BYTES + CACHED_COPIES * limits.model.bytes(&state, now).values().sum::<u64>());
+            }
+            limits.check_memory();
+            let (mut queued, mut wait) = (0, limits.cores.borrow().wait(now));
+            for level in limits.flow_control.borrow().levels() {
+                let (count, oldest) = level.waiting();
+                (queued, wait) = (queued + count, wait.max(oldest));
+                if count > 0 {
+                    limits.model.log.borrow_mut().record(Measure::Queued, &level.name, now, count as f64);
+                }
+            }
+            self.world.work.measure(QueueKind::Server, now, queued, wait);
+            if second > 0 && second.is_multiple_of(BORROWING_PERIOD_S) {
+                limits.flow_control.borrow().lend_seats();
+            }
+            self.measure_caches(&limits);
+            self.ctx.sleep(Duration::from_secs(1)).await;
+        }
+    }
+}
