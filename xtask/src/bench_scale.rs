@@ -13,7 +13,7 @@ const USAGE: &str = "\
 usage: cargo xtask bench-scale [OPTION]... [CASE]...
 
 Runs the cases whose names begin with a CASE, or all cases. The names begin with trial-2k, trial-20k, trial-150k,
-rolling-update, load, demo and peer.
+rolling-update, load, demo, overload and peer.
 
   --binary FILE         the program to measure, instead of a release build of this directory
   --baseline FILE       a release build of a49b962, instead of building it into target/baseline
@@ -61,7 +61,8 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {
     let mut command =
         steps::cargo(&["bench", "--locked", "--package", "seaworthy", "--bench", "scale", "--"]);
     command.args(&options.cases);
-    if options.cases != [PEER] {
+    let needs_baseline = |case: &String| case != PEER && !case.starts_with("overload");
+    if options.cases.is_empty() || options.cases.iter().any(needs_baseline) {
         command.arg("--baseline").arg(options.baseline.map_or_else(build_baseline, Ok)?);
     }
     if let Some(binary) = &options.binary {

@@ -9,7 +9,7 @@ const GROUPS: [(&str, &[&str]); 6] = [
     ("Find what is broken", &["check", "explain", "rules", "drift", "probe", "demo"]),
     ("Test upgrades and failures", &["rehearse", "trial", "copy"]),
     ("Run tests and schedules", &["workflow", "catalog", "steps", "serve"]),
-    ("Simulate Kubernetes", &["up", "simulate", "explore", "replay", "corpus", "guest"]),
+    ("Simulate Kubernetes", &["up", "simulate", "explore", "replay", "corpus", "calibrate", "guest"]),
     ("Reference", &["codes", "help"]),
     ("Setup", &["completion", "version"]),
 ];

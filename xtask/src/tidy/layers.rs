@@ -15,7 +15,7 @@ const LAYERS: &[&[&str]] = &[
     &["simulate"],
     &["upgrade"],
     &["validate"],
-    &["trial", "simtest"],
+    &["trial", "simtest", "calibrate"],
     &["cli"],
 ];
 

@@ -10,7 +10,7 @@ use std::path::PathBuf;
 
 type Case = fn(&mut Bench);
 
-pub(crate) const CASES: [(&str, Case); 13] = [
+pub(crate) const CASES: [(&str, Case); 15] = [
     ("trial-2k-plain", |bench| bench.small_trial(Shape::Plain)),
     ("trial-20k-plain", |bench| bench.growth(Shape::Plain)),
     ("trial-2k-realistic", |bench| bench.small_trial(Shape::Realistic)),
@@ -22,6 +22,8 @@ pub(crate) const CASES: [(&str, Case); 13] = [
     ("load-list", |bench| bench.load(&inputs::load("list", 100, 1_000), Target::None)),
     ("load-update", |bench| bench.load(&inputs::load("update", 100, 2_000), Target::None)),
     ("demo", Bench::demo),
+    ("overload-daemonset", |bench| bench.overload("overload-daemonset", &["cores=8", "updates=100"])),
+    ("overload-node-agent", |bench| bench.overload("overload-node-agent", &["cores=32", "memory=64Gi"])),
     ("trial-150k-plain", |bench| bench.large_trial(Shape::Plain)),
     ("trial-150k-realistic", |bench| bench.large_trial(Shape::Realistic)),
     ("peer", Bench::peer),
@@ -95,6 +97,24 @@ impl Bench {
             [("times the requests", rates[1]), ("times the requests with fastPaths", rates[2])]
         {
             self.table.figure(what, rate.zip(rates[0]).map(|(after, before)| after / before), target);
+        }
+    }
+
+    /// Runs a built-in scenario on 5,000 nodes. It must violate a property without its mitigation, and pass with it.
+    fn overload(&mut self, name: &str, parameters: &[&str]) {
+        for (what, is_fixed) in [("5,000 nodes", false), ("5,000 nodes, --fixed", true)] {
+            let mut arguments = vec!["simulate", name, "--seeds", "1", "--param", "nodes=5000"];
+            arguments.extend(parameters.iter().flat_map(|parameter| ["--param", parameter]));
+            arguments.extend(is_fixed.then_some("--fixed"));
+            let runner = Runner { exit_code: i32::from(!is_fixed), ..self.runner.clone() };
+            // An aborted run also exits with 1.
+            let measured = runner.measure(&self.binary, &arguments).and_then(|run| {
+                let problem = run.report["findings"].items().first().map(|it| it["message"].str().to_owned());
+                problem.map_or(Ok(run), Err)
+            });
+            let run = self.table.run(what, measured);
+            self.table.figure("wall time, s", run.as_ref().map(wall), AtMost(600.0, 600.0));
+            self.table.figure("peak memory, MB", run.as_ref().map(memory), AtMost(12_000.0, 12_000.0));
         }
     }
 

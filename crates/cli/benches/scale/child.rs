@@ -15,7 +15,7 @@ const SAMPLES_MAX: usize = 3;
 const SAMPLING_TIME: Duration = Duration::from_secs(15);
 const POLL: Duration = Duration::from_millis(2);
 
-/// The cost and the result of a run that exited with 0.
+/// The cost and the result of a run that ended with the expected exit code.
 #[derive(Clone)]
 pub(crate) struct Run {
     /// User and system time of all threads.
@@ -30,10 +30,12 @@ pub(crate) struct Run {
 /// A run, or the reason why there is no figure.
 pub(crate) type Measured = Result<Run, String>;
 
+#[derive(Clone)]
 pub(crate) struct Runner {
     /// The working and home directory of the children. They find no configuration and no built controllers there.
     pub directory: PathBuf,
     pub time_limit: Duration,
+    pub exit_code: i32,
 }
 
 impl Runner {
@@ -77,7 +79,7 @@ impl Runner {
         while start.elapsed() < self.time_limit {
             peak = peak.max(peak_mb(child.id()).unwrap_or_default());
             match child.try_wait()? {
-                Some(status) if status.success() => return Ok((start.elapsed(), peak)),
+                Some(status) if status.code() == Some(self.exit_code) => return Ok((start.elapsed(), peak)),
                 Some(status) => return Err(std::io::Error::other(format!("ended with {status}"))),
                 None => std::thread::sleep(POLL),
             }

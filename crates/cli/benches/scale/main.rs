@@ -46,7 +46,7 @@ fn main() -> ExitCode {
 fn parse() -> Result<(Bench, Vec<String>), String> {
     let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("scale-{}", std::process::id()));
     let mut bench = Bench {
-        runner: Runner { directory, time_limit: TIME_LIMIT },
+        runner: Runner { directory, time_limit: TIME_LIMIT, exit_code: 0 },
         binary: env!("CARGO_BIN_EXE_seaworthy").into(),
         baseline: None,
         table: Table::default(),

@@ -3,6 +3,7 @@
 //! To add a command, add its module, a variant of [`Command`], an arm in [`Command::run`] and [`Command::output`], and
 //! its name to a group in [`crate::help`]. This module handles errors, panics, formats, colours and exit codes.
 
+mod calibrate;
 mod canary;
 mod catalog;
 mod check;
@@ -55,6 +56,7 @@ pub(crate) enum Command {
     Rehearse(Box<rehearse::RehearseArgs>),
     Copy(copy::CopyArgs),
     Simulate(simulate::SimulateArgs),
+    Calibrate(calibrate::CalibrateArgs),
     Explore(explore::ExploreArgs),
     Corpus(corpus::CorpusArgs),
     Replay(replay::ReplayArgs),
@@ -99,6 +101,7 @@ impl Command {
             Self::Rehearse(args) => args.output.output().with_runbooks(&args.runbook),
             Self::Copy(args) => args.output(),
             Self::Simulate(args) => args.output.output(),
+            Self::Calibrate(args) => args.output.output(),
             Self::Replay(args) => args.output.output(),
             Self::Workflow(args) => args.output(),
             Self::Steps(args) => args.output.output(),
@@ -160,6 +163,7 @@ impl Command {
             Self::Rehearse(args) => rehearse::run(args, console),
             Self::Copy(args) => copy::run(args, console),
             Self::Simulate(args) => simulate::run(args, console),
+            Self::Calibrate(args) => calibrate::run(args, console),
             Self::Replay(args) => replay::run(args, console),
             Self::Explore(args) => explore::run(args, console),
             Self::Corpus(args) => corpus::run(args, console),

@@ -4,7 +4,7 @@ use crate::console::Console;
 use crate::failure::Failure;
 use crate::runtime::block_on;
 use clap::{Args, ValueEnum};
-use real_control_plane::{Binaries, StartingVersion, Version};
+use real_control_plane::{Binaries, BinariesError, StartingVersion, Version};
 use rehearse::Plan;
 use report::{Chapter, Draft, Headline, Problem, ProblemKind};
 use schema::KubernetesVersion;
@@ -53,6 +53,24 @@ pub(super) struct RealControlPlane {
     not_simulated: Option<Version>,
 }
 
+pub(super) fn binaries_failure(error: BinariesError) -> Failure {
+    let remedies = error.remedies().into_iter().map(|remedy| remedy.replace('\n', "\n  "));
+    Failure::usage(error.to_string()).with_hints(remedies)
+}
+
+/// Runs a test on a local control plane. SIGINT and SIGTERM drop it, which stops its processes.
+pub(super) fn until_interrupted<T>(test: impl Future<Output = T>) -> Result<T, Failure> {
+    let result = block_on(async {
+        let (mut interrupted, mut test) = (pin!(host::shutdown::requested()), pin!(test));
+        poll_fn(|context| match interrupted.as_mut().poll(context) {
+            Poll::Ready(()) => Poll::Ready(None),
+            Poll::Pending => test.as_mut().poll(context).map(Some),
+        })
+        .await
+    });
+    result.ok_or_else(|| Failure::unchecked("the test was interrupted; the control plane was stopped"))
+}
+
 impl RealControlPlaneArgs {
     /// Finds the binaries, so that a missing one is reported before the simulation starts.
     pub(super) fn prepare(
@@ -78,10 +96,7 @@ impl RealControlPlaneArgs {
                     .hint("set the cluster's current Kubernetes version with --from")
             })?,
         };
-        let binaries = Binaries::find(directory, from, to).map_err(|error| {
-            let remedies = error.remedies().into_iter().map(|remedy| remedy.replace('\n', "\n  "));
-            Failure::usage(error.to_string()).with_hints(remedies)
-        })?;
+        let binaries = Binaries::find(directory, from, to).map_err(binaries_failure)?;
         let is_unknown = |version: &Version| KubernetesVersion::from_minor(version.minor.into()).is_none();
         let not_simulated = [from.version(), to].into_iter().find(is_unknown);
         Ok(Some(RealControlPlane { binaries, not_simulated }))
@@ -98,19 +113,9 @@ impl RealControlPlane {
     pub(super) fn run(&self, view: &View, console: &Console, draft: &mut Draft) -> Result<(), Failure> {
         let bar = console.progress("real control plane");
         let progress = |step: &str| bar.set_message(step.to_owned());
-        let result = block_on(async {
-            let mut interrupted = pin!(host::shutdown::requested());
-            let mut rehearsal = pin!(real_control_plane::rehearse(view, &self.binaries, &progress));
-            // Dropping the rehearsal stops its processes.
-            poll_fn(|context| match interrupted.as_mut().poll(context) {
-                Poll::Ready(()) => Poll::Ready(None),
-                Poll::Pending => rehearsal.as_mut().poll(context).map(Some),
-            })
-            .await
-        });
+        let result = until_interrupted(real_control_plane::rehearse(view, &self.binaries, &progress));
         bar.finish_and_clear();
-        let result = result
-            .ok_or_else(|| Failure::unchecked("the test was interrupted; the control plane was stopped"))?;
+        let result = result?;
 
         if let Some(version) = self.not_simulated {
             let mut simulation = Chapter::new("simulation", "Simulated upgrade");

@@ -15,7 +15,9 @@ use crate::output::{Format, OutputArgs};
 use crate::sources::parse_duration;
 
 use clap::Args;
+use clap::builder::ArgPredicate;
 use explore::campaign_report;
+use explore::limit::{LimitError, LimitSearch};
 use scenario::{Campaign, SharedPrefix};
 use serde::Serialize;
 use std::num::NonZeroUsize;
@@ -30,7 +32,9 @@ Examples:
   # Run the same scenario with its fix
   seaworthy simulate k8s-129795 --seeds 3 --fixed
   # Run your own scenario with 200 seeds and write an HTML report
-  seaworthy simulate scenario.yaml --seeds 200 -o report.html";
+  seaworthy simulate scenario.yaml --seeds 200 -o report.html
+  # Find the cluster size at which an agent overloads the control plane
+  seaworthy simulate overload-node-agent --find-limit nodes -o limit.html";
 
 /// Run a fault scenario on a simulated cluster
 ///
@@ -47,7 +51,7 @@ pub(crate) struct SimulateArgs {
     file: String,
 
     /// How many times to run the simulation, each time with a different random seed
-    #[arg(long, value_name = "N|A..B", default_value = "20", value_parser = seeds)]
+    #[arg(long, value_name = "N|A..B", default_value = "20", default_value_if("find_limit", ArgPredicate::IsPresent, "2"), value_parser = seeds)]
     seeds: Range<u64>,
 
     #[command(flatten)]
@@ -81,6 +85,12 @@ pub(crate) struct SimulateArgs {
     /// with `replicas` set to 10, 100 and 1000
     #[arg(long, value_name = "NAME=A,B,…", conflicts_with = "twin")]
     over: Option<String>,
+
+    /// Search for the value of a scenario parameter at which a property first fails, and for the value to which the load
+    /// must then drop until the control plane recovers. Add a range, as in period=5m..10s, if a lower value is worse.
+    /// --seeds defaults to 2
+    #[arg(long, value_name = "NAME[=A..B]", conflicts_with_all = ["twin", "over", "load", "fork_at"])]
+    find_limit: Option<String>,
 
     #[command(flatten)]
     limit: super::time_limit::TimeLimit,
@@ -131,6 +141,9 @@ pub(super) fn run(args: &SimulateArgs, console: &Console) -> Result<CommandOutpu
         return twin::run(&campaign, format, &bar);
     }
     let own = Path::new(&args.file).exists().then_some(args.file.as_str());
+    if let Some(parameter) = &args.find_limit {
+        return find_limit(parameter, &campaign, own, console);
+    }
     if !args.load.is_empty() || args.over.is_some() {
         return curves::run(args, &campaign, own, console, &bar);
     }
@@ -154,6 +167,28 @@ pub(super) fn run(args: &SimulateArgs, console: &Console) -> Result<CommandOutpu
             Ok(CommandOutput::Report(Box::new(report)))
         }
     }
+}
+
+fn find_limit(
+    text: &str,
+    campaign: &Campaign<'_>,
+    path: Option<&str>,
+    console: &Console,
+) -> Result<CommandOutput, Failure> {
+    let refuse = |why: &str| Failure::usage(format!("--find-limit {text}: {why}"));
+    let (parameter, range) = text.split_once('=').map_or((text, None), |(name, range)| (name, Some(range)));
+    let range = range.map(|range| {
+        range.split_once("..").ok_or_else(|| refuse("expected a range such as nodes=100..5000"))
+    });
+    let bar = console.progress("limit");
+    let progress = |trial: &str| bar.set_message(trial.to_owned());
+    let report =
+        LimitSearch { campaign, parameter, range: range.transpose()?, path, progress: &progress }.run();
+    bar.finish_and_clear();
+    report.map(|report| CommandOutput::Report(Box::new(report))).map_err(|error| match error {
+        LimitError::Inconclusive { .. } => Failure::unchecked(error.to_string()),
+        _ => refuse(&error.to_string()),
+    })
 }
 
 /// Formats a result as JSON, with `schema_version` before its own fields.

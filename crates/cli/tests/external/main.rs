@@ -10,6 +10,7 @@ mod common;
 mod access;
 mod action;
 mod bug_reports;
+mod calibrate;
 mod catalog;
 mod clients;
 mod cluster_workflows;

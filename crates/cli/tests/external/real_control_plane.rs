@@ -14,7 +14,7 @@ const HEALTHY: &str = include_str!("../fixtures/real-control-plane/healthy.yaml"
 const PROBLEMS: &str = include_str!("../fixtures/real-control-plane/problems.yaml");
 
 /// Returns a directory whose `bin` has the control plane of a version.
-fn installed(version: &str) -> Result<PathBuf, Unavailable> {
+pub fn installed(version: &str) -> Result<PathBuf, Unavailable> {
     if !cfg!(all(target_os = "linux", target_arch = "x86_64")) {
         return Err(Unavailable::Optional("needs the Kubernetes binaries for Linux on x86-64".to_owned()));
     }

@@ -25,6 +25,7 @@ mod inputs;
 mod logging;
 mod notify;
 mod operators;
+mod overload;
 mod probe;
 mod probe_http;
 mod probe_kafka;

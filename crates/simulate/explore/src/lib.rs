@@ -1,7 +1,8 @@
 //! Searches for faults that break a scenario, and explains the results of searches and campaigns.
 //!
 //! [`search`] generates faults from the history of a fault-free run and shrinks the failures. [`story`] explains one failure.
-//! [`bug_report`], [`search_report`] and [`campaign_report`] build what the command line writes or prints.
+//! [`limit`] finds the load at which a scenario fails. [`bug_report`], [`search_report`] and [`campaign_report`]
+//! build what the command line writes or prints.
 //!
 //! # Invariants
 //!
@@ -10,6 +11,7 @@
 
 pub mod bug_report;
 pub mod campaign_report;
+pub mod limit;
 pub mod search;
 pub mod search_report;
 pub mod story;

@@ -58,6 +58,11 @@ pub enum BinariesError {
     MissingKubernetes { directory: PathBuf, versions: Vec<Version> },
     #[error("etcd is neither in {directory} nor on PATH")]
     MissingEtcd { directory: PathBuf },
+    #[error(
+        "etcd 3.4.31, 3.5.13 or newer is neither in {directory} nor on PATH; with an older etcd, kube-apiserver cannot serve \
+         consistent lists from its watch cache"
+    )]
+    MissingRecentEtcd { directory: PathBuf },
     #[error("cannot run {path}: {source}; check that the file is executable and was built for this machine")]
     NotRunnable { path: PathBuf, source: io::Error },
     #[error("{path} is not Kubernetes {expected}: its --version prints {printed:?}")]
@@ -99,6 +104,12 @@ impl BinariesError {
                 "on Debian or Ubuntu, install etcd with:\nsudo apt-get install etcd-server".to_owned(),
                 format!("or install etcd from conda-forge:\n{CONDA} {} etcd", word(&directory.join("etcd"))),
             ],
+            Self::MissingRecentEtcd { directory } => {
+                vec![format!(
+                    "download etcd from https://github.com/etcd-io/etcd/releases into {}",
+                    word(directory)
+                )]
+            }
             _ => Vec::new(),
         }
     }
@@ -158,11 +169,7 @@ impl Binaries {
         if versions[0].version >= versions[1].version {
             return Err(BinariesError::NotNewer { from: versions[0].version, to: versions[1].version });
         }
-        directories.extend([directory.clone(), directory.join("etcd")]);
-        let path = std::env::var_os("PATH").unwrap_or_default();
-        let on_path = std::env::split_paths(&path).filter(|it| it.is_absolute()).map(|it| it.join("etcd"));
-        let mut etcds = directories.iter().filter_map(|it| file_in(it, "etcd")).chain(on_path);
-        let etcd = etcds.find(|file| file.is_file());
+        let etcd = etcd_files(directory, directories).into_iter().next();
         let etcd = etcd.ok_or_else(|| BinariesError::MissingEtcd { directory: directory.clone() })?;
         Ok(Self { etcd, versions, notes })
     }
@@ -171,6 +178,69 @@ impl Binaries {
     pub fn target(&self) -> Version {
         self.versions[self.versions.len() - 1].version
     }
+}
+
+/// One kube-apiserver, and an etcd with which it can serve consistent lists from its watch cache.
+#[derive(Debug)]
+pub struct ServerBinaries {
+    pub(crate) etcd: PathBuf,
+    pub(crate) api_server: PathBuf,
+    version: Version,
+}
+
+impl ServerBinaries {
+    /// Selects the newest kube-apiserver that is the `wanted` version, or the newest of all. If there is none, the error
+    /// names that version or else `suggested`.
+    pub fn find(
+        directory: &Path,
+        wanted: Option<Version>,
+        suggested: Version,
+    ) -> Result<Self, BinariesError> {
+        let unreadable = |source| BinariesError::Unreadable { directory: directory.to_owned(), source };
+        let directory = std::path::absolute(directory).map_err(unreadable)?;
+        let mut present = version_directories(&directory).map_err(unreadable)?;
+        present.retain(|(version, _)| wanted.is_none_or(|wanted| wanted.matches(*version)));
+        let with_server = |(version, path): (Version, PathBuf)| {
+            Some((version, file_in(&path, Component::ApiServer.name())?, path))
+        };
+        let Some((named, api_server, path)) = present.into_iter().rev().find_map(with_server) else {
+            return Err(BinariesError::MissingKubernetes {
+                directory,
+                versions: vec![wanted.unwrap_or(suggested)],
+            });
+        };
+        let version = verify(&api_server, named)?;
+        let etcd = etcd_files(&directory, vec![path]).into_iter().find(|etcd| {
+            query(etcd, &["--version"])
+                .is_ok_and(|output| reports_progress(&String::from_utf8_lossy(&output.stdout)))
+        });
+        Ok(Self { etcd: etcd.ok_or(BinariesError::MissingRecentEtcd { directory })?, api_server, version })
+    }
+
+    pub fn version(&self) -> Version {
+        self.version
+    }
+}
+
+/// Returns whether the output of `etcd --version` names a version whose progress notifications kube-apiserver trusts
+/// (`k8s.io/apiserver/pkg/storage/feature`).
+fn reports_progress(printed: &str) -> bool {
+    let version = printed.lines().find_map(|line| line.strip_prefix("etcd Version: ")).unwrap_or_default();
+    let numbers: Vec<u32> = version.split(['.', '-']).map_while(|number| number.parse().ok()).collect();
+    numbers[..] >= [3, 5, 13][..] || matches!(numbers[..], [3, 4, patch] if patch >= 31)
+}
+
+/// Returns each etcd in the directories of the versions, in `directory` and on PATH.
+fn etcd_files(directory: &Path, mut directories: Vec<PathBuf>) -> Vec<PathBuf> {
+    directories.extend([directory.to_owned(), directory.join("etcd")]);
+    let path = std::env::var_os("PATH").unwrap_or_default();
+    let on_path = std::env::split_paths(&path).filter(|it| it.is_absolute()).map(|it| it.join("etcd"));
+    directories
+        .iter()
+        .filter_map(|it| file_in(it, "etcd"))
+        .chain(on_path)
+        .filter(|file| file.is_file())
+        .collect()
 }
 
 /// Returns the subdirectories that are named after a version, oldest first. A pre-release comes before its release.

@@ -105,6 +105,10 @@ fn is_in_name(letter: char) -> bool {
 }
 
 impl Flags {
+    pub(crate) fn none(component: Component) -> Self {
+        Self { component, flags: Vec::new() }
+    }
+
     pub(crate) fn of(view: &View, component: Component) -> Self {
         let mut flags = BTreeMap::new();
         for (pod, container) in containers_of(view, component) {

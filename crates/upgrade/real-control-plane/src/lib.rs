@@ -3,6 +3,7 @@
 //! [`Binaries::find`] selects the binaries of each version. [`rehearse`] starts the old version on this machine, loads a copy
 //! of the cluster, and waits until the controllers have settled. It then swaps in each newer version, and swaps back. The
 //! result is one report chapter for the loaded copy and one for each swap. Their ids start with `real-control-plane`.
+//! [`LocalApiServer`] starts only etcd and one API server, for measurements.
 //!
 //! # Invariants
 //!
@@ -21,12 +22,14 @@ mod dry_run;
 mod error;
 mod flags;
 mod load;
+mod local;
 mod prepare;
 mod processes;
 mod rehearsal;
 mod version;
 
-pub use binaries::{Binaries, BinariesError};
+pub use binaries::{Binaries, BinariesError, ServerBinaries};
 pub use error::ControlPlaneError;
+pub use local::LocalApiServer;
 pub use rehearsal::{OBJECTS_MAX, rehearse};
 pub use version::{InvalidVersion, StartingVersion, Version};

@@ -67,7 +67,13 @@ pub(crate) struct Process {
 }
 
 impl Process {
-    fn spawn(program: &'static str, path: &Path, directory: &Path, arguments: &[String]) -> Result<Self> {
+    fn spawn(
+        program: &'static str,
+        path: &Path,
+        directory: &Path,
+        arguments: &[String],
+        cores: Option<u32>,
+    ) -> Result<Self> {
         tracing::debug!(path = %path.display(), ?arguments, "starting a control plane process");
         let log = directory.join(format!("{program}.log"));
         let spawn = || {
@@ -75,6 +81,7 @@ impl Process {
             let mut command = Command::new(path);
             // The environment could name a proxy, a cluster or cloud credentials.
             command.args(arguments).env_clear().current_dir(directory);
+            command.envs(cores.map(|cores| ("GOMAXPROCS", cores.to_string())));
             Child::spawn(command.stdin(Stdio::null()).stdout(file.try_clone()?).stderr(file))
         };
         let child = spawn().map_err(|source| ControlPlaneError::Spawn { program, source })?;
@@ -131,6 +138,7 @@ fn last_error(log: &str) -> String {
 /// A running kube-apiserver, and a client for it.
 pub(crate) struct ApiServer {
     pub api: Api,
+    pub port: u16,
     pub process: Process,
 }
 
@@ -140,6 +148,11 @@ pub(crate) struct Sandbox {
     directory: TempDir,
     _directory_remover: Option<Child>,
     token: redact::Secret,
+    /// The serving certificate in PEM.
+    pub certificate: String,
+    /// More flags for each API server, and its `GOMAXPROCS`.
+    pub api_server_flags: Vec<String>,
+    pub api_server_cores: Option<u32>,
 }
 
 impl Sandbox {
@@ -158,7 +171,6 @@ impl Sandbox {
         let token = redact::Secret::new(&random.map(|byte| format!("{byte:02x}")).concat());
         let serving = rcgen::generate_simple_self_signed([Ipv4Addr::LOCALHOST.to_string()])?;
         let accounts = rcgen::KeyPair::generate()?;
-        write(path, "tokens.csv", &format!("{},seaworthy,seaworthy,system:masters\n", token.expose()))?;
         write(path, "serving.crt", &serving.cert.pem())?;
         write(path, "serving.key", &serving.signing_key.serialize_pem())?;
         write(path, "accounts.key", &accounts.serialize_pem())?;
@@ -174,22 +186,45 @@ impl Sandbox {
             format!("--quota-backend-bytes={}", 8_u64 << 30),
             "--unsafe-no-fsync".to_owned(),
         ];
-        let mut etcd = Process::spawn("etcd", etcd, path, &arguments)?;
+        let mut etcd = Process::spawn("etcd", etcd, path, &arguments, None)?;
         etcd.wait_until(async || path.join(ETCD_CLIENT_SOCKET).exists()).await?;
-        Ok(Self { _etcd: etcd, directory, _directory_remover: remover, token })
+        let sandbox = Self {
+            _etcd: etcd,
+            directory,
+            _directory_remover: remover,
+            token,
+            certificate: serving.cert.pem(),
+            api_server_flags: Vec::new(),
+            api_server_cores: None,
+        };
+        sandbox.set_users(&[]).map(|()| sandbox)
+    }
+
+    /// Sets the users beside the administrator, each with its groups.
+    pub(crate) fn set_users(&self, users: &[(&str, Vec<&str>)]) -> Result<()> {
+        let mut lines = format!("{},seaworthy,seaworthy,system:masters\n", self.token.expose());
+        for (name, groups) in users {
+            lines +=
+                &format!("{},{name},{name},\"{}\"\n", self.token_of(Some(name)).expose(), groups.join(","));
+        }
+        write(self.directory.path(), "tokens.csv", &lines)
+    }
+
+    pub(crate) fn token_of(&self, user: Option<&str>) -> redact::Secret {
+        redact::Secret::new(&[self.token.expose(), user.unwrap_or_default()].concat())
     }
 
     /// Starts an API server, and waits until it is ready.
     pub(crate) async fn start_api_server(
         &self,
-        installed: &InstalledVersion,
+        path: &Path,
         flags: &Flags,
         admission: Admission,
     ) -> Result<ApiServer> {
-        let (program, path) = (Component::ApiServer.name(), installed.path(Component::ApiServer));
+        let program = Component::ApiServer.name();
         let spawn_error = |source| ControlPlaneError::Spawn { program, source };
         let mut disabled = EXCLUDED_PLUGINS.to_vec();
-        let mut arguments: Vec<String> = flags.arguments().collect();
+        let mut arguments: Vec<String> = flags.arguments().chain(self.api_server_flags.clone()).collect();
         if admission == Admission::ForLoading {
             disabled.extend(PLUGINS_DISABLED_FOR_LOADING);
             arguments.retain(|argument| !argument.starts_with("--enable-admission-plugins"));
@@ -227,10 +262,11 @@ impl Sandbox {
             let port = free.map_err(spawn_error)?.port();
             let client = self.connect(port).await?;
             let arguments = [&arguments[..], &[format!("--secure-port={port}")]].concat();
-            let mut process = Process::spawn(program, path, self.directory.path(), &arguments)?;
+            let mut process =
+                Process::spawn(program, path, self.directory.path(), &arguments, self.api_server_cores)?;
             let is_ready = async || matches!(client.try_stream("/readyz").await, Ok(Some(_)));
             match process.wait_until(is_ready).await {
-                Ok(()) => return Ok(ApiServer { api: Api::discover(client).await?, process }),
+                Ok(()) => return Ok(ApiServer { api: Api::discover(client).await?, port, process }),
                 Err(ControlPlaneError::Exited { reason, .. })
                     if reason.contains("address already in use") && attempts < PORT_ATTEMPTS => {}
                 Err(error) => return Err(error),
@@ -253,7 +289,7 @@ impl Sandbox {
         let mut arguments = vec![format!("--controllers={controllers}")];
         arguments.extend(flags.arguments().chain(fixed.map(str::to_owned)));
         let component = Component::ControllerManager;
-        Process::spawn(component.name(), installed.path(component), self.directory.path(), &arguments)
+        Process::spawn(component.name(), installed.path(component), self.directory.path(), &arguments, None)
     }
 
     /// Writes the kubeconfig for a port, and opens a client with it.

@@ -180,7 +180,9 @@ impl<'a> Rehearsal<'a> {
         let installed = state.installed;
         (self.progress)(&format!("starting kube-apiserver {}", installed.version));
         refused.extend(state.api_server_flags.remove_unknown(installed)?);
-        let start = async |flags: &Flags| self.sandbox.start_api_server(installed, flags, admission).await;
+        let start = async |flags: &Flags| {
+            self.sandbox.start_api_server(installed.path(Component::ApiServer), flags, admission).await
+        };
         let mut server = state.api_server_flags.start_without_refused(refused, start).await?;
         wait_for_crds(&mut server.api).await?;
         Ok(server)

@@ -1,8 +1,8 @@
 //! The text output of `seaworthy simulate`.
 
 use explore::campaign_report::{
-    applied_fix, describe_gates, first_failing_run, format_figure, headline, replay_command, share_of_runs,
-    suggest_fix,
+    applied_fix, describe_gates, describe_loops, first_failing_run, format_figure, headline, replay_command,
+    share_of_runs, suggest_fix,
 };
 use report::duration::approximate;
 use report::plural;
@@ -25,6 +25,12 @@ pub(super) fn describe(
         titled("Measurements", measurements(&scenario, result)),
     ];
     paragraphs.extend(result.violated().next().map(violations));
+    if let Some((seed, load)) =
+        result.violated().next().or(result.runs.first()).and_then(|run| Some((run.seed, run.load.as_ref()?)))
+    {
+        let loops = describe_loops(load).into_iter().map(|line| format!("  {line}"));
+        paragraphs.push(titled(&format!("Overload (seed {seed})"), loops.collect()));
+    }
     paragraphs.extend(result.findings.iter().map(|finding| {
         let marker = if finding.kind == FindingKind::RuleFailed { "ERROR" } else { "FAIL" };
         vec![format!("{marker} {}", finding.message)]

@@ -15,18 +15,18 @@ const SEEDS_DETAILED: usize = 3;
 /// The number of failing seeds that get a table row.
 const SEEDS_LISTED: usize = 50;
 
-pub(super) struct ChapterBuilder<'a> {
-    pub(super) scenario: &'a Scenario,
-    pub(super) settings: &'a Settings,
-    pub(super) file: &'a ScenarioFile,
+pub(crate) struct ChapterBuilder<'a> {
+    pub(crate) scenario: &'a Scenario,
+    pub(crate) settings: &'a Settings,
+    pub(crate) file: &'a ScenarioFile,
     /// The path of the scenario's file; `None` for a built-in scenario.
-    pub(super) path: Option<&'a str>,
-    pub(super) result: &'a CampaignResult,
+    pub(crate) path: Option<&'a str>,
+    pub(crate) result: &'a CampaignResult,
 }
 
 impl ChapterBuilder<'_> {
     /// Returns the chapter without charts.
-    pub(super) fn chapter(&self) -> Chapter {
+    pub(crate) fn chapter(&self) -> Chapter {
         let scenario = self.scenario;
         let title = if scenario.title.is_empty() { &scenario.name } else { &scenario.title };
         let mut chapter = Chapter::new(&scenario.name, title);

@@ -6,12 +6,14 @@
 mod chapter;
 mod charts;
 pub mod curves;
+mod load;
 mod phrases;
 
 pub use charts::queue_waits;
+pub use load::describe_loops;
 pub use phrases::{applied_fix, describe_fix, describe_gates, format_figure, headline, share_of_runs};
 
-use chapter::ChapterBuilder;
+pub(crate) use chapter::ChapterBuilder;
 use phrases::has_fix;
 use report::{Draft, Headline, Report, Source, Verdict};
 use scenario::{CampaignResult, FindingKind, RecordOptions, RunError, RunResult, ScenarioFile, Settings};
@@ -30,7 +32,7 @@ pub fn report(
     let charted = result.violated().next().or(result.runs.first()).filter(|run| !run.is_timed_out());
     if let Some(charted) = charted {
         let run = scenario::run(file, &charted.key.settings, charted.seed, &RecordOptions::default())?;
-        chapter.charts.extend(charts::over_time(&run).into_iter().chain(queue_waits(&run)));
+        add_run(&mut chapter, &scenario, &run);
     }
     chapter.charts.extend(charts::by_seed(&scenario, result));
     let source = Source::new("simulation", file.name()).kubernetes_version(format!("v{}", scenario.version));
@@ -45,6 +47,12 @@ pub fn report(
     let last_line = headline(&scenario, result);
     draft.headline = Headline::default().passed(&last_line).failed(&last_line);
     Ok(draft.conclude())
+}
+
+/// Adds the charts of one run, and its load.
+pub(crate) fn add_run(chapter: &mut report::Chapter, scenario: &scenario::Scenario, run: &scenario::Run) {
+    chapter.charts.extend(charts::over_time(run).into_iter().chain(queue_waits(run)));
+    load::add_to(chapter, scenario, run);
 }
 
 /// If the runs show a bug whose known fix was not applied, returns the fix and the command that applies it.

@@ -101,14 +101,16 @@ pub(super) fn has_fix(file: &ScenarioFile, settings: &Settings) -> bool {
         && (settings.fixed || !fix.fixed)
 }
 
-/// Returns the unit of a figure: `s`, or nothing for a count.
+/// Returns the unit of a figure, which is empty for a count.
 pub(super) fn unit_of(scenario: &Scenario, figure: &str) -> &'static str {
     match scenario.figures.iter().find(|spec| spec.name == figure).map(|spec| &spec.of) {
         Some(
             FigureKind::TimeToRecover(_)
             | FigureKind::ReactionTime(_)
-            | FigureKind::Load(LoadFigure::Wait | LoadFigure::Recovery),
+            | FigureKind::Load(LoadFigure::Wait | LoadFigure::Recovery | LoadFigure::WatchLag),
         ) => "s",
+        Some(FigureKind::Load(LoadFigure::Memory | LoadFigure::EtcdSize)) => "GiB",
+        Some(FigureKind::Load(LoadFigure::Rejected)) => "%",
         _ => "",
     }
 }
