@@ -78,7 +78,7 @@ impl Default for ServerCapacity {
             write_per_kib: micros(480),
             encode_per_kib: micros(12),
             decode_per_kib: micros(12),
-            scan: Duration::from_nanos(200),
+            scan: micros(1),
             watch_event: micros(45),
             watch_event_per_kib: micros(1),
             memory: None,
