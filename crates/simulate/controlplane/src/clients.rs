@@ -71,6 +71,13 @@ impl Clients {
 }
 
 impl Cluster {
+    /// Makes a process connect only to one API server, instead of a random one.
+    pub fn pin(&self, process: &str, server: &str) -> Result<(), ClusterError> {
+        self.sim.control().find(process).ok_or_else(|| ClusterError::UnknownPinned(process.to_owned()))?;
+        self.world.holds.pins.borrow_mut().insert(process.to_owned(), server.to_owned());
+        Ok(())
+    }
+
     /// Starts a group of clients. `streams_lists` is client-go's gate `WatchListClient`.
     ///
     /// # Panics

@@ -400,13 +400,6 @@ impl Cluster {
         });
     }
 
-    /// Makes a process connect only to one API server, instead of a random one.
-    pub fn pin(&self, process: &str, server: &str) -> Result<(), ClusterError> {
-        self.sim.control().find(process).ok_or_else(|| ClusterError::UnknownPinned(process.to_owned()))?;
-        self.world.holds.pins.borrow_mut().insert(process.to_owned(), server.to_owned());
-        Ok(())
-    }
-
     /// Activates an API fault.
     pub fn fault(&self, fault: Fault) -> FaultId {
         if matches!(&*fault.target().resource, "*" | "pods") {

@@ -52,6 +52,8 @@ pub(crate) fn add_to(chapter: &mut Chapter, scenario: &Scenario, run: &Run) {
         let total = |series: &TimeSeries| series.points.iter().map(|(_, value)| value).sum::<f64>();
         let mut all: Vec<&TimeSeries> = run.load[&measure].iter().collect();
         all.sort_by(|one, other| total(other).total_cmp(&total(one)));
+        // A chart with one series has no legend.
+        let title = if let [only] = all[..] { format!("{title}: {}", only.figure) } else { title.to_owned() };
         let mut chart = Chart::new(title, ChartKind::Line, "seconds", unit);
         for series in all.into_iter().take(SERIES_MAX) {
             chart = chart.series(
