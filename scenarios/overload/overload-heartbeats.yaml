@@ -13,7 +13,7 @@ metadata:
     With Priority and Fairness, heartbeats have the seats of their own priority level.
 
 parameters:
-  nodes: {default: 30, meaning: Nodes with a kubelet.}
+  nodes: {default: 60, meaning: Nodes with a kubelet.}
   updates: {default: 80, meaning: Pod updates per second.}
   priorityAndFairness: {default: false, meaning: Whether the API server uses API Priority and Fairness.}
 
