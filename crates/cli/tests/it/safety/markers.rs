@@ -14,8 +14,9 @@ use testkit::{Cli, HttpReply, HttpServer, free_port};
 
 const STORED: &str = "Stored1";
 const SHOWN: &str = "Shown1";
-/// These commands read no input.
-const WITHOUT_SECRETS: [&str; 6] = ["codes", "completion", "corpus", "demo", "explain", "version"];
+/// These commands read no cluster, manifest or credential.
+const WITHOUT_SECRETS: [&str; 7] =
+    ["calibrate", "codes", "completion", "corpus", "demo", "explain", "version"];
 /// Each runs once in every format.
 const REPORTING: [&str; 16] = [
     "check -v",
