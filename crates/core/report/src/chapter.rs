@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::figure::number;
 use crate::headline::KINDS_MAX;
-use crate::{Chart, Figure, Finding, Outcome, Table};
+use crate::{Chart, Figure, Finding, Gap, Outcome, Table};
 
 /// The number of objects of one resource that a check read.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -81,6 +81,9 @@ pub struct CheckResult {
     /// Things that look wrong but were considered harmless, each with its reason.
     #[serde(default)]
     pub notes: Vec<String>,
+    /// What it did not cover. The report collects these in its coverage record.
+    #[serde(skip)]
+    pub gaps: Vec<Gap>,
 }
 
 impl CheckResult {
@@ -99,6 +102,7 @@ impl CheckResult {
             skipped: None,
             findings: Vec::new(),
             notes: Vec::new(),
+            gaps: Vec::new(),
         }
     }
 
@@ -210,6 +214,9 @@ pub struct Chapter {
     /// Why the chapter does not apply.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub skipped: Option<String>,
+    /// What it did not cover. The report collects these in its coverage record.
+    #[serde(skip)]
+    pub gaps: Vec<Gap>,
 }
 
 impl Chapter {
@@ -228,6 +235,7 @@ impl Chapter {
             findings: Vec::new(),
             errors: Vec::new(),
             skipped: None,
+            gaps: Vec::new(),
         }
     }
 

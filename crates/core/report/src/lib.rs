@@ -31,6 +31,7 @@
 
 mod chapter;
 mod code;
+mod coverage;
 pub mod duration;
 mod figure;
 mod finding;
@@ -45,6 +46,7 @@ pub mod write;
 
 pub use chapter::{Chapter, CheckResult, NotGiven, ResourceCount, plural};
 pub use code::{Code, Explanation, Family};
+pub use coverage::{Gap, GapKind};
 pub use figure::{Chart, ChartKind, Figure, Goal, Mark, Series, Table, quantity};
 pub use finding::{Basis, Evidence, Finding, Impact, Location, ObjectRef, Standing};
 pub use headline::Headline;
