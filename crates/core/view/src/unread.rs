@@ -1,8 +1,21 @@
 //! Resources that could not be read.
 
 use object::{GroupResource, Text};
+use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use store::ResourceName;
+
+/// Why a list failed, as far as the remedy depends on it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum UnreadCause {
+    /// The API server responded with 403.
+    Forbidden,
+    /// The objects exceed one of Seaworthy's limits.
+    TooLarge,
+    #[serde(other)]
+    Other,
+}
 
 /// A resource that could not be listed, so its objects are unknown.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, thiserror::Error)]
@@ -13,6 +26,7 @@ pub struct Unread {
     pub namespace: Option<Text>,
     /// The error message, usually the API server's.
     pub reason: Text,
+    pub cause: UnreadCause,
     /// Whether the input files merely omit the resource, as opposed to a failed request.
     pub is_not_given: bool,
     /// Namespaces in which the input has all objects of the resource.
@@ -23,7 +37,14 @@ impl Unread {
     /// Records a failed list. `None` means all namespaces.
     pub fn new<'a>(resource: impl Into<ResourceName<'a>>, namespace: Option<&str>, reason: &str) -> Self {
         let (resource, namespace) = (resource.into().into(), namespace.map(Text::from));
-        Self { resource, namespace, reason: reason.into(), is_not_given: false, given_in: BTreeSet::new() }
+        Self {
+            resource,
+            namespace,
+            reason: reason.into(),
+            cause: UnreadCause::Other,
+            is_not_given: false,
+            given_in: BTreeSet::new(),
+        }
     }
 
     /// Records a resource that the input files omit, except in some namespaces.
@@ -33,6 +54,16 @@ impl Unread {
         given_in: BTreeSet<Text>,
     ) -> Self {
         Self { is_not_given: true, given_in, ..Self::new(resource, None, reason) }
+    }
+
+    #[must_use]
+    pub fn with_cause(self, cause: UnreadCause) -> Self {
+        Self { cause, ..self }
+    }
+
+    /// Returns whether the API server denied the request.
+    pub fn is_forbidden(&self) -> bool {
+        self.cause == UnreadCause::Forbidden
     }
 
     /// Returns whether objects in this namespace may be missing.

@@ -2,6 +2,7 @@
 
 use crate::collect::{Problem, collect};
 use crate::deprecated_api::RequestedApi;
+use crate::known_kind::KnownKind;
 use crate::plurals::Plurals;
 use crate::unread::Unread;
 use object::{GroupResource, ObjectExt, Selector, Text, Time, Value};
@@ -30,6 +31,7 @@ struct ViewMetadata {
     kubernetes_version: Option<Text>,
     namespace: Option<Text>,
     plurals: Plurals,
+    served_kinds: Vec<KnownKind>,
     converted: Vec<(Text, Value)>,
     requested_deprecated_apis: Option<Result<Vec<RequestedApi>, Text>>,
 }
@@ -128,6 +130,24 @@ impl View {
             Some(requested) => requested.as_deref().map_err(|reason| &**reason),
             None => Err("the input does not have it"),
         }
+    }
+
+    /// Records the result of API discovery.
+    #[must_use]
+    pub fn with_served_kinds(mut self, kinds: Vec<KnownKind>) -> Self {
+        Arc::make_mut(&mut self.about).served_kinds = kinds;
+        self
+    }
+
+    /// Returns the kinds of API discovery, then those of the CRDs, then those of the objects. A kind may be repeated.
+    pub fn known_kinds(&self) -> impl Iterator<Item = KnownKind> {
+        let defined = self.list("customresourcedefinitions.apiextensions.k8s.io").map(KnownKind::of_crd);
+        let present = self.resources().filter_map(|resource| {
+            let kind = self.list(resource).next()?.kind().into();
+            Some(KnownKind { resource: resource.clone(), kind, aliases: Vec::new(), is_namespaced: None })
+        });
+
+        self.about.served_kinds.iter().cloned().chain(defined).chain(present)
     }
 
     /// Sets the current time.
@@ -237,7 +257,16 @@ impl View {
         let has_kind = |resource: &&GroupResource| {
             *resource.group == *group && self.list(*resource).next().is_some_and(|first| first.kind() == kind)
         };
-        self.resources().find(has_kind).cloned().unwrap_or_else(|| self.about.plurals.resource(group, kind))
+        let served = || {
+            let found = self.about.served_kinds.iter().find(|served| served.is_called(group, kind));
+            found.map(|served| &served.resource)
+        };
+
+        self.resources()
+            .find(has_kind)
+            .or_else(served)
+            .cloned()
+            .unwrap_or_else(|| self.about.plurals.resource(group, kind))
     }
 
     /// Returns the objects with an owner reference to `uid`, and their resources.

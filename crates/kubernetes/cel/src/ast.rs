@@ -6,7 +6,7 @@ use object::Text;
 
 /// A node of the syntax tree.
 #[derive(Clone, Debug)]
-pub(crate) struct Expr {
+pub struct Expr {
     /// The key under which the checker and the cost estimator store results.
     pub id: u32,
     /// The source offset: that of the symbol for an operator, and of the parenthesis for a call.
@@ -17,7 +17,7 @@ pub(crate) struct Expr {
 }
 
 #[derive(Clone, Debug)]
-pub(crate) enum Node {
+pub enum Node {
     Literal(Literal),
     Ident(Text, Slot),
     /// `operand.field`, or `has(operand.field)` if `test` is set.
@@ -38,7 +38,7 @@ pub(crate) enum Node {
 
 /// What an identifier resolves to.
 #[derive(Clone, Debug, Default)]
-pub(crate) enum Slot {
+pub enum Slot {
     /// Not resolved yet.
     #[default]
     Unknown,
@@ -51,7 +51,7 @@ pub(crate) enum Slot {
 }
 
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) enum Literal {
+pub enum Literal {
     Null,
     Bool(bool),
     Int(i64),
@@ -62,20 +62,20 @@ pub(crate) enum Literal {
 }
 
 #[derive(Clone, Debug)]
-pub(crate) struct Call {
+pub struct Call {
     pub function: Text,
     /// Whether the first argument is the receiver.
     pub member: bool,
     pub args: Vec<Expr>,
     /// The implementation, set by the checker.
-    pub native: Option<NativeFunction>,
+    pub(crate) native: Option<NativeFunction>,
     /// The precompiled regular expression, if that argument is a literal.
     pub pattern: Option<Pattern>,
 }
 
 /// A comprehension over the items of a list or the keys of a map. Macros expand to these.
 #[derive(Clone, Debug)]
-pub(crate) struct Fold {
+pub struct Fold {
     pub range: Expr,
     /// The iteration variables: item, index and item, or key and value.
     pub names: (Text, Option<Text>),

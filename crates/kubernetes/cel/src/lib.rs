@@ -29,7 +29,7 @@
 //! - A result depends only on the expression and its variables. There is no clock, and authorization goes
 //!   through the [`Authorizer`] trait.
 
-mod ast;
+pub mod ast;
 mod authorizer;
 mod checker;
 mod cost;

@@ -73,6 +73,11 @@ pub struct Evaluation<'a> {
 }
 
 impl Program {
+    /// Returns the syntax tree, for checks that go beyond CEL's types.
+    pub fn syntax(&self) -> &Expr {
+        &self.expr
+    }
+
     /// Returns the result type.
     pub fn output(&self) -> &Type {
         &self.output
