@@ -12,7 +12,7 @@ inputs:
     description: The contents of a kubeconfig. Leave it empty if an earlier step has configured kubectl.
     default: ""
   slack-webhook:
-    description: The URL of a Slack incoming webhook, for check and rehearse. Pass it from a secret.
+    description: The URL of a Slack incoming webhook, for trial, check and rehearse. Pass it from a secret.
     default: ""
   report-directory:
     description: The directory for report.html, report.json, report.junit.xml, report.md and report.sarif.

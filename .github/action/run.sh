@@ -13,6 +13,10 @@ if [[ -n $INPUT_KUBECONFIG ]]; then
   export KUBECONFIG="$private/kubeconfig"
   printf '%s\n' "$INPUT_KUBECONFIG" >"$KUBECONFIG"
 fi
+# Without a source, trial would run the demo, and the job would pass without reading a cluster.
+if [[ " ${args[*]} " == *" trial "* && ! " ${args[*]}" =~ \ (-f|--(manifests|filename|context|kubeconfig|current-cluster)) ]]; then
+  args+=(--current-cluster)
+fi
 if [[ -n $INPUT_SLACK_WEBHOOK ]]; then
   args+=(--slack env:INPUT_SLACK_WEBHOOK)
 fi

@@ -1,23 +1,18 @@
 //! The top-level command line.
 
-use crate::commands::Command;
+#[cfg(feature = "guest")]
+use crate::commands::guest;
+use crate::commands::{
+    calibrate, canary, catalog, check, codes, copy, corpus, drift, explain, explore, manual, probe, rehearse,
+    replay, rules, serve, simulate, steps, trial, up, workflow,
+};
 use crate::console::ColorChoice;
-use crate::failure::Failure;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
-use clap::{ArgMatches, CommandFactory, FromArgMatches, Parser};
+use clap::{ArgMatches, CommandFactory, FromArgMatches, Parser, Subcommand};
+use pipeline::failure::Failure;
 use std::ffi::{OsStr, OsString};
 use std::path::Path;
 use std::process::ExitCode;
-
-/// Ends the help of the top level and of `check`.
-pub(crate) const EXIT_CODES: &str = "\
-Exit codes:
-  0  No failures. There may be warnings.
-  1  At least one failure was found, or a warning with --strict.
-  2  The command line or an input file is invalid.
-  3  Something could not be checked, for example an unreachable cluster.
-  4  Internal error: a bug in Seaworthy.
-If several codes apply, the order of priority is 4, 2, 1, 3.";
 
 /// kubectl's flags that may come before the command, and whether each takes a value.
 const LEADING_FLAGS: [(&str, bool); 9] = [
@@ -56,15 +51,44 @@ pub(crate) struct Cli {
     pub command: Command,
 }
 
+/// What to do.
+#[derive(Debug, Subcommand)]
+pub(crate) enum Command {
+    Trial(Box<trial::TrialArgs>),
+    Demo(trial::DemoArgs),
+    Check(Box<check::CheckArgs>),
+    Rules(rules::RulesArgs),
+    Drift(drift::DriftArgs),
+    Probe(Box<probe::ProbeArgs>),
+    Rehearse(Box<rehearse::RehearseArgs>),
+    Copy(copy::CopyArgs),
+    Simulate(simulate::SimulateArgs),
+    Calibrate(calibrate::CalibrateArgs),
+    Explore(explore::ExploreArgs),
+    Corpus(corpus::CorpusArgs),
+    Replay(replay::ReplayArgs),
+    Up(up::UpArgs),
+    Workflow(workflow::WorkflowArgs),
+    Steps(steps::StepsArgs),
+    Catalog(catalog::CatalogArgs),
+    Serve(serve::ServeArgs),
+    #[cfg(feature = "guest")]
+    Guest(guest::GuestArgs),
+    Codes(codes::CodesArgs),
+    Explain(explain::ExplainArgs),
+    #[command(alias = "completions")]
+    Completion(manual::CompletionArgs),
+    Version(manual::VersionArgs),
+    #[command(hide = true)]
+    Man(manual::ManArgs),
+    #[command(hide = true)]
+    Canary(canary::CanaryArgs),
+}
+
 /// Returns the definition of the command line.
 pub(crate) fn command() -> clap::Command {
     let command = crate::impersonation::add_options(crate::waivers::add_options(Cli::command()));
     crate::help::with_grouped_commands(command)
-}
-
-/// Returns the arguments of the innermost subcommand.
-pub(crate) fn leaf(matches: &ArgMatches) -> &ArgMatches {
-    matches.subcommand().map_or(matches, |(_, inner)| leaf(inner))
 }
 
 /// Parses the command line. For help, the version and usage errors it prints the text and returns the exit
@@ -83,10 +107,14 @@ pub(crate) fn parse() -> Result<(Cli, ArgMatches), ExitCode> {
         command = command.bin_name("kubectl seaworthy");
     }
     let refuse = |failure: Failure| {
-        failure.print(color.colours_errors());
+        color.print_failure(&failure);
         ExitCode::from(report::Verdict::Usage.exit_code())
     };
     let arguments = move_leading_flags(&command, arguments).map_err(refuse)?;
+    if arguments.iter().any(|word| word == "-h") {
+        command = crate::short_help::apply(command);
+    }
+
     let parsed = command.try_get_matches_from(arguments);
     parsed.and_then(|matches| Ok((Cli::from_arg_matches(&matches)?, matches))).map_err(|error| {
         let code = match error.kind() {
@@ -194,6 +222,14 @@ mod tests {
         let words =
             words.filter(|word| !word.is_empty()).take_while(|word| !word.starts_with(['|', '>', '<', '&']));
         words.map(|word| word.trim_end_matches(')').trim_matches(['\'', '"']).into()).collect()
+    }
+
+    #[test]
+    fn every_visible_command_is_in_one_group() {
+        for command in command().get_subcommands().filter(|command| !command.is_hide_set()) {
+            let groups = crate::help::GROUPS.iter().filter(|(_, names)| names.contains(&command.get_name()));
+            assert_eq!(groups.count(), 1, "{}", command.get_name());
+        }
     }
 
     #[test]

@@ -1,11 +1,10 @@
 //! The terminal: colours, width, progress.
 
-use crate::args::Cli;
-use crate::output::{print_stderr, print_stderr_with_label};
 use clap::ValueEnum;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressState, ProgressStyle};
+use pipeline::failure::Failure;
 use std::ffi::OsString;
-use std::io::IsTerminal;
+use std::io::{IsTerminal, Write};
 use std::time::Duration;
 
 /// The line width when stdout is not a terminal.
@@ -47,6 +46,14 @@ impl ColorChoice {
         self.colours(std::io::stderr().is_terminal())
     }
 
+    /// Prints the message and the hints of a failure on stderr.
+    pub(crate) fn print_failure(self, failure: &Failure) {
+        print_stderr_with_label(&label("1;31", "error:", self.colours_errors()), &failure.message);
+        for hint in &failure.hints {
+            print_stderr_with_label(&label("1;36", "help:", self.colours_errors()), hint);
+        }
+    }
+
     fn colours(self, is_terminal: bool) -> bool {
         match self {
             Self::Always => true,
@@ -69,9 +76,9 @@ pub(crate) struct Console {
 }
 
 impl Console {
-    pub(crate) fn new(cli: &Cli) -> Self {
-        let shows_progress = !cli.quiet && std::io::stderr().is_terminal() && !is_dumb();
-        Self { color: cli.color, quiet: cli.quiet, verbose: cli.verbose, shows_progress }
+    pub(crate) fn new(color: ColorChoice, quiet: bool, verbose: bool) -> Self {
+        let shows_progress = !quiet && std::io::stderr().is_terminal() && !is_dumb();
+        Self { color, quiet, verbose, shows_progress }
     }
 
     /// Returns whether stdout is coloured.
@@ -94,6 +101,10 @@ impl Console {
         let terminal = console::Term::stdout();
         let (_, columns) = terminal.size_checked().filter(|_| terminal.is_term()).unwrap_or((0, 0));
         if columns == 0 { WIDTH_ELSEWHERE } else { usize::from(columns).min(WIDTH_MAX) }
+    }
+
+    pub(crate) fn print_failure(&self, failure: &Failure) {
+        self.color.print_failure(failure);
     }
 
     /// Prints a warning and what to do about it on stderr.
@@ -150,18 +161,6 @@ fn progress_line(bar: &ProgressBar) -> String {
     format!("{}{}", line.trim_end(), remaining(done, total, bar.elapsed()))
 }
 
-/// Shows a stage of a rehearsal on a bar that has no length before the first stage.
-pub(crate) fn show_stage(bar: &ProgressBar, stage: &rehearse::Stage<'_>) {
-    if bar.length().is_none() {
-        // Earlier work, such as building the real controllers, says nothing about the remaining time.
-        bar.reset_elapsed();
-    }
-    bar.set_length(stage.total as u64);
-    // Stages that run in parallel may report out of order.
-    bar.set_position(bar.position().max(stage.done as u64));
-    bar.set_message(stage.name.to_owned());
-}
-
 /// Formats the prefix of a message on stderr, such as `error:`. The style is an ANSI code.
 pub(crate) fn label(style: &str, text: &str, is_coloured: bool) -> String {
     if is_coloured { format!("\x1b[{style}m{text}\x1b[0m ") } else { format!("{text} ") }
@@ -186,6 +185,17 @@ fn remaining(done: u64, total: Option<u64>, elapsed: Duration) -> String {
     }
 }
 
+/// Writes a line to the standard error, redacted.
+pub(crate) fn print_stderr(text: &str) {
+    print_stderr_with_label("", text);
+}
+
+/// Like the function above, with a prefix that is not redacted and may be coloured.
+pub(crate) fn print_stderr_with_label(label: &str, text: &str) {
+    // If this fails, there is nowhere left to report it.
+    drop(writeln!(std::io::stderr().lock(), "{label}{}", redact::text(text)));
+}
+
 fn is_dumb() -> bool {
     std::env::var_os("TERM").is_some_and(|term| term == "dumb")
 }
@@ -193,6 +203,7 @@ fn is_dumb() -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use pipeline::frontend::show_stage;
 
     #[test]
     fn progress_shows_a_count_only_if_the_total_is_known() {

@@ -4,10 +4,20 @@ use clap::Command;
 use clap::builder::StyledStr;
 use std::fmt::Write;
 
+/// Ends the help of the top level and of `check`.
+pub(crate) const EXIT_CODES: &str = "\
+Exit codes:
+  0  No failures. There may be warnings.
+  1  At least one failure was found, or a warning with --strict.
+  2  The command line or an input file is invalid.
+  3  Something could not be checked, for example an unreachable cluster.
+  4  Internal error: a bug in Seaworthy.
+If several codes apply, the order of priority is 4, 2, 1, 3.";
+
 /// Every visible command is in one group.
-const GROUPS: [(&str, &[&str]); 6] = [
+pub(crate) const GROUPS: [(&str, &[&str]); 6] = [
     ("Find what is broken", &["check", "explain", "rules", "drift", "probe", "demo"]),
-    ("Test upgrades and failures", &["rehearse", "trial", "copy"]),
+    ("Test upgrades and failures", &["trial", "rehearse", "copy"]),
     ("Run tests and schedules", &["workflow", "catalog", "steps", "serve"]),
     ("Simulate Kubernetes", &["up", "simulate", "explore", "replay", "corpus", "calibrate", "guest"]),
     ("Reference", &["codes", "help"]),
@@ -19,14 +29,14 @@ const HELP_SUMMARY: &str = "Print the help of a command";
 
 const EXAMPLES: &str = "\
 Examples:
-  # Check the cluster of the current kubeconfig context
+  # Check the current cluster, and test its next upgrade on a simulated copy
+  seaworthy trial --current-cluster
+
+  # Only find what is broken now
   seaworthy check
 
   # As in kubectl, connection flags can come before the command
   seaworthy --context prod -n shop check deploy/cart
-
-  # Test the next Kubernetes upgrade on a simulated copy of the cluster
-  seaworthy rehearse --context prod --to 1.37 --controllers model
 
   # See a report without a cluster
   seaworthy demo";
@@ -46,18 +56,5 @@ pub(crate) fn with_grouped_commands(root: Command) -> Command {
         }
     }
     let _ = write!(template, "\n{header}Options:{header:#}\n{{options}}{{after-help}}");
-    root.help_template(template).after_help(format!("{EXAMPLES}\n\n{}", crate::args::EXIT_CODES))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::GROUPS;
-
-    #[test]
-    fn every_visible_command_is_in_one_group() {
-        for command in crate::args::command().get_subcommands().filter(|command| !command.is_hide_set()) {
-            let groups = GROUPS.iter().filter(|(_, names)| names.contains(&command.get_name()));
-            assert_eq!(groups.count(), 1, "{}", command.get_name());
-        }
-    }
+    root.help_template(template).after_help(format!("{EXAMPLES}\n\n{EXIT_CODES}"))
 }

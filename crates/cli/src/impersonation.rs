@@ -43,7 +43,7 @@ pub(crate) fn add_options(mut command: Command) -> Command {
 
 /// Records the options of this process's command line.
 pub(crate) fn select(matches: &ArgMatches) {
-    let leaf = crate::args::leaf(matches);
+    let leaf = crate::matches::leaf(matches);
     let is_given = leaf.ids().any(|id| id == "as_user");
     if let Some(Ok(args)) = is_given.then(|| ImpersonationArgs::from_arg_matches(leaf)) {
         SELECTED.get_or_init(|| Impersonation { user: args.as_user, groups: args.as_group });

@@ -1,9 +1,9 @@
 //! Keeps a command from overwriting the files that it reads.
 
-use crate::failure::Failure;
 use crate::output::{FILES, Format};
 use clap::ArgMatches;
 use host::files::is_same_file;
+use pipeline::failure::Failure;
 use std::io::Read;
 use std::path::{Path, PathBuf};
 

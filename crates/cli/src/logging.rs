@@ -1,6 +1,6 @@
 //! Writes `tracing` events, redacted. `SEAWORTHY_LOG` sets the level and `SEAWORTHY_LOG_FORMAT` the format.
 
-use crate::failure::Failure;
+use pipeline::failure::Failure;
 use std::io::Write;
 use tracing::field::Field;
 use tracing::level_filters::LevelFilter;

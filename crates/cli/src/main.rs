@@ -1,29 +1,27 @@
 //! The `seaworthy` binary: arguments, wiring and output.
 //!
-//! The flow is arguments ([`args`]) → one command ([`commands`]) → one report → output ([`output`]) → exit
+//! The flow is arguments ([`args`]) → one command ([`dispatch`]) → one report → output ([`output`]) → exit
 //! code. Only this crate prints, installs the logger ([`logging`]) and builds a tokio runtime ([`runtime`]).
 //! The libraries decide what is wrong with a cluster.
 //!
-//! Invariant: every error becomes a [`failure::Failure`] and is written as a report, so `--format json`
+//! Invariant: every error becomes a [`pipeline::failure::Failure`] and is written as a report, so `--format json`
 //! always produces JSON.
 
 mod args;
-mod baseline;
 mod commands;
-mod config;
 mod console;
-mod failure;
-mod files;
+mod dispatch;
+mod flags;
+mod frontend;
 mod help;
 mod impersonation;
 mod inputs;
 mod logging;
-mod memory;
-mod notify;
+mod matches;
+mod outcome;
 mod output;
-mod panics;
-mod rule_files;
 mod runtime;
+mod short_help;
 mod sources;
 mod waivers;
 
@@ -34,9 +32,9 @@ use std::process::ExitCode;
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
-    panics::install();
+    pipeline::panics::install(console::print_stderr);
     match args::parse() {
-        Ok((cli, matches)) => commands::run(&cli, &matches),
+        Ok((cli, matches)) => dispatch::run(&cli, &matches),
         Err(code) => code,
     }
 }

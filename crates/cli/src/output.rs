@@ -1,33 +1,22 @@
 //! Where reports go, and in which format.
 
-use crate::console::Console;
-use crate::failure::Failure;
-use crate::files;
-use clap::parser::ValueSource;
-use clap::{ArgMatches, Args, ValueEnum};
+mod format;
+
+pub(crate) use format::{Format, parse_runbook_path, validate};
+
+use crate::console::{Console, print_stderr};
+use clap::Args;
+use format::is_folder;
+use pipeline::demo::Demo;
+use pipeline::failure::Failure;
+use pipeline::files;
 use report::write::{
-    TextOptions, compact, html, json, junit, markdown, prometheus, runbook_html, runbook_markdown, sarif,
-    summary, text,
+    Frame, TextOptions, compact, html, json, junit, markdown, prometheus, runbook_html, runbook_markdown,
+    sarif, summary, text,
 };
 use report::{Report, Verdict};
 use std::io::{ErrorKind, Write};
 use std::path::{Path, PathBuf};
-
-/// The formats of `kubectl get -o` that reports do not have. Some of them take `=ARGUMENT`.
-const KUBECTL_FORMATS: [&str; 12] = [
-    "wide",
-    "name",
-    "kyaml",
-    "jsonpath",
-    "jsonpath-as-json",
-    "jsonpath-file",
-    "go-template",
-    "go-template-file",
-    "template",
-    "templatefile",
-    "custom-columns",
-    "custom-columns-file",
-];
 
 /// The options of every command that ends in a report.
 #[derive(Args, Debug)]
@@ -43,118 +32,6 @@ pub(crate) struct OutputArgs {
     /// extension gives plain text. To write a file named json, pass -o ./json.
     #[arg(long, short, value_name = "FORMAT|FILE")]
     output: Vec<PathBuf>,
-}
-
-/// A format of reports.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub(crate) enum Format {
-    /// The full report, for a terminal
-    Text,
-    /// One line per finding
-    Compact,
-    /// The report as JSON, for scripts
-    Json,
-    /// The report as YAML, with the same fields as JSON
-    Yaml,
-    /// JUnit XML, with one test case per check
-    Junit,
-    /// A self-contained web page
-    Html,
-    /// Markdown, for a pull request or a CI job summary
-    Markdown,
-    /// SARIF 2.1.0, for code scanning
-    Sarif,
-    /// Metrics in the Prometheus text format
-    Prometheus,
-}
-
-impl Format {
-    /// Returns the format that a value of `-o` names. `./json` and `json/` are paths.
-    pub(crate) fn named(value: &Path) -> Option<Self> {
-        Self::from_str(value.to_str()?, true).ok()
-    }
-
-    fn of_file(path: &Path) -> Self {
-        match path.extension().unwrap_or_default().to_string_lossy().to_ascii_lowercase().as_str() {
-            "json" => Self::Json,
-            "yaml" | "yml" => Self::Yaml,
-            "xml" => Self::Junit,
-            "html" | "htm" => Self::Html,
-            "md" => Self::Markdown,
-            "sarif" => Self::Sarif,
-            "prom" => Self::Prometheus,
-            _ => Self::Text,
-        }
-    }
-
-    fn is_for_people(self) -> bool {
-        matches!(self, Self::Text | Self::Compact)
-    }
-}
-
-/// Parses a value of `--runbook`.
-pub(crate) fn parse_runbook_path(text: &str) -> Result<PathBuf, &'static str> {
-    let is_document = matches!(Format::of_file(Path::new(text)), Format::Html | Format::Markdown);
-    is_document.then(|| text.into()).ok_or("the file name must end in .html or .md, which selects the format")
-}
-
-/// Rejects values of `-o` that are ambiguous, or that would write a file although a format was meant.
-pub(crate) fn validate(matches: &ArgMatches) -> Result<(), Failure> {
-    let leaf = crate::args::leaf(matches);
-    let values: Vec<&Path> =
-        leaf.try_get_raw("output").ok().flatten().into_iter().flatten().map(Path::new).collect();
-    let paths = |id| leaf.try_get_raw(id).ok().flatten().into_iter().flatten().map(Path::new);
-    let others = || values.iter().copied().chain(paths("baseline")).chain(paths("save_baseline"));
-    let is_taken = |runbook: &&Path| {
-        others().any(|other| other == *runbook || host::files::is_same_file(other, runbook))
-    };
-    if let Some(path) = paths("runbook").find(is_taken) {
-        return Err(Failure::usage(format!(
-            "--runbook {}: another option names the same file",
-            path.display()
-        ))
-        .hint("write the runbook to a file of its own"));
-    }
-    let as_file = |value: &Path| {
-        format!("to write to a path with this name, pass -o {}", files::quoted(&Path::new(".").join(value)))
-    };
-    let is_kubectl_format = |value: &&&Path| {
-        KUBECTL_FORMATS.contains(&value.to_string_lossy().split('=').next().unwrap_or_default())
-    };
-    if let Some(value) = values.iter().find(is_kubectl_format) {
-        let names = Format::value_variants().iter().filter_map(ValueEnum::to_possible_value);
-        let names: Vec<String> = names.map(|name| name.get_name().to_owned()).collect();
-        return Err(Failure::usage(format!("unsupported output format {:?}", value.to_string_lossy()))
-            .hint(format!("use one of: {}", names.join(", ")))
-            .hint("to select fields, use -o json and pipe the output into jq"));
-    }
-    let printed: Vec<&Path> = values.iter().copied().filter(|value| Format::named(value).is_some()).collect();
-    let is_given = |_: &&Format| leaf.value_source("format") == Some(ValueSource::CommandLine);
-    let format = leaf.try_get_one::<Format>("format").ok().flatten().filter(is_given).copied();
-    match printed[..] {
-        [value] if matches.subcommand_name() == Some("copy") => Err(Failure::usage(format!(
-            "-o {0}: in `seaworthy copy`, -o takes the path of the archive to write, not a report format",
-            value.display()
-        ))
-        .hint(format!("to print the report in this format, pass --format {}", value.display()))
-        .hint(as_file(value))),
-        [first, second, ..] => Err(Failure::usage(format!(
-            "-o {} and -o {} both print to stdout",
-            first.display(),
-            second.display()
-        ))
-        .hint("print only one format, and write the other formats to files, as in -o json -o report.html")),
-        _ if format.is_some() && values.len() > 1 => {
-            Err(Failure::usage("--format cannot be used with more than one -o")
-                .hint("remove --format; the extension of each file selects its format"))
-        }
-        [value] if format.is_some() && format != Format::named(value) => {
-            Err(Failure::usage(format!("--format and -o {} select different formats", value.display()))
-                .hint("remove either --format or -o")
-                .hint(as_file(value)))
-        }
-        _ => Ok(()),
-    }
 }
 
 impl OutputArgs {
@@ -176,7 +53,7 @@ impl OutputArgs {
     }
 
     /// Returns the files that the report is written to.
-    pub(crate) fn files(&self) -> impl Iterator<Item = &Path> {
+    fn files(&self) -> impl Iterator<Item = &Path> {
         self.output.iter().map(PathBuf::as_path).filter(|value| Format::named(value).is_none())
     }
 
@@ -201,6 +78,24 @@ pub(crate) struct Output {
     /// A directory that gets [`FILES`].
     folder: Option<PathBuf>,
     is_summarized: bool,
+}
+
+/// The reports to write. They differ only for the demo.
+#[derive(Clone, Copy)]
+struct Content<'a> {
+    for_people: &'a Report,
+    for_programs: &'a Report,
+    frame: Frame<'a>,
+}
+
+impl<'a> Content<'a> {
+    fn of(report: &'a Report) -> Self {
+        Self { for_people: report, for_programs: report, frame: Frame::default() }
+    }
+
+    fn report(self, format: Format) -> &'a Report {
+        if format.is_for_programs() { self.for_programs } else { self.for_people }
+    }
 }
 
 /// The files of a report directory.
@@ -234,6 +129,29 @@ impl Output {
             Some(named) => Self::to_folder(named, default_folder),
             None => Self::to_folder(format.unwrap_or(Format::Text), o),
         }
+    }
+
+    /// For a command whose `-o` takes formats, files and one directory. Without a file, it writes `default_folder`.
+    pub(crate) fn to_any(format: Option<Format>, values: &[PathBuf], default_folder: &Path) -> Self {
+        let stdout = values
+            .iter()
+            .find_map(|value| Format::named(value))
+            .or(format)
+            .filter(|format| *format != Format::Text);
+
+        let files = values.iter().filter(|value| Format::named(value).is_none() && !is_folder(value));
+        let files: Vec<_> = files.map(|path| (path.clone(), Format::of_file(path))).collect();
+
+        let folder = values.iter().find(|value| is_folder(value)).cloned();
+        let folder = folder.or_else(|| files.is_empty().then(|| default_folder.to_owned()));
+        Self { stdout, files, folder, ..Self::terminal() }
+    }
+
+    /// Returns whether a report would be written over this file.
+    pub(crate) fn writes_to(&self, file: &Path) -> bool {
+        let in_folder = self.folder.iter().flat_map(|folder| FILES.map(|(name, _)| folder.join(name)));
+        let mut written = in_folder.chain(self.files.iter().map(|(path, _)| path.clone()));
+        written.any(|path| host::files::is_same_file(&path, file))
     }
 
     pub(crate) fn with_runbooks(self, paths: &[PathBuf]) -> Self {
@@ -284,13 +202,29 @@ impl Output {
 
     /// Writes the report to every destination. A file that cannot be written does not stop the others.
     pub(crate) fn write(&self, report: &Report, console: &Console) -> Result<(), Failure> {
-        let to_folder = self.folder().map(|folder| write_folder(folder, report, console));
+        self.write_all(Content::of(report), console)
+    }
+
+    /// Writes the demo: for people as a user would get it, and for programs as a self-test.
+    pub(crate) fn write_demo(&self, demo: &Demo, preface: &str, console: &Console) -> Result<(), Failure> {
+        let frame = Frame { first: preface, last: &demo.self_test.verdict.words, ..Frame::default() };
+
+        // Only the self-test says why it has failed.
+        let has_passed = demo.self_test.verdict.exit_code == 0;
+        let for_people = if has_passed { &demo.report } else { &demo.self_test };
+        self.write_all(Content { for_people, for_programs: &demo.self_test, frame }, console)
+    }
+
+    fn write_all(&self, content: Content<'_>, console: &Console) -> Result<(), Failure> {
+        let to_folder = self.folder().map(|folder| write_folder(folder, content, console));
         let to_files = self.files.iter().map(|(path, format)| {
-            files::write(path, &render(report, *format, console, false)?).map(|()| path.clone())
+            files::write(path, &render(content.report(*format), *format, console, false)?)
+                .map(|()| path.clone())
         });
         let results: Vec<Result<PathBuf, Failure>> =
-            to_folder.into_iter().chain(to_files).chain(self.write_runbooks(report)).collect();
-        self.print_report(report, &wrote(results.iter().flatten(), console), console)?;
+            to_folder.into_iter().chain(to_files).chain(self.write_runbooks(content.for_people)).collect();
+
+        self.print_report(content, &results.iter().flatten().collect::<Vec<_>>(), console)?;
         results.into_iter().try_for_each(|result| result.map(drop))
     }
 
@@ -304,21 +238,52 @@ impl Output {
         })
     }
 
-    /// Prints the report. The lines of `wrote` go before the last line of a text, and to stderr otherwise.
-    fn print_report(&self, report: &Report, wrote: &str, console: &Console) -> Result<(), Failure> {
-        let Some(format) = self.stdout.or((!console.quiet).then_some(Format::Text)) else { return Ok(()) };
+    /// Prints the report. The written files are named before the verdict of a text, and on stderr otherwise.
+    fn print_report(
+        &self,
+        content: Content<'_>,
+        written: &[&PathBuf],
+        console: &Console,
+    ) -> Result<(), Failure> {
+        let Frame { first, last, .. } = content.frame;
+        let format = self.stdout.or((!console.quiet).then_some(Format::Text));
+        if !format.is_some_and(Format::is_for_people) {
+            first.lines().for_each(print_stderr);
+        }
+
+        let Some(format) = format else { return Ok(()) };
+        let report = content.report(format);
         let colour = console.colours_output();
-        let printed = if format == Format::Text && self.is_summarized && !console.verbose {
-            summary(report, &text_options(console, colour))
-        } else {
-            render(report, format, console, colour)?
-        };
+        if format == Format::Text && self.is_summarized && !console.verbose {
+            let frame = Frame { location: &self.location(report, written), ..content.frame };
+            return print(&summary(report, &text_options(console, colour), frame));
+        }
+
+        let printed = render(report, format, console, colour)?;
+        let wrote = wrote(written.iter().copied(), console);
         if !format.is_for_people() {
             wrote.lines().for_each(print_stderr);
             return print(&printed);
         }
-        let (body, last_line) = printed.split_at(printed.trim_end().rfind('\n').map_or(0, |at| at + 1));
-        print(&format!("{body}{wrote}{last_line}"))
+
+        let (body, verdict) = printed.split_at(printed.trim_end().rfind('\n').map_or(0, |at| at + 1));
+        let lines = [first, body, &wrote, verdict, last].into_iter().flat_map(str::lines);
+        print(&lines.map(|line| format!("{line}\n")).collect::<String>())
+    }
+
+    /// Says where the reader of a summary finds the rest.
+    fn location(&self, report: &Report, written: &[&PathBuf]) -> String {
+        let names: Vec<String> = written.iter().map(|path| redact::text(&path.to_string_lossy())).collect();
+        let has_runbook = report.runbook.is_some()
+            && written.iter().any(|path| matches!(Format::of_file(path), Format::Html | Format::Markdown));
+
+        let how = "For the full report, add -v or -o report.html";
+        match (written.iter().any(|path| !self.runbooks.contains(path)), has_runbook) {
+            _ if written.is_empty() => how.to_owned(),
+            (false, _) => format!("Wrote {}. {how}", names.join(", ")),
+            (true, true) => format!("Wrote {} (full report and runbook)", names.join(", ")),
+            (true, false) => format!("Wrote {} (full report)", names.join(", ")),
+        }
     }
 
     /// Writes the report of a failed command into the report directory and the runbooks, so that no stale result remains. A
@@ -327,7 +292,7 @@ impl Output {
         self.write_runbooks(report).try_for_each(|result| result.map(drop))?;
         match self.folder() {
             Some(folder) if report.verdict.result != Verdict::Usage => {
-                write_folder(folder, report, console).map(drop)
+                write_folder(folder, Content::of(report), console).map(drop)
             }
             _ => Ok(()),
         }
@@ -341,12 +306,12 @@ fn wrote<'a>(paths: impl Iterator<Item = &'a PathBuf>, console: &Console) -> Str
 }
 
 /// Writes [`FILES`], and returns the path of the HTML report.
-fn write_folder(folder: &Path, report: &Report, console: &Console) -> Result<PathBuf, Failure> {
+fn write_folder(folder: &Path, content: Content<'_>, console: &Console) -> Result<PathBuf, Failure> {
     std::fs::create_dir_all(folder)
         .map_err(|error| Failure::usage(format!("cannot create the directory {}: {error}", folder.display())))
         .map_err(|failure| failure.hint("pass another directory with -o DIR"))?;
     for (name, format) in FILES {
-        files::write(&folder.join(name), &render(report, format, console, false)?)?;
+        files::write(&folder.join(name), &render(content.report(format), format, console, false)?)?;
     }
     Ok(folder.join(FILES[0].0))
 }
@@ -391,15 +356,4 @@ pub(crate) fn print(text: &str) -> Result<(), Failure> {
         }
         _ => Ok(()),
     }
-}
-
-/// Writes a line to the standard error, redacted.
-pub(crate) fn print_stderr(text: &str) {
-    print_stderr_with_label("", text);
-}
-
-/// Like the function above, with a prefix that is not redacted and may be coloured.
-pub(crate) fn print_stderr_with_label(label: &str, text: &str) {
-    // If this fails, there is nowhere left to report it.
-    drop(writeln!(std::io::stderr().lock(), "{label}{}", redact::text(text)));
 }

@@ -4,7 +4,7 @@
 //! - [`validate()`] runs the checks.
 //! - [`test_resilience`] simulates a stalled watch (kubernetes#129795) and the loss of a node, a zone and a
 //!   webhook.
-//! - [`rehearse_next`] rehearses the upgrade to the next minor version, and its rollback.
+//! - [`UpgradeTest`] rehearses an upgrade and its rollback.
 //! - [`try_manifests`] applies new manifests to a simulated copy.
 //!
 //! Without a cluster, [`run_demo`] simulates an online shop with injected faults. Because the faults are
@@ -41,5 +41,5 @@ pub use demo::{Defect, ExpectedFinding, Lookalike};
 pub use manifests::validate_manifests;
 pub use new_manifests::try_manifests;
 pub use resilience::{ClusterOrigin, test_resilience};
-pub use upgrade::{merge_repeats, rehearse_demo, rehearse_next};
+pub use upgrade::{UpgradeTest, expect_demo_upgrade, merge_repeats};
 pub use validate::{self_test_summary, validate, validate_demo};

@@ -2,7 +2,7 @@
 //! simulated on its own copy, and compared with a control run.
 
 use object::{GroupVersionResource, ObjectExt, Selector, Value};
-use report::{Chapter, Code, Evidence, Finding, Impact, ObjectRef, Outcome, Table, plural};
+use report::{Chapter, Code, Evidence, Finding, Gap, GapKind, Impact, ObjectRef, Outcome, Table, plural};
 use rules::Parameters;
 use scenario::simulation::{self, RuleComparison, SimulationError};
 use scenario::{InitialState, RecordOptions, ScenarioBuilder, Settings};
@@ -61,9 +61,27 @@ pub(crate) fn judge(chapter: &mut Chapter, state: &InitialState, parameters: &Pa
             Err(Skipped(why)) => chapter.checks.push(part.with_skipped(why)),
         }
     }
+
+    let lost: BTreeSet<&String> = losses.iter().flat_map(|(_, loss)| &loss.nodes).collect();
+    let untried = nodes.iter().filter(|node| !lost.contains(&node.name().to_owned())).count();
+    let skipped =
+        chapter.checks.iter().find(|check| check.name == "node-loss").and_then(|check| check.skipped.clone());
+    if let Some(why) = &skipped {
+        chapter.gaps.push(Gap::new(GapKind::NotSimulated, "node loss", why));
+        chapter.headline = format!("no node loss was simulated: {why}");
+    } else if untried > 0 {
+        let subject = format!("the loss of {untried} of {} nodes", nodes.len());
+        chapter.gaps.push(Gap::new(
+            GapKind::NotSimulated,
+            subject,
+            "only the busiest node and zone are tried",
+        ));
+    }
     if losses.is_empty() {
+        chapter.skipped = skipped;
         return;
     }
+
     let scenarios: Vec<ScenarioBuilder> =
         losses.iter().map(|(_, loss)| loss.scenario.clone()).chain([scenario()]).collect();
     let mut ends = scenario::for_each(&scenarios, |scenario| -> Result<View, SimulationError> {
@@ -83,6 +101,8 @@ pub(crate) fn judge(chapter: &mut Chapter, state: &InitialState, parameters: &Pa
     let title = format!("Pods that have not recovered {} minutes after a loss", LOSS_DURATION.as_secs() / 60);
     let mut table = Table::new(title, ["simulated loss", "not recovered"]);
     let mut comparison = RuleComparison::new(parameters, [before.clone(), control.clone()]);
+    let mut survived = Vec::new();
+    let mut fatal = Vec::new();
     for ((part, loss), end) in losses.into_iter().zip(ends) {
         let end = match end {
             Ok(end) => end,
@@ -104,10 +124,18 @@ pub(crate) fn judge(chapter: &mut Chapter, state: &InitialState, parameters: &Pa
         }));
         if missing.is_empty() {
             chapter.checks.push(part);
+            survived.push(loss.what);
         } else {
             chapter.findings.push(finding(&loss, missing));
+            fatal.push(loss.what);
         }
     }
+
+    chapter.headline = match (survived.is_empty(), fatal.is_empty()) {
+        (true, true) => "no loss could be simulated".to_owned(),
+        (false, true) => format!("workloads recover from the loss of {}", survived.join(" or ")),
+        (_, false) => format!("some workloads do not recover from the loss of {}", fatal.join(" or ")),
+    };
     chapter.errors.extend(comparison.take_errors());
     chapter.tables.push(table);
 }

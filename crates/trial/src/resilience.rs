@@ -8,8 +8,8 @@ use crate::losses;
 use controlplane::{Component, Programs};
 use object::{ObjectExt, Value};
 use report::{
-    Chapter, Chart, ChartKind, Code, Evidence, Figure, Finding, Goal, Impact, ObjectRef, Outcome, Standing,
-    Table, plural,
+    Chapter, Chart, ChartKind, Code, Evidence, Figure, Finding, Gap, GapKind, Goal, Impact, ObjectRef,
+    Outcome, Standing, Table, plural,
 };
 use rules::property::Outcome as PropertyOutcome;
 use scenario::simulation::{self, ControllerManagerLookup, RealControllerManager, SimulationError};
@@ -112,11 +112,17 @@ pub fn test_resilience(
         Ok(Some(why)) if origin == ClusterOrigin::Demo => chapter.errors.push(why),
         Ok(Some(why)) => {
             chapter.headline = "the stalled pod watch (kubernetes#129795) was not simulated".to_owned();
+            chapter.gaps.push(Gap::new(GapKind::NotSimulated, "a stalled watch", &why));
             chapter.checks.push(stalled_watch.with_skipped(why));
         }
         Err(error) => chapter.errors.push(error.to_string()),
     }
     if origin == ClusterOrigin::User {
+        // The losses say more about this cluster than the stalled watch, so they get the headline.
+        let stalled = std::mem::take(&mut chapter.headline);
+        chapter.prose.extend((!stalled.is_empty()).then(|| format!("Result: {stalled}.")));
+        blame_version(&mut chapter, view);
+
         losses::judge(&mut chapter, &state, parameters, seed);
         simulation::describe_stand_ins(&mut chapter, &state);
         if chapter.figures.is_empty()
@@ -128,6 +134,16 @@ pub fn test_resilience(
     }
     chapter.judge();
     chapter
+}
+
+/// Shows the warning about the stalled watch as a property of the version, which needs no action on any workload.
+/// Its object stays, because waivers and baselines refer to it.
+fn blame_version(chapter: &mut Chapter, view: &View) {
+    let version = rules::cluster_version(view).map(|runs| format!(" {runs}")).unwrap_or_default();
+    for finding in chapter.findings.iter_mut().filter(|finding| finding.outcome == Outcome::Warn) {
+        finding.shown_as = Some(format!("Kubernetes{version}"));
+        finding.impact = None;
+    }
 }
 
 /// Doubles a ReplicaSet while the watch of pods is stalled. Returns the reason if this cluster does not allow that.
@@ -357,7 +373,7 @@ fn runaway(subject: &ScaleTarget<'_>, run: &RunResult, gate: bool, origin: Clust
     // Every cluster of a version is exposed alike, and nothing in this one is broken.
     let outcome = if origin == ClusterOrigin::User && !gate { Outcome::Warn } else { Outcome::Fail };
     if outcome == Outcome::Warn {
-        title += &format!(" (kubernetes#129795, fixed in Kubernetes {FIXED_IN})");
+        title = format!("a stalled watch multiplies pods; fixed in {FIXED_IN}");
     }
     let set = ObjectRef::of(subject.set);
     let mut finding = Finding::new(Code::REPLICASET_RUNAWAY, outcome, set, title)

@@ -3,7 +3,8 @@
 use crate::demo::run::DemoCluster;
 use object::{Selector, Value};
 use rehearse::{NODE_DRAIN, Plan, PlanError, Progress, rehearse_copy, skipped_drain, upgrade_headline};
-use report::{Chapter, Code, Finding, ObjectRef, Standing, Table, plural};
+use report::runbook::Runbook;
+use report::{Chapter, Code, Finding, Gap, GapKind, ObjectRef, Standing, Table, plural};
 use rules::Parameters;
 use scenario::InitialState;
 use scenario::simulation::{self, ControllerManagerLookup, STAND_INS, affected_objects};
@@ -14,38 +15,65 @@ use view::View;
 const TITLE: &str = "Upgrade";
 const IDS: [&str; 2] = ["rehearse", "way-back"];
 
-/// Rehearses the next minor version and the rollback on a copy of a cluster.
-pub fn rehearse_next(
-    view: &View,
-    copy: &InitialState,
-    parameters: &Parameters,
-    seed: u64,
-    managers: ControllerManagerLookup<'_>,
-    progress: Progress<'_>,
-) -> Vec<Chapter> {
-    let Some(runs) = rules::cluster_version(view) else {
-        return vec![skipped(PlanError::UnknownVersion.to_string())];
-    };
-    let Some((from, to)) = runs.supported().and_then(|from| Some((from, from.next()?))) else {
-        return vec![drain_only(view, copy, runs, parameters, seed, progress)];
-    };
-    let plan = Plan::new(view, Some(&from.to_string()), &to.to_string());
-    let plan = plan.and_then(|plan| plan.with_parameters(view, parameters.clone()));
-    let rehearsed =
-        plan.and_then(|plan| rehearse_copy(view, copy, &plan, seed..seed + 1, managers, progress));
-    let mut chapters = match rehearsed {
-        Ok(rehearsed) => rehearsed.chapters,
-        Err(error) => return vec![failed(&error)],
-    };
-    let titles = [format!("{TITLE} to {to}"), format!("Rollback to {from}")];
-    for ((chapter, id), title) in chapters.iter_mut().zip(IDS).zip(titles) {
-        (chapter.id, chapter.title) = (id.to_owned(), title);
+/// The upgrade test of a trial.
+#[derive(Clone, Copy)]
+pub struct UpgradeTest<'a> {
+    pub view: &'a View,
+    pub copy: &'a InitialState,
+    pub seed: u64,
+    /// The kubeconfig context for the commands of the runbook.
+    pub context: Option<&'a str>,
+    pub managers: ControllerManagerLookup<'a>,
+    pub progress: Progress<'a>,
+}
+
+impl UpgradeTest<'_> {
+    /// Rehearses the next minor version and its rollback, as far as the simulator knows these versions.
+    pub fn next_version(self, parameters: &Parameters) -> (Vec<Chapter>, Option<Runbook>) {
+        let Self { view, copy, seed, progress, .. } = self;
+
+        let Some(runs) = rules::cluster_version(view) else {
+            return (vec![skipped(PlanError::UnknownVersion.to_string())], None);
+        };
+        let Ok(to) = Plan::next_version(view, None) else {
+            return (vec![drain_only(view, copy, runs, parameters, seed, progress)], None);
+        };
+
+        let plan = Plan::new(view, None, &to.to_string())
+            .and_then(|plan| plan.with_parameters(view, parameters.clone()));
+        match plan.and_then(|plan| self.run(&plan)) {
+            Ok((chapters, runbook)) => (chapters, Some(runbook)),
+            Err(error) => (vec![failed(&error)], None),
+        }
     }
-    if let Some(upgrade) = chapters.first_mut() {
-        upgrade.checks.retain(|check| parameters.rules().rule(&check.name).is_none());
-        remove_health_checks(upgrade);
+
+    /// Rehearses a plan and its rollback.
+    pub fn run(self, plan: &Plan) -> Result<(Vec<Chapter>, Runbook), PlanError> {
+        let rehearsed = rehearse_copy(
+            self.view,
+            self.copy,
+            plan,
+            self.seed..self.seed + 1,
+            self.managers,
+            self.progress,
+        )?;
+        let (mut chapters, runbook) = rehearsed.with_runbook(self.view, plan, self.context)?;
+
+        // The first upgrade and its rollback have IDs that do not depend on the version.
+        let to = plan.steps.first().map_or(plan.from, |step| step.to);
+        for (at, chapter) in chapters.iter_mut().enumerate() {
+            if at == 0 {
+                chapter.id = IDS[0].to_owned();
+                chapter.title = format!("{TITLE} to {to}");
+                chapter.checks.retain(|check| plan.parameters.rules().rule(&check.name).is_none());
+                remove_health_checks(chapter);
+            } else if chapter.id == format!("back-from-{}", to.minor) {
+                chapter.id = IDS[1].to_owned();
+                chapter.title = format!("Rollback to {}", plan.from.minor);
+            }
+        }
+        Ok((chapters, runbook))
     }
-    chapters
 }
 
 /// Removes the preflight checks whose findings the health chapter has too, and names their codes in the headline.
@@ -62,8 +90,13 @@ fn remove_health_checks(chapter: &mut Chapter) {
     }
 }
 
+fn not_simulated(subject: &str, why: &str) -> Gap {
+    Gap::new(GapKind::NotSimulated, subject, why).preventing_go()
+}
+
 fn skipped(why: String) -> Chapter {
     let mut chapter = Chapter::new(IDS[0], TITLE);
+    chapter.gaps.push(not_simulated("the upgrade", &why));
     chapter.skipped = Some(why);
     chapter.judge();
     chapter
@@ -71,6 +104,7 @@ fn skipped(why: String) -> Chapter {
 
 fn failed(error: &PlanError) -> Chapter {
     let mut chapter = Chapter::new(IDS[0], TITLE);
+    chapter.gaps.push(not_simulated("the upgrade", &error.to_string()));
     chapter.errors.push(error.to_string());
     chapter.judge();
     chapter
@@ -106,9 +140,10 @@ fn drain_only(
     chapter.checks = rules::run_all(view, None, parameters, &["upgrade-readiness"]);
     let control_plane =
         simulation::check_entry("control-plane-upgrade", "the control plane upgrade restarts no pods");
-    chapter
-        .checks
-        .push(control_plane.with_skipped(format!("versions before {simulated} cannot be simulated")));
+    let why = format!("versions before {simulated} cannot be simulated");
+    chapter.gaps.push(not_simulated("the control plane upgrade and its rollback", &why));
+    chapter.checks.push(control_plane.with_skipped(why.clone()));
+    chapter.skipped = Some(why);
     chapter.checks.extend(plan.steps.is_empty().then(|| skipped_drain(view)));
     let rehearsed = if plan.steps.is_empty() {
         "the preflight checks"
@@ -160,14 +195,8 @@ pub fn merge_repeats(view: &View, chapters: &mut [Chapter]) {
     }
 }
 
-/// Rehearses the next minor version on the demo cluster. Findings that follow from an injected fault or a
-/// single replica are marked as expected.
-pub fn rehearse_demo(
-    demo: &DemoCluster,
-    seed: u64,
-    managers: ControllerManagerLookup<'_>,
-    progress: Progress<'_>,
-) -> Vec<Chapter> {
+/// Marks the findings of the demo's upgrade as expected if they follow from an injected fault or a single replica.
+pub fn expect_demo_upgrade(demo: &DemoCluster, mut chapters: Vec<Chapter>) -> Vec<Chapter> {
     let view = &demo.view;
     let results = rules::run_all(view, None, &Parameters::default(), &[]);
     let found = results.iter().flat_map(|result| &result.findings);
@@ -182,8 +211,6 @@ pub fn rehearse_demo(
             || behind.len() == 1
             || behind.iter().any(|pod| unhealthy.contains(&rules::workload_of(view, pod)))
     };
-    let mut chapters =
-        rehearse_next(view, &simulation::import(view), &Parameters::default(), seed, managers, progress);
     for chapter in &mut chapters {
         let (mut planned, mut own) = (0, 0);
         for finding in chapter.all_findings_mut() {

@@ -16,6 +16,7 @@ const LAYERS: &[&[&str]] = &[
     &["upgrade"],
     &["validate"],
     &["trial", "simtest", "calibrate"],
+    &["pipeline"],
     &["cli"],
 ];
 

@@ -1,14 +1,15 @@
 //! `seaworthy calibrate`: measures a local API server for the simulator's capacity model.
 
-use super::CommandOutput;
-use super::real_control_plane::{binaries_failure, until_interrupted};
-use crate::args::EXIT_CODES;
 use crate::console::Console;
-use crate::failure::Failure;
-use crate::files;
+use crate::help::EXIT_CODES;
+use crate::outcome::CommandOutput;
 use crate::output::OutputArgs;
 use calibrate::{CalibrationError, Subject};
 use clap::Args;
+use pipeline::failure::Failure;
+use pipeline::files;
+use pipeline::frontend::until_interrupted;
+use pipeline::upgrade::binaries_failure;
 use real_control_plane::{ServerBinaries, Version};
 use report::{Draft, Headline, Problem, ProblemKind, Source};
 use schema::KubernetesVersion;
@@ -56,7 +57,7 @@ pub(crate) struct CalibrateArgs {
     pub output: OutputArgs,
 }
 
-pub(super) fn run(args: &CalibrateArgs, console: &Console) -> Result<CommandOutput, Failure> {
+pub(crate) fn run(args: &CalibrateArgs, console: &Console) -> Result<CommandOutput, Failure> {
     let latest = Version { minor: KubernetesVersion::LATEST.minor().into(), patch: None };
     let binaries =
         ServerBinaries::find(&args.binaries, args.kubernetes_version, latest).map_err(binaries_failure)?;
@@ -107,7 +108,7 @@ pub(super) fn run(args: &CalibrateArgs, console: &Console) -> Result<CommandOutp
         }
         Ok(headline)
     };
-    let headline: Result<Result<String, Failure>, Failure> = until_interrupted(calibration);
+    let headline: Result<Result<String, Failure>, Failure> = until_interrupted(console, calibration);
     bar.finish_and_clear();
     draft.headline = Headline::default().passed(headline??);
     Ok(CommandOutput::Report(Box::new(draft.conclude())))

@@ -1,8 +1,8 @@
 //! `seaworthy canary`: the hidden command that the pods of `check --active` run.
 
-use super::CommandOutput;
-use crate::failure::Failure;
+use crate::outcome::CommandOutput;
 use clap::Args;
+use pipeline::failure::Failure;
 
 #[derive(Args, Debug)]
 pub(crate) struct CanaryArgs {
@@ -10,7 +10,7 @@ pub(crate) struct CanaryArgs {
     words: Vec<String>,
 }
 
-pub(super) fn run(args: &CanaryArgs) -> Result<CommandOutput, Failure> {
+pub(crate) fn run(args: &CanaryArgs) -> Result<CommandOutput, Failure> {
     let output = active_checks::canary::run(&args.words, crate::runtime::handle());
     output.map(CommandOutput::Text).map_err(|error| Failure::usage(error.to_string()))
 }

@@ -2,18 +2,20 @@
 
 mod verify;
 
+use super::workflow;
 use super::workflow::{RunArgs, run_workflows, usage};
-use super::{CommandOutput, workflow};
-use crate::args::EXIT_CODES;
 use crate::console::Console;
-use crate::failure::Failure;
+use crate::help::EXIT_CODES;
+use crate::outcome::CommandOutput;
 use crate::output::{Output, OutputArgs};
 use ::workflow::Library;
 use ::workflow::catalog::{self, ENTRIES, Entry};
 use api::rbac::Role;
 use clap::{Args, Subcommand};
 use object::{Value, yaml};
+use pipeline::failure::Failure;
 use report::{Chapter, Draft, Headline, Source, Table};
+use verify::CommandRoles;
 
 /// The name of the image in a release archive, before it is pushed to a registry.
 const LOCAL_IMAGE: &str = concat!("seaworthy:", env!("CARGO_PKG_VERSION"));
@@ -107,7 +109,7 @@ struct ShowArgs {
 
 impl CatalogArgs {
     /// Returns the format and destination of the output.
-    pub(super) fn output(&self) -> Output {
+    pub(crate) fn output(&self) -> Output {
         match &self.command {
             CatalogCommand::List { output } => output.output(),
             CatalogCommand::Run(args) => args.output.output(),
@@ -117,10 +119,14 @@ impl CatalogArgs {
     }
 }
 
-pub(super) fn run(args: &CatalogArgs, console: &Console) -> Result<CommandOutput, Failure> {
+pub(crate) fn run(
+    args: &CatalogArgs,
+    console: &Console,
+    command_roles: CommandRoles,
+) -> Result<CommandOutput, Failure> {
     match &args.command {
         CatalogCommand::List { .. } => Ok(list()),
-        CatalogCommand::Show(args) => show(args, console).map(CommandOutput::Text),
+        CatalogCommand::Show(args) => show(args, console, command_roles).map(CommandOutput::Text),
         CatalogCommand::Run(args) => {
             let names: Vec<String> = args.files().iter().map(|name| name.display().to_string()).collect();
             let mut library = Library::default();
@@ -134,7 +140,7 @@ pub(super) fn run(args: &CatalogArgs, console: &Console) -> Result<CommandOutput
             }
             run_workflows(args, library, &names.join(", "), console)
         }
-        CatalogCommand::Verify(args) => verify::run(args, console),
+        CatalogCommand::Verify(args) => verify::run(args, console, command_roles),
     }
 }
 
@@ -150,11 +156,6 @@ fn find(name: &str) -> Result<&'static Entry, Failure> {
             |meant| format!("did you mean {meant}?"),
         ))
     })
-}
-
-/// Returns the roles that one command line of a workflow needs.
-fn command_roles(argv: &[String]) -> Result<Vec<Role>, Box<dyn std::error::Error + Send + Sync>> {
-    super::required_roles(argv).map_err(|failure| failure.message.into())
 }
 
 fn list() -> CommandOutput {
@@ -175,7 +176,7 @@ fn list() -> CommandOutput {
     CommandOutput::Report(Box::new(draft.conclude()))
 }
 
-fn show(args: &ShowArgs, console: &Console) -> Result<String, Failure> {
+fn show(args: &ShowArgs, console: &Console, command_roles: CommandRoles) -> Result<String, Failure> {
     let entry = find(&args.name)?;
     if args.rbac {
         let overrides: Vec<(String, Value)> =

@@ -1,9 +1,9 @@
 //! `seaworthy codes`: the registry of finding codes.
 
-use super::CommandOutput;
-use crate::failure::Failure;
+use crate::outcome::CommandOutput;
 use crate::output::Format;
 use clap::Args;
+use pipeline::failure::Failure;
 use report::Code;
 use serde_json::json;
 
@@ -22,7 +22,7 @@ pub(crate) struct CodesArgs {
     format: Format,
 }
 
-pub(super) fn run(args: &CodesArgs) -> Result<CommandOutput, Failure> {
+pub(crate) fn run(args: &CodesArgs) -> Result<CommandOutput, Failure> {
     let rows = Code::ALL
         .iter()
         .map(|code| (code.as_str(), code.outcome().to_string(), code.family().commands(), code.meaning()));

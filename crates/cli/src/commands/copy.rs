@@ -1,17 +1,18 @@
 //! `seaworthy copy`: takes, shows, renames, anonymizes, loads and compares copies of clusters.
 
-use super::CommandOutput;
-use crate::args::EXIT_CODES;
 use crate::console::Console;
-use crate::failure::Failure;
-use crate::files;
+use crate::help::EXIT_CODES;
+use crate::outcome::CommandOutput;
 use crate::output::{Format, Output};
 use crate::runtime::block_on;
-use crate::sources::{SourceArgs, draft, parse_duration};
+use crate::sources::{self, SourceArgs, parse_duration};
 use clap::{Args, Subcommand};
 use copy::{DataPlan, LoadError, NameMap, WrittenArchive};
 use kubeclient::ClientConfig;
 use object::{GroupResource, Value};
+use pipeline::failure::Failure;
+use pipeline::files;
+use pipeline::input::{Input, draft};
 use report::{Draft, Headline, ProblemKind, Report, plural};
 use source::{Loaded, Options, Record, SourceError};
 use std::path::{Path, PathBuf};
@@ -235,12 +236,12 @@ struct DiffArgs {
 }
 
 impl CopyArgs {
-    pub(super) fn output(&self) -> Output {
+    pub(crate) fn output(&self) -> Output {
         Output::terminal_as(self.format)
     }
 }
 
-pub(super) fn run(args: &CopyArgs, console: &Console) -> Result<CommandOutput, Failure> {
+pub(crate) fn run(args: &CopyArgs, console: &Console) -> Result<CommandOutput, Failure> {
     let report = match &args.what {
         CopyCommand::Take(args) => take(args, console),
         CopyCommand::Show(args) => show(args, console),
@@ -257,15 +258,15 @@ fn read_cluster(config: &ClientConfig, options: &Options<'_>) -> Result<Loaded, 
 }
 
 fn take(args: &TakeArgs, console: &Console) -> Result<Report, Failure> {
-    if args.source.live().is_none() {
+    if args.source.input().live().is_none() {
         return Err(Failure::usage("`seaworthy copy take` needs a live cluster, and cannot read files with -f")
             .hint("select a cluster with --context or --kubeconfig. If you already have exported files, pass them directly to other commands with -f"));
     }
     let options = Options { secrets: args.secrets, ..Options::default() };
-    let loaded = args.source.read_by(read_cluster, console, &options)?;
+    let loaded = args.source.input().read_by(read_cluster, console, &options)?;
     let record = loaded.record.clone().unwrap_or_default();
     let written = write(&args.to.output, loaded.view.snapshot().iter(), &record, console)?;
-    let mut draft = draft("copy", &loaded, &args.source, &[]);
+    let mut draft = draft("copy", &loaded, &args.source.input(), &[]);
     let mut chapter = written.chapter("Copy");
     chapter.errors.extend(copy::missing_lists(&record));
     announce(&mut draft, &written.archive);
@@ -274,7 +275,7 @@ fn take(args: &TakeArgs, console: &Console) -> Result<Report, Failure> {
 }
 
 fn show(args: &ShowArgs, console: &Console) -> Result<Report, Failure> {
-    let source = SourceArgs::files(&args.copy);
+    let source = Input::files(&args.copy);
     let loaded = source.read(console, &Options::default())?;
     let mut draft = draft("copy", &loaded, &source, &[]);
     let chapter = copy::describe(&loaded);
@@ -288,9 +289,10 @@ fn rename(args: &RenameArgs, console: &Console) -> Result<Report, Failure> {
     let text = files::read(&args.map, NAMES_BYTES_MAX)?;
     let names = NameMap::parse(&args.map.display().to_string(), &text);
     let names = names.map_err(|error| Failure::usage(error.to_string()))?;
-    let options = Options { secrets: args.secrets || args.source.live().is_none(), ..Options::default() };
-    let loaded = args.source.read_by(read_cluster, console, &options)?;
-    if let Some(damaged) = damaged(&loaded, &args.source) {
+    let options =
+        Options { secrets: args.secrets || args.source.input().live().is_none(), ..Options::default() };
+    let loaded = args.source.input().read_by(read_cluster, console, &options)?;
+    if let Some(damaged) = damaged(&loaded, &args.source.input()) {
         return Ok(damaged);
     }
     let mut renamed =
@@ -308,7 +310,7 @@ fn rename(args: &RenameArgs, console: &Console) -> Result<Report, Failure> {
         &record,
         console,
     )?;
-    let mut draft = draft("copy", &loaded, &args.source, &[]);
+    let mut draft = draft("copy", &loaded, &args.source.input(), &[]);
     let chapter = renamed.chapter(&names, &written);
     announce(&mut draft, &written.archive);
     draft.chapters.push(chapter);
@@ -327,8 +329,8 @@ fn anonymize(args: &AnonymizeArgs, console: &Console) -> Result<Report, Failure>
         .hint("create a key with: head -c 32 /dev/urandom | base64 > key"));
     }
     let options = Options { secrets: true, ..Options::default() };
-    let loaded = args.source.read_by(read_cluster, console, &options)?;
-    if let Some(damaged) = damaged(&loaded, &args.source) {
+    let loaded = args.source.input().read_by(read_cluster, console, &options)?;
+    if let Some(damaged) = damaged(&loaded, &args.source.input()) {
         return Ok(damaged);
     }
     let known = rules::ALL.iter().flat_map(|check| check.reads.iter().copied());
@@ -360,13 +362,13 @@ fn load(args: &LoadArgs, console: &Console) -> Result<Report, Failure> {
         DataPlan::parse(&path.display().to_string(), &text).map_err(|error| Failure::usage(error.to_string()))
     };
     let data = args.data.as_ref().map(read).transpose()?.unwrap_or_default();
-    let source = SourceArgs::files(&args.copy);
+    let source = Input::files(&args.copy);
     let loaded = source.read(console, &Options { secrets: true, ..Options::default() })?;
     if let Some(damaged) = damaged(&loaded, &source) {
         return Ok(damaged);
     }
     let access =
-        SourceArgs::context(&args.context, args.kubeconfig.as_deref(), args.request_timeout).access();
+        sources::cluster(Some(&args.context), args.kubeconfig.as_deref(), args.request_timeout).access();
     let bar = console.progress("load");
     let progress = |what: &str| bar.set_message(what.to_owned());
     let outcome = block_on(copy::load(&loaded.view, &access, &data, args.timeout, &progress));
@@ -396,8 +398,8 @@ fn load(args: &LoadArgs, console: &Console) -> Result<Report, Failure> {
 
 fn diff(args: &DiffArgs, console: &Console) -> Result<Report, Failure> {
     let names = [&args.one, &args.other];
-    let sources = names.map(|name| SourceArgs::named(name, args.kubeconfig.as_deref(), args.request_timeout));
-    let read = |source: &SourceArgs| source.read_by(read_cluster, console, &Options::default());
+    let sources = names.map(|name| sources::named(name, args.kubeconfig.as_deref(), args.request_timeout));
+    let read = |source: &Input| source.read_by(read_cluster, console, &Options::default());
     let (one, other) = (read(&sources[0])?, read(&sources[1])?);
     let source = report::Source::new("clusters", format!("{}, {}", args.one, args.other));
     let mut draft = Draft::new("copy", source);
@@ -417,7 +419,7 @@ fn diff(args: &DiffArgs, console: &Console) -> Result<Report, Failure> {
 }
 
 /// Returns a report if part of the source could not be read. A partial copy would look like a complete one.
-fn damaged(loaded: &Loaded, source: &SourceArgs) -> Option<Report> {
+fn damaged(loaded: &Loaded, source: &Input) -> Option<Report> {
     let mut draft = draft("copy", loaded, source, &[]);
     draft.notes = vec![
         "nothing was done, because part of the input could not be read and the result would be incomplete"

@@ -1,13 +1,14 @@
 //! `seaworthy corpus`: historical failures, each broken and fixed, and how soon a search finds them.
 
-use super::{CommandOutput, programs};
-use crate::args::EXIT_CODES;
+use super::programs;
 use crate::console::Console;
-use crate::failure::Failure;
+use crate::help::EXIT_CODES;
+use crate::outcome::{CommandOutput, worse};
 use crate::output::print;
 use clap::Args;
 use explore::campaign_report::describe_fix;
 use explore::search::{STRATEGIES, Search, SearchOptions, SearchState};
+use pipeline::failure::Failure;
 use report::plural;
 use scenario::{FindingKind, RecordOptions, RunResult, ScenarioFile, Settings, for_each, library};
 use std::collections::BTreeMap;
@@ -54,7 +55,7 @@ pub(crate) struct CorpusArgs {
     budget: Duration,
 }
 
-pub(super) fn run(args: &CorpusArgs, console: &Console) -> Result<CommandOutput, Failure> {
+pub(crate) fn run(args: &CorpusArgs, console: &Console) -> Result<CommandOutput, Failure> {
     if let Some(wrong) = args.names.iter().find(|name| library::corpus().all(|known| known != *name)) {
         let mut failure = Failure::usage(format!("there is no built-in bug scenario named {wrong:?}"));
         let similar =
@@ -91,7 +92,7 @@ pub(super) fn run(args: &CorpusArgs, console: &Console) -> Result<CommandOutput,
             both.iter_mut().try_for_each(|settings| programs::load(&file, settings, console))
         {
             row.push(format!("not run: {}; {}", failure.message, failure.hints.join("; ")));
-            code = super::worse(code, 3);
+            code = worse(code, 3);
         } else {
             let bar = console.progress(file.name());
             if let Some(seeds) = &args.seeds {
@@ -102,7 +103,7 @@ pub(super) fn run(args: &CorpusArgs, console: &Console) -> Result<CommandOutput,
                             .map(|run| usize::from(is_right(&run.result)))
                     });
                     let right = runs.into_iter().sum::<Result<usize, _>>()?;
-                    code = super::worse(code, u8::from(right < seeds.len()));
+                    code = worse(code, u8::from(right < seeds.len()));
                     row.push(format!("{right} of {}", seeds.len()));
                 }
             }
@@ -117,7 +118,7 @@ pub(super) fn run(args: &CorpusArgs, console: &Console) -> Result<CommandOutput,
         *counts.entry(code).or_default() += 1;
     }
     let text = if is_run { format!("\n{}\n", last_line(args, &counts)) } else { String::new() };
-    Ok(CommandOutput::Rendered { text, code: counts.into_keys().fold(0, super::worse) })
+    Ok(CommandOutput::Rendered { text, code: counts.into_keys().fold(0, worse) })
 }
 
 /// Sums up how many scenarios had each exit code.

@@ -1,17 +1,18 @@
 //! `seaworthy drift`: compares declared objects with those in a cluster.
 
-use super::CommandOutput;
 use crate::console::Console;
-use crate::failure::Failure;
+use crate::outcome::CommandOutput;
 use crate::output::OutputArgs;
 use crate::runtime::block_on;
-use crate::sources::{SourceArgs, draft};
+use crate::sources::SourceArgs;
 use ::drift::{
     Declaration, added_since, compare, declared_by_snapshot, declared_in_cluster, dry_run_requests,
     record_dry_runs,
 };
 use clap::Args;
 use kubeclient::{Client, ClientConfig};
+use pipeline::failure::Failure;
+use pipeline::input::draft;
 use report::{Chapter, Draft, Headline, Problem, ProblemKind};
 use source::{Loaded, Options};
 use std::path::{Path, PathBuf};
@@ -67,11 +68,11 @@ pub(crate) struct DriftArgs {
     pub output: OutputArgs,
 }
 
-pub(super) fn run(args: &DriftArgs, console: &Console) -> Result<CommandOutput, Failure> {
+pub(crate) fn run(args: &DriftArgs, console: &Console) -> Result<CommandOutput, Failure> {
     let (declared, origins) = read(&args.declared)?;
     let earlier = args.since.as_deref().map(|path| earlier(path, &args.source)).transpose()?;
-    let running = args.source.load_with_releases(console, None)?;
-    let mut draft = draft("drift", &running, &args.source, &[]);
+    let running = args.source.input().load_with_releases(console, None)?;
+    let mut draft = draft("drift", &running, &args.source.input(), &[]);
     // Finding drift is the purpose of this command, so warnings fail it too.
     draft.strict = true;
     draft.headline = Headline::default().passed("No drift found").failed("Drift found");
@@ -91,7 +92,7 @@ pub(super) fn run(args: &DriftArgs, console: &Console) -> Result<CommandOutput, 
             "nothing to compare with: found no Helm release and no last-applied-configuration annotation";
         return Err(Failure::usage(what).hint(hint));
     }
-    if let Some(access) = args.source.live() {
+    if let Some(access) = args.source.input().live() {
         merge(&access, &mut declared, &running, &mut draft)?;
     }
     let mut result = compare(&declared, &running.view);
@@ -122,7 +123,8 @@ fn read(paths: &[PathBuf]) -> Result<(Vec<Declaration>, source::Origins), Failur
 }
 
 fn earlier(path: &Path, source: &SourceArgs) -> Result<Loaded, Failure> {
-    let options = Options { namespace: source.namespace(), ..Options::default() };
+    let input = source.input();
+    let options = Options { namespace: input.namespace(), ..Options::default() };
     let loaded = source::read_path(path, &options)?;
     match loaded.troubles.first() {
         Some(trouble) => Err(Failure::usage(trouble.to_string())),

@@ -1,10 +1,10 @@
 //! `seaworthy explain`: the documentation of a finding code. The manual's page of each code is its Markdown
 //! form.
 
-use super::CommandOutput;
-use crate::config::ConfigArgs;
-use crate::failure::Failure;
+use crate::flags::ConfigArgs;
+use crate::outcome::CommandOutput;
 use clap::{Args, ValueEnum};
+use pipeline::failure::Failure;
 use report::{Code, Outcome, Rule};
 use rules::{Check, FileRule, Grace, Parameter, RuleSet};
 use serde_json::json;
@@ -42,10 +42,10 @@ enum PageFormat {
     Markdown,
 }
 
-pub(super) fn run(args: &ExplainArgs) -> Result<CommandOutput, Failure> {
+pub(crate) fn run(args: &ExplainArgs) -> Result<CommandOutput, Failure> {
     let code = args.name.to_ascii_uppercase().replace('-', "_");
     if Code::parse(&code).is_none() {
-        let config = args.config.load()?;
+        let config = args.config.sources().load()?;
         let own: Vec<&FileRule> = config.rules().rules().filter(|rule| rule.code == code).collect();
         if !own.is_empty() {
             return Ok(CommandOutput::Text(redact::text(&user_rules(&own, args.format))));

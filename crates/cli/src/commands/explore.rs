@@ -5,11 +5,11 @@ mod directory;
 mod job;
 mod target;
 
+use super::programs;
 use super::scenario_input::{Changes, ScenarioRules};
-use super::{CommandOutput, programs};
-use crate::args::EXIT_CODES;
 use crate::console::Console;
-use crate::failure::Failure;
+use crate::help::EXIT_CODES;
+use crate::outcome::CommandOutput;
 use crate::output::{Format, Output};
 use crate::sources::{SourceArgs, parse_duration};
 use budget::Budget;
@@ -20,6 +20,7 @@ use explore::search::{
     STRATEGIES, SYSTEMATIC, Search, SearchOptions, SearchState, fault_names, generates_workloads,
 };
 use indicatif::ProgressBar;
+use pipeline::failure::Failure;
 use report::{Draft, Source};
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
@@ -136,7 +137,7 @@ impl ExploreArgs {
     }
 }
 
-pub(super) fn run(args: &ExploreArgs, console: &Console) -> Result<CommandOutput, Failure> {
+pub(crate) fn run(args: &ExploreArgs, console: &Console) -> Result<CommandOutput, Failure> {
     let began = Instant::now();
     sim::quiet_panics();
     let mut draft = Draft::new("explore", Source::default());

@@ -3,14 +3,14 @@
 mod new;
 mod test;
 
-use super::CommandOutput;
 use super::programs::cache_directory;
 use crate::console::Console;
-use crate::failure::Failure;
+use crate::outcome::CommandOutput;
 use clap::{Args, Subcommand};
 use controlplane::KUBERNETES;
 use guest::go::{BuildError, Options, Program, Repair};
 use guest::{Library, kubernetes};
+use pipeline::failure::Failure;
 use std::path::{Path, PathBuf};
 
 const EXAMPLES: &str = "\
@@ -102,7 +102,7 @@ impl GoArgs {
     }
 }
 
-pub(super) fn run(args: &GuestArgs, console: &Console) -> Result<CommandOutput, Failure> {
+pub(crate) fn run(args: &GuestArgs, console: &Console) -> Result<CommandOutput, Failure> {
     let mut library = Library::open(&cache_directory()?);
     match &args.what {
         GuestSubcommand::List => {

@@ -1,9 +1,9 @@
 //! `seaworthy version`, `seaworthy completion` and `seaworthy man`, all generated from the clap definition.
 
-use super::CommandOutput;
-use crate::failure::Failure;
+use crate::outcome::CommandOutput;
 use clap::Args;
 use clap_complete::Shell;
+use pipeline::failure::Failure;
 use std::path::PathBuf;
 
 const VERSION_EXAMPLES: &str = "\
@@ -48,21 +48,21 @@ pub(crate) struct ManArgs {
     directory: PathBuf,
 }
 
-pub(super) fn version() -> CommandOutput {
-    CommandOutput::Text(crate::args::command().render_version())
+pub(crate) fn version(root: &clap::Command) -> CommandOutput {
+    CommandOutput::Text(root.render_version())
 }
 
-pub(super) fn completion(args: &CompletionArgs) -> Result<CommandOutput, Failure> {
+pub(crate) fn completion(args: &CompletionArgs, mut root: clap::Command) -> Result<CommandOutput, Failure> {
     let mut script = Vec::new();
-    clap_complete::generate(args.shell, &mut crate::args::command(), "seaworthy", &mut script);
+    clap_complete::generate(args.shell, &mut root, "seaworthy", &mut script);
     let script = String::from_utf8(script).map_err(|error| Failure::internal(error.to_string()))?;
     Ok(CommandOutput::Text(script))
 }
 
-pub(super) fn man(args: &ManArgs) -> Result<CommandOutput, Failure> {
+pub(crate) fn man(args: &ManArgs, root: clap::Command) -> Result<CommandOutput, Failure> {
     let directory = &args.directory;
     std::fs::create_dir_all(directory)
-        .and_then(|()| clap_mangen::generate_to(crate::args::command(), directory))
+        .and_then(|()| clap_mangen::generate_to(root, directory))
         .map_err(|error| Failure::usage(format!("cannot write to {}: {error}", directory.display())))?;
     Ok(CommandOutput::Text(format!("Wrote {}\n", directory.join("seaworthy.1").display())))
 }

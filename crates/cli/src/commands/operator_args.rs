@@ -41,10 +41,10 @@ impl OperatorArgs {
     pub(super) fn options(
         &self,
         namespace: Option<&str>,
-    ) -> Result<scaffold::Options, crate::failure::Failure> {
+    ) -> Result<scaffold::Options, pipeline::failure::Failure> {
         if let Some(name) = namespace.filter(|name| !object::names::dns1123_label_errors(name).is_empty()) {
             let message = format!("--namespace {name:?}: not a valid name of a namespace");
-            return Err(crate::failure::Failure::usage(message)
+            return Err(pipeline::failure::Failure::usage(message)
                 .hint("use at most 63 lowercase letters, digits and hyphens"));
         }
         Ok(scaffold::Options {
@@ -57,4 +57,34 @@ impl OperatorArgs {
             keep_secrets: self.secrets,
         })
     }
+}
+
+#[cfg(feature = "guest")]
+pub(super) fn scaffold_failure(error: scaffold::ScaffoldError) -> pipeline::failure::Failure {
+    use pipeline::failure::Failure;
+    use scaffold::ScaffoldError;
+
+    let failure = Failure::usage(error.to_string());
+    let hint = match error {
+        ScaffoldError::Source(error) => return Failure::from(*error),
+        ScaffoldError::Manifest(_) | ScaffoldError::NotServed { .. } => return failure,
+        ScaffoldError::HelmChart { .. } => {
+            "run: helm template --include-crds --namespace NAME CHART | seaworthy guest new -"
+        }
+        ScaffoldError::TooManyFiles { .. } => {
+            "give the directory that contains only the operator's manifests"
+        }
+        ScaffoldError::Kustomize { .. } => {
+            "give a single file with all manifests instead, such as dist/install.yaml from make build-installer"
+        }
+        ScaffoldError::NoDeployment { .. } => "correct or omit --deployment",
+        ScaffoldError::UnknownKind { .. } => "correct --kind, or add the CRD with --include PATH",
+        ScaffoldError::AmbiguousDeployment { .. } => {
+            "select the operator's Deployment with --deployment NAME"
+        }
+        ScaffoldError::NoCrd { .. } => {
+            "add the CRDs with --include PATH, or use --sample FILE to give the objects that the operator reconciles"
+        }
+    };
+    failure.hint(hint)
 }

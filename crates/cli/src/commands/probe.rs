@@ -4,16 +4,16 @@ mod http;
 mod load;
 mod remote;
 
-use super::CommandOutput;
-use crate::args::EXIT_CODES;
 use crate::console::Console;
-use crate::failure::Failure;
-use crate::files;
+use crate::help::EXIT_CODES;
+use crate::outcome::CommandOutput;
 use crate::output::OutputArgs;
 use crate::runtime::block_on;
 use crate::sources::{SourceArgs, parse_duration};
 use api::rbac::{PolicyRule, Role};
 use clap::Args;
+use pipeline::failure::Failure;
+use pipeline::files;
 use probe::{
     COMMON_OPTIONS, PROTOCOLS, ProbeResult, ProbeSpec, Protocol, ResolveError, SecretRef, SpecError, Target,
     gpu,
@@ -157,7 +157,7 @@ pub(crate) struct ProbeArgs {
     pub output: OutputArgs,
 }
 
-pub(super) fn run(args: &ProbeArgs, console: &Console) -> Result<CommandOutput, Failure> {
+pub(crate) fn run(args: &ProbeArgs, console: &Console) -> Result<CommandOutput, Failure> {
     if args.list {
         let protocols: String = PROTOCOLS.iter().map(|protocol| listed(protocol)).collect();
         let gpu =
@@ -172,7 +172,7 @@ pub(super) fn run(args: &ProbeArgs, console: &Console) -> Result<CommandOutput, 
         let reads = reads.into_iter().filter(|(_, is_read)| *is_read).map(|(resource, _)| resource);
         let mut roles = secret_roles(args);
         if roles.is_empty() || args.services || args.ingresses {
-            roles.insert(0, super::check::role(reads));
+            roles.insert(0, pipeline::rbac::role(reads));
         }
         let text = roles.iter().map(Role::to_compact_yaml).collect::<Vec<_>>().join("---\n");
         return Ok(CommandOutput::Roles { text, roles });
@@ -313,7 +313,7 @@ fn specs(args: &ProbeArgs, console: &Console) -> Result<Vec<ProbeSpec>, Failure>
         specs.extend(read.into_iter().map(|spec| spec.with_connection_defaults(&own)));
     }
     if args.services {
-        let loaded = args.source.load(console, Some(&["services"]))?;
+        let loaded = args.source.input().load(console, Some(&["services"]))?;
         let named = loaded.view.list("services").filter_map(ProbeSpec::from_service);
         let named: Vec<ProbeSpec> = named.collect::<Result<_, _>>().map_err(spec_failure)?;
         if named.is_empty() {
@@ -326,7 +326,7 @@ fn specs(args: &ProbeArgs, console: &Console) -> Result<Vec<ProbeSpec>, Failure>
         specs.extend(named.into_iter().map(|spec| spec.with_connection_defaults(&own)));
     }
     if args.ingresses {
-        let loaded = args.source.load(console, Some(&["ingresses.networking.k8s.io"]))?;
+        let loaded = args.source.input().load(console, Some(&["ingresses.networking.k8s.io"]))?;
         let found = loaded.view.list("ingresses.networking.k8s.io");
         for mut spec in found.flat_map(ProbeSpec::from_ingress) {
             spec.connect_to = own.connect_to.clone().or(spec.connect_to);
@@ -353,7 +353,7 @@ pub(super) fn fetch(reference: &SecretRef, source: &SourceArgs) -> Result<Vec<u8
         }
         SecretRef::File(path) => Ok(host::files::read_text_or_key(Path::new(path), FILE_BYTES_MAX)?),
         SecretRef::Secret { namespace, name, key } => {
-            Ok(block_on(source::read_secret(&source.access(), namespace, name, key))?)
+            Ok(block_on(source::read_secret(&source.input().access(), namespace, name, key))?)
         }
     }
 }

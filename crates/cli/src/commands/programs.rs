@@ -1,9 +1,8 @@
 //! Loads the real programs that a scenario uses.
 
 use crate::console::Console;
-use crate::failure::Failure;
-use clap::ValueEnum;
 use controlplane::{Component, KUBERNETES, is_capacity_gate, is_known_gate};
+use pipeline::failure::Failure;
 use scenario::simulation::{RealControllerManager, Release};
 use scenario::{GuestCommand, MODEL, ProgramConfig, ScenarioFile, Settings, Topology};
 use schema::KubernetesVersion;
@@ -94,16 +93,6 @@ pub(crate) fn simulated_as(runs: schema::ClusterVersion) -> Option<String> {
     })
 }
 
-/// Which controllers run in a rehearsal.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub(crate) enum Controllers {
-    /// The real Kubernetes controllers. Each version is compiled on first use, which requires Go and takes about 10
-    /// minutes
-    Real,
-    /// Simulated controllers, which need no build
-    Model,
-}
-
 /// Returns the real controller manager of a release if it is built. For a minor release, takes the newest
 /// patch.
 #[cfg(feature = "guest")]
@@ -147,7 +136,7 @@ pub(crate) fn manager(
     let wanted = if release.patch.is_some() { release.to_string() } else { newest.to_owned() };
     if guest::kubernetes::can_build() {
         bar.suspend(|| {
-        crate::output::print_stderr(&format!(
+        crate::console::print_stderr(&format!(
             "note: building the controllers of Kubernetes {wanted} with Go; this takes about 10 minutes per version, once\n\
              help: to skip the build, press Ctrl-C and add --controllers model"
         ));

@@ -1,15 +1,15 @@
 //! `seaworthy replay`: repeats a run and verifies that it is identical.
 
-use super::CommandOutput;
 use super::programs;
 use super::scenario_input::{ScenarioRules, find_run};
 use super::simulate::versioned_json;
-use crate::args::EXIT_CODES;
 use crate::console::Console;
-use crate::failure::Failure;
+use crate::help::EXIT_CODES;
+use crate::outcome::CommandOutput;
 use crate::output::{Format, OutputArgs};
 use clap::Args;
 use explore::campaign_report;
+use pipeline::failure::Failure;
 use scenario::{CampaignResult, FindingKind, ReplayError, TraceFilter, describe_outcome, replay};
 use sim::TraceLevel;
 use std::fmt::Write as _;
@@ -64,7 +64,7 @@ pub(crate) struct ReplayArgs {
     pub output: OutputArgs,
 }
 
-pub(super) fn run(args: &ReplayArgs, console: &Console) -> Result<CommandOutput, Failure> {
+pub(crate) fn run(args: &ReplayArgs, console: &Console) -> Result<CommandOutput, Failure> {
     let format = args.output.format();
     let (mut key, file) = find_run(&args.key, args.file.as_deref(), args.rules.read()?)?;
     programs::load(&file, &mut key.settings, console)?;

@@ -1,10 +1,10 @@
 //! `seaworthy rules`: writes and tests rule files.
 
-use super::CommandOutput;
-use crate::failure::Failure;
-use crate::{files, rule_files};
+use crate::outcome::CommandOutput;
 use clap::builder::PossibleValuesParser;
 use clap::{Args, Subcommand};
+use pipeline::failure::Failure;
+use pipeline::{files, rule_files};
 use report::{Verdict, plural};
 use rules::OPERATOR_FILES;
 use std::path::PathBuf;
@@ -85,7 +85,7 @@ fn operators() -> impl Iterator<Item = (&'static str, &'static str)> {
     OPERATOR_FILES.iter().map(|(file, text)| (file.trim_end_matches(".yaml"), *text))
 }
 
-pub(super) fn run(args: &RulesArgs) -> Result<CommandOutput, Failure> {
+pub(crate) fn run(args: &RulesArgs) -> Result<CommandOutput, Failure> {
     match &args.action {
         Action::New(args) => new(args),
         Action::Test(args) => test(args),

@@ -1,10 +1,10 @@
 //! Reads the scenarios and run keys that the command line names, and the flags that override a scenario.
 
-use crate::failure::Failure;
-use crate::files;
 use clap::Args;
 use explore::bug_report::{KEY_FILE, SCENARIO_FILE};
 use host::files::{ReadError, read_text};
+use pipeline::failure::Failure;
+use pipeline::files;
 use rules::RuleSet;
 use scenario::{Key, LoadError, ScenarioFile, Settings, library};
 use std::path::{Path, PathBuf};
@@ -26,7 +26,7 @@ pub(crate) struct ScenarioRules {
 
 impl ScenarioRules {
     pub(crate) fn read(&self) -> Result<RuleSet, Failure> {
-        crate::rule_files::read(&self.rules)
+        pipeline::rule_files::read(&self.rules)
     }
 }
 

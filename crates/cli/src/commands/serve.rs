@@ -1,16 +1,16 @@
 //! `seaworthy serve`: runs tasks on schedules and triggers, and serves a web UI.
 
-use super::{Command, CommandOutput};
-use crate::args::Cli;
-use crate::failure::Failure;
-use crate::files;
+use crate::matches::parse_name;
+use crate::outcome::CommandOutput;
 use crate::runtime::block_on;
-use crate::sources::SourceArgs;
-use clap::{Args, FromArgMatches};
+use crate::sources;
+use clap::{ArgMatches, Args};
 use daemon::backup::{self, BackupError, Contents};
 use daemon::{
     Config, ParseContext, PathPrefix, ProxySignIn, ServeOptions, TestkubeOptions, TrustedProxy, UserHeader,
 };
+use pipeline::failure::Failure;
+use pipeline::files;
 use std::cell::{Cell, RefCell};
 use std::io::IsTerminal;
 use std::net::SocketAddr;
@@ -193,15 +193,14 @@ pub(crate) struct ServeArgs {
     image: Option<String>,
 }
 
-/// Validates the name of a Kubernetes object.
-pub(super) fn parse_name(text: &str) -> Result<String, String> {
-    let is_name = object::names::dns1123_subdomain_errors(text).is_empty();
-    is_name
-        .then(|| text.to_owned())
-        .ok_or_else(|| "a name can contain only lowercase letters, digits, hyphens and dots".to_owned())
-}
+/// Validates the arguments of a task, and returns whether it needs `--current-cluster`.
+type CheckTask = fn(&ArgMatches) -> Result<bool, Failure>;
 
-pub(super) fn run(args: &ServeArgs) -> Result<CommandOutput, Failure> {
+pub(crate) fn run(
+    args: &ServeArgs,
+    parser: clap::Command,
+    check_task: CheckTask,
+) -> Result<CommandOutput, Failure> {
     if let Some(path) = &args.backup {
         return back_up(&args.state, path);
     }
@@ -223,7 +222,7 @@ pub(super) fn run(args: &ServeArgs) -> Result<CommandOutput, Failure> {
     let here = Path::new(".");
     let directory =
         args.file.as_deref().and_then(Path::parent).filter(|directory| directory.is_dir()).unwrap_or(here);
-    let parser = RefCell::new(crate::args::command());
+    let parser = RefCell::new(parser);
     let (rule_flags, are_rules_used) = (rule_flags(&args.rules)?, Cell::new(false));
     let context = ParseContext {
         check_command: &|mut words| {
@@ -231,7 +230,7 @@ pub(super) fn run(args: &ServeArgs) -> Result<CommandOutput, Failure> {
                 words.extend_from_slice(&rule_flags);
                 are_rules_used.set(true);
             }
-            Ok(check_command(&mut parser.borrow_mut(), words)?)
+            Ok(check_command(&mut parser.borrow_mut(), check_task, words)?)
         },
         resolve_secret: &|place| secret(place, directory).map_err(|failure| failure.message.into()),
     };
@@ -267,7 +266,7 @@ pub(super) fn run(args: &ServeArgs) -> Result<CommandOutput, Failure> {
             trusted: args.trusted_proxy.clone(),
             admins: args.proxy_admin.clone(),
         }),
-        client_config: SourceArgs::cluster(
+        client_config: sources::cluster(
             args.context.as_deref(),
             args.kubeconfig.as_deref(),
             Duration::from_secs(60),
@@ -293,7 +292,7 @@ fn back_up(state: &Path, path: &Path) -> Result<CommandOutput, Failure> {
             .hint("redirect the output to a file, and run kubectl exec without -t"));
     }
     let contents = backup::write(state, &mut std::io::stdout().lock()).map_err(failure)?;
-    crate::output::print_stderr(&format!("Wrote a backup with {}", counted(&contents)));
+    crate::console::print_stderr(&format!("Wrote a backup with {}", counted(&contents)));
     Ok(CommandOutput::Text(String::new()))
 }
 
@@ -316,7 +315,7 @@ fn restore(state: &Path, path: &Path) -> Result<CommandOutput, Failure> {
 
 /// Validates rule files, and returns the flags that pass them to a task, which runs in another directory.
 fn rule_flags(paths: &[PathBuf]) -> Result<Vec<String>, Failure> {
-    crate::rule_files::read(paths)?;
+    pipeline::rule_files::read(paths)?;
     // Symbolic links are not resolved, because the kubelet replaces their targets when a ConfigMap changes.
     let flag = |path: &PathBuf| match std::path::absolute(path) {
         Ok(path) => Ok(format!("--rules={}", path.display())),
@@ -331,7 +330,11 @@ fn secret(place: &str, directory: &Path) -> Result<redact::Secret, Failure> {
 
 /// Validates a task's command line at startup instead of at its first run, and adds `--current-cluster` where
 /// needed.
-fn check_command(parser: &mut clap::Command, mut words: Vec<String>) -> Result<Vec<String>, String> {
+fn check_command(
+    parser: &mut clap::Command,
+    check_task: CheckTask,
+    mut words: Vec<String>,
+) -> Result<Vec<String>, String> {
     let is_it = |command: &&str| words.iter().take(command.split(' ').count()).eq(command.split(' '));
     if !COMMANDS.iter().any(is_it) {
         return Err(format!(
@@ -347,7 +350,7 @@ fn check_command(parser: &mut clap::Command, mut words: Vec<String>) -> Result<V
         ));
     }
     let line = ["seaworthy"].into_iter().chain(words.iter().map(String::as_str));
-    let parsed = parser.try_get_matches_from_mut(line).and_then(|matches| Cli::from_arg_matches(&matches));
+    let parsed = parser.try_get_matches_from_mut(line);
     let parsed = parsed.map_err(|error| {
         let text = error.to_string();
         let lines = text
@@ -361,16 +364,8 @@ fn check_command(parser: &mut clap::Command, mut words: Vec<String>) -> Result<V
             .replacen("error: ", "", 1)
             .replace(":;", ":")
     })?;
-    let lacks_cluster = match parsed.command {
-        Command::Check(args) => {
-            args.check().map_err(|failure| [vec![failure.message], failure.hints].concat().join("; "))?;
-            false
-        }
-        Command::Rehearse(args) => !args.source.is_given(),
-        Command::Trial(args) => !args.source.is_given(),
-        Command::Explore(args) => args.target.is_none() && !args.source.is_given(),
-        _ => false,
-    };
+    let lacks_cluster =
+        check_task(&parsed).map_err(|failure| [vec![failure.message], failure.hints].concat().join("; "))?;
     words.extend(lacks_cluster.then(|| "--current-cluster".to_owned()));
     Ok(words)
 }

@@ -5,14 +5,14 @@ mod health;
 mod summary;
 mod twin;
 
-use super::CommandOutput;
 use super::programs;
 use super::scenario_input::{Changes, ScenarioRules, read_with_rules};
-use crate::args::EXIT_CODES;
 use crate::console::Console;
-use crate::failure::Failure;
+use crate::help::EXIT_CODES;
+use crate::outcome::CommandOutput;
 use crate::output::{Format, OutputArgs};
 use crate::sources::parse_duration;
+use pipeline::failure::Failure;
 
 use clap::Args;
 use clap::builder::ArgPredicate;
@@ -113,7 +113,7 @@ pub(super) fn seeds(text: &str) -> Result<Range<u64>, String> {
     }
 }
 
-pub(super) fn run(args: &SimulateArgs, console: &Console) -> Result<CommandOutput, Failure> {
+pub(crate) fn run(args: &SimulateArgs, console: &Console) -> Result<CommandOutput, Failure> {
     let format = args.output.format();
     let file = read_with_rules(&args.file, args.rules.read()?)?;
     let mut settings = args.changes.settings(&file)?;

@@ -1,17 +1,17 @@
 //! `seaworthy steps`: runs a file of steps against a live cluster.
 
-use super::CommandOutput;
 use super::probe::fetch;
-use crate::args::EXIT_CODES;
-use crate::console::Console;
-use crate::failure::Failure;
-use crate::files;
-use crate::output::{OutputArgs, print_stderr};
+use crate::console::{Console, print_stderr};
+use crate::help::EXIT_CODES;
+use crate::outcome::CommandOutput;
+use crate::output::OutputArgs;
 use crate::runtime::block_on;
 use crate::sources::{SourceArgs, parse_duration};
 use api::rbac::Role;
 use clap::Args;
 use object::yaml;
+use pipeline::failure::Failure;
+use pipeline::files;
 use probe::ProbeSpec;
 use report::{Draft, Headline, ProblemKind, Source, plural};
 use std::collections::BTreeSet;
@@ -93,7 +93,7 @@ impl StepsArgs {
             files::read(&beside, FILE_BYTES_MAX)
                 .map_err(|failure| steps::LoadError::Read(failure.message.into()))
         };
-        let user_rules = crate::rule_files::read(&self.rules)?;
+        let user_rules = pipeline::rule_files::read(&self.rules)?;
         let file = StepsFile { name: &name, text: &text, load: &load, user_rules: &user_rules };
         let steps = file.read(&file.custom_resources()).map_err(|error| Failure::usage(error.to_string()))?;
         let is_bulk = |step: &&Step| matches!(step.action, Action::DeleteAll { .. });
@@ -108,7 +108,7 @@ impl StepsArgs {
     }
 }
 
-pub(super) fn run(args: &StepsArgs, console: &Console) -> Result<CommandOutput, Failure> {
+pub(crate) fn run(args: &StepsArgs, console: &Console) -> Result<CommandOutput, Failure> {
     if args.rbac {
         let document = |role: &Role| format!("---\n{}", yaml::to_string(&role.to_value()));
         let roles = args.roles()?;
@@ -149,7 +149,7 @@ fn run_file(
             .as_ref()
             .map(|target| scope.spawn(|| block_on(probe::check_writes(target, args.pause_max, &is_over))));
         let done = block_on(live_cluster::run_steps(
-            &args.source.access(),
+            &args.source.input().access(),
             &resources,
             file,
             args.created.as_deref(),

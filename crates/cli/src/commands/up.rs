@@ -2,13 +2,13 @@
 
 mod recorded_run;
 
-use super::CommandOutput;
-use crate::console::Console;
-use crate::failure::Failure;
-use crate::output::{print, print_stderr};
+use crate::console::{Console, print_stderr};
+use crate::outcome::CommandOutput;
+use crate::output::print;
 use crate::sources::parse_duration;
 use clap::{Args, ValueEnum};
 use object::{ObjectExt, Value};
+use pipeline::failure::Failure;
 use schema::{KubernetesVersion, Schema};
 use sim_server::{
     ClusterPlan, ClusterSpec, Connection, KubeconfigFile, OmittedComponents, PlanError, RecordedRun,
@@ -135,7 +135,7 @@ fn address(text: &str) -> Result<SocketAddr, String> {
     parsed.map_err(|_| "expected an IP address and a port, such as 127.0.0.1:6443".to_owned())
 }
 
-pub(super) fn run(args: &UpArgs, console: &Console) -> Result<CommandOutput, Failure> {
+pub(crate) fn run(args: &UpArgs, console: &Console) -> Result<CommandOutput, Failure> {
     let kubeconfig = args.kubeconfig.as_deref().map(open_kubeconfig).transpose()?;
     let key = args.recorded.run.as_ref();
     let recorded = key
@@ -176,7 +176,7 @@ pub(super) fn run(args: &UpArgs, console: &Console) -> Result<CommandOutput, Fai
     let url = format!("https://{}", server.address());
     let access = Connection { url: &url, authority: &plan.authority.certificate, token: &plan.token };
     if let Some(file) = &kubeconfig {
-        crate::files::write_private(file.path(), &file.render(&access))?;
+        pipeline::files::write_private(file.path(), &file.render(&access))?;
     }
     if !console.quiet {
         print(&welcome(args, &plan, &access))?;
@@ -271,7 +271,7 @@ fn welcome(args: &UpArgs, plan: &ClusterPlan, access: &Connection<'_>) -> String
     let mut text = format!("Kubernetes {} is up at {}: {what}\n", plan.version, access.url);
     // Writing to a string cannot fail.
     let _ = match &args.kubeconfig {
-        Some(file) => writeln!(text, "  kubectl --kubeconfig {} get nodes", crate::files::quoted(file)),
+        Some(file) => writeln!(text, "  kubectl --kubeconfig {} get nodes", pipeline::files::quoted(file)),
         None => writeln!(
             text,
             "  kubectl --server {} --token {} --insecure-skip-tls-verify get nodes\n  \

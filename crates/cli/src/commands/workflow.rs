@@ -4,13 +4,13 @@ mod run;
 pub(super) use run::{RunArgs, run_workflows};
 mod show;
 
-use super::CommandOutput;
 use crate::console::Console;
-use crate::failure::Failure;
+use crate::outcome::CommandOutput;
 use crate::output::{Output, OutputArgs};
 use clap::{Args, Subcommand};
 use document::DocumentError;
 use object::Value;
+use pipeline::failure::Failure;
 use report::{Chapter, Code, Draft, Finding, Headline, Outcome, Source, Table, plural};
 use std::path::PathBuf;
 use workflow::run::agent;
@@ -187,7 +187,7 @@ struct ListArgs {
 
 impl WorkflowArgs {
     /// Returns the format and destination of the output.
-    pub(super) fn output(&self) -> Output {
+    pub(crate) fn output(&self) -> Output {
         match &self.command {
             WorkflowCommand::Run(args) => args.output.output(),
             WorkflowCommand::Lint(args) => args.output.output(),
@@ -197,7 +197,7 @@ impl WorkflowArgs {
     }
 }
 
-pub(super) fn run(args: &WorkflowArgs, console: &Console) -> Result<CommandOutput, Failure> {
+pub(crate) fn run(args: &WorkflowArgs, console: &Console) -> Result<CommandOutput, Failure> {
     match &args.command {
         WorkflowCommand::Run(args) => run::run(args, console),
         WorkflowCommand::Lint(args) => lint(args),
@@ -276,7 +276,7 @@ fn counts(library: &Library) -> String {
 }
 
 /// Passes a report to the workflow step that runs this command, if there is one.
-pub(super) fn report_to_step(report: &report::Report, exit_code: u8) {
+pub(crate) fn report_to_step(report: &report::Report, exit_code: u8) {
     let Some(directory) = std::env::var_os(workflow::run::STEP_OUTPUTS_VARIABLE) else { return };
     let command_line = format!("{:?}", std::env::args_os().collect::<Vec<_>>());
     if let Err(error) = workflow::run::leave_report(directory.as_ref(), &command_line, report, exit_code == 0)

@@ -139,7 +139,7 @@ fn a_managed_platform_upgrades_the_control_plane_at_once_and_then_each_pool() {
         ]
     );
     assert_eq!(runbook.steps[4].irreversible, ["After this step, the control plane cannot return to 1.35."]);
-    assert!(runbook.unknowns.is_empty(), "{:?}", runbook.unknowns);
+    assert!(runbook.gaps.is_empty(), "{:?}", runbook.gaps);
 }
 
 #[test]

@@ -62,6 +62,16 @@ UPGRADE_TEST_FAILED:
     - Fix the other findings of the upgrade first, then rehearse again.
     - Print the steps of the test with `seaworthy rehearse --to VERSION --context NAME --plan-only`.
 
+UPGRADE_TEST_INCONCLUSIVE:
+  meaning: a smoke test fails both before and after the upgrade, so it says nothing about the upgrade
+  example: 'Test storefront is up: smoke test fails before and after the upgrade: the test timed out'
+  causes:
+    - A test under `tests` in the plan names an object that does not exist.
+    - The cluster cannot run the test today, for example because a quota or a webhook rejects new pods.
+  fix:
+    - Correct the test in the plan, or fix the problem that its message names, and rehearse again.
+    - Print the generated tests with `seaworthy rehearse --context NAME --plan-only`.
+
 UPGRADE_NO_WAY_BACK:
   meaning: rolling back the upgrade would lose objects or fields, or would fail for an add-on
   example: 'CSIDriver new: a rollback after step "add-ons to 1.36" drops the field spec.preventPodSchedulingIfMissing'

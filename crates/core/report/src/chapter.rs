@@ -253,7 +253,13 @@ impl Chapter {
         crate::rank::rank(std::slice::from_ref(self)).into_iter().map(|entry| entry.finding).collect()
     }
 
-    pub(crate) fn unranked_findings(&self) -> impl Iterator<Item = &Finding> {
+    /// Returns the headline, or else the reason why the chapter has none.
+    pub(crate) fn one_line(&self) -> &str {
+        let headline = Some(&self.headline).filter(|headline| !headline.is_empty());
+        headline.or(self.skipped.as_ref()).or(self.errors.first()).map_or("", String::as_str)
+    }
+
+    pub fn unranked_findings(&self) -> impl Iterator<Item = &Finding> {
         self.checks.iter().flat_map(|check| &check.findings).chain(&self.findings)
     }
 
@@ -262,10 +268,15 @@ impl Chapter {
         self.checks.iter_mut().flat_map(|check| &mut check.findings).chain(&mut self.findings)
     }
 
+    /// Returns whether the headline is that of [`Chapter::of_checks`], which [`Chapter::judge`] keeps current.
+    pub fn headline_counts_checks(&self) -> bool {
+        self.headline == headline(&self.checks)
+    }
+
     /// Recomputes the outcomes of the chapter and its checks, and sorts the findings.
     pub fn judge(&mut self) {
         // Waivers change the outcomes of checks, and so the headline that counts them.
-        let is_counting = self.headline == headline(&self.checks);
+        let is_counting = self.headline_counts_checks();
         self.checks.iter_mut().for_each(CheckResult::judge);
         if is_counting {
             self.headline = headline(&self.checks);

@@ -383,6 +383,12 @@ impl Finding {
         self.standing == Standing::Counted
     }
 
+    /// Returns whether every cluster of a Kubernetes version has this warning. Its object is only the one that was
+    /// used to demonstrate it.
+    pub(crate) fn follows_from_version(&self) -> bool {
+        self.code == Code::REPLICASET_RUNAWAY && self.outcome == Outcome::Warn
+    }
+
     /// Returns the sort key: the most urgent first, then by object.
     pub(crate) fn urgency(&self) -> impl Ord + '_ {
         let object = &self.object;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::chapter::{counted, plural};
-use crate::{Chapter, Counts, Outcome, Standing, Verdict};
+use crate::{Chapter, Counts, Gap, GapKind, Outcome, Standing, Verdict};
 
 /// How a command words its last line. The default is "3 failures, 2 warnings" or "No problems found".
 ///
@@ -51,6 +51,14 @@ pub(crate) struct Terms {
     pub(crate) headline: Headline,
     pub(crate) strict: bool,
     pub(crate) omission: Option<String>,
+    pub(crate) gaps: Vec<Gap>,
+}
+
+impl Terms {
+    /// Returns what the plan omits. Unlike other gaps, this is a mistake that the user can correct, so it is no pass.
+    pub(crate) fn incomplete_plan(&self) -> impl Iterator<Item = &Gap> {
+        self.gaps.iter().filter(|gap| gap.kind == GapKind::NotPlanned)
+    }
 }
 
 /// The facts that the last line is made of.
@@ -98,8 +106,17 @@ impl LastLine<'_> {
         let mut remarks: Vec<String> = warnings.filter(|_| custom.is_some()).into_iter().collect();
         if is_partial {
             remarks.push(self.terms.omission.clone().unwrap_or_else(|| "partial input".to_owned()));
+        } else if self.terms.gaps.iter().any(|gap| gap.prevents_go) {
+            remarks.push("the upgrade was not fully tested".to_owned());
         }
+        remarks.extend(self.excluded());
         with_remarks(line, &remarks)
+    }
+
+    /// Counts the findings that excluded namespaces hide.
+    fn excluded(&self) -> Option<String> {
+        let excluded = self.terms.gaps.iter().filter(|gap| gap.kind == GapKind::Excluded);
+        crate::coverage::hidden(excluded).map(|findings| format!("{findings} excluded"))
     }
 
     fn has_baseline_findings(&self) -> bool {
@@ -127,6 +144,7 @@ impl LastLine<'_> {
             None => format!("{}, {}", plural(failures, "failure"), plural(warnings, "warning")),
         };
         remarks.extend(self.accepted().map(|accepted| format!("not counting {accepted}")));
+        remarks.extend(self.excluded());
         match self.incomplete_checks() {
             0 if self.errors() == 0 => {}
             0 => remarks.push(format!("incomplete because of {}", plural(self.errors(), "error"))),
@@ -139,6 +157,9 @@ impl LastLine<'_> {
         let Counts { checks, warnings, .. } = *self.counts;
         let errors = plural(self.errors(), "error");
         let line = match self.incomplete_checks() {
+            0 if self.terms.incomplete_plan().next().is_some() => {
+                "Results are incomplete: the plan leaves out a part of the cluster".to_owned()
+            }
             0 if self.errors() == 0 => return "Nothing was checked".to_owned(),
             0 if checks == 0 => format!("Results are incomplete because of {errors}"),
             0 => format!("Checks are incomplete because of {errors}"),

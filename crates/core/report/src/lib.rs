@@ -32,6 +32,7 @@
 mod chapter;
 mod code;
 mod coverage;
+mod decision;
 pub mod duration;
 mod figure;
 mod finding;
@@ -46,7 +47,8 @@ pub mod write;
 
 pub use chapter::{Chapter, CheckResult, NotGiven, ResourceCount, plural};
 pub use code::{Code, Explanation, Family};
-pub use coverage::{Gap, GapKind};
+pub use coverage::{Coverage, Gap, GapKind};
+pub use decision::Decision;
 pub use figure::{Chart, ChartKind, Figure, Goal, Mark, Series, Table, quantity};
 pub use finding::{Basis, Evidence, Finding, Impact, Location, ObjectRef, Standing};
 pub use headline::Headline;

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use crate::headline::Terms;
 use crate::runbook::Runbook;
 use crate::verdict::judge;
-use crate::{Chapter, CheckResult, Finding, Headline, Judgement, Problem, rank};
+use crate::{Chapter, CheckResult, Coverage, Decision, Finding, Gap, Headline, Judgement, Problem, rank};
 
 /// The version of the format. The major number changes only when a field is renamed or removed.
 pub const SCHEMA_VERSION: &str = "1.0";
@@ -69,6 +69,9 @@ pub struct Unread {
     /// Whether the input files merely omit the resource, as opposed to a failed request.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub not_given: bool,
+    /// Whether the API server denied the request.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub forbidden: bool,
 }
 
 impl Unread {
@@ -102,6 +105,12 @@ pub struct Report {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub now: Option<String>,
     pub verdict: Judgement,
+    /// Whether the upgrade may start, if the report is about one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub decision: Option<Decision>,
+    /// What the verdict does not cover, if the command keeps that record.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub coverage: Option<Coverage>,
     pub chapters: Vec<Chapter>,
     #[serde(default)]
     pub unread: Vec<Unread>,
@@ -122,15 +131,16 @@ pub struct Report {
     pub runbook: Option<Runbook>,
     /// Kept for [`Report::into_draft`].
     #[serde(skip)]
-    terms: Terms,
+    pub(crate) terms: Terms,
 }
 
 impl Report {
     /// Reopens a report, so that it can be edited and concluded again. A report that was parsed from JSON
-    /// has lost its `headline`, `strict` and `omission`.
+    /// has lost its `headline`, `strict`, `omission` and `gaps`.
     pub fn into_draft(self) -> Draft {
+        let records_coverage = self.coverage.is_some();
         let Self { command, source, now, chapters, unread, problems, notes, next, runbook, terms, .. } = self;
-        let Terms { headline, strict, omission } = terms;
+        let Terms { headline, strict, omission, gaps } = terms;
         Draft {
             command,
             source,
@@ -144,6 +154,8 @@ impl Report {
             headline,
             strict,
             omission,
+            gaps,
+            records_coverage,
         }
     }
 
@@ -183,7 +195,8 @@ fn redacted<T: Serialize + serde::de::DeserializeOwned>(value: T) -> T {
 /// Returns whether anything has changed. Most texts recur in a large report, so `done` remembers the results.
 fn redact_tree(tree: &mut Value, is_fixed: bool, done: &mut BTreeMap<String, String>) -> bool {
     /// The fields that programs match. They hold no secret, even if one happens to be the same word.
-    const FIXED: [&str; 17] = [
+    const FIXED: [&str; 18] = [
+        "decision",
         "schema_version",
         "tool",
         "command",
@@ -240,6 +253,10 @@ pub struct Draft {
     pub strict: bool,
     /// What the user excluded. The verdict on a partial view then names this instead of listing what was checked.
     pub omission: Option<String>,
+    /// What the command left out. The gaps of chapters, checks, waivers and unread resources are added to these.
+    pub gaps: Vec<Gap>,
+    /// Whether the command records all its gaps. Otherwise the report has no coverage, which would look complete.
+    pub records_coverage: bool,
 }
 
 impl Draft {
@@ -257,21 +274,41 @@ impl Draft {
             headline: Headline::default(),
             strict: false,
             omission: None,
+            gaps: Vec::new(),
+            records_coverage: false,
         }
+    }
+
+    /// Removes and returns the gaps of the draft and of its parts.
+    pub fn take_gaps(&mut self) -> Vec<Gap> {
+        let mut gaps = std::mem::take(&mut self.gaps);
+        gaps.extend(self.runbook.iter_mut().flat_map(|runbook| runbook.gaps.drain(..)));
+        for chapter in &mut self.chapters {
+            gaps.append(&mut chapter.gaps);
+            gaps.extend(chapter.checks.iter_mut().flat_map(|check| check.gaps.drain(..)));
+        }
+        gaps
     }
 
     /// Derives every outcome and the verdict, and returns the finished report, with every text redacted.
     pub fn conclude(mut self) -> Report {
         self.chapters.iter_mut().for_each(Chapter::judge);
         let ranking = rank::sort(&mut self.chapters);
-        let terms = Terms { headline: self.headline, strict: self.strict, omission: self.omission };
+
+        let gaps = self.take_gaps();
+        let coverage = Coverage::collect(&gaps, &self.chapters, &self.unread, &self.problems);
+        let terms = Terms { headline: self.headline, strict: self.strict, omission: self.omission, gaps };
+        let verdict = judge(&self.chapters, &self.problems, &terms);
+
         Report {
             schema_version: SCHEMA_VERSION.to_owned(),
             tool: Tool { name: "seaworthy".to_owned(), version: env!("CARGO_PKG_VERSION").to_owned() },
             command: self.command,
             source: self.source,
             now: self.now,
-            verdict: judge(&self.chapters, &self.problems, &terms),
+            decision: Decision::of(verdict.result, &coverage, self.runbook.is_some()),
+            coverage: self.records_coverage.then_some(coverage),
+            verdict,
             chapters: self.chapters,
             unread: self.unread,
             problems: self.problems,

@@ -1,5 +1,6 @@
 //! The instructions for a maintenance window. The decision to start is not stored: it follows from the report's verdict.
 
+use crate::Gap;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
@@ -8,8 +9,8 @@ use std::time::Duration;
 pub struct Runbook {
     /// The change, such as `Upgrade from 1.33 to 1.34 on GKE`.
     pub title: String,
-    /// What the rehearsal did not cover, as sentences. With any of them, the decision is not "go".
-    pub unknowns: Vec<String>,
+    /// The nodes and steps that the rehearsal did not cover.
+    pub gaps: Vec<Gap>,
     /// The codes of the findings about pods and data that the change destroys.
     pub loss_codes: Vec<String>,
     /// The shell variables that the commands need, each with its meaning.
@@ -58,6 +59,15 @@ pub struct Downtime {
     pub duration: (Duration, Duration),
     /// False if the Service is still down after the change.
     pub recovers: bool,
+}
+
+impl Runbook {
+    /// Returns the shortest and the longest maintenance window, including the time for monitoring.
+    pub fn window(&self) -> (Duration, Duration) {
+        let shortest = self.steps.iter().map(|step| step.duration.unwrap_or_default().0 + step.soak).sum();
+        let longest = self.steps.iter().map(|step| step.duration.unwrap_or_default().1 + step.soak).sum();
+        (shortest, longest)
+    }
 }
 
 impl Step {

@@ -188,15 +188,13 @@ pub(crate) fn judge(chapters: &[Chapter], problems: &[Problem], terms: &Terms) -
             held.push((Verdict::CouldNotLook, format!("{place}: and {}", plural(more.len(), "more error"))));
         }
     }
+    for gap in terms.incomplete_plan().take(REASONS_MAX) {
+        held.push((Verdict::CouldNotLook, format!("{}: {}", gap.subject, gap.reason)));
+    }
     let looked = chapters.iter().any(|chapter| chapter.outcome != Outcome::Skip);
     let is_partial = checks(chapters).any(|check| check.partial);
     if !looked && held.is_empty() {
-        let reason = if is_partial {
-            "no check applies to the objects in the input"
-        } else {
-            "there was nothing to check"
-        };
-        held.push((Verdict::CouldNotLook, reason.to_owned()));
+        held.push((Verdict::CouldNotLook, nothing_checked(chapters).to_owned()));
     }
     let rank = |verdict| Verdict::BY_PRECEDENCE.iter().position(|v| *v == verdict);
     held.sort_by_key(|(verdict, _)| rank(*verdict));
@@ -206,13 +204,26 @@ pub(crate) fn judge(chapters: &[Chapter], problems: &[Problem], terms: &Terms) -
     if counts.warnings > 0 && !strict {
         reasons.push(plural(counts.warnings, "warning"));
     }
-    let checked = checked(chapters);
-    if result == Verdict::NothingWrong && terms.omission.is_none() && checked.len() > KINDS_MAX {
-        reasons.push(format!("checked: {}", listed(&checked)));
-    }
-    reasons.extend(not_given(chapters));
+    reasons.extend(partial_input(chapters, result, terms));
     let words = LastLine { terms, chapters, counts: &counts, problems: problems.len() }.words(result);
     Judgement { result, exit_code: result.exit_code(), words, reasons, counts }
+}
+
+pub(crate) fn nothing_checked(chapters: &[Chapter]) -> &'static str {
+    if checks(chapters).any(|check| check.partial) {
+        "no check applies to the objects in the input"
+    } else {
+        "there was nothing to check"
+    }
+}
+
+/// Says what a partial input has and lacks.
+pub(crate) fn partial_input(chapters: &[Chapter], result: Verdict, terms: &Terms) -> Vec<String> {
+    let checked = checked(chapters);
+    let lists_kinds =
+        result == Verdict::NothingWrong && terms.omission.is_none() && checked.len() > KINDS_MAX;
+    let kinds = lists_kinds.then(|| format!("checked: {}", listed(&checked)));
+    kinds.into_iter().chain(not_given(chapters)).collect()
 }
 
 fn checks(chapters: &[Chapter]) -> impl Iterator<Item = &CheckResult> {
@@ -252,7 +263,7 @@ fn plain(resource: &str) -> &str {
 }
 
 /// Returns each check's and each chapter's errors, where there are any.
-pub(crate) fn errors(chapters: &[Chapter]) -> impl Iterator<Item = (&str, &[String])> {
+fn errors(chapters: &[Chapter]) -> impl Iterator<Item = (&str, &[String])> {
     let places = chapters.iter().flat_map(|chapter| {
         let of_checks = chapter.checks.iter().map(|check| (check.name.as_str(), &check.errors[..]));
         of_checks.chain([(chapter.id.as_str(), &chapter.errors[..])])

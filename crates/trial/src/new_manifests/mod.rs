@@ -6,7 +6,7 @@ mod requests;
 
 use crate::losses::count;
 use object::{GroupVersionResource, ObjectExt, Value, value};
-use report::{Chapter, Code, Finding, ObjectRef, Outcome, Table, plural};
+use report::{Chapter, Code, Finding, Gap, GapKind, ObjectRef, Outcome, Table, plural};
 use requests::{CRD, Disposition, Kinds};
 use rules::Parameters;
 use scenario::simulation::{self, RuleComparison, SimulationError, abbreviate, affected_objects, version_of};
@@ -310,6 +310,9 @@ impl Installation {
         }
         let mut table = Table::new("Not tested or not verified", ["objects", "reason"]);
         for (why, objects) in self.unverified {
+            chapter.gaps.extend(
+                objects.iter().map(|object| Gap::new(GapKind::NotSimulated, object.to_string(), &why)),
+            );
             table.row([abbreviate(objects.iter()), why]);
         }
         if !table.rows.is_empty() {

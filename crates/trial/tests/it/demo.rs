@@ -148,7 +148,17 @@ fn a_fault_that_the_seed_does_not_have_cannot_be_left_out() {
 
 /// Rehearses the next version on the demo cluster, and returns the upgrade chapter.
 fn rehearsed(demo: &DemoCluster) -> Chapter {
-    let mut chapters = trial::rehearse_demo(demo, 1, &|_| None, &|_| {});
+    let copy = &scenario::simulation::import(&demo.view);
+    let upgrade = trial::UpgradeTest {
+        view: &demo.view,
+        copy,
+        seed: 1,
+        context: None,
+        managers: &|_| None,
+        progress: &|_| {},
+    };
+    let mut chapters =
+        trial::expect_demo_upgrade(demo, upgrade.next_version(&rules::Parameters::default()).0);
     let titles: Vec<&str> = chapters.iter().map(|chapter| chapter.title.as_str()).collect();
     assert_eq!(titles, ["Upgrade to 1.37", "Rollback to 1.36"]);
     assert_eq!(chapters[1].outcome, Outcome::Pass, "{:?}", chapters[1]);

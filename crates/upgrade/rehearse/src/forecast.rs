@@ -47,7 +47,7 @@ pub struct DurationRange {
 }
 
 impl Forecast {
-    /// Returns the length of the maintenance window, without soak times.
+    /// Returns the duration of all steps, without soak times.
     pub fn window(&self) -> DurationRange {
         window(&self.steps)
     }
@@ -117,7 +117,7 @@ pub(crate) fn describe(chapter: &mut Chapter, steps: &[StepForecast]) {
     let DurationRange { shortest, longest } = window(steps);
     for (bound, time) in [("at least", shortest), ("at most", longest)] {
         let minutes = (time.as_secs_f64() / 6.0).round() / 10.0;
-        chapter.figures.push(Figure::new(format!("maintenance window, {bound}"), minutes, "min"));
+        chapter.figures.push(Figure::new(format!("work without monitoring, {bound}"), minutes, "min"));
     }
 }
 

@@ -105,6 +105,8 @@ pub enum PlanError {
     Unsupported(ClusterVersion),
     #[error("the Kubernetes version of the cluster is unknown: neither the API server nor a Node reports it")]
     UnknownVersion,
+    #[error("there is no next version to test: {0} is the newest version that Seaworthy supports")]
+    Newest(KubernetesVersion),
     #[error(
         "cannot upgrade from {from} to {to}: the target version is older than the cluster's current version"
     )]
@@ -196,6 +198,15 @@ impl Plan {
         Self::with_defaults(from, steps, tests).with_parameters(view, Parameters::default())
     }
 
+    /// Returns the minor version after `from`, which defaults to the version that the cluster reports.
+    pub fn next_version(view: &View, from: Option<&str>) -> Result<KubernetesVersion, PlanError> {
+        let from = match from {
+            Some(from) => Release::parse(from)?,
+            None => running(view)?,
+        };
+        from.minor.next().ok_or(PlanError::Newest(from.minor))
+    }
+
     /// Plans only the drains of an upgrade, with a control plane that stays at one version.
     pub fn of_drains(view: &View, version: KubernetesVersion) -> Self {
         let from = Release::from(version);
@@ -256,14 +267,19 @@ impl Plan {
         Self { from, steps: (0..count).rev().map(undo).collect(), ..self.clone() }
     }
 
+    /// Returns the version after the last step.
+    pub fn target(&self) -> Release {
+        self.steps.iter().map(|step| step.to).max().unwrap_or(self.from)
+    }
+
+    pub fn upgrades_nodes(&self) -> bool {
+        self.steps.iter().any(|step| matches!(step.part, ClusterPart::Nodes(_)))
+    }
+
     /// Checks that every node in the plan exists.
     pub fn check(&self, view: &View) -> Result<(), PlanError> {
         let known: BTreeSet<&str> = view.list("nodes").map(ObjectExt::name).collect();
-        let named = self.steps.iter().flat_map(|step| match &step.part {
-            ClusterPart::Nodes(nodes) => nodes.as_slice(),
-            _ => &[],
-        });
-        match named.into_iter().find(|node| !known.contains(node.as_str())) {
+        match self.steps.iter().flat_map(PlanStep::nodes).find(|node| !known.contains(node.as_str())) {
             Some(node) => Err(PlanError::NoSuchNode(node.clone())),
             None => Ok(()),
         }
@@ -292,6 +308,11 @@ impl Plan {
 }
 
 impl PlanStep {
+    /// Returns the nodes that the step upgrades.
+    pub fn nodes(&self) -> &[String] {
+        if let ClusterPart::Nodes(nodes) = &self.part { nodes } else { &[] }
+    }
+
     /// Returns a step without faults or commands.
     pub(crate) fn new(part: ClusterPart, to: Release) -> Self {
         let none = || value!([]);

@@ -6,7 +6,7 @@ use crate::simulated::runner::Simulation;
 use crate::{LiveClient, SmokeTest, UpgradeError};
 use document::{Document, DocumentError};
 use object::{ObjectExt, Value, value};
-use report::{Chapter, Code, Finding, ObjectRef, Outcome, Table};
+use report::{Chapter, Code, Finding, Gap, GapKind, Impact, ObjectRef, Outcome, Table};
 use rules::RuleSet;
 use scenario::simulation::SimulationError;
 use schema::KubernetesVersion;
@@ -27,7 +27,7 @@ pub(crate) enum SmokeTestResult {
     Skipped,
 }
 
-/// Adds the table of results, and a finding for each test that fails only after the upgrade.
+/// Adds the table of results, and a finding for each test that fails after the upgrade.
 pub(crate) fn report_results(
     chapter: &mut Chapter,
     tests: &[SmokeTest],
@@ -45,13 +45,28 @@ pub(crate) fn report_results(
             SmokeTestResult::Skipped => "skipped (needs --live)",
         };
         table.row([test.name.as_str(), word(before), word(after)]);
-        if let (SmokeTestResult::Passed, SmokeTestResult::Failed { message }) = (before, after) {
-            let object = ObjectRef::new("", "Test", "", &test.name);
-            let title = format!("smoke test passed before the upgrade and fails after it: {message}");
-            let finding = Finding::new(Code::UPGRADE_TEST_FAILED, Outcome::Fail, object, title)
-                .because("an operation that works today does not work on the upgraded cluster")
-                .remedy("fix the other findings of this upgrade first, because they usually cause this one; then rehearse again");
-            chapter.findings.push(finding);
+
+        let object = ObjectRef::new("", "Test", "", &test.name);
+        let gap = |reason| Gap::new(GapKind::NotSimulated, format!("test {:?}", test.name), reason);
+        match (before, after) {
+            (_, SmokeTestResult::Passed) => {}
+            (_, SmokeTestResult::Skipped) => chapter.gaps.push(gap("shell commands run only with --live")),
+            (SmokeTestResult::Passed, SmokeTestResult::Failed { message }) => {
+                let title = format!("smoke test passed before the upgrade and fails after it: {message}");
+                let finding = Finding::new(Code::UPGRADE_TEST_FAILED, Outcome::Fail, object, title)
+                    .because("an operation that works today does not work on the upgraded cluster")
+                    .remedy("fix the other findings of this upgrade first, because they usually cause this one; then rehearse again");
+                chapter.findings.push(finding);
+            }
+            (_, SmokeTestResult::Failed { message }) => {
+                let title = format!("smoke test fails before and after the upgrade: {message}");
+                let mut finding = Finding::new(Code::UPGRADE_TEST_INCONCLUSIVE, Outcome::Warn, object, title)
+                    .because("a test that never passes cannot show whether the upgrade breaks anything")
+                    .remedy("correct the test in the plan, or fix what keeps it from passing today");
+                finding.impact = Some(Impact::AtRisk);
+                chapter.findings.push(finding);
+                chapter.gaps.push(gap("it also fails without the upgrade").preventing_go());
+            }
         }
     }
     chapter.tables.push(table);

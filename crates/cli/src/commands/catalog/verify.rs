@@ -1,13 +1,13 @@
 //! `seaworthy catalog verify`: checks entries against the policy and runs them on their fixtures.
 
-use super::command_roles;
-use crate::commands::CommandOutput;
 use crate::commands::workflow::{display_paths, usage};
-use crate::console::Console;
-use crate::failure::Failure;
-use crate::output::{OutputArgs, print_stderr};
+use crate::console::{Console, print_stderr};
+use crate::outcome::CommandOutput;
+use crate::output::OutputArgs;
+use api::rbac::Role;
 use clap::Args;
 use object::Value;
+use pipeline::failure::Failure;
 use report::{Draft, Headline, Source, plural};
 use scenario::ScenarioBuilder;
 use schema::KubernetesVersion;
@@ -43,7 +43,14 @@ pub(super) struct VerifyArgs {
     pub output: OutputArgs,
 }
 
-pub(super) fn run(args: &VerifyArgs, console: &Console) -> Result<CommandOutput, Failure> {
+/// Returns the roles that one command line of a workflow needs.
+pub(crate) type CommandRoles = fn(&[String]) -> Result<Vec<Role>, Box<dyn std::error::Error + Send + Sync>>;
+
+pub(super) fn run(
+    args: &VerifyArgs,
+    console: &Console,
+    command_roles: CommandRoles,
+) -> Result<CommandOutput, Failure> {
     let library = Library::read(&args.paths).map_err(usage)?;
     if let Some(error) = library.errors.iter().chain(&library.warnings).next() {
         return Err(Failure::usage(error.to_string())

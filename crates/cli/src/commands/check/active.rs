@@ -1,14 +1,9 @@
 //! `seaworthy check --active`: checks that create test resources in a live cluster.
 
-use crate::console::Console;
-use crate::failure::Failure;
-use crate::output::print_stderr;
-use crate::runtime::block_on;
-use crate::sources::{SourceArgs, parse_duration};
-use active_checks::{CHECKS, Check, Options};
-use api::rbac::PolicyRule;
+use crate::sources::parse_duration;
+use active_checks::{CHECKS, Check};
 use clap::Args;
-use report::Chapter;
+use pipeline::failure::Failure;
 use std::time::Duration;
 
 #[derive(Args, Debug)]
@@ -30,42 +25,14 @@ pub(super) struct ActiveArgs {
     /// The Seaworthy container image for the test pods that --active creates. The cluster's nodes must be able to pull
     /// the image
     #[arg(long, value_name = "NAME", default_value = concat!("seaworthy:", env!("CARGO_PKG_VERSION")))]
-    image: String,
+    pub image: String,
 
     /// Timeout for each step of an active check, such as starting a pod
     #[arg(long, value_name = "DURATION", default_value = "2m", value_parser = parse_duration)]
-    step_timeout: Duration,
+    pub step_timeout: Duration,
 }
 
 impl ActiveArgs {
-    /// Returns the RBAC permissions that the selected checks need in addition to read access.
-    pub(super) fn rbac_rules(&self) -> Vec<PolicyRule> {
-        if self.active.is_empty() { Vec::new() } else { active_checks::rbac_rules() }
-    }
-
-    /// Runs the selected checks. Returns `None` if there are none.
-    pub(super) fn run(
-        &self,
-        checks: &[&'static Check],
-        source: &SourceArgs,
-        console: &Console,
-    ) -> Result<Option<Chapter>, Failure> {
-        if checks.is_empty() {
-            return Ok(None);
-        }
-        let progress = |text: &str| {
-            if !console.quiet {
-                print_stderr(text);
-            }
-        };
-        let options = Options { image: &self.image, step_timeout: self.step_timeout };
-        let chapter = block_on(active_checks::run(&source.access(), checks, options, &progress));
-        chapter.map(Some).map_err(|error| {
-            let failure = Failure::usage(format!("cannot start the active checks: {error}"));
-            Failure { kind: report::ProblemKind::CouldNotLook, ..failure }
-        })
-    }
-
     /// Returns the checks that `--active` selects.
     pub(super) fn wanted(&self) -> Result<Vec<&'static Check>, Failure> {
         let names: Vec<&str> = CHECKS.iter().map(|check| check.name).collect();

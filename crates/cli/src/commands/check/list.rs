@@ -1,7 +1,7 @@
 //! `seaworthy check --list`.
 
-use crate::failure::Failure;
 use crate::output::Format;
+use pipeline::failure::Failure;
 use rules::{Check, FileRule, Parameter, Rule, Stage};
 use serde_json::{Value, json};
 use std::fmt::Write;

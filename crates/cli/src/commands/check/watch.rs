@@ -1,10 +1,11 @@
 //! `check --watch`: prints one full report, and then only changes.
 
-use super::{CheckArgs, Plan, run_once};
-use crate::commands::CommandOutput;
 use crate::console::Console;
-use crate::failure::Failure;
-use crate::output::print;
+use crate::outcome::CommandOutput;
+use crate::output::{Output, print};
+use pipeline::Pipeline;
+use pipeline::check::Checks;
+use pipeline::failure::Failure;
 use rules::baseline::{Baseline, ChangeKind};
 use std::time::Duration;
 
@@ -13,26 +14,26 @@ const LIVE_MIN: Duration = Duration::from_secs(1);
 
 /// Repeats the checks until the process is killed. A failed run is reported and does not stop the loop.
 pub(super) fn run(
-    args: &CheckArgs,
-    plan: &Plan<'_>,
-    baseline: Option<Baseline>,
+    pipeline: &Pipeline,
+    checks: &Checks<'_>,
     every: Duration,
+    output: &Output,
     console: &Console,
 ) -> Result<CommandOutput, Failure> {
-    let output = args.output.output();
     if !output.is_for_people() {
         let message =
             "--watch prints only text to stdout; it cannot write a file or use another output format";
         return Err(Failure::usage(message)
             .hint("to get changes as JSON, run `seaworthy check --baseline FILE -o json` repeatedly"));
     }
-    let (first, _) = run_once(args, plan, baseline.as_ref(), console)?;
+
+    let first = pipeline.run(checks, console)?;
     output.write(&first, console)?;
     let mut before = Baseline::of(&first, "the previous run".to_owned());
-    let every = if args.source.live().is_some() { every.max(LIVE_MIN) } else { every };
+    let every = if pipeline.options.input.live().is_some() { every.max(LIVE_MIN) } else { every };
     loop {
         std::thread::sleep(every);
-        match run_once(args, plan, Some(&before), console) {
+        match pipeline.run_against(checks, Some(&before), console) {
             Ok((report, changes)) => {
                 let now = report.now.as_deref().unwrap_or_default();
                 for change in changes.iter().filter(|change| change.kind != ChangeKind::Unknown) {
@@ -40,7 +41,7 @@ pub(super) fn run(
                 }
                 before = before.renewed(&report, changes);
             }
-            Err(failure) => failure.print(console.colours_errors()),
+            Err(failure) => console.print_failure(&failure),
         }
     }
 }

@@ -1,12 +1,12 @@
 //! The directory of a search: its scenario, its state, and a subdirectory for each bug.
 
-use crate::failure::Failure;
-use crate::files::{self, quoted};
 use controlplane::KUBERNETES;
 use explore::bug_report::{self, BugReportError, SCENARIO_FILE, SUMMARY_FILE};
 use explore::search::{Bug, SearchState, StateError};
 use explore::search_report::bug_directory;
 use object::Value;
+use pipeline::failure::Failure;
+use pipeline::files::{self, quoted};
 
 use scenario::{GuestCommand, ScenarioFile, Settings, scenario_text};
 use std::fs::File;

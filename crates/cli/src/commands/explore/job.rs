@@ -2,11 +2,11 @@
 
 use super::ExploreArgs;
 use super::directory::SearchDirectory;
-use crate::failure::Failure;
-use crate::files::quoted;
 use clap::Args;
 use explore::bug_report::SCENARIO_FILE;
 use object::{ObjectExt, Value, value, yaml};
+use pipeline::failure::Failure;
+use pipeline::files::quoted;
 use std::path::{Path, PathBuf};
 
 /// The maximum size of a ConfigMap.

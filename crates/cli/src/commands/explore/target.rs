@@ -4,8 +4,8 @@ use super::ExploreArgs;
 use crate::commands::programs::simulated_as;
 use crate::commands::scenario_input;
 use crate::console::Console;
-use crate::failure::Failure;
 use explore::search::workload;
+use pipeline::failure::Failure;
 use report::{Draft, Source};
 use scenario::{GuestCommand, ScenarioBuilder, ScenarioFile};
 
@@ -25,7 +25,7 @@ pub(super) fn read(
     let rules = args.rules.read()?;
     draft.source = Source::new("simulation", args.target.clone().unwrap_or_default());
     // For an operator, --namespace is the namespace to deploy to.
-    let narrows = args.source.narrows().is_some_and(|option| !is_operator || option != "--namespace");
+    let narrows = args.source.input().narrows().is_some_and(|option| !is_operator || option != "--namespace");
     let written = match (&args.target, args.source.is_given() || narrows) {
         (Some(target), false) if is_operator => of_operator(args, target, &mut draft.notes)?,
         (Some(target), false) => return Ok((scenario_input::read_with_rules(target, rules)?, false)),
@@ -46,13 +46,15 @@ fn of_operator(
     command: &str,
     notes: &mut Vec<String>,
 ) -> Result<ScenarioBuilder, Failure> {
-    scaffold::for_search(&args.operator.options(args.source.namespace())?, command, notes).map_err(|error| {
-        let failure = Failure::from(error);
-        match args.operator.config {
-            Some(_) => failure,
-            None => failure.hint("use --config PATH to select the operator's manifests"),
-        }
-    })
+    scaffold::for_search(&args.operator.options(args.source.input().namespace())?, command, notes).map_err(
+        |error| {
+            let failure = crate::commands::operator_args::scaffold_failure(error);
+            match args.operator.config {
+                Some(_) => failure,
+                None => failure.hint("use --config PATH to select the operator's manifests"),
+            }
+        },
+    )
 }
 
 #[cfg(not(feature = "guest"))]
@@ -63,10 +65,10 @@ fn of_operator(_: &ExploreArgs, command: &str, _: &mut Vec<String>) -> Result<Sc
 }
 
 fn of_cluster(args: &ExploreArgs, draft: &mut Draft, console: &Console) -> Result<ScenarioBuilder, Failure> {
-    let loaded = args.source.load(console, None)?;
+    let loaded = args.source.input().load(console, None)?;
     let reads =
         ["nodes", "pods", "deployments.apps", "replicasets.apps", "statefulsets.apps", "daemonsets.apps"];
-    *draft = crate::sources::draft("explore", &loaded, &args.source, &reads);
+    *draft = pipeline::input::draft("explore", &loaded, &args.source.input(), &reads);
     let initial_state = scenario::simulation::initial_state(&loaded.view, 1)
         .map_err(|error| Failure::usage(error.to_string()))?;
     let written = workload::of_cluster(&initial_state);

@@ -1,11 +1,11 @@
 //! `seaworthy guest new`: writes a scenario for an operator.
 
-use crate::commands::operator_args::OperatorArgs;
-use crate::commands::{CommandOutput, scenario_input};
-use crate::failure::Failure;
-use crate::files;
+use crate::commands::operator_args::{OperatorArgs, scaffold_failure};
+use crate::commands::scenario_input;
+use crate::outcome::CommandOutput;
 use clap::Args;
-use scaffold::ScaffoldError;
+use pipeline::failure::Failure;
+use pipeline::files;
 use std::path::{Path, PathBuf};
 
 const EXAMPLES: &str = "\
@@ -58,7 +58,8 @@ pub(super) fn run(args: &NewArgs) -> Result<CommandOutput, Failure> {
     options.manifests = args.manifests.clone().unwrap_or(options.manifests);
     let objects_file = objects_path.file_name().unwrap_or_default().to_string_lossy();
     let relative = |path: &Path| files::relative(path, &args.out.with_file_name("."));
-    let generated = scaffold::generate(&options, Path::new(&args.program), &objects_file, &relative)?;
+    let generated = scaffold::generate(&options, Path::new(&args.program), &objects_file, &relative)
+        .map_err(scaffold_failure)?;
     files::write_private(&objects_path, &generated.objects)?;
     files::write_private(&args.out, &generated.scenario)?;
     let out = args.out.to_string_lossy();
@@ -74,32 +75,4 @@ pub(super) fn run(args: &NewArgs) -> Result<CommandOutput, Failure> {
          {out} --seeds 20\n",
         args.program
     )))
-}
-
-impl From<ScaffoldError> for Failure {
-    fn from(error: ScaffoldError) -> Self {
-        let failure = Self::usage(error.to_string());
-        let hint = match error {
-            ScaffoldError::Source(error) => return Self::from(*error),
-            ScaffoldError::Manifest(_) | ScaffoldError::NotServed { .. } => return failure,
-            ScaffoldError::HelmChart { .. } => {
-                "run: helm template --include-crds --namespace NAME CHART | seaworthy guest new -"
-            }
-            ScaffoldError::TooManyFiles { .. } => {
-                "give the directory that contains only the operator's manifests"
-            }
-            ScaffoldError::Kustomize { .. } => {
-                "give a single file with all manifests instead, such as dist/install.yaml from make build-installer"
-            }
-            ScaffoldError::NoDeployment { .. } => "correct or omit --deployment",
-            ScaffoldError::UnknownKind { .. } => "correct --kind, or add the CRD with --include PATH",
-            ScaffoldError::AmbiguousDeployment { .. } => {
-                "select the operator's Deployment with --deployment NAME"
-            }
-            ScaffoldError::NoCrd { .. } => {
-                "add the CRDs with --include PATH, or use --sample FILE to give the objects that the operator reconciles"
-            }
-        };
-        failure.hint(hint)
-    }
 }

@@ -1,15 +1,16 @@
 //! `seaworthy guest test`: the tests of a Go package, inside the simulation.
 
+use crate::commands::programs;
 use crate::commands::scenario_input::{manifests, read};
 use crate::commands::simulate::seeds;
 use crate::commands::time_limit::TimeLimit;
-use crate::commands::{CommandOutput, programs};
 use crate::console::Console;
-use crate::failure::Failure;
+use crate::outcome::CommandOutput;
 use clap::Args;
 use controlplane::{Hosting, Placeholder};
 use guest::go::Program;
 use guest::{Container, Library, LoadedProgram};
+use pipeline::failure::Failure;
 use scenario::{Campaign, FindingKind, RunResult, ScenarioBuilder, ScenarioFile, Settings};
 use std::num::NonZeroUsize;
 use std::ops::Range;

@@ -1,11 +1,11 @@
 //! `seaworthy probe --load`: measures latency and compares it with an earlier run or another server.
 
 use crate::console::Console;
-use crate::failure::Failure;
-use crate::files;
 use crate::runtime::block_on;
 use crate::sources::parse_duration;
 use clap::Args;
+use pipeline::failure::Failure;
+use pipeline::files;
 use probe::{LoadOptions, Measurement, ProbeResult, RATE_MAX, Target};
 use report::Chapter;
 use std::path::Path;

@@ -1,10 +1,10 @@
 //! `seaworthy probe --from`: runs the probes from a pod in the cluster.
 
-use crate::failure::Failure;
 use crate::runtime::block_on;
 use crate::sources::SourceArgs;
 use active_checks::{FILES_DIRECTORY, Options};
 use clap::Args;
+use pipeline::failure::Failure;
 use probe::EXPORT_FILE;
 use report::{ProblemKind, Report};
 use std::time::Duration;
@@ -55,7 +55,7 @@ impl RemoteArgs {
         let options = Options { image: &self.image, step_timeout: START_MAX.saturating_add(lasts) };
         let could_not =
             |reason: String| Failure { kind: ProblemKind::CouldNotLook, ..Failure::usage(reason) };
-        let config = source.access();
+        let config = source.input().access();
         let job = active_checks::run_remote_job(&config, namespace, &self.labels, options, &arguments, files);
         let text = block_on(job).map_err(|error| could_not(error.to_string()))?;
         report::write::from_json(&text).map_err(|error| {

@@ -1,12 +1,13 @@
 //! `seaworthy simulate --load` and `--over`: one campaign for each value.
 
 use super::SimulateArgs;
-use crate::commands::{CommandOutput, programs};
+use crate::commands::programs;
 use crate::console::Console;
-use crate::failure::Failure;
+use crate::outcome::CommandOutput;
 use explore::campaign_report::curves::{Point, chapter};
 use explore::campaign_report::queue_waits;
 use object::GoDuration;
+use pipeline::failure::Failure;
 use report::{Draft, Headline, Source};
 use scenario::{Campaign, RecordOptions, Settings};
 

@@ -1,10 +1,10 @@
 //! `seaworthy simulate --twin`: simulated and real controllers side by side.
 
-use crate::commands::CommandOutput;
-use crate::failure::Failure;
+use crate::outcome::CommandOutput;
 use crate::output::Format;
 use explore::campaign_report::share_of_runs;
 use indicatif::ProgressBar;
+use pipeline::failure::Failure;
 use scenario::{Campaign, MODEL, ScenarioFile, TwinRuns};
 use std::collections::BTreeMap;
 use std::fmt::Write as _;

@@ -1,11 +1,11 @@
 //! `seaworthy up --run`: serves a finished run at any point of its history.
 
 use crate::commands::{programs, scenario_input};
-use crate::console::Console;
-use crate::failure::Failure;
-use crate::output::{print, print_stderr};
+use crate::console::{Console, print_stderr};
+use crate::output::print;
 use clap::Args;
 use object::Time;
+use pipeline::failure::Failure;
 use report::duration::timestamp;
 use scenario::RecordOptions;
 use sim_server::{NavigationError, RecordedRun, parse_run_time};

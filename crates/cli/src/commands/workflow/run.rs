@@ -1,15 +1,16 @@
 //! `seaworthy workflow run`.
 
-use super::{ChoiceArgs, CommandOutput, FilesArgs, display_paths, parse_pair, usage};
-use crate::args::EXIT_CODES;
-use crate::console::Console;
-use crate::failure::Failure;
-use crate::files;
-use crate::output::{OutputArgs, print_stderr, print_stderr_with_label};
-use crate::sources::SourceArgs;
+use super::{ChoiceArgs, FilesArgs, display_paths, parse_pair, usage};
+use crate::console::{Console, print_stderr, print_stderr_with_label};
+use crate::help::EXIT_CODES;
+use crate::outcome::CommandOutput;
+use crate::output::OutputArgs;
+use crate::sources;
 use clap::{Args, ValueEnum};
 use kubeclient::ClientConfig;
 use object::Value;
+use pipeline::failure::Failure;
+use pipeline::files;
 use report::{Draft, Headline, Outcome, Source};
 use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
@@ -349,6 +350,6 @@ impl RunArgs {
     }
 
     fn client_config(&self, timeout: Duration) -> ClientConfig {
-        SourceArgs::cluster(self.context.as_deref(), self.kubeconfig.as_deref(), timeout).access()
+        sources::cluster(self.context.as_deref(), self.kubeconfig.as_deref(), timeout).access()
     }
 }

@@ -1,9 +1,10 @@
 //! `seaworthy workflow show`: prints the plan of a workflow, with templates and parameters expanded.
 
-use super::{ChoiceArgs, CommandOutput, FilesArgs};
-use crate::failure::Failure;
+use super::{ChoiceArgs, FilesArgs};
+use crate::outcome::CommandOutput;
 use clap::Args;
 use object::{Value, yaml};
+use pipeline::failure::Failure;
 use workflow::expression::{EvalError, Scope, text};
 use workflow::{Action, FieldError, Plan, PlanError, Retry, Step};
 

@@ -121,7 +121,7 @@ impl<'a> Chapter<'a> {
 
     pub fn maintenance_window(self) -> Forecast {
         let bound = |bound: &str| {
-            let name = format!("maintenance window, {bound}");
+            let name = format!("work without monitoring, {bound}");
             let figure = items(&self.0["figures"]).iter().find(|figure| figure["name"] == *name)?;
             Some(seconds(&format!("{} {}", figure["value"], text(&figure["unit"]))))
         };

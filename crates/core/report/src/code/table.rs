@@ -305,6 +305,7 @@ codes! {
         UPGRADE_DRAIN_BLOCKED: Fail,
         UPGRADE_SERVICE_SILENT: Fail,
         UPGRADE_TEST_FAILED: Fail,
+        UPGRADE_TEST_INCONCLUSIVE: Warn,
         UPGRADE_NO_WAY_BACK: Warn,
         UPGRADE_STEP_FAILED: Fail,
         UPGRADE_POD_LOST: Warn,

@@ -10,7 +10,11 @@ use base64ct::{Base64, Encoding};
 
 use super::chart::{Drawing, draw};
 use super::outline::{Outline, TOP_MAX, affected, cause_text, is_open};
-use super::{WriteError, errors, is_command, remarks, sentence, source_facts, unread_by_reason};
+use super::runbook::Banner;
+use super::{
+    WriteError, decisive_gaps, errors, gap_details, is_command, remarks, sentence, source_facts,
+    unread_by_reason,
+};
 use crate::chapter::plural;
 use crate::figure::number;
 use crate::rank::Ranked;
@@ -47,10 +51,9 @@ pub fn content_security_policy() -> &'static str {
 pub fn html(report: &Report) -> Result<String, WriteError> {
     let outline = Outline::of(report);
     let open = outline.ranked.iter().filter(|entry| is_open(entry.finding)).count();
-    // A few findings are shown expanded, and need no list of the most urgent ones.
-    let is_short = open <= TOP_MAX;
-    let card = |entry| Card::new(&outline, entry, is_short);
-    let top = outline.causes(is_open).into_iter().take(if is_short { 0 } else { TOP_MAX });
+    let card = |entry| Card::new(&outline, entry);
+    let (causes, _) = outline.causes();
+    let top = causes.iter().take(TOP_MAX).map(|cause| (card(&cause.entry), cause.others()));
     let (cards, alike) = part(outline.ranked.iter().map(card));
     let findings = || outline.ranked.iter().map(|entry| entry.finding);
     let has = |outcome| findings().any(|finding| finding.outcome == outcome);
@@ -62,7 +65,11 @@ pub fn html(report: &Report) -> Result<String, WriteError> {
         remarks: remarks(report),
         errors: errors(report),
         unread: unread_by_reason(report),
-        top: top.map(card).collect(),
+        banner: report.decision.map(|_| Banner::of(report)),
+        window: super::runbook::window(report),
+        decisive_gaps: decisive_gaps(report),
+        gaps: gap_details(report),
+        top: top.collect(),
         total: outline.ranked.len(),
         expected: findings().filter(|finding| finding.standing == Standing::Expected).count(),
         accepted: outline.ranked.len() - open,
@@ -84,10 +91,15 @@ pub fn html(report: &Report) -> Result<String, WriteError> {
 struct Page<'a> {
     report: &'a Report,
     facts: String,
-    remarks: Vec<&'a str>,
+    remarks: Vec<String>,
     errors: Vec<String>,
     unread: Vec<(&'a str, Vec<String>)>,
-    top: Vec<Card<'a>>,
+    banner: Option<Banner>,
+    window: Option<String>,
+    decisive_gaps: Vec<String>,
+    gaps: Vec<String>,
+    /// The entries of "Fix first", each with the count of the other findings that it stands for.
+    top: Vec<(Card<'a>, String)>,
     /// The number of findings.
     total: usize,
     expected: usize,
@@ -117,7 +129,7 @@ pub(super) fn cards(
     entries: &[&Ranked<'_>],
     is_expanded: bool,
 ) -> Result<String, WriteError> {
-    let card = |entry| Card { is_expanded, is_explained: false, ..Card::new(outline, entry, false) };
+    let card = |entry| Card { is_expanded, is_explained: false, ..Card::new(outline, entry) };
     Ok(Cards { cards: entries.iter().copied().map(card).collect() }.render()?)
 }
 
@@ -138,7 +150,7 @@ struct Card<'a> {
 }
 
 impl<'a> Card<'a> {
-    fn new(outline: &Outline<'a>, entry: &Ranked<'a>, is_short: bool) -> Self {
+    fn new(outline: &Outline<'a>, entry: &Ranked<'a>) -> Self {
         let finding = entry.finding;
         Self {
             finding,
@@ -146,7 +158,7 @@ impl<'a> Card<'a> {
             chapter: outline.chapter_of(entry),
             cause: cause_text(entry).zip(entry.cause.map(|(_, index)| index)),
             is_symptom: entry.is_symptom,
-            is_expanded: is_short && finding.counts(),
+            is_expanded: false,
             is_explained: Code::parse(&finding.code).is_some(),
             namespaces: namespaces(finding).into_iter().collect::<Vec<_>>().join("/"),
         }

@@ -11,9 +11,9 @@ use std::fmt::Write as _;
 use quick_junit::{NonSuccessKind, Property, TestCase, TestCaseStatus, TestSuite};
 
 use super::outline::{Outline, cause_text};
-use super::{WriteError, evidence_line};
+use super::{WriteError, coverage_lines, evidence_line, gap_details};
 use crate::rank::Ranked;
-use crate::{Chapter, Finding, Outcome, ProblemKind, Report};
+use crate::{Chapter, Coverage, Finding, GapKind, Outcome, ProblemKind, Report};
 
 /// Writes a report as JUnit XML.
 pub fn junit(report: &Report) -> Result<String, WriteError> {
@@ -29,7 +29,26 @@ pub fn junit(report: &Report) -> Result<String, WriteError> {
     if !report.problems.is_empty() {
         suites.add_test_suite(problems(report));
     }
+    suites.add_test_suites(report.coverage.as_ref().map(|record| coverage(report, record)));
     Ok(suites.to_string()?)
+}
+
+/// Reports the gaps as one skipped case, because CI systems show those and ignore properties.
+fn coverage(report: &Report, coverage: &Coverage) -> TestSuite {
+    let mut status = match coverage.of_kind(GapKind::NotPlanned).next() {
+        Some(_) => TestCaseStatus::non_success(NonSuccessKind::Error),
+        None if coverage.gaps.is_empty() => TestCaseStatus::success(),
+        None => TestCaseStatus::skipped(),
+    };
+    status.set_message(coverage.summary.as_str());
+
+    let lines: Vec<String> = coverage_lines(report).chain(gap_details(report)).collect();
+    let mut case = TestCase::new("coverage", status);
+    case.set_classname("coverage").set_system_out(lines.join("\n"));
+
+    let mut suite = TestSuite::new("coverage");
+    suite.add_test_case(case);
+    suite
 }
 
 /// The rank of each finding of a chapter, by identity.

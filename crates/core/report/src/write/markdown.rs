@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use super::outline::{Outline, cause_text};
-use super::{errors, remarks, source_facts};
+use super::{coverage_lines, errors, remarks, source_facts};
 use crate::chapter::plural;
 use crate::rank::Ranked;
 use crate::{Outcome, Report};
@@ -18,9 +18,10 @@ const ERRORS_MAX: usize = 20;
 pub fn markdown(report: &Report) -> String {
     let mut text = format!("### seaworthy {}: {}\n\n", plain(&report.command), plain(&report.verdict.words));
     text += &format!("{}\n\n", plain(&source_facts(report).join(", ")));
+    text.extend(coverage_lines(report).map(|line| format!("{}\n\n", plain(&line))));
     for chapter in &report.chapters {
         let (marker, title) = (chapter.outcome.marker(), plain(&chapter.title));
-        text += &format!("- {marker} **{title}**: {}\n", plain(&chapter.headline));
+        text += &format!("- {marker} **{title}**: {}\n", plain(chapter.one_line()));
     }
     let errors = errors(report);
     for error in errors.iter().take(ERRORS_MAX) {
@@ -30,7 +31,7 @@ pub fn markdown(report: &Report) -> String {
         text += &format!("- ERROR and {}\n", plural(errors.len() - ERRORS_MAX, "more error"));
     }
     for remark in remarks(report) {
-        text += &format!("- Note: {}\n", plain(remark));
+        text += &format!("- Note: {}\n", plain(&remark));
     }
     let outline = Outline::of(report);
     let (counted, others): (Vec<_>, Vec<_>) = outline.ranked.iter().partition(|entry| entry.finding.counts());

@@ -18,7 +18,8 @@ mod sarif;
 mod text;
 
 use crate::chapter::plural;
-use crate::{Evidence, Finding, Report};
+use crate::{Evidence, Finding, Outcome, Report, verdict};
+use std::collections::BTreeSet;
 
 pub use areas::{Area, areas};
 pub use html::{content_security_policy, html, script_hash};
@@ -29,7 +30,7 @@ pub use markdown::markdown;
 pub use prometheus::{Metrics, prometheus};
 pub use runbook::{runbook_html, runbook_markdown};
 pub use sarif::sarif;
-pub use text::{TextOptions, compact, summary, text};
+pub use text::{Frame, TextOptions, compact, summary, text};
 
 pub const STYLE: &str = include_str!("../../templates/style.css");
 
@@ -56,35 +57,51 @@ fn source_facts(report: &Report) -> Vec<String> {
     facts
 }
 
-/// Lists the errors of the command, and those of its chapters and checks with their names.
+/// Lists the errors of the command, and those of its chapters and checks with their names. An error that occurs in
+/// several places is listed once.
 fn errors(report: &Report) -> Vec<String> {
     let mut errors = Vec::new();
     for problem in &report.problems {
         let hint = problem.hint.as_ref().map(|hint| format!(" (help: {hint})")).unwrap_or_default();
         errors.push(format!("{}{hint}", problem.message));
     }
+
+    let mut seen = BTreeSet::new();
     for chapter in &report.chapters {
-        errors.extend(chapter.errors.iter().map(|error| format!("{}: {error}", chapter.title)));
         let title = if report.chapters.len() > 1 { format!("{}: ", chapter.title) } else { String::new() };
-        for check in &chapter.checks {
-            errors.extend(check.errors.iter().map(|error| format!("{title}{}: {error}", check.name)));
+        let of_checks = chapter.checks.iter().map(|check| (format!("{title}{}", check.name), &check.errors));
+        for (place, own) in [(chapter.title.clone(), &chapter.errors)].into_iter().chain(of_checks) {
+            let new = own.iter().filter(|error| seen.insert((&chapter.cluster, *error)));
+            errors.extend(new.map(|error| format!("{place}: {error}")));
         }
     }
     errors
 }
 
 /// Returns the reasons of the verdict that repeat neither a count nor an error, such as what was not checked.
-fn remarks(report: &Report) -> Vec<&str> {
-    let counts = &report.verdict.counts;
-    let counts = [plural(counts.failures, "failure"), plural(counts.warnings, "warning")];
-    let is_error = |reason: &str| {
-        let is_of = |place: &str| reason.strip_prefix(place).is_some_and(|rest| rest.starts_with(": "));
-        crate::verdict::errors(&report.chapters).any(|(place, _)| is_of(place))
-            || report.problems.iter().any(|problem| problem.message == reason)
-    };
-    let reasons =
-        report.verdict.reasons.iter().filter(|reason| !counts.contains(reason) && !is_error(reason));
-    reasons.map(String::as_str).collect()
+fn remarks(report: &Report) -> Vec<String> {
+    let mut remarks = verdict::partial_input(&report.chapters, report.verdict.result, &report.terms);
+    if report.problems.is_empty() && report.chapters.iter().all(|chapter| chapter.outcome == Outcome::Skip) {
+        remarks.insert(0, verdict::nothing_checked(&report.chapters).to_owned());
+    }
+    remarks
+}
+
+/// Returns the lines on the decision and the coverage, for the formats that have no place of their own for them.
+fn coverage_lines(report: &Report) -> impl Iterator<Item = String> {
+    let decision = report.decision.map(|decision| format!("Decision: {}", decision.words()));
+    let coverage = report.coverage.as_ref().map(|coverage| format!("Coverage: {}", coverage.summary));
+    decision.into_iter().chain(coverage)
+}
+
+/// Explains the gaps, one line for each reason. Only JSON names every subject of a long list.
+fn gap_details(report: &Report) -> Vec<String> {
+    report.coverage.iter().flat_map(|coverage| coverage.explain(30, |_| true)).collect()
+}
+
+/// Explains the gaps that prevent a "Go".
+fn decisive_gaps(report: &Report) -> Vec<String> {
+    report.coverage.iter().flat_map(|coverage| coverage.explain(3, |gap| gap.prevents_go)).collect()
 }
 
 /// Makes a sentence of a lowercase phrase. A first word such as `maxReplicas` keeps its spelling.

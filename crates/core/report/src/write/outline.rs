@@ -1,10 +1,39 @@
 //! The ranked findings of a report, as the writers present them.
 
 use crate::rank::{Ranked, rank};
-use crate::{Finding, ObjectRef, Report, Standing};
+use crate::{Finding, ObjectRef, Outcome, Report, Standing};
+use std::collections::BTreeMap;
 
 /// The length of the "Fix first" list.
 pub(super) const TOP_MAX: usize = 5;
+
+/// One entry of a short list: a root cause, and the findings that it stands for.
+pub(super) struct Cause<'a> {
+    pub(super) entry: Ranked<'a>,
+    /// The number of other root causes that are like it.
+    pub(super) alike: usize,
+    /// The number of findings that these cause.
+    pub(super) symptoms: usize,
+    /// Whether it belongs in "Fix first".
+    pub(super) needs_action: bool,
+}
+
+impl Cause<'_> {
+    /// Counts the other findings: `and 3 similar, causes 2 more`.
+    pub(super) fn others(&self) -> String {
+        match (self.alike, self.symptoms) {
+            (0, 0) => String::new(),
+            (alike, 0) => format!("(and {alike} similar)"),
+            (0, symptoms) => format!("(causes {symptoms} more)"),
+            (alike, symptoms) => format!("(and {alike} similar, causing {symptoms} more)"),
+        }
+    }
+}
+
+/// Counts the findings that some entries stand for.
+pub(super) fn findings_in(causes: &[Cause<'_>]) -> usize {
+    causes.iter().map(|cause| 1 + cause.alike + cause.symptoms).sum()
+}
 
 pub(super) struct Outline<'a> {
     report: &'a Report,
@@ -27,16 +56,35 @@ impl<'a> Outline<'a> {
         (self.is_mixed && chapter.cluster.is_none()).then_some(chapter.title.as_str())
     }
 
-    /// Returns the findings that are not listed under a cause, the most urgent first.
-    pub(super) fn causes(&self, is_wanted: fn(&Finding) -> bool) -> Vec<&Ranked<'a>> {
-        self.ranked.iter().filter(|entry| !entry.is_symptom && is_wanted(entry.finding)).collect()
+    /// Returns the counted root causes, the most urgent first: those that need action, and the minor ones.
+    ///
+    /// Warnings with the same code are one entry, and so are failures with the same message.
+    pub(super) fn causes(&self) -> (Vec<Cause<'a>>, Vec<Cause<'a>>) {
+        let mut causes: Vec<Cause<'a>> = Vec::new();
+        let mut places = BTreeMap::new();
+
+        for family in
+            self.ranked.chunk_by(|_, next| next.is_symptom).filter(|family| family[0].finding.counts())
+        {
+            let entry = family[0];
+            let needs_action = family.iter().any(|member| self.needs_action(member.finding));
+            let message = (entry.finding.outcome == Outcome::Fail).then_some(&entry.finding.title);
+
+            let key = (entry.chapter, &entry.finding.code, message, needs_action);
+            let place = *places.entry(key).or_insert(causes.len());
+            match causes.get_mut(place) {
+                Some(cause) => cause.alike += 1,
+                None => causes.push(Cause { entry, alike: 0, symptoms: 0, needs_action }),
+            }
+            causes[place].symptoms += family.len() - 1;
+        }
+
+        causes.into_iter().partition(|cause| cause.needs_action)
     }
 
-    /// Counts the findings that a list of causes leaves out, including their symptoms.
-    pub(super) fn more_than(&self, causes: &[&Ranked<'_>]) -> usize {
-        let has_expected = causes.iter().any(|entry| !entry.finding.counts());
-        let is_alike = |entry: &&Ranked<'_>| entry.finding.counts() || has_expected && is_open(entry.finding);
-        self.ranked.iter().filter(is_alike).count() - causes.len()
+    fn needs_action(&self, finding: &Finding) -> bool {
+        // Only the commands that record their coverage rate the impact of every finding.
+        finding.outcome == Outcome::Fail || finding.impact.is_some() || self.report.coverage.is_none()
     }
 }
 
@@ -48,6 +96,7 @@ pub(super) fn is_open(finding: &Finding) -> bool {
 /// Returns the objects that a finding affects, unless its heading already names the only one.
 pub(super) fn affected(finding: &Finding) -> &[ObjectRef] {
     match &finding.affected[..] {
+        _ if finding.follows_from_version() => &[],
         [] if finding.owner.is_some() => std::slice::from_ref(&finding.object),
         [only] if finding.owner.is_none() && *only == finding.object => &[],
         all => all,

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::{Chapter, Report};
+use crate::{Chapter, GapKind, Report};
 
 /// With more series of findings than this, the namespace label is dropped.
 const SERIES_MAX: usize = 5_000;
@@ -73,6 +73,30 @@ pub fn prometheus(report: &Report) -> String {
     }
     for ([basis, severity, standing], count) in by_basis {
         metrics.series(&[("basis", basis), ("severity", severity), ("standing", standing)], count as f64);
+    }
+
+    if let Some(coverage) = &report.coverage {
+        metrics.family(
+            "seaworthy_coverage_gaps",
+            "The number of things that the result does not cover, by kind.",
+        );
+        for kind in GapKind::ALL {
+            metrics.series(&[("kind", kind.as_str())], coverage.of_kind(kind).count() as f64);
+        }
+
+        metrics.family(
+            "seaworthy_coverage_hidden_failures",
+            "Failures that were found but do not count, by kind of gap.",
+        );
+        for kind in [GapKind::Excluded, GapKind::Waived] {
+            let failures: usize = coverage.of_kind(kind).map(|gap| gap.failures).sum();
+            metrics.series(&[("kind", kind.as_str())], failures as f64);
+        }
+    }
+    if let Some(decision) = report.decision {
+        metrics
+            .family("seaworthy_upgrade_decision", "The decision of an upgrade test: go, no_go or unknown.");
+        metrics.series(&[("decision", decision.as_str())], 1.0);
     }
     metrics.into_text()
 }

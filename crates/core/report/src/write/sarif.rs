@@ -6,7 +6,7 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::{Value, json};
 
 use super::outline::{Outline, cause_text};
-use super::{WriteError, errors, sentence};
+use super::{WriteError, coverage_lines, errors, sentence};
 use crate::rank::Ranked;
 use crate::{Code, Finding, Outcome, Report};
 
@@ -34,6 +34,11 @@ pub fn sarif(report: &Report) -> Result<String, WriteError> {
             format!("only the {RESULTS_MAX} most urgent of {} findings are listed", outline.ranked.len());
         notifications.push(json!({"level": "warning", "message": message(&text)}));
     }
+    notifications
+        .extend(coverage_lines(report).map(|line| json!({"level": "note", "message": message(&line)})));
+
+    // The run has no `automationDetails`: GitHub would take its ID for the category of the upload, so that the
+    // results of different clusters would replace each other.
     let log = json!({
         "$schema": "https://json.schemastore.org/sarif-2.1.0.json",
         "version": "2.1.0",
@@ -43,7 +48,6 @@ pub fn sarif(report: &Report) -> Result<String, WriteError> {
                 "version": report.tool.version,
                 "rules": rules.into_values().map(rule).collect::<Vec<Value>>(),
             }},
-            "automationDetails": {"id": format!("seaworthy/{}", report.command)},
             "invocations": [{
                 "exitCode": report.verdict.exit_code,
                 "exitCodeDescription": report.verdict.words,

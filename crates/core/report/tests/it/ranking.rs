@@ -1,6 +1,6 @@
 //! The order of findings, and the short forms that depend on it.
 
-use report::write::{TextOptions, compact, html, junit, markdown, prometheus, sarif, summary, text};
+use report::write::{Frame, TextOptions, compact, html, junit, markdown, prometheus, sarif, summary, text};
 use report::{
     Chapter, CheckResult, Code, Draft, Finding, Impact, ObjectRef, Outcome, Report, Source, Standing,
 };
@@ -116,7 +116,7 @@ fn the_end_and_the_summary_fit_their_screens_whatever_the_texts() {
         finding
     };
     let (report, options) = (report((0..9).map(wordy)), TextOptions::default());
-    let (full, short) = (text(&report, &options), summary(&report, &options));
+    let (full, short) = (text(&report, &options), summary(&report, &options, Frame::default()));
     assert!(full.lines().skip_while(|line| *line != "Fix first:").count() < 24, "{full}");
     assert!(short.lines().count() <= 40 && short.contains("help: do this"), "{short}");
     for written in [full, short] {
@@ -131,7 +131,7 @@ fn the_end_and_the_summary_fit_their_screens_whatever_the_texts() {
 #[test]
 fn the_short_forms_of_a_whole_report() {
     let (report, options) = (crate::common::whole(), TextOptions::default());
-    let written = format!("{}\n{}", compact(&report, &options), summary(&report, &options));
+    let written = format!("{}\n{}", compact(&report, &options), summary(&report, &options, Frame::default()));
     testkit::expect_file(env!("CARGO_MANIFEST_DIR"), "tests/golden/short.txt", &written);
 }
 

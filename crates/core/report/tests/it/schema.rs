@@ -128,6 +128,13 @@ fn samples() -> Vec<Value> {
     bug.rank = Some(1);
     chapter.findings.push(bug);
     draft.chapters.push(chapter);
+
+    draft.records_coverage = true;
+    draft
+        .gaps
+        .extend(report::GapKind::ALL.map(|kind| report::Gap::new(kind, "subject", "reason").preventing_go()));
+    draft.unread.push(report::Unread::new("secrets", "forbidden"));
+    draft.unread[0].forbidden = true;
     vec![whole, serde_json::to_value(draft.conclude()).unwrap()]
 }
 

@@ -1,6 +1,7 @@
 //! Builds the runbook of a rehearsed plan: its steps with the platform's own commands, their durations and their risks.
 
 mod commands;
+mod coverage;
 mod stages;
 mod values;
 
@@ -16,7 +17,7 @@ use stages::{Cluster, Stage, Target};
 use std::collections::BTreeSet;
 use values::{Values, Variables};
 use view::View;
-use view::externally_managed::{is_fargate_node, is_per_node_pod};
+use view::externally_managed::is_per_node_pod;
 
 /// The findings about pods and data that no rollback restores.
 const LOSSES: [Code; 4] = [
@@ -42,7 +43,7 @@ pub fn runbook(
     let rows = UpgradeData::of(plan.parameters.rules()).platforms();
     let restores_etcd = rows.iter().any(|row| row.name == control_plane.name && row.facts.restores_etcd);
     let cluster = Cluster { view, plan, platforms, control_plane };
-    let (stages, omitted) = cluster.stages(forecast);
+    let stages = cluster.stages(forecast);
     let values = Values::of_cluster(view, context, restores_etcd);
     let mut writer = Writer {
         cluster: &cluster,
@@ -53,7 +54,7 @@ pub fn runbook(
         sources: BTreeSet::new(),
     };
 
-    let to = plan.steps.iter().map(|step| step.to).max().unwrap_or(plan.from);
+    let to = plan.target();
     let mut steps: Vec<Step> =
         stages.iter().enumerate().map(|(at, stage)| writer.step(stage, &stages[..at])).collect();
     if !steps.is_empty() {
@@ -73,65 +74,15 @@ pub fn runbook(
                 .to_owned(),
         );
     }
-    if !omitted.is_empty() {
-        assumptions.push(format!("The plan does not upgrade these nodes: {}.", named(&omitted)));
-    }
     Ok(Runbook {
         title: format!("Upgrade from {} to {to}", plan.from),
-        unknowns: unknowns(&cluster, &stages, chapters, forecast),
+        gaps: coverage::gaps(&cluster, !stages.is_empty(), chapters, forecast),
         loss_codes: LOSSES.iter().map(|code| code.as_str().to_owned()).collect(),
         variables: writer.variables.into_iter().collect(),
         steps,
         assumptions,
         sources: writer.sources.into_iter().collect(),
     })
-}
-
-/// Returns the reasons why the rehearsal does not cover the runbook.
-fn unknowns(
-    cluster: &Cluster<'_>,
-    stages: &[Stage<'_>],
-    chapters: &[Chapter],
-    forecast: &Forecast,
-) -> Vec<String> {
-    let mut unknowns = Vec::new();
-    if stages.is_empty() {
-        unknowns.push("The plan does not change the version, so there is nothing to do.".to_owned());
-    }
-    if forecast.steps.len() < cluster.plan.steps.len() {
-        unknowns.push("Not all steps of the plan were simulated.".to_owned());
-    }
-    if cluster.view.count("nodes") == 0 {
-        unknowns.push("The input has no Nodes, so the runbook has no steps for the nodes.".to_owned());
-    }
-    let is_missing = |resource: &str| cluster.view.readable(resource).is_err();
-    let is_partial = chapters.iter().flat_map(|chapter| &chapter.checks).any(|check| check.partial);
-    if is_partial
-        || cluster.view.namespace().is_some()
-        || ["pods", "services", "poddisruptionbudgets.policy"].into_iter().any(is_missing)
-    {
-        unknowns.push(
-            "The input may lack objects, such as PDBs. For a decision, rehearse the whole cluster, or an archive from seaworthy copy \
-             take."
-                .to_owned(),
-        );
-    }
-    // Fargate pods are replaced by an ordinary rollout, which needs no drain.
-    let unplanned = stages.iter().flat_map(|stage| &stage.unplanned).filter(|node| !is_fargate_node(node));
-    let unplanned: Vec<&str> =
-        unplanned.map(|node| node.name()).collect::<BTreeSet<_>>().into_iter().collect();
-    if !unplanned.is_empty() {
-        unknowns.push(format!("The upgrade of these nodes was not simulated: {}.", named(&unplanned)));
-    }
-    if let Some(runs) =
-        rules::cluster_version(cluster.view).filter(|runs| runs.supported() != Some(cluster.plan.from.minor))
-    {
-        unknowns.push(format!(
-            "The cluster runs Kubernetes {runs}, but the rehearsal started from {}.",
-            cluster.plan.from
-        ));
-    }
-    unknowns
 }
 
 struct Writer<'a> {

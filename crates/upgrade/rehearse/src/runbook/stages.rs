@@ -54,9 +54,9 @@ pub(super) struct Cluster<'a> {
 }
 
 impl<'a> Cluster<'a> {
-    /// Returns the stages in order, and the nodes that the user's plan leaves out.
-    pub(super) fn stages(&self, forecast: &Forecast) -> (Vec<Stage<'a>>, Vec<&'a str>) {
-        let planned: BTreeSet<&String> = self.plan.steps.iter().flat_map(nodes_of).collect();
+    /// Returns the stages in order.
+    pub(super) fn stages(&self, forecast: &Forecast) -> Vec<Stage<'a>> {
+        let planned: BTreeSet<&String> = self.plan.steps.iter().flat_map(PlanStep::nodes).collect();
         let plannable: BTreeSet<String> = waves(self.view).into_iter().flatten().collect();
         let unplanned = self.view.list("nodes").filter(|node| !planned.contains(&node.name().to_owned()));
         let unplanned = unplanned.filter(|node| is_fargate_node(node) || !is_virtual_node(node));
@@ -95,7 +95,7 @@ impl<'a> Cluster<'a> {
             all.extend(stages.list);
             from = to;
         }
-        (all, omitted)
+        all
     }
 
     fn add_step(
@@ -212,10 +212,6 @@ impl<'a> Stages<'a> {
         });
         &mut self.list[at]
     }
-}
-
-fn nodes_of(step: &PlanStep) -> &[String] {
-    if let ClusterPart::Nodes(nodes) = &step.part { nodes } else { &[] }
 }
 
 /// Returns whether a step upgrades only kube-proxy, which every platform has its own way to upgrade.

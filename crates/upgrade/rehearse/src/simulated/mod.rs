@@ -17,7 +17,8 @@ use crate::pod_times::WorkloadTimes;
 use crate::{ClusterPart, Forecast, Plan, PlanError, Progress, Release, forecast, format, platform};
 use object::{ObjectExt, Value};
 use progress::ProgressCounter;
-use report::{Chapter, Evidence};
+use report::runbook::Runbook;
+use report::{Chapter, Evidence, Figure, Gap, GapKind, ObjectRef};
 use runner::{ClusterCopy, Runner};
 use scenario::simulation::{ControllerManagerLookup, RealControllerManager};
 use scenario::{InitialState, simulation};
@@ -32,6 +33,27 @@ pub struct RehearsalResult {
     /// Up to two chapters per minor version: the upgrade and the rollback.
     pub chapters: Vec<Chapter>,
     pub forecast: Forecast,
+}
+
+impl RehearsalResult {
+    /// Builds the runbook, and adds its maintenance window to the figures of the first chapter.
+    pub fn with_runbook(
+        mut self,
+        view: &View,
+        plan: &Plan,
+        context: Option<&str>,
+    ) -> Result<(Vec<Chapter>, Runbook), PlanError> {
+        let runbook = crate::runbook(view, plan, &self.chapters, &self.forecast, context)?;
+
+        let (shortest, longest) = runbook.window();
+        if let Some(first) = self.chapters.first_mut().filter(|_| !runbook.steps.is_empty()) {
+            for (bound, time) in [("at least", shortest), ("at most", longest)] {
+                let minutes = time.as_secs().div_ceil(60) as f64;
+                first.figures.push(Figure::new(format!("maintenance window, {bound}"), minutes, "min"));
+            }
+        }
+        Ok((self.chapters, runbook))
+    }
 }
 
 /// Rehearses an upgrade once per seed.
@@ -112,10 +134,37 @@ pub fn rehearse_copy(
     add_forecast(&mut chapters, plan, &forecast);
     if let Some(first) = chapters.first_mut() {
         simulation::describe_stand_ins(first, &copy.state);
+        first.gaps.extend(left_out(view, imported));
         first.errors.extend(simulation::read_errors(view));
         first.judge();
     }
     Ok(RehearsalResult { chapters, forecast })
+}
+
+/// Returns the objects that the copy lacks. If a pod or a PDB is among them, the drains prove nothing.
+fn left_out(view: &View, copy: &InitialState) -> Vec<Gap> {
+    let skipped = copy.skipped().iter();
+    let mut gaps: Vec<Gap> =
+        skipped.map(|objects| Gap::new(GapKind::NotSimulated, &objects.what, &objects.why)).collect();
+    if gaps.is_empty() {
+        return gaps;
+    }
+
+    let copied = copy.view();
+    for resource in ["pods", "poddisruptionbudgets.policy"] {
+        let missing = view
+            .list(resource)
+            .filter(|object| copied.get(resource, object.namespace(), object.name()).is_none());
+        gaps.extend(missing.map(|object| {
+            Gap::new(
+                GapKind::NotSimulated,
+                ObjectRef::of(object).to_string(),
+                "it could not be loaded into the copy",
+            )
+            .preventing_go()
+        }));
+    }
+    gaps
 }
 
 /// Adds the estimates of each minor version to its chapter.
@@ -151,6 +200,8 @@ fn merge(rehearsals: Vec<Vec<Chapter>>) -> Vec<Chapter> {
                 known.findings.push(finding);
             }
         }
+        known.skipped = known.skipped.take().or(chapter.skipped);
+        known.gaps.extend(chapter.gaps);
         known.errors.extend(chapter.errors);
         known.errors.sort_unstable();
         known.errors.dedup();
@@ -169,7 +220,10 @@ fn merge(rehearsals: Vec<Vec<Chapter>>) -> Vec<Chapter> {
         chapter.judge();
         chapter.headline = match format::findings(chapter) {
             _ if !chapter.errors.is_empty() => "some rehearsals could not be completed".to_owned(),
-            None => format!("no problems found in {count} rehearsals"),
+            None => chapter.skipped.as_ref().map_or_else(
+                || format!("no problems found in {count} rehearsals"),
+                |why| format!("not verified: {why}"),
+            ),
             Some(found) => format!("found {found} in {count} rehearsals"),
         };
     }

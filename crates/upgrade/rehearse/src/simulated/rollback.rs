@@ -2,7 +2,7 @@
 
 use crate::findings::{rollback_losses, undo_failed};
 use crate::plan::duration_text;
-use crate::simulated::runner::{ClusterCopy, Runner, UNDISTURBED, took, violations};
+use crate::simulated::runner::{ClusterCopy, Runner, UNDISTURBED, drain_of, took, violations};
 use crate::{PlanStep, Release};
 use object::{Value, value};
 use report::{Finding, Table, duration, plural};
@@ -37,6 +37,8 @@ pub(crate) struct RollbackPoint {
 pub(crate) struct RollbackResult {
     pub(crate) step: String,
     drained: Option<Duration>,
+    /// Whether a drain of the rollback does not finish.
+    pub(crate) is_blocked: bool,
     /// The workloads that the rollback restarts.
     pub(crate) restarted: Vec<Violation>,
     restarted_on_retry: usize,
@@ -50,10 +52,14 @@ impl Runner<'_> {
     pub(crate) fn roll_back(&self, point: &RollbackPoint) -> Result<RollbackResult, SimulationError> {
         let RollbackPoint { step, copy, waves, addons, to } = point;
         let (mut present, mut drained) = (self.start(copy), Duration::ZERO);
+        let mut is_blocked = false;
         for (at, (nodes, there)) in waves.iter().enumerate() {
             // Only the first wave is simulated. The others are assumed to take as long as their upgrade did.
             if at == 0 {
-                drained += took(&present.drain(nodes, &value!([]))?);
+                let run = present.drain(nodes, &value!([]))?;
+                is_blocked =
+                    nodes.iter().filter_map(|node| drain_of(&run, node)).any(|drain| drain.failure.is_some());
+                drained += took(&run);
             } else {
                 drained += *there;
             }
@@ -77,6 +83,7 @@ impl Runner<'_> {
         Ok(RollbackResult {
             step: step.clone(),
             drained: (!waves.is_empty()).then_some(drained),
+            is_blocked,
             restarted: violations(&back, UNDISTURBED),
             restarted_on_retry: violations(&forward, UNDISTURBED).len(),
             findings,

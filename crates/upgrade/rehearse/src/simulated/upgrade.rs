@@ -9,7 +9,7 @@ use crate::{
     ClusterPart, Forecast, Plan, PlanStep, Release, StepForecast, findings, format, lossy, smoke_tests,
 };
 use object::{ObjectExt, Value};
-use report::{Chapter, CheckResult, Code, Figure, Outcome, Table, duration};
+use report::{Chapter, CheckResult, Code, Figure, Gap, GapKind, Outcome, Table, duration};
 use rules::Platform;
 use scenario::ServiceOutage;
 use scenario::simulation::{self, RuleComparison, SimulationError};
@@ -29,6 +29,8 @@ const LOSSES: [Code; 4] = [
 ];
 /// The name under which a drain that was not rehearsed is reported.
 pub const NODE_DRAIN: &str = "node-drain";
+
+const BLOCKED_ROLLBACK: &str = "blocked drains also block the rollback of nodes";
 
 /// One rehearsal with one seed.
 pub(crate) struct Rehearsal<'a> {
@@ -98,6 +100,8 @@ impl<'a> Rehearsal<'a> {
             forward.headline = if is_idle && forward.outcome == Outcome::Pass {
                 "the version does not change, and no problems were found".to_owned()
             } else if is_drain_blocked && forward.outcome == Outcome::Pass {
+                forward.skipped = Some("an earlier upgrade does not finish".to_owned());
+                forward.judge();
                 "no new problems, but the drains are blocked as in the earlier upgrade".to_owned()
             } else {
                 upgrade_headline(&forward)
@@ -110,13 +114,11 @@ impl<'a> Rehearsal<'a> {
                 back.prose.extend(new_kinds_note(self.view, to.minor, from.minor));
                 let offered = self.runner.platforms.in_use().iter().map(|row| row.facts.rollback.clone());
                 back.prose.extend(offered.filter(|text| !text.is_empty()));
+                if is_drain_blocked {
+                    block_rollback(&mut back);
+                }
                 back.judge();
-                back.headline = rollback_headline(
-                    &back,
-                    &self.runner.platforms.main().facts,
-                    is_drain_blocked,
-                    has_losses,
-                );
+                back.headline = rollback_headline(&back, &self.runner.platforms.main().facts, has_losses);
                 chapters.push(back);
             }
         }
@@ -180,6 +182,9 @@ impl<'a> Rehearsal<'a> {
             }
         }
         let mut returns = rollbacks?;
+        if returns.iter().any(|result| result.is_blocked) {
+            block_rollback(back);
+        }
         for (result, point) in returns.iter_mut().zip(&rollback_points) {
             result.restarted.retain(|of| control.baseline.is_new(UNDISTURBED, of));
             back.findings.extend(
@@ -397,24 +402,28 @@ pub fn upgrade_headline(chapter: &Chapter) -> String {
     }
 }
 
-fn rollback_headline(
-    chapter: &Chapter,
-    platform: &Platform,
-    is_drain_blocked: bool,
-    has_losses: bool,
-) -> String {
+/// Keeps a rollback from passing, because its nodes could not be drained.
+fn block_rollback(chapter: &mut Chapter) {
+    chapter.skipped = Some(BLOCKED_ROLLBACK.to_owned());
+    chapter.gaps.push(
+        Gap::new(GapKind::NotSimulated, "rollback of nodes", "a drain does not finish").preventing_go(),
+    );
+}
+
+fn rollback_headline(chapter: &Chapter, platform: &Platform, has_losses: bool) -> String {
     match format::findings(chapter) {
         _ if !chapter.errors.is_empty() => "the rollback could not be checked completely".to_owned(),
         Some(found) => format!("found {found}"),
+        None if chapter.skipped.is_some() => format!("not verified: {BLOCKED_ROLLBACK}"),
         None if !platform.rolls_back_control_plane => {
-            format!("succeeded in simulation, but on {} you cannot roll back the upgraded control plane", platform.title)
+            format!(
+                "succeeded in simulation, but on {} you cannot roll back the upgraded control plane",
+                platform.title
+            )
         }
-        None if has_losses && is_drain_blocked => {
-            "the blocked drains of the upgrade also block the rollback of nodes, and deleted pods and data are not restored".to_owned()
-        }
-        None if has_losses => "succeeded in simulation, but does not restore the pods and data that the drains delete".to_owned(),
-        None if is_drain_blocked => {
-            "no objects or fields were lost, but the blocked drains of the upgrade also block the rollback of nodes".to_owned()
+        None if has_losses => {
+            "succeeded in simulation, but does not restore the pods and data that the drains delete"
+                .to_owned()
         }
         None => "succeeded in simulation; no objects or fields were lost".to_owned(),
     }

@@ -4,7 +4,7 @@ use super::route::Alert;
 use crate::history::{self, FindingRow, truncated};
 use crate::queue::{Run, state_of};
 use object::{Time, Value, value};
-use report::Report;
+use report::{Decision, Report};
 
 /// The limit on findings in the JSON of a webhook.
 pub(super) const ENTRIES_MAX: usize = 100;
@@ -149,6 +149,10 @@ impl<'a> Message<'a> {
 
     fn text_with(&self, listed: usize) -> String {
         let mut lines = vec![line(&self.report.verdict.words), line(&self.origin())];
+        lines.extend(self.report.decision.map(|decision| format!("Decision: {}", decision.words())));
+        if let Some(coverage) = &self.report.coverage {
+            lines.push(format!("Coverage: {}", line(&coverage.summary_within(LINE_CHARS_MAX))));
+        }
         lines.extend(self.entries[..listed].iter().flat_map(|entry| entry.lines(self.run.is_some())));
         let more = self.changes.len() - listed;
         lines.extend((more > 0).then(|| format!("and {more} more")));
@@ -174,9 +178,12 @@ impl<'a> Message<'a> {
         };
         let changes = self.entries.iter().map(Entry::json).collect::<Value>();
         let omitted = (self.changes.len() - self.entries.len()) as i64;
+        let decision = self.report.decision.map_or("", Decision::as_str);
+        let coverage = self.report.coverage.as_ref().map_or("", |coverage| coverage.summary.as_str());
         redact::value(&value!({
             "run": run, "task": task, "cluster": self.cluster, "cause": cause, "result": state_of(self.report),
             "time": self.time.rfc3339(), "url": self.url.as_str(), "text": self.text(), "changes": changes, "omitted": omitted,
+            "decision": decision, "coverage": coverage,
         }))
     }
 }

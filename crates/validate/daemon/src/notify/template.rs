@@ -28,7 +28,7 @@ pub(super) struct BodyTemplate {
 fn sample(change: &str, status: &str) -> Value {
     value!({
         "run": 1, "task": "check", "cluster": "prod", "cause": "schedule", "result": "fail", "time": "2026-01-01T00:00:00Z",
-        "url": "", "text": "1 failure", "omitted": 0,
+        "url": "", "text": "1 failure", "omitted": 0, "decision": "", "coverage": "no gaps",
         "changes": [{
             "change": change, "status": status, "alert": "0", "check": "pod-health", "code": "POD_CRASH_LOOP", "severity": "fail",
             "subject": "Pod a/b", "title": "crashes", "summary": "FAIL", "identity": "0", "remedy": [], "consequences": [],

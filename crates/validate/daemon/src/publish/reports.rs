@@ -40,6 +40,11 @@ pub(super) fn of(report: &Report, before: &[&Value]) -> BTreeMap<String, Value> 
             all.push(("", result(check, &finding, &finding.object)));
         }
     }
+    if let Some(coverage) = report.coverage.as_ref().filter(|coverage| !coverage.gaps.is_empty()) {
+        let summary = Finding::new(Code::NOT_JUDGED, Outcome::Skip, ObjectRef::default(), &coverage.summary)
+            .about(["coverage"]);
+        all.push(("", result(&CheckResult::new("coverage", "coverage", ""), &summary, &summary.object)));
+    }
     for stored in before {
         all.extend(
             stored["results"]

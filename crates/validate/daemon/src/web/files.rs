@@ -115,6 +115,12 @@ impl RequestContext<'_> {
                 sandboxed(TEXT, tokio::task::spawn_blocking(plain).await?.into_bytes(), author)
             }
             [FILES, path @ ..] => file(&directory.join(FILES), &path.join("/"), author),
+            // The page that a trial wrote has the runbook, which the JSON report lacks.
+            ["report.html"]
+                if run.command == "trial" && directory.join(FILES).join("report.html").is_file() =>
+            {
+                file(&directory.join(FILES), "report.html", author)
+            }
             ["report.html"] => {
                 let turn = WRITING.lock().await;
                 let write =

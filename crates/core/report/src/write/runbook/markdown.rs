@@ -1,7 +1,7 @@
 //! The runbook in Markdown.
 
 use super::schedule::{Schedule, ScheduledStep};
-use super::{Decision, finding_groups, title};
+use super::{Banner, finding_groups, title};
 use crate::runbook::Runbook;
 use crate::write::markdown::plain;
 use crate::write::outline::{Outline, affected};
@@ -34,7 +34,7 @@ pub(in crate::write) fn markdown_section(report: &Report) -> Option<String> {
 }
 
 fn decision(report: &Report) -> String {
-    let decision = Decision::of(report);
+    let decision = Banner::of(report);
     list(&format!("Decision: {}", decision.words), &decision.reasons)
 }
 

@@ -7,41 +7,49 @@ use askama::Template;
 
 use super::html::cards;
 use super::outline::Outline;
-use super::{WriteError, errors, remarks, sentence, source_facts};
+use super::{WriteError, decisive_gaps, errors, sentence, source_facts};
 use crate::chapter::plural;
 use crate::rank::Ranked;
 use crate::runbook::Runbook;
-use crate::{Outcome, Report, Verdict};
+use crate::{Decision, Outcome, Report};
 use schedule::Schedule;
 
 pub(super) use markdown::markdown_section;
 pub use markdown::runbook_markdown;
 
-/// Whether the maintenance may start.
-struct Decision {
-    words: &'static str,
+/// The decision, as a document shows it.
+pub(super) struct Banner {
+    pub(super) words: &'static str,
     /// The class of the banner in the style sheet.
-    class: &'static str,
+    pub(super) class: &'static str,
     reasons: Vec<String>,
 }
 
-impl Decision {
-    fn of(report: &Report) -> Self {
-        let unknowns = report.runbook.as_ref().map_or_else(Vec::new, |runbook| runbook.unknowns.clone());
+impl Banner {
+    pub(super) fn of(report: &Report) -> Self {
+        let decision = report.decision.unwrap_or(Decision::Unknown);
         let counts = &report.verdict.counts;
-        let (words, class) = match report.verdict.result {
-            Verdict::Findings => ("No-go", "findings"),
-            Verdict::Proven if report.runbook.is_some() && unknowns.is_empty() => {
-                ("Go", if counts.warnings + counts.not_counted == 0 { "proven" } else { "qualified" })
-            }
-            _ => ("No-go: the result is unknown", "could_not_look"),
+        let class = match decision {
+            Decision::Go if counts.warnings + counts.not_counted == 0 => "proven",
+            Decision::Go => "qualified",
+            Decision::NoGo => "findings",
+            Decision::Unknown => "could_not_look",
         };
-        let of_report = [report.verdict.words.clone()].into_iter().chain(errors(report));
-        let of_report = of_report.chain(remarks(report).into_iter().map(str::to_owned));
-        let reasons =
-            of_report.map(|reason| sentence(reason.trim_end_matches('.'))).chain(unknowns).collect();
-        Self { words, class, reasons }
+
+        let mut reasons = vec![report.verdict.words.clone()];
+        reasons.extend(errors(report));
+        reasons.extend(decisive_gaps(report));
+        reasons.extend(report.coverage.as_ref().map(|coverage| format!("Coverage: {}", coverage.summary)));
+
+        let reasons = reasons.iter().map(|reason| sentence(reason.trim_end_matches('.'))).collect();
+        Self { words: decision.words(), class, reasons }
     }
+}
+
+/// Returns the sentence that gives the length of the maintenance window.
+pub(super) fn window(report: &Report) -> Option<String> {
+    let runbook = report.runbook.as_ref().filter(|runbook| !runbook.steps.is_empty())?;
+    Some(Schedule::of(runbook).window)
 }
 
 /// The findings under one heading.
@@ -84,7 +92,7 @@ struct Page<'a> {
     report: &'a Report,
     title: &'a str,
     facts: String,
-    decision: Decision,
+    decision: Banner,
     window: Option<String>,
     /// Each group with the HTML of its findings.
     groups: Vec<(FindingGroup<'a>, String)>,
@@ -98,17 +106,17 @@ struct Procedure<'a> {
     runbook: &'a Runbook,
     schedule: Schedule<'a>,
     /// The decision, unless the page already shows it.
-    decision: Option<Decision>,
+    decision: Option<Banner>,
 }
 
-fn procedure(report: &Report, decision: Option<Decision>) -> Result<Option<String>, WriteError> {
+fn procedure(report: &Report, decision: Option<Banner>) -> Result<Option<String>, WriteError> {
     let Some(runbook) = &report.runbook else { return Ok(None) };
     Ok(Some(Procedure { runbook, schedule: Schedule::of(runbook), decision }.render()?))
 }
 
 /// Writes the runbook as a part of the HTML report, which already lists the findings.
 pub(super) fn html_section(report: &Report) -> Result<Option<String>, WriteError> {
-    procedure(report, Some(Decision::of(report)))
+    procedure(report, Some(Banner::of(report)))
 }
 
 /// Writes the runbook as one HTML file without scripts or outside references. The report of a failed command gives a
@@ -124,8 +132,8 @@ pub fn runbook_html(report: &Report) -> Result<String, WriteError> {
         report,
         title: title(report),
         facts: source_facts(report).join(" · "),
-        decision: Decision::of(report),
-        window: report.runbook.as_ref().map(|runbook| Schedule::of(runbook).window),
+        decision: Banner::of(report),
+        window: window(report),
         groups,
         procedure: procedure(report, None)?.unwrap_or_default(),
     };

@@ -41,7 +41,7 @@ pub(super) struct DowntimeRow {
 impl<'a> Schedule<'a> {
     pub(super) fn of(runbook: &'a Runbook) -> Self {
         let longest = |step: &Step| step.duration.unwrap_or_default().1;
-        let total: Duration = runbook.steps.iter().map(|step| longest(step) + step.soak).sum();
+        let total: Duration = runbook.window().1;
         let percent =
             |part: Duration| format!("{:.2}", 100.0 * part.as_secs_f64() / total.as_secs_f64().max(1.0));
         let (mut earliest, mut latest, mut steps) = (Duration::ZERO, Duration::ZERO, Vec::new());
@@ -86,7 +86,7 @@ impl<'a> Schedule<'a> {
             runbook.steps.iter().filter(|step| step.duration.is_none() && !step.soak.is_zero()).count();
         let window = format!(
             "Maintenance window: {} ({work} of work and {} of monitoring){}.",
-            range((earliest, latest), rounded_up),
+            range(runbook.window(), rounded_up),
             rounded_up(soak),
             if untimed == 0 {
                 String::new()

@@ -2,15 +2,17 @@
 
 mod brief;
 mod page;
+mod summary;
 
-use super::outline::{Outline, affected, cause_text};
-use super::{basis_tag, evidence_line, remarks, unread_by_reason};
+use super::outline::{Cause, Outline, affected, cause_text};
+use super::{basis_tag, evidence_line, gap_details, remarks, unread_by_reason};
 use crate::chapter::plural;
 use crate::rank::Ranked;
-use crate::{Chapter, Code, Finding, Outcome, ProblemKind, Report, Standing, Verdict};
+use crate::{Chapter, Code, Outcome, ProblemKind, Report, Standing, Verdict};
 use page::{BOLD, DIM, PLAIN, Page, colour_of, columns};
 
-pub use brief::{compact, summary};
+pub use brief::compact;
+pub use summary::{Frame, summary};
 
 #[derive(Clone, Copy, Debug)]
 pub struct TextOptions {
@@ -42,6 +44,7 @@ pub fn text(report: &Report, options: &TextOptions) -> String {
     let outline = Outline::of(report);
     let mut page = Page::new(*options);
     page.head(report);
+    page.decision(report, usize::MAX);
     for (at, chapter) in report.chapters.iter().enumerate() {
         page.chapter(chapter, outline.ranked.iter().filter(|entry| entry.chapter == at));
     }
@@ -49,9 +52,9 @@ pub fn text(report: &Report, options: &TextOptions) -> String {
     page.problems(report);
     page.next(report);
 
-    let causes = outline.causes(Finding::counts);
+    let (causes, minor) = outline.causes();
     let mut end = Page::new(*options);
-    end.last_lines(report, &causes);
+    end.last_lines(report, if causes.is_empty() { &minor } else { &causes });
     page.gap();
     if page.rows + end.rows > SCREEN_ROWS && !causes.is_empty() {
         page.fix_first(&outline, &causes, false, SCREEN_ROWS.saturating_sub(end.rows));
@@ -128,7 +131,7 @@ impl Page {
             // This finding needs no action.
             return;
         }
-        if let Some(location) = &finding.location {
+        if let Some(location) = finding.location.as_ref().filter(|_| !finding.follows_from_version()) {
             let line = format!("--> {}", self.paint(DIM, &location.to_string()));
             self.line(&format!("{}{line}", if columns(&line) + 4 > self.width() { "" } else { "    " }));
         }
@@ -217,7 +220,14 @@ impl Page {
             self.wrapped("note: ", DIM, note);
         }
         for remark in remarks(report) {
-            self.wrapped("note: ", PLAIN, remark);
+            self.wrapped("note: ", PLAIN, &remark);
+        }
+
+        if let Some(coverage) = &report.coverage {
+            self.wrapped("Coverage: ", PLAIN, &coverage.summary);
+        }
+        if self.options.verbose {
+            gap_details(report).iter().for_each(|gap| self.wrapped("  - ", DIM, gap));
         }
     }
 
@@ -244,8 +254,8 @@ impl Page {
     }
 
     /// Writes the pointer to the explanation of the most urgent code, and the verdict.
-    fn last_lines(&mut self, report: &Report, causes: &[&Ranked<'_>]) {
-        if let Some(code) = causes.iter().find_map(|entry| Code::parse(&entry.finding.code)) {
+    fn last_lines(&mut self, report: &Report, causes: &[Cause<'_>]) {
+        if let Some(code) = causes.iter().find_map(|cause| Code::parse(&cause.entry.finding.code)) {
             self.wrapped("", DIM, &format!("For causes and fixes, run: seaworthy explain {code}"));
         }
         self.verdict(report);

@@ -1,13 +1,17 @@
 //! `TYPE/NAME`, `--selector` and `--exclude-namespace`: parses them and finds the objects that they name.
 
-use super::scope::{Scope, template};
+mod exclusion;
+mod scope;
+
+pub(crate) use scope::Scope;
+
 use crate::failure::{Failure, did_you_mean};
 use crate::files;
-use crate::sources::{namespaces_of, sample};
-use clap::Args;
+use crate::input::{namespaces_of, sample};
 use object::{GroupResource, ObjectExt, Selector, Value};
-use report::{Draft, plural};
+use report::{Draft, Finding, Gap, GapKind, plural};
 use schema::{KubernetesVersion, Schema};
+use scope::template;
 use std::collections::BTreeSet;
 use std::path::Path;
 use view::View;
@@ -26,33 +30,22 @@ const WORKLOADS: [&str; 8] = [
     "statefulsets.apps",
 ];
 
-#[derive(Args, Debug)]
-#[command(next_help_heading = "Selection")]
-pub(super) struct SelectionArgs {
-    /// Report only on these objects, the objects that they own or use, and the causes of their findings
-    ///
-    /// Name the objects as you would for `kubectl get`, such as "deploy/cart svc/cart", "deploy cart checkout" or
-    /// "deploy,sts". Seaworthy looks in all namespaces unless you pass --namespace.
-    #[arg(value_name = "TYPE[/NAME]", conflicts_with = "active")]
-    objects: Vec<String>,
-
-    /// Report only on objects that match this label selector, and on the objects that they own or use. Example: -l
-    /// app=cart
-    #[arg(long, short = 'l', value_name = "LABELS", value_parser = parse_selector, conflicts_with = "active")]
-    selector: Option<LabelSelector>,
-
-    /// Hide the findings in this namespace. Can be repeated, or separated by commas
-    #[arg(long, value_name = "NAME", value_delimiter = ',')]
-    exclude_namespace: Vec<String>,
+/// What a report is limited to.
+#[derive(Clone, Debug, Default)]
+pub struct SelectionOptions {
+    /// Types and names, as for `kubectl get`.
+    pub objects: Vec<String>,
+    pub selector: Option<LabelSelector>,
+    pub exclude_namespace: Vec<String>,
 }
 
 #[derive(Clone, Debug)]
-struct LabelSelector {
+pub struct LabelSelector {
     text: String,
     parsed: Selector,
 }
 
-fn parse_selector(text: &str) -> Result<LabelSelector, object::SelectorError> {
+pub fn parse_selector(text: &str) -> Result<LabelSelector, object::SelectorError> {
     Ok(LabelSelector { text: text.to_owned(), parsed: Selector::parse(text)? })
 }
 
@@ -65,7 +58,7 @@ struct Target {
 }
 
 /// The validated options.
-pub(super) struct Selection {
+pub(crate) struct Selection {
     targets: Vec<Target>,
     selector: Option<LabelSelector>,
     excluded: BTreeSet<String>,
@@ -73,9 +66,9 @@ pub(super) struct Selection {
     excluded_by: &'static str,
 }
 
-impl SelectionArgs {
+impl SelectionOptions {
     /// `configured` has the excluded namespaces of the configuration file, which `--exclude-namespace` replaces.
-    pub(super) fn parse(&self, configured: &[String]) -> Result<Selection, Failure> {
+    pub(crate) fn parse(&self, configured: &[String]) -> Result<Selection, Failure> {
         let targets = targets(&self.objects)?;
         // An unset variable yields an empty selector, which selects everything, as in kubectl.
         let selector = self.selector.clone().filter(|selector| !selector.parsed.is_everything());
@@ -137,7 +130,7 @@ fn schema() -> &'static Schema {
     Schema::for_version(KubernetesVersion::LATEST)
 }
 
-pub(super) fn built_in(type_name: &str) -> Option<GroupResource> {
+pub(crate) fn built_in(type_name: &str) -> Option<GroupResource> {
     schema().find(&type_name.to_lowercase()).map(schema::Resource::group_resource)
 }
 
@@ -180,7 +173,7 @@ impl Selection {
     }
 
     /// Returns the resources that must be read to find the selected objects.
-    pub(super) fn reads(&self) -> Vec<String> {
+    pub(crate) fn reads(&self) -> Vec<String> {
         let of_target = |target: &Target| match built_in(&target.type_name) {
             Some(resource) => vec![resource.to_string()],
             None if target.type_name.contains('.') => {
@@ -196,7 +189,7 @@ impl Selection {
     ///
     /// # Errors
     /// If the selection matches nothing, because the result would look like a pass.
-    pub(super) fn resolve<'a>(&'a self, view: &'a View, draft: &mut Draft) -> Result<Scope<'a>, Failure> {
+    pub(crate) fn resolve<'a>(&'a self, view: &'a View, draft: &mut Draft) -> Result<Scope<'a>, Failure> {
         self.note_exclusions(view, draft)?;
         if !self.names_objects() {
             return Ok(Scope::everything(view, &self.excluded));
@@ -234,7 +227,27 @@ impl Selection {
         draft
             .notes
             .push(format!("this report covers only {} ({matched}) and related objects", self.describe()));
+        draft.gaps.push(Gap::new(
+            GapKind::Excluded,
+            format!("objects unrelated to {}", self.describe()),
+            "the command line selects objects",
+        ));
         Ok(Scope::around(view, roots, &self.excluded))
+    }
+
+    /// Returns one gap for each excluded namespace, with the findings that it hides.
+    pub(crate) fn exclusions(&self, view: &View, hidden: &[Finding]) -> Vec<Gap> {
+        if self.excluded.is_empty() {
+            return Vec::new();
+        }
+
+        let excluded = namespaces_of(view).into_iter().filter(|name| self.excluded.contains(*name));
+        let gap = |name| {
+            let findings = hidden.iter().filter(|finding| exclusion::namespace_of(&finding.object) == name);
+            Gap::new(GapKind::Excluded, format!("namespace {name}"), format!("set by {}", self.excluded_by))
+                .hiding(findings)
+        };
+        excluded.map(gap).collect()
     }
 
     fn includes(&self, object: &Value) -> bool {

@@ -1,13 +1,13 @@
 //! The ClusterRole that `--rbac` prints.
 
-use crate::commands::CommandOutput;
-use crate::console::Console;
 use crate::failure::Failure;
-use crate::sources::SourceArgs;
+use crate::frontend::Frontend;
+use crate::input::Input;
 use api::rbac::{PolicyRule, Role};
 use object::names::{dns1123_label_errors, dns1123_subdomain_errors};
 use object::{GroupResource, ObjectExt, Value};
-use rules::{Check, KindName, RuleSet};
+use rules::{KindName, RuleSet};
+use schema::{KubernetesVersion, Schema, Verb};
 use source::{CUSTOM, Origin};
 use std::collections::BTreeSet;
 
@@ -40,24 +40,23 @@ const FURTHER_GROUPS: [&str; 21] = [
 ];
 
 /// Returns the least role that can list these resources.
-pub(in crate::commands) fn role<'a>(resources: impl Iterator<Item = &'a str>) -> Role {
+pub fn role<'a>(resources: impl Iterator<Item = &'a str>) -> Role {
     Role::new("seaworthy-check", "", PolicyRule::to_list(resources))
 }
 
-/// Returns the role for the entries of [`source::Options::resources`] that these checks and the user's rules read.
+/// Returns the role for the entries of [`source::Options::resources`] that the checks and the user's rules read.
 /// `installed` is the source of the CRDs, for `--operators`.
-pub(super) fn check_role(
-    checks: &[&Check],
+pub(crate) fn check_role(
+    has_operators: bool,
     reads: &BTreeSet<&str>,
-    installed: Option<&SourceArgs>,
-    console: &Console,
+    installed: Option<&Input>,
+    frontend: &dyn Frontend,
 ) -> Result<Role, Failure> {
-    let has_operators = checks.iter().any(|check| check.name == "operator-health");
     let kinds = if has_operators { RuleSet::operators().kinds() } else { BTreeSet::new() };
     let of_operators: Vec<String> =
         kinds.iter().filter(|kind| !kind.is_built_in()).map(ToString::to_string).collect();
     if let Some(source) = installed {
-        return for_installed(reads, &of_operators, source, console);
+        return for_installed(reads, &of_operators, source, frontend);
     }
     let (resources, kinds): (Vec<&str>, Vec<&str>) =
         reads.iter().copied().partition(|entry| is_resource(entry));
@@ -68,6 +67,14 @@ pub(super) fn check_role(
     let mut role = role(resources.into_iter());
     role.rules.extend(PolicyRule::to_list(guessed.iter().map(String::as_str)));
     Ok(role)
+}
+
+/// Returns the built-in resources that can be listed in any supported version. A simulated copy has all of them.
+pub(crate) fn built_in_resources() -> BTreeSet<String> {
+    let schemas = KubernetesVersion::SUPPORTED.iter().map(|version| Schema::for_version(*version));
+    let resources =
+        schemas.flat_map(Schema::resources).filter(|resource| resource.verbs.contains(Verb::List));
+    resources.map(|resource| resource.group_resource().to_string()).collect()
 }
 
 /// Returns whether an entry names one resource by its plural.
@@ -97,14 +104,14 @@ fn without_discovery(entry: &str) -> Option<String> {
 fn for_installed(
     reads: &BTreeSet<&str>,
     of_operators: &[String],
-    source: &SourceArgs,
-    console: &Console,
+    source: &Input,
+    frontend: &dyn Frontend,
 ) -> Result<Role, Failure> {
     if source.contexts().len() > 1 {
         return Err(Failure::usage("--operators cannot be used with more than one --context")
             .hint("run the command once for each context"));
     }
-    let loaded = source.in_namespace(None).load(console, Some(&[CRDS]))?;
+    let loaded = source.in_namespace(None).load(frontend, Some(&[CRDS]))?;
     let (view, is_live) = (&loaded.view, matches!(loaded.origin, Origin::Cluster { .. }));
     if let Some(unread) = view.readable(CRDS).err().filter(|unread| !unread.is_not_given) {
         return Err(Failure::unchecked(format!("--operators needs the CRDs, but {unread}"))
@@ -153,21 +160,15 @@ fn names_of(crd: &Value) -> Result<(GroupResource, &str), Failure> {
 }
 
 /// Formats a role. Resources that YAML would not read as strings, such as `*`, are quoted.
-pub(super) fn output(role: Role) -> CommandOutput {
+pub(crate) fn to_yaml(role: &Role, reads_metrics: bool) -> String {
     let mut quoted = role.clone();
     for resource in quoted.rules.iter_mut().flat_map(|rule| &mut rule.resources) {
         if !object::yaml::parse(resource).is_ok_and(|plain| plain.as_str().is_some()) {
             *resource = format!("{resource:?}");
         }
     }
-    CommandOutput::Roles { text: quoted.to_compact_yaml(), roles: vec![role] }
-}
 
-/// Formats a role that may also read the API server's metrics. No check fails without that permission.
-pub(super) fn output_with_metrics(role: Role) -> CommandOutput {
-    let mut output = output(role);
-    if let CommandOutput::Roles { text, .. } = &mut output {
-        *text += "- nonResourceURLs: [/metrics]\n  verbs: [get]\n";
-    }
-    output
+    // No check fails without this permission.
+    let metrics = if reads_metrics { "- nonResourceURLs: [/metrics]\n  verbs: [get]\n" } else { "" };
+    quoted.to_compact_yaml() + metrics
 }

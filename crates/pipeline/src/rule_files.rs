@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 const BYTES_MAX: u64 = 4 << 20;
 
 /// Reads files, and the YAML files directly in directories.
-pub(crate) fn read(paths: &[PathBuf]) -> Result<RuleSet, Failure> {
+pub fn read(paths: &[PathBuf]) -> Result<RuleSet, Failure> {
     let mut rules = RuleSet::default();
     for path in paths {
         for file in if path.is_dir() { files_in(path)? } else { vec![path.clone()] } {

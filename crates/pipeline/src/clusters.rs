@@ -1,7 +1,7 @@
 //! Repeated `--context`: one report with a chapter for each cluster.
 
-use crate::console::Console;
 use crate::failure::Failure;
+use crate::frontend::Frontend;
 use crate::panics::guard;
 use report::{Chapter, Draft, Finding, Outcome, Problem, ProblemKind, Source};
 use std::collections::BTreeMap;
@@ -15,12 +15,12 @@ const CLUSTERS_AT_ONCE: usize = 8;
 const SUBJECT_PREFIX: &str = "context \"";
 
 /// Examines the clusters in parallel, and combines their drafts in the order of `contexts`.
-pub(super) fn examine_all(
+pub(crate) fn examine_all(
     contexts: &[&str],
     examine: impl Fn(&str) -> Result<Draft, Failure> + Sync,
-    console: &Console,
+    frontend: &dyn Frontend,
 ) -> Draft {
-    let bar = console.progress("checking clusters");
+    let bar = frontend.progress("checking clusters");
     bar.set_length(contexts.len() as u64);
     let results: Vec<OnceLock<Result<Draft, Failure>>> = contexts.iter().map(|_| OnceLock::new()).collect();
     let next = AtomicUsize::new(0);
@@ -40,6 +40,7 @@ pub(super) fn examine_all(
     bar.finish_and_clear();
 
     let mut all = Draft::new("check", Source::new("contexts", contexts.join(", ")));
+    all.records_coverage = true;
     for (context, result) in contexts.iter().zip(results) {
         let (mut chapter, summary) = match result.into_inner().expect("every cluster has been examined") {
             Ok(draft) => absorb(&mut all, context, draft),
@@ -56,8 +57,13 @@ pub(super) fn examine_all(
 }
 
 /// Moves the results of one cluster into the combined draft. Returns its chapter and its summary.
-fn absorb(all: &mut Draft, context: &str, draft: Draft) -> (Chapter, String) {
+fn absorb(all: &mut Draft, context: &str, mut draft: Draft) -> (Chapter, String) {
     let summary = draft.clone().conclude().verdict.words;
+    for mut gap in draft.take_gaps() {
+        gap.subject = format!("{} in cluster {context}", gap.subject);
+        all.gaps.push(gap);
+    }
+
     let mut chapter = draft.chapters.into_iter().next().unwrap_or_else(|| Chapter::new("", ""));
     let Source { name, kubernetes_version, objects, .. } = draft.source;
     let version = kubernetes_version.map(|version| format!(", Kubernetes {version}")).unwrap_or_default();
@@ -95,7 +101,7 @@ fn prefix(context: &str) -> String {
 }
 
 /// Adds the cluster to the name, the subject and the identity of each finding, and `--context` to its commands.
-pub(super) fn qualify(chapter: &mut Chapter, context: &str) {
+pub(crate) fn qualify(chapter: &mut Chapter, context: &str) {
     let (prefix, kubectl) = (prefix(context), format!("kubectl --context {} ", redact::shell_word(context)));
     let mut identities = BTreeMap::new();
     for finding in chapter.all_findings_mut() {
@@ -117,7 +123,7 @@ pub(super) fn qualify(chapter: &mut Chapter, context: &str) {
 }
 
 /// Returns a stored finding's subject without its cluster, or `None` if the finding is of another cluster.
-pub(super) fn local_subject<'a>(finding: &'a Finding, context: Option<&str>) -> Option<&'a str> {
+pub(crate) fn local_subject<'a>(finding: &'a Finding, context: Option<&str>) -> Option<&'a str> {
     match context {
         Some(context) => finding.subject.strip_prefix(&prefix(context))?.strip_prefix(' '),
         None => Some(finding.subject.as_str()).filter(|subject| !subject.starts_with(SUBJECT_PREFIX)),

@@ -1,38 +1,14 @@
 //! `--only` and `--layer`: which checks run.
 
 use crate::failure::{Failure, did_you_mean};
-use clap::builder::{PossibleValue, StringValueParser, TypedValueParser};
 use report::Code;
 use rules::{Check, Layer, RuleSet, USER_RULES};
 
 /// More suggestions would not help to choose.
 const SUGGESTIONS_MAX: usize = 3;
 
-/// Accepts any text, and offers check names and codes for shell completion.
-#[derive(Clone)]
-pub(super) struct Named;
-
-impl TypedValueParser for Named {
-    type Value = String;
-
-    fn parse_ref(
-        &self,
-        command: &clap::Command,
-        argument: Option<&clap::Arg>,
-        value: &std::ffi::OsStr,
-    ) -> Result<String, clap::Error> {
-        StringValueParser::new().parse_ref(command, argument, value)
-    }
-
-    fn possible_values(&self) -> Option<Box<dyn Iterator<Item = PossibleValue> + '_>> {
-        let codes = |check: &'static Check| check.rules.iter().map(|rule| rule.code.as_str());
-        let names = rules::ALL.iter().flat_map(move |check| std::iter::once(check.name).chain(codes(check)));
-        Some(Box::new(names.map(PossibleValue::new)))
-    }
-}
-
 /// What `--only` and `--layer` select.
-pub(super) struct Selected<'r> {
+pub(crate) struct Selected<'r> {
     /// The built-in checks and codes that `--only` names.
     pub only: Vec<&'static str>,
     pub checks: Vec<&'static Check>,
@@ -41,7 +17,7 @@ pub(super) struct Selected<'r> {
 }
 
 /// Selects the checks and the user's rules. `is_due` says whether another option enables an opt-in check.
-pub(super) fn select<'r>(
+pub(crate) fn select<'r>(
     given: &[String],
     layers: &[Layer],
     rules: &'r RuleSet,

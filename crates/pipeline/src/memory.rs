@@ -1,6 +1,6 @@
 //! Warns before a simulation that will probably not fit in memory.
 
-use crate::console::Console;
+use crate::frontend::Frontend;
 use object::{ObjectExt, Value};
 use std::path::Path;
 use store::Snapshot;
@@ -33,10 +33,10 @@ struct CgroupFiles {
 }
 
 /// Prints a warning if `parallel` rehearsals of these objects probably need more memory than is available.
-pub(crate) fn warn_if_short(objects: &Snapshot, parallel: u64, console: &Console) {
+pub(crate) fn warn_if_short(objects: &Snapshot, parallel: u64, frontend: &dyn Frontend) {
     if let Some(message) = shortage(Path::new("/"), objects, parallel) {
         let seeds = if parallel > 1 { "pass fewer --seeds, " } else { "" };
-        console.warn(
+        frontend.warn(
             &message,
             &format!(
                 "use a machine or container with more memory, {seeds}or simulate one namespace with -n NAME; \

@@ -9,18 +9,18 @@ use std::sync::{Mutex, PoisonError};
 static LAST: Mutex<String> = Mutex::new(String::new());
 
 /// Installs a panic hook that records the message. It prints a backtrace only if `RUST_BACKTRACE` is set.
-pub(crate) fn install() {
-    std::panic::set_hook(Box::new(|panic| {
+pub fn install(print: fn(&str)) {
+    std::panic::set_hook(Box::new(move |panic| {
         *LAST.lock().unwrap_or_else(PoisonError::into_inner) = words(panic);
         let trace = Backtrace::capture();
         if trace.status() == BacktraceStatus::Captured {
-            crate::output::print_stderr(&trace.to_string());
+            print(&trace.to_string());
         }
     }));
 }
 
 /// Runs a closure and converts a panic into a failure.
-pub(crate) fn guard<T>(run: impl FnOnce() -> Result<T, Failure>) -> Result<T, Failure> {
+pub fn guard<T>(run: impl FnOnce() -> Result<T, Failure>) -> Result<T, Failure> {
     // Inconsistent state is dropped with the command.
     catch_unwind(AssertUnwindSafe(run)).unwrap_or_else(|payload| {
         let kept = std::mem::take(&mut *LAST.lock().unwrap_or_else(PoisonError::into_inner));

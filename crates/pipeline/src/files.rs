@@ -5,17 +5,17 @@ use host::files::Readers;
 use std::path::Path;
 
 /// Reads a text file of at most `bytes_max` bytes.
-pub(crate) fn read(path: &Path, bytes_max: u64) -> Result<String, Failure> {
+pub fn read(path: &Path, bytes_max: u64) -> Result<String, Failure> {
     host::files::read_text(path, bytes_max).map_err(|error| Failure::usage(error.to_string()))
 }
 
 /// Replaces a file atomically.
-pub(crate) fn write(path: &Path, text: &str) -> Result<(), Failure> {
+pub fn write(path: &Path, text: &str) -> Result<(), Failure> {
     write_for(Readers::Default, path, text)
 }
 
 /// Replaces a file atomically and sets mode 0600. For credentials and cluster objects.
-pub(crate) fn write_private(path: &Path, text: &str) -> Result<(), Failure> {
+pub fn write_private(path: &Path, text: &str) -> Result<(), Failure> {
     write_for(Readers::Owner, path, text)
 }
 
@@ -25,7 +25,7 @@ fn write_for(readers: Readers, path: &Path, text: &str) -> Result<(), Failure> {
 }
 
 /// Returns `path` relative to a directory.
-pub(crate) fn relative(path: &Path, directory: &Path) -> String {
+pub fn relative(path: &Path, directory: &Path) -> String {
     let absolute =
         |path: &Path| path.canonicalize().or_else(|_| std::path::absolute(path)).unwrap_or_default();
     let (path, directory) = (absolute(path), absolute(directory));
@@ -36,6 +36,6 @@ pub(crate) fn relative(path: &Path, directory: &Path) -> String {
 }
 
 /// Quotes a path for a shell.
-pub(crate) fn quoted(path: &Path) -> String {
+pub fn quoted(path: &Path) -> String {
     redact::shell_word(&path.to_string_lossy())
 }

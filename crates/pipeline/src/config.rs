@@ -1,16 +1,14 @@
 //! The configuration file `seaworthy.yaml`, and `--rules`.
 
 use crate::failure::Failure;
-use crate::sources::{SourceArgs, sample};
-use crate::waivers::code_hint;
+use crate::waivers::{code_and_value, code_hint};
 use crate::{files, rule_files};
-use clap::Args;
 use document::{Document, DocumentError, Node, Read};
 use object::{ObjectExt, Value};
-use report::{Chapter, Code, Draft, Finding, Outcome};
+use report::{Chapter, Code, Draft, Gap, GapKind, Outcome};
 use rules::waivers::Waivers;
 use rules::{Parameters, RuleSet};
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use view::View;
 
@@ -21,26 +19,21 @@ const BYTES_MAX: u64 = 16 << 20;
 const FIELDS: [&str; 6] =
     ["rules", "parameters", "severities", "waivers", "excludeNamespaces", "annotationWaivers"];
 
-#[derive(Args, Debug)]
-pub(crate) struct ConfigArgs {
-    /// Also check your own rules in this file or directory. Can be repeated. To write a rule file, run `seaworthy rules
-    /// new`
-    #[arg(long, value_name = "PATH", help_heading = "Configuration")]
+/// Where the settings come from. The fields are the flags of the same names, which override the file.
+#[derive(Clone, Debug, Default)]
+pub struct ConfigSources {
     pub rules: Vec<PathBuf>,
-
-    /// Read rules, parameters, severities, waivers and excluded namespaces from this file [default: seaworthy.yaml, if
-    /// it exists]
-    #[arg(long, value_name = "FILE", help_heading = "Configuration")]
     pub config_file: Option<PathBuf>,
-
-    /// Do not read the file seaworthy.yaml in the working directory
-    #[arg(long, conflicts_with = "config_file", help_heading = "Configuration")]
-    no_config_file: bool,
+    pub no_config_file: bool,
+    /// `CHECK.KEY=VALUE`.
+    pub param: Vec<String>,
+    /// `CODE=fail` or `CODE=warn`.
+    pub severity: Vec<String>,
 }
 
 /// The settings of the configuration file, with the rules of `--rules` if that option is given.
 #[derive(Default)]
-pub(crate) struct Config {
+pub struct Config {
     /// Includes the user's rules.
     pub parameters: Parameters,
     /// A later entry overrides an earlier one.
@@ -48,52 +41,78 @@ pub(crate) struct Config {
     pub waivers: Waivers,
     pub excluded_namespaces: Vec<String>,
     ignores_annotations: bool,
-    /// Says which file was used, or why a file was not.
-    note: Option<String>,
+    /// The file that was read.
+    file: Option<String>,
+    /// Whether `seaworthy.yaml` exists, but is something else.
+    is_file_ignored: bool,
 }
 
-impl ConfigArgs {
-    /// Returns the options as they would be typed in a shell.
-    pub(crate) fn command_line(&self) -> impl Iterator<Item = String> {
-        let rules = self.rules.iter().map(|path| format!("--rules {}", files::quoted(path)));
-        let file = self.config_file.iter().map(|path| format!("--config-file {}", files::quoted(path)));
-        rules.chain(file).chain(self.no_config_file.then(|| "--no-config-file".to_owned()))
-    }
-
-    /// Like [`Self::load`], but a namespace that `--namespace` selects is not excluded.
-    pub(crate) fn load_for(&self, source: &SourceArgs) -> Result<Config, Failure> {
-        let mut config = self.load()?;
-        config.excluded_namespaces.retain(|name| !source.namespaces().contains(&name.as_str()));
-        Ok(config)
-    }
-
-    pub(crate) fn load(&self) -> Result<Config, Failure> {
+impl ConfigSources {
+    /// Reads the configuration file and the rule files.
+    pub fn load(&self) -> Result<Config, Failure> {
         let found = Path::new(DEFAULT_FILE);
         let mut config = match &self.config_file {
             Some(path) => Config::read(path, &files::read(path, BYTES_MAX)?)?,
             None if self.no_config_file || !found.is_file() => Config::default(),
             None => match files::read(found, BYTES_MAX)? {
-                text if is_something_else(&text) => Config {
-                    note: Some(format!(
-                        "{DEFAULT_FILE} was ignored, because it is not a Seaworthy configuration file"
-                    )),
-                    ..Config::default()
-                },
+                text if is_something_else(&text) => Config { is_file_ignored: true, ..Config::default() },
                 text => Config::read(found, &text)?,
             },
         };
         if !self.rules.is_empty() {
             config.parameters = config.parameters.with_rules(rule_files::read(&self.rules)?);
         }
+
+        for setting in &self.param {
+            set_parameter(&mut config.parameters, setting)?;
+        }
+        for setting in &self.severity {
+            config.severities.push(severity(setting, &config)?);
+        }
         Ok(config)
+    }
+}
+
+fn set_parameter(parameters: &mut Parameters, setting: &str) -> Result<(), Failure> {
+    let (name, value) = setting.split_once('=').ok_or_else(|| {
+        Failure::usage(format!("--param {setting}: the parameter name must be followed by `=` and a value"))
+            .hint("expected CHECK.KEY=VALUE; `seaworthy check --list` shows the parameters")
+    })?;
+
+    parameters.set(name, value).map_err(|error| {
+        Failure::usage(format!("--param {setting}: {error}"))
+            .hint("`seaworthy check --list` shows the parameters of each check")
+    })
+}
+
+fn severity(setting: &str, config: &Config) -> Result<(String, Outcome), Failure> {
+    let (code, severity) = code_and_value("--severity", setting, &|code| config.has_code(code))?;
+
+    match severity {
+        "fail" => Ok((code.to_owned(), Outcome::Fail)),
+        "warn" => Ok((code.to_owned(), Outcome::Warn)),
+        _ => {
+            let hint = format!(
+                "to set the severity, pass {code}=warn or {code}=fail; to ignore the findings, pass --waive {code}=REASON"
+            );
+            Err(Failure::usage(format!("--severity {setting}: the severity must be fail or warn")).hint(hint))
+        }
     }
 }
 
 /// Recognizes files that users may have given the same name, such as the manifests or the values of the Helm chart.
 fn is_something_else(text: &str) -> bool {
-    let is_config = |value: &Value| match value.kind() {
-        "" => value.entries().any(|(key, _)| document::nearest(key.as_str(), &FIELDS).is_some()),
-        kind => kind == KIND && value.api_version().starts_with("seaworthy.dev"),
+    let is_config = |value: &Value| {
+        let has_settings = value.entries().any(|(key, _)| document::nearest(key.as_str(), &FIELDS).is_some());
+        let is_like_config = document::nearest(value.kind(), &[KIND]).is_some();
+
+        if value.api_version().starts_with("seaworthy") {
+            // A tasks file or a plan may have this name. Settings or rules in it would be lost.
+            is_like_config || has_settings
+        } else {
+            // A ClusterRole has `rules` too, but every manifest has metadata.
+            has_settings && value["metadata"].is_null()
+        }
     };
     object::yaml::parse_all(text).is_ok_and(|documents| !documents.iter().any(is_config))
 }
@@ -119,16 +138,20 @@ impl Config {
             config.waivers =
                 Waivers::read(&waivers, &|code| config.has_code(code)).map_err(crate::waivers::failure)?;
         }
-        config.note = Some(format!("settings were read from {name}"));
+        config.file = Some(name);
         Ok(config)
     }
 
     /// Reads the settings that do not depend on rule files, and returns the fields that do.
     fn read_settings<'a>(root: &Node<'a>) -> Read<(Self, [Option<Node<'a>>; 3])> {
         let mut fields = root.fields()?;
-        if !root.value["kind"].is_null() || !root.value["apiVersion"].is_null() {
-            fields.header(KIND)?;
+        if let Some(kind) = fields.get("kind") {
+            kind.word_for("kind", &[(KIND, ())])?;
         }
+        if let Some(version) = fields.get("apiVersion") {
+            version.word_for("apiVersion", &[(document::API_VERSION, ())])?;
+        }
+
         let [rules, parameters, severities, waivers, excluded, annotations] =
             FIELDS.map(|name| fields.get(name));
         fields.finish()?;
@@ -159,21 +182,31 @@ impl Config {
         node.entries()?.into_iter().map(read).collect()
     }
 
-    pub(crate) fn rules(&self) -> &RuleSet {
+    pub fn rules(&self) -> &RuleSet {
         self.parameters.rules()
     }
 
     /// Returns whether a code is built in or belongs to one of the user's rules.
-    pub(crate) fn has_code(&self, code: &str) -> bool {
+    pub fn has_code(&self, code: &str) -> bool {
         Code::parse(code).is_some() || self.rules().rule(code).is_some()
     }
 
-    pub(crate) fn set_severities<'a>(&self, findings: impl Iterator<Item = &'a mut Finding>) {
-        for finding in findings {
-            if let Some((_, outcome)) = self.severities.iter().rfind(|(code, _)| finding.code == *code) {
-                finding.outcome = *outcome;
+    /// Changes the severities. A failure that becomes a warning is recorded as a gap.
+    pub(crate) fn set_severities(&self, chapter: &mut Chapter) {
+        let mut lowered: BTreeMap<&str, Gap> = BTreeMap::new();
+
+        for finding in chapter.all_findings_mut() {
+            let Some((code, outcome)) = self.severities.iter().rfind(|(code, _)| finding.code == *code)
+            else {
+                continue;
+            };
+            if *outcome < finding.outcome {
+                let gap = || Gap::new(GapKind::Waived, code, "a setting lowers its severity to a warning");
+                lowered.entry(code).or_insert_with(gap).failures += 1;
             }
+            finding.outcome = *outcome;
         }
+        chapter.gaps.extend(lowered.into_values());
     }
 
     /// Waives the findings that annotations accept, and returns notes about invalid annotations.
@@ -183,40 +216,14 @@ impl Config {
 
     /// Adds the note that names the configuration file.
     pub(crate) fn note(&self, draft: &mut Draft) {
-        draft.notes.extend(self.note.clone());
-    }
+        draft.notes.extend(self.file.as_ref().map(|name| format!("settings were read from {name}")));
 
-    /// Applies the excluded namespaces, the severities and the annotations. Returns notes about invalid annotations.
-    pub(crate) fn review(&self, chapter: &mut Chapter, view: &View) -> Vec<String> {
-        let is_shown =
-            |finding: &Finding| self.excluded_namespaces.iter().all(|name| name != namespace_of(finding));
-        chapter.findings.retain(is_shown);
-        for check in &mut chapter.checks {
-            check.findings.retain(is_shown);
+        if self.is_file_ignored {
+            let reason = "it is not a Seaworthy configuration file";
+            draft.notes.push(format!("{DEFAULT_FILE} was ignored, because {reason}"));
+            draft.gaps.push(Gap::new(GapKind::Unreadable, DEFAULT_FILE, reason));
         }
-        self.set_severities(chapter.all_findings_mut());
-        self.waive_annotated(chapter, view)
     }
-
-    /// Reviews all chapters of `trial` or `rehearse`, and adds the notes.
-    pub(crate) fn apply(&self, draft: &mut Draft, view: &View) {
-        let mut notes = BTreeSet::new();
-        for chapter in &mut draft.chapters {
-            notes.extend(self.review(chapter, view));
-            notes.extend(rules::not_checked(&chapter.checks));
-        }
-        self.note(draft);
-        if !self.excluded_namespaces.is_empty() {
-            let excluded: Vec<&str> = self.excluded_namespaces.iter().map(String::as_str).collect();
-            draft.notes.push(format!("findings in {} are hidden by excludeNamespaces", sample(&excluded)));
-        }
-        draft.notes.extend(notes);
-    }
-}
-
-/// Returns the namespace that a finding is in, or is about.
-pub(crate) fn namespace_of(finding: &Finding) -> &str {
-    if finding.object.kind == "Namespace" { &finding.object.name } else { &finding.object.namespace }
 }
 
 fn texts(node: &Node<'_>) -> Read<Vec<String>> {

@@ -5,7 +5,7 @@
 
 use crate::failure::Failure;
 use object::{ObjectExt, Selector, Value};
-use report::{CheckResult, Finding, ObjectRef};
+use report::{Chapter, CheckResult, Finding, ObjectRef};
 use std::collections::{BTreeMap, BTreeSet};
 use view::View;
 
@@ -25,7 +25,7 @@ fn key_of_reference(object: &ObjectRef) -> Key {
 }
 
 /// The objects that a report covers.
-pub(super) struct Scope<'a> {
+pub(crate) struct Scope<'a> {
     view: &'a View,
     /// `None` covers all objects.
     objects: Option<BTreeSet<Key>>,
@@ -33,12 +33,12 @@ pub(super) struct Scope<'a> {
 }
 
 impl<'a> Scope<'a> {
-    pub(super) fn everything(view: &'a View, excluded_namespaces: &'a BTreeSet<String>) -> Self {
+    pub(crate) fn everything(view: &'a View, excluded_namespaces: &'a BTreeSet<String>) -> Self {
         Self { view, objects: None, excluded_namespaces }
     }
 
     /// Covers `roots`, and recursively the objects that they own or use.
-    pub(super) fn around(
+    pub(crate) fn around(
         view: &'a View,
         roots: Vec<&Value>,
         excluded_namespaces: &'a BTreeSet<String>,
@@ -74,25 +74,49 @@ impl<'a> Scope<'a> {
     }
 
     fn is_excluded(&self, finding: &Finding) -> bool {
-        self.excluded_namespaces.contains(crate::config::namespace_of(finding))
+        super::exclusion::is_excluded(finding, self.excluded_namespaces)
     }
 
     /// Returns whether a finding is about a covered object.
-    pub(super) fn covers(&self, finding: &Finding) -> bool {
+    pub(crate) fn covers(&self, finding: &Finding) -> bool {
         let mut concerned = [&finding.object].into_iter().chain(&finding.owner).chain(&finding.affected);
-        !self.is_excluded(finding) && concerned.any(|object| self.contains(&key_of_reference(object)))
+        let is_selected =
+            self.objects.is_none() || concerned.any(|object| self.contains(&key_of_reference(object)));
+        is_selected && !self.is_excluded(finding)
     }
 
-    /// Keeps the covered findings and their causes. Returns the code and the subject of each removed finding.
+    fn is_everything(&self) -> bool {
+        self.objects.is_none() && self.excluded_namespaces.is_empty()
+    }
+
+    /// Keeps the covered findings and their causes, and returns the others.
+    pub(crate) fn filter(&self, chapter: &mut Chapter) -> Vec<Finding> {
+        let mut hidden = Vec::new();
+        if self.is_everything() {
+            return hidden;
+        }
+
+        let kept = self.kept_identities(chapter);
+        for findings in
+            chapter.checks.iter_mut().map(|check| &mut check.findings).chain([&mut chapter.findings])
+        {
+            hidden.extend(findings.extract_if(.., |finding| !kept.contains(&finding.identity)));
+            for finding in findings {
+                finding.caused_by.take_if(|cause| !kept.contains(cause));
+            }
+        }
+        hidden
+    }
+
+    /// Limits the counts and the notes of filtered checks to the covered objects.
     ///
     /// # Errors
     /// If no check applies to the selected objects, because the result would look like a pass.
-    pub(super) fn filter(&self, results: &mut [CheckResult]) -> Result<BTreeSet<(String, String)>, Failure> {
-        let mut hidden = BTreeSet::new();
-        if self.objects.is_none() && self.excluded_namespaces.is_empty() {
-            return Ok(hidden);
+    pub(crate) fn recount(&self, results: &mut [CheckResult]) -> Result<(), Failure> {
+        if self.is_everything() {
+            return Ok(());
         }
-        let kept = self.kept_identities(results);
+
         let covered = self.view.snapshot().iter().filter(|(_, object)| self.contains(&key_of(object)));
         let (mut counts, mut names) = (BTreeMap::<String, usize>::new(), BTreeSet::new());
         for (resource, object) in covered {
@@ -100,11 +124,6 @@ impl<'a> Scope<'a> {
             names.insert(object.full_name());
         }
         for result in results.iter_mut() {
-            let removed = result.findings.extract_if(.., |finding| !kept.contains(&finding.identity));
-            hidden.extend(removed.map(|finding| (finding.code, finding.subject)));
-            for finding in &mut result.findings {
-                finding.caused_by.take_if(|cause| !kept.contains(cause));
-            }
             for read in &mut result.looked_at {
                 read.count = read.count.min(counts.get(&read.resource).copied().unwrap_or_default());
             }
@@ -123,17 +142,16 @@ impl<'a> Scope<'a> {
             if self.objects.is_some() && !applies(result, &counts) {
                 result.skipped = Some("this check does not apply to the selected objects".to_owned());
             }
-            result.judge();
         }
         if self.objects.is_some() && results.iter().all(|result| result.skipped.is_some()) {
             return Err(Failure::unchecked("none of the checks applies to the selected objects")
                 .hint("`seaworthy check --list` shows the resources that each check reads"));
         }
-        Ok(hidden)
+        Ok(())
     }
 
     /// Returns a note about the covered pods that kubectl shows as not Ready, but that no finding mentions.
-    pub(super) fn unready_pods_note(&self, results: &[CheckResult]) -> Option<String> {
+    pub(crate) fn unready_pods_note(&self, results: &[CheckResult]) -> Option<String> {
         let findings = results.iter().flat_map(|result| &result.findings);
         let named = findings.flat_map(|finding| finding.affected.iter().chain([&finding.object]));
         let reported: BTreeSet<Key> = named.map(key_of_reference).collect();
@@ -153,8 +171,8 @@ impl<'a> Scope<'a> {
         Some(format!("{pods} no finding; recent problems have a grace period, and -v shows the details"))
     }
 
-    fn kept_identities(&self, results: &[CheckResult]) -> BTreeSet<String> {
-        let findings = || results.iter().flat_map(|result| &result.findings);
+    fn kept_identities(&self, chapter: &Chapter) -> BTreeSet<String> {
+        let findings = || chapter.unranked_findings();
         let by_identity: BTreeMap<&str, &Finding> =
             findings().map(|finding| (&*finding.identity, finding)).collect();
         let mut kept = BTreeSet::new();
@@ -172,7 +190,7 @@ impl<'a> Scope<'a> {
 /// Returns whether a check has evaluated one of the covered resources, whose objects `counts` counts.
 fn applies(result: &CheckResult, counts: &BTreeMap<String, usize>) -> bool {
     let reads = rules::find(&result.name).map_or(&[][..], |check| check.reads);
-    let is_custom = |resource: &String| super::selection::built_in(resource).is_none();
+    let is_custom = |resource: &String| super::built_in(resource).is_none();
     !result.findings.is_empty()
         || !result.errors.is_empty()
         || result.name == rules::manifests::CHECK.name
@@ -181,7 +199,7 @@ fn applies(result: &CheckResult, counts: &BTreeMap<String, usize>) -> bool {
 }
 
 /// Returns the pod template of a workload, or null.
-pub(super) fn template(object: &Value) -> &Value {
+pub(crate) fn template(object: &Value) -> &Value {
     let spec =
         if object.kind() == "CronJob" { &object["spec"]["jobTemplate"]["spec"] } else { &object["spec"] };
     &spec["template"]

@@ -2,7 +2,7 @@
 //! results are merged.
 
 use crate::failure::Failure;
-use crate::sources::{SourceArgs, namespace_hint, namespaces_of};
+use crate::input::{Input, namespace_hint, namespaces_of};
 use object::{GroupResource, GroupVersion, ObjectExt, Value};
 use report::CheckResult;
 use source::Loaded;
@@ -10,9 +10,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use view::{Plurals, Unread, View};
 
 /// Reads the source. Returns everything that was read, and the views on which the rules run.
-pub(super) fn read(
-    source: &SourceArgs,
-    load: impl Fn(&SourceArgs) -> Result<Loaded, Failure>,
+pub(crate) fn read(
+    source: &Input,
+    load: impl Fn(&Input) -> Result<Loaded, Failure>,
 ) -> Result<(Loaded, Vec<View>), Failure> {
     let namespaces = source.namespaces();
     let (mut loaded, views) = match &namespaces[..] {
@@ -95,7 +95,7 @@ fn view_like<'a>(
 }
 
 /// Merges the results of the same checks on several namespaces. `all` has the objects of all of them.
-pub(super) fn merge(mut results: impl Iterator<Item = Vec<CheckResult>>, all: &View) -> Vec<CheckResult> {
+pub(crate) fn merge(mut results: impl Iterator<Item = Vec<CheckResult>>, all: &View) -> Vec<CheckResult> {
     let mut merged = results.next().unwrap_or_default();
     for others in results {
         merged.iter_mut().zip(others).for_each(|(result, other)| absorb(result, other, all));
@@ -126,6 +126,12 @@ fn absorb(result: &mut CheckResult, other: CheckResult, all: &View) {
     append_new(&mut result.errors, other.errors);
     append_new(&mut result.notes, other.notes);
     append_new(&mut result.not_given, other.not_given);
+    if rules::find(&result.name).is_some() {
+        append_new(&mut result.gaps, other.gaps);
+    } else {
+        // A user's rule is unmatched only if it matches nothing in any of the namespaces.
+        result.gaps.retain(|gap| other.gaps.iter().any(|same| same.subject == gap.subject));
+    }
     result.partial |= other.partial;
     result.skipped = result.skipped.take().and(other.skipped);
     result.judge();

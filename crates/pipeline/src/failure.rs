@@ -1,15 +1,13 @@
 //! Errors that end a command. Each becomes a problem kind, a message and hints.
 
-use crate::console::label;
-use crate::output::print_stderr_with_label;
 use host::tls::HandshakeError;
 use kubeclient::{ConnectError, OpenError};
-use report::{Problem, ProblemKind};
+use report::{Draft, Problem, ProblemKind, Report, Source};
 use source::SourceError;
 
 /// Why a command produced no report.
 #[derive(Debug)]
-pub(crate) struct Failure {
+pub struct Failure {
     pub kind: ProblemKind,
     /// What went wrong and where.
     pub message: String,
@@ -19,42 +17,41 @@ pub(crate) struct Failure {
 
 impl Failure {
     /// An invalid command line, or an invalid file that it names.
-    pub(crate) fn usage(message: impl Into<String>) -> Self {
+    pub fn usage(message: impl Into<String>) -> Self {
         Self { kind: ProblemKind::Usage, message: message.into(), hints: Vec::new() }
     }
 
     /// Something that could not be read or checked: exit code 3.
-    pub(crate) fn unchecked(message: impl Into<String>) -> Self {
+    pub fn unchecked(message: impl Into<String>) -> Self {
         Self { kind: ProblemKind::CouldNotLook, message: message.into(), hints: Vec::new() }
     }
 
     /// A bug in Seaworthy.
-    pub(crate) fn internal(message: impl Into<String>) -> Self {
+    pub fn internal(message: impl Into<String>) -> Self {
         Self { kind: ProblemKind::Internal, message: message.into(), hints: Vec::new() }
     }
 
     #[must_use]
-    pub(crate) fn hint(mut self, hint: impl Into<String>) -> Self {
+    pub fn hint(mut self, hint: impl Into<String>) -> Self {
         self.hints.push(hint.into());
         self
     }
 
     #[must_use]
-    pub(crate) fn with_hints(mut self, hints: impl IntoIterator<Item = String>) -> Self {
+    pub fn with_hints(mut self, hints: impl IntoIterator<Item = String>) -> Self {
         self.hints.extend(hints);
         self
     }
 
-    /// Prints the message and the hints on stderr.
-    pub(crate) fn print(&self, is_coloured: bool) {
-        print_stderr_with_label(&label("1;31", "error:", is_coloured), &self.message);
-        for hint in &self.hints {
-            print_stderr_with_label(&label("1;36", "help:", is_coloured), hint);
-        }
+    /// Returns the report of a command that ended with this failure.
+    pub fn report(&self, command: &str) -> Report {
+        let mut draft = Draft::new(command, Source::default());
+        draft.problems.push(self.problem());
+        draft.conclude()
     }
 
     /// Converts it to a problem in a report.
-    pub(crate) fn problem(&self) -> Problem {
+    pub fn problem(&self) -> Problem {
         let problem = Problem::new(self.kind, &self.message);
         if self.hints.is_empty() { problem } else { problem.hint(self.hints.join("; ")) }
     }
@@ -130,10 +127,6 @@ fn classify(error: &SourceError) -> (ProblemKind, Vec<String>) {
             CouldNotLook,
             "the API server rejected the credentials; log in again, or select another --context",
         ),
-        SourceError::Discovery { .. } if crate::impersonation::selected().user.is_some() => (
-            CouldNotLook,
-            "--as needs the RBAC verb `impersonate`; test it with `kubectl auth can-i impersonate users`",
-        ),
         SourceError::Discovery { .. } => (
             CouldNotLook,
             "API discovery needs the ClusterRole system:discovery, which all authenticated users have by default",
@@ -143,7 +136,7 @@ fn classify(error: &SourceError) -> (ProblemKind, Vec<String>) {
 }
 
 /// Returns a hint with the known name that is closest to a misspelled one.
-pub(crate) fn did_you_mean<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> Option<String> {
+pub fn did_you_mean<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> Option<String> {
     let known: Vec<&str> = known.into_iter().collect();
     document::nearest(name, &known).map(|near| format!("did you mean {near}?"))
 }

@@ -1,0 +1,215 @@
+//! The job of `check`: the health checks, and optionally the active checks.
+
+mod only;
+
+use crate::config::Config;
+use crate::failure::Failure;
+use crate::stages::{Cluster, Job, Needs, Pipeline};
+use crate::{input, namespaces};
+use object::Time;
+use report::{Chapter, Draft, Gap, GapKind, Problem, ProblemKind};
+use rules::baseline::{Baseline, FindingChange};
+use rules::manifests::CHECK as MANIFESTS;
+use rules::{Check, FileRule, Layer, Rule, Stage};
+use source::{LoadProblem, Loaded};
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+use std::time::Duration;
+use view::View;
+
+/// Which checks run. The fields are the flags of the same names.
+#[derive(Clone, Default)]
+pub struct CheckOptions {
+    pub only: Vec<String>,
+    pub layer: Vec<Layer>,
+    pub stage: Vec<Stage>,
+    pub advice: bool,
+    /// Whether the checks are only listed, which includes those that must otherwise be named.
+    pub list: bool,
+    pub previous: Option<PathBuf>,
+    pub without_secrets: bool,
+    pub active: Vec<&'static active_checks::Check>,
+    pub image: String,
+    pub step_timeout: Duration,
+}
+
+/// The selected checks.
+pub struct Checks<'a> {
+    options: CheckOptions,
+    pub built_in: Vec<&'static Check>,
+    pub user_rules: Vec<&'a FileRule>,
+    /// The checks that run completely, and the selected codes of the others.
+    pub names: Vec<&'a str>,
+}
+
+impl<'a> Checks<'a> {
+    pub fn select(options: CheckOptions, pipeline: &'a Pipeline) -> Result<Self, Failure> {
+        let rules = pipeline.config.rules();
+        let validates_files = options.only.is_empty() && pipeline.options.input.live().is_none();
+        let is_due = |check: &Check| {
+            options.list
+                || options.advice && check.is_advice()
+                || validates_files && check.name == MANIFESTS.name
+        };
+        let selected = only::select(&options.only, &options.layer, rules, is_due)?;
+
+        let mut names = names(&options, &selected.only, &selected.checks);
+        names.extend(&selected.user_codes);
+        if names.is_empty() {
+            return Err(Failure::usage(
+                "nothing to check: none of the selected checks matches the --stage filter",
+            )
+            .hint(
+                "to see the --stage values that each check matches, run `seaworthy check --list -o json`",
+            ));
+        }
+
+        let user_rules: Vec<_> =
+            rules.rules().filter(|rule| selected.user_codes.contains(&&*rule.code)).collect();
+        if options.without_secrets
+            && user_rules.iter().flat_map(|rule| rule.reads()).any(|name| name == "secrets")
+        {
+            return Err(Failure::usage(
+                "one of your rules reads Secrets, so it cannot be checked with --without-secrets",
+            )
+            .hint("remove --without-secrets, or select other rules with --only"));
+        }
+
+        Ok(Self { options, built_in: selected.checks, user_rules, names })
+    }
+
+    /// Records what the flags leave out.
+    fn note_omissions(&self, draft: &mut Draft) {
+        let CheckOptions { only, layer, stage, without_secrets, .. } = &self.options;
+
+        let filters: [(&str, Vec<&str>); 3] = [
+            ("--only", only.iter().map(String::as_str).collect()),
+            ("--layer", layer.iter().map(|layer| layer.as_str()).collect()),
+            ("--stage", stage.iter().map(|stage| stage.as_str()).collect()),
+        ];
+        for (flag, values) in filters.iter().filter(|(_, values)| !values.is_empty()) {
+            draft.gaps.push(Gap::new(
+                GapKind::Excluded,
+                "other checks",
+                format!("set by {flag} {}", values.join(",")),
+            ));
+        }
+
+        if *without_secrets {
+            draft.omission = Some("Secrets were not read".to_owned());
+            draft.gaps.push(Gap::new(GapKind::Excluded, "secrets", "set by --without-secrets"));
+        }
+    }
+
+    fn run_active(&self, cluster: &Cluster<'_>) -> Result<Chapter, Failure> {
+        let options =
+            active_checks::Options { image: &self.options.image, step_timeout: self.options.step_timeout };
+        let progress = |line: &str| cluster.frontend.log(line);
+
+        let chapter = cluster.frontend.block_on(active_checks::run(
+            &cluster.input.access(),
+            &self.options.active,
+            options,
+            &progress,
+        ));
+        chapter.map_err(|error| Failure::unchecked(format!("cannot start the active checks: {error}")))
+    }
+}
+
+impl Job for Checks<'_> {
+    fn command(&self) -> &'static str {
+        "check"
+    }
+
+    fn needs(&self, _config: &Config) -> Needs {
+        let of_checks = self.built_in.iter().flat_map(|check| check.reads).map(ToString::to_string);
+        let resources: BTreeSet<String> =
+            of_checks.chain(self.user_rules.iter().flat_map(|rule| rule.reads())).collect();
+
+        Needs {
+            resources,
+            secrets: !self.options.without_secrets,
+            releases: self.names.iter().any(|name| rules::needs_releases(name)),
+            copy: false,
+            operators: self.built_in.iter().any(|check| check.name == "operator-health"),
+            writes: if self.options.active.is_empty() { Vec::new() } else { active_checks::rbac_rules() },
+        }
+    }
+
+    fn run(&self, cluster: &Cluster<'_>, draft: &mut Draft) -> Result<(), Failure> {
+        self.note_omissions(draft);
+
+        let options = source::Options { namespace: cluster.input.namespace(), ..source::Options::default() };
+        let previous =
+            self.options.previous.as_deref().map(|path| source::read_path(path, &options)).transpose()?;
+        if let Some(previous) = &previous {
+            note_previous(draft, previous);
+        }
+
+        let earlier = previous.as_ref().map(|loaded| &loaded.view);
+        let parameters = &cluster.pipeline.config.parameters;
+        let results = cluster.views.iter().map(|view| rules::run_all(view, earlier, parameters, &self.names));
+        let mut results = namespaces::merge(results, &cluster.loaded.view);
+
+        if let Some(at) = results.iter().position(|result| result.name == MANIFESTS.name) {
+            match input::manifests(cluster.loaded) {
+                Some(validated) => results[at] = validated,
+                // A dump has no manifests, which is worth a line only if the check was requested by name.
+                None if self.options.only.is_empty() => _ = results.remove(at),
+                None => {}
+            }
+        }
+        draft.chapters.push(Chapter::of_checks("check", "Health checks", results));
+
+        if !self.options.active.is_empty() {
+            draft.chapters.push(self.run_active(cluster)?);
+        }
+        Ok(())
+    }
+
+    fn today(&self, view: &View) -> Time {
+        view.latest()
+    }
+
+    fn finish(&self, cluster: &Cluster<'_>, draft: &mut Draft) {
+        if self.names.contains(&"pod-health") {
+            draft.notes.extend(cluster.scope.unready_pods_note(&draft.chapters[0].checks));
+        }
+    }
+
+    fn compare(&self, baseline: &Baseline, view: &View, draft: &mut Draft) -> Vec<FindingChange> {
+        baseline.compare(&mut draft.chapters[0], &self.names, view)
+    }
+}
+
+/// Returns the names of the checks that run completely, and the selected codes of the others.
+fn names<'a>(options: &CheckOptions, only: &[&str], wanted: &[&'static Check]) -> Vec<&'a str> {
+    let is_named = |name: &str| only.contains(&name);
+    let is_whole = |check: &Check| {
+        options.only.is_empty() || check.is_advice() && options.advice || is_named(check.name)
+    };
+    let is_due = |check: &Check, rule: &Rule| {
+        options.stage.is_empty() || options.stage.iter().any(|stage| check.stages_of(rule).contains(stage))
+    };
+    let of_check = |check: &&'static Check| -> Vec<&'static str> {
+        if is_whole(check) && options.stage.is_empty() {
+            return vec![check.name];
+        }
+        let rules = check.rules.iter().filter(|rule| is_whole(check) || is_named(rule.code.as_str()));
+        rules.filter(|rule| is_due(check, rule)).map(|rule| rule.code.as_str()).collect()
+    };
+    wanted.iter().flat_map(of_check).collect()
+}
+
+/// Adds a note about the `--previous` input, and its read errors.
+fn note_previous(draft: &mut Draft, previous: &Loaded) {
+    let (objects, then) = (previous.objects, previous.view.now().rfc3339());
+    draft.notes.push(format!(
+        "restarts are counted since {then} (--previous has {})",
+        report::plural(objects, "object")
+    ));
+    let message = |trouble: &LoadProblem| format!("--previous: {trouble}");
+    let problems =
+        previous.troubles.iter().map(|trouble| Problem::new(ProblemKind::CouldNotLook, message(trouble)));
+    draft.problems.extend(problems);
+}

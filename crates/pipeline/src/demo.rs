@@ -1,0 +1,97 @@
+//! A trial of a simulated cluster with injected faults.
+
+use crate::failure::Failure;
+use crate::frontend::{Frontend, show_stage};
+use crate::trial::parts;
+use crate::waivers::Accepted;
+use report::{Draft, Headline, Report, Source};
+use rules::Parameters;
+use trial::{ClusterOrigin, DemoCluster, DemoError, UpgradeTest};
+
+/// Two reports on the same run.
+pub struct Demo {
+    /// What the owner of the cluster would get.
+    pub report: Report,
+    /// Whether the injected problems, and only those, were found. This decides the exit code.
+    pub self_test: Report,
+}
+
+/// Simulates the demo cluster without the faults in `without`, and runs the trial on it.
+pub fn run(
+    command: &str,
+    seed: u64,
+    without: &[String],
+    waivers: &Accepted,
+    frontend: &dyn Frontend,
+) -> Result<Demo, Failure> {
+    sim::quiet_panics();
+    let bar = frontend.progress(command);
+    let begin = parts(&bar, command, 4);
+
+    begin(1, "simulating the demo cluster");
+    let demo = trial::run_demo(seed, &without.iter().cloned().collect()).map_err(|error| match error {
+        DemoError::UnknownFault { .. } => Failure::usage(format!("--without: {error}")),
+        _ => Failure::internal(error.to_string()),
+    })?;
+    let view = &demo.view;
+    let parameters = &Parameters::default();
+    let mut report = draft(command, seed, &demo);
+    let mut self_test = report.clone();
+
+    begin(2, "running checks");
+    let compared = trial::validate_demo(&demo);
+    let mut health = trial::validate(view, parameters, None);
+    health.prose = compared.prose.clone();
+    health.tables = compared.tables.clone();
+    report.chapters.push(health);
+
+    self_test.strict = true;
+    self_test.headline = Headline::default()
+        .passed(trial::self_test_summary(&demo, &compared))
+        .failed("Demo self-test failed: this is a bug in Seaworthy");
+    self_test.chapters.push(compared);
+
+    begin(3, "simulating failures");
+    let copy = &scenario::simulation::import(view);
+    let managers = &|release| frontend.built_controllers(release);
+    for (draft, origin) in [(&mut report, ClusterOrigin::User), (&mut self_test, ClusterOrigin::Demo)] {
+        draft.chapters.push(trial::test_resilience(view, copy, origin, parameters, seed, managers));
+    }
+
+    begin(4, "rehearsing the upgrade");
+    let test = UpgradeTest {
+        view,
+        copy,
+        seed,
+        context: Some("demo"),
+        managers,
+        progress: &|stage| show_stage(&bar, stage),
+    };
+    let (chapters, runbook) = test.next_version(parameters);
+    bar.finish_and_clear();
+
+    // The self-test is about Seaworthy, so it has no decision on the upgrade.
+    self_test.chapters.extend(trial::expect_demo_upgrade(&demo, chapters.clone()));
+    self_test.take_gaps();
+
+    report.chapters.extend(chapters);
+    report.runbook = runbook;
+    report.records_coverage = true;
+    trial::merge_repeats(view, &mut report.chapters);
+
+    Ok(Demo { report: waivers.conclude(report), self_test: waivers.conclude(self_test) })
+}
+
+fn draft(command: &str, seed: u64, demo: &DemoCluster) -> Draft {
+    let mut source =
+        Source::new("simulation", format!("demo cluster, seed {seed}")).objects(demo.view.snapshot().len());
+    source.kubernetes_version = demo.view.kubernetes_version().map(str::to_owned);
+
+    let mut draft = Draft::new(command, source);
+    draft.now = Some(demo.view.now().rfc3339());
+    draft.next = vec![
+        "seaworthy check                  # check your own cluster (read-only)".to_owned(),
+        "seaworthy trial --context NAME   # also simulate failures and an upgrade".to_owned(),
+    ];
+    draft
+}

@@ -1,0 +1,320 @@
+//! Loads a cluster or files, and describes that source in a report.
+
+use crate::failure::{Failure, did_you_mean};
+use crate::frontend::Frontend;
+use kubeclient::{Client, ClientConfig, Impersonation};
+use object::{GroupResource, ObjectExt, Time};
+use report::{CheckResult, Draft, Gap, GapKind, Problem, ProblemKind, Unread};
+use source::{Loaded, NowFrom, Options, Origin, Progress, SourceError};
+use std::collections::BTreeSet;
+use std::ffi::OsString;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+use view::View;
+
+/// Where the objects come from: files if there are any, and otherwise a cluster.
+#[derive(Clone, Debug, Default)]
+pub struct Input {
+    /// The kubeconfig contexts. Without any, it is the current one.
+    pub context: Vec<String>,
+    pub kubeconfig: Option<PathBuf>,
+    /// Files, directories and archives.
+    pub manifests: Vec<PathBuf>,
+    /// The time for ages and timeouts, instead of the source's own.
+    pub at: Option<Time>,
+    /// The namespaces to read. Without any, all are read.
+    pub namespace: Vec<String>,
+    pub request_timeout: Duration,
+    pub impersonate: Impersonation,
+}
+
+impl Input {
+    /// Selects a file, directory or archive.
+    pub fn files(path: &Path) -> Self {
+        Self { manifests: vec![path.to_owned()], ..Self::default() }
+    }
+
+    /// Returns the same options for one context.
+    pub(crate) fn in_context(&self, context: &str) -> Self {
+        Self { context: vec![context.to_owned()], ..self.clone() }
+    }
+
+    /// Returns the same options for one namespace, or for all of them.
+    pub(crate) fn in_namespace(&self, namespace: Option<&str>) -> Self {
+        Self { namespace: namespace.map(str::to_owned).into_iter().collect(), ..self.clone() }
+    }
+
+    /// Returns `--at` or `--namespace` if one of them is set.
+    pub fn narrows(&self) -> Option<&'static str> {
+        let at = self.at.is_some().then_some("--at");
+        at.or(self.namespace().is_some().then_some("--namespace"))
+    }
+
+    /// Reads the selected source, by default kubectl's current cluster. `resources` limits what is read from
+    /// a cluster.
+    pub fn load(&self, frontend: &dyn Frontend, resources: Option<&[&str]>) -> Result<Loaded, Failure> {
+        self.load_with(frontend, resources, false)
+    }
+
+    /// Like [`Self::load`], but also reads the manifests of Helm releases and the requests to deprecated APIs.
+    pub fn load_with_releases(
+        &self,
+        frontend: &dyn Frontend,
+        resources: Option<&[&str]>,
+    ) -> Result<Loaded, Failure> {
+        self.load_with(frontend, resources, true)
+    }
+
+    /// Reads all built-in resources, the Helm releases, and the custom resources that `reads` selects.
+    pub(crate) fn load_for_simulation(
+        &self,
+        frontend: &dyn Frontend,
+        reads: &[&str],
+    ) -> Result<Loaded, Failure> {
+        let mut loaded = self.load_with_releases(frontend, Some(&[&[source::BUILT_IN], reads].concat()))?;
+        let lost = loaded.view.unread().iter().filter(|unread| !unread.is_not_given);
+        let lost = lost.filter(|unread| is_optional(&unread.resource, reads, &loaded.view));
+        let lost: Vec<String> = lost.map(|unread| unread.resource.to_string()).collect();
+        if !lost.is_empty() {
+            let names = sample(&distinct(&lost));
+            loaded
+                .notes
+                .push(format!("the simulation lacks custom resources that could not be listed: {names}"));
+        }
+        Ok(loaded)
+    }
+
+    fn load_with(
+        &self,
+        frontend: &dyn Frontend,
+        resources: Option<&[&str]>,
+        releases: bool,
+    ) -> Result<Loaded, Failure> {
+        self.read(frontend, &Options { resources, releases, deprecated_apis: releases, ..Options::default() })
+    }
+
+    /// Reads the source. The command line overrides the time, namespace and progress callback of `options`.
+    pub fn read(&self, frontend: &dyn Frontend, options: &Options<'_>) -> Result<Loaded, Failure> {
+        let read_cluster = |config: &ClientConfig, options: &Options<'_>| {
+            frontend.block_on(async { source::read_cluster(&Client::open(config).await?, options).await })
+        };
+        self.read_by(read_cluster, frontend, options)
+    }
+
+    /// Like [`Self::read`], with a custom function for reading a live cluster.
+    pub fn read_by(
+        &self,
+        read_cluster: impl FnOnce(&ClientConfig, &Options<'_>) -> Result<Loaded, SourceError>,
+        frontend: &dyn Frontend,
+        options: &Options<'_>,
+    ) -> Result<Loaded, Failure> {
+        let bar = frontend.progress("reading");
+        let show = |progress: &Progress| {
+            bar.set_length(progress.total as u64);
+            bar.set_position(progress.done as u64);
+            bar.set_message(format!("{} objects, {}", progress.objects, progress.last));
+        };
+        let (namespace, progress) = (self.namespace(), Some(&show as &dyn Fn(&Progress)));
+        let options = Options { at: self.at, namespace, progress, ..*options };
+        let loaded = match &self.manifests[..] {
+            [] => read_cluster(&self.access(), &options),
+            paths => source::read_paths(paths, &options),
+        };
+        bar.finish_and_clear();
+        loaded.map_err(|error| {
+            let hint = match &error {
+                SourceError::NoSuchNamespace { namespace, .. } => self.suggest_namespace(namespace, frontend),
+                SourceError::Discovery { source, .. } if self.impersonate.user.is_some() && source.code() != Some(401) => {
+                    return Failure::unchecked(error.to_string())
+                        .hint("--as needs the RBAC verb `impersonate`; test it with `kubectl auth can-i impersonate users`");
+                }
+                _ => None,
+            };
+            Failure::from(error).with_hints(hint)
+        })
+    }
+
+    /// Reads the source again without `--namespace`, to find the namespace that was meant.
+    fn suggest_namespace(&self, misspelled: &str, frontend: &dyn Frontend) -> Option<String> {
+        // A pipe cannot be read twice.
+        let is_stored = |path: &PathBuf| path.is_file() || path.is_dir();
+        if !self.manifests.iter().all(is_stored) {
+            return None;
+        }
+        let all = self.in_namespace(None).load(frontend, Some(&["namespaces"])).ok()?;
+        namespace_hint(misspelled, &all.view)
+    }
+
+    /// Returns the client configuration, unless the source is files.
+    pub fn live(&self) -> Option<ClientConfig> {
+        self.manifests.is_empty().then(|| self.access())
+    }
+
+    pub fn access(&self) -> ClientConfig {
+        let kubeconfigs = match &self.kubeconfig {
+            Some(path) => vec![path.clone()],
+            None => kubeconfigs(std::env::var_os("KUBECONFIG"), home()),
+        };
+        ClientConfig {
+            kubeconfigs,
+            all_must_exist: self.kubeconfig.is_some(),
+            context: self.context.first().cloned(),
+            in_cluster: std::env::var_os("KUBERNETES_SERVICE_HOST").is_some(),
+            request_timeout: self.request_timeout,
+            impersonate: self.impersonate.clone(),
+        }
+    }
+
+    /// Returns the selected namespace, if there is exactly one.
+    pub fn namespace(&self) -> Option<&str> {
+        match self.namespaces()[..] {
+            [only] => Some(only),
+            _ => None,
+        }
+    }
+
+    /// Returns the selected namespaces, or nothing for all namespaces.
+    pub fn namespaces(&self) -> Vec<&str> {
+        let mut namespaces = distinct(&self.namespace);
+        // An unset workflow parameter yields an empty value.
+        namespaces.retain(|namespace| !namespace.is_empty());
+        namespaces
+    }
+
+    /// Returns the values of `--context`.
+    pub fn contexts(&self) -> Vec<&str> {
+        distinct(&self.context)
+    }
+}
+
+fn distinct(names: &[String]) -> Vec<&str> {
+    let mut seen = BTreeSet::new();
+    names.iter().map(String::as_str).filter(|name| seen.insert(*name)).collect()
+}
+
+/// Returns the namespaces that a view has as objects or in which it has objects.
+pub(crate) fn namespaces_of(view: &View) -> BTreeSet<&str> {
+    let used = view.snapshot().iter().map(|(_, object)| object.namespace()).filter(|name| !name.is_empty());
+    used.chain(view.list("namespaces").map(ObjectExt::name)).collect()
+}
+
+/// Suggests the closest namespace of a view, or lists some of them.
+pub(crate) fn namespace_hint(misspelled: &str, view: &View) -> Option<String> {
+    let known: Vec<&str> = namespaces_of(view).into_iter().collect();
+    let all = || (!known.is_empty()).then(|| format!("existing namespaces: {}", sample(&known)));
+    did_you_mean(misspelled, known.iter().copied()).or_else(all)
+}
+
+/// Joins the first names with commas, and counts the rest.
+pub(crate) fn sample(names: &[&str]) -> String {
+    const SHOWN_MAX: usize = 10;
+    let (shown, rest) = names.split_at(names.len().min(SHOWN_MAX));
+    if rest.is_empty() { shown.join(", ") } else { format!("{} and {} more", shown.join(", "), rest.len()) }
+}
+
+/// Returns the kubeconfigs that kubectl would read.
+fn kubeconfigs(variable: Option<OsString>, home: Option<PathBuf>) -> Vec<PathBuf> {
+    let listed: Vec<PathBuf> =
+        variable.iter().flat_map(std::env::split_paths).filter(|path| !path.as_os_str().is_empty()).collect();
+    if listed.is_empty() { home.map(|home| home.join(".kube/config")).into_iter().collect() } else { listed }
+}
+
+fn home() -> Option<PathBuf> {
+    let home = std::env::var_os("HOME").or_else(|| std::env::var_os("USERPROFILE"));
+    home.filter(|home| !home.is_empty()).map(PathBuf::from)
+}
+
+/// Starts the report of a command that read a source. `reads` lists the resources that the command needs.
+pub fn draft(command: &str, loaded: &Loaded, input: &Input, reads: &[&str]) -> Draft {
+    let mut draft = Draft::new(command, describe(loaded, input));
+    draft.now = Some(loaded.view.now().rfc3339());
+    let (now, latest) = (loaded.view.now(), loaded.view.latest());
+    let from = loaded.now_from;
+    draft.notes.push(match from {
+        _ if now == latest => format!("ages are computed at {now} ({from})"),
+        NowFrom::Renewals => format!(
+            "the input was exported between {now} and {latest}, according to its Leases and node heartbeats"
+        ),
+        _ => format!(
+            "the input was exported at an unknown time, not before {now}; pass --at TIME if you know when"
+        ),
+    });
+    let user = input.impersonate.user.as_ref().filter(|_| input.manifests.is_empty());
+    draft.notes.extend(user.map(|user| format!("the cluster was read as user {user:?} (--as)")));
+    draft.notes.extend(loaded.notes.iter().cloned());
+    for unread in loaded.view.unread() {
+        let resource = unread.resource.to_string();
+        let mut entry = Unread::new(resource.as_str(), &*unread.reason);
+        entry.forbidden = unread.is_forbidden();
+        let entry = match unread.namespace.as_deref() {
+            Some(namespace) => entry.namespace(namespace),
+            None => entry,
+        };
+        if !unread.is_not_given && is_optional(&unread.resource, reads, &loaded.view) {
+            let kind = if entry.forbidden { GapKind::Forbidden } else { GapKind::Unreadable };
+            draft.gaps.push(Gap::new(kind, resource, entry.reason));
+        } else if !unread.is_not_given {
+            draft.unread.push(entry);
+        } else if reads.contains(&resource.as_str()) {
+            // Files lack many kinds; report only those that the command needs.
+            draft.unread.push(entry.not_given());
+        }
+    }
+    for trouble in &loaded.troubles {
+        draft.problems.push(Problem::new(ProblemKind::CouldNotLook, trouble.to_string()));
+    }
+    draft
+}
+
+/// Returns whether `reads` selects a resource only through [`source::CUSTOM`]. If such resources cannot be listed,
+/// `operator-health` reports them together in one warning.
+fn is_optional(resource: &GroupResource, reads: &[&str], view: &View) -> bool {
+    let names_it = |entry: &&str| match entry.split_once('.') {
+        Some((kind, group)) if *group == *resource.group && view.resource_of(group, kind) == *resource => {
+            true
+        }
+        _ => source::is_named(entry, resource, ""),
+    };
+    let is_custom = &*resource.group != "*" && source::is_custom_group(&resource.group);
+    is_custom && reads.contains(&source::CUSTOM) && !reads.iter().any(names_it)
+}
+
+/// Validates the loaded manifests. Returns `None` if there are none.
+pub(crate) fn manifests(loaded: &Loaded) -> Option<CheckResult> {
+    let manifests = loaded.manifests.iter().map(|placed| (&placed.object, placed.place.as_str()));
+    trial::validate_manifests(manifests, &loaded.view)
+}
+
+fn describe(loaded: &Loaded, input: &Input) -> report::Source {
+    let (kind, mut name) = match &loaded.origin {
+        Origin::Cluster { context, server } => ("context", format!("{context} ({server})")),
+        Origin::Manifests { path, .. } => ("manifests", path.clone()),
+        other => ("source", format!("{other:?}")),
+    };
+    match &input.namespaces()[..] {
+        [] => {}
+        [namespace] => name.push_str(&format!(", namespace {namespace}")),
+        several => name.push_str(&format!(", namespaces {}", several.join(", "))),
+    }
+    let source = report::Source::new(kind, name).objects(loaded.objects);
+    match loaded.view.kubernetes_version() {
+        Some(version) => source.kubernetes_version(version),
+        None => source,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::path::Path;
+
+    #[test]
+    fn kubeconfigs_are_found_as_kubectl_finds_them() {
+        let home = || Some(PathBuf::from("/users/me"));
+        assert_eq!(kubeconfigs(None, home()), [Path::new("/users/me/.kube/config")]);
+        assert_eq!(kubeconfigs(Some(OsString::new()), home()), [Path::new("/users/me/.kube/config")]);
+        let listed = std::env::join_paths(["/a", "", "/b"]).unwrap();
+        assert_eq!(kubeconfigs(Some(listed), home()), [Path::new("/a"), Path::new("/b")]);
+        assert!(kubeconfigs(None, None).is_empty());
+    }
+}

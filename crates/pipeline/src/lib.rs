@@ -1,0 +1,36 @@
+//! The stages that `check`, `rehearse` and `trial` share.
+//!
+//! A [`Pipeline`] loads a cluster, selects what to report on, runs a job, applies the waivers, compares the findings
+//! with a baseline and publishes the report. The commands differ only in their [`Job`]: [`check::Checks`],
+//! [`upgrade::Rehearsal`] or [`trial::Trial`].
+//!
+//! # Invariants
+//!
+//! - A stage that leaves something out records a [`report::Gap`].
+//! - Rules and simulations see every object that was loaded. A selection only filters their findings.
+//! - This crate neither parses arguments nor prints. It reaches the user through a [`Frontend`].
+
+mod baseline;
+pub mod check;
+mod clusters;
+pub mod config;
+pub mod demo;
+pub mod failure;
+pub mod files;
+pub mod frontend;
+pub mod input;
+mod memory;
+mod namespaces;
+pub mod notify;
+pub mod panics;
+pub mod publish;
+pub mod rbac;
+pub mod rule_files;
+pub mod select;
+mod stages;
+pub mod trial;
+pub mod upgrade;
+pub mod waivers;
+
+pub use frontend::Frontend;
+pub use stages::{Job, Options, Pipeline};

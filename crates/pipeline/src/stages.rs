@@ -1,0 +1,409 @@
+//! The order of the stages.
+
+use crate::config::{Config, ConfigSources};
+use crate::failure::Failure;
+use crate::frontend::Frontend;
+use crate::input::{self, Input};
+use crate::publish::Destinations;
+use crate::select::{Scope, Selection, SelectionOptions};
+use crate::waivers::{Accepted, WaiverSources};
+use crate::{baseline, clusters, files, namespaces, rbac};
+use api::rbac::{PolicyRule, Role};
+use object::Time;
+use report::{Chapter, Code, Draft, Finding, Gap, GapKind, Report};
+use rules::baseline::{Baseline, FindingChange};
+use source::Loaded;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+use std::time::Instant;
+use view::View;
+
+const NAMESPACES: &str = "namespaces";
+
+/// One finding with such a code covers all affected objects, so a baseline must not accept further objects.
+const COLLECTIVE: [Code; 3] =
+    [Code::UPGRADE_SERVICE_SILENT, Code::UPGRADE_DATA_LOST, Code::LOSS_NOT_SURVIVED];
+
+/// The options that do not depend on the job.
+#[derive(Clone, Debug, Default)]
+pub struct Options {
+    pub input: Input,
+    pub selection: SelectionOptions,
+    pub config: ConfigSources,
+    pub waivers: WaiverSources,
+    pub baseline: Option<PathBuf>,
+    /// Whether warnings fail the run.
+    pub strict: bool,
+    pub destinations: Destinations,
+}
+
+impl Options {
+    /// Returns the flags that make another run check and accept the same findings, as they would be typed in a shell.
+    pub(crate) fn command_line(&self) -> Vec<String> {
+        let Self { config, waivers, selection, .. } = self;
+        let mut words = Vec::new();
+
+        let paths = [
+            ("rules", &config.rules[..]),
+            ("config-file", config.config_file.as_slice()),
+            ("waivers", waivers.waivers.as_slice()),
+        ];
+        for (flag, paths) in paths {
+            words.extend(paths.iter().map(|path| format!("--{flag} {}", files::quoted(path))));
+        }
+
+        let texts = [
+            ("param", &config.param),
+            ("severity", &config.severity),
+            ("waive", &waivers.waive),
+            ("exclude-namespace", &selection.exclude_namespace),
+        ];
+        for (flag, texts) in texts {
+            words.extend(texts.iter().map(|text| format!("--{flag} {}", redact::shell_word(text))));
+        }
+
+        words.extend(config.no_config_file.then(|| "--no-config-file".to_owned()));
+        words.extend(self.strict.then(|| "--strict".to_owned()));
+        words
+    }
+}
+
+/// What a job needs from the cluster.
+pub struct Needs {
+    /// Entries of [`source::Options::resources`].
+    pub(crate) resources: BTreeSet<String>,
+    /// Whether Secrets may be among them.
+    pub(crate) secrets: bool,
+    /// Whether it reads Helm releases and the requests to deprecated APIs.
+    pub(crate) releases: bool,
+    /// Whether it builds a simulated copy, which has all built-in resources.
+    pub(crate) copy: bool,
+    /// Whether it checks the custom resources of well-known operators.
+    pub(crate) operators: bool,
+    pub(crate) writes: Vec<PolicyRule>,
+}
+
+impl Needs {
+    pub(crate) fn of_simulation(config: &Config) -> Self {
+        let of_checks = rules::ALL.iter().flat_map(|check| check.reads).map(ToString::to_string);
+        let resources = of_checks.chain(config.rules().reads()).collect();
+        Self { resources, secrets: true, releases: true, copy: true, operators: true, writes: Vec::new() }
+    }
+
+    pub(crate) fn reads(&self) -> Vec<&str> {
+        self.resources.iter().map(String::as_str).collect()
+    }
+}
+
+/// What a command does with a loaded cluster.
+pub trait Job: Sync {
+    /// Returns the name of the command.
+    fn command(&self) -> &'static str;
+
+    fn needs(&self, config: &Config) -> Needs;
+
+    /// Adds the chapters.
+    fn run(&self, cluster: &Cluster<'_>, draft: &mut Draft) -> Result<(), Failure>;
+
+    /// Returns the time at which waivers must be valid.
+    fn today(&self, _view: &View) -> Time {
+        host::clock::now()
+    }
+
+    /// Completes the draft after the selection and the waivers were applied.
+    fn finish(&self, _cluster: &Cluster<'_>, _draft: &mut Draft) {}
+
+    /// Marks the findings that the baseline has, and adds the changes to the draft.
+    fn compare(&self, baseline: &Baseline, view: &View, draft: &mut Draft) -> Vec<FindingChange> {
+        let chapter = baseline.compare_all(&mut draft.chapters, view);
+        draft.chapters.push(chapter);
+        Vec::new()
+    }
+
+    /// Returns whether this run would have reported a finding of the baseline again.
+    fn could_find(&self, _chapters: &[Chapter], _earlier: &Finding) -> bool {
+        true
+    }
+}
+
+/// One loaded cluster, with the settings of the run.
+pub struct Cluster<'a> {
+    pub(crate) pipeline: &'a Pipeline,
+    pub(crate) input: &'a Input,
+    pub(crate) loaded: &'a Loaded,
+    /// One view for each selected namespace, or one of the whole cluster.
+    pub(crate) views: &'a [View],
+    pub(crate) scope: Scope<'a>,
+    pub(crate) waivers: &'a Accepted,
+    pub(crate) frontend: &'a dyn Frontend,
+}
+
+impl Cluster<'_> {
+    /// Applies the selection, the severities and the waivers to a chapter. Returns the hidden findings, and notes about
+    /// invalid annotations.
+    pub(crate) fn review(
+        &self,
+        chapter: &mut Chapter,
+        view: &View,
+        today: Time,
+    ) -> (Vec<Finding>, Vec<String>) {
+        let config = &self.pipeline.config;
+
+        let hidden = self.scope.filter(chapter);
+        config.set_severities(chapter);
+        let notes = config.waive_annotated(chapter, view);
+        self.waivers.mark(chapter, today);
+
+        (hidden, notes)
+    }
+}
+
+/// Validated options, with the configuration file.
+pub struct Pipeline {
+    pub options: Options,
+    pub config: Config,
+    selection: Selection,
+}
+
+impl Pipeline {
+    pub fn new(options: Options) -> Result<Self, Failure> {
+        let mut config = options.config.load()?;
+        // Naming a namespace on the command line overrides its exclusion in the file.
+        config.excluded_namespaces.retain(|name| !options.input.namespaces().contains(&name.as_str()));
+
+        let selection = options.selection.parse(&config.excluded_namespaces)?;
+        options.waivers.codes(&|code| config.has_code(code))?;
+        Ok(Self { options, config, selection })
+    }
+
+    /// Validates the options of a run that starts later, in another directory. Returns `None` if they name files whose
+    /// finding codes are known only there.
+    pub fn for_another_directory(mut options: Options) -> Result<Option<Self>, Failure> {
+        let config = &mut options.config;
+        config.no_config_file = true;
+        if config.config_file.is_none() && config.rules.iter().all(|path| path.is_absolute()) {
+            return Self::new(options).map(Some);
+        }
+
+        let config =
+            ConfigSources { param: options.config.param, no_config_file: true, ..ConfigSources::default() };
+        Self::new(Options { config, selection: options.selection, ..Options::default() })?;
+        Ok(None)
+    }
+
+    fn needs(&self, job: &dyn Job) -> Needs {
+        let mut needs = job.needs(&self.config);
+        needs.resources.extend(self.selection.reads());
+        needs.resources.retain(|resource| needs.secrets || resource != "secrets");
+        needs
+    }
+
+    /// Returns the ClusterRole that a job needs, and its YAML. With `installed`, the role names the cluster's CRDs.
+    pub fn role(
+        &self,
+        job: &dyn Job,
+        installed: bool,
+        frontend: &dyn Frontend,
+    ) -> Result<(Role, String), Failure> {
+        let mut needs = self.needs(job);
+        if needs.copy {
+            needs.resources.extend(rbac::built_in_resources());
+        }
+
+        let reads = needs.reads().into_iter().collect();
+        let mut role =
+            rbac::check_role(needs.operators, &reads, installed.then_some(&self.options.input), frontend)?;
+        role.name = format!("seaworthy-{}", job.command());
+        role.rules.extend(needs.writes);
+        role.rules.extend(
+            self.options.destinations.reports.iter().flat_map(|name| daemon::publish::rbac_rules(name)),
+        );
+
+        let yaml = rbac::to_yaml(&role, needs.releases);
+        Ok((role, yaml))
+    }
+
+    /// Runs all stages.
+    pub fn run(&self, job: &dyn Job, frontend: &dyn Frontend) -> Result<Report, Failure> {
+        let baseline =
+            self.options.baseline.as_deref().map(|path| baseline::read(path, job.command())).transpose()?;
+        Ok(self.run_against(job, baseline.as_ref(), frontend)?.0)
+    }
+
+    /// Runs all stages with another baseline than that of the options, and also returns what has changed.
+    pub fn run_against(
+        &self,
+        job: &dyn Job,
+        baseline: Option<&Baseline>,
+        frontend: &dyn Frontend,
+    ) -> Result<(Report, Vec<FindingChange>), Failure> {
+        let began = Instant::now();
+        let Options { input, destinations, .. } = &self.options;
+        let waivers = self.options.waivers.read(&self.config.waivers, &|code| self.config.has_code(code))?;
+
+        let (draft, changes) = match &input.contexts()[..] {
+            [] | [_] => self.examine(job, None, &waivers, baseline, frontend)?,
+            contexts => {
+                let quiet = frontend.without_progress();
+                let examine =
+                    |context: &str| Ok(self.examine(job, Some(context), &waivers, baseline, &*quiet)?.0);
+                (clusters::examine_all(contexts, examine, frontend), Vec::new())
+            }
+        };
+
+        Ok((destinations.conclude(draft, input, began.elapsed(), frontend), changes))
+    }
+
+    /// Runs the stages before publishing on one cluster. `context` is set if it is one of several.
+    fn examine(
+        &self,
+        job: &dyn Job,
+        context: Option<&str>,
+        waivers: &Accepted,
+        baseline: Option<&Baseline>,
+        frontend: &dyn Frontend,
+    ) -> Result<(Draft, Vec<FindingChange>), Failure> {
+        let input =
+            &context.map_or_else(|| self.options.input.clone(), |name| self.options.input.in_context(name));
+        let (loaded, views, mut draft) = self.load(job, input, frontend)?;
+        if loaded.objects == 0 && !loaded.troubles.is_empty() {
+            // None of the input was usable, so the errors are the whole report.
+            draft.unread.clear();
+            return Ok((draft, Vec::new()));
+        }
+
+        let scope = self.selection.resolve(&loaded.view, &mut draft)?;
+        let cluster =
+            Cluster { pipeline: self, input, loaded: &loaded, views: &views, scope, waivers, frontend };
+
+        job.run(&cluster, &mut draft)?;
+        let found: Vec<_> = draft
+            .chapters
+            .iter()
+            .map(|chapter| (!chapter.headline_counts_checks()).then(|| counted(chapter)))
+            .collect();
+
+        let hidden = self.waive(&cluster, &mut draft, job.today(&loaded.view))?;
+        job.finish(&cluster, &mut draft);
+
+        // The waivers come first, so that a waived finding is neither new nor unchanged.
+        let baseline =
+            baseline.map(|baseline| comparable(baseline, job, &cluster, context, &draft.chapters, &hidden));
+        if let Some(context) = context {
+            draft.chapters.iter_mut().for_each(|chapter| clusters::qualify(chapter, context));
+        }
+        let changes = baseline.map(|baseline| job.compare(&baseline, &loaded.view, &mut draft));
+
+        // The headline of a simulation counts its findings, and would contradict a PASS beside it.
+        for (chapter, found) in draft.chapters.iter_mut().zip(found) {
+            let accepted = found.unwrap_or_default().saturating_sub(counted(chapter));
+            if accepted > 0 {
+                chapter.headline += &format!(" ({accepted} excluded or accepted)");
+            }
+        }
+        loaded.origins.locate(&mut draft.chapters);
+
+        // Freeing a large cluster takes noticeable time, for which the report need not wait.
+        drop(cluster);
+        std::thread::spawn(move || drop((loaded, views)));
+        Ok((draft, changes.unwrap_or_default()))
+    }
+
+    /// Reads the cluster, and starts its report.
+    pub(crate) fn load(
+        &self,
+        job: &dyn Job,
+        input: &Input,
+        frontend: &dyn Frontend,
+    ) -> Result<(Loaded, Vec<View>, Draft), Failure> {
+        let needs = self.needs(job);
+        let reads = needs.reads();
+
+        // Namespaces may have annotations that waive findings. They are optional, unless a check needs them.
+        let requested = [&reads[..], &[NAMESPACES]].concat();
+        let (loaded, views) = namespaces::read(input, |input| match needs {
+            Needs { copy: true, .. } => input.load_for_simulation(frontend, &requested),
+            Needs { releases: true, .. } => input.load_with_releases(frontend, Some(&requested)),
+            _ => input.load(frontend, Some(&requested)),
+        })?;
+
+        let mut draft = input::draft(job.command(), &loaded, input, &reads);
+        draft.unread.retain(|unread| unread.resource != NAMESPACES || reads.contains(&NAMESPACES));
+        draft.strict = self.options.strict;
+        draft.records_coverage = true;
+        self.config.note(&mut draft);
+
+        if !input.namespaces().is_empty() {
+            let subject = format!("all namespaces but {}", input::sample(&input.namespaces()));
+            draft.gaps.push(Gap::new(GapKind::Excluded, subject, "set by --namespace"));
+        }
+        Ok((loaded, views, draft))
+    }
+
+    /// Reviews every chapter, and returns the findings that the selection hides.
+    fn waive(&self, cluster: &Cluster<'_>, draft: &mut Draft, today: Time) -> Result<Vec<Finding>, Failure> {
+        let view = &cluster.loaded.view;
+        let mut hidden = Vec::new();
+        let mut notes = BTreeSet::new();
+
+        for (at, chapter) in draft.chapters.iter_mut().enumerate() {
+            let (findings, annotations) = cluster.review(chapter, view, today);
+            hidden.extend(findings);
+            notes.extend(annotations);
+
+            // The checks of later chapters count simulated objects or test objects.
+            if at == 0 {
+                cluster.scope.recount(&mut chapter.checks)?;
+            }
+            notes.extend(rules::not_checked(&chapter.checks));
+        }
+
+        draft.notes.extend(notes);
+        draft.notes.extend(cluster.waivers.unmatched(&draft.chapters));
+        draft.gaps.extend(self.selection.exclusions(view, &hidden));
+        Ok(hidden)
+    }
+}
+
+/// Counts the findings of a chapter that affect the verdict.
+fn counted(chapter: &Chapter) -> usize {
+    chapter.unranked_findings().filter(|finding| finding.counts()).count()
+}
+
+/// Returns the part of a baseline that this run can be compared with. A run says nothing about the findings of other
+/// clusters, namespaces and objects.
+fn comparable(
+    baseline: &Baseline,
+    job: &dyn Job,
+    cluster: &Cluster<'_>,
+    context: Option<&str>,
+    chapters: &[Chapter],
+    hidden: &[Finding],
+) -> Baseline {
+    let found = chapters.iter().flat_map(Chapter::unranked_findings);
+    let found: BTreeMap<(&str, &str), &Finding> =
+        found.map(|finding| ((&*finding.code, &*finding.subject), finding)).collect();
+    let hidden: BTreeSet<(&str, &str)> =
+        hidden.iter().map(|finding| (&*finding.code, &*finding.subject)).collect();
+    let namespaces = cluster.input.namespaces();
+
+    baseline.filtered(|earlier| {
+        let Some(subject) = clusters::local_subject(earlier, context) else { return false };
+        let key = (earlier.code.as_str(), subject);
+
+        match found.get(&key) {
+            Some(now) if COLLECTIVE.iter().any(|code| now.code == *code) => {
+                now.affected.iter().all(|object| earlier.affected.contains(object))
+            }
+            Some(_) => true,
+            None => {
+                let is_read =
+                    namespaces.is_empty() || namespaces.contains(&earlier.object.namespace.as_str());
+                is_read
+                    && cluster.scope.covers(earlier)
+                    && !hidden.contains(&key)
+                    && job.could_find(chapters, earlier)
+            }
+        }
+    })
+}

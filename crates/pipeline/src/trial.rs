@@ -1,0 +1,116 @@
+//! The job of `trial`: the health checks, simulated failures, and an upgrade with its rollback.
+
+use crate::config::Config;
+use crate::failure::Failure;
+use crate::frontend::show_stage;
+use crate::stages::{Cluster, Job, Needs};
+use crate::upgrade::{Upgrade, refuse};
+use crate::{input, memory};
+use indicatif::ProgressBar;
+use object::Value;
+use report::{Draft, Headline};
+use std::cell::RefCell;
+use std::path::PathBuf;
+use trial::{ClusterOrigin, UpgradeTest};
+
+pub struct Trial {
+    pub upgrade: Upgrade,
+    /// The objects to apply to the copy.
+    pub new_manifests: Vec<Value>,
+    pub seed: u64,
+}
+
+impl Job for Trial {
+    fn command(&self) -> &'static str {
+        "trial"
+    }
+
+    fn needs(&self, config: &Config) -> Needs {
+        Needs::of_simulation(config)
+    }
+
+    fn run(&self, cluster: &Cluster<'_>, draft: &mut Draft) -> Result<(), Failure> {
+        let Self { upgrade, new_manifests, seed } = self;
+        let view = &cluster.loaded.view;
+        let parameters = &cluster.pipeline.config.parameters;
+        let plan = upgrade.is_chosen().then(|| upgrade.plan(view, &cluster.pipeline.config)).transpose()?;
+
+        sim::quiet_panics();
+        memory::warn_if_short(view.snapshot(), 1, cluster.frontend);
+        let bar = cluster.frontend.progress("trial");
+        let begin = parts(&bar, "trial", if new_manifests.is_empty() { 3 } else { 4 });
+
+        begin(1, "running checks");
+        draft.chapters.push(trial::validate(view, parameters, input::manifests(cluster.loaded)));
+
+        begin(2, "simulating failures");
+        let notes = RefCell::new(Vec::new());
+        let managers = &|release| upgrade.options.controllers.find(release, cluster.frontend, &notes);
+        let copy = &scenario::simulation::import(view);
+        draft.chapters.push(trial::test_resilience(
+            view,
+            copy,
+            ClusterOrigin::User,
+            parameters,
+            *seed,
+            managers,
+        ));
+
+        begin(3, "rehearsing the upgrade");
+        let context = cluster.input.contexts().first().copied();
+        let test = UpgradeTest {
+            view,
+            copy,
+            seed: *seed,
+            context,
+            managers,
+            progress: &|stage| show_stage(&bar, stage),
+        };
+        let (chapters, runbook) = match &plan {
+            Some(plan) => {
+                test.run(plan).map(|(chapters, runbook)| (chapters, Some(runbook))).map_err(refuse)?
+            }
+            None => test.next_version(parameters),
+        };
+        draft.chapters.extend(chapters);
+        draft.runbook = runbook;
+        draft.notes.extend(plan.iter().flat_map(|plan| upgrade.notes(view, plan)).chain(notes.take()));
+
+        if !new_manifests.is_empty() {
+            begin(4, "applying the new manifests");
+            draft.chapters.push(trial::try_manifests(view, new_manifests, parameters, *seed));
+        }
+        bar.finish_and_clear();
+
+        trial::merge_repeats(view, &mut draft.chapters);
+        draft.headline = Headline::default().passed("Trial found no failures");
+        Ok(())
+    }
+}
+
+/// Returns a function that shows which part of the command begins. The parts differ too much for one estimate of the
+/// remaining time, so each has its own count.
+pub(crate) fn parts(bar: &ProgressBar, command: &str, parts: usize) -> impl Fn(usize, &str) {
+    move |part, what| {
+        bar.unset_length();
+        bar.set_position(0);
+        bar.set_message("");
+        bar.set_prefix(format!("{command}, part {part} of {parts}: {what}"));
+    }
+}
+
+/// Reads the manifests of `--with`. An unreadable file is an error, because a partial result would mislead.
+pub fn read_new_manifests(paths: &[PathBuf]) -> Result<Vec<Value>, Failure> {
+    if paths.is_empty() {
+        return Ok(Vec::new());
+    }
+    let given = source::read_objects(paths, None)?;
+    if let Some(trouble) = given.troubles.first() {
+        return Err(Failure::usage(trouble.to_string()).hint(
+            "--with needs rendered manifests; render templates with helm template or kubectl kustomize",
+        ));
+    }
+    let mut objects: Vec<Value> = given.objects.into_iter().map(|placed| placed.object).collect();
+    objects.iter_mut().for_each(source::redact::mask);
+    Ok(objects)
+}

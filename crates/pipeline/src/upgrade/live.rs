@@ -1,0 +1,152 @@
+//! Applies a plan to a live cluster.
+
+use super::planning::{Upgrade, refuse};
+use crate::config::Config;
+use crate::failure::Failure;
+use crate::files;
+use crate::stages::{Cluster, Job, Needs};
+use object::ObjectExt;
+use rehearse::{Direction, Plan, PlanStep};
+use report::{Chapter, Draft, Finding, Gap, GapKind, Headline, Outcome, Problem, ProblemKind};
+use std::collections::BTreeSet;
+use view::View;
+
+const STOPPED: &str = "stopped before it was complete";
+
+/// The upgrade or the rollback of a live cluster. If it stops early, its report has the commands that resume it.
+pub struct LiveUpgrade {
+    pub upgrade: Upgrade,
+    pub direction: Direction,
+    /// Whether the user has agreed to lose unmanaged pods and emptyDir data.
+    pub is_confirmed: bool,
+}
+
+impl LiveUpgrade {
+    fn is_rollback(&self) -> bool {
+        matches!(self.direction, Direction::Back { .. })
+    }
+
+    /// Announces what the drains lose, even with `--quiet`, and asks on a terminal.
+    fn confirm(&self, cluster: &Cluster<'_>, plan: &Plan) -> Result<(), Failure> {
+        let lossy = plan.lossy_evictions(&cluster.loaded.view, self.direction);
+        if lossy.is_empty() || lossy.iter().any(|eviction| eviction.forbidden_by(plan).is_some()) {
+            return Ok(());
+        }
+
+        cluster.frontend.announce(&rehearse::lossy_eviction_notice(&lossy));
+        if self.is_confirmed || cluster.frontend.confirm() {
+            return Ok(());
+        }
+        Err(Failure::usage("you did not confirm the pod evictions, so Seaworthy did not change the cluster")
+            .hint("to evict the pods without a confirmation prompt, pass --yes"))
+    }
+
+    /// Returns the commands that continue from the step at which the run stopped.
+    fn resume_commands(&self, cluster: &Cluster<'_>, step: usize) -> Vec<String> {
+        let mut words = vec!["seaworthy rehearse --live".to_owned()];
+        words.extend(self.upgrade.options.plan.iter().map(|path| format!("--plan {}", files::quoted(path))));
+        words.extend(
+            cluster.input.context.iter().map(|name| format!("--context {}", redact::shell_word(name))),
+        );
+        words.extend(
+            cluster.input.kubeconfig.iter().map(|path| format!("--kubeconfig {}", files::quoted(path))),
+        );
+        words.extend(cluster.pipeline.options.command_line());
+        let again = words.join(" ");
+
+        if self.is_rollback() {
+            return vec![format!("{again} --back-from {step}     # resume the rollback")];
+        }
+        vec![
+            format!("{again} --start-at {step}      # retry this step and continue"),
+            format!("{again} --back-from {step}     # roll back"),
+        ]
+    }
+}
+
+impl Job for LiveUpgrade {
+    fn command(&self) -> &'static str {
+        "rehearse"
+    }
+
+    fn needs(&self, config: &Config) -> Needs {
+        Needs::of_simulation(config)
+    }
+
+    fn run(&self, cluster: &Cluster<'_>, draft: &mut Draft) -> Result<(), Failure> {
+        let Cluster { input, frontend, .. } = *cluster;
+        if let Some(option) = input.narrows() {
+            return Err(Failure::usage(format!(
+                "{option} cannot be used with --live: a real upgrade always starts from the current state of the whole cluster"
+            )));
+        }
+        let access = input.live().ok_or_else(|| {
+            Failure::usage(
+                "--live upgrades a real cluster and cannot use files; select the cluster with --context",
+            )
+        })?;
+
+        let view = &cluster.loaded.view;
+        let plan = self.upgrade.plan(view, &cluster.pipeline.config)?;
+        let (Direction::Forward { from } | Direction::Back { from }) = self.direction;
+        plan.check(view).map_err(refuse)?;
+        plan.check_live(from, view.kubernetes_version().unwrap_or("no version")).map_err(refuse)?;
+        self.confirm(cluster, &plan)?;
+
+        // An upgrade may take hours, so progress is logged if there is no terminal.
+        let bar = frontend.progress("upgrade");
+        let progress =
+            |what: &str| if bar.is_hidden() { frontend.log(what) } else { bar.set_message(what.to_owned()) };
+        let review = |chapter: &mut Chapter, view: &View| drop(cluster.review(chapter, view, view.now()));
+        let needs = self.needs(&cluster.pipeline.config);
+        let upgraded = frontend.block_on(live_cluster::upgrade(
+            &access,
+            &needs.reads(),
+            &plan,
+            self.direction,
+            &review,
+            &progress,
+        ));
+        bar.finish_and_clear();
+
+        let upgraded =
+            upgraded.map_err(|why| Failure::unchecked(format!("the upgrade was not started: {why}")))?;
+        draft.chapters = vec![upgraded.chapter];
+        draft.next = upgraded.stopped.map(|step| self.resume_commands(cluster, step)).unwrap_or_default();
+
+        // The upgrade has happened, so there is nothing left to decide.
+        for gap in &mut draft.chapters[0].gaps {
+            gap.prevents_go = false;
+        }
+
+        let planned: BTreeSet<&str> =
+            plan.steps.iter().flat_map(PlanStep::nodes).map(String::as_str).collect();
+        for node in view.list("nodes").filter(|node| !planned.contains(node.name())) {
+            draft.gaps.push(Gap::new(
+                GapKind::Excluded,
+                format!("node {}", node.name()),
+                "the plan does not upgrade it",
+            ));
+        }
+
+        let action =
+            if self.is_rollback() { "Rollback".to_owned() } else { format!("Upgrade to {}", plan.target()) };
+        let ended = if draft.next.is_empty() { "completed with failures" } else { STOPPED };
+        draft.headline =
+            Headline::default().passed(format!("{action} completed")).failed(format!("{action} {ended}"));
+        Ok(())
+    }
+
+    fn finish(&self, _cluster: &Cluster<'_>, draft: &mut Draft) {
+        rehearse::set_basis(&mut draft.chapters);
+
+        // A waiver can accept the finding about a failed step, but the remaining steps have not run.
+        let is_failure = |finding: &Finding| finding.counts() && finding.outcome == Outcome::Fail;
+        let fails =
+            |chapter: &Chapter| !chapter.errors.is_empty() || chapter.unranked_findings().any(is_failure);
+        if !draft.next.is_empty() && !draft.chapters.iter().any(fails) {
+            let action = if self.is_rollback() { "the rollback" } else { "the upgrade" };
+            draft.problems.push(Problem::new(ProblemKind::CouldNotLook, format!("{action} {STOPPED}")));
+        }
+    }
+}

@@ -1,0 +1,130 @@
+//! The jobs of `rehearse`: an upgrade of a simulated copy, or of a live cluster.
+
+mod live;
+mod planning;
+mod real;
+
+pub use live::LiveUpgrade;
+pub(crate) use planning::refuse;
+pub use planning::{Controllers, Upgrade, UpgradeOptions};
+pub use real::binaries_failure;
+
+use crate::config::Config;
+use crate::failure::Failure;
+use crate::frontend::{Frontend, show_stage};
+use crate::memory;
+use crate::stages::{Cluster, Job, Needs, Pipeline};
+use real::RealControlPlane;
+use rehearse::{Direction, Plan};
+use report::{Chapter, Draft, Finding, Headline};
+use std::cell::RefCell;
+use std::ops::Range;
+use std::path::PathBuf;
+use view::View;
+
+/// An upgrade and its rollback, on a simulated copy and optionally on real control plane binaries.
+pub struct Rehearsal {
+    pub upgrade: Upgrade,
+    /// The shell command for the steps of a generated plan.
+    pub command: Option<String>,
+    pub seeds: Range<u64>,
+    /// The directory with the binaries of a real control plane.
+    pub binaries: Option<PathBuf>,
+    /// Whether the user asks for a runbook, which needs the simulation.
+    pub needs_runbook: bool,
+}
+
+impl Rehearsal {
+    /// Reads the cluster, and returns the plan as YAML without running it.
+    pub fn plan_only(&self, pipeline: &Pipeline, frontend: &dyn Frontend) -> Result<String, Failure> {
+        let (loaded, ..) = pipeline.load(self, &pipeline.options.input, frontend)?;
+        if let Some(problem) = loaded.troubles.first().filter(|_| loaded.objects == 0) {
+            return Err(Failure::unchecked(problem.to_string()));
+        }
+
+        let plan = self.plan(&loaded.view, &pipeline.config)?;
+        let lossy = plan.lossy_evictions(&loaded.view, Direction::Forward { from: 1 });
+        let comment: String =
+            rehearse::lossy_eviction_notice(&lossy).lines().map(|line| format!("# {line}\n")).collect();
+        Ok(comment + &plan.to_yaml())
+    }
+
+    fn plan(&self, view: &View, config: &Config) -> Result<Plan, Failure> {
+        let plan = self.upgrade.plan(view, config)?;
+        Ok(match &self.command {
+            Some(command) => plan.run_by(command),
+            None => plan,
+        })
+    }
+
+    fn simulate(&self, cluster: &Cluster<'_>, draft: &mut Draft) -> Result<(), Failure> {
+        let view = &cluster.loaded.view;
+        let plan = self.plan(view, &cluster.pipeline.config)?;
+
+        let cores = std::thread::available_parallelism().map_or(1, |cores| cores.get() as u64);
+        memory::warn_if_short(
+            view.snapshot(),
+            cores.min(self.seeds.end - self.seeds.start),
+            cluster.frontend,
+        );
+
+        let notes = RefCell::new(self.upgrade.notes(view, &plan));
+        let managers = |release| self.upgrade.options.controllers.find(release, cluster.frontend, &notes);
+        let bar = cluster.frontend.progress("rehearse");
+        let rehearsed =
+            rehearse::rehearse(view, &plan, self.seeds.clone(), &managers, &|stage| show_stage(&bar, stage));
+        bar.finish_and_clear();
+
+        let context = cluster.input.contexts().first().copied();
+        let (chapters, runbook) =
+            rehearsed.and_then(|result| result.with_runbook(view, &plan, context)).map_err(refuse)?;
+        draft.chapters = chapters;
+        draft.runbook = Some(runbook);
+        draft.notes.extend(notes.take());
+
+        let to = plan.target();
+        let scope = if plan.upgrades_nodes() { "Upgrade" } else { "Control plane upgrade" };
+        draft.headline = Headline::default()
+            .passed(format!("{scope} to {to} passed in simulation"))
+            .blocked(format!("Upgrade to {to}"));
+        Ok(())
+    }
+}
+
+impl Job for Rehearsal {
+    fn command(&self) -> &'static str {
+        "rehearse"
+    }
+
+    fn needs(&self, config: &Config) -> Needs {
+        Needs::of_simulation(config)
+    }
+
+    fn run(&self, cluster: &Cluster<'_>, draft: &mut Draft) -> Result<(), Failure> {
+        sim::quiet_panics();
+        let Some(directory) = &self.binaries else { return self.simulate(cluster, draft) };
+
+        let view = &cluster.loaded.view;
+        let (from, to) = self.upgrade.versions(view)?;
+        let real = RealControlPlane::prepare(directory, view, from.as_deref(), &to)?;
+
+        if real.has_simulation() {
+            self.simulate(cluster, draft)?;
+        } else if self.needs_runbook {
+            return Err(Failure::usage(
+                "--runbook needs a simulated upgrade, but the simulator does not know these Kubernetes versions",
+            ));
+        }
+
+        draft.headline = real.headline();
+        real.run(view, cluster.frontend, draft)
+    }
+
+    fn finish(&self, _cluster: &Cluster<'_>, draft: &mut Draft) {
+        rehearse::set_basis(&mut draft.chapters);
+    }
+
+    fn could_find(&self, chapters: &[Chapter], earlier: &Finding) -> bool {
+        rehearse::could_find(chapters, earlier)
+    }
+}

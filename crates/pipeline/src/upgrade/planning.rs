@@ -1,0 +1,131 @@
+//! Which upgrade `rehearse` and `trial` test, and with which controllers.
+
+use crate::config::Config;
+use crate::failure::Failure;
+use crate::files;
+use crate::frontend::Frontend;
+use rehearse::{Plan, Release};
+use scenario::simulation::RealControllerManager;
+use schema::KubernetesVersion;
+use std::cell::RefCell;
+use std::path::PathBuf;
+use view::View;
+
+const PLAN_BYTES_MAX: u64 = 4 << 20;
+
+/// Which controllers run in a simulated upgrade.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Controllers {
+    /// The real ones, which are built on first use.
+    Real,
+    /// The real ones if they are already built, and otherwise simulated ones.
+    #[default]
+    IfBuilt,
+    Model,
+}
+
+impl Controllers {
+    /// Returns the controller manager of a release. Adds to `notes` why a real one is not available.
+    pub(crate) fn find(
+        self,
+        release: Release,
+        frontend: &dyn Frontend,
+        notes: &RefCell<Vec<String>>,
+    ) -> Option<RealControllerManager> {
+        match self {
+            Self::Real => frontend.build_controllers(release, &mut notes.borrow_mut()),
+            Self::IfBuilt => frontend.built_controllers(release),
+            Self::Model => None,
+        }
+    }
+}
+
+/// The upgrade that the user asks for. The fields are the flags of the same names.
+#[derive(Clone, Debug, Default)]
+pub struct UpgradeOptions {
+    pub to: Option<String>,
+    pub from: Option<String>,
+    pub platform: Option<String>,
+    pub plan: Option<PathBuf>,
+    pub emulate: bool,
+    pub controllers: Controllers,
+}
+
+/// The options with the plan file, which is read before the cluster so that a mistake in it is reported at once.
+pub struct Upgrade {
+    pub(crate) options: UpgradeOptions,
+    given: Option<Plan>,
+}
+
+impl Upgrade {
+    pub fn read(options: UpgradeOptions, config: &Config) -> Result<Self, Failure> {
+        let Some(path) = &options.plan else { return Ok(Self { options, given: None }) };
+
+        let text = files::read(path, PLAN_BYTES_MAX)?;
+        let plan = Plan::parse_with(&path.display().to_string(), &text, config.parameters.clone());
+        Ok(Self { given: Some(plan.map_err(|error| Failure::usage(error.to_string()))?), options })
+    }
+
+    /// Returns whether an option changes the plan from the default, which is the next minor version.
+    pub(crate) fn is_chosen(&self) -> bool {
+        let UpgradeOptions { to, from, platform, plan, emulate, .. } = &self.options;
+        to.is_some() || from.is_some() || platform.is_some() || plan.is_some() || *emulate
+    }
+
+    /// Returns the starting version, if the user gave one, and the target version.
+    pub(crate) fn versions(&self, view: &View) -> Result<(Option<String>, String), Failure> {
+        let from = self.options.from.clone();
+        let to = match (&self.given, &self.options.to) {
+            (Some(plan), _) => return Ok((Some(plan.from.to_string()), plan.target().to_string())),
+            (None, Some(to)) => to.clone(),
+            (None, None) => Plan::next_version(view, from.as_deref()).map_err(refuse)?.to_string(),
+        };
+        Ok((from, to))
+    }
+
+    /// Returns the plan of the file, or generates one.
+    pub(crate) fn plan(&self, view: &View, config: &Config) -> Result<Plan, Failure> {
+        if let Some(plan) = &self.given {
+            return Ok(plan.clone());
+        }
+
+        let mut parameters = config.parameters.clone();
+        if let Some(platform) = &self.options.platform {
+            parameters
+                .set(rehearse::PLATFORM_PARAMETER, platform)
+                .expect("the parameter exists, and is a text");
+        }
+
+        let (from, to) = self.versions(view)?;
+        let plan = Plan::new(view, from.as_deref(), &to)
+            .and_then(|plan| plan.with_parameters(view, parameters))
+            .map_err(refuse)?;
+        Ok(if self.options.emulate { plan.emulating() } else { plan })
+    }
+
+    /// Says where the simulation of a plan differs from what the user asked for.
+    pub(crate) fn notes(&self, view: &View, plan: &Plan) -> Vec<String> {
+        let mut notes = Vec::new();
+
+        if let Some(runs) = rules::cluster_version(view).filter(|runs| runs.supported().is_none()) {
+            let from = plan.from;
+            notes.push(format!("the cluster runs Kubernetes {runs} and was simulated as {from}: no upgrade from {runs} was rehearsed"));
+        }
+        if self.options.emulate && plan.from.minor < KubernetesVersion::V1_31 {
+            let note = "--emulate has no effect on versions before 1.31, because kube-apiserver cannot emulate those versions";
+            notes.push(note.to_owned());
+        }
+        notes
+    }
+}
+
+pub(crate) fn refuse(error: rehearse::PlanError) -> Failure {
+    let failure = Failure::usage(error.to_string());
+    match error {
+        rehearse::PlanError::UnknownVersion => failure.hint("set the cluster's current Kubernetes version with --from, or include the Nodes in the input"),
+        rehearse::PlanError::Unsupported(runs) if runs.minor < schema::KubernetesVersion::LATEST.minor().into() => {
+            failure.hint("`seaworthy check --only upgrade-readiness` needs no simulation, and reports removed APIs and kubelet version skew")
+        }
+        _ => failure,
+    }
+}

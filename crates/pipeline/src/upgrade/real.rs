@@ -1,0 +1,90 @@
+//! The test on real binaries that follows the simulation.
+
+use crate::failure::Failure;
+use crate::frontend::{Frontend, until_interrupted};
+use real_control_plane::{Binaries, BinariesError, StartingVersion, Version};
+use report::{Chapter, Draft, Gap, GapKind, Headline, Problem, ProblemKind};
+use schema::KubernetesVersion;
+use std::path::Path;
+use view::View;
+
+/// A test whose binaries were found.
+pub(crate) struct RealControlPlane {
+    binaries: Binaries,
+    /// The starting or target version, if the simulator does not know it.
+    not_simulated: Option<Version>,
+}
+
+pub fn binaries_failure(error: BinariesError) -> Failure {
+    let remedies = error.remedies().into_iter().map(|remedy| remedy.replace('\n', "\n  "));
+    Failure::usage(error.to_string()).with_hints(remedies)
+}
+
+impl RealControlPlane {
+    /// Finds the binaries, so that a missing one is reported before the simulation starts.
+    pub(crate) fn prepare(
+        directory: &Path,
+        view: &View,
+        from: Option<&str>,
+        to: &str,
+    ) -> Result<Self, Failure> {
+        let parse = |text: &str| text.parse::<Version>().map_err(|error| Failure::usage(error.to_string()));
+        let to = parse(to)?;
+        let from = match from {
+            Some(given) => StartingVersion::Given(parse(given)?),
+            None => StartingVersion::detect(view).ok_or_else(|| {
+                Failure::usage(rehearse::PlanError::UnknownVersion.to_string())
+                    .hint("set the cluster's current Kubernetes version with --from")
+            })?,
+        };
+        let binaries = Binaries::find(directory, from, to).map_err(binaries_failure)?;
+        let is_unknown = |version: &Version| KubernetesVersion::from_minor(version.minor.into()).is_none();
+        let not_simulated = [from.version(), to].into_iter().find(is_unknown);
+        Ok(Self { binaries, not_simulated })
+    }
+
+    /// Returns whether the upgrade can be simulated too.
+    pub(crate) fn has_simulation(&self) -> bool {
+        self.not_simulated.is_none()
+    }
+
+    /// Adds the chapters. Call it after the simulation: from now on, SIGINT and SIGTERM no longer end this process.
+    pub(crate) fn run(&self, view: &View, frontend: &dyn Frontend, draft: &mut Draft) -> Result<(), Failure> {
+        let bar = frontend.progress("real control plane");
+        let progress = |step: &str| bar.set_message(step.to_owned());
+        let result =
+            until_interrupted(frontend, real_control_plane::rehearse(view, &self.binaries, &progress));
+        bar.finish_and_clear();
+        let result = result?;
+
+        if let Some(version) = self.not_simulated {
+            let mut simulation = Chapter::new("simulation", "Simulated upgrade");
+            simulation.skipped = Some(format!(
+                "the simulator does not know Kubernetes {version}, so the preflight checks, node drains and Service outages were not tested"
+            ));
+            let reason = format!("the simulator does not know Kubernetes {version}");
+            simulation.gaps.push(Gap::new(GapKind::NotSimulated, "node drains", reason).preventing_go());
+            draft.chapters.push(simulation);
+        }
+        match result {
+            Ok(chapters) => draft.chapters.extend(chapters),
+            Err(error) => draft.problems.push(Problem::new(
+                ProblemKind::CouldNotLook,
+                format!("the upgrade was not tested on a real control plane: {error}"),
+            )),
+        }
+        draft.notes.extend(self.binaries.notes.iter().cloned());
+        Ok(())
+    }
+
+    pub(crate) fn headline(&self) -> Headline {
+        let to = self.binaries.target();
+        let passed = match self.not_simulated {
+            None => format!("Upgrade to {to} passed in simulation and on a real control plane"),
+            Some(_) => {
+                format!("Control plane upgrade to {to} passed on real binaries; nodes were not tested")
+            }
+        };
+        Headline::default().passed(passed).blocked(format!("Upgrade to {to}"))
+    }
+}

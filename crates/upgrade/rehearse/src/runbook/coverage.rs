@@ -1,0 +1,121 @@
+//! The nodes and steps of an upgrade that its rehearsal did not cover.
+
+use super::stages::Cluster;
+use crate::waves::waves;
+use crate::{ClusterPart, Forecast, Plan, PlanStep};
+use object::ObjectExt;
+use report::{Chapter, Gap, GapKind};
+use std::collections::BTreeSet;
+use view::View;
+use view::externally_managed::{is_fargate_node, is_virtual_node};
+
+/// Returns the gaps. Each of them prevents a "Go".
+pub(super) fn gaps(
+    cluster: &Cluster<'_>,
+    has_stages: bool,
+    chapters: &[Chapter],
+    forecast: &Forecast,
+) -> Vec<Gap> {
+    let Cluster { view, plan, .. } = *cluster;
+
+    let mut gaps = of_input(view, plan, chapters);
+    if has_stages {
+        gaps.extend(of_steps(plan, forecast));
+        gaps.extend(of_nodes(view, plan));
+    } else {
+        gaps.push(Gap::new(GapKind::NotSimulated, "an upgrade", "the plan does not change the version"));
+    }
+
+    gaps.into_iter().map(Gap::preventing_go).collect()
+}
+
+fn of_input(view: &View, plan: &Plan, chapters: &[Chapter]) -> Vec<Gap> {
+    let mut gaps = Vec::new();
+
+    if view.count("nodes") == 0 {
+        gaps.push(Gap::new(GapKind::NotSimulated, "node drains", "the input has no Nodes"));
+    }
+
+    let is_missing = |resource: &str| view.readable(resource).is_err();
+    let is_partial = chapters.iter().flat_map(|chapter| &chapter.checks).any(|check| check.partial);
+    if view.namespace().is_some() {
+        gaps.push(Gap::new(
+            GapKind::NotSimulated,
+            "other namespaces",
+            "their pods and PDBs can block a drain too",
+        ));
+    } else if is_partial || ["pods", "services", "poddisruptionbudgets.policy"].into_iter().any(is_missing) {
+        let reason = "files may lack objects such as PDBs; for a decision, test the cluster or an archive from `seaworthy copy take`";
+        gaps.push(Gap::new(GapKind::NotInInput, "the rest of the cluster", reason));
+    }
+
+    if let Some(runs) = rules::cluster_version(view).filter(|runs| runs.supported() != Some(plan.from.minor))
+    {
+        let reason =
+            format!("the cluster runs Kubernetes {runs}, but the rehearsal started from {}", plan.from);
+        gaps.push(Gap::new(GapKind::NotSimulated, format!("the upgrade from {runs}"), reason));
+    }
+    gaps
+}
+
+fn of_steps(plan: &Plan, forecast: &Forecast) -> Vec<Gap> {
+    let mut gaps = Vec::new();
+
+    for (at, step) in plan.steps.iter().enumerate() {
+        let has_commands =
+            step.run.is_some() || step.steps.items().iter().any(|action| !action["run"].is_null());
+        let reason = match forecast.steps.get(at) {
+            None => "the simulation ended before it",
+            Some(_) if step.part == ClusterPart::AddOns && has_commands => {
+                "its shell commands run only with --live"
+            }
+            Some(_) => continue,
+        };
+        gaps.push(Gap::new(GapKind::NotSimulated, format!("step {}", at + 1), reason));
+    }
+
+    let to = plan.target();
+    for part in [ClusterPart::ApiServers, ClusterPart::Controllers] {
+        let is_upgraded = plan.steps.iter().any(|step| step.part == part && step.to.minor == to.minor);
+        if to.minor != plan.from.minor && !is_upgraded {
+            gaps.push(Gap::new(GapKind::NotPlanned, part.name(), format!("add a step to {to} to the plan")));
+        }
+    }
+    gaps
+}
+
+fn of_nodes(view: &View, plan: &Plan) -> Vec<Gap> {
+    let to = plan.target();
+    let last_steps = plan.steps.iter().filter(|step| step.to.minor == to.minor);
+    let upgraded: BTreeSet<&str> = last_steps.flat_map(PlanStep::nodes).map(String::as_str).collect();
+    let drainable: BTreeSet<String> = waves(view).into_iter().flatten().collect();
+
+    let mut gaps = Vec::new();
+    for node in view.list("nodes").filter(|node| !upgraded.contains(node.name())) {
+        // The pods of a virtual node are replaced by an ordinary rollout, which needs no drain.
+        if is_virtual_node(node) || is_fargate_node(node) {
+            continue;
+        }
+        // A plan that only finishes an earlier upgrade need not repeat the nodes that are done.
+        if to.is(node["status"]["nodeInfo"]["kubeletVersion"].str()) {
+            continue;
+        }
+
+        let subject = format!("node {}", node.name());
+        gaps.push(match drainable.contains(node.name()) {
+            true if plan.upgrades_nodes() => {
+                Gap::new(GapKind::NotPlanned, subject, format!("add a step to {to} to the plan"))
+            }
+            true => Gap::new(GapKind::NotSimulated, subject, "the plan upgrades only the control plane"),
+            false if node.condition("Ready")["status"] == "True" => Gap::new(
+                GapKind::NotSimulated,
+                subject,
+                "the only Ready node cannot be drained without downtime",
+            ),
+            false => {
+                Gap::new(GapKind::NotSimulated, subject, "a node that is not Ready needs a repair first")
+            }
+        });
+    }
+    gaps
+}
