@@ -3,13 +3,19 @@
 
 mod batch;
 mod coverage;
+mod discovery;
+mod export_time;
 mod kindless;
 pub(crate) mod kinds;
 mod manifests;
+mod notes;
+mod quoted;
 mod removed_versions;
 
 pub(crate) use batch::{Batch, Document, File, FileName, ParsedObject, SyntaxError};
+pub(crate) use export_time::ExportPeriod;
 pub(crate) use manifests::is_stored;
+pub(crate) use notes::Note;
 
 use crate::helm::keep_manifests;
 use crate::parallel::map_chunks;
@@ -20,10 +26,10 @@ use crate::{
 use batch::Location;
 use coverage::{Coverage, InputCoverage};
 use kinds::Kinds;
-use object::{GroupVersion, ObjectExt, Text, Time, Value};
+use object::{GroupVersion, ObjectExt, Text, Value};
 use report::plural;
 use std::collections::HashMap;
-use view::{Problem, Unread, View, latest_time, mend_times, newest_time};
+use view::{Problem, Unread, View, mend_times, newest_time};
 
 /// The reason why a resource without objects counts as unread.
 const ABSENT: &str = "the input has none, but the cluster may have some";
@@ -47,7 +53,7 @@ pub(crate) fn gather(mut batch: Batch, origin: Origin, options: &Options<'_>) ->
     let mut notes = batch.take_notes();
     let record = batch.take_record();
     batch.drop_placeholders();
-    let Batch { files, mut objects, lists, mut troubles, broken, .. } = batch;
+    let Batch { files, mut objects, lists, mut troubles, broken, export_periods, .. } = batch;
     let manifests = manifests::among(&objects, &files, options.namespace);
     notes.extend(count_note(
         &name_excerpts(&mut objects),
@@ -67,15 +73,20 @@ pub(crate) fn gather(mut batch: Batch, origin: Origin, options: &Options<'_>) ->
     notes.extend(gathering.notes());
     let Collector { kinds, mut kept, places, mut converted, .. } = gathering;
     let origins = Origins::new(&files, places, &kept);
+    notes.extend(count_note(&quoted::restore(&mut kept), "removed the quotes around numbers or booleans in"));
 
     let given = InputCoverage::of(&kept, &lists, &kinds, &files);
-    let nameless = given.nameless.iter().map(|file| &files[*file].name);
-    notes.extend(nameless.map(|name| format!("{name}: ignored an empty List of unknown kind")));
+    let mut list_notes = notes::Notes::default();
+    for file in &given.nameless {
+        list_notes.add(&files[*file].name, Note::EmptyListOfUnknownKind);
+    }
+    notes.extend(list_notes.sentences());
+
     // Determine the time before filtering: the last event of a quiet namespace may be old.
-    let taken = record.as_ref().and_then(Record::taken).filter(|_| options.at.is_none());
-    let (now, latest, now_from) = match taken {
-        Some(taken) => (taken, taken, NowFrom::Copy),
-        None => moment(options.at, &mut kept),
+    let (now, latest, now_from) = match (options.at, record.as_ref().and_then(Record::taken)) {
+        (Some(at), _) => (at, at, NowFrom::Caller),
+        (None, Some(taken)) => (taken, taken, NowFrom::Copy),
+        (None, None) => export_time::estimate(&mut kept, &export_periods),
     };
     if let Some(namespace) = options.namespace {
         restrict(&mut kept, namespace, &origin)?;
@@ -429,22 +440,6 @@ fn restrict(kept: &mut Vec<ParsedObject>, namespace: &str, origin: &Origin) -> R
         !is_other_namespace && (object.namespace().is_empty() || object.namespace() == namespace)
     });
     Ok(())
-}
-
-/// Returns the earliest and the latest time at which the objects can have been read, and the evidence for it.
-fn moment(at: Option<Time>, kept: &mut [ParsedObject]) -> (Time, Time, NowFrom) {
-    if let Some(at) = at {
-        return (at, at, NowFrom::Caller);
-    }
-    let newest = map_chunks(kept, |part| newest_time(part.iter().map(|given| &given.object)));
-    let objects = || kept.iter().map(|given| &given.object);
-    match newest.into_iter().flatten().max() {
-        Some(newest) => match latest_time(objects(), newest) {
-            Some(latest) => (newest, latest, NowFrom::Renewals),
-            None => (newest, host::clock::now(), NowFrom::Objects),
-        },
-        None => (host::clock::now(), host::clock::now(), NowFrom::Clock),
-    }
 }
 
 /// Converts a problem that the view reports.

@@ -82,6 +82,24 @@ pub struct Loaded {
     pub record: Option<Record>,
 }
 
+impl Loaded {
+    /// Returns the sentence that says at which time the objects are evaluated.
+    pub fn time_note(&self) -> String {
+        let now = self.view.now();
+        let latest = self.view.latest();
+        let between = format!("the input was exported between {now} and {latest}");
+
+        match self.now_from {
+            from if now == latest => format!("ages are computed at {now} ({from})"),
+            NowFrom::Renewals => format!("{between}, according to its Leases and node heartbeats"),
+            NowFrom::MustGather => format!("{between}, according to its timestamp file"),
+            _ => format!(
+                "the input was exported at an unknown time, not before {now}; pass --at TIME if you know when"
+            ),
+        }
+    }
+}
+
 /// The unmodified objects of files; see [`read_objects`](crate::read_objects).
 #[derive(Clone, Debug, Default)]
 pub struct Objects {
@@ -141,6 +159,8 @@ pub enum NowFrom {
     Objects,
     /// The newest timestamp in the objects, confirmed by recently renewed leases or heartbeats.
     Renewals,
+    /// The `timestamp` file of `oc adm must-gather`.
+    MustGather,
     /// The local clock, because no object has a timestamp.
     Clock,
 }
@@ -153,6 +173,7 @@ impl fmt::Display for NowFrom {
             Self::Copy => "the time at which the copy was taken",
             Self::Objects => "the newest timestamp in the objects",
             Self::Renewals => "the newest Lease renewal or node heartbeat",
+            Self::MustGather => "the must-gather's timestamp file",
             Self::Clock => "the local clock, because no object has a timestamp",
         })
     }

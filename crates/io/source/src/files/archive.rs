@@ -1,5 +1,6 @@
-//! Reads gzip, tar and zip archives, also nested ones, in memory. Nothing is written to disk.
+//! Reads gzip, xz, tar and zip archives, also nested ones, in memory. Nothing is written to disk.
 
+use super::xz::XzDecoder;
 use flate2::read::{DeflateDecoder, MultiGzDecoder};
 use rawzip::{CompressionMethod, ZipArchive};
 use std::cell::Cell;
@@ -10,7 +11,7 @@ use std::rc::Rc;
 pub(super) const NESTED_MAX: usize = 8;
 
 /// The limit for the compression ratio. 3,000 pods that differ only in name reach 157:1; zeros reach 1,000:1,
-/// the maximum of the format.
+/// the maximum of gzip.
 const EXPANSION_MAX: u64 = 400;
 
 /// The size up to which the compression ratio is not limited: 16 MiB.
@@ -23,6 +24,7 @@ pub(super) const HEAD_BYTES: usize = 4096;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum FileFormat {
     Gzip,
+    Xz,
     Tar,
     Zip,
     /// An unsupported compression format: its name, and the command that unpacks it.
@@ -31,8 +33,7 @@ pub(super) enum FileFormat {
 }
 
 /// The magic bytes, name and unpack command of each unsupported compression format.
-const UNSUPPORTED_FORMATS: [(&[u8], &str, &str); 6] = [
-    (b"\xfd7zXZ\0", "xz", "xz -d"),
+const UNSUPPORTED_FORMATS: [(&[u8], &str, &str); 5] = [
     (b"\x28\xb5\x2f\xfd", "zstd", "zstd -d"),
     (b"BZh", "bzip2", "bunzip2"),
     (b"\x04\x22\x4d\x18", "lz4", "lz4 -d"),
@@ -45,6 +46,8 @@ impl FileFormat {
     pub(super) fn of(head: &[u8]) -> Self {
         if head.starts_with(b"\x1f\x8b\x08") {
             Self::Gzip
+        } else if head.starts_with(b"\xfd7zXZ\0") {
+            Self::Xz
         } else if head.starts_with(b"PK\x03\x04") || head.starts_with(b"PK\x05\x06") {
             Self::Zip
         } else if is_tar(head) {
@@ -113,6 +116,11 @@ impl ExpansionCounter {
     /// Opens a gzip stream, which may have several members.
     pub(super) fn gunzip(&self, packed: impl Read) -> impl Read {
         self.bounded(packed, MultiGzDecoder::new)
+    }
+
+    /// Opens an xz stream.
+    pub(super) fn unxz(&self, packed: impl Read) -> impl Read {
+        self.bounded(packed, XzDecoder::new)
     }
 }
 

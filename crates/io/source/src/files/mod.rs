@@ -11,6 +11,7 @@ mod split;
 mod text;
 mod unrendered;
 mod walk;
+mod xz;
 mod yaml;
 
 use crate::gather::{gather, objects};
@@ -42,7 +43,7 @@ pub fn read_path(path: &Path, options: &Options<'_>) -> Result<Loaded, SourceErr
     read_paths(&[path.to_owned()], options)
 }
 
-/// Reads files, directories (recursively), gzip, tar and zip archives, and stdin (`-`) into one view.
+/// Reads files, directories (recursively), gzip, xz, tar and zip archives, and stdin (`-`) into one view.
 ///
 /// A file may contain single objects, Lists, several documents or arrays. A file that is named explicitly is
 /// always read. In directories and archives, only these are read: `.json`, `.yaml` and `.yml` files, archives

@@ -50,7 +50,8 @@ impl InputName {
 
     /// Returns the name of this file after decompression.
     pub(super) fn unpacked(&self) -> Self {
-        let file = self.file.strip_suffix(".gz").unwrap_or(&self.file).to_owned();
+        let stem = [".gz", ".xz"].iter().find_map(|suffix| self.file.strip_suffix(suffix));
+        let file = stem.unwrap_or(&self.file).to_owned();
         Self { name: self.name.clone(), file, is_discovered: self.is_discovered }
     }
 
@@ -58,6 +59,25 @@ impl InputName {
     pub(super) fn parts(&self) -> (&str, String) {
         let (stem, extension) = self.file.rsplit_once('.').unwrap_or((&self.file, ""));
         (stem, extension.to_lowercase())
+    }
+
+    /// Returns whether this is the file in which `oc adm must-gather` records when it ran.
+    pub(super) fn is_timestamp_file(&self) -> bool {
+        self.file == "timestamp"
+    }
+
+    /// Returns whether a file of `talosctl support` has resources of the operating system, which resemble
+    /// Kubernetes objects (siderolabs/go-talos-support, `support/collectors/talos.go`).
+    pub(super) fn has_talos_resources(&self, head: &[u8]) -> bool {
+        let has_talos_name =
+            [".talos.dev.yaml", ".cosi.dev.yaml"].iter().any(|suffix| self.file.ends_with(suffix));
+
+        // Talos also has a CRD, whose objects kubectl may have written to a file with such a name.
+        let is_kubernetes_field =
+            |line: &[u8]| line.starts_with(b"apiVersion:") || line.starts_with(b"items:");
+        has_talos_name
+            && self.name.rsplit(['/', '\\']).nth(1) == Some("resources")
+            && !head.split(|byte| *byte == b'\n').any(is_kubernetes_field)
     }
 
     /// Returns whether a file contains manifests, judging by its name or else by its first bytes.

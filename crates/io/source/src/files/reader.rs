@@ -6,7 +6,7 @@ use super::text;
 use super::unrendered::Unrendered;
 use super::{FILE_BYTES_MAX, FILES_MAX, ProgressCallback, STDIN, STREAM, TOTAL_BYTES_MAX};
 use super::{foreign_formats, json, split, walk, yaml};
-use crate::gather::{Batch, Document};
+use crate::gather::{Batch, Document, ExportPeriod, Note};
 use crate::record::RECORD_BYTES_MAX;
 use crate::record::RecordError;
 use crate::{LoadProblem, Progress, RECORD_PATH, Record, SourceError};
@@ -124,7 +124,8 @@ impl FileReader<'_> {
             return self.failed(named, error);
         }
         let form = FileFormat::of(&head);
-        let is_archive = matches!(form, FileFormat::Gzip | FileFormat::Tar | FileFormat::Zip);
+        let is_archive =
+            matches!(form, FileFormat::Gzip | FileFormat::Xz | FileFormat::Tar | FileFormat::Zip);
         let foreign_format = foreign_formats::of_bytes(&head);
         let mut whole = head.as_slice().chain(file);
         if is_archive && foreign_format.is_none() {
@@ -135,6 +136,17 @@ impl FileReader<'_> {
             let read = self.archive(form, named, &mut whole, expansion, depth);
             return read.or_else(|error| self.failed(named, error));
         }
+
+        if named.is_discovered && named.is_timestamp_file() && ExportPeriod::parse(&head).is_some() {
+            let (bytes, error) = self.bytes(&mut whole);
+            self.batch.export_periods.extend(ExportPeriod::parse(&bytes));
+            return error.map_or(Ok(()), |error| self.failed(named, error));
+        }
+        if named.is_discovered && named.has_talos_resources(&head) {
+            self.batch.notes.add(&named.name, Note::TalosResources);
+            return Ok(());
+        }
+
         if named.is_discovered && !named.is_manifest(&head) {
             self.batch.skipped += 1;
             return Ok(());
@@ -169,6 +181,18 @@ impl FileReader<'_> {
         if form == FileFormat::Gzip {
             return self.file(&named.unpacked(), &mut expansion.gunzip(packed), expansion, depth);
         }
+        if form == FileFormat::Xz {
+            let entries_before = self.packed_files;
+            let mut unpacked = expansion.unxz(packed);
+            self.file(&named.unpacked(), &mut unpacked, expansion, depth)?;
+
+            // A tar ends before the checksum of its stream, which reveals damage and truncation.
+            if self.packed_files > entries_before {
+                io::copy(&mut unpacked, &mut io::sink())?;
+            }
+            return Ok(());
+        }
+
         // The central directory is at the end of a zip, so the whole file is needed.
         let (bytes, error) = if form == FileFormat::Zip { self.bytes(packed) } else { (Vec::new(), None) };
         if let Some(error) = error {
@@ -272,10 +296,10 @@ impl FileReader<'_> {
             }
         }
         if let Some(line) = damaged_line {
-            file.note(format!("invalid UTF-8 was replaced with \u{fffd}, first on line {line}"));
+            file.note(Note::InvalidUtf8 { line });
         }
         if let Some(left_out) = &cleared.left_out {
-            file.note(left_out.to_string());
+            file.note(left_out.note());
         }
     }
 
@@ -292,7 +316,12 @@ impl FileReader<'_> {
     }
 
     fn trouble(&mut self, named: &InputName, message: String) {
-        self.batch.troubles.push(LoadProblem { file: named.name.clone(), message, ..LoadProblem::default() });
+        let problem = LoadProblem { file: named.name.clone(), message, ..LoadProblem::default() };
+
+        // A tar and the compressed stream around it report the same error.
+        if self.batch.troubles.last() != Some(&problem) {
+            self.batch.troubles.push(problem);
+        }
     }
 
     fn finish(mut self, paths: &[PathBuf]) -> Result<Batch, SourceError> {

@@ -4,8 +4,8 @@
 //! Only unindented lines are classified. In a valid document such a line is a key, a list item, a bracket, a
 //! comment or a marker (YAML 1.2.2, §8.2), so any other line is noise.
 
+use crate::gather::Note;
 use std::borrow::Cow;
-use std::fmt;
 use std::ops::Range;
 
 /// What `kubectl cluster-info dump` writes around the log of a container (`pkg/cmd/clusterinfo/clusterinfo_dump.go`).
@@ -313,6 +313,10 @@ impl SplitText<'_> {
 }
 
 impl SkippedLines {
+    pub(super) fn note(&self) -> Note {
+        Note::SkippedLines { count: self.lines, first: self.line, kubectl_message: self.said.clone() }
+    }
+
     fn of(text: &str, lines: &[Range<usize>]) -> Option<Self> {
         let first = lines.first()?;
         let line = 1 + memchr::memchr_iter(b'\n', &text.as_bytes()[..first.start]).count();
@@ -322,19 +326,5 @@ impl SkippedLines {
             line,
             said: said.map(|said| said.chars().take(QUOTED_CHARACTERS_MAX).collect()),
         })
-    }
-}
-
-impl fmt::Display for SkippedLines {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.lines {
-            1 => write!(f, "skipped line {}, which is not part of an object", self.line)?,
-            lines => write!(
-                f,
-                "skipped {lines} lines that are not part of an object, starting at line {}",
-                self.line
-            )?,
-        }
-        self.said.as_ref().map_or(Ok(()), |said| write!(f, "; kubectl reported: {said}"))
     }
 }

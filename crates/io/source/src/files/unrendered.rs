@@ -2,7 +2,7 @@
 //! each gets one line that says how, instead of an error for every template and patch.
 
 use crate::LoadProblem;
-use crate::gather::{Batch, is_stored};
+use crate::gather::{Batch, Note, is_stored};
 use object::{ObjectExt, Value, yaml};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -142,11 +142,7 @@ fn flux(batch: &mut Batch, paths: &[PathBuf], troubles: &mut Vec<LoadProblem>) -
     };
     let Some(root) = paths.iter().find(|path| file.is_discovered && Path::new(&file.name).starts_with(path))
     else {
-        let note = format!(
-            "{}: the objects that Flux installs were not checked; render them first: {command}",
-            file.name
-        );
-        batch.notes.push(note);
+        batch.notes.add(&file.name, Note::UnrenderedFlux { command });
         return Vec::new();
     };
     troubles.push(trouble(&shown(root), "a Flux repository", 0, &command));

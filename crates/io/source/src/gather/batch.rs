@@ -1,6 +1,8 @@
 //! The raw result of parsing files: objects with their locations, Lists, and syntax errors.
 
-use super::{count_note, is_stored, kindless, listed, named};
+use super::discovery::is_discovery;
+use super::notes::{Note, Notes};
+use super::{ExportPeriod, is_stored, kindless, named};
 use crate::error::skipped_note;
 use crate::{LoadProblem, Record};
 use object::{ObjectExt, Value};
@@ -22,14 +24,11 @@ pub(crate) struct Batch {
     pub broken: Vec<UnreadableKind>,
     /// Files that were skipped because of their names.
     pub skipped: usize,
-    /// Informational notes, one sentence each.
-    pub notes: Vec<String>,
-    /// Files in directories and archives that contain something other than Kubernetes objects.
-    pub foreign_files: Vec<String>,
-    /// Objects without a kind, named with the kind that was inferred.
-    pub completed: Vec<String>,
-    /// The files and names of objects whose kind could not be inferred.
-    pub kindless: Vec<String>,
+    pub notes: Notes,
+    /// How many documents were recognised as something other than Kubernetes objects.
+    pub foreign_documents: usize,
+    /// When the tools that exported the files ran, if they recorded it.
+    pub export_periods: Vec<ExportPeriod>,
     /// The metadata of cluster copies, each with the name of its archive.
     pub records: Vec<(String, Record)>,
 }
@@ -126,7 +125,7 @@ impl Batch {
     /// Returns the current size of the batch.
     pub(crate) fn mark(&self) -> BatchSize {
         let (objects, troubles) = (self.objects.len(), self.troubles.len());
-        BatchSize { objects, others: self.lists.len() + self.foreign_files.len(), troubles }
+        BatchSize { objects, others: self.lists.len() + self.foreign_documents, troubles }
     }
 
     /// Takes the metadata of the cluster copy, if all files come from one copy.
@@ -154,11 +153,9 @@ impl Batch {
         let files = self.files.iter().zip(&dropped).filter(|(_, dropped)| **dropped);
         let names: BTreeSet<&str> = files.map(|(file, _)| file.name.as_str()).collect();
         self.troubles.retain(|trouble| !names.contains(trouble.file.as_str()));
-        self.foreign_files.retain(|file| !names.contains(file.as_str()));
-        self.notes.retain(|note| note.split_once(": ").is_none_or(|(file, _)| !names.contains(file)));
-        self.kindless.retain(|note| note.split_once(" in ").is_none_or(|(_, file)| !names.contains(file)));
+        self.notes.forget(|file| names.contains(file));
         if self.objects.is_empty() {
-            (self.skipped, self.completed) = (0, Vec::new());
+            self.skipped = 0;
         }
     }
 
@@ -174,10 +171,7 @@ impl Batch {
 
     /// Takes the notes about whole files.
     pub(super) fn take_notes(&mut self) -> Vec<String> {
-        let mut notes = std::mem::take(&mut self.notes);
-        notes.extend(count_note(&self.completed, "inferred the missing kind from the path or the fields of"));
-        notes.extend(count_note(&self.kindless, "skipped objects without a kind:"));
-        notes.extend(listed(&self.foreign_files).map(|files| format!("no Kubernetes objects in {files}")));
+        let mut notes = std::mem::take(&mut self.notes).sentences();
         notes.extend((self.skipped > 0).then(|| skipped_note(self.skipped)));
         notes
     }
@@ -228,8 +222,14 @@ impl File<'_> {
     }
 
     /// Adds an informational note about the file.
-    pub(crate) fn note(&mut self, note: String) {
-        self.batch.notes.push(format!("{}: {note}", self.batch.files[self.number].name));
+    pub(crate) fn note(&mut self, note: Note) {
+        self.batch.notes.add(&self.batch.files[self.number].name, note);
+    }
+
+    /// Records a document that is not a Kubernetes object.
+    fn skip(&mut self, note: Note) {
+        self.batch.foreign_documents += 1;
+        self.note(note);
     }
 
     pub(crate) fn add(&mut self, document: Document) {
@@ -298,6 +298,13 @@ impl File<'_> {
         place: Location,
         depth: usize,
     ) {
+        if is_discovery(&head) {
+            return self.skip(Note::Discovery);
+        }
+        if kindless::is_list(&head, items.as_deref()) {
+            head.set(&["kind"], "List");
+        }
+
         let is_list = head.kind().ends_with("List") && (items.is_some() || holds_list(&head));
         let is_array = head.as_list().is_some() || head.is_null();
         if !is_list && !is_array || depth == 0 {
@@ -340,25 +347,35 @@ impl File<'_> {
     fn add_object(&mut self, mut object: Value, place: Location) {
         let file = &self.batch.files[self.number].name;
         if let Some(resource) = kindless::refused(file) {
-            let reason = format!("the tool that wrote {file} could not list them: {object}");
+            let reason =
+                format!("the tool that wrote {file} could not list them: {}", collection_errors(&object));
             let (api_version, kind) = (resource.api_version(), resource.kind.to_string());
             self.batch.broken.push(UnreadableKind { file: self.number, api_version, kind, reason });
             return;
         }
         if kindless::complete(&mut object, file) {
-            self.batch.completed.push(named(&object));
+            self.note(Note::InferredKind { object: named(&object) });
         }
         if self.is_discovered && kindless::is_foreign(&object) {
-            if self.batch.foreign_files.last() != Some(file) {
-                self.batch.foreign_files.push(file.clone());
-            }
-            return;
+            return self.skip(Note::NoObjects);
         }
         if self.is_discovered && object.kind().is_empty() && object.api_version().is_empty() {
-            self.batch.kindless.push(format!("{} in {file}", object.full_name()));
-            return;
+            return self.note(Note::MissingKind { object: object.full_name() });
         }
         self.batch.objects.push(ParsedObject { object, place });
+    }
+}
+
+/// Summarizes the error file of a support bundle, which repeats an error for every namespace.
+fn collection_errors(errors: &Value) -> String {
+    let Some((_, first)) = errors.entries().next() else { return errors.to_string() };
+
+    match errors.entries().count() {
+        1 => errors.to_string(),
+        count if errors.entries().all(|(_, error)| error == first) => {
+            format!("{first} in {count} namespaces")
+        }
+        count => format!("{first} and other errors in {count} namespaces"),
     }
 }
 

@@ -9,6 +9,10 @@ use schema::{KubernetesVersion, Resource, Schema};
 /// OpenShift's Insights operator (`config/pod/NAMESPACE/NAME.json`, its `docs/gathered-data.md`).
 const LAYOUTS: [&str; 2] = ["cluster-resources", "config"];
 
+/// The file of `talosctl support` with the pods of `kube-system` (siderolabs/go-talos-support,
+/// `support/collectors/collectors.go`). Its other List is in `nodes.yaml`.
+const TALOS_PODS: &str = "systemPods.yaml";
+
 /// How many trailing path components are tried if the layout is unknown.
 const NAMES_TRIED: usize = 3;
 
@@ -44,6 +48,18 @@ pub(super) fn complete(object: &mut Value, path: &str) -> bool {
     object.set(&["kind"], &*resource.kind);
     object.set(&["apiVersion"], &*resource.api_version());
     true
+}
+
+/// Returns whether a document without a kind is a List. The parser may have taken out its `items` already.
+pub(super) fn is_list(head: &Value, items: Option<&[Value]>) -> bool {
+    if !head.kind().is_empty() || !head.name().is_empty() {
+        return false;
+    }
+    let Some(items) = items.or_else(|| head.get("items").map(Value::items)) else { return false };
+
+    // Other JSON has `items`, too.
+    !head["metadata"]["resourceVersion"].is_null()
+        || items.iter().any(|item| item["metadata"].as_map().is_some())
 }
 
 /// Returns whether a value is not a Kubernetes object at all. Dumps also contain settings, reports and API
@@ -90,6 +106,10 @@ pub(super) fn check_spelling(group: &str, kind: &str) -> Result<(), ObjectError>
 }
 
 fn of_path(path: &str, object: &Value) -> Option<&'static Resource> {
+    if path.ends_with(TALOS_PODS) {
+        return find_resource("pods");
+    }
+
     let is_own = |name: &&str| *name == object.name() || *name == object.namespace();
     let names = path.rsplit(['/', '\\']).map(stem).filter(|name| !is_own(name));
     of_layout(path).or_else(|| names.take(NAMES_TRIED).find_map(find_resource))

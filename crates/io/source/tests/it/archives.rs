@@ -16,6 +16,12 @@ fn gzip(content: &[u8]) -> Vec<u8> {
     encoder.finish().unwrap()
 }
 
+fn xz(content: &[u8]) -> Vec<u8> {
+    let mut encoder = lzma_rust2::XzWriter::new(Vec::new(), lzma_rust2::XzOptions::with_preset(0)).unwrap();
+    encoder.write_all(content).unwrap();
+    encoder.finish().unwrap()
+}
+
 /// Names are written as they are, also those that no tool should follow.
 fn tar(files: &[(&str, &[u8])]) -> Vec<u8> {
     let mut archive = tar::Builder::new(Vec::new());
@@ -63,7 +69,8 @@ fn archives_are_read_in_every_order() {
         ("a.log", b"kind: Pod"),
     ];
     let nested = zip(&[("all/dump.tgz", &gzip(&tar(&files)))]);
-    for bytes in [tar(&files), gzip(&tar(&files)), zip(&files), gzip(&zip(&files)), nested] {
+    for bytes in [tar(&files), xz(&tar(&files)), gzip(&tar(&files)), zip(&files), gzip(&zip(&files)), nested]
+    {
         let loaded = read(&bytes);
         assert_eq!(troubles(&loaded), "");
         assert_eq!((loaded.view.count("pods"), loaded.view.count("nodes"), loaded.objects), (1, 1, 2));
@@ -110,7 +117,7 @@ fn names_in_archives_lead_nowhere() {
 fn what_expands_without_end_is_refused() {
     let blanks = vec![b' '; 20 << 20];
     let packed = gzip(&blanks);
-    for bomb in [gzip(&packed), packed] {
+    for bomb in [xz(&blanks), gzip(&packed), packed] {
         let said = troubles(&read(&bomb));
         assert!(said.contains("more than 400 times its size"), "{said}");
     }
@@ -143,7 +150,7 @@ fn an_archive_that_breaks_off_gives_what_was_before() {
 #[test]
 fn what_is_not_opened_says_what_opens_it() {
     for (head, expected) in [
-        (&b"\xfd7zXZ\0\0\x04"[..], "xz compression is not supported; unpack the file first with xz -d"),
+        (&b"BZh91AY"[..], "bzip2 compression is not supported; unpack the file first with bunzip2"),
         (b"\x89PNG\r\n\x1a\n\0\0", "this is an image"),
         (b"%PDF-1.7\n%\xe2\xe3", "this is a PDF document"),
     ] {
@@ -152,4 +159,33 @@ fn what_is_not_opened_says_what_opens_it() {
     }
     let table = zip(&[("[Content_Types].xml", b"<Types/>")]);
     assert!(troubles(&read(&table)).contains("an Office document"));
+}
+
+#[test]
+fn a_truncated_or_damaged_xz_archive_is_an_error() {
+    let packed = xz(&tar(&[("pod.yaml", POD.as_bytes())]));
+
+    // The first six bytes identify the format.
+    for position in 6..packed.len() {
+        assert_ne!(troubles(&read(&packed[..position])), "", "cut at {position}");
+    }
+
+    let mut damaged = packed.clone();
+    damaged[packed.len() / 2] ^= 1;
+    assert_ne!(troubles(&read(&damaged)), "");
+}
+
+#[test]
+fn an_xz_dictionary_above_the_memory_limit_is_refused() {
+    let mut packed = xz(POD.as_bytes());
+    assert_eq!(read(&packed).objects, 1);
+
+    // The block header follows the 12 bytes of the stream header. Size code 36 means 1 GiB.
+    packed[16] = 36;
+    let mut checksum = flate2::Crc::new();
+    checksum.update(&packed[12..20]);
+    packed[20..24].copy_from_slice(&checksum.sum().to_le_bytes());
+
+    let errors = troubles(&read(&packed));
+    assert!(errors.contains("more than 128 MiB of memory"), "{errors}");
 }
