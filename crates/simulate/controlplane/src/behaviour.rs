@@ -5,7 +5,9 @@
 
 use crate::command::{Script, words};
 use crate::hashed::Map;
+use crate::stand_ins::ObservedImages;
 use object::{ObjectExt, Text, Time, Value};
+use std::sync::Arc;
 use std::time::Duration;
 
 /// A range from which a duration is drawn at each use.
@@ -224,12 +226,19 @@ pub struct Behaviours {
     by_namespace: Map<Text, Vec<usize>>,
     patches: Vec<(ContainerSelector, BehaviourPatch)>,
     are_measured: bool,
+    /// Present if the cluster is a copy.
+    images: Option<Arc<ObservedImages>>,
 }
 
 /// The maximum number of rules.
 pub const RULES_MAX: usize = 10_000;
 
 impl Behaviours {
+    /// Returns the behaviours of a copy, in which pod statuses decide about images instead of their names.
+    pub(crate) fn for_copy(images: Arc<ObservedImages>) -> Self {
+        Self { images: Some(images), ..Self::default() }
+    }
+
     /// Adds a rule that takes precedence over earlier ones.
     pub fn add(&mut self, target: ContainerSelector, behaviour: Behaviour) {
         assert!(self.rules.len() < RULES_MAX, "more than {RULES_MAX} rules of behaviour");
@@ -258,7 +267,12 @@ impl Behaviours {
             return self.patched(pod, container, behaviour.clone());
         }
         let image = container["image"].str();
-        let ends = !is_pause(image)
+        let may_guess = self.images.as_ref().is_none_or(|images| images.allows_guess(image));
+        let image_missing = may_guess && is_obviously_missing(image)
+            || self.images.as_ref().is_some_and(|images| images.fails_to_pull(pod, container));
+
+        let only_waits = may_guess && is_pause(image);
+        let ends = !only_waits
             && (is_init && container["restartPolicy"] != "Always"
                 || pod["spec"]["restartPolicy"] != "Always");
         let course = if ends {
@@ -267,7 +281,6 @@ impl Behaviours {
             ExitBehaviour::Forever
         };
         let scripted = Script::of(&words(container), Time::default()).and_then(|script| script.course());
-        let image_missing = is_obviously_missing(image);
         let usual = Behaviour { course: scripted.unwrap_or(course), image_missing, ..Behaviour::default() };
         self.patched(pod, container, usual)
     }

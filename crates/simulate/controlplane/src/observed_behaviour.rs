@@ -14,7 +14,7 @@ use std::time::Duration;
 const RULES_MAX: usize = 5_000;
 
 /// The waiting reasons of failed image pulls (`pkg/kubelet/images/types.go`).
-const PULL_FAILURES: [&str; 5] =
+pub(crate) const PULL_FAILURES: [&str; 5] =
     ["ErrImagePull", "ImagePullBackOff", "InvalidImageName", "ErrImageNeverPull", "ImageInspectError"];
 
 /// The label that identifies a StatefulSet pod, whose replacement gets the same name.

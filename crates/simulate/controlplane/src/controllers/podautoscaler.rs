@@ -110,6 +110,7 @@ impl Autoscaler {
         let spec = autoscaler["spec"].clone();
         let (least, most) = (spec["minReplicas"].as_i64().unwrap_or(1), spec["maxReplicas"].int());
         let mut statuses = Value::Null;
+        let mut deciding_metric = String::new();
         let desired = if current == 0 {
             let why = "scaling is disabled since the replica count of the target is zero";
             self.condition(&mut autoscaler, "ScalingActive", false, "ScalingDisabled", why);
@@ -121,7 +122,10 @@ impl Autoscaler {
         } else {
             let measured = self.recommend(&mut autoscaler, &scale, &mut statuses);
             let recommended = match measured {
-                Ok(recommended) => recommended,
+                Ok((recommended, metric)) => {
+                    deciding_metric = metric;
+                    recommended
+                }
                 Err(error) => {
                     let desired = autoscaler["status"]["desiredReplicas"].int();
                     rebuild_status(&mut autoscaler, current, desired, statuses);
@@ -146,8 +150,8 @@ impl Autoscaler {
                 self.write_status(stored, &autoscaler).await?;
                 return Err(error.into());
             }
-            let message =
-                format!("New size: {desired}; reason: {}", self.reason(&autoscaler, current, desired));
+            let reason = self.reason(&autoscaler, current, desired, &deciding_metric);
+            let message = format!("New size: {desired}; reason: {reason}");
             self.client.record(stored, "", EventType::Normal, "SuccessfulRescale", message);
             let why = format!("the HPA controller was able to update the target scale to {desired}");
             self.condition(&mut autoscaler, "AbleToScale", true, "SucceededRescale", &why);
@@ -189,13 +193,13 @@ impl Autoscaler {
         Ok(GroupVersionResource::new(&version.group, &version.version, plural))
     }
 
-    /// Computes the replica count that the metrics recommend.
+    /// Computes the replica count that the metrics recommend, and names the metric that decides it.
     fn recommend(
         &self,
         autoscaler: &mut Value,
         scale: &Value,
         statuses: &mut Value,
-    ) -> Result<i64, RecommendError> {
+    ) -> Result<(i64, String), RecommendError> {
         let text = scale["status"]["selector"].str();
         if text.is_empty() {
             let why = "the HPA target's scale is missing a selector";
@@ -243,7 +247,7 @@ impl Autoscaler {
                     best.metric
                 );
                 self.condition(autoscaler, "ScalingActive", true, "ValidMetricFound", &why);
-                Ok(best.replicas)
+                Ok((best.replicas, best.metric))
             }
             (None, Some(failure)) => {
                 self.client.record(
@@ -261,7 +265,7 @@ impl Autoscaler {
                     first: Box::new(failure),
                 })
             }
-            (None, None) => Ok(source.replicas),
+            (None, None) => Ok((source.replicas, String::new())),
         }
     }
 
@@ -287,7 +291,7 @@ impl Autoscaler {
     }
 
     /// Returns the reason for a rescale event.
-    fn reason(&self, autoscaler: &Value, current: i64, desired: i64) -> String {
+    fn reason(&self, autoscaler: &Value, current: i64, desired: i64, metric: &str) -> String {
         let spec = &autoscaler["spec"];
         if current > spec["maxReplicas"].int() {
             return "Current number of replicas above Spec.MaxReplicas".to_owned();
@@ -295,8 +299,6 @@ impl Autoscaler {
         if current < spec["minReplicas"].as_i64().unwrap_or(1) {
             return "Current number of replicas below Spec.MinReplicas".to_owned();
         }
-        let found = autoscaler.condition("ScalingActive")["message"].str();
-        let metric = found.split_once("calculate a replica count from ").map_or("", |(_, metric)| metric);
         if desired > current {
             format!("{metric} above target")
         } else {

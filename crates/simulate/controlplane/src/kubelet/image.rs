@@ -18,7 +18,11 @@ impl PodWorker {
     /// Waits for an image; false when the pod was deleted in the meantime.
     pub(super) async fn pull(&self, at: usize, container: &Container) -> bool {
         let mut pause = PULL_PAUSE_MIN;
-        if let Some(why) = name_error(&container.image) {
+
+        // A support bundle may have redacted the registry in the name of a working image.
+        let has_started =
+            || self.kubelet.world.stand_ins().is_some_and(|copy| copy.has_started_image(&container.image));
+        if let Some(why) = name_error(&container.image).filter(|_| !has_started()) {
             self.record_event(container, EventType::Warning, "InspectFailed", &why);
             self.record_event(container, EventType::Warning, "Failed", "Error: InvalidImageName");
             self.set_waiting(at, "InvalidImageName");

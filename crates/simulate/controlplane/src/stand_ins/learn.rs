@@ -1,12 +1,13 @@
 //! Which stand-ins a dump needs.
 
-use super::{NamespaceStandIns, Roles, StandIn, StandIns, workload_name};
+use super::{NamespaceStandIns, ObservedImages, Roles, StandIn, StandIns, workload_name};
 use crate::behaviour::{Behaviour, Behaviours, ContainerSelector, RULES_MAX};
 use crate::by_labels::BySelector;
 use crate::hashed::Set;
 use crate::machinery::{ObjectKey, is_pod_active, is_pod_ready};
-use object::{ObjectExt, Selector, Time, Value, value};
+use object::{ObjectExt, Selector, Text, Time, Value, value};
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 use view::View;
 use view::externally_managed::{OnCordon, is_fargate_node, is_per_node_pod, is_virtual_node, on_cordon};
@@ -39,6 +40,11 @@ impl StandIns {
 
     fn learned(self, dump: &View, objects: &mut Vec<Value>) -> Self {
         let mut stand_ins = self;
+        stand_ins.images = Arc::new(ObservedImages::learn(objects, stand_ins.is_served));
+        if dump.readable("nodes").is_err() {
+            stand_ins.unlisted_nodes = unlisted_nodes(objects);
+        }
+
         stand_ins.assumes_service_accounts =
             dump.readable("serviceaccounts").is_err() || dump.count("serviceaccounts") == 0;
         let (custom, built_in): (Vec<&Value>, Vec<&Value>) =
@@ -172,7 +178,7 @@ impl StandIns {
                 spec["initContainers"].items().iter().any(|init| init["image"] == container["image"]);
             if !is_also_init
                 && self.running.len() < RULES_MAX / 4
-                && Behaviours::default().of(pod, container, false) != Behaviour::default()
+                && Behaviours::for_copy(self.images.clone()).of(pod, container, false) != Behaviour::default()
             {
                 let prefix = pod["metadata"]["generateName"].as_str().unwrap_or(pod.name());
                 self.running.insert(ContainerSelector {
@@ -255,6 +261,15 @@ impl StandIns {
             node.set(&["status", "capacity"], capacity);
         }
     }
+}
+
+/// Returns the nodes that pods are bound to, and that have no Node among the objects.
+fn unlisted_nodes(objects: &[Value]) -> BTreeSet<Text> {
+    let of_kind = |kind: &'static str| objects.iter().filter(move |object| object.kind() == kind);
+    let listed: Set<&str> = of_kind("Node").map(ObjectExt::name).collect();
+
+    let used = of_kind("Pod").map(ObjectExt::node_name);
+    used.filter(|node| !node.is_empty() && !listed.contains(node)).map(Text::from).collect()
 }
 
 /// Returns a view in which a kind without objects is unknown, as in files.

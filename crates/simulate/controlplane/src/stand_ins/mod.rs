@@ -5,16 +5,20 @@
 
 mod admission;
 mod controller;
+mod images;
 mod learn;
 mod leases;
 mod roles;
 mod start;
+
+pub(crate) use images::ObservedImages;
 
 use crate::behaviour::ContainerSelector;
 use crate::machinery::ObjectKey;
 use object::{ObjectExt, Text, Time, Value};
 use roles::Roles;
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 
 /// The name of the process that acts for all stand-ins.
@@ -88,7 +92,10 @@ pub struct StandIns {
     schedulers: BTreeSet<Text>,
     readiness_gates: BTreeSet<Text>,
     drivers: BTreeSet<String>,
-    /// Containers that run, although their command or image name suggests to the simulated kubelet that they would not.
+    /// The nodes that pods run on, and that a partial input lacks. They are not deleted nodes.
+    unlisted_nodes: BTreeSet<Text>,
+    images: Arc<ObservedImages>,
+    /// Containers that run, although their command suggests to the simulated kubelet that they would not.
     running: BTreeSet<ContainerSelector>,
     /// How long the containers of new pods take to become ready, by workload.
     start_times: BTreeMap<String, Duration>,
@@ -139,6 +146,16 @@ impl StandIns {
     /// Returns whether stand-ins answer admission requests. In a served copy, the user's own webhooks do.
     pub(crate) fn answers_for_webhooks(&self) -> bool {
         !self.is_served
+    }
+
+    /// Returns whether a node is absent only because the input is partial.
+    pub(crate) fn is_unlisted_node(&self, name: &str) -> bool {
+        self.unlisted_nodes.contains(name)
+    }
+
+    /// Returns whether a container has started from an image in the real cluster.
+    pub(crate) fn has_started_image(&self, image: &str) -> bool {
+        self.images.has_started(image)
     }
 
     /// Returns whether an HPA keeps the status that the dump shows.

@@ -12,6 +12,10 @@ impl StandIns {
     pub fn configure(&self, config: &mut ClusterConfig) {
         config.api.assumes_service_accounts |= self.assumes_service_accounts;
         config.storage.installed.extend(self.drivers.iter().cloned());
+        if !config.programs.is_empty() && !self.unlisted_nodes.is_empty() {
+            // The real controller would delete the pods of these nodes.
+            config.without_controllers.push("pod-garbage-collector-controller".to_owned());
+        }
         if !config.programs.is_empty() && self.used.contains_key(&StandIn::Metrics) {
             // The real controller cannot be given the metrics of the dump; without it, HPAs keep their status.
             config.without_controllers.push("horizontal-pod-autoscaler-controller".to_owned());
@@ -39,7 +43,7 @@ impl Cluster {
         // the same image exit, too.
         let state = self.world.snapshot();
         let running = stand_ins.running.iter().map(|target| (target.clone(), Behaviour::default()));
-        let mut behaviours = Behaviours::default();
+        let mut behaviours = Behaviours::for_copy(stand_ins.images.clone());
         for (target, behaviour) in running.chain(infer_behaviours_after_init(state.list("pods", None))) {
             behaviours.add(target, behaviour);
         }

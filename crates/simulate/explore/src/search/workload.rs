@@ -64,6 +64,10 @@ pub fn of_cluster(initial_state: &InitialState) -> ScenarioBuilder {
     let is_known =
         |it: &&Value| it.kind() != "Event" && known.contains(&(it.api_version().to_owned(), it.kind()));
     let mut without = initial_state.without_controllers().to_vec();
+    // A scenario file does not record that its Nodes are incomplete.
+    if initial_state.view().readable("nodes").is_err() {
+        without.push("pod-garbage-collector-controller");
+    }
     if initial_state.objects().any(|it| it.kind() != "Event" && !is_known(&it)) {
         without.push("garbage-collector-controller");
     }

@@ -298,7 +298,7 @@ impl Story {
                 && acts.iter().rev().take(5).all(|it| it.signature == act.signature)
         });
         let refused = refused.and_then(|last| acts.iter().find(|act| act.signature == last.signature));
-        let refused = refused.or(acts.iter().find(|act| act.is_extra && act.text.starts_with("gets HTTP 5")));
+        let refused = refused.or(acts.iter().find(|act| act.is_extra && act.is_server_error));
         let culprits = [wrong, extra, refused, last].into_iter().flatten().map(|act| (act, true));
         // The first two executions of a repeated step are enough.
         let steps: Vec<&Operation> = acts.iter().filter(|act| act.is_step).collect();

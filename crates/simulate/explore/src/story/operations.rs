@@ -28,6 +28,8 @@ pub struct Operation {
     pub is_major: bool,
     /// Whether a step of the scenario performed it.
     pub(super) is_step: bool,
+    /// Whether it is a request that got a 5xx response.
+    pub(super) is_server_error: bool,
     /// Whether the other run lacks it.
     pub is_extra: bool,
 }
@@ -135,6 +137,7 @@ pub(super) fn acts(history: &History, users: &BTreeSet<&str>) -> Vec<Operation> 
                 signature,
                 is_major: false,
                 is_step,
+                is_server_error: false,
                 is_extra: false,
             }
         };
@@ -199,7 +202,8 @@ pub(super) fn acts(history: &History, users: &BTreeSet<&str>) -> Vec<Operation> 
                         receipt.resource,
                         names.stable(name)
                     );
-                    acts.push(act(&receipt.client, text.trim_end().to_owned()));
+                    let rejected = act(&receipt.client, text.trim_end().to_owned());
+                    acts.push(Operation { is_server_error: *code >= 500, ..rejected });
                 }
             }
             _ => {}

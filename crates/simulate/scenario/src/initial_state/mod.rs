@@ -95,7 +95,7 @@ impl InitialState {
         separate_uids(&mut objects);
         addresses::replace_redacted(&mut objects);
         let stand_ins = Arc::new(StandIns::learn(view, &mut objects));
-        let without_controllers = blind(view, &objects);
+        let without_controllers = blind(&objects);
         let assumed = assumed.iter().map(identity).collect();
         let inert = in_view(view, inert);
         let stored = with_objects(Snapshot::empty(), version, &objects);
@@ -429,17 +429,13 @@ fn take_all<'a>(
     (objects, rejected, left.summary())
 }
 
-/// Returns the controllers that would delete objects whose owner or referent may merely be missing from the
-/// input.
-fn blind(view: &View, objects: &[Value]) -> Vec<&'static str> {
+/// Returns the controllers that would delete objects whose owner may merely be missing from the input.
+fn blind(objects: &[Value]) -> Vec<&'static str> {
     let known: BTreeSet<&str> = objects.iter().map(ObjectExt::uid).collect();
     let mut blind = Vec::new();
     // Custom resources are not imported, and a file may contain only some objects of a kind.
     if objects.iter().any(|object| object.owners().any(|owner| !known.contains(owner.uid))) {
         blind.push("garbage-collector-controller");
-    }
-    if view.readable("nodes").is_err() {
-        blind.push("pod-garbage-collector-controller");
     }
     blind
 }

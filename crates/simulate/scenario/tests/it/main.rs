@@ -3,6 +3,7 @@
 mod campaigns;
 mod capacity;
 mod codes;
+mod copied_pods;
 mod custom;
 mod events;
 mod expected;

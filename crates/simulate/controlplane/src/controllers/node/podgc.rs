@@ -126,7 +126,12 @@ impl Collector {
     /// read must confirm it (kubernetes#82365).
     async fn collect_orphaned(&mut self, pods: &[Value]) {
         let now = self.context.sim().now();
-        let used: BTreeSet<&str> = pods.iter().map(|pod| pod.node_name()).filter(|n| !n.is_empty()).collect();
+        let mut used: BTreeSet<&str> =
+            pods.iter().map(|pod| pod.node_name()).filter(|n| !n.is_empty()).collect();
+        if let Some(copy) = self.context.sim().world::<crate::World>().stand_ins() {
+            used.retain(|node| !copy.is_unlisted_node(node));
+        }
+
         self.missing.retain(|name, _| used.contains(name.as_str()) && self.nodes.get("", name).is_none());
         for name in used.iter().filter(|name| self.nodes.get("", name).is_none()) {
             self.missing.entry((*name).to_owned()).or_insert(now);

@@ -1,0 +1,117 @@
+//! How the pods of a copy behave when they are created again.
+
+use object::{ObjectExt, Time, Value, value};
+use scenario::{RecordOptions, ScenarioBuilder, Settings, simulation};
+use std::time::Duration;
+use view::{Unread, View};
+
+const NOW: &str = "2026-01-01T00:00:00Z";
+
+fn node(name: &str) -> Value {
+    let capacity = value!({"cpu": "4", "memory": "16Gi", "pods": "110"});
+    value!({
+        "apiVersion": "v1", "kind": "Node", "metadata": {"name": name, "uid": name},
+        "status": {"capacity": capacity, "conditions": [{"type": "Ready", "status": "True"}]},
+    })
+}
+
+/// Returns an exported pod that runs, or cannot pull its image.
+fn pod(node: &str, image: &str, runs: bool) -> Value {
+    let phase = if runs { "Running" } else { "Pending" };
+    let state = if runs {
+        value!({"running": {"startedAt": NOW}})
+    } else {
+        value!({"waiting": {"reason": "ImagePullBackOff"}})
+    };
+
+    value!({
+        "apiVersion": "v1", "kind": "Pod",
+        "metadata": {"name": format!("on-{node}"), "namespace": "default", "uid": format!("on-{node}")},
+        "spec": {"nodeName": node, "containers": [{"name": "app", "image": image}]},
+        "status": {
+            "phase": phase, "startTime": NOW,
+            "containerStatuses": [{"name": "app", "ready": runs, "state": state}],
+        },
+    })
+}
+
+fn view(objects: Vec<Value>) -> View {
+    View::from_objects(objects, Time::parse(NOW).unwrap()).with_kubernetes_version("v1.36.3")
+}
+
+fn pods_after(view: &View, scenario: ScenarioBuilder) -> Vec<Value> {
+    let scenario = scenario.run_length(Duration::from_mins(4));
+    let run = simulation::run_scenario(
+        &simulation::import(view),
+        scenario,
+        &Settings::default(),
+        1,
+        &RecordOptions::default(),
+    );
+    run.unwrap().state.list("pods", None).cloned().collect()
+}
+
+/// Returns whether a new pod becomes Ready, with the image in an init, a sidecar and an ordinary container.
+fn starts(image: &str, pull_secrets: Value, mut objects: Vec<Value>) -> bool {
+    let spec = value!({
+        "imagePullSecrets": pull_secrets,
+        "initContainers": [
+            {"name": "init", "image": image},
+            {"name": "sidecar", "image": image, "restartPolicy": "Always"},
+        ],
+        "containers": [{"name": "app", "image": image}],
+    });
+    objects.push(node("a"));
+    objects.push(value!({
+        "apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "web", "namespace": "default"},
+        "spec": {
+            "selector": {"matchLabels": {"app": "web"}},
+            "template": {"metadata": {"labels": {"app": "web"}}, "spec": spec},
+        },
+    }));
+
+    let pods = pods_after(&view(objects), ScenarioBuilder::new("idle", ""));
+    let new = pods.iter().find(|pod| pod.label("app").is_some()).unwrap();
+    new.condition("Ready")["status"] == "True"
+}
+
+#[test]
+fn words_in_an_image_name_have_no_effect() {
+    for image in ["cdn/invalidator:1", "shop/nonexistent-pages:1", "player/pause:1"] {
+        assert!(starts(image, value!([]), vec![]), "{image}");
+    }
+}
+
+#[test]
+fn a_failed_pull_fails_again_until_its_settings_change() {
+    let failing = pod("a", "web:1", false);
+
+    assert!(!starts("web:1", value!([]), vec![failing.clone()]));
+    assert!(starts("web:1", value!([{"name": "registry"}]), vec![failing.clone()]));
+    assert!(starts("web:1", value!([]), vec![failing, node("b"), pod("b", "web:1", true)]));
+}
+
+#[test]
+fn a_malformed_image_name_works_only_if_the_image_has_started() {
+    let redacted = "***HIDDEN***:5000/web:1";
+
+    assert!(starts(redacted, value!([]), vec![pod("a", redacted, true)]));
+    assert!(!starts(redacted, value!([]), vec![]));
+}
+
+#[test]
+fn pods_of_a_deleted_node_are_collected_but_those_of_an_unlisted_node_stay() {
+    let objects = vec![node("a"), pod("a", "web:1", true), pod("unlisted", "web:1", true)];
+    let partial =
+        view(objects).with_unread(Unread::new(&object::GroupResource::new("", "nodes"), None, "partial"));
+
+    let steps = value!([{"at": "30s", "delete": {"kind": "Node", "name": "a"}}]);
+    let loss = ScenarioBuilder::new("loss", "").plan(&steps, &value!([])).machine_down(
+        "a",
+        Duration::from_secs(10),
+        Duration::from_secs(230),
+    );
+
+    let pods = pods_after(&partial, loss);
+    assert_eq!(pods.iter().map(ObjectExt::name).collect::<Vec<_>>(), ["on-unlisted"]);
+}
