@@ -1,30 +1,44 @@
 //! Evictions that lose something: those that `kubectl drain` refuses without `--force` or `--delete-emptydir-data`.
 
+mod empty_dir;
+#[cfg(test)]
+mod tests;
+
 use crate::{ClusterPart, Direction, Plan, PlanStep};
+use empty_dir::{Contents, EmptyDir};
 use object::{ObjectExt, Value};
-use report::{Chapter, Code, Finding, ObjectRef, Outcome, plural};
+use report::{Chapter, Code, Evidence, Finding, Impact, ObjectRef, Outcome, plural};
 use std::collections::{BTreeMap, BTreeSet};
 use view::View;
 use view::externally_managed::is_per_node_pod;
+
+/// The groups and kinds of owners that recreate their pods, although their reference has `controller: false`.
+const RECREATING_OWNERS: [(&str, &str); 1] = [
+    // operator-framework/operator-lifecycle-manager, `ensurePod` in `pkg/controller/registry/reconciler/grpc.go`.
+    ("operators.coreos.com", "CatalogSource"),
+];
+
+/// For how many workloads the evidence names the volumes. The finding lists all as affected.
+const EVIDENCE_MAX: usize = 50;
+
+/// Returns whether nothing recreates a pod after an eviction.
+pub(crate) fn is_unmanaged(pod: &Value) -> bool {
+    !pod.owners().any(|owner| {
+        let (group, _) = schema::split_api_version(owner.api_version);
+        owner.controller || RECREATING_OWNERS.contains(&(group, owner.kind))
+    })
+}
 
 /// A pod that nothing recreates after an eviction, or whose emptyDir data an eviction deletes.
 #[derive(Clone, Debug)]
 pub struct LossyEviction {
     pub(crate) pod: Value,
-    /// Its emptyDir volumes.
-    volumes: Vec<String>,
+    volumes: BTreeSet<EmptyDir>,
 }
 
 impl LossyEviction {
     pub(crate) fn of(pod: &Value) -> Option<Self> {
-        let volumes = pod["spec"]["volumes"]
-            .items()
-            .iter()
-            .filter(|volume| volume.get("emptyDir").is_some_and(|it| !it.is_null()));
-        let eviction = Self {
-            pod: pod.clone(),
-            volumes: volumes.map(|volume| volume["name"].str().to_owned()).collect(),
-        };
+        let eviction = Self { pod: pod.clone(), volumes: EmptyDir::all_of(pod) };
         let loses = eviction.is_unmanaged() || !eviction.volumes.is_empty();
         (loses && steps::is_evicted_by_drain(pod) && !pod.is_deleting()).then_some(eviction)
     }
@@ -35,7 +49,7 @@ impl LossyEviction {
     }
 
     fn is_unmanaged(&self) -> bool {
-        self.pod.controller_of().is_none()
+        is_unmanaged(&self.pod)
     }
 
     /// Returns the setting of the plan that forbids this eviction.
@@ -49,7 +63,7 @@ impl LossyEviction {
         let unmanaged =
             self.is_unmanaged().then(|| "the pod has no controller and is not recreated".to_owned());
         let data = (!self.volumes.is_empty())
-            .then(|| format!("the data in its emptyDir volumes is deleted ({})", self.volumes.join(", ")));
+            .then(|| format!("the data in its emptyDir volumes is deleted ({})", joined(&self.volumes)));
         unmanaged.into_iter().chain(data).collect::<Vec<_>>().join(", and ")
     }
 
@@ -73,8 +87,10 @@ impl LossyEviction {
             (Code::UPGRADE_DATA_LOST, "use a PVC for data that must survive a drain")
         };
         let title = format!("was evicted from node {}: {}", self.pod.node_name(), self.loss());
-        let finding = Finding::new(code, Outcome::Warn, self.reference(), title)
+        let mut finding = Finding::new(code, Outcome::Warn, self.reference(), title)
             .because("a rollback does not restore what an eviction deleted");
+        finding.impact = (self.is_unmanaged() || has_data(&self.volumes)).then_some(Impact::AtRisk);
+
         // A StatefulSet's pod may lose its data on several nodes.
         finding.about(["Pod", &self.pod.full_name(), self.pod.node_name()]).remedy(remedy)
     }
@@ -106,18 +122,25 @@ fn drained_pods<'a>(view: &'a View, steps: &'a [PlanStep]) -> impl Iterator<Item
 
 /// Adds what the drains of some steps would lose to the chapter of a simulated upgrade.
 pub(crate) fn predict(chapter: &mut Chapter, view: &View, steps: &[PlanStep]) {
-    let (mut unmanaged, mut with_data) = (BTreeMap::<ObjectRef, Vec<ObjectRef>>::new(), BTreeSet::new());
+    let mut unmanaged = BTreeMap::<ObjectRef, Vec<ObjectRef>>::new();
+    let mut with_data = BTreeMap::<ObjectRef, BTreeSet<EmptyDir>>::new();
     for eviction in drained_pods(view, steps).filter_map(LossyEviction::of) {
         let workload = rules::workload_of(view, &eviction.pod);
         if eviction.is_unmanaged() && !is_per_node_pod(&eviction.pod) {
             unmanaged.entry(workload).or_default().push(eviction.reference());
         } else if !eviction.volumes.is_empty() {
-            with_data.insert(workload);
+            with_data.entry(workload).or_default().extend(eviction.volumes);
         }
     }
+
     let why = "a rollback does not restore what an eviction deleted";
     chapter.findings.extend(unmanaged.into_iter().map(|(workload, pods)| {
-        Finding::new(
+        // A pod that runs to completion, such as the one that exported the dump, may be gone before the upgrade.
+        let mut objects = pods.iter().filter_map(|pod| view.get("pods", &pod.namespace, &pod.name));
+        let keeps_running =
+            objects.any(|pod| !matches!(pod["spec"]["restartPolicy"].str(), "Never" | "OnFailure"));
+
+        let mut finding = Finding::new(
             Code::UPGRADE_POD_LOST,
             Outcome::Warn,
             workload,
@@ -125,22 +148,12 @@ pub(crate) fn predict(chapter: &mut Chapter, view: &View, steps: &[PlanStep]) {
         )
         .because(why)
         .affecting(pods)
-        .remedy("run the pod as a Deployment, or keep its manifest so that you can recreate it")
+        .remedy("run the pod as a Deployment, or keep its manifest so that you can recreate it");
+        finding.impact = keeps_running.then_some(Impact::AtRisk);
+        finding
     }));
-    // Most emptyDir volumes are scratch space, so one finding covers all of them.
-    if let Some(first) = with_data.first().cloned() {
-        let others = match with_data.len() - 1 {
-            0 => String::new(),
-            count => format!(", and in those of {}", plural(count, "other workload")),
-        };
-        let title = format!("the drains delete the data in its emptyDir volumes{others}");
-        let finding = Finding::new(Code::UPGRADE_DATA_LOST, Outcome::Warn, first, title)
-            .about(["emptyDir"])
-            .because(why);
-        chapter
-            .findings
-            .push(finding.affecting(with_data).remedy("use a PVC for data that must survive a drain"));
-    }
+    chapter.findings.extend(data_lost(with_data).map(|finding| finding.because(why)));
+
     let jobs: BTreeSet<ObjectRef> =
         drained_pods(view, steps).filter_map(|pod| job_without_retry(view, pod)).collect();
     // Whether such a Job is still running at the drain is unknown, so its simulated failure proves nothing.
@@ -151,6 +164,43 @@ pub(crate) fn predict(chapter: &mut Chapter, view: &View, steps: &[PlanStep]) {
             .because("an evicted pod counts towards the Job's backoffLimit")
             .remedy("wait until the Job has finished, or give future Jobs a podFailurePolicy that ignores DisruptionTarget")
     }));
+}
+
+/// Returns one finding for the emptyDir volumes of all workloads. It is about the one with the most to lose.
+fn data_lost(workloads: BTreeMap<ObjectRef, BTreeSet<EmptyDir>>) -> Option<Finding> {
+    let mut workloads = Vec::from_iter(workloads);
+    workloads.sort_by_key(|(_, volumes)| volumes.first().map(|volume| volume.contents));
+    let (first, volumes) = workloads.first()?;
+
+    let is_at_risk = has_data(volumes);
+    let contents = if is_at_risk { "data" } else { "scratch files" };
+    let named = joined(volumes.iter().filter(|volume| !is_at_risk || volume.contents != Contents::Scratch));
+    let others = match workloads.len() - 1 {
+        0 => String::new(),
+        count => format!(", and the emptyDir volumes of {}", plural(count, "other workload")),
+    };
+    let title = format!("the drains delete the {contents} in its emptyDir volumes ({named}){others}");
+
+    let mut finding = Finding::new(Code::UPGRADE_DATA_LOST, Outcome::Warn, first.clone(), title)
+        .about(["emptyDir"])
+        .remedy("use a PVC for data that must survive a drain");
+    finding.impact = is_at_risk.then_some(Impact::AtRisk);
+
+    for (workload, volumes) in workloads.iter().take(EVIDENCE_MAX) {
+        let remark = if has_data(volumes) { "" } else { " (probably scratch space)" };
+        let observed = format!("emptyDir {}{remark}", joined(volumes));
+        finding = finding.evidence(Evidence::new("", observed).on(workload.clone()));
+    }
+
+    Some(finding.affecting(workloads.into_iter().map(|(workload, _)| workload)))
+}
+
+fn has_data(volumes: &BTreeSet<EmptyDir>) -> bool {
+    volumes.iter().any(|volume| volume.contents != Contents::Scratch)
+}
+
+fn joined<'a>(volumes: impl IntoIterator<Item = &'a EmptyDir>) -> String {
+    volumes.into_iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")
 }
 
 /// Returns the Job of a running pod, if one more failure makes it fail.
