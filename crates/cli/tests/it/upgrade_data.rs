@@ -95,6 +95,7 @@ fn cluster(cli: &Cli, status: u16, metrics: &'static str) -> HttpServer {
         "/metrics" => HttpReply::json(status, metrics),
         "/version" => HttpReply::json(200, r#"{"gitVersion": "v1.33.4"}"#),
         "/api" => HttpReply::json(200, r#"{"kind": "APIVersions", "versions": ["v1"]}"#),
+        "/apis" => HttpReply::json(200, r#"{"kind": "APIGroupList", "groups": []}"#),
         "/api/v1" => HttpReply::json(
             200,
             r#"{"resources": [{"name": "pods", "kind": "Pod", "namespaced": true, "verbs": ["create", "list"]}]}"#,

@@ -4,6 +4,7 @@ use crate::auth::{Authenticator, Identity};
 use crate::error::{CredentialError, CredentialProblem, OpenError, RequestError};
 use crate::kubeconfig::{self, ClientConfig, ResolvedContext};
 use crate::request::{JSON, Request};
+use crate::response::expect_list;
 use crate::retry::RETRY_DELAY;
 use host::http::{HttpError, Stream, StreamingResponse, Transport, USER_AGENT, header_map};
 use host::url::Url;
@@ -28,7 +29,7 @@ const REQUESTS_PER_SECOND: u32 = 50;
 const REQUESTS_BURST: u32 = 300;
 
 /// How many characters of an error body that is not a `Status` are quoted.
-const QUOTED_CHARACTERS_MAX: usize = 200;
+pub(crate) const QUOTED_CHARACTERS_MAX: usize = 200;
 
 /// A client for the API server of one kubeconfig context.
 pub struct Client {
@@ -113,7 +114,7 @@ impl Client {
 
     /// Sends one GET request and returns the `items` of the list. It does not paginate.
     pub async fn list(&self, path: &str) -> Result<Vec<Value>, RequestError> {
-        Ok(self.get(path).await?["items"].items().to_vec())
+        Ok(expect_list(self.get(path).await?)?["items"].items().to_vec())
     }
 
     /// Posts an object to the path of its collection, once.

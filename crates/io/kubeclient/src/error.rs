@@ -32,6 +32,9 @@ pub enum RequestError {
     /// A successful response is not JSON, so it probably comes from a proxy. `message` is the parser's.
     #[error("the response is not valid JSON: {message}")]
     NotJson { message: String },
+    /// A successful response is JSON, but not what was requested.
+    #[error("the response is not {expected}: {found}")]
+    UnexpectedResponse { expected: String, found: String },
     #[error(
         "the server redirects to {url}; if that URL is the API server, put the URL in the field `server` of the kubeconfig"
     )]

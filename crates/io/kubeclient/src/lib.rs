@@ -18,6 +18,7 @@ mod error;
 mod exec_plugin;
 mod kubeconfig;
 mod request;
+mod response;
 mod retry;
 mod streams;
 
@@ -30,5 +31,6 @@ pub use host::http::{ConnectError, HttpError, Method};
 pub use host::url::escape;
 pub use kubeconfig::{ClientConfig, Impersonation};
 pub use request::{APPLY_PATCH, JSON, JSON_PATCH, MERGE_PATCH, Request, STRATEGIC_MERGE_PATCH, path_of};
+pub use response::{expect_discovery, expect_list};
 pub use retry::{Retry, wait};
 pub use streams::{BodyStream, Container};

@@ -5,7 +5,7 @@
 use object::{GroupResource, Time};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
-use view::{RequestedApi, Unread};
+use view::{RequestedApi, Unread, UnreadCause};
 
 /// The path of the metadata in an archive.
 pub const RECORD_PATH: &str = ".seaworthy/copy.json";
@@ -83,6 +83,8 @@ pub struct UnreadList {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub namespace: Option<String>,
     pub reason: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cause: Option<UnreadCause>,
     /// Whether the copy was made from files that lacked the resource, as opposed to a failed request.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_not_given: bool,
@@ -94,6 +96,7 @@ impl From<&Unread> for UnreadList {
             resource: unread.resource.to_string(),
             namespace: unread.namespace.as_deref().map(str::to_owned),
             reason: unread.reason.to_string(),
+            cause: Some(unread.cause).filter(|cause| *cause != UnreadCause::Other),
             is_not_given: unread.is_not_given,
         }
     }
@@ -136,7 +139,12 @@ impl Record {
             if unread.is_not_given {
                 return Unread::not_given(&resource, &unread.reason, BTreeSet::new());
             }
+
+            // Older copies record the HTTP status only in the reason.
+            let implied =
+                if unread.reason.contains("(403)") { UnreadCause::Forbidden } else { UnreadCause::Other };
             Unread::new(&resource, unread.namespace.as_deref(), &unread.reason)
+                .with_cause(unread.cause.unwrap_or(implied))
         })
     }
 }

@@ -78,7 +78,11 @@ impl steps::Client for LiveCluster<'_> {
     async fn request(&self, request: Request) -> Result<Value, ApiError> {
         let (method, path, body) = request::to_http(&request);
         let body = body.as_ref().map(|(content_type, body)| (*content_type, body));
-        let response = self.client.send(method, &path, body).await;
+        let mut response = self.client.send(method, &path, body).await;
+        if request.verb == api::Verb::List {
+            response = response.and_then(kubeclient::expect_list);
+        }
+
         self.lacks_access
             .set(response.as_ref().is_err_and(|error| matches!(error.code(), None | Some(401 | 403))));
         response.map_err(request::to_api_error)

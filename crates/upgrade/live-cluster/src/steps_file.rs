@@ -91,7 +91,8 @@ fn write_created(path: &Path, created: &CreatedObjects) -> Result<(), CreatedFil
 async fn discover_custom_resources(client: &kubeclient::Client) -> Result<Vec<Resource>, RequestError> {
     let built_in = Schema::for_version(KubernetesVersion::LATEST);
     let mut custom_resources = Vec::new();
-    for group in client.get("/apis").await?["groups"].items() {
+    let groups = kubeclient::expect_discovery(client.get("/apis").await?, "APIGroupList", "groups")?;
+    for group in groups["groups"].items() {
         let name = group["name"].str();
         if built_in.resources_by_default().any(|resource| *resource.group == *name) {
             continue;

@@ -106,6 +106,7 @@ impl Engine {
             let list = self
                 .get(&format!("{path}?fieldSelector={}", escape(&format!("metadata.name={name}"))))
                 .await?;
+            let list = kubeclient::expect_list(list).map_err(ClusterError::from)?;
             let found = list["items"].items().first();
             if found.is_none() && !trigger.is_deletion() {
                 error = ManualError::NotFound;

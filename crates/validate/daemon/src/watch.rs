@@ -4,7 +4,7 @@ use crate::engine::Engine;
 use crate::platform::ClusterError;
 use crate::trigger::{Trigger, WatchTarget};
 use futures::{FutureExt, StreamExt};
-use kubeclient::escape;
+use kubeclient::{escape, expect_discovery, expect_list};
 use object::{ObjectExt, Value, json};
 use std::collections::BTreeSet;
 use std::rc::Rc;
@@ -47,7 +47,7 @@ impl Engine {
         let root = format!("/{}/{api_version}", if api_version.contains('/') { "apis" } else { "api" });
         let served = match self.get(&root).await {
             Err(error) if error.status() == Some(404) => Value::Null,
-            answer => answer?,
+            answer => expect_discovery(answer?, "APIResourceList", "resources")?,
         };
         let is_it =
             |of: &&Value| of["kind"].str().eq_ignore_ascii_case(kind) && !of["name"].str().contains('/');
@@ -130,7 +130,7 @@ impl Watch<'_> {
     async fn list(&self, path: String) -> Result<WatchCursor, ClusterError> {
         let (engine, mut uids, mut next) = (self.engine, BTreeSet::new(), String::new());
         loop {
-            let page = engine.get(&format!("{path}?limit={PAGE_OBJECTS}{next}")).await?;
+            let page = expect_list(engine.get(&format!("{path}?limit={PAGE_OBJECTS}{next}")).await?)?;
             let revision = page["metadata"]["resourceVersion"].as_str();
             let revision = revision.ok_or(ClusterError::NotAList)?.to_owned();
             uids.extend(page["items"].items().iter().map(|object| object.uid().to_owned()));

@@ -1,15 +1,16 @@
 //! API discovery, in its aggregated and legacy forms.
 
+use super::list::ListError;
 use crate::gather::kinds::built_in;
 use crate::{Options, SourceError};
 use futures::StreamExt;
 use futures::stream;
 use host::tls::HandshakeError;
-use kubeclient::{Client, ConnectError, JSON, Request, RequestError, Retry};
+use kubeclient::{Client, ConnectError, JSON, Request, RequestError, Retry, expect_discovery};
 use object::{GroupResource, Text, Value};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
-use view::Unread;
+use view::{KnownKind, Unread, UnreadCause};
 
 /// Prefers aggregated discovery, which needs two requests instead of one per group version (KEP-3352).
 const ACCEPT: &str = "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList,\
@@ -25,6 +26,8 @@ pub(super) struct Resource {
     pub version: String,
     pub plural: String,
     pub kind: String,
+    /// The singular and the short names.
+    pub aliases: Vec<Text>,
     pub namespaced: bool,
     /// Whether its group is not built in, so that an aggregated API server may serve it.
     pub is_extension: bool,
@@ -47,6 +50,15 @@ pub(super) struct Discovered {
 impl Resource {
     pub(super) fn name(&self) -> GroupResource {
         GroupResource::new(&self.group, &self.plural)
+    }
+
+    pub(super) fn known_kind(&self) -> KnownKind {
+        KnownKind {
+            resource: self.name(),
+            kind: self.kind.as_str().into(),
+            aliases: self.aliases.clone(),
+            is_namespaced: Some(self.namespaced),
+        }
     }
 
     pub(super) fn api_version(&self) -> String {
@@ -95,10 +107,22 @@ pub(super) async fn get(
     client.request(Request::get(path).accept(accept).retry(retry)).await
 }
 
+/// Requests `/api` or `/apis`. `kind` and `field` describe the legacy form of the response.
+async fn get_root(client: &Client, path: &str, kind: &str, field: &str) -> Result<Value, RequestError> {
+    let response = get(client, path, ACCEPT, false).await?;
+    if response["kind"] == "APIGroupDiscoveryList" {
+        Ok(response)
+    } else {
+        expect_discovery(response, kind, field)
+    }
+}
+
 /// Discovers the resources of the requested API groups.
 pub(super) async fn discover(client: &Client, options: &Options<'_>) -> Result<Discovered, SourceError> {
     let mut found = DiscoveryBuilder::default();
-    let core = get(client, "/api", ACCEPT, false).await.map_err(|error| discovery_error(client, error))?;
+    let core = get_root(client, "/api", "APIVersions", "versions")
+        .await
+        .map_err(|error| discovery_error(client, error))?;
     let mut places: Vec<(String, String, String)> = Vec::new();
     match core["kind"].str() {
         "APIGroupDiscoveryList" => found.add_aggregated(&core),
@@ -110,9 +134,9 @@ pub(super) async fn discover(client: &Client, options: &Options<'_>) -> Result<D
         }
     }
     // A user who may read only the core group still sees pods.
-    match get(client, "/apis", ACCEPT, false).await {
+    match get_root(client, "/apis", "APIGroupList", "groups").await {
         Err(error) if matches!(error.code(), None | Some(401)) => return Err(discovery_error(client, error)),
-        Err(error) => found.mark_unread(None, &error.to_string()),
+        Err(error) => found.mark_unread(None, &error.to_string(), ListError::from(error).unread_cause()),
         Ok(groups) if groups["kind"] == "APIGroupDiscoveryList" => found.add_aggregated(&groups),
         Ok(groups) => {
             for group in
@@ -129,9 +153,13 @@ pub(super) async fn discover(client: &Client, options: &Options<'_>) -> Result<D
     let asked = places.iter().map(|(group, _, path)| get(client, path, JSON, is_custom_group(group)));
     let answers: Vec<_> = stream::iter(asked).buffered(GROUPS_AT_ONCE).collect().await;
     for ((group, version, path), answer) in places.iter().zip(answers) {
-        match answer {
+        match answer.and_then(|list| expect_discovery(list, "APIResourceList", "resources")) {
             Ok(list) => found.add_list(group, version, &list),
-            Err(error) => found.mark_unread(Some(group), &format!("{path}: {error}")),
+            Err(error) => found.mark_unread(
+                Some(group),
+                &format!("{path}: {error}"),
+                ListError::from(error).unread_cause(),
+            ),
         }
     }
     Ok(found.finish())
@@ -178,13 +206,13 @@ impl DiscoveryBuilder {
                 if version["freshness"] == "Stale" {
                     // The resources of a stale version may be out of date.
                     let reason = format!("the aggregated API server for {name}/{number} is unavailable");
-                    self.mark_unread(Some(name), &reason);
+                    self.mark_unread(Some(name), &reason, UnreadCause::Other);
                     continue;
                 }
                 for resource in version["resources"].items() {
                     let namespaced = resource["scope"] == "Namespaced";
                     let kind = resource["responseKind"]["kind"].str();
-                    self.add(name, number, resource["resource"].str(), kind, namespaced, &resource["verbs"]);
+                    self.add(name, number, resource["resource"].str(), kind, namespaced, resource);
                 }
             }
         }
@@ -194,22 +222,27 @@ impl DiscoveryBuilder {
     fn add_list(&mut self, group: &str, version: &str, list: &Value) {
         for resource in list["resources"].items() {
             let (name, kind) = (resource["name"].str(), resource["kind"].str());
-            self.add(group, version, name, kind, resource["namespaced"].bool(), &resource["verbs"]);
+            self.add(group, version, name, kind, resource["namespaced"].bool(), resource);
         }
     }
 
     /// Records a group, or all groups but the core group, as unread, so that its built-in resources do not
     /// appear to be empty.
-    fn mark_unread(&mut self, group: Option<&str>, reason: &str) {
+    fn mark_unread(&mut self, group: Option<&str>, reason: &str, cause: UnreadCause) {
         let whole =
             group.map_or_else(|| GroupResource::new("*", "*"), |group| GroupResource::new(group, "*"));
         let known = built_in()
             .filter(|resource| group.map_or(!resource.group.is_empty(), |group| *resource.group == *group));
-        self.unread
-            .extend([whole].into_iter().chain(known).map(|resource| Unread::new(&resource, None, reason)));
+        self.unread.extend(
+            [whole]
+                .into_iter()
+                .chain(known)
+                .map(|resource| Unread::new(&resource, None, reason).with_cause(cause)),
+        );
     }
 
-    fn add(&mut self, group: &str, version: &str, plural: &str, kind: &str, namespaced: bool, verbs: &Value) {
+    fn add(&mut self, group: &str, version: &str, plural: &str, kind: &str, namespaced: bool, entry: &Value) {
+        let verbs = &entry["verbs"];
         let can_be_listed = verbs.items().iter().any(|verb| *verb == "list");
         if can_be_listed && !plural.contains('/') && !kind.is_empty() {
             let (group, version) = (group.to_owned(), version.to_owned());
@@ -217,11 +250,18 @@ impl DiscoveryBuilder {
             let is_extension = is_custom_group(&group);
             let is_stored = verbs.items().iter().any(|verb| *verb == "create");
             let is_derived = !verbs.items().iter().any(|verb| *verb == "watch");
+            let singular = [&entry["singularResource"], &entry["singularName"]];
+            let aliases = entry["shortNames"].items().iter().chain(singular);
             self.resources.push(Resource {
                 group,
                 version,
                 plural,
                 kind,
+                aliases: aliases
+                    .filter_map(Value::as_text)
+                    .filter(|name| !name.is_empty())
+                    .cloned()
+                    .collect(),
                 namespaced,
                 is_extension,
                 is_stored,

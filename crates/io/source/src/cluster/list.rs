@@ -7,11 +7,11 @@ use crate::redact::{redact, redact_for_copy};
 use crate::{CUSTOM_BYTES_MAX, CUSTOM_KIND_BYTES_MAX, Options, Progress, ReadList, SourceError};
 use futures::StreamExt;
 use futures::stream;
-use kubeclient::{Client, JSON, RequestError, escape, path_of};
+use kubeclient::{Client, JSON, RequestError, escape, expect_list, path_of};
 use object::{GroupResource, GroupVersionResource, ObjectExt, Value};
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
-use view::Unread;
+use view::{Unread, UnreadCause};
 
 /// The page size of list requests.
 pub const PAGE_OBJECTS: usize = 500;
@@ -43,8 +43,6 @@ pub(super) enum ListError {
     Request(#[from] RequestError),
     #[error("Seaworthy skipped this resource type, because the API server had stopped responding")]
     Skipped,
-    #[error("the response of the API server is not a list of objects")]
-    NotAList,
     #[error("the total number of objects exceeds the limit of {}", OBJECTS_MAX)]
     TooManyObjects,
     #[error("the API server returned the same page of a list twice")]
@@ -58,6 +56,15 @@ pub(super) enum ListError {
 }
 
 impl ListError {
+    pub(super) fn unread_cause(&self) -> UnreadCause {
+        match self {
+            Self::Forbidden => UnreadCause::Forbidden,
+            Self::TooManyObjects | Self::KindTooLarge | Self::TotalTooLarge => UnreadCause::TooLarge,
+            _ if self.has_code(403) => UnreadCause::Forbidden,
+            _ => UnreadCause::Other,
+        }
+    }
+
     pub(super) fn has_code(&self, code: u16) -> bool {
         matches!(self, Self::Request(error) if error.code() == Some(code))
     }
@@ -112,7 +119,7 @@ impl<'a> Lister<'a> {
         let mut listed = ListResults::default();
         let namespaces = discovered.resources.iter().find(|resource| is_namespace(&resource.name()));
         let options = self.options;
-        let is_named = |resource: &Resource| options.names(&resource.name(), &resource.kind);
+        let is_named = |resource: &Resource| options.names_served(resource);
         let is_wanted =
             |resource: &&Resource| is_named(resource) && (resource.is_stored || !options.stored_form);
         let is_custom =
@@ -162,7 +169,27 @@ impl<'a> Lister<'a> {
         }
         custom.retain(|resource| !listed.named.contains(&resource.name()));
         self.list_custom(&custom, &mut listed).await;
+        self.add_definitions(discovered, &mut listed).await;
         Ok(listed)
+    }
+
+    /// Adds the CRDs of the requested custom objects, so that users' rules can be checked against their schemas. No role
+    /// has to allow this, so a failure only leaves the CRDs unknown.
+    async fn add_definitions(&self, discovered: &Discovered, listed: &mut ListResults) {
+        let crds = discovered.resources.iter().find(|resource| resource.kind == "CustomResourceDefinition");
+        let Some(crds) = crds.filter(|crds| !self.options.names_served(crds)) else { return };
+
+        for resource in
+            discovered.resources.iter().filter(|of| of.is_extension && self.options.names_served(of))
+        {
+            let name = resource.name().to_string();
+            if listed.lists.iter().any(|list| list.resource == name && list.objects > 0) {
+                let path =
+                    format!("{}?fieldSelector=metadata.name%3D{}", self.path(crds, None), escape(&name));
+                let Ok(page) = self.page(&path, crds).await else { return };
+                listed.objects.extend(self.redacted(items(&page, crds)));
+            }
+        }
     }
 
     /// Returns the namespace in which a resource is listed, or `None` for all namespaces.
@@ -214,7 +241,7 @@ impl<'a> Lister<'a> {
         let (objects, revision) = (Vec::new(), String::new());
         let mut outcome =
             ListOutcome { resource, namespace, objects, error: None, revision, is_stored_form: false };
-        if let Some((objects, revision)) = self.stream(&path).await {
+        if let Some((objects, revision)) = self.stream(&path, resource).await {
             self.count(objects.len());
             (outcome.objects, outcome.revision) = (self.redacted(objects), revision);
             outcome.is_stored_form = true;
@@ -245,11 +272,11 @@ impl<'a> Lister<'a> {
     }
 
     /// Tries a streaming list if the stored form is requested. `None` means that the caller must paginate.
-    async fn stream(&self, path: &str) -> Option<(Vec<Value>, String)> {
+    async fn stream(&self, path: &str, resource: &Resource) -> Option<(Vec<Value>, String)> {
         if !self.options.stored_form || !self.streams.get() {
             return None;
         }
-        let streamed = watch_list::read(self.client, path).await;
+        let streamed = watch_list::read(self.client, path, &resource.kind).await;
         // If one stream hangs, all of them would.
         self.streams.set(streamed.is_ok() && self.streams.get());
         streamed.ok().flatten()
@@ -291,9 +318,10 @@ impl<'a> Lister<'a> {
             }
             _ => self.unanswered.set(if code == Some(None) { self.unanswered.get() + 1 } else { 0 }),
         }
-        let answer = answer?;
-        if answer["items"].as_list().is_none() && !answer["items"].is_null() {
-            return Err(ListError::NotAList);
+
+        let answer = expect_list(answer?)?;
+        if !is_list_of(&answer, resource) {
+            return Err(RequestError::unexpected(&format!("a list of {}", resource.plural), &answer).into());
         }
         Ok(answer)
     }
@@ -361,6 +389,18 @@ impl<'a> Lister<'a> {
     }
 }
 
+/// Returns whether a list has the objects of this resource, and not those of another one or only their metadata.
+fn is_list_of(list: &Value, resource: &Resource) -> bool {
+    if list.kind().strip_suffix("List") == Some(&resource.kind) {
+        return true;
+    }
+
+    // A CRD can choose any `listKind`.
+    let may_be_own =
+        list.kind() == "List" || resource.is_extension && list.api_version() == resource.api_version();
+    may_be_own && list["items"].items().iter().all(|item| ["", &resource.kind].contains(&item.kind()))
+}
+
 /// Returns the items of a page, with the `apiVersion` and `kind` that list items lack.
 pub(super) fn items(page: &Value, resource: &Resource) -> Vec<Value> {
     let (api_version, kind) = (Value::from(resource.api_version()), Value::from(&resource.kind));
@@ -401,7 +441,8 @@ impl ListResults {
                 0 => error.to_string(),
                 _ => format!("{error} after {read} objects"),
             };
-            self.unread.push(Unread::new(&outcome.resource.name(), outcome.namespace.as_deref(), &reason));
+            let unread = Unread::new(&outcome.resource.name(), outcome.namespace.as_deref(), &reason);
+            self.unread.push(unread.with_cause(error.unread_cause()));
         } else {
             self.lists.push(ReadList {
                 resource: outcome.resource.name().to_string(),

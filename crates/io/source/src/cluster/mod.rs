@@ -151,7 +151,7 @@ pub async fn read_cluster(client: &Client, options: &Options<'_>) -> Result<Load
         ..Record::default()
     });
     let is_read = |resource: &&Resource| {
-        options.names(&resource.name(), &resource.kind)
+        options.names_served(resource)
             || named.contains(&resource.name())
             || options.wants_custom() && resource.is_extension && resource.omission().is_none()
     };
@@ -183,7 +183,7 @@ fn undiscovered(discovered: &Discovered, options: &Options<'_>) -> Vec<Unread> {
             let is_lost =
                 |named: &GroupResource| discovered.resources.iter().all(|served| served.name() != *named);
             let named = options.plurals_in(group).into_iter().filter(is_lost);
-            lost.extend(named.map(|resource| Unread::new(&resource, None, &unread.reason)));
+            lost.extend(named.map(|resource| Unread { resource, ..unread.clone() }));
         }
     }
     lost
@@ -218,7 +218,9 @@ fn finish(listed: ListResults, client: &Client, discovered: &Discovered, options
         plurals.with(&resource.group, &resource.kind, &resource.plural)
     });
     let count = objects.len();
-    let mut view = View::from_objects_with(objects, now, plurals).with_source(client.context());
+    let mut view = View::from_objects_with(objects, now, plurals)
+        .with_source(client.context())
+        .with_served_kinds(discovered.resources.iter().map(Resource::known_kind).collect());
     if let Some(namespace) = options.namespace {
         view = view.with_namespace(namespace);
     }

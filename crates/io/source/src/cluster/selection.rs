@@ -98,7 +98,10 @@ pub fn is_named(entry: &str, resource: &GroupResource, kind: &str) -> bool {
         ("*", group) => {
             is_within(&resource.group, group) && omission(resource).is_none_or(|why| why == Omission::Data)
         }
-        (name, group) => *group == *resource.group && (*name == *resource.resource || name == kind),
+        (name, group) => {
+            *group == *resource.group
+                && [&*resource.resource, kind].iter().any(|own| own.eq_ignore_ascii_case(name))
+        }
     }
 }
 
@@ -111,6 +114,12 @@ impl Options<'_> {
     /// Returns whether a resource is requested completely. `kind` is empty if it is unknown.
     pub(super) fn names(&self, resource: &GroupResource, kind: &str) -> bool {
         self.resources.is_none_or(|entries| entries.iter().any(|entry| is_named(entry, resource, kind)))
+    }
+
+    /// Like [`Self::names`], but also accepts the singular and the short names.
+    pub(super) fn names_served(&self, served: &Resource) -> bool {
+        let resource = served.name();
+        self.names(&resource, &served.kind) || served.aliases.iter().any(|alias| self.names(&resource, alias))
     }
 
     /// Returns whether [`CUSTOM`] is requested.

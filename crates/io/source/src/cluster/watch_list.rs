@@ -16,7 +16,11 @@ pub(super) struct Incomplete;
 
 /// Returns the objects and the resourceVersion of a collection, or `None` if the server rejects streaming lists. A server
 /// that ignores the query never sends the final bookmark, and so causes [`Incomplete`].
-pub(super) async fn read(client: &Client, path: &str) -> Result<Option<(Vec<Value>, String)>, Incomplete> {
+pub(super) async fn read(
+    client: &Client,
+    path: &str,
+    kind: &str,
+) -> Result<Option<(Vec<Value>, String)>, Incomplete> {
     let separator = if path.contains('?') { '&' } else { '?' };
     let Some(mut body) =
         client.try_stream(&format!("{path}{separator}{QUERY}")).await.map_err(|_| Incomplete)?
@@ -33,6 +37,9 @@ pub(super) async fn read(client: &Client, path: &str) -> Result<Option<(Vec<Valu
         let whole = rest.iter().rposition(|byte| *byte == b'\n').map_or(0, |at| at + 1);
         for line in rest[..whole].split(|byte| *byte == b'\n').filter(|line| !line.is_empty()) {
             let event = json::parse(line).map_err(|_| Incomplete)?;
+            if event["type"] != "BOOKMARK" && event["object"].kind() != kind {
+                return Err(Incomplete);
+            }
             if let Some(revision) = listed.apply(&event)? {
                 return Ok(Some((listed.0.into_values().collect(), revision)));
             }

@@ -133,6 +133,7 @@ fn every_page_is_read_and_what_is_refused_is_named() {
     assert_eq!((loaded.view.count("pods"), loaded.objects), (1_200, 1_202));
     assert_eq!(lists_of(&server, "/api/v1/pods"), 3);
     assert_eq!(unread(&loaded), ["secrets could not be read: forbidden (403): secrets is forbidden"]);
+    assert!(loaded.view.unread()[0].is_forbidden());
     let pod = loaded.view.get("pods", "x", "pod-7").unwrap();
     assert_eq!((pod.kind(), pod.api_version()), ("Pod", "v1"), "a server leaves them out on items");
     assert_eq!(loaded.view.get("deployments.apps", "x", "web").unwrap().api_version(), "apps/v1");
@@ -212,7 +213,7 @@ fn only_what_is_asked_for_is_read_and_of_the_rest_nothing_is_said() {
     ];
     let server = server(core, groups, |request| match request.path() {
         "/api/v1/pods" => list("PodList", &["x/a"]),
-        "/apis/networking.k8s.io/v1/ingresses" => ok(&value!({"items": [{
+        "/apis/networking.k8s.io/v1/ingresses" => ok(&value!({"kind": "IngressList", "items": [{
             "metadata": {"namespace": "x", "name": "front"},
             "spec": {"defaultBackend": {"resource": {"apiGroup": "x.io", "kind": "Bucket", "name": "b"}}},
         }]})),
@@ -258,7 +259,7 @@ fn page_of(request: &HttpRequest, total: usize) -> HttpReply {
     };
     let (items, next): (Value, _) =
         ((from..to).map(item).collect(), if to < total { to.to_string() } else { String::new() });
-    ok(&value!({"metadata": {"continue": next}, "items": items}))
+    ok(&value!({"kind": "List", "metadata": {"continue": next}, "items": items}))
 }
 
 #[test]
@@ -522,4 +523,95 @@ fn kubeconfigs_that_cannot_be_used_say_why() {
 
     let empty = ClientConfig { kubeconfigs: vec![folder.write("empty", "kind: Config")], ..good };
     assert!(matches!(error(&empty), SourceError::Open(OpenError::NoCurrentContext { .. })));
+}
+
+#[test]
+fn a_response_that_is_not_the_requested_list_is_unread() {
+    for (body, is_list) in [
+        (r#"{"message": "session expired"}"#, false),
+        (r#"{"message": "forbidden", "items": []}"#, false),
+        (r#"{"kind": "Status", "metadata": {}}"#, false),
+        (r#"{"kind": "ServiceList", "apiVersion": "v1", "items": []}"#, false),
+        (r#"{"kind": "PartialObjectMetadataList", "items": []}"#, false),
+        (r#"{"kind": "List", "items": [{"kind": "Service"}]}"#, false),
+        (r#"{"kind": "List", "items": [1]}"#, false),
+        ("[]", false),
+        ("null", false),
+        (r#"{"kind": "List", "metadata": {}, "items": null}"#, true),
+    ] {
+        let core = &["/v1/pods/Pod", "!/v1/nodes/Node"];
+        let server = server(core, &["x.io/v1/ships/Ship"], move |request| {
+            if request.path() == "/api/v1/nodes" && request.parameter("continue").is_none() {
+                return ok(&value!({"kind": "NodeList", "metadata": {"continue": "next"}, "items": []}));
+            }
+            HttpReply::json(200, body)
+        });
+
+        let view = read_only(&server, &["pods", "nodes", source::CUSTOM]).view;
+        for resource in ["pods", "nodes", "ships.x.io"] {
+            assert_eq!(view.readable(resource).is_ok(), is_list, "{resource}: {body}");
+        }
+        assert!(!view.unread().iter().any(view::Unread::is_forbidden));
+    }
+}
+
+/// Starts a server with legacy discovery, behind a gateway that answers one path itself.
+fn behind_gateway(intercepted: &'static str) -> HttpServer {
+    HttpServer::start(move |request| {
+        ok(&match request.path() {
+            path if path == intercepted => value!({"message": "session expired"}),
+            "/api" => value!({"kind": "APIVersions", "versions": []}),
+            "/apis" => {
+                value!({"kind": "APIGroupList", "groups": [{"name": "x.io", "versions": [{"version": "v1"}]}]})
+            }
+            "/apis/x.io/v1" => value!({"kind": "APIResourceList", "resources": [
+                {"name": "ships", "kind": "Ship", "shortNames": ["sh"], "verbs": ["create", "list"]},
+            ]}),
+            _ => value!({"apiVersion": "x.io/v1", "kind": "Fleet", "items": [{"metadata": {"name": "a"}}]}),
+        })
+    })
+}
+
+#[test]
+fn a_gateway_message_fails_discovery_and_streaming_lists() {
+    for path in ["/api", "/apis", "/apis/x.io/v1", "/apis/x.io/v1/ships"] {
+        let server = behind_gateway(path);
+        let options = Options { stored_form: true, ..Options::default() };
+
+        let error = match read_cluster(&access(&TestDir::new(), &server.url()), &options) {
+            Ok(loaded) => failed(&loaded).concat(),
+            Err(error) => error.to_string(),
+        };
+        assert!(error.contains("session expired"), "{path}: {error}");
+    }
+}
+
+#[test]
+fn a_custom_resource_is_read_by_any_of_its_names() {
+    let server = behind_gateway("");
+    for name in ["Ship.x.io", "ship.x.io", "ships.x.io", "Sh.x.io"] {
+        assert_eq!(read_only(&server, &[name]).view.count("ships.x.io"), 1, "{name}");
+    }
+}
+
+#[test]
+fn the_crd_of_a_named_kind_is_read_if_rbac_allows_it() {
+    let groups = &[
+        "x.io/v1/ships/Ship",
+        "!apiextensions.k8s.io/v1/customresourcedefinitions/CustomResourceDefinition",
+    ];
+    for is_allowed in [true, false] {
+        let server = server(&[], groups, move |request| match request.path() {
+            "/apis/x.io/v1/ships" => list("ShipList", &["x/a"]),
+            _ if is_allowed => list("CustomResourceDefinitionList", &["ships.x.io"]),
+            _ => refuse(403, "no"),
+        });
+
+        let loaded = read_only(&server, &["Ship.x.io"]);
+        assert_eq!(
+            loaded.view.count("customresourcedefinitions.apiextensions.k8s.io"),
+            usize::from(is_allowed)
+        );
+        assert!(failed(&loaded).is_empty());
+    }
 }
