@@ -24,7 +24,7 @@ const ONE_ZONE: &str = "has Ready pods in fewer than two zones";
 const BROKEN: &str = "apiVersion: seaworthy.dev/v1alpha1
 kind: RuleSet
 rules:
-- {code: BROKEN, kinds: [Deployment], when: \"object.field('status.replicas', 0) > 0\", require: object.spec.absent > 0,
+- {code: BROKEN, kinds: [Deployment], when: \"object.field('status.replicas', 0) > 0\", require: dyn(object).spec.absent > 0,
    message: m, remedy: r}
 ";
 

@@ -5,7 +5,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use object::{Time, Value};
-use report::{CheckResult, Code, Finding, NotGiven, ObjectRef, ResourceCount};
+use report::{CheckResult, Code, Finding, Gap, NotGiven, ObjectRef, ResourceCount};
 use view::{Unread, View};
 
 use crate::age::Age;
@@ -73,6 +73,7 @@ pub(crate) struct CheckContext<'a> {
     gaps: BTreeMap<(String, String), UnreadResource>,
     /// Resources that the input files lack, with the objects that were looked up by name.
     not_given: BTreeMap<String, BTreeSet<String>>,
+    not_covered: Vec<Gap>,
     notes: Vec<String>,
     findings: Vec<Finding>,
     skipped: Option<String>,
@@ -97,6 +98,7 @@ impl<'a> CheckContext<'a> {
             errors: BTreeSet::new(),
             gaps: BTreeMap::new(),
             not_given: BTreeMap::new(),
+            not_covered: Vec::new(),
             notes: Vec::new(),
             findings: Vec::new(),
             skipped: None,
@@ -279,6 +281,11 @@ impl<'a> CheckContext<'a> {
         self.errors.insert(error);
     }
 
+    /// Adds an entry to the coverage record of the report.
+    pub(crate) fn not_covered(&mut self, gap: Gap) {
+        self.not_covered.push(gap);
+    }
+
     /// Records why something that looks wrong is harmless.
     pub(crate) fn note(&mut self, note: String) {
         self.notes.push(note);
@@ -332,6 +339,7 @@ impl<'a> CheckContext<'a> {
             .with_errors(self.errors)
             .with_notes(self.notes)
             .with_findings(self.findings);
+        result.gaps = self.not_covered;
         if let Some(reason) = self.skipped {
             result = result.with_skipped(reason);
         }

@@ -232,8 +232,8 @@ fn apply_conventions(
             .filter(|object| object.kind == kind && schema::split_api_version(&object.api_version).0 == group)
             .map(|object| (&*object.namespace, &*object.name))
             .collect();
-        let is_replaced =
-            RULES.replaces_conventions(group, kind) || user_rules.replaces_conventions(group, kind);
+        let is_replaced = RULES.replaces_conventions(view, group, kind)
+            || user_rules.replaces_conventions(view, group, kind);
         let plan = Plan {
             reads_status: !is_replaced && !has_own_check(&name),
             has_rules: rules.checked.contains_key(*resource),
@@ -249,7 +249,7 @@ fn apply_conventions(
         total += checked;
         context.count_checked(&name, checked);
         let has_user_rule =
-            user_rules.rules().flat_map(|rule| &rule.kinds).any(|name| name.matches(group, kind));
+            user_rules.rules().flat_map(|rule| &rule.kinds).any(|name| name.matches_in(view, group, kind));
         // Kinds that a rule file exempts, such as CertificateRequests, are left out on purpose.
         if checked < view.count(*resource) && !is_replaced && !has_user_rule && !has_own_check(&name) {
             without_status.push((name, view.count(*resource) - checked));

@@ -2,10 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use report::{CheckResult, Code, Evidence, ObjectRef};
-use view::Unread;
+use report::{CheckResult, Code, Evidence, Gap, GapKind, ObjectRef};
+use view::{Unread, UnreadCause};
 
-use super::words::has_word;
 use crate::context::CheckContext;
 use crate::format::{agreeing, cause, listed, plural};
 
@@ -21,13 +20,9 @@ pub fn not_checked(results: &[CheckResult]) -> impl Iterator<Item = String> {
 /// Reports the resources that could not be listed: one warning for missing permissions, and one for other errors.
 pub(super) fn unlisted(context: &mut CheckContext<'_>, unread: &[&Unread]) {
     for is_forbidden in [true, false] {
-        let is_meant =
-            |unread: &&&Unread| has_word(&unread.reason, &["forbidden", "forbids", "rbac"]) == is_forbidden;
-        let reasons: BTreeMap<String, &str> = unread
-            .iter()
-            .filter(is_meant)
-            .map(|unread| (unread.resource.to_string(), &*unread.reason))
-            .collect();
+        let meant = || unread.iter().filter(|unread| unread.is_forbidden() == is_forbidden);
+        let reasons: BTreeMap<String, &str> =
+            meant().map(|unread| (unread.resource.to_string(), &*unread.reason)).collect();
         let Some((first, reason)) = reasons.first_key_value() else { continue };
         let names: Vec<&String> = reasons.keys().collect();
         let reason = if is_forbidden || reasons.values().all(|other| other == reason) {
@@ -47,14 +42,14 @@ pub(super) fn unlisted(context: &mut CheckContext<'_>, unread: &[&Unread]) {
             .about(["custom resources", if is_forbidden { "forbidden" } else { "unreadable" }]);
         finding.evidence =
             reasons.iter().map(|(resource, reason)| Evidence::new(resource, cause(reason))).collect();
-        let is_too_large = |reason: &&str| reason.contains("exceed the limit of");
+        let is_too_large = |unread: &&Unread| unread.cause == UnreadCause::TooLarge;
         if is_forbidden {
             finding = finding.remedy("print a read-only role for these kinds with `seaworthy check --rbac --operators`, and apply the role");
-        } else if !reasons.values().all(is_too_large) {
+        } else if !meant().all(is_too_large) {
             finding = finding
                 .remedy("list each kind with `kubectl get KIND -A`, and fix the error that kubectl prints");
         }
-        if reasons.values().any(is_too_large) {
+        if meant().any(is_too_large) {
             finding = finding
                 .remedy("if a kind exceeds the size limit, check one namespace at a time with --namespace");
         }
@@ -68,6 +63,14 @@ pub(super) fn without_status(context: &mut CheckContext<'_>, mut counts: Vec<(St
         return;
     }
     counts.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
+    for (resource, count) in &counts {
+        let reason = format!(
+            "{} without a rule or a status that Seaworthy understands",
+            plural(*count as u64, "object")
+        );
+        context.not_covered(Gap::new(GapKind::Unmatched, resource, reason));
+    }
+
     let total = plural(counts.iter().map(|(_, count)| *count as u64).sum(), "custom resource");
     let names: Vec<String> = counts.iter().map(|(resource, count)| format!("{resource} ({count})")).collect();
     let (shown, all) = (listed(&names), names.join(", "));

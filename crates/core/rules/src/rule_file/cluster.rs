@@ -53,7 +53,7 @@ impl<'a> Gap<'a> {
 
 /// A kind that a rule reads.
 struct Related<'a> {
-    name: &'a KindName,
+    name: KindName,
     resource: GroupResource,
     /// The same resource, if the view has objects of it.
     in_view: Option<&'a GroupResource>,
@@ -80,7 +80,8 @@ impl<'a, 'i> Cluster<'a, 'i> {
         kinds: &'a BTreeMap<String, KindName>,
     ) -> Self {
         let resolve = |(written, name): (&'a String, &'a KindName)| {
-            let resource = view.resource_of(&name.group, &name.kind);
+            let name = name.resolve(view);
+            let resource = name.resource_in(view);
             let is_cluster_scoped =
                 view.list(&resource).next().is_some_and(|first| first.namespace().is_empty());
             let is_complete = Gap::all_of(view, &resource, |_| true).next().is_none();
@@ -184,7 +185,7 @@ impl<'a, 'i> Cluster<'a, 'i> {
         let uid = owner.get("metadata").map_or("", |metadata| metadata["uid"].str());
         let owner = &Value::Map(owner.clone());
         let mut found = self.children(owner, uid, kind);
-        let wanted = self.related(kind).name;
+        let wanted = &self.related(kind).name;
         let between: &[&str] = match (owner.api_version().contains('.'), owner.kind(), wanted.kind.as_str()) {
             _ if !wanted.is_built_in() => &[],
             (false, "Deployment", "Pod") => &["ReplicaSet"],

@@ -33,6 +33,8 @@ pub(crate) struct RuleResult<'a> {
     pub(crate) gaps: BTreeSet<Gap<'a>>,
     /// The number of objects that a rule applied to. Of several rules, the highest number.
     pub(crate) checked: BTreeMap<GroupResource, usize>,
+    /// How often any rule applied to an object.
+    pub(super) judged: usize,
     /// The identities of the findings. For one code and object, only the first violated rule is reported.
     reported: BTreeSet<String>,
 }
@@ -96,12 +98,41 @@ impl FileRule {
                 };
                 budget = left;
             }
+            result.judged += checked;
             let known = result.checked.entry(resource).or_default();
             *known = checked.max(*known);
         }
         result
             .errors
             .extend(first_failure.map(|(object, failure)| self.error(&object, failures - 1, &failure)));
+    }
+
+    /// Says why the rule applied to no object. Returns `None` if a list failed, which is an error of its own.
+    pub(super) fn why_unmatched(&self, view: &View) -> Option<String> {
+        let resources: Vec<GroupResource> =
+            self.kinds.iter().flat_map(|kind| kind.resources_in(view)).collect();
+        let is_failure = |unread: &Unread| {
+            !unread.is_not_given && unread.namespace.as_deref().is_none_or(|namespace| self.covers(namespace))
+        };
+        if resources.iter().any(|resource| Gap::all_of(view, resource, is_failure).next().is_some()) {
+            return None;
+        }
+
+        let kinds = self.kinds.iter().map(ToString::to_string).collect::<Vec<_>>().join(" or ");
+        let objects = || resources.iter().flat_map(|resource| view.list(resource));
+        let in_namespaces = || objects().filter(|object| self.covers(namespace_of(object)));
+
+        Some(if objects().next().is_none() {
+            format!("no {kinds} was found")
+        } else if in_namespaces().next().is_none() {
+            format!("`namespaces` matches no {kinds}")
+        } else if !in_namespaces().any(|object| self.selector.matches(object.labels())) {
+            format!("`selector` matches no {kinds}")
+        } else if !objects().any(|object| self.selects(object)) {
+            format!("every selected {kinds} is being deleted")
+        } else {
+            format!("`when` is false for every {kinds}")
+        })
     }
 
     fn name(&self) -> String {
@@ -122,7 +153,7 @@ impl FileRule {
         format!("`{field}` of {} could not be evaluated on {object}{others}: {reason}{advice}", self.name())
     }
 
-    fn covers(&self, namespace: &str) -> bool {
+    pub(super) fn covers(&self, namespace: &str) -> bool {
         self.namespaces.is_empty() || self.namespaces.iter().any(|pattern| matches(pattern, namespace))
     }
 

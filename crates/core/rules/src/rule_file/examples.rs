@@ -77,6 +77,7 @@ impl Example {
         let RuleResult { findings, errors, .. } = evaluate(&file.rules, &view);
         let mut failures: Vec<String> =
             view.problems().iter().map(ToString::to_string).chain(errors).collect();
+        failures.extend(file.rules.iter().flat_map(|rule| rule.mistakes(&view).errors));
         for expected in &self.expected {
             let Expected { code, object, message } = expected;
             match findings.iter().find(|finding| expected.is(finding)) {

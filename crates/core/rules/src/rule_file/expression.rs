@@ -6,8 +6,11 @@ use cel::{Environment, Program, Shape, ShapeKind, Type};
 use document::{DocumentError, Node, Read};
 use object::yaml::Position;
 
+use super::field_uses::{FieldUse, Origin, Tracer};
 use super::functions::{FUNCTIONS, kinds_read_by};
 use super::kind::KindName;
+use super::parse::line_of;
+use super::path;
 
 /// The variables of every rule, before the rule's own.
 pub(super) const BUILT_IN_VARIABLES: [&str; 2] = ["object", "now"];
@@ -16,6 +19,7 @@ pub(super) const BUILT_IN_VARIABLES: [&str; 2] = ["object", "now"];
 pub(super) struct Expression {
     pub(super) text: String,
     pub(super) program: Program,
+    origin: Origin,
 }
 
 /// Text with `{{ expressions }}`.
@@ -34,16 +38,26 @@ pub(super) struct Compiler<'t> {
     environment: Environment,
     /// The kinds that the compiled expressions read.
     pub(super) related: BTreeMap<String, KindName>,
+    /// The line that first names each kind.
+    pub(super) kind_lines: BTreeMap<KindName, usize>,
+    /// The reads of custom resources, each with the line of its expression.
+    pub(super) field_uses: Vec<(usize, FieldUse)>,
+    tracer: Tracer,
 }
 
 impl<'t> Compiler<'t> {
-    pub(super) fn new(text: &'t str) -> Self {
+    /// `kinds` are those of `object`, which the file lists at `line`.
+    pub(super) fn new(text: &'t str, kinds: &[KindName], line: usize) -> Self {
         let [object, now] = BUILT_IN_VARIABLES;
         let environment = Environment::new()
             .with_functions(&FUNCTIONS)
             .with(object, Shape::any())
             .with(now, Shape::new(ShapeKind::Timestamp));
-        Self { text, environment, related: BTreeMap::new() }
+
+        let mut tracer = Tracer::default();
+        tracer.variables.push((object.to_owned(), Origin::object(kinds.iter().cloned())));
+        let kind_lines = kinds.iter().map(|kind| (kind.clone(), line)).collect();
+        Self { text, environment, related: BTreeMap::new(), kind_lines, field_uses: Vec::new(), tracer }
     }
 
     /// Compiles a variable and declares it for later expressions.
@@ -59,6 +73,7 @@ impl<'t> Compiler<'t> {
         let expression = self.expression(node)?;
         let shape = Shape::new(ShapeKind::Library(expression.program.output().clone()));
         self.environment = std::mem::take(&mut self.environment).with(name, shape);
+        self.tracer.variables.push((name.to_owned(), expression.origin.clone()));
         Ok(expression)
     }
 
@@ -130,6 +145,10 @@ impl<'t> Compiler<'t> {
         })?;
         for call in program.calls_of(&FUNCTIONS) {
             let error = |message| self.error_at(node, offset + call.at, message);
+            if let ("field", Some(path)) = (call.function, call.literal) {
+                path::parse(path).map_err(|why| error(why.to_string()))?;
+            }
+
             let names = kinds_read_by(&call).ok_or_else(|| {
                 error(format!("{}() needs the kind as a string in quotes, such as 'Pod'", call.function))
             })?;
@@ -141,9 +160,20 @@ impl<'t> Compiler<'t> {
                 }
                 kinds.push((name.to_owned(), kind));
             }
-            self.related.extend(kinds);
+            for (name, kind) in kinds {
+                self.kind_lines.entry(kind.clone()).or_insert_with(|| line_of(node));
+                self.related.insert(name, kind);
+            }
         }
-        Ok(Expression { text: source.trim().to_owned(), program })
+
+        let origin = self.tracer.trace(program.syntax());
+        for (at, field) in std::mem::take(&mut self.tracer.uses) {
+            field.check(|_| None).map_err(|why| self.error_at(node, offset + at, why.to_string()))?;
+            if field.sources.iter().any(|(kind, _)| !kind.is_built_in()) {
+                self.field_uses.push((line_of(node), field));
+            }
+        }
+        Ok(Expression { text: source.trim().to_owned(), program, origin })
     }
 
     /// Creates an error at a character of a node's text. Quotes and folded lines make the file differ from that text, so

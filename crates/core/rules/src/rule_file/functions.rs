@@ -12,6 +12,7 @@ use report::Evidence;
 
 use super::cluster::{Cluster, EVENT, WORKLOADS};
 use super::expression::{BUILT_IN_VARIABLES, Expression};
+use super::path;
 use crate::age::Age;
 use crate::format::cause;
 use crate::operators::is_paused;
@@ -125,10 +126,14 @@ impl<'a, 'c> Evaluator<'a, 'c> {
         }
     }
 
-    fn field(&self, of: Option<&'a Map>, path: &str, default: &Val<'a>) -> Val<'a> {
-        let mut steps = path.split('.');
-        let first = part(of, steps.next().unwrap_or_default());
-        let value = steps.fold(first, |value, step| &value[step]);
+    fn field(&self, of: Option<&'a Map>, path: &str, default: &Val<'a>) -> Result<Val<'a>, EvalError> {
+        let segments = path::parse(path).map_err(|why| EvalError::new(why.to_string()))?;
+        let first = part(of, &segments[0]);
+        let value = segments[1..]
+            .iter()
+            .try_fold(first, |value, segment| path::child(value, segment))
+            .unwrap_or(&NULL);
+
         // Only the status is quoted, because a spec may contain a password.
         self.record(of, None, || {
             let observed = match value {
@@ -136,10 +141,10 @@ impl<'a, 'c> Evaluator<'a, 'c> {
                 Value::Bool(_) | Value::Int(_) => object::json::to_string(value),
                 _ => return None,
             };
-            path.starts_with("status.")
-                .then(|| Evidence::new(format!("/{}", path.replace('.', "/")), observed))
+            (segments.len() > 1 && segments[0] == "status")
+                .then(|| Evidence::new(format!("/{}", segments.join("/")), observed))
         });
-        if value.is_null() { default.clone() } else { Val::native(value) }
+        Ok(if value.is_null() { default.clone() } else { Val::native(value) })
     }
 
     fn condition(&self, of: Option<&'a Map>, kind: &Val<'a>) -> Result<Val<'a>, EvalError> {
@@ -229,7 +234,7 @@ impl<'a> Host<'a> for Evaluator<'a, '_> {
             Ok::<_, EvalError>(borrowed(part(map(of)?, "metadata")[part_name][text(key)?].str()))
         };
         let value = match (function, args) {
-            ("field", [of, path, default]) => self.field(map(of)?, text(path)?, default),
+            ("field", [of, path, default]) => self.field(map(of)?, text(path)?, default)?,
             ("label", [of, key]) => metadata(of, "labels", key)?,
             ("annotation", [of, key]) => metadata(of, "annotations", key)?,
             ("condition", [of, kind]) => self.condition(map(of)?, kind)?,

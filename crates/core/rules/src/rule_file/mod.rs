@@ -2,14 +2,19 @@
 //!
 //! `docs/reference/rule-files.md` describes the format. [`parse`] reads a file and compiles its expressions,
 //! [`evaluate`] runs a rule on a view with the CEL [`functions`], and [`examples`] runs the tests of a file.
+//! [`field_uses`], [`field_check`] and [`mistakes`] find the typos that would otherwise make a rule pass.
 
 mod cluster;
 mod evaluate;
 mod examples;
 mod expression;
+mod field_check;
+mod field_uses;
 mod functions;
 mod kind;
+mod mistakes;
 mod parse;
+mod path;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -18,7 +23,7 @@ use std::time::Duration;
 
 use document::DocumentError;
 use object::Selector;
-use report::{CheckResult, Impact, NotGiven, Outcome, ResourceCount};
+use report::{CheckResult, GapKind, Impact, NotGiven, Outcome, ResourceCount};
 use view::View;
 
 use crate::indexes::ViewIndexes;
@@ -29,6 +34,8 @@ pub(crate) use evaluate::RuleResult;
 use examples::Example;
 pub use examples::TestResult;
 use expression::{Expression, Template};
+pub use field_check::FieldError;
+use field_uses::FieldUse;
 pub use kind::KindName;
 
 /// The name that selects all rules of the user, as in `--only user-rules`.
@@ -89,6 +96,10 @@ pub struct FileRule {
     remedy: Vec<Template>,
     /// The other kinds that its expressions read, by the names that they use.
     related: BTreeMap<String, KindName>,
+    /// The line that first names each kind.
+    kind_lines: BTreeMap<KindName, usize>,
+    /// The fields that only a CRD can verify, each with the line of its expression.
+    field_uses: Vec<(usize, FieldUse)>,
 }
 
 impl FileRule {
@@ -179,8 +190,11 @@ impl RuleSet {
     }
 
     /// Returns whether a file says that the conventions for custom resources do not apply to a kind.
-    pub(crate) fn replaces_conventions(&self, group: &str, kind: &str) -> bool {
-        self.files.iter().flat_map(|file| &file.replaces_conventions).any(|name| name.matches(group, kind))
+    pub(crate) fn replaces_conventions(&self, view: &View, group: &str, kind: &str) -> bool {
+        self.files
+            .iter()
+            .flat_map(|file| &file.replaces_conventions)
+            .any(|name| name.matches_in(view, group, kind))
     }
 
     /// Runs the rules with one code. The name of the result is the code.
@@ -216,10 +230,29 @@ impl RuleSet {
             return CheckResult::new(code, Layer::Compute.as_str(), "").with_errors([error]);
         };
         let mut result = RuleResult::default();
+        let mut unmatched = Vec::new();
         for rule in self.rules().filter(|rule| rule.code == code) {
+            let mistakes = rule.mistakes(view);
+            if !mistakes.errors.is_empty() {
+                result.errors.extend(mistakes.errors);
+                continue;
+            }
+
+            let before = (result.judged, result.errors.len());
             rule.evaluate(view, indexes, default_grace, &mut result);
+
+            let mut reasons = mistakes.doubts;
+            if before == (result.judged, result.errors.len()) {
+                reasons.extend(rule.why_unmatched(view));
+            }
+            if !reasons.is_empty() {
+                let reason = format!("{} ({}:{})", reasons.join("; "), rule.file, rule.line);
+                unmatched.push(report::Gap::new(GapKind::Unmatched, format!("rule {code}"), reason));
+            }
         }
-        let (mut not_given, mut notes) = (BTreeSet::new(), Vec::new());
+
+        let mut notes = Vec::new();
+        let mut not_given = BTreeSet::new();
         for gap in &result.gaps {
             match gap {
                 Gap::Failed(unread) => result.errors.push(unread.to_string()),
@@ -242,13 +275,14 @@ impl RuleSet {
         for finding in &mut findings {
             finding.stages = stages.map(str::to_owned).to_vec();
         }
-        let checked = CheckResult::new(code, first.layer.as_str(), &description)
+        let mut checked = CheckResult::new(code, first.layer.as_str(), &description)
             .with_stages(stages)
             .with_looked_at(counts)
             .with_not_given(!result.gaps.is_empty(), not_given.into_iter().map(|of| NotGiven::new(of, [])))
             .with_errors(result.errors)
             .with_notes(notes)
             .with_findings(findings);
+        checked.gaps = unmatched;
         if is_idle {
             let kinds: Vec<String> = first.kinds.iter().map(ToString::to_string).collect();
             return checked

@@ -97,10 +97,14 @@ fn rule(node: &Node<'_>, text: &str, documentation: &str, check: &Check) -> Read
         return Err(since.error("`since` is the start of a grace period, so the rule also needs `grace`"));
     }
 
-    let mut compiler = Compiler::new(text);
-    Ok(FileRule {
-        code: code(&code_node?, check)?,
-        kinds: kinds(&kinds_node?)?,
+    let code = code(&code_node?, check)?;
+    let kinds_node = kinds_node?;
+    let kinds = kinds(&kinds_node)?;
+
+    let mut compiler = Compiler::new(text, &kinds, line_of(&kinds_node));
+    let rule = FileRule {
+        code,
+        kinds,
         variables: in_file_order(variables.as_ref())?
             .iter()
             .map(|(name, node)| compiler.variable(name, node))
@@ -111,6 +115,8 @@ fn rule(node: &Node<'_>, text: &str, documentation: &str, check: &Check) -> Read
         message: compiler.template(&message?)?,
         remedy: one_or_more(&remedy?)?.iter().map(|step| compiler.template(step)).collect::<Read<_>>()?,
         related: compiler.related,
+        kind_lines: compiler.kind_lines,
+        field_uses: compiler.field_uses,
         file: node.document.file.clone(),
         line: line_of(node),
         documentation: documentation.to_owned(),
@@ -123,7 +129,13 @@ fn rule(node: &Node<'_>, text: &str, documentation: &str, check: &Check) -> Read
         namespaces,
         selector,
         checks_terminating,
-    })
+    };
+
+    let out_of_scope = rule.kinds_outside_namespaces(&[]);
+    if out_of_scope.len() == rule.kinds.len() {
+        return Err(node.document.key_error(&format!("{}/namespaces", node.pointer), &out_of_scope[0]));
+    }
+    Ok(rule)
 }
 
 pub(super) fn line_of(node: &Node<'_>) -> usize {

@@ -29,6 +29,10 @@ pub(super) fn apply_rules(
     platforms: &NodePlatforms<'_>,
 ) {
     let view = context.view();
+    for mistake in data.mistakes(view) {
+        context.error(mistake);
+    }
+
     let indexes = crate::indexes::ViewIndexes::of(view);
     for row in data.changes() {
         let Change { kubernetes, platforms: wanted, rule } = &row.facts;

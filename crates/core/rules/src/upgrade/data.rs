@@ -2,6 +2,8 @@
 //!
 //! `docs/reference/upgrade-data.md` describes the format.
 
+mod names;
+
 use std::sync::LazyLock;
 use std::time::Duration;
 
@@ -221,6 +223,26 @@ impl<'a> UpgradeData<'a> {
         rows
     }
 
+    /// Returns the mistakes in the user's `changes` that one file alone does not reveal.
+    pub(super) fn mistakes(self, view: &view::View) -> Vec<String> {
+        let known: Vec<&str> = self.platforms().iter().map(|row| row.name.as_str()).collect();
+
+        let mut errors = Vec::new();
+        for row in self.0.upgrade_data().flat_map(|file| &file.changes) {
+            let Change { platforms, rule, .. } = &row.facts;
+            for name in platforms.iter().filter(|name| !known.contains(&name.as_str())) {
+                errors.push(format!(
+                    "{}:{}: {}",
+                    rule.file,
+                    rule.line,
+                    document::unknown("platform", name, &known)
+                ));
+            }
+            errors.extend(rule.mistakes(view).errors);
+        }
+        errors
+    }
+
     /// Says how old the data is.
     pub fn describe_age(self) -> String {
         fn days<T>(rows: Vec<&Row<T>>) -> impl Iterator<Item = &str> {
@@ -248,9 +270,9 @@ impl DataFile {
         self.regressions.extend(rows(fields, "regressions", regression)?);
         self.removed_flags.extend(rows(fields, "removedFlags", |fields| {
             Ok(RemovedFlags {
-                component: text(fields, "component")?,
+                component: names::component(&fields.require("component")?)?,
                 kubernetes: VersionRange::read(&fields.require("kubernetes")?)?,
-                flags: texts(&fields.require("flags")?)?,
+                flags: flags(&fields.require("flags")?)?,
             })
         })?);
         self.changes.extend(rows(fields, "changes", |fields| {
@@ -289,7 +311,16 @@ fn text(fields: &mut Fields<'_>, name: &'static str) -> Read<String> {
 }
 
 fn texts(node: &Node<'_>) -> Read<Vec<String>> {
-    node.items()?.iter().map(|item| item.text().map(str::to_owned)).collect()
+    list(node, |item| item.text().map(str::to_owned))
+}
+
+fn list(node: &Node<'_>, item: fn(&Node<'_>) -> Read<String>) -> Read<Vec<String>> {
+    node.items()?.iter().map(item).collect()
+}
+
+fn flags(node: &Node<'_>) -> Read<Vec<String>> {
+    let flags = list(node, names::flag)?;
+    if flags.is_empty() { Err(node.error("this list must not be empty")) } else { Ok(flags) }
 }
 
 /// Parses `[SHORTEST, LONGEST]`.
@@ -307,7 +338,7 @@ fn platform(fields: &mut Fields<'_>) -> Read<Platform> {
     const CONTROL_PLANE_TIME: (Duration, Duration) = (Duration::from_secs(30), Duration::from_mins(10));
     Ok(Platform {
         title: text(fields, "title")?,
-        node_label: fields.text("nodeLabel")?,
+        node_label: fields.or("nodeLabel", String::new(), names::node_label)?,
         nodes: fields.require("nodes")?.word(&[
             ("inPlace", NodeUpgrade::InPlace),
             ("reimaged", NodeUpgrade::Reimaged),
@@ -344,9 +375,16 @@ fn add_on(fields: &mut Fields<'_>) -> Read<AddOn> {
     if versions.is_empty() == minors_behind_max.is_none() {
         return Err(fields.node().error("an add-on needs either `versions` or `minorsBehindMax`"));
     }
+
+    let images = list(&fields.require("images")?, names::image)?;
+    let charts = fields.or("charts", Vec::new(), |node| list(node, names::chart))?;
+    if images.is_empty() && charts.is_empty() {
+        return Err(fields.node().error("an add-on needs an entry in `images` or `charts`"));
+    }
+
     Ok(AddOn {
-        images: texts(&fields.require("images")?)?,
-        charts: fields.or("charts", Vec::new(), texts)?,
+        images,
+        charts,
         has_chart_version: fields.or("hasChartVersion", false, Node::bool)?,
         is_tested: fields.or("tested", false, Node::bool)?,
         versions,
@@ -359,7 +397,7 @@ fn regression(fields: &mut Fields<'_>) -> Read<Regression> {
         versions: VersionRange::read(&fields.require("versions")?)?,
         fixed_in: text(fields, "fixedIn")?,
         effect: text(fields, "effect")?,
-        resource: fields.text("resource")?,
+        resource: fields.or("resource", String::new(), names::resource)?,
         lacks_feature_gate: fields.text("lacksFeatureGate")?,
         repeats_on_rollback: fields.or("repeatsOnRollback", false, Node::bool)?,
     })

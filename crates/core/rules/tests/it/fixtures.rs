@@ -58,7 +58,9 @@ fn view(case: &Case) -> View {
     }
     for unread in case.text("unread").into_iter().flat_map(|list| list.split('+')) {
         let (resource, namespace) = unread.split_once('@').map_or((unread, None), |(r, n)| (r, Some(n)));
-        view = view.with_unread(Unread::new(resource, namespace, "forbidden"));
+        view = view.with_unread(
+            Unread::new(resource, namespace, "forbidden").with_cause(view::UnreadCause::Forbidden),
+        );
     }
     view
 }

@@ -8,3 +8,4 @@ mod node;
 mod operators;
 mod properties;
 mod rule_files;
+mod rule_mistakes;

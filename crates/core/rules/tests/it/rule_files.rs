@@ -103,7 +103,10 @@ fn a_rule_applies_to_the_selected_objects_after_its_grace_period() {
         (format!("{unavailable}\ngrace: 4m"), Outcome::Fail),
         (format!("{unavailable}\ngrace: default"), Outcome::Pass),
         (format!("{unavailable}\ngrace: 1h\nsince: object.metadata.creationTimestamp"), Outcome::Fail),
-        ("variables: {z: '2', a: z + 1, unused: object.missing}\nrequire: a == 3".to_owned(), Outcome::Pass),
+        (
+            "variables: {z: '2', a: z + 1, unused: object.spec.replicas}\nrequire: a == 3".to_owned(),
+            Outcome::Pass,
+        ),
     ] {
         assert_eq!(run(&view, &fields).outcome, expected, "{fields}");
     }

@@ -438,6 +438,9 @@ fn a_rule_of_the_user_stops_the_upgrade_only_if_a_step_violates_it_or_it_cannot_
     assert_eq!(upgrade(is_old, "fail"), (Some(2), 1, report::Outcome::Fail));
     assert_eq!(upgrade(is_old, "warn"), (None, 3, report::Outcome::Warn));
     assert_eq!(upgrade("false", "fail"), (None, 0, report::Outcome::Fail));
-    assert_eq!(upgrade("object.absent", "fail"), (Some(1), 0, report::Outcome::Error));
-    assert_eq!(upgrade(&format!("{is_old} || object.absent"), "fail"), (Some(2), 0, report::Outcome::Error));
+    assert_eq!(upgrade("dyn(object).absent", "fail"), (Some(1), 0, report::Outcome::Error));
+    assert_eq!(
+        upgrade(&format!("{is_old} || dyn(object).absent"), "fail"),
+        (Some(2), 0, report::Outcome::Error)
+    );
 }

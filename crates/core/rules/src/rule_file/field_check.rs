@@ -1,0 +1,229 @@
+//! Checks the fields that a rule reads against the built-in schemas and those of CRDs.
+
+use object::Value;
+use schema::{Form, KubernetesVersion, Scalar, Schema, TypeRef};
+
+use super::field_uses::{FieldUse, JsonType, Step};
+use super::{KindName, path};
+
+/// Why a field can never have the value that an expression expects.
+#[derive(Debug, thiserror::Error)]
+#[error("{message}")]
+pub struct FieldError {
+    /// The number of valid steps. Of several kinds and versions, the one that fits best is reported.
+    depth: usize,
+    message: String,
+}
+
+/// A place in a schema.
+#[derive(Clone, Copy)]
+enum Shape<'a> {
+    BuiltIn(TypeRef<'static>),
+    OpenApi(&'a Value),
+    Any,
+}
+
+impl<'a> Shape<'a> {
+    /// Returns `None` if the value can have several types.
+    fn json_type(self) -> Option<JsonType> {
+        Some(match self {
+            Self::BuiltIn(ty) => match ty.form() {
+                Form::Object | Form::Map(_) => JsonType::Map,
+                Form::List(_) => JsonType::List,
+                Form::Scalar(Scalar::String | Scalar::Byte | Scalar::Time | Scalar::MicroTime) => {
+                    JsonType::String
+                }
+                Form::Scalar(Scalar::Int32 | Scalar::Int64 | Scalar::Double) => JsonType::Number,
+                Form::Scalar(Scalar::Boolean) => JsonType::Boolean,
+                Form::Scalar(_) => return None,
+            },
+            Self::OpenApi(schema) if !schema["x-kubernetes-int-or-string"].bool() => {
+                match schema["type"].str() {
+                    "object" => JsonType::Map,
+                    "array" => JsonType::List,
+                    "string" => JsonType::String,
+                    "integer" | "number" => JsonType::Number,
+                    "boolean" => JsonType::Boolean,
+                    _ => return None,
+                }
+            }
+            _ => return None,
+        })
+    }
+
+    fn is_number_or_string(self) -> bool {
+        match self {
+            Self::BuiltIn(ty) => matches!(ty.scalar(), Some(Scalar::Quantity | Scalar::IntOrString)),
+            Self::OpenApi(schema) => schema["x-kubernetes-int-or-string"].bool(),
+            Self::Any => false,
+        }
+    }
+
+    /// Returns the items of a list, or the values of a map.
+    fn values(self) -> Self {
+        match self {
+            Self::BuiltIn(ty) => ty.items().or(ty.values()).map_or(Self::Any, Self::BuiltIn),
+            Self::OpenApi(schema) => {
+                Self::OpenApi(schema.get("items").unwrap_or(&schema["additionalProperties"]))
+            }
+            Self::Any => Self::Any,
+        }
+    }
+
+    fn fields(self) -> Vec<(&'a str, Self)> {
+        match self {
+            Self::BuiltIn(ty) => ty.fields().map(|field| (field.name(), Self::BuiltIn(field.ty()))).collect(),
+            Self::OpenApi(schema) => schema["properties"]
+                .entries()
+                .map(|(name, field)| (name.as_str(), Self::OpenApi(field)))
+                .collect(),
+            Self::Any => Vec::new(),
+        }
+    }
+
+    /// Follows one step. The error continues a sentence about this place.
+    fn child(self, step: &Step) -> Result<Self, String> {
+        match (self.json_type(), step) {
+            (Some(JsonType::List), Step::Named(name)) if name.parse::<isize>().is_err() => Err(format!(
+                "is a list, so it has no field {name:?}; use an index such as [0], all() or exists()"
+            )),
+            (Some(JsonType::List), _) | (_, Step::AnyValue) => Ok(self.values()),
+            (Some(JsonType::Map), Step::Named(name)) => self.field(name),
+            (scalar, Step::Named(name)) if scalar.is_some() || self.is_number_or_string() => Err(format!(
+                "is not a map, so it has no field {name:?}; write a key with dots in brackets, as in data[\"tls.crt\"]"
+            )),
+            _ => Ok(Self::Any),
+        }
+    }
+
+    fn field(self, name: &str) -> Result<Self, String> {
+        let has = |keyword: &str| matches!(self, Self::OpenApi(schema) if schema[keyword].bool() || schema[keyword].as_map().is_some());
+        if has("x-kubernetes-embedded-resource") && ["apiVersion", "kind", "metadata"].contains(&name) {
+            return Ok(Self::Any);
+        }
+
+        let fields = self.fields();
+        if let Some((_, field)) = fields.iter().find(|(known, _)| *known == name) {
+            return Ok(*field);
+        }
+        if fields.is_empty() || has("x-kubernetes-preserve-unknown-fields") || has("additionalProperties") {
+            return Ok(self.values());
+        }
+
+        let names: Vec<&str> = fields.iter().map(|(name, _)| *name).collect();
+        Err(format!("has no field {name:?}; {}", document::suggestion(name, &names)))
+    }
+
+    fn check(
+        mut self,
+        kind: &KindName,
+        steps: &[Step],
+        compared_with: Option<JsonType>,
+    ) -> Result<(), FieldError> {
+        let error = |depth: usize, problem: String| FieldError {
+            depth,
+            message: format!("{} {problem}", describe_place(kind, &steps[..depth])),
+        };
+        for (depth, step) in steps.iter().enumerate() {
+            self = self.child(step).map_err(|problem| error(depth, problem))?;
+        }
+
+        let Some((own, other)) = self.json_type().zip(compared_with).filter(|(own, other)| own != other)
+        else {
+            return Ok(());
+        };
+        let advice = match (own, other) {
+            (JsonType::Number | JsonType::Boolean, JsonType::String) => {
+                "; remove the quotes, or use string()"
+            }
+            (JsonType::String, _) => "; put the value in quotes, or convert the field",
+            _ => "",
+        };
+        Err(error(
+            steps.len(),
+            format!("is a {}, but is compared with a {}{advice}", own.name(), other.name()),
+        ))
+    }
+}
+
+impl JsonType {
+    fn name(self) -> &'static str {
+        match self {
+            Self::String => "string",
+            Self::Number => "number",
+            Self::Boolean => "boolean",
+            Self::List => "list",
+            Self::Map => "map",
+        }
+    }
+}
+
+pub(super) fn describe_place(kind: &KindName, steps: &[Step]) -> String {
+    let text = |step: &Step| if let Step::Named(name) = step { format!(".{name}") } else { "[*]".to_owned() };
+    let path: String = steps.iter().map(text).collect();
+
+    if path.is_empty() { kind.to_string() } else { format!("{} of {kind}", path.trim_start_matches('.')) }
+}
+
+/// Returns the schema of each version of a kind. Those of older releases are loaded only if the caller gets that far.
+fn versions<'a>(
+    kind: &'a KindName,
+    first: Option<&Step>,
+    crd: Option<&'a Value>,
+) -> Box<dyn Iterator<Item = Shape<'a>> + 'a> {
+    let built_in = |group: &'a str, kind: &'a str| {
+        Box::new(KubernetesVersion::SUPPORTED.iter().rev().flat_map(move |release| {
+            let schema = Schema::for_version(*release);
+            let versions = schema.group_versions().filter(move |(known, ..)| *known == group);
+            versions.filter_map(move |(_, version, _)| {
+                schema.type_for_kind(group, version, kind).map(Shape::BuiltIn)
+            })
+        }))
+    };
+
+    match (first, crd) {
+        _ if kind.is_built_in() => built_in(&kind.group, &kind.kind),
+        // These fields are the same in every kind, whatever its CRD says.
+        (Some(Step::Named(name)), _) if ["apiVersion", "kind", "metadata"].contains(&name.as_str()) => {
+            built_in("", "Pod")
+        }
+        (_, Some(crd)) if !crd["spec"]["preserveUnknownFields"].bool() => {
+            let versions = crd["spec"]["versions"].items().iter();
+            Box::new(versions.map(|version| Shape::OpenApi(&version["schema"]["openAPIV3Schema"])))
+        }
+        _ => Box::new(std::iter::empty()),
+    }
+}
+
+impl FieldUse {
+    /// Succeeds if the use fits any version of any of its kinds, or if one of them has no known schema.
+    pub(super) fn check<'v>(
+        &self,
+        crd_of: impl Fn(&KindName) -> Option<&'v Value>,
+    ) -> Result<(), FieldError> {
+        let mut errors = Vec::new();
+        for (kind, steps) in &self.sources {
+            let mut versions = versions(kind, steps.first(), crd_of(kind)).peekable();
+            if versions.peek().is_none() {
+                return Ok(());
+            }
+
+            for version in versions {
+                let Err(error) = version.check(kind, steps, self.compared_with) else { return Ok(()) };
+                errors.push(error);
+            }
+        }
+
+        errors.into_iter().rev().max_by_key(|error| error.depth).map_or(Ok(()), Err)
+    }
+}
+
+impl KindName {
+    /// Fails if the built-in schemas show that this kind has no such field. A path that selects several values passes.
+    pub fn check_path(&self, path: &str) -> Result<(), FieldError> {
+        let segments = path::parse(path).unwrap_or_default();
+        let steps = segments.into_iter().map(|name| Step::Named(name.into_owned())).collect();
+
+        FieldUse { sources: [(self.clone(), steps)].into(), compared_with: None }.check(|_| None)
+    }
+}
