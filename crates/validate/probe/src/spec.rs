@@ -79,6 +79,8 @@ pub enum SpecError {
     Http { server: String, source: HttpSpecError },
     #[error("{server}: a probe can have an expected response or a regular expression, but not both")]
     TwoExpectations { server: String },
+    #[error("{server}: the expected pattern is empty, so every response would match")]
+    EmptyPattern { server: String },
     #[error("{server}: invalid regular expression: {source}")]
     InvalidRegex { server: String, source: regex::Error },
     #[error("Service {service}: the annotation {ANNOTATION}{key} must be \"true\" or \"false\"")]
@@ -192,6 +194,8 @@ impl ProbeSpec {
 
     fn read(node: &Node<'_>, directory: &Path) -> Read<Self> {
         let mut fields = node.fields()?;
+        reject_empty_assertions(node)?;
+
         let text = |node: &Node<'_>| node.text().map(str::to_owned);
         let file = |node: &Node<'_>| node.text().map(SecretRef::parse_file);
         let password = |node: &Node<'_>| {
@@ -449,6 +453,9 @@ impl ProbeSpec {
         target.keep_name_visible();
         target.query = self.query.clone().unwrap_or_default();
         let server = target.to_string();
+        if self.expect.as_deref() == Some("~") || self.expect_regex.as_deref() == Some("") {
+            return Err(SpecError::EmptyPattern { server });
+        }
         target.expected = match (&self.expect, &self.expect_regex) {
             (Some(_), Some(_)) => return Err(SpecError::TwoExpectations { server }),
             (None, Some(pattern)) => {
@@ -486,6 +493,22 @@ impl ProbeSpec {
         }
         Ok(target)
     }
+}
+
+/// A field without a value counts as absent, so the probe would pass without testing what its author meant to test.
+fn reject_empty_assertions(probe: &Node<'_>) -> Read<()> {
+    for (name, node) in probe.entries()? {
+        let advice = match (name, node.value.as_str()) {
+            ("expect", None) if node.value.is_null() => "; to expect an empty response, write \"\"",
+            ("query" | "expectRegex" | "expectStatus" | "contract", None) if node.value.is_null() => "",
+            ("expect", Some("~")) | ("expectRegex", Some("")) => {
+                ", because an empty pattern matches every response"
+            }
+            _ => continue,
+        };
+        return Err(node.document.key_error(&node.pointer, format!("`{name}` needs a value{advice}")));
+    }
+    Ok(())
 }
 
 #[cfg(test)]

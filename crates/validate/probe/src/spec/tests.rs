@@ -58,3 +58,25 @@ fn an_exported_probe_takes_its_variables_and_files_along() {
     assert_eq!(target.file("sslrootcert"), Some(&b"authority"[..]));
     assert_eq!(target.password.unwrap().expose(), "made-up-exported");
 }
+
+#[test]
+fn an_assertion_without_a_value_is_rejected() {
+    let read = |field: &str| {
+        let header = "apiVersion: seaworthy.dev/v1alpha1\nkind: Probes";
+        ProbeSpec::read_all("probes.yaml", &format!("{header}\nprobes:\n- url: http://web\n  {field}\n"))
+    };
+
+    for field in
+        ["expect:", "expect: ~", "expect: '~'", "expectRegex: ''", "expectStatus:", "query:", "contract:"]
+    {
+        let error = read(field).expect_err(field).to_string();
+        assert!(error.starts_with("probes.yaml:5:3:") && error.contains("needs a value"), "{error}");
+    }
+    for field in ["expect: ''", "expect: ~ok", "expect: 0", "ca:"] {
+        assert!(read(field).is_ok(), "{field}");
+    }
+
+    let annotations =
+        value!({"probe.seaworthy.dev/url": "http://web", "probe.seaworthy.dev/expect-regex": ""});
+    assert!(matches!(service(&annotations), Err(SpecError::EmptyPattern { .. })));
+}
