@@ -2,6 +2,10 @@
 //! occurs. A list therefore detects the same events as a watch, and scaling a Deployment does not count as a
 //! rollout.
 
+mod target;
+
+pub(crate) use target::KindError;
+
 use document::{Fields, Node, Read};
 use object::JsonPath;
 use object::{ObjectExt, Selector, Time, Value, json, names, sha256, value};
@@ -365,6 +369,8 @@ impl Trigger {
             ));
             let path =
                 path.ok_or_else(|| field.error("invalid JSONPath; expected a path such as .status.phase"))?;
+            self.target.check_path(field.text()?).map_err(|why| field.error(why.to_string()))?;
+
             let (from, to) = (fields.maybe("from", scalar)?, fields.maybe("to", scalar)?);
             // An object may already have the target value when it is first observed.
             self.event.counts_first = to.is_some();
@@ -390,10 +396,10 @@ fn targets(event: EventType, fields: &mut Fields<'_>) -> Read<Vec<WatchTarget>> 
         if !is_api_version(api_version.text()?) {
             return Err(api_version.error("invalid apiVersion; expected a value such as v1 or apps/v1"));
         }
-        return Ok(vec![WatchTarget::new(
-            (api_version.text()?, fields.require("kind")?.text()?),
-            &namespace,
-        )]);
+
+        let kind = fields.require("kind")?;
+        let target = WatchTarget::parse(api_version.text()?, kind.text()?, &namespace);
+        return Ok(vec![target.map_err(|why| kind.error(why.to_string()))?]);
     }
     let known: Vec<(&str, &str)> = event.kinds.iter().map(|(_, kind)| (*kind, *kind)).collect();
     let only = fields.maybe("kind", |node| node.word_for("kind", &known))?;

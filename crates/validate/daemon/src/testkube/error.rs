@@ -2,6 +2,7 @@
 
 use super::trigger::{EVENTS, OPERATORS};
 use crate::schedule::ScheduleError;
+use crate::trigger::KindError;
 use document::unknown;
 use object::{DurationError, SelectorError};
 
@@ -32,6 +33,8 @@ pub(super) enum TestkubeError {
     AgentSelector { key: String },
     #[error("the field `resourceRef` must contain `group`, `version` and `kind`")]
     IncompleteResourceRef,
+    #[error("resourceRef: {0}")]
+    UnknownKind(#[from] KindError),
     #[error(
         "the TestTrigger does not match any built-in Kubernetes resource type; check the fields `resource`, `selector` and `event`; for a custom resource, set `resourceRef`"
     )]

@@ -132,7 +132,7 @@ fn targets(
         if !is_api_version(api_version) {
             return Err(TestkubeError::IncompleteResourceRef);
         }
-        return Ok(vec![WatchTarget::new((api_version, named["kind"].str()), namespace)]);
+        return Ok(vec![WatchTarget::parse(api_version, named["kind"].str(), namespace)?]);
     }
     let is_meant = |(_, kind): &(&str, &str)| {
         // Kinds are compared case-insensitively.
