@@ -152,7 +152,7 @@ CLAIM_RESIZE_STUCK:
 
 CLAIM_UNUSED:
   meaning: a PVC is Bound, but no pod or workload uses it
-  example: 'PersistentVolumeClaim shop/old-uploads: is Bound, but no pod has used it for 30d'
+  example: 'PersistentVolumeClaim shop/old-uploads: is Bound, but no pod uses it (created 30d ago, last use unknown)'
   causes:
     - The workload was deleted or renamed, and its PVC was not.
     - 'Helm kept the PVC after an uninstall because of `helm.sh/resource-policy: keep`.'

@@ -7,6 +7,7 @@ use object::{ObjectExt, OwnerReference, Selector, Value};
 use view::View;
 use view::placement::{Resources, requests};
 
+use crate::attempts::Successes;
 use crate::events;
 use crate::property::is_live;
 use crate::workload::{self, Template};
@@ -25,6 +26,7 @@ pub(crate) struct Load {
 
 pub(crate) struct ViewIndexes<'a> {
     view: &'a View,
+    successes: OnceCell<Successes<'a>>,
     pods: OnceCell<ByLabel<'a, &'a Value>>,
     templates: OnceCell<ByLabel<'a, Template<'a>>>,
     controlled: OnceCell<BTreeMap<Named<'a>, Vec<&'a Value>>>,
@@ -37,6 +39,7 @@ impl<'a> ViewIndexes<'a> {
     pub(crate) fn of(view: &'a View) -> Self {
         Self {
             view,
+            successes: OnceCell::new(),
             pods: OnceCell::new(),
             templates: OnceCell::new(),
             controlled: OnceCell::new(),
@@ -88,6 +91,10 @@ impl<'a> ViewIndexes<'a> {
         let is_ready = |node: &&Value| node.condition("Ready")["status"] == "True";
         let all = || self.view.list("nodes").filter(is_ready).map(|node| node.name()).collect();
         self.ready_nodes.get_or_init(all).contains(name)
+    }
+
+    pub(crate) fn successes(&self) -> &Successes<'a> {
+        self.successes.get_or_init(|| Successes::of(self.view))
     }
 
     pub(crate) fn load(&self, node: &str) -> Load {

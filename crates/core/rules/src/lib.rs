@@ -40,6 +40,7 @@
 mod advice;
 mod age;
 mod api;
+mod attempts;
 pub mod baseline;
 mod capacity;
 mod check;

@@ -173,8 +173,27 @@ pub(crate) fn resource_of(kind: &str) -> Option<&'static str> {
     WITH_TEMPLATES.into_iter().find(is_its)
 }
 
+/// Describes the successful run that supersedes a failed Job.
+pub(crate) fn later_success(context: &CheckContext<'_>, job: &Value) -> Option<String> {
+    if let Some(later) = later_sibling(context, job) {
+        return Some(format!("the later Job {later} of its CronJob"));
+    }
+
+    let failed = job.condition("Failed")["lastTransitionTime"].as_time()?;
+    if let Some(owner) = job.controller_of().filter(|owner| owner.kind == "CronJob") {
+        // The successful Job may have been deleted already.
+        let status = &context.view().get("cronjobs.batch", job.namespace(), owner.name)?["status"];
+        let is_later = |field: &str| status[field].as_time() > Some(failed);
+        return (is_later("lastScheduleTime") && is_later("lastSuccessfulTime"))
+            .then(|| "a later run of its CronJob".to_owned());
+    }
+
+    let later = context.indexes().successes().after(job, failed)?;
+    Some(format!("the later attempt {}", later.name()))
+}
+
 /// Returns the name of a later, completed Job of the same CronJob.
-pub(crate) fn later_success<'a>(context: &CheckContext<'a>, job: &Value) -> Option<&'a str> {
+fn later_sibling<'a>(context: &CheckContext<'a>, job: &Value) -> Option<&'a str> {
     let created = |job: &Value| job["metadata"]["creationTimestamp"].as_time();
     let (cron_job, since) = (job.controller_of()?, created(job)?);
     let is_later = |other: &&&Value| {

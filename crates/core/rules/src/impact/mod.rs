@@ -3,11 +3,14 @@
 //! The impact never changes an outcome or an exit code. Where the view does not show that something is down,
 //! the impact is the lower one.
 
+mod causes;
 mod effect;
+mod minor;
 mod topology;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use object::{Time, Value};
 use report::{CheckResult, Code, Finding, Impact, ObjectRef};
 use view::View;
 
@@ -53,7 +56,8 @@ pub(crate) fn assess<'a>(view: &'a View, indexes: &ViewIndexes<'a>, results: &mu
         }
         finding.consequences = shortened(damages.into_iter().flat_map(|damage| damage.sentences).collect());
     }
-    for finding in findings {
+
+    for finding in &mut findings {
         if NEEDS_ENDPOINTS.iter().any(|code| finding.code == *code) {
             let cause =
                 topology.backend_of(finding).and_then(|service| service_causes.get(&service)).cloned();
@@ -64,6 +68,19 @@ pub(crate) fn assess<'a>(view: &'a View, indexes: &ViewIndexes<'a>, results: &mu
             finding.caused_by = cause;
         }
     }
+
+    minor::clear(view, indexes, &mut findings);
+    causes::link(view, indexes, &mut findings);
+}
+
+/// Returns the pods that a finding names. The pod that is its object may come twice.
+fn pods_of<'a>(view: &'a View, finding: &Finding) -> impl Iterator<Item = &'a Value> {
+    let pods = finding.affected.iter().chain([&finding.object]).filter(|named| named.kind == "Pod");
+    pods.filter_map(|pod| view.get("pods", &pod.namespace, &pod.name))
+}
+
+fn since(finding: &Finding) -> Option<Time> {
+    Time::parse(finding.since.as_deref()?).ok()
 }
 
 /// What the missing pods of one workload break.

@@ -51,13 +51,7 @@ impl<'a, 'i> Topology<'a, 'i> {
     /// running pod is not blamed for an outage.
     pub(super) fn workloads_stopped_by(&self, finding: &Finding) -> BTreeSet<ObjectRef> {
         let object = &finding.object;
-        let mut pods: Vec<&Value> = finding
-            .affected
-            .iter()
-            .chain([object])
-            .filter(|named| named.kind == "Pod")
-            .filter_map(|pod| self.view.get("pods", &pod.namespace, &pod.name))
-            .collect();
+        let mut pods: Vec<&Value> = super::pods_of(self.view, finding).collect();
         if object.kind == "Node" {
             pods.extend(self.view.pods_on_node(&object.name).filter(|pod| is_live(pod, true)));
         }

@@ -1,6 +1,6 @@
 //! Applies the conventions to the objects of one custom resource.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use object::{GroupResource, ObjectExt, Value};
 use report::{Code, Evidence, Finding, Outcome};
@@ -34,6 +34,8 @@ pub(super) fn check(
     let (view, grace) = (context.view(), context.duration(&GRACE));
     let is_report = view.list(resource).next().is_some_and(|first| ends_with(first.kind(), REPORTS));
     let (mut findings, mut failed_runs, mut checked) = (Vec::new(), Vec::new(), 0);
+    let mut first_by_message = BTreeMap::new();
+
     for object in view.list(resource) {
         if plan.reported.contains(&(object.namespace(), object.name())) {
             checked += 1;
@@ -49,8 +51,26 @@ pub(super) fn check(
             let is_judged_by_rules = plan.has_rules && !object["status"].is_empty();
             checked += usize::from(reading.is_understood || is_judged_by_rules);
             match reading.problem.filter(|_| !is_paused(object)) {
+                Some(_) if runs::is_superseded_migration(view, resource, object) => {
+                    context.note(format!(
+                        "{} {} failed, but another one for its resource succeeded",
+                        object.kind(),
+                        object.full_name()
+                    ));
+                }
                 Some(problem) if runs::is_run(object, &problem) => failed_runs.push((object, problem)),
-                Some(problem) => findings.push(finding(context, object, problem)),
+                Some(problem) => {
+                    let message = problem.message.clone();
+                    let mut finding = finding(context, object, problem);
+
+                    // Objects with the same error are one problem, as when each node has its own object.
+                    if !message.is_empty() {
+                        let key = (object.namespace(), finding.outcome, message);
+                        let first = first_by_message.entry(key).or_insert_with(|| finding.identity.clone());
+                        finding.caused_by = (*first != finding.identity).then(|| first.clone());
+                    }
+                    findings.push(finding);
+                }
                 None => {}
             }
         }

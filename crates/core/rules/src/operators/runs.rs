@@ -9,7 +9,7 @@ use object::{GroupResource, ObjectExt, Time, Value};
 use view::View;
 
 use super::status::Problem;
-use super::words::{ends_with, has_word};
+use super::words::{ends_with, has_word, is_in, words};
 
 /// How long a failed run is reported.
 pub(super) const WINDOW: Duration = Duration::from_hours(24);
@@ -29,6 +29,11 @@ const KINDS: &[&str] =
     &["backup", "build", "execution", "job", "restore", "run", "snapshot", "task", "workflow"];
 /// Words of kinds that start runs.
 const SCHEDULERS: &[&str] = &["cron", "periodic", "recurring", "scaled", "schedule", "scheduled"];
+
+/// Words in the names of fields that record the outcome of an operation.
+const FAILURE: &[&str] = &["error", "errors", "failed", "failure"];
+const SUCCESS: &[&str] = &["succeeded", "success", "successful"];
+const SUFFIXES: &[&str] = &["at", "message", "time", "timestamp"];
 
 /// Returns whether an object with a problem is a run.
 pub(super) fn is_run(object: &Value, problem: &Problem) -> bool {
@@ -69,4 +74,38 @@ pub(super) fn last_runs<'a>(
         }
     }
     last
+}
+
+/// Returns whether a status records a success after the error in a field such as `lastSyncError`.
+pub(super) fn is_past_error(status: &Value, field: &str) -> bool {
+    // `currentRevision` is the last one that was deployed successfully (`NodeStatus` in openshift/api, operator/v1).
+    if field == "lastFailedRevisionErrors" {
+        return (1..=status["currentRevision"].int()).contains(&status["lastFailedRevision"].int());
+    }
+
+    let time_of = |outcome: &[&str]| {
+        let is_meant = |key: &str| has_word(key, outcome) && operation(key).eq(operation(field));
+        status.entries().filter(|(key, _)| is_meant(key.as_str())).find_map(|(_, value)| value.as_time())
+    };
+
+    time_of(FAILURE).is_some_and(|failed| time_of(SUCCESS) > Some(failed))
+}
+
+/// Returns the words that `lastSyncError` and `lastSuccessfulSyncTime` have in common.
+fn operation(field: &str) -> impl Iterator<Item = &str> {
+    words(field).filter(|word| ![FAILURE, SUCCESS, SUFFIXES].iter().any(|table| is_in(word, table)))
+}
+
+/// Returns whether another StorageVersionMigration has migrated the same resource since this one was created. The
+/// API version through which it read the objects makes no difference.
+pub(super) fn is_superseded_migration(view: &View, resource: &GroupResource, failed: &Value) -> bool {
+    let supersedes = |other: &Value| {
+        let is_same = |field: &str| other["spec"]["resource"][field] == failed["spec"]["resource"][field];
+        let success = other.condition("Succeeded");
+        let is_later = success["lastUpdateTime"].as_time() > created(failed);
+
+        is_same("group") && is_same("resource") && success["status"] == "True" && is_later
+    };
+
+    failed.kind() == "StorageVersionMigration" && view.list(resource).any(supersedes)
 }

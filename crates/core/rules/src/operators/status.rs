@@ -6,8 +6,10 @@ use object::{ObjectExt, Time, Value};
 use report::{Code, Evidence, Outcome};
 use view::View;
 
-use super::is_paused;
-use super::words::{CHANGING, FINISHED, STOPPED, Tone, WORKING, ends_with, has_word, is_in, tone, words};
+use super::words::{
+    CHANGING, FINISHED, STOPPED, Tone, WORKING, condition_tone, ends_with, has_word, is_in, tone, words,
+};
+use super::{is_paused, runs};
 use crate::age::Age;
 use crate::condition;
 use crate::format::cause;
@@ -128,12 +130,13 @@ pub(super) struct Problem {
     pub(super) evidence: Evidence,
     /// Whether a condition such as `Ready` shows the problem.
     pub(super) is_readiness: bool,
-    pub(super) has_message: bool,
+    /// The operator's explanation; empty if there is none.
+    pub(super) message: String,
 }
 
 impl Problem {
     fn strength(&self) -> (Outcome, bool, bool) {
-        (self.outcome, self.has_message, self.is_readiness)
+        (self.outcome, !self.message.is_empty(), self.is_readiness)
     }
 }
 
@@ -280,7 +283,9 @@ impl Reader<'_> {
             } else if self.is_working {
                 // Errors and parts of an object that works are often left from earlier attempts.
             } else if is_error() {
-                self.error(text_of(value), parent, path);
+                if !runs::is_past_error(parent, key) {
+                    self.error(text_of(value), parent, path);
+                }
             } else if depth < DEPTH_MAX && !has_word(key, &["last"]) {
                 self.fields(value, path, depth + 1);
                 for (at, item) in value.items().iter().enumerate().filter(|_| depth + 1 < DEPTH_MAX) {
@@ -320,7 +325,7 @@ impl Reader<'_> {
             let (code, outcome) = (Code::CUSTOM_RESOURCE_FAILED, Outcome::Warn);
             self.add(
                 changed(parent),
-                Problem { code, outcome, title, evidence, is_readiness: false, has_message: true },
+                Problem { code, outcome, title, evidence, is_readiness: false, message: text.to_owned() },
             );
         }
     }
@@ -349,11 +354,14 @@ impl Reader<'_> {
         evidence: Evidence,
     ) {
         let message = message_in(parent);
-        let (title, has_message) = (with_message(fact, message), !message.is_empty());
+        let title = with_message(fact, message);
         // A field has no time of its own. It usually changes together with the Ready condition.
         let ready = self.object.condition("Ready");
         let since = changed(parent).or_else(|| changed(ready));
-        self.add(since, Problem { code, outcome, title, evidence, is_readiness: false, has_message });
+        self.add(
+            since,
+            Problem { code, outcome, title, evidence, is_readiness: false, message: message.to_owned() },
+        );
     }
 
     /// Reads a list of conditions, or a map from their types to conditions.
@@ -391,7 +399,7 @@ impl Reader<'_> {
         if self.is_outdated(condition) || status == Some(true) && is_in(name, READINESS) {
             return None;
         }
-        let of_type = tone(name);
+        let of_type = condition_tone(name);
         if of_type != Tone::Neutral {
             // An error from before the object became Ready was never cleared. Degraded outlives a recovery by design.
             let is_past = |ready| changed(condition).is_some() && changed(condition) < changed(ready);
@@ -453,7 +461,7 @@ impl Reader<'_> {
             ),
             evidence: evidence.expected(truth_text(status != "True")),
             is_readiness: is_of_whole && is_in(name, READINESS),
-            has_message: !condition["message"].str().is_empty(),
+            message: condition["message"].str().to_owned(),
         };
         self.add(since, problem);
     }

@@ -113,6 +113,27 @@ const CANCELLATIONS: &[&str] = &[
     "threshold",
 ];
 
+/// Last words that make True the good status of a condition. The words before them only name its subject.
+const GOOD_HEADS: &[&str] = &[
+    "absent",
+    "available",
+    "compatible",
+    "healthy",
+    "passed",
+    "ready",
+    "reconciled",
+    "succeeded",
+    "successful",
+    "synced",
+    "upgradable",
+    "upgradeable",
+    "valid",
+];
+
+/// Words that make a condition type a sentence, whose last word is not its head: `FailedToBecomeReady`.
+const CONNECTIVES: &[&str] =
+    &["and", "before", "but", "cannot", "for", "never", "no", "not", "to", "until", "waiting"];
+
 /// States of an object that works.
 pub(super) const WORKING: &[&str] = &[
     "accepted",
@@ -223,6 +244,16 @@ pub(super) fn has_word(text: &str, table: &[&str]) -> bool {
 /// Returns whether the last word of a text is in a table and is not negated: `Paused`, but not `NotPaused`.
 pub(super) fn ends_with(text: &str, table: &[&str]) -> bool {
     words(text).last().is_some_and(|word| is_in(word, table)) && !has_word(text, &["no", "not"])
+}
+
+/// Returns how bad it is if a condition of this type is True. `ErrorPagesReady` is good, but `FailedReady` is not.
+pub(super) fn condition_tone(name: &str) -> Tone {
+    let has_good_head = words(name)
+        .zip(words(name).skip(1))
+        .last()
+        .is_some_and(|(subject, head)| is_in(head, GOOD_HEADS) && tone(subject) == Tone::Neutral);
+
+    if has_good_head && !has_word(name, CONNECTIVES) { Tone::Neutral } else { tone(name) }
 }
 
 pub(super) fn tone(text: &str) -> Tone {

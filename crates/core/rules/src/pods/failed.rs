@@ -85,7 +85,14 @@ impl<'a> FailedPods<'a> {
             symptoms.extend(rejected(context, &owner, &pods));
         }
         for pod in self.others {
-            symptoms.push(alone(context, pod));
+            match ended_at(pod).and_then(|ended| context.indexes().successes().after(pod, ended)) {
+                Some(later) => context.note(format!(
+                    "Pod {} failed, but the later attempt {} succeeded",
+                    pod.full_name(),
+                    later.name()
+                )),
+                None => symptoms.push(alone(context, pod)),
+            }
         }
     }
 }
@@ -120,9 +127,7 @@ fn of_job<'a>(
         return Vec::new();
     }
     if let Some(later) = workload::later_success(context, job) {
-        context.note(format!(
-            "Job {namespace}/{name} has {count}, but the later Job {later} of its CronJob succeeded"
-        ));
+        context.note(format!("Job {namespace}/{name} has {count}, but {later} succeeded"));
         return Vec::new();
     }
     let failed = job.condition("Failed");

@@ -10,9 +10,12 @@ mod lost;
 mod probes;
 mod references;
 mod restarts;
+mod rollouts;
 mod schedule;
 mod sidecars;
 mod symptom;
+
+use std::cell::OnceCell;
 
 use object::{ObjectExt, Value};
 use report::{Code, ObjectRef, Rule};
@@ -178,13 +181,14 @@ fn evaluate(context: &mut CheckContext<'_>) {
     }
     let mut symptoms = Vec::new();
     let mut ended = failed::FailedPods::default();
+    let rollouts = OnceCell::new();
     // A cache: pods of one workload are mostly adjacent.
     let mut owner: Option<(&str, ObjectRef)> = None;
     for pod in with_status {
         let controller = pod.controller_of().map_or("", |controller| controller.uid);
         let of_last = owner.take().filter(|(uid, _)| !uid.is_empty() && *uid == controller);
         let of_pod = of_last.map_or_else(|| workload::of_pod(context.view(), pod), |(_, owner)| owner);
-        judge(context, pod, &of_pod, &mut ended, &mut symptoms);
+        judge(context, pod, &of_pod, &rollouts, &mut ended, &mut symptoms);
         owner = Some((controller, of_pod));
     }
     ended.conclude(context, &mut symptoms);
@@ -197,6 +201,7 @@ fn judge<'a>(
     context: &mut CheckContext<'a>,
     pod: &'a Value,
     owner: &ObjectRef,
+    rollouts: &OnceCell<rollouts::Rollouts<'a>>,
     ended: &mut failed::FailedPods<'a>,
     symptoms: &mut Vec<Symptom<'a>>,
 ) {
@@ -222,7 +227,7 @@ fn judge<'a>(
         return symptoms.extend(missing);
     }
     if pod.node_name().is_empty() {
-        return symptoms.extend(schedule::judge(context, pod, owner));
+        return symptoms.extend(schedule::judge(context, pod, owner, rollouts));
     }
     let told = symptoms.len();
     symptoms.extend(containers::judge(context, pod, owner));

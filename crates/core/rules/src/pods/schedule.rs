@@ -1,8 +1,11 @@
 //! Pods that are not scheduled.
 
+use std::cell::OnceCell;
+
 use object::{ObjectExt, Value};
 use report::{Code, Evidence, ObjectRef, Outcome};
 
+use super::rollouts::Rollouts;
 use super::symptom::Symptom;
 use super::{NOT_READY_GRACE, SCHEDULING_GRACE, condition_evidence, container};
 use crate::context::CheckContext;
@@ -15,6 +18,7 @@ pub(super) fn judge<'a>(
     context: &mut CheckContext<'a>,
     pod: &'a Value,
     owner: &ObjectRef,
+    rollouts: &OnceCell<Rollouts<'a>>,
 ) -> Option<Symptom<'a>> {
     let condition = pod.condition("PodScheduled");
     let reason = condition["reason"].str();
@@ -43,6 +47,16 @@ pub(super) fn judge<'a>(
         ));
         return None;
     }
+
+    if let Some(old) = rollouts.get_or_init(|| Rollouts::of(context)).predecessor(context, pod, owner) {
+        context.note(format!(
+            "Pod {} is Pending until its predecessor {} has terminated",
+            pod.full_name(),
+            old.name()
+        ));
+        return None;
+    }
+
     let why = "the pod stays Pending until a node has capacity for it or its scheduling constraints \
      change";
     if reason == "Unschedulable" {

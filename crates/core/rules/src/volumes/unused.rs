@@ -27,7 +27,18 @@ pub(super) fn judge<'a>(context: &mut CheckContext<'a>, claim: &'a Value, users:
     }
     let since = idle_since(context, claim, users);
     let Some(mut outcome) = severity(context, since) else { return };
-    let mut finding_title = format!("is Bound, but no pod has used it {}", context.since(since).lasted());
+
+    // The creation time is only a bound: a pod that no longer exists may have used the PVC a minute ago.
+    let is_recorded = claim.condition("Unused")["status"] == "True";
+    let since =
+        since.filter(|since| is_recorded || Some(*since) != claim["metadata"]["creationTimestamp"].as_time());
+    let mut finding_title = match since {
+        Some(since) => format!("is Bound, but no pod has used it {}", context.since(since).lasted()),
+        None => {
+            format!("is Bound, but no pod uses it (created {}, last use unknown)", context.age(claim).ago())
+        }
+    };
+
     if let Some(owner) = claim.controller_of() {
         finding_title = format!("{finding_title}; {} {} owns it and may need it", owner.kind, owner.name);
         outcome = Outcome::Warn;

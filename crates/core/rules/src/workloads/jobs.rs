@@ -4,13 +4,17 @@ use std::time::Duration;
 
 use object::{ObjectExt, Value};
 use report::{Code, Evidence, ObjectRef, Outcome};
+use view::View;
 
 use super::FAILED_WINDOW;
 use crate::context::CheckContext;
+use crate::format::span;
 use crate::{condition, workload};
 
 /// The tolerated delay of a CronJob's start.
 const LATE: Duration = Duration::from_mins(10);
+/// Older heartbeats are a sign of stopped kubelets, not of a slow export.
+const EXPORT_DURATION_MAX: Duration = Duration::from_hours(12);
 
 pub(super) fn has_ended(job: &Value) -> bool {
     ["Complete", "Failed"].iter().any(|kind| job.condition(kind)["status"] == "True")
@@ -21,17 +25,30 @@ pub(super) fn judge(context: &mut CheckContext<'_>) {
     for job in view.list("jobs.batch").filter(|job| job.condition("Failed")["status"] == "True") {
         failed(context, job);
     }
+
+    let export = export_duration(view);
     for cron_job in view.list("cronjobs.batch").filter(|cron_job| !cron_job["spec"]["suspend"].bool()) {
-        self::cron_job(context, cron_job);
+        self::cron_job(context, cron_job, export);
     }
+}
+
+/// Returns how long before the view's time its first objects were read. Kubelets renew their Nodes and Leases all
+/// the time, so the newest renewal shows when each of these lists was read.
+fn export_duration(view: &View) -> Duration {
+    let ready =
+        view.list("nodes").map(|node| node.condition("Ready")).filter(|ready| ready["status"] == "True");
+    let nodes_read = ready.filter_map(|ready| ready["lastHeartbeatTime"].as_time()).max();
+
+    let leases = view.list_in("leases.coordination.k8s.io", "kube-node-lease");
+    let leases_read = leases.filter_map(|lease| lease["spec"]["renewTime"].as_time()).max();
+
+    let ages = nodes_read.into_iter().chain(leases_read).map(|read| view.now().since(read));
+    ages.filter(|age| (LATE..EXPORT_DURATION_MAX).contains(age)).max().unwrap_or_default()
 }
 
 fn failed(context: &mut CheckContext<'_>, job: &Value) {
     if let Some(later) = workload::later_success(context, job) {
-        return context.note(format!(
-            "Job {} failed, but the later Job {later} of its CronJob succeeded",
-            job.full_name()
-        ));
+        return context.note(format!("Job {} failed, but {later} succeeded", job.full_name()));
     }
     let failed = job.condition("Failed");
     let ago = context.since(condition::since(job, "Failed"));
@@ -73,14 +90,30 @@ fn longest_period(schedule: &str) -> Option<Duration> {
     Some(Duration::from_secs(seconds + 3600))
 }
 
-fn cron_job(context: &mut CheckContext<'_>, cron_job: &Value) {
+fn cron_job(context: &mut CheckContext<'_>, cron_job: &Value, export: Duration) {
     let status = &cron_job["status"];
     let Some(period) = longest_period(cron_job["spec"]["schedule"].str()) else { return };
     let created = cron_job["metadata"]["creationTimestamp"].as_time();
     let (started, succeeded) = (status["lastScheduleTime"].as_time(), status["lastSuccessfulTime"].as_time());
-    let idle = context.since(started);
+
+    // Jobs that were exported after their CronJob are more recent than its status.
+    let indexes = context.indexes();
+    let jobs = indexes.controlled_by(cron_job.namespace(), "CronJob", cron_job.name());
+    let scheduled =
+        jobs.iter().filter(|job| job.annotation("cronjob.kubernetes.io/instantiate") != Some("manual"));
+    let last_job = scheduled.filter_map(|job| job["metadata"]["creationTimestamp"].as_time()).max();
+    let idle = context.since(started.max(last_job));
+
     // A CronJob that has never run may be new, or scheduled for a future date.
-    if started.is_some() && idle.has_reached(period + LATE) && status["active"].is_empty() {
+    let seems_late = started.is_some() && idle.has_reached(period + LATE) && status["active"].is_empty();
+    if seems_late && !idle.has_reached(period + LATE + export) {
+        context.note(format!(
+            "CronJob {} last started a Job {}, but the export took at least {}",
+            cron_job.full_name(),
+            idle.ago(),
+            span(export)
+        ));
+    } else if seems_late {
         let title = format!(
             "CronJob has not started a Job {}, although its schedule is {:?}",
             idle.lasted(),
@@ -94,7 +127,7 @@ fn cron_job(context: &mut CheckContext<'_>, cron_job: &Value) {
     }
     // Allow two periods, because a single failed Job is reported separately.
     let without = context.since(succeeded.max(created));
-    if started > succeeded && status["active"].is_empty() && without.has_reached(2 * period + LATE) {
+    if started > succeeded && status["active"].is_empty() && without.has_reached(2 * period + LATE + export) {
         let title = match succeeded {
             Some(_) => format!("CronJob starts Jobs, but the last success was {}", without.ago()),
             None => "CronJob starts Jobs, but none has ever succeeded".to_owned(),

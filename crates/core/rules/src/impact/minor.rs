@@ -1,0 +1,99 @@
+//! Warnings that have no impact, because they are about the past, a leftover or a gap in Seaworthy's data.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use object::{ObjectExt, Selector, Value};
+use report::{Code, Finding, Outcome};
+use view::View;
+
+use super::{pods_of, since};
+use crate::age::Age;
+use crate::indexes::ViewIndexes;
+use crate::property::is_ready;
+
+/// The kubelet resets the back-off of a container that has run this long.
+const STABLE_AFTER: Duration = Duration::from_mins(10);
+/// A container with this many restarts, and more than one a day, is expected to restart again.
+const CHRONIC_RESTARTS: u32 = 10;
+const DAY: Duration = Duration::from_hours(24);
+
+/// Removes the impact of the warnings that need no action.
+pub(super) fn clear<'a>(view: &'a View, indexes: &ViewIndexes<'a>, findings: &mut [&mut Finding]) {
+    let mut unselected = BTreeMap::new();
+
+    for finding in findings.iter_mut().filter(|finding| finding.outcome == Outcome::Warn) {
+        let Some(code) = Code::parse(&finding.code) else { continue };
+        // The last run of a CronJob matters however long ago it failed.
+        let is_scheduled = finding.owner.iter().chain(&finding.affected).any(|owner| owner.kind == "CronJob");
+
+        let is_minor = match code {
+            Code::BINDING_FOR_NOBODY
+            | Code::CLAIM_BEYOND_REPLICAS
+            | Code::CLAIM_UNUSED
+            | Code::CONFIG_EDITED
+            | Code::CUSTOM_RESOURCES_NOT_CHECKED
+            | Code::NODE_POOL_MIXED
+            | Code::OWNER_MISSING
+            | Code::POLICY_SELECTS_NOTHING
+            | Code::ROUTE_TLS_TYPE
+            | Code::STATEFULSET_SERVICE_MISSING
+            | Code::UPGRADE_ADDON_UNKNOWN
+            | Code::UPGRADE_VERSION_STORED
+            | Code::VOLUME_RELEASED => true,
+            Code::JOB_FAILED | Code::POD_JOB_FAILED => !is_scheduled,
+            Code::POD_FAILED => Age::of(view, since(finding)).has_reached(DAY),
+            Code::POD_RESTARTS => pods_of(view, finding).all(|pod| is_stable(view, pod)),
+            Code::SERVICE_SELECTS_NOTHING => {
+                // The selector may have a typo if it could be meant for a pod that has no Service.
+                let service = view.get("services", &finding.object.namespace, &finding.object.name);
+                service.is_some_and(|service| {
+                    let namespace = service.namespace();
+                    let keys = unselected
+                        .entry(namespace)
+                        .or_insert_with(|| label_keys_without_service(view, indexes, namespace));
+                    !service["spec"]["selector"].entries().any(|(key, _)| keys.contains(key.as_str()))
+                })
+            }
+            _ => false,
+        };
+
+        if is_minor {
+            finding.impact = None;
+        }
+    }
+}
+
+/// Returns whether a pod's restarts are over.
+fn is_stable(view: &View, pod: &Value) -> bool {
+    let is_stable = |container: &Value| {
+        let restarts = u32::try_from(container["restartCount"].int()).unwrap_or(u32::MAX);
+        let is_chronic = restarts >= CHRONIC_RESTARTS && view.age(pod) / restarts < DAY;
+        let started = container["state"]["running"]["startedAt"].as_time();
+
+        !is_chronic && (started.is_none() || Age::of(view, started).has_reached(STABLE_AFTER))
+    };
+
+    let lists = ["initContainerStatuses", "containerStatuses"];
+    is_ready(pod) && lists.into_iter().flat_map(|list| pod["status"][list].items()).all(is_stable)
+}
+
+/// Returns the label keys of the ready pods that no Service selects.
+fn label_keys_without_service<'a>(
+    view: &'a View,
+    indexes: &ViewIndexes<'a>,
+    namespace: &'a str,
+) -> BTreeSet<&'a str> {
+    let selected: BTreeSet<&str> = view
+        .list_in("services", namespace)
+        .map(|service| &service["spec"]["selector"])
+        .filter(|labels| !labels.is_empty())
+        .flat_map(|labels| indexes.pods(namespace, &Selector::from_map(labels)))
+        .map(ObjectExt::name)
+        .collect();
+
+    view.list_in("pods", namespace)
+        .filter(|pod| is_ready(pod) && !selected.contains(pod.name()))
+        .flat_map(|pod| pod["metadata"]["labels"].entries().map(|(key, _)| key.as_str()))
+        .collect()
+}
