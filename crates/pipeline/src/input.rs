@@ -5,7 +5,7 @@ use crate::frontend::Frontend;
 use kubeclient::{Client, ClientConfig, Impersonation};
 use object::{GroupResource, ObjectExt, Time};
 use report::{CheckResult, Draft, Gap, GapKind, Problem, ProblemKind, Unread};
-use source::{Loaded, NowFrom, Options, Origin, Progress, SourceError};
+use source::{Loaded, Options, Origin, Progress, SourceError};
 use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
@@ -228,17 +228,7 @@ fn home() -> Option<PathBuf> {
 pub fn draft(command: &str, loaded: &Loaded, input: &Input, reads: &[&str]) -> Draft {
     let mut draft = Draft::new(command, describe(loaded, input));
     draft.now = Some(loaded.view.now().rfc3339());
-    let (now, latest) = (loaded.view.now(), loaded.view.latest());
-    let from = loaded.now_from;
-    draft.notes.push(match from {
-        _ if now == latest => format!("ages are computed at {now} ({from})"),
-        NowFrom::Renewals => format!(
-            "the input was exported between {now} and {latest}, according to its Leases and node heartbeats"
-        ),
-        _ => format!(
-            "the input was exported at an unknown time, not before {now}; pass --at TIME if you know when"
-        ),
-    });
+    draft.notes.push(loaded.time_note());
     let user = input.impersonate.user.as_ref().filter(|_| input.manifests.is_empty());
     draft.notes.extend(user.map(|user| format!("the cluster was read as user {user:?} (--as)")));
     draft.notes.extend(loaded.notes.iter().cloned());

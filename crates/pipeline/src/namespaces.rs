@@ -89,6 +89,7 @@ fn view_like<'a>(
     }
     let view = View::from_objects_with(values, model.now(), plurals)
         .up_to(model.latest())
+        .with_served_kinds(model.known_kinds().collect())
         .with_source(model.source());
     let view = model.kubernetes_version().into_iter().fold(view, View::with_kubernetes_version);
     unread.into_iter().cloned().fold(view, View::with_unread)

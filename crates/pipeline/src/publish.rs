@@ -7,7 +7,7 @@ use crate::input::Input;
 use crate::notify::Notifier;
 use crate::panics::guard;
 use daemon::publish;
-use report::{Draft, GapKind, Report, Verdict};
+use report::{Draft, Report, Verdict};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -125,9 +125,7 @@ impl Destinations {
 
     /// Returns the exit code. `--exit-zero` excuses findings, but not an incomplete run.
     pub fn exit_code(&self, report: &Report) -> u8 {
-        let mut unplanned = report.coverage.iter().flat_map(|coverage| coverage.of_kind(GapKind::NotPlanned));
-        let is_complete =
-            report.problems.is_empty() && report.verdict.counts.errors == 0 && unplanned.next().is_none();
+        let is_complete = report.problems.is_empty() && report.verdict.counts.errors == 0;
 
         match report.verdict.result {
             Verdict::Findings if self.exit_zero && is_complete => 0,

@@ -128,7 +128,9 @@ fn for_installed(
     let mut granted: Vec<String> = Vec::new();
     for crd in view.list(CRDS) {
         let (resource, kind) = names_of(crd)?;
-        let is_named = reads.iter().any(|entry| source::is_named(entry, &resource, kind));
+        let aliases = view::KnownKind::of_crd(crd).aliases;
+        let mut names = aliases.iter().map(|alias| &**alias).chain([kind]);
+        let is_named = names.any(|name| reads.iter().any(|entry| source::is_named(entry, &resource, name)));
         let is_read = is_named || reads.contains(CUSTOM) && source::is_read_as_custom(&resource);
         if is_read && is_crd_group(&resource.group) {
             granted.push(resource.to_string());

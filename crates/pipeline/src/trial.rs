@@ -8,7 +8,7 @@ use crate::upgrade::{Upgrade, refuse};
 use crate::{input, memory};
 use indicatif::ProgressBar;
 use object::Value;
-use report::{Draft, Headline};
+use report::{Chapter, Code, Draft, Finding, Headline};
 use std::cell::RefCell;
 use std::path::PathBuf;
 use trial::{ClusterOrigin, UpgradeTest};
@@ -85,6 +85,11 @@ impl Job for Trial {
         trial::merge_repeats(view, &mut draft.chapters);
         draft.headline = Headline::default().passed("Trial found no failures");
         Ok(())
+    }
+
+    fn could_find(&self, _chapters: &[Chapter], earlier: &Finding) -> bool {
+        // This run may have tried the loss of another node.
+        earlier.code != Code::LOSS_NOT_SURVIVED
     }
 }
 

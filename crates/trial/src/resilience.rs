@@ -89,7 +89,7 @@ pub fn test_resilience(
     };
     if !state.without_controllers().is_empty() {
         chapter.prose.push(format!(
-            "The input lacks some owners or Nodes, so these controllers did not run: {}.",
+            "The input lacks some owners, so these controllers did not run: {}.",
             state.without_controllers().join(", ")
         ));
     }
@@ -124,6 +124,10 @@ pub fn test_resilience(
         blame_version(&mut chapter, view);
 
         losses::judge(&mut chapter, &state, parameters, seed);
+        if chapter.findings.iter().any(|finding| finding.counts() && finding.code == Code::REPLICASET_RUNAWAY)
+        {
+            chapter.headline += "; this version has a known bug";
+        }
         simulation::describe_stand_ins(&mut chapter, &state);
         if chapter.figures.is_empty()
             && chapter.findings.is_empty()

@@ -14,8 +14,7 @@ use pipeline::upgrade::Upgrade;
 use pipeline::waivers::WaiverSources;
 use std::path::{Path, PathBuf};
 
-const NO_CLUSTER: &str =
-    "No cluster was read: this is the demo. To test yours, add --current-cluster, --context NAME or -f DUMP.";
+const NO_CLUSTER: &str = "No cluster was read: this is the demo.\nTo test yours, add --current-cluster, --context NAME or -f DUMP.";
 
 /// The flags that `trial` accepts when it runs the demo. Any other shows that a real cluster was meant.
 const DEMO_FLAGS: [&str; 11] = [

@@ -42,6 +42,23 @@ fn the_action_writes_reports_and_a_summary_and_notifies_slack() {
 }
 
 #[test]
+fn the_action_runs_a_trial_and_never_the_demo_in_its_place() {
+    let script = format!("{ROOT}/.github/action/run.sh");
+    let slack = HttpServer::start(|_| HttpReply::json(200, "ok"));
+
+    let step =
+        action(&format!("trial -f '{ROOT}/crates/cli/tests/fixtures/blocked-sandbox.yaml'"), &slack.url());
+    step.run([&script]).exits(1);
+    assert!(step.read("summary.md").contains("Decision: No-go"));
+    assert!(!step.read("reports/report.sarif").contains("automationDetails"));
+    assert_eq!(slack.requests().len(), 1);
+
+    let without_cluster = action("trial", "").run([&script]);
+    without_cluster.exits(2);
+    assert!(without_cluster.stderr.contains("KUBECONFIG"), "{}", without_cluster.stderr);
+}
+
+#[test]
 fn the_workflows_and_scripts_pass_their_linters() {
     with_tools(|| {
         let shellcheck = conda_program("shellcheck", "shellcheck")?;

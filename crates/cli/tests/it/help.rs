@@ -122,6 +122,9 @@ fn every_command_has_a_short_summary_and_examples_and_fits_80_columns() {
             fault(format!("the summary is too long or ends with a full stop: {}", page.summary()));
         }
         let short = cli.run(page.path.iter().map(String::as_str).chain(["-h"])).stdout;
+        if short.lines().count() > 24 {
+            fault("-h does not fit on a screen".to_owned());
+        }
         for help in [&page.text, &short] {
             if !help.contains("\nExamples:\n  # ") {
                 fault("no examples".to_owned());

@@ -215,7 +215,7 @@ fn rehearse(cli: &Cli, more: &[&str]) -> RunOutput {
 }
 
 #[test]
-fn a_blocked_drain_is_a_no_go_until_a_waiver_or_the_baseline_accepts_it() {
+fn a_blocked_drain_fails_until_a_waiver_or_the_baseline_accepts_it() {
     let cli = cli();
     cli.write("cluster.yaml", BUDGET_BLOCKS);
     let formats = ["r.html", "r.md", "r.json", "r.xml", "r.sarif", "r.prom", "r.txt"];

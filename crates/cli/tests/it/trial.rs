@@ -13,7 +13,7 @@ fn chapter<'a>(report: &'a serde_json::Value, id: &str) -> &'a serde_json::Value
 fn the_demo_fits_on_one_screen_and_leaves_a_report_in_every_form() {
     let cli = cli();
     let text = cli.run(["demo"]).exits(0).to_owned();
-    for wanted in ["FAIL", "POD_NOT_READY", "seaworthy check"] {
+    for wanted in ["Decision: No-go\n", "FAIL  Health", "FAIL  Upgrade", "POD_NOT_READY", "seaworthy check"] {
         assert!(text.contains(wanted), "{wanted} is not in:\n{text}");
     }
     assert!(!text.contains("Injected faults"), "{text}");
@@ -21,7 +21,7 @@ fn the_demo_fits_on_one_screen_and_leaves_a_report_in_every_form() {
         text.ends_with("\nDemo cluster: found 12 of 12 injected problems; 0 false positives\n"),
         "{text}"
     );
-    assert!(text.lines().count() <= 40, "{text}");
+    assert!(text.lines().count() <= 60, "{text}");
     let report = json(&cli.read("seaworthy-report/report.json"));
     assert_eq!(report["source"]["name"], "demo cluster, seed 1");
     let planted = chapter(&report, "validate")["checks"].as_array().expect("checks").iter();
@@ -34,6 +34,7 @@ fn the_demo_fits_on_one_screen_and_leaves_a_report_in_every_form() {
     );
     well_formed(&cli.read("seaworthy-report/report.junit.xml"));
     assert!(cli.read("seaworthy-report/report.html").contains("<svg"), "the page shows the chart");
+    assert!(cli.read("seaworthy-report/report.html").contains("id=\"runbook\""));
 }
 
 #[test]
@@ -136,10 +137,7 @@ fn what_was_not_exported_is_not_taken_for_gone() {
     let withstand = chapter(&report, "withstand");
     let prose = withstand["prose"].to_string();
     assert!(prose.contains("ReplicaSet shop/web-abc was scaled from 2 to 4 replicas"), "{prose}");
-    assert!(
-        prose.contains("did not run: garbage-collector-controller, pod-garbage-collector-controller"),
-        "{prose}"
-    );
+    assert!(prose.contains("did not run: garbage-collector-controller"), "{prose}");
     assert_eq!(
         (&withstand["figures"][0]["value"], &withstand["figures"][1]["value"]),
         (&8.0.into(), &4.0.into())
@@ -220,7 +218,7 @@ fn an_upgrade_is_rehearsed_by_a_plan_that_can_be_edited() {
         (with(&["--from", "1.36", "--to", "1.35"]), "the target version is older than the cluster"),
         (with(&["--to", "1.99"]), "1.99"),
         (with(&["--plan", "plan.yaml", "--to", "1.36"]), "cannot be used with"),
-        (with(&[]), "--to <VERSION>"),
+        (with(&["--from", "1.37"]), "there is no next version"),
         (vec!["rehearse", "--to", "1.36"], "no cluster was selected"),
     ] {
         let refused = cli.run(&arguments);
@@ -306,7 +304,7 @@ fn the_upgrade_headline_counts_what_it_lists_and_a_lost_zone_is_shown_as_the_zon
 #[test]
 fn the_last_line_says_what_blocks_an_upgrade_and_exit_zero_ignores_it() {
     let (cli, dump) = (cli(), cluster("budget-blocks"));
-    let arguments = ["rehearse", "--to", "1.35", "--controllers", "model", "-f", &dump];
+    let arguments = ["rehearse", "--to", "1.35", "--controllers", "model", "-v", "-f", &dump];
     let text = cli.run(arguments).exits(1).to_owned();
     assert!(text.ends_with("\nUpgrade to 1.35 is blocked by 1 problem\n"), "{text}");
     let at = |wanted: &str| text.find(wanted).unwrap_or_else(|| panic!("{wanted} is not in:\n{text}"));

@@ -143,24 +143,31 @@ impl Coverage {
         );
         gaps.extend(accepted(chapters));
 
+        // An error that is the reason of a recorded gap is not a gap of its own.
+        let explained: BTreeSet<&str> = recorded.iter().map(|gap| gap.reason.as_str()).collect();
         for chapter in chapters {
+            let errors = chapter.errors.iter().filter(|error| !explained.contains(error.as_str()));
             gaps.extend(
-                chapter
-                    .errors
-                    .iter()
+                errors
                     .map(|error| Gap::new(GapKind::Unreadable, format!("part of {}", chapter.title), error)),
             );
-            for check in &chapter.checks {
-                let subject = format!("part of {}", check.name);
-                gaps.extend(check.errors.first().map(|error| Gap::new(GapKind::Unreadable, subject, error)));
+        }
 
-                let reason = "a check needs objects that the files do not contain";
-                gaps.extend(
-                    check
-                        .not_given
-                        .iter()
-                        .map(|missing| Gap::new(GapKind::NotInInput, &missing.resource, reason)),
-                );
+        let checks = || chapters.iter().flat_map(|chapter| &chapter.checks);
+        let read = checks().flat_map(|check| &check.looked_at).filter(|read| read.count > 0);
+        let given: BTreeSet<&str> = read.map(|read| read.resource.as_str()).collect();
+        for check in checks() {
+            let subject = format!("part of {}", check.name);
+            gaps.extend(check.errors.first().map(|error| Gap::new(GapKind::Unreadable, subject, error)));
+
+            for missing in &check.not_given {
+                let other = if given.contains(missing.resource.as_str()) { "other " } else { "" };
+                let subject = format!("{other}{}", crate::verdict::plain(&missing.resource));
+                gaps.insert(Gap::new(
+                    GapKind::NotInInput,
+                    subject,
+                    "a check needs objects that the files do not contain",
+                ));
             }
         }
 

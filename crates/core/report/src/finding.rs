@@ -385,7 +385,7 @@ impl Finding {
 
     /// Returns whether every cluster of a Kubernetes version has this warning. Its object is only the one that was
     /// used to demonstrate it.
-    pub(crate) fn follows_from_version(&self) -> bool {
+    pub fn follows_from_version(&self) -> bool {
         self.code == Code::REPLICASET_RUNAWAY && self.outcome == Outcome::Warn
     }
 

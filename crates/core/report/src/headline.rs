@@ -54,13 +54,6 @@ pub(crate) struct Terms {
     pub(crate) gaps: Vec<Gap>,
 }
 
-impl Terms {
-    /// Returns what the plan omits. Unlike other gaps, this is a mistake that the user can correct, so it is no pass.
-    pub(crate) fn incomplete_plan(&self) -> impl Iterator<Item = &Gap> {
-        self.gaps.iter().filter(|gap| gap.kind == GapKind::NotPlanned)
-    }
-}
-
 /// The facts that the last line is made of.
 pub(crate) struct LastLine<'a> {
     pub(crate) terms: &'a Terms,
@@ -157,9 +150,6 @@ impl LastLine<'_> {
         let Counts { checks, warnings, .. } = *self.counts;
         let errors = plural(self.errors(), "error");
         let line = match self.incomplete_checks() {
-            0 if self.terms.incomplete_plan().next().is_some() => {
-                "Results are incomplete: the plan leaves out a part of the cluster".to_owned()
-            }
             0 if self.errors() == 0 => return "Nothing was checked".to_owned(),
             0 if checks == 0 => format!("Results are incomplete because of {errors}"),
             0 => format!("Checks are incomplete because of {errors}"),

@@ -188,9 +188,6 @@ pub(crate) fn judge(chapters: &[Chapter], problems: &[Problem], terms: &Terms) -
             held.push((Verdict::CouldNotLook, format!("{place}: and {}", plural(more.len(), "more error"))));
         }
     }
-    for gap in terms.incomplete_plan().take(REASONS_MAX) {
-        held.push((Verdict::CouldNotLook, format!("{}: {}", gap.subject, gap.reason)));
-    }
     let looked = chapters.iter().any(|chapter| chapter.outcome != Outcome::Skip);
     let is_partial = checks(chapters).any(|check| check.partial);
     if !looked && held.is_empty() {
@@ -258,7 +255,7 @@ fn not_given(chapters: &[Chapter]) -> Option<String> {
 }
 
 /// Returns a resource's name without its group.
-fn plain(resource: &str) -> &str {
+pub(crate) fn plain(resource: &str) -> &str {
     resource.split('.').next().unwrap_or_default()
 }
 

@@ -48,7 +48,7 @@ impl Baseline {
     pub fn of(report: &Report, source: String) -> Self {
         // A waived finding counts again when its waiver expires, so it is not part of the baseline.
         let kept = report.findings().filter(|finding| finding.standing != Standing::Waived);
-        let findings = kept.map(|finding| (finding.identity.clone(), finding.clone())).collect();
+        let findings = kept.map(|finding| (key(finding).to_owned(), finding.clone())).collect();
         Self { findings, source, is_missing: false }
     }
 
@@ -72,7 +72,7 @@ impl Baseline {
         }
         let mut next = Self::of(report, self.source);
         let unknown = changes.into_iter().filter(|change| change.kind == ChangeKind::Unknown);
-        next.findings.extend(unknown.map(|change| (change.finding.identity.clone(), change.finding)));
+        next.findings.extend(unknown.map(|change| (key(&change.finding).to_owned(), change.finding)));
         next
     }
 
@@ -114,7 +114,7 @@ impl Baseline {
         for finding in
             chapters.iter_mut().flat_map(Chapter::all_findings_mut).filter(|finding| finding.counts())
         {
-            match self.findings.get(&finding.identity) {
+            match self.findings.get(key(finding)) {
                 None => row(ChangeKind::New, finding),
                 Some(before) if before.outcome < finding.outcome => row(ChangeKind::Worse, finding),
                 Some(_) => {
@@ -123,15 +123,11 @@ impl Baseline {
                 }
             }
         }
-        let now: BTreeSet<&str> = chapters
-            .iter()
-            .flat_map(Chapter::all_findings)
-            .map(|finding| finding.identity.as_str())
-            .collect();
+        let now: BTreeSet<&str> = chapters.iter().flat_map(Chapter::all_findings).map(key).collect();
         // A run on one namespace says nothing about the others.
         let is_seen =
             |of: &&Finding| view.namespace().is_none_or(|namespace| of.object.namespace == namespace);
-        let missing = self.findings.values().filter(|before| !now.contains(before.identity.as_str()));
+        let missing = self.findings.values().filter(|before| !now.contains(key(before)));
         for before in missing.filter(is_seen) {
             match is_gone(chapters, before) {
                 Some(true) => row(ChangeKind::Gone, before),
@@ -169,6 +165,11 @@ impl Baseline {
             chapter.tables.push(table);
         }
     }
+}
+
+/// Returns what a finding is matched by. A bug of the version is the same, whichever workload demonstrates it.
+fn key(finding: &Finding) -> &str {
+    if finding.follows_from_version() { &finding.code } else { &finding.identity }
 }
 
 /// Returns the result of the check that has this code, if the code was requested.

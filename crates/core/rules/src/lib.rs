@@ -75,6 +75,7 @@ pub use operators::{OPERATOR_FILES, not_checked, unfinished_state};
 pub use parameters::{Arguments, Parameter, ParameterError, ParameterType, Parameters};
 pub use report::Rule;
 pub use rule_file::{FieldError, FileRule, Grace, KindName, RuleSet, TestResult, USER_RULES};
+pub use services::dns::server::is_cluster_dns;
 pub use upgrade::{
     AfterTimeout, ClusterVersion, NO_REMOVED_APIS, NodePlatforms, NodeUpgrade, Platform, Regression, Row,
     UnknownPlatform, UpgradeData, cluster_version, guards_pods, is_label_set_with_kubectl, needs_releases,

@@ -15,7 +15,7 @@
 //! - A process can also be a real [`Program`], which uses [`HttpClient`] like an external client.
 //! - [`IdleTracker`] skips the periodic work of an idle cluster while that cannot be observed.
 //! - In a copy of a real cluster, [`StandIns`] replace what does not run here: operators, metrics and other
-//!   schedulers. They are learned once from the dump (`docs/guides/trial.md`).
+//!   schedulers. They are learned once from the dump (`docs/concepts/simulated-copy.md`).
 //!
 //! # Invariants
 //!

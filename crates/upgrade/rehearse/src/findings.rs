@@ -267,6 +267,11 @@ pub(crate) fn silent(downtimes: impl Iterator<Item = ServiceDowntime>) -> Vec<Fi
             _ => "run at least 2 replicas on different nodes, and add a PDB with maxUnavailable: 1",
         });
         finding.impact = Some(impact);
+
+        if let Some(dns) = finding.affected.iter().find(|service| rules::is_cluster_dns(service)) {
+            finding.consequences.push(format!("while {} is down, no pod can resolve names", dns.full_name()));
+            finding.impact = Some(Impact::Outage);
+        }
         Some(finding)
     };
     let back = of(back, Outcome::Warn, Impact::AtRisk, "no ready endpoints during the upgrade");

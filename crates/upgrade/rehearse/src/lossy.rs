@@ -185,6 +185,7 @@ fn data_lost(workloads: BTreeMap<ObjectRef, BTreeSet<EmptyDir>>) -> Option<Findi
         .about(["emptyDir"])
         .remedy("use a PVC for data that must survive a drain");
     finding.impact = is_at_risk.then_some(Impact::AtRisk);
+    finding.consequences.extend(is_at_risk.then(|| "no rollback restores this data".to_owned()));
 
     for (workload, volumes) in workloads.iter().take(EVIDENCE_MAX) {
         let remark = if has_data(volumes) { "" } else { " (probably scratch space)" };

@@ -35,6 +35,7 @@ pub(crate) fn report_results(
     after: &[SmokeTestResult],
 ) {
     if tests.is_empty() {
+        chapter.gaps.push(Gap::new(GapKind::NotSimulated, "smoke tests", "the plan has none"));
         return;
     }
     let mut table = Table::new("Smoke tests", ["test", "before", "after"]);

@@ -13,7 +13,7 @@ use quick_junit::{NonSuccessKind, Property, TestCase, TestCaseStatus, TestSuite}
 use super::outline::{Outline, cause_text};
 use super::{WriteError, coverage_lines, evidence_line, gap_details};
 use crate::rank::Ranked;
-use crate::{Chapter, Coverage, Finding, GapKind, Outcome, ProblemKind, Report};
+use crate::{Chapter, Coverage, Finding, Outcome, ProblemKind, Report};
 
 /// Writes a report as JUnit XML.
 pub fn junit(report: &Report) -> Result<String, WriteError> {
@@ -35,11 +35,8 @@ pub fn junit(report: &Report) -> Result<String, WriteError> {
 
 /// Reports the gaps as one skipped case, because CI systems show those and ignore properties.
 fn coverage(report: &Report, coverage: &Coverage) -> TestSuite {
-    let mut status = match coverage.of_kind(GapKind::NotPlanned).next() {
-        Some(_) => TestCaseStatus::non_success(NonSuccessKind::Error),
-        None if coverage.gaps.is_empty() => TestCaseStatus::success(),
-        None => TestCaseStatus::skipped(),
-    };
+    let mut status =
+        if coverage.gaps.is_empty() { TestCaseStatus::success() } else { TestCaseStatus::skipped() };
     status.set_message(coverage.summary.as_str());
 
     let lines: Vec<String> = coverage_lines(report).chain(gap_details(report)).collect();

@@ -1,38 +1,38 @@
 //! The ranked findings of a report, as the writers present them.
 
 use crate::rank::{Ranked, rank};
-use crate::{Finding, ObjectRef, Outcome, Report, Standing};
-use std::collections::BTreeMap;
+use crate::{Finding, ObjectRef, Outcome, Report, Standing, plural};
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The length of the "Fix first" list.
 pub(super) const TOP_MAX: usize = 5;
 
+/// The number of entries that come before the worst failure of each other section.
+const LEADING: usize = 3;
+
 /// One entry of a short list: a root cause, and the findings that it stands for.
 pub(super) struct Cause<'a> {
     pub(super) entry: Ranked<'a>,
-    /// The number of other root causes that are like it.
-    pub(super) alike: usize,
-    /// The number of findings that these cause.
-    pub(super) symptoms: usize,
+    /// The number of its symptoms, and of the findings that are like it.
+    pub(super) related: usize,
     /// Whether it belongs in "Fix first".
     pub(super) needs_action: bool,
 }
 
 impl Cause<'_> {
-    /// Counts the other findings: `and 3 similar, causes 2 more`.
     pub(super) fn others(&self) -> String {
-        match (self.alike, self.symptoms) {
-            (0, 0) => String::new(),
-            (alike, 0) => format!("(and {alike} similar)"),
-            (0, symptoms) => format!("(causes {symptoms} more)"),
-            (alike, symptoms) => format!("(and {alike} similar, causing {symptoms} more)"),
-        }
+        if self.related == 0 { String::new() } else { format!("(and {} related)", self.related) }
     }
 }
 
-/// Counts the findings that some entries stand for.
-pub(super) fn findings_in(causes: &[Cause<'_>]) -> usize {
-    causes.iter().map(|cause| 1 + cause.alike + cause.symptoms).sum()
+/// Counts the findings that some entries stand for, and names their codes: `3 more findings: A, B`.
+pub(super) fn more(causes: &[Cause<'_>], noun: &str) -> String {
+    let count = causes.iter().map(|cause| 1 + cause.related).sum();
+
+    let mut seen = BTreeSet::new();
+    let codes =
+        causes.iter().map(|cause| cause.entry.finding.code.as_str()).filter(|code| seen.insert(*code));
+    format!("{}: {}", plural(count, noun), codes.collect::<Vec<_>>().join(", "))
 }
 
 pub(super) struct Outline<'a> {
@@ -73,10 +73,20 @@ impl<'a> Outline<'a> {
             let key = (entry.chapter, &entry.finding.code, message, needs_action);
             let place = *places.entry(key).or_insert(causes.len());
             match causes.get_mut(place) {
-                Some(cause) => cause.alike += 1,
-                None => causes.push(Cause { entry, alike: 0, symptoms: 0, needs_action }),
+                Some(cause) => cause.related += family.len(),
+                None => causes.push(Cause { entry, related: family.len() - 1, needs_action }),
             }
-            causes[place].symptoms += family.len() - 1;
+        }
+
+        // Many failures of one section must not crowd out what blocks the upgrade or the new manifests.
+        let mut seen = BTreeSet::new();
+        let mut next = LEADING;
+        for at in 0..causes.len() {
+            let entry = causes[at].entry;
+            if entry.finding.outcome == Outcome::Fail && seen.insert(entry.chapter) && at >= next {
+                causes[next..=at].rotate_right(1);
+                next += 1;
+            }
         }
 
         causes.into_iter().partition(|cause| cause.needs_action)

@@ -1,6 +1,6 @@
 //! Service health: every Service selects pods, the cluster DNS has pods, and no network policy blocks DNS.
 
-mod dns;
+pub(crate) mod dns;
 
 use object::{ObjectExt, Selector, Value};
 use report::{Code, Evidence, ObjectRef, Rule};

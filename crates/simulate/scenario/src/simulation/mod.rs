@@ -174,7 +174,8 @@ fn lasting(view: &View, object: &ObjectRef) -> ObjectRef {
 pub fn read_errors(view: &View) -> impl Iterator<Item = String> {
     let denied = view.unread().iter().filter(|unread| !unread.is_not_given);
     let essential = denied.filter(|unread| ESSENTIAL.contains(&unread.resource.to_string().as_str()));
-    essential.map(|unread| format!("the copy is incomplete: {unread}"))
+    // The checks report the same text, so a report lists it once.
+    essential.map(ToString::to_string)
 }
 
 /// Returns the entry for a part of a chapter; it passes unless it is marked as skipped.

@@ -29,6 +29,10 @@ pub(super) fn gaps(
     gaps.into_iter().map(Gap::preventing_go).collect()
 }
 
+fn incomplete(plan: &Plan) -> String {
+    format!("the plan needs more steps to bring the whole cluster to {}", plan.target())
+}
+
 fn of_input(view: &View, plan: &Plan, chapters: &[Chapter]) -> Vec<Gap> {
     let mut gaps = Vec::new();
 
@@ -45,7 +49,7 @@ fn of_input(view: &View, plan: &Plan, chapters: &[Chapter]) -> Vec<Gap> {
             "their pods and PDBs can block a drain too",
         ));
     } else if is_partial || ["pods", "services", "poddisruptionbudgets.policy"].into_iter().any(is_missing) {
-        let reason = "files may lack objects such as PDBs; for a decision, test the cluster or an archive from `seaworthy copy take`";
+        let reason = "files may lack PDBs; test the cluster itself, or an archive of `seaworthy copy take`";
         gaps.push(Gap::new(GapKind::NotInInput, "the rest of the cluster", reason));
     }
 
@@ -78,7 +82,7 @@ fn of_steps(plan: &Plan, forecast: &Forecast) -> Vec<Gap> {
     for part in [ClusterPart::ApiServers, ClusterPart::Controllers] {
         let is_upgraded = plan.steps.iter().any(|step| step.part == part && step.to.minor == to.minor);
         if to.minor != plan.from.minor && !is_upgraded {
-            gaps.push(Gap::new(GapKind::NotPlanned, part.name(), format!("add a step to {to} to the plan")));
+            gaps.push(Gap::new(GapKind::NotPlanned, part.name(), incomplete(plan)));
         }
     }
     gaps
@@ -103,9 +107,7 @@ fn of_nodes(view: &View, plan: &Plan) -> Vec<Gap> {
 
         let subject = format!("node {}", node.name());
         gaps.push(match drainable.contains(node.name()) {
-            true if plan.upgrades_nodes() => {
-                Gap::new(GapKind::NotPlanned, subject, format!("add a step to {to} to the plan"))
-            }
+            true if plan.upgrades_nodes() => Gap::new(GapKind::NotPlanned, subject, incomplete(plan)),
             true => Gap::new(GapKind::NotSimulated, subject, "the plan upgrades only the control plane"),
             false if node.condition("Ready")["status"] == "True" => Gap::new(
                 GapKind::NotSimulated,

@@ -209,7 +209,7 @@ impl Writer<'_> {
         let pods = nodes.iter().filter(|_| names_pods).flat_map(|node| view.pods_on_node(node.name()));
         let lossy = pods.filter(|pod| LossyEviction::of(pod).is_some() && !is_per_node_pod(pod));
         let (unmanaged, with_data): (Vec<&Value>, Vec<&Value>) =
-            lossy.partition(|pod| pod.controller_of().is_none());
+            lossy.partition(|pod| crate::lossy::is_unmanaged(pod));
         for (pods, effect) in [
             (unmanaged, "These pods have no controller and are not recreated"),
             (with_data, "These pods lose their emptyDir data"),

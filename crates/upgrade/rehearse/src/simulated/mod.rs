@@ -18,10 +18,11 @@ use crate::{ClusterPart, Forecast, Plan, PlanError, Progress, Release, forecast,
 use object::{ObjectExt, Value};
 use progress::ProgressCounter;
 use report::runbook::Runbook;
-use report::{Chapter, Evidence, Figure, Gap, GapKind, ObjectRef};
+use report::{Chapter, Evidence, Figure, Gap, GapKind, Outcome, plural};
 use runner::{ClusterCopy, Runner};
 use scenario::simulation::{ControllerManagerLookup, RealControllerManager};
-use scenario::{InitialState, simulation};
+use scenario::{InitialState, SkippedObjects, simulation};
+use schema::Schema;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use upgrade::Rehearsal;
@@ -36,7 +37,7 @@ pub struct RehearsalResult {
 }
 
 impl RehearsalResult {
-    /// Builds the runbook, and adds its maintenance window to the figures of the first chapter.
+    /// Builds the runbook, and brings the chapters in line with its coverage and its maintenance window.
     pub fn with_runbook(
         mut self,
         view: &View,
@@ -44,6 +45,22 @@ impl RehearsalResult {
         context: Option<&str>,
     ) -> Result<(Vec<Chapter>, Runbook), PlanError> {
         let runbook = crate::runbook(view, plan, &self.chapters, &self.forecast, context)?;
+
+        // Unlike other gaps, an incomplete plan is a mistake that the user can correct, so it is an error.
+        let unplanned = runbook.gaps.iter().find(|gap| gap.kind == GapKind::NotPlanned);
+        if let (Some(gap), Some(first)) = (unplanned, self.chapters.first_mut()) {
+            first.errors.push(gap.reason.clone());
+            first.judge();
+            first.headline = upgrade::upgrade_headline(first);
+        }
+
+        if self.chapters.first().is_some_and(|first| !first.errors.is_empty()) {
+            for later in self.chapters.iter_mut().skip(1).filter(|chapter| chapter.outcome == Outcome::Pass) {
+                let reason = "the upgrade before it was not fully tested";
+                later.headline = format!("not verified: {reason}");
+                later.skipped = Some(reason.to_owned());
+            }
+        }
 
         let (shortest, longest) = runbook.window();
         if let Some(first) = self.chapters.first_mut().filter(|_| !runbook.steps.is_empty()) {
@@ -134,35 +151,45 @@ pub fn rehearse_copy(
     add_forecast(&mut chapters, plan, &forecast);
     if let Some(first) = chapters.first_mut() {
         simulation::describe_stand_ins(first, &copy.state);
-        first.gaps.extend(left_out(view, imported));
+        first.gaps.extend(left_out(imported));
         first.errors.extend(simulation::read_errors(view));
         first.judge();
     }
     Ok(RehearsalResult { chapters, forecast })
 }
 
-/// Returns the objects that the copy lacks. If a pod or a PDB is among them, the drains prove nothing.
-fn left_out(view: &View, copy: &InitialState) -> Vec<Gap> {
-    let skipped = copy.skipped().iter();
-    let mut gaps: Vec<Gap> =
-        skipped.map(|objects| Gap::new(GapKind::NotSimulated, &objects.what, &objects.why)).collect();
-    if gaps.is_empty() {
-        return gaps;
-    }
+/// Returns the objects that the simulator could not load.
+fn left_out(copy: &InitialState) -> Vec<Gap> {
+    /// If one of these is missing, a drain that finishes proves nothing.
+    const ESSENTIAL: [&str; 6] = [
+        "MutatingWebhookConfiguration",
+        "Node",
+        "Pod",
+        "PodDisruptionBudget",
+        "Service",
+        "ValidatingWebhookConfiguration",
+    ];
+    /// Nothing reacts to these.
+    const RECORDS: [&str; 2] = ["ComponentStatus", "Event"];
 
-    let copied = copy.view();
-    for resource in ["pods", "poddisruptionbudgets.policy"] {
-        let missing = view
-            .list(resource)
-            .filter(|object| copied.get(resource, object.namespace(), object.name()).is_none());
-        gaps.extend(missing.map(|object| {
-            Gap::new(
-                GapKind::NotSimulated,
-                ObjectRef::of(object).to_string(),
-                "it could not be loaded into the copy",
-            )
-            .preventing_go()
-        }));
+    let schema = Schema::for_version(copy.version());
+    let is_built_in = |objects: &&SkippedObjects| {
+        let (group, _) = schema::split_api_version(&objects.api_version);
+        schema.resources().iter().any(|resource| *resource.group == *group)
+    };
+    let (built_in, custom): (Vec<_>, Vec<_>) = copy.skipped().iter().partition(is_built_in);
+
+    let mut gaps = Vec::new();
+    for objects in built_in.into_iter().filter(|objects| !RECORDS.contains(&objects.kind.as_str())) {
+        let mut gap =
+            Gap::new(GapKind::NotSimulated, format!("{} {}", objects.count, objects.what), &objects.why);
+        gap.prevents_go = ESSENTIAL.contains(&objects.kind.as_str());
+        gaps.push(gap);
+    }
+    if !custom.is_empty() {
+        let subject = plural(custom.iter().map(|objects| objects.count).sum(), "custom resource");
+        let kinds = simulation::abbreviate(custom.iter().map(|objects| &objects.kind));
+        gaps.push(Gap::new(GapKind::NotSimulated, subject, format!("their operators do not run: {kinds}")));
     }
     gaps
 }

@@ -119,6 +119,13 @@ impl<'a> Rehearsal<'a> {
                 }
                 back.judge();
                 back.headline = rollback_headline(&back, &self.runner.platforms.main().facts, has_losses);
+                if !self.runner.platforms.main().facts.rolls_back_control_plane {
+                    let reason = "the platform does not offer it";
+                    back.gaps.push(Gap::new(GapKind::NotSimulated, "rollback of the control plane", reason));
+                    back.skipped
+                        .get_or_insert_with(|| "the platform cannot roll back its control plane".to_owned());
+                    back.judge();
+                }
                 chapters.push(back);
             }
         }

@@ -2,8 +2,7 @@
 
 use super::TextOptions;
 use super::page::{BOLD, DIM, PLAIN, Page};
-use crate::chapter::plural;
-use crate::write::outline::{Cause, Outline, TOP_MAX, findings_in};
+use crate::write::outline::{Cause, Outline, TOP_MAX, more};
 use crate::write::{basis_tag, coverage_lines, errors, is_command, remarks};
 use crate::{Outcome, Report, Standing};
 
@@ -56,9 +55,8 @@ impl Page {
             for (at, (entry, lines_max)) in causes.iter().zip(lines).enumerate() {
                 page.cause(outline, at + 1, entry, remedies, *lines_max);
             }
-            let more = findings_in(&causes[lines.len()..]);
-            if more > 0 {
-                page.line(&page.paint(DIM, &format!("   and {}", plural(more, "more finding"))));
+            if lines.len() < causes.len() {
+                page.clipped("   and ", DIM, &more(&causes[lines.len()..], "more finding"), 1);
             }
             page.gap();
             page

@@ -3,7 +3,7 @@
 use super::TextOptions;
 use super::page::{BOLD, DIM, PLAIN, Page, colour_of};
 use crate::chapter::plural;
-use crate::write::outline::{Cause, Outline, findings_in};
+use crate::write::outline::{Cause, Outline, more};
 use crate::write::{decisive_gaps, errors, runbook, source_facts};
 use crate::{Chapter, Decision, Outcome, Report};
 
@@ -56,7 +56,10 @@ fn lay_out(
     page.gap();
 
     let mut end = Page::new(*options);
-    end.minor(&minor, if lines_max > 1 { MINOR_MAX } else { 1 });
+    end.minor(
+        &minor,
+        if lines_max > 1 && (urgent.len() < 2 || rows_max == ROWS_MAX) { MINOR_MAX } else { 1 },
+    );
     if let Some(coverage) = &report.coverage {
         // Wrapping between words leaves a part of each line empty.
         let length = (lines_max + 1) * (end.width() - 20);
@@ -132,14 +135,16 @@ impl Page {
 
         for cause in shown {
             let finding = cause.entry.finding;
-            let subject = format!("{} {} {}", finding.code, finding.shown_object(), cause.others());
-            let line = format!("{}: {}", subject.trim_end(), finding.title);
+            let line = match cause.related {
+                0 => format!("{} {}: {}", finding.code, finding.shown_object(), finding.title),
+                others => {
+                    format!("{} ({} warnings), first on {}", finding.code, others + 1, finding.shown_object())
+                }
+            };
             self.clipped("Minor: ", DIM, &line, 1);
         }
         if !others.is_empty() {
-            let codes: Vec<&str> = others.iter().map(|cause| cause.entry.finding.code.as_str()).collect();
-            let line = format!("{}: {}", plural(findings_in(others), "more warning"), codes.join(", "));
-            self.clipped("Minor: ", DIM, &line, 1);
+            self.clipped("Minor: ", DIM, &more(others, "warning"), 1);
         }
     }
 }

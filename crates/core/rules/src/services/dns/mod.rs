@@ -5,7 +5,7 @@ mod labels;
 mod network_policy;
 mod other_policies;
 mod policies;
-mod server;
+pub(crate) mod server;
 
 use object::{ObjectExt, Selector, Value};
 use report::{Code, Evidence, ObjectRef, Outcome};

@@ -156,3 +156,8 @@ fn contains(block: &str, address: IpAddr) -> bool {
     };
     length.parse::<u32>().is_ok_and(|length| common >= length)
 }
+
+/// Returns whether a Service has one of the usual names of cluster DNS.
+pub fn is_cluster_dns(service: &report::ObjectRef) -> bool {
+    SERVICES.contains(&(service.namespace.as_str(), service.name.as_str()))
+}
