@@ -17,6 +17,7 @@ mod dist;
 mod guests;
 #[cfg(feature = "reference")]
 mod reference;
+mod screenshot;
 mod steps;
 mod test;
 mod tidy;
@@ -107,6 +108,11 @@ const COMMANDS: &[Command] = &[
         name: "dist",
         about: "build the release tarball, container image and krew manifest",
         run: dist::run,
+    },
+    Command {
+        name: "screenshot",
+        about: "regenerate the picture in the README (needs Chromium)",
+        run: screenshot::run,
     },
     Command { name: "bench", about: "run all benchmarks, or those of the named crates", run: bench::run },
     Command {
