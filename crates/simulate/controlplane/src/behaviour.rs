@@ -226,7 +226,7 @@ pub struct Behaviours {
     by_namespace: Map<Text, Vec<usize>>,
     patches: Vec<(ContainerSelector, BehaviourPatch)>,
     are_measured: bool,
-    /// Present if the cluster is a copy.
+    /// Present if pod statuses decide about images.
     images: Option<Arc<ObservedImages>>,
 }
 
@@ -234,9 +234,9 @@ pub struct Behaviours {
 pub const RULES_MAX: usize = 10_000;
 
 impl Behaviours {
-    /// Returns the behaviours of a copy, in which pod statuses decide about images instead of their names.
-    pub(crate) fn for_copy(images: Arc<ObservedImages>) -> Self {
-        Self { images: Some(images), ..Self::default() }
+    /// Returns the behaviours of a copy, whose `images`, if given, replace the guesses from image names.
+    pub(crate) fn for_copy(images: Option<Arc<ObservedImages>>) -> Self {
+        Self { images, ..Self::default() }
     }
 
     /// Adds a rule that takes precedence over earlier ones.
@@ -353,7 +353,7 @@ fn is_pause(image: &str) -> bool {
 
 /// Returns whether an image name is obviously nonexistent: `registry.invalid/web` (RFC 2606), or one
 /// containing a word such as `does-not-exist`.
-fn is_obviously_missing(image: &str) -> bool {
+pub(crate) fn is_obviously_missing(image: &str) -> bool {
     let mut name = image.to_ascii_lowercase();
     name.retain(|c| !matches!(c, '-' | '_'));
     name.split(['/', ':', '.']).any(|part| part.starts_with("invalid"))

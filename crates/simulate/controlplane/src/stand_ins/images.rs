@@ -1,5 +1,6 @@
 //! What the pod statuses of a copy show about its images.
 
+use crate::behaviour::is_obviously_missing;
 use crate::hashed::{Map, Set};
 use crate::observed_behaviour::PULL_FAILURES;
 use object::{ObjectExt, Text, Value};
@@ -81,6 +82,11 @@ impl ObservedImages {
     /// Returns whether the simulator may draw conclusions from the words in an image's name.
     pub(crate) fn allows_guess(&self, image: &str) -> bool {
         self.guesses_new_images && !self.used.contains_key(image)
+    }
+
+    pub(super) fn with_misleading_names(&self) -> impl Iterator<Item = &str> {
+        let pullable = self.used.iter().filter(|(_, observation)| observation.failed_pulls.is_empty());
+        pullable.map(|(image, _)| &**image).filter(|image| is_obviously_missing(image))
     }
 
     pub(crate) fn has_started(&self, image: &str) -> bool {

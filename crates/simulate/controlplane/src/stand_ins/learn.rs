@@ -25,26 +25,34 @@ const BUDGETS: &str = "poddisruptionbudgets.policy";
 impl StandIns {
     /// Learns the stand-ins from a dump. `objects` are those of the copy; a stand-in that needs no process changes them here.
     pub fn learn(dump: &View, objects: &mut Vec<Value>) -> Self {
-        Self::default().learned(dump, objects)
+        Self::default().with_images_and_nodes(dump, objects).learned(dump, objects)
     }
 
     /// Learns the stand-ins from the objects of a scenario.
+    ///
+    /// Saved run keys must replay, so image pulls and pod garbage collection work as in any other scenario.
     pub fn learn_from_objects(objects: &mut Vec<Value>, now: Time) -> Self {
-        Self::learn(&view_of(objects, now), objects)
+        Self::default().learned(&view_of(objects, now), objects)
     }
 
     /// Learns the stand-ins of a copy that real clients use. Its admission configuration and finalizers stay as they are.
     pub fn learn_for_clients(objects: &mut Vec<Value>, now: Time) -> Self {
-        Self { is_served: true, ..Self::default() }.learned(&view_of(objects, now), objects)
+        let dump = view_of(objects, now);
+        let served = Self { is_served: true, ..Self::default() };
+        served.with_images_and_nodes(&dump, objects).learned(&dump, objects)
+    }
+
+    /// Learns which images can be pulled, and which nodes the dump omits.
+    fn with_images_and_nodes(mut self, dump: &View, objects: &[Value]) -> Self {
+        self.images = Some(Arc::new(ObservedImages::learn(objects, self.is_served)));
+        if dump.readable("nodes").is_err() {
+            self.unlisted_nodes = unlisted_nodes(objects);
+        }
+        self
     }
 
     fn learned(self, dump: &View, objects: &mut Vec<Value>) -> Self {
         let mut stand_ins = self;
-        stand_ins.images = Arc::new(ObservedImages::learn(objects, stand_ins.is_served));
-        if dump.readable("nodes").is_err() {
-            stand_ins.unlisted_nodes = unlisted_nodes(objects);
-        }
-
         stand_ins.assumes_service_accounts =
             dump.readable("serviceaccounts").is_err() || dump.count("serviceaccounts") == 0;
         let (custom, built_in): (Vec<&Value>, Vec<&Value>) =

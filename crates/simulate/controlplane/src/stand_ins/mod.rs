@@ -94,8 +94,9 @@ pub struct StandIns {
     drivers: BTreeSet<String>,
     /// The nodes that pods run on, and that a partial input lacks. They are not deleted nodes.
     unlisted_nodes: BTreeSet<Text>,
-    images: Arc<ObservedImages>,
-    /// Containers that run, although their command suggests to the simulated kubelet that they would not.
+    /// `None` in a scenario file, where images are judged by their names.
+    images: Option<Arc<ObservedImages>>,
+    /// Containers that run, although their command or image name suggests to the simulated kubelet that they would not.
     running: BTreeSet<ContainerSelector>,
     /// How long the containers of new pods take to become ready, by workload.
     start_times: BTreeMap<String, Duration>,
@@ -155,7 +156,12 @@ impl StandIns {
 
     /// Returns whether a container has started from an image in the real cluster.
     pub(crate) fn has_started_image(&self, image: &str) -> bool {
-        self.images.has_started(image)
+        self.images.as_ref().is_some_and(|images| images.has_started(image))
+    }
+
+    /// Returns the images that a scenario file would take for missing, although no pod fails to pull them.
+    pub fn images_with_misleading_names(&self) -> BTreeSet<&str> {
+        self.images.iter().flat_map(|images| images.with_misleading_names()).collect()
     }
 
     /// Returns whether an HPA keeps the status that the dump shows.

@@ -83,5 +83,8 @@ pub fn of_cluster(initial_state: &InitialState) -> ScenarioBuilder {
             .version(initial_state.version())
             .copy_of(objects, initial_state.now(), &without)
             .section("steps", steps.into());
+
+    let images = initial_state.stand_ins().images_with_misleading_names();
+    let scenario = images.into_iter().fold(scenario, ScenarioBuilder::pullable_image);
     rules.into_iter().fold(scenario, ScenarioBuilder::property)
 }

@@ -41,6 +41,12 @@ impl ScenarioBuilder {
             )
     }
 
+    /// Makes pulls of an image succeed, whatever its name suggests.
+    pub fn pullable_image(mut self, image: &str) -> Self {
+        self.sections.push(&["behaviours"], value!({"pods": {"image": image}, "imageMissing": false}));
+        self.set(&["topology", "mergeBehaviours"], true.into())
+    }
+
     /// Sets `topology.fastPaths`.
     pub fn fast_paths(self) -> Self {
         self.set(&["topology", "fastPaths"], true.into())

@@ -115,3 +115,12 @@ fn pods_of_a_deleted_node_are_collected_but_those_of_an_unlisted_node_stay() {
     let pods = pods_after(&partial, loss);
     assert_eq!(pods.iter().map(ObjectExt::name).collect::<Vec<_>>(), ["on-unlisted"]);
 }
+
+#[test]
+fn an_image_name_is_misleading_only_if_no_pull_fails() {
+    let pods =
+        vec![pod("a", "cdn/invalidator:1", true), pod("b", "invalid:1", false), pod("c", "web:1", true)];
+    let copy = simulation::import(&view(pods));
+
+    assert_eq!(copy.stand_ins().images_with_misleading_names(), ["cdn/invalidator:1"].into());
+}

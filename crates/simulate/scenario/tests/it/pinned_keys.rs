@@ -19,3 +19,13 @@ fn every_corpus_scenario_keeps_its_run_key() {
     }
     testkit::expect_file(env!("CARGO_MANIFEST_DIR"), "tests/fixtures/corpus-keys.txt", &keys);
 }
+
+/// `trial` judges images by pod statuses. A scenario file must not, because users have saved keys like this one.
+#[test]
+fn a_scenario_with_stand_ins_keeps_its_released_run_key() {
+    let text = include_str!("../fixtures/stand-ins.yaml");
+    let file = scenario::ScenarioFile::parse("stand-ins.yaml", text, &scenario::no_files).unwrap();
+
+    let run = scenario::run(&file, &Settings::default(), 1, &RecordOptions::default()).unwrap();
+    assert_eq!(run.result.key.to_string(), "stand-ins~a971222f@1:331354216d787965");
+}
