@@ -5,7 +5,7 @@
 
 use apiserver::{AdmissionPlugin, MemoryDriver, Request, Server, ServerOptions, was_stored};
 use object::{GroupVersionResource, ObjectExt, Value, value};
-use report::{CheckResult, Evidence, Finding, NotGiven, ObjectRef, Outcome, ResourceCount};
+use report::{CheckResult, Evidence, Finding, NotGiven, Note, ObjectRef, Outcome, ResourceCount};
 use rules::manifests::CHECK;
 use schema::{KubernetesVersion, Resource, Schema, Verb, split_api_version};
 use std::collections::{BTreeMap, BTreeSet};
@@ -64,7 +64,8 @@ pub fn validate_manifests<'a>(
         match validator.validate(object) {
             Validation::NoCrd => _ = without_crd.insert(object.kind().to_owned()),
             Validation::Skipped(why) => {
-                notes.push(format!("{} was not validated: {why}", ObjectRef::of(object)))
+                let text = format!("{} was not validated: {why}", ObjectRef::of(object));
+                notes.push(Note::about([ObjectRef::of(object)], text));
             }
             Validation::Accepted => validated += 1,
             Validation::OffByDefault => {

@@ -4,7 +4,7 @@ use crate::demo::run::DemoCluster;
 use object::{Selector, Value};
 use rehearse::{NODE_DRAIN, Plan, PlanError, Progress, rehearse_copy, skipped_drain, upgrade_headline};
 use report::runbook::Runbook;
-use report::{Chapter, Code, Finding, Gap, GapKind, ObjectRef, Standing, Table, plural};
+use report::{Chapter, Code, Finding, Gap, GapKind, Note, ObjectRef, Standing, Table, plural};
 use rules::Parameters;
 use scenario::InitialState;
 use scenario::simulation::{self, ControllerManagerLookup, STAND_INS, affected_objects};
@@ -181,9 +181,8 @@ pub fn merge_repeats(view: &View, chapters: &mut [Chapter]) {
         let mut has_changed = false;
         for check in &mut chapter.checks {
             for finding in check.findings.extract_if(.., |finding| is_repeated(finding)) {
-                check
-                    .notes
-                    .push(format!("{}: reported as UPGRADE_DRAIN_BLOCKED under Upgrade", finding.object));
+                let text = format!("{}: reported as UPGRADE_DRAIN_BLOCKED under Upgrade", finding.object);
+                check.notes.push(Note::about([finding.object], text));
                 has_changed = true;
             }
         }

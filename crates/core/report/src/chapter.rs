@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::figure::number;
 use crate::headline::KINDS_MAX;
-use crate::{Chart, Figure, Finding, Gap, Outcome, Table};
+use crate::{Chart, Figure, Finding, Gap, Note, Outcome, Table};
 
 /// The number of objects of one resource that a check read.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -80,7 +80,7 @@ pub struct CheckResult {
     pub findings: Vec<Finding>,
     /// Things that look wrong but were considered harmless, each with its reason.
     #[serde(default)]
-    pub notes: Vec<String>,
+    pub notes: Vec<Note>,
     /// What it did not cover. The report collects these in its coverage record.
     #[serde(skip)]
     pub gaps: Vec<Gap>,
@@ -140,8 +140,8 @@ impl CheckResult {
     }
 
     #[must_use]
-    pub fn with_notes(mut self, notes: impl IntoIterator<Item = String>) -> Self {
-        self.notes.extend(notes);
+    pub fn with_notes(mut self, notes: impl IntoIterator<Item = impl Into<Note>>) -> Self {
+        self.notes.extend(notes.into_iter().map(Into::into));
         self
     }
 

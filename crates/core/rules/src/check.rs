@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use report::{CheckResult, Code, Finding, ObjectRef, Rule};
+use report::{CheckResult, Code, Finding, Note, ObjectRef, Rule};
 use view::View;
 
 use crate::context::CheckContext;
@@ -234,7 +234,9 @@ fn explain(results: &mut [CheckResult]) {
         result.findings.retain(|finding| {
             let why = explains(finding);
             notes.extend(why.map(|why| {
-                format!("{}: {} (the check {why} reports the cause)", finding.object, finding.title)
+                let text =
+                    format!("{}: {} (the check {why} reports the cause)", finding.object, finding.title);
+                Note::about([finding.object.clone()], text)
             }));
             why.is_none()
         });

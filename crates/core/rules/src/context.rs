@@ -5,7 +5,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use object::{Time, Value};
-use report::{CheckResult, Code, Finding, Gap, NotGiven, ObjectRef, ResourceCount};
+use report::{CheckResult, Code, Finding, Gap, NotGiven, Note, ObjectRef, ResourceCount};
 use view::{Unread, View};
 
 use crate::age::Age;
@@ -74,7 +74,7 @@ pub(crate) struct CheckContext<'a> {
     /// Resources that the input files lack, with the objects that were looked up by name.
     not_given: BTreeMap<String, BTreeSet<String>>,
     not_covered: Vec<Gap>,
-    notes: Vec<String>,
+    notes: Vec<Note>,
     findings: Vec<Finding>,
     skipped: Option<String>,
 }
@@ -287,8 +287,13 @@ impl<'a> CheckContext<'a> {
     }
 
     /// Records why something that looks wrong is harmless.
-    pub(crate) fn note(&mut self, note: String) {
-        self.notes.push(note);
+    pub(crate) fn note(&mut self, note: impl Into<Note>) {
+        self.notes.push(note.into());
+    }
+
+    /// Records a note about one object.
+    pub(crate) fn note_on(&mut self, object: &Value, text: String) {
+        self.note(Note::about([ObjectRef::of(object)], text));
     }
 
     pub(crate) fn report(&mut self, finding: Finding) {
@@ -316,7 +321,7 @@ impl<'a> CheckContext<'a> {
         if self.notes.len() > NOTES_MAX {
             let more = self.notes.len() - NOTES_MAX;
             self.notes.truncate(NOTES_MAX);
-            self.notes.push(format!("and {more} more"));
+            self.note(format!("and {more} more"));
         }
         let gaps = self.gaps.iter().map(|((resource, reason), gap)| gap.text(resource, reason));
         self.errors.extend(gaps.collect::<Vec<String>>());

@@ -77,8 +77,7 @@ pub use report::Rule;
 pub use rule_file::{FieldError, FileRule, Grace, KindName, RuleSet, TestResult, USER_RULES};
 pub use services::dns::server::is_cluster_dns;
 pub use upgrade::{
-    AfterTimeout, ClusterVersion, NO_REMOVED_APIS, NodePlatforms, NodeUpgrade, Platform, Regression, Row,
-    UnknownPlatform, UpgradeData, cluster_version, guards_pods, is_label_set_with_kubectl, needs_releases,
-    release_of,
+    AfterTimeout, ClusterVersion, NodePlatforms, NodeUpgrade, Platform, Regression, Row, UnknownPlatform,
+    UpgradeData, cluster_version, guards_pods, is_label_set_with_kubectl, needs_releases, release_of,
 };
 pub use workload::of_pod as workload_of;

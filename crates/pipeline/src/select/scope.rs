@@ -5,7 +5,7 @@
 
 use crate::failure::Failure;
 use object::{ObjectExt, Selector, Value};
-use report::{Chapter, CheckResult, Finding, ObjectRef};
+use report::{Chapter, CheckResult, Finding, Note, ObjectRef};
 use std::collections::{BTreeMap, BTreeSet};
 use view::View;
 
@@ -85,6 +85,13 @@ impl<'a> Scope<'a> {
         is_selected && !self.is_excluded(finding)
     }
 
+    /// A selection keeps the notes about its objects. An exclusion alone also keeps the notes about no object.
+    fn covers_note(&self, note: &Note) -> bool {
+        let is_covered = |object| self.contains(&key_of_reference(object));
+        let mut subjects = note.subjects.iter();
+        if self.objects.is_some() { subjects.any(is_covered) } else { subjects.all(is_covered) }
+    }
+
     fn is_everything(&self) -> bool {
         self.objects.is_none() && self.excluded_namespaces.is_empty()
     }
@@ -118,27 +125,15 @@ impl<'a> Scope<'a> {
         }
 
         let covered = self.view.snapshot().iter().filter(|(_, object)| self.contains(&key_of(object)));
-        let (mut counts, mut names) = (BTreeMap::<String, usize>::new(), BTreeSet::new());
-        for (resource, object) in covered {
+        let mut counts = BTreeMap::<String, usize>::new();
+        for (resource, _) in covered {
             *counts.entry(resource.to_string()).or_default() += 1;
-            names.insert(object.full_name());
         }
         for result in results.iter_mut() {
             for read in &mut result.looked_at {
                 read.count = read.count.min(counts.get(&read.resource).copied().unwrap_or_default());
             }
-            // A note names its objects only in its text.
-            result.notes.retain(|note| {
-                let mut words = note.split([' ', ',', ':', ';', '"']);
-                let is_in_excluded = |word: &str| {
-                    word.split_once('/').is_some_and(|(it, _)| self.excluded_namespaces.contains(it))
-                };
-                if self.objects.is_some() {
-                    words.any(|word| names.contains(word))
-                } else {
-                    !words.any(is_in_excluded)
-                }
-            });
+            result.notes.retain(|note| self.covers_note(note));
             if self.objects.is_some() && !applies(result, &counts) {
                 result.skipped = Some("this check does not apply to the selected objects".to_owned());
             }

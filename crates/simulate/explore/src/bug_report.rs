@@ -253,7 +253,7 @@ fn fill_lanes(page: &mut BugPage, story: &Story, acts: &[(&Operation, &str)]) {
         let name = if act.process.starts_with("kubelet-") { "kubelets" } else { &act.process };
         page.lanes.extend(page.lanes.iter().all(|lane| lane != name).then(|| name.to_owned()));
         let class = match *sign {
-            _ if !act.is_major && story.lines.iter().all(|line| !line.text.contains(&act.text)) => "minor",
+            _ if !act.is_major && story.lines.iter().all(|line| !line.describes(act)) => "minor",
             "+ " => "extra",
             "- " => "missing",
             _ => "",

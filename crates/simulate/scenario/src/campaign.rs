@@ -210,13 +210,15 @@ fn summarise(runs: &[RunResult]) -> Vec<Finding> {
         let own = run.findings.iter();
         for finding in own.filter(|f| !matches!(f.kind, FindingKind::NeverReached | FindingKind::NeverFired))
         {
-            let mut key = finding.clone();
+            let mut key = Finding::new(finding.kind, finding.subject.clone(), finding.message.clone());
             // Findings with a log differ only in times and counts, so one log is enough.
             if let (FindingKind::BrokenOff | FindingKind::ProgramFailed, Some((head, _))) =
                 (finding.kind, finding.message.split_once('\n'))
             {
-                let (head, status) = head.split_once("exit status").unwrap_or((head, ""));
-                key.message = head.replace(|c: char| c.is_ascii_digit(), "") + status;
+                key.message = match &finding.exit {
+                    Some(exit) => exit.cause.clone(),
+                    None => head.replace(|c: char| c.is_ascii_digit(), ""),
+                };
             }
             // The error of a rule names an object, whose name may depend on the seed.
             if finding.kind == FindingKind::RuleFailed {
@@ -260,7 +262,7 @@ fn untested_properties(runs: &[RunResult]) -> Vec<Finding> {
         } else {
             return None;
         };
-        Some(Finding { kind: FindingKind::NeverReached, subject: name.clone(), message })
+        Some(Finding::new(FindingKind::NeverReached, name.clone(), message))
     });
     untested.collect()
 }
@@ -279,7 +281,7 @@ fn unfired_faults(runs: &[RunResult]) -> Vec<Finding> {
             ""
         };
         let message = format!("fault {plan} had no effect in {}{why}", plural(runs.len(), "run"));
-        Finding { kind: FindingKind::NeverFired, subject: plan.to_owned(), message }
+        Finding::new(FindingKind::NeverFired, plan.to_owned(), message)
     };
     unfired.map(finding).collect()
 }

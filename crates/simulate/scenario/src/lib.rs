@@ -40,9 +40,9 @@ pub use plan::PlannedFault;
 pub use replay::{ReplayError, TraceFilter, prove, replay, replay_with};
 pub use run::{
     FaultReport, FeedbackLoop, Figure, Finding, FindingKind, LoadSummary, OutageTracker, Problem,
-    ProblemKind, RecordOptions, RequestSummary, Run, RunError, RunResult, RunningCopy, ServiceOutage,
-    SimulatedUser, SkipIdle, StepResult, TimeSeries, Writes, check, describe_outcome, is_activity, run,
-    run_on, set_up,
+    ProblemKind, ProgramExit, RecordOptions, RequestSummary, Run, RunError, RunResult, RunningCopy,
+    ServiceOutage, SimulatedUser, SkipIdle, StepResult, TimeSeries, Writes, check, describe_outcome,
+    is_activity, run, run_on, set_up,
 };
 
 pub use twin::{TwinRuns, WriteCounts};

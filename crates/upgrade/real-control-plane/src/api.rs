@@ -2,7 +2,9 @@
 
 use crate::error::{Result, quote};
 use futures_util::{StreamExt, TryStreamExt, stream};
-use kubeclient::{Client, JSON, MERGE_PATCH, Method, Request, RequestError, Retry, escape, path_of};
+use kubeclient::{
+    Client, JSON, MERGE_PATCH, Method, Request, RequestError, Retry, escape, expect_list, path_of,
+};
 use object::{GroupVersionResource, ObjectExt, Value};
 use std::collections::BTreeMap;
 use std::fmt;
@@ -230,7 +232,7 @@ impl Api {
             loop {
                 let path = format!("{}?limit={PAGE_OBJECTS}&continue={next}", path_of(resource, "", None));
                 let page = match self.send(Request::get(&path)).await? {
-                    Response::Accepted(page) => page,
+                    Response::Accepted(page) => expect_list(page)?,
                     Response::Rejected { message, .. } => {
                         listing.unreadable.insert(kind.clone(), message);
                         break;

@@ -62,12 +62,22 @@ pub(crate) fn failures(run: &Run) -> impl Iterator<Item = &scenario::Finding> {
     run.result.findings.iter().filter(|finding| finding.kind == FindingKind::ProgramFailed)
 }
 
-/// Returns the panic line of a crash message, or else its first line.
-pub(crate) fn exit_reason(message: &str) -> &str {
-    let mut lines = message.lines().map(|line| line.trim_start_matches(['|', ' ']));
-    let panic = lines.clone().find(|line| line.starts_with("panic: "));
-    let said = panic.or_else(|| lines.next()).unwrap_or_default();
-    said.split(" [recovered").next().unwrap_or(said)
+/// Returns the log of a failed program.
+fn log_of(failure: &scenario::Finding) -> impl Iterator<Item = &str> {
+    failure.exit.iter().flat_map(|exit| &exit.log).map(|line| line.trim_start_matches(' '))
+}
+
+fn is_go_panic(line: &str) -> bool {
+    line.starts_with("panic: ")
+}
+
+/// Returns the panic line of a failed program, or else how it ended.
+pub(crate) fn exit_reason(failure: &scenario::Finding) -> &str {
+    if let Some(panic) = log_of(failure).find(|line| is_go_panic(line)) {
+        return panic.split(" [recovered").next().unwrap_or(panic);
+    }
+
+    failure.exit.as_ref().map_or(&failure.message, |exit| &exit.summary)
 }
 
 /// Returns the finding for a component of the new version that crashes on the cluster's objects.
@@ -80,7 +90,7 @@ pub(crate) fn program_failed(
     let component = ObjectRef::new("", "Component", "", name);
     let named: Vec<String> = culprits.iter().map(ToString::to_string).collect();
     let by = if named.is_empty() { String::new() } else { format!(" because of {}", named.join(" and ")) };
-    let title = format!("crashes in Kubernetes {release}{by}: {}", exit_reason(&failure.message));
+    let title = format!("crashes in Kubernetes {release}{by}: {}", exit_reason(failure));
     let mut finding = Finding::new(Code::UPGRADE_PROGRAM_FAILS, Outcome::Fail, component, title)
         .affecting(culprits)
         .because("the component crashed on a copy of this cluster; while it is down, no workload is scaled, rolled out or repaired")
@@ -89,10 +99,10 @@ pub(crate) fn program_failed(
     if !named.is_empty() {
         finding = finding.remedy(format!("or change or delete {} before the upgrade", named.join(" and ")));
     }
-    let log: Vec<&str> = failure.message.lines().map(|line| line.trim_start_matches(['|', ' '])).collect();
+
     // Lines before a panic come from other threads. Without a panic, any line may matter.
-    let first = log.iter().position(|line| line.starts_with("panic: ")).unwrap_or(1);
-    for line in log.into_iter().skip(first).filter(|line| !line.is_empty()) {
+    let first = log_of(failure).position(is_go_panic).unwrap_or(0);
+    for line in log_of(failure).skip(first).filter(|line| !line.is_empty()) {
         finding = finding.evidence(Evidence::new("log", line));
     }
     finding

@@ -153,13 +153,17 @@ pub(crate) fn run_simulated(
         |test: &SmokeTest| test.run.is_none() && test.steps.items().iter().all(|step| step["run"].is_null());
     let steps = tests.iter().enumerate().filter(|(_, test)| is_possible(test)).flat_map(|(at, test)| {
         let steps = test.steps.items().iter().enumerate();
-        steps.map(move |(number, step)| step.clone().with(&["name"], format!("test {at}, step {number}")))
+        steps.map(move |(number, step)| {
+            (at, step.clone().with(&["name"], format!("test {at}, step {number}")))
+        })
     });
+    let (test_of_step, steps): (Vec<usize>, Vec<Value>) = steps.unzip();
+
     let length = TEST_MAX * u32::try_from(tests.len()).unwrap_or(u32::MAX);
-    let run = simulation.run(&steps.collect::<Value>(), &value!([]), length)?;
+    let run = simulation.run(&steps.into(), &value!([]), length)?;
+
     let failure = |at: usize| -> Option<String> {
-        let of = format!("test {at}, ");
-        run.steps.iter().filter(|step| step.name.starts_with(&of)).find_map(|step| {
+        run.steps.iter().zip(&test_of_step).filter(|(_, test)| **test == at).find_map(|(step, _)| {
             let unfinished = || step.at.is_none().then(|| "the test timed out".to_owned());
             step.failure.clone().or_else(unfinished)
         })

@@ -5,9 +5,11 @@ mod reports;
 use crate::metrics::{DURATION, TIMESTAMP};
 use api::rbac::PolicyRule;
 use host::http::{self, HttpError, Method};
-use kubeclient::{APPLY_PATCH, Client, ClientConfig, OpenError, Request, RequestError, Retry, escape};
+use kubeclient::{
+    APPLY_PATCH, Client, ClientConfig, OpenError, Request, RequestError, Retry, escape, expect_list,
+};
 use object::{ObjectExt, Value, value};
-use report::write::{Metrics, prometheus};
+use report::write::{Metrics, prometheus, prometheus_without_findings};
 use report::{Report, plural};
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -50,17 +52,18 @@ pub async fn push(url: &str, run: Option<(&Report, Duration)>) -> Result<(), Pub
         let mut metrics = Metrics::default();
         metrics.family(DURATION.0, DURATION.1);
         metrics.series(&[], took.as_secs_f64());
-        let mut body = prometheus(report);
-        request.method = if report.verdict.exit_code <= 1 {
+
+        let body = if report.verdict.exit_code <= 1 {
             metrics.family(TIMESTAMP.0, TIMESTAMP.1);
             for outcome in ["finished", "succeeded"] {
                 metrics.series(&[("outcome", outcome)], host::clock::now().unix_seconds() as f64);
             }
-            Method::PUT
+            request.method = Method::PUT;
+            prometheus(report)
         } else {
             // POST keeps the metrics that it omits: the findings and the time of the last complete run.
-            body = body.split_inclusive('\n').filter(|line| !line.contains("seaworthy_findings")).collect();
-            Method::POST
+            request.method = Method::POST;
+            prometheus_without_findings(report)
         };
         request = request.body(Metrics::MEDIA_TYPE, body + &metrics.into_text());
     }
@@ -142,7 +145,8 @@ async fn send(
 /// Lists with a field selector on the name, which a role with `resourceNames` allows.
 async fn list_by_name(cluster: &Client, path: &str, name: &str) -> Result<Vec<Value>, PublishError> {
     let path = format!("{path}?fieldSelector={}", escape(&format!("metadata.name={name}")));
-    Ok(send(cluster, Method::GET, &path, None).await?["items"].items().to_vec())
+    let response = send(cluster, Method::GET, &path, None).await?;
+    Ok(expect_list(response).map_err(Box::new)?["items"].items().to_vec())
 }
 
 fn is_namespace_terminating(status: &Value) -> bool {

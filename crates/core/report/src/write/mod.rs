@@ -27,7 +27,7 @@ pub use json::{from_json, json};
 pub use junit::junit;
 pub use lanes::{BugPage, LaneRow};
 pub use markdown::markdown;
-pub use prometheus::{Metrics, prometheus};
+pub use prometheus::{Metrics, prometheus, prometheus_without_findings};
 pub use runbook::{runbook_html, runbook_markdown};
 pub use sarif::sarif;
 pub use text::{Frame, TextOptions, compact, summary, text};

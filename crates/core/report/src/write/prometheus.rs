@@ -4,12 +4,21 @@
 
 use std::collections::BTreeMap;
 
-use crate::{Chapter, GapKind, Report};
+use crate::{Chapter, CheckResult, GapKind, Report};
 
 /// With more series of findings than this, the namespace label is dropped.
 const SERIES_MAX: usize = 5_000;
 
 pub fn prometheus(report: &Report) -> String {
+    render(report, true)
+}
+
+/// Like [`prometheus`], without the metrics that count findings.
+pub fn prometheus_without_findings(report: &Report) -> String {
+    render(report, false)
+}
+
+fn render(report: &Report, has_findings: bool) -> String {
     let mut metrics = Metrics::of_version(&report.tool.version);
 
     let command = ("command", report.command.as_str());
@@ -20,22 +29,55 @@ pub fn prometheus(report: &Report) -> String {
     metrics.series(&[command], f64::from(report.verdict.exit_code));
 
     metrics.family("seaworthy_check_result", "The current result of each check.");
-    let checks = || {
-        let chapters = report.chapters.iter();
-        chapters.flat_map(|chapter| chapter.checks.iter().map(|check| (chapter.cluster.as_deref(), check)))
-    };
-    for (cluster, check) in checks() {
+    for (cluster, check) in checks(report) {
         metrics
             .series(&of_cluster(cluster, &[("check", &check.name), ("result", check.outcome.as_str())]), 1.0);
     }
 
     metrics.family("seaworthy_check_errors", "The number of errors that left a check incomplete.");
-    for (cluster, check) in checks() {
+    for (cluster, check) in checks(report) {
         metrics.series(&of_cluster(cluster, &[("check", &check.name)]), check.errors.len() as f64);
     }
 
+    if has_findings {
+        add_findings(&mut metrics, report);
+    }
+
+    if let Some(coverage) = &report.coverage {
+        metrics.family(
+            "seaworthy_coverage_gaps",
+            "The number of things that the result does not cover, by kind.",
+        );
+        for kind in GapKind::ALL {
+            metrics.series(&[("kind", kind.as_str())], coverage.of_kind(kind).count() as f64);
+        }
+
+        metrics.family(
+            "seaworthy_coverage_hidden_failures",
+            "Failures that were found but do not count, by kind of gap.",
+        );
+        for kind in [GapKind::Excluded, GapKind::Waived] {
+            let failures: usize = coverage.of_kind(kind).map(|gap| gap.failures).sum();
+            metrics.series(&[("kind", kind.as_str())], failures as f64);
+        }
+    }
+    if let Some(decision) = report.decision {
+        metrics
+            .family("seaworthy_upgrade_decision", "The decision of an upgrade test: go, no_go or unknown.");
+        metrics.series(&[("decision", decision.as_str())], 1.0);
+    }
+    metrics.into_text()
+}
+
+/// Returns all checks, each with its cluster.
+fn checks(report: &Report) -> impl Iterator<Item = (Option<&str>, &CheckResult)> {
+    let chapters = report.chapters.iter();
+    chapters.flat_map(|chapter| chapter.checks.iter().map(|check| (chapter.cluster.as_deref(), check)))
+}
+
+fn add_findings(metrics: &mut Metrics, report: &Report) {
     let mut counts: BTreeMap<(Option<&str>, [&str; 4]), usize> = BTreeMap::new();
-    let of_checks = checks().map(|(cluster, check)| (cluster, check.name.as_str(), &check.findings));
+    let of_checks = checks(report).map(|(cluster, check)| (cluster, check.name.as_str(), &check.findings));
     let of_chapters = report.chapters.iter().map(|of| (of.cluster.as_deref(), of.id.as_str(), &of.findings));
     for (cluster, check, findings) in of_checks.chain(of_chapters) {
         for finding in findings {
@@ -74,31 +116,6 @@ pub fn prometheus(report: &Report) -> String {
     for ([basis, severity, standing], count) in by_basis {
         metrics.series(&[("basis", basis), ("severity", severity), ("standing", standing)], count as f64);
     }
-
-    if let Some(coverage) = &report.coverage {
-        metrics.family(
-            "seaworthy_coverage_gaps",
-            "The number of things that the result does not cover, by kind.",
-        );
-        for kind in GapKind::ALL {
-            metrics.series(&[("kind", kind.as_str())], coverage.of_kind(kind).count() as f64);
-        }
-
-        metrics.family(
-            "seaworthy_coverage_hidden_failures",
-            "Failures that were found but do not count, by kind of gap.",
-        );
-        for kind in [GapKind::Excluded, GapKind::Waived] {
-            let failures: usize = coverage.of_kind(kind).map(|gap| gap.failures).sum();
-            metrics.series(&[("kind", kind.as_str())], failures as f64);
-        }
-    }
-    if let Some(decision) = report.decision {
-        metrics
-            .family("seaworthy_upgrade_decision", "The decision of an upgrade test: go, no_go or unknown.");
-        metrics.series(&[("decision", decision.as_str())], 1.0);
-    }
-    metrics.into_text()
 }
 
 /// Adds the label `cluster` in a report on several clusters.

@@ -88,11 +88,10 @@ pub(super) fn judge(context: &mut CheckContext<'_>, node: &Value) {
         };
         let lasted = context.since(condition::since(node, kind));
         if lasted.is_within(context.duration(&READY_GRACE)) {
-            context.note(format!(
-                "Node {}: {what} {}, which is within the grace period",
-                node.name(),
-                lasted.lasted()
-            ));
+            context.note_on(
+                node,
+                format!("Node {}: {what} {}, which is within the grace period", node.name(), lasted.lasted()),
+            );
             continue;
         }
         let said = condition::said(condition);

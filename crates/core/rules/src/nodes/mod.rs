@@ -199,7 +199,10 @@ fn evaluate(context: &mut CheckContext<'_>) {
             }
             // The start of the removal is unknown, so it excuses only a recent shutdown.
             Some(deletion) if deletion.since.is_none() => {
-                context.note(format!("Node {} is marked for removal ({})", node.name(), deletion.marker));
+                context.note_on(
+                    node,
+                    format!("Node {} is marked for removal ({})", node.name(), deletion.marker),
+                );
                 readiness(context, node, heard, &DELETION_GRACE);
                 cordoned(context, node);
             }
@@ -210,7 +213,7 @@ fn evaluate(context: &mut CheckContext<'_>) {
                     readiness(context, node, heard, &READY_GRACE);
                 } else {
                     let (name, lasted, marker) = (node.name(), lasted.lasted(), deletion.marker);
-                    context.note(format!("Node {name} has been in deletion {lasted} ({marker})"));
+                    context.note_on(node, format!("Node {name} has been in deletion {lasted} ({marker})"));
                     if deletion::remaining_pods(context, node).is_empty() {
                         continue;
                     }
@@ -299,11 +302,14 @@ fn readiness(context: &mut CheckContext<'_>, node: &Value, heard: Option<Time>, 
         return lease(context, node, heard);
     }
     if lasted.is_within(context.duration(grace)) {
-        return context.note(format!(
-            "Node {} has been NotReady {}, which is within the grace period",
-            node.name(),
-            lasted.lasted()
-        ));
+        return context.note_on(
+            node,
+            format!(
+                "Node {} has been NotReady {}, which is within the grace period",
+                node.name(),
+                lasted.lasted()
+            ),
+        );
     }
     let (code, what) = match ready["status"].str() {
         "False" => (Code::NODE_NOT_READY, "node has been NotReady"),
@@ -349,7 +355,7 @@ fn cordoned(context: &mut CheckContext<'_>, node: &Value) {
     let taint = taint_of(node, "node.kubernetes.io/unschedulable");
     let lasted = context.since(taint.and_then(|taint| taint["timeAdded"].as_time()));
     if !lasted.has_reached(context.duration(&CORDON_WARN)) {
-        return context.note(format!("Node {} has been cordoned {}", node.name(), lasted.lasted()));
+        return context.note_on(node, format!("Node {} has been cordoned {}", node.name(), lasted.lasted()));
     }
     let finding = context
         .finding(

@@ -52,11 +52,14 @@ pub(super) fn check(
             checked += usize::from(reading.is_understood || is_judged_by_rules);
             match reading.problem.filter(|_| !is_paused(object)) {
                 Some(_) if runs::is_superseded_migration(view, resource, object) => {
-                    context.note(format!(
-                        "{} {} failed, but another one for its resource succeeded",
-                        object.kind(),
-                        object.full_name()
-                    ));
+                    context.note_on(
+                        object,
+                        format!(
+                            "{} {} failed, but another one for its resource succeeded",
+                            object.kind(),
+                            object.full_name()
+                        ),
+                    );
                 }
                 Some(problem) if runs::is_run(object, &problem) => failed_runs.push((object, problem)),
                 Some(problem) => {

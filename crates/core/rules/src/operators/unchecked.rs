@@ -2,19 +2,16 @@
 
 use std::collections::BTreeMap;
 
-use report::{CheckResult, Code, Evidence, Gap, GapKind, ObjectRef};
+use report::{CheckResult, Code, Evidence, Gap, GapKind, Note, NoteKind, ObjectRef};
 use view::{Unread, UnreadCause};
 
 use crate::context::CheckContext;
 use crate::format::{agreeing, cause, listed, plural};
 
-const PREFIX: &str = "not checked: ";
-
 /// Returns the notes that say what was not checked. A report shows them even without `--verbose`.
 pub fn not_checked(results: &[CheckResult]) -> impl Iterator<Item = String> {
-    let notes =
-        results.iter().filter(|result| result.name == super::CHECK.name).flat_map(|result| &result.notes);
-    notes.filter(|note| note.starts_with(PREFIX)).cloned()
+    let notes = results.iter().flat_map(|result| &result.notes);
+    notes.filter(|note| note.kind == NoteKind::NotChecked).map(Note::to_string)
 }
 
 /// Reports the resources that could not be listed: one warning for missing permissions, and one for other errors.
@@ -74,7 +71,10 @@ pub(super) fn without_status(context: &mut CheckContext<'_>, mut counts: Vec<(St
     let total = plural(counts.iter().map(|(_, count)| *count as u64).sum(), "custom resource");
     let names: Vec<String> = counts.iter().map(|(resource, count)| format!("{resource} ({count})")).collect();
     let (shown, all) = (listed(&names), names.join(", "));
-    context.note(format!("{PREFIX}{total} without a status that Seaworthy understands: {shown}"));
+    context.note(Note::new(
+        NoteKind::NotChecked,
+        format!("not checked: {total} without a status that Seaworthy understands: {shown}"),
+    ));
     if names.iter().any(|name| !shown.contains(name)) {
         context.note(format!("all kinds without a status that Seaworthy understands: {all}"));
     }
@@ -87,6 +87,9 @@ pub(super) fn helm_releases(context: &mut CheckContext<'_>) {
         .iter()
         .any(|unread| !unread.is_not_given && unread.resource.to_string() == "secrets")
     {
-        context.note(format!("{PREFIX}Helm releases whose Secrets could not be read"));
+        context.note(Note::new(
+            NoteKind::NotChecked,
+            "not checked: Helm releases whose Secrets could not be read".to_owned(),
+        ));
     }
 }

@@ -92,11 +92,15 @@ fn waiting<'a>(context: &mut CheckContext<'a>, place: ContainerRef<'_, 'a>) -> O
         _ => context.duration(&NOT_READY_GRACE),
     };
     if waited.is_within(grace) {
-        let (pod, what) = (pod.full_name(), place.named());
-        context.note(format!(
-            "Pod {pod}: {what} has been in {reason} {}, which is within the grace period",
-            waited.lasted()
-        ));
+        let name = pod.full_name();
+        let what = place.named();
+        context.note_on(
+            pod,
+            format!(
+                "Pod {name}: {what} has been in {reason} {}, which is within the grace period",
+                waited.lasted()
+            ),
+        );
         return None;
     }
     let code = match reason {

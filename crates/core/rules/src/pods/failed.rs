@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use object::{ObjectExt, Time, Value};
-use report::{Code, Evidence, ObjectRef, Outcome};
+use report::{Code, Evidence, Note, ObjectRef, Outcome};
 
 use super::symptom::Symptom;
 use super::{ENDED_WINDOW, RESTARTS_FAIL, RESTARTS_WINDOW, condition_evidence, container};
@@ -86,11 +86,14 @@ impl<'a> FailedPods<'a> {
         }
         for pod in self.others {
             match ended_at(pod).and_then(|ended| context.indexes().successes().after(pod, ended)) {
-                Some(later) => context.note(format!(
-                    "Pod {} failed, but the later attempt {} succeeded",
-                    pod.full_name(),
-                    later.name()
-                )),
+                Some(later) => context.note_on(
+                    pod,
+                    format!(
+                        "Pod {} failed, but the later attempt {} succeeded",
+                        pod.full_name(),
+                        later.name()
+                    ),
+                ),
                 None => symptoms.push(alone(context, pod)),
             }
         }
@@ -112,7 +115,10 @@ fn of_job<'a>(
             return pods.iter().filter(|_| is_alone).map(|pod| alone(context, pod)).collect();
         }
         Lookup::Absent => {
-            context.note(format!("Job {namespace}/{name} was deleted and left {count}"));
+            context.note(Note::about(
+                [ObjectRef::new("batch/v1", "Job", namespace, name)],
+                format!("Job {namespace}/{name} was deleted and left {count}"),
+            ));
             return Vec::new();
         }
         Lookup::Found(job) => job,
@@ -123,11 +129,11 @@ fn of_job<'a>(
             DesiredState::Suspended => "is suspended",
             _ => "is still retrying",
         };
-        context.note(format!("Job {namespace}/{name} has {count}, but {state}"));
+        context.note_on(job, format!("Job {namespace}/{name} has {count}, but {state}"));
         return Vec::new();
     }
     if let Some(later) = workload::later_success(context, job) {
-        context.note(format!("Job {namespace}/{name} has {count}, but {later} succeeded"));
+        context.note_on(job, format!("Job {namespace}/{name} has {count}, but {later} succeeded"));
         return Vec::new();
     }
     let failed = job.condition("Failed");
@@ -174,7 +180,10 @@ fn leftovers<'a>(context: &mut CheckContext<'a>, owner: &ObjectRef, pods: &[&'a 
         let reasons: Vec<&str> = reasons.into_iter().filter(|reason| !reason.is_empty()).collect();
         let reasons = if reasons.is_empty() { "Failed".to_owned() } else { reasons.join(", ") };
         let count = plural(pods.len() as u64, "failed pod");
-        context.note(format!("{owner} has {count} ({reasons}), but its controller creates replacements"));
+        context.note(Note::about(
+            [owner.clone()],
+            format!("{owner} has {count} ({reasons}), but its controller creates replacements"),
+        ));
         return Vec::new();
     }
     let symptom = |pod: &&'a Value| {
@@ -226,7 +235,10 @@ fn rejected<'a>(
         let count = plural(pods.len() as u64, "pod");
         let since =
             if is_over { "a newer pod has not failed" } else { "the controller creates a replacement" };
-        context.note(format!("a kubelet rejected {count} of {controller}, but {since}"));
+        context.note(Note::about(
+            [controller.clone()],
+            format!("a kubelet rejected {count} of {controller}, but {since}"),
+        ));
         return Vec::new();
     }
     let owner = workload::of_pod(view, first);

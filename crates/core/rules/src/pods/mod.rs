@@ -260,11 +260,10 @@ fn is_suspended(context: &mut CheckContext<'_>, pod: &Value) -> bool {
     let job = context.view().get("jobs.batch", pod.namespace(), owner.name);
     let suspended = job.is_some_and(|job| workload::job_wants(job) == workload::DesiredState::Suspended);
     if suspended {
-        context.note(format!(
-            "Pod {} was skipped because its Job {} is suspended",
-            pod.full_name(),
-            owner.name
-        ));
+        context.note_on(
+            pod,
+            format!("Pod {} was skipped because its Job {} is suspended", pod.full_name(), owner.name),
+        );
     }
     suspended
 }

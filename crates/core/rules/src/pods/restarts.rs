@@ -181,12 +181,15 @@ fn crash_loop<'a>(
     };
     if !is_loop {
         if is_backing_off {
-            context.note(format!(
-                "Pod {}: {} exited {} and is waiting to restart",
-                pod.full_name(),
-                place.named(),
-                history.ago(context)
-            ));
+            context.note_on(
+                pod,
+                format!(
+                    "Pod {}: {} exited {} and is waiting to restart",
+                    pod.full_name(),
+                    place.named(),
+                    history.ago(context)
+                ),
+            );
         }
         return None;
     }
@@ -266,21 +269,19 @@ pub(super) fn judge_rate<'a>(
         return None;
     }
     if is_nodes_doing(&history) {
-        context.note(format!(
-            "Pod {}: {} restarted because its node rebooted",
-            pod.full_name(),
-            place.named()
-        ));
+        context.note_on(
+            pod,
+            format!("Pod {}: {} restarted because its node rebooted", pod.full_name(), place.named()),
+        );
         return None;
     }
     let enough = if history.is_counted { warn } else { 1 };
     if history.in_window < enough {
         let (restarts, last) = (plural(history.total, "restart"), history.ago(context));
-        context.note(format!(
-            "Pod {}: {} has {restarts}, most recently {last}",
-            pod.full_name(),
-            place.named()
-        ));
+        context.note_on(
+            pod,
+            format!("Pod {}: {} has {restarts}, most recently {last}", pod.full_name(), place.named()),
+        );
         return None;
     }
     let window = span(context.duration(&RESTARTS_WINDOW));

@@ -23,7 +23,7 @@ pub(super) fn judge<'a>(
     let condition = pod.condition("PodScheduled");
     let reason = condition["reason"].str();
     if reason == "SchedulingGated" || !pod["spec"]["schedulingGates"].is_empty() {
-        context.note(format!("Pod {} is SchedulingGated", pod.full_name()));
+        context.note_on(pod, format!("Pod {} is SchedulingGated", pod.full_name()));
         return None;
     }
     let since = condition["lastTransitionTime"].as_time().or_else(|| container::created(pod));
@@ -32,28 +32,33 @@ pub(super) fn judge<'a>(
         return None;
     }
     if pod["spec"]["priority"].int() < 0 {
-        context.note(format!(
-            "Pod {} is Pending, but its negative priority suggests a placeholder for spare capacity",
-            pod.full_name()
-        ));
+        context.note_on(
+            pod,
+            format!(
+                "Pod {} is Pending, but its negative priority suggests a placeholder for spare capacity",
+                pod.full_name()
+            ),
+        );
         return None;
     }
     let scaling = events::telling(context, pod, |event| event["reason"] == "TriggeredScaleUp");
     let nominated = pod["status"]["nominatedNodeName"].str();
     if (scaling.is_some() || !nominated.is_empty()) && waited.is_within(context.duration(&NOT_READY_GRACE)) {
-        context.note(format!(
-            "Pod {} is Pending while a scale-up or preemption frees capacity for it",
-            pod.full_name()
-        ));
+        context.note_on(
+            pod,
+            format!(
+                "Pod {} is Pending while a scale-up or preemption frees capacity for it",
+                pod.full_name()
+            ),
+        );
         return None;
     }
 
     if let Some(old) = rollouts.get_or_init(|| Rollouts::of(context)).predecessor(context, pod, owner) {
-        context.note(format!(
-            "Pod {} is Pending until its predecessor {} has terminated",
-            pod.full_name(),
-            old.name()
-        ));
+        context.note_on(
+            pod,
+            format!("Pod {} is Pending until its predecessor {} has terminated", pod.full_name(), old.name()),
+        );
         return None;
     }
 

@@ -59,7 +59,7 @@ pub(super) fn judge<'a>(
         let (name, port, field) = service_of(route.backend);
         if port["name"] == ANNOTATED {
             let ingress = route.ingress.full_name();
-            context.note(format!(
+            context.note_on(route.ingress, format!(
                 "Ingress {ingress}: backend {name:?} is a load balancer action defined in an annotation, so it needs no Service"
             ));
             return;

@@ -95,10 +95,13 @@ fn external(context: &mut CheckContext<'_>, service: &Value, wanted: &Value) -> 
     let target = service["spec"]["externalName"].str();
     if let Some((name, namespace)) = inside(target) {
         if context.view().namespace().is_some_and(|only| only != namespace) {
-            context.note(format!(
-                "Service {}: its externalName {target} is in another namespace and was not checked",
-                service.full_name()
-            ));
+            context.note_on(
+                service,
+                format!(
+                    "Service {}: its externalName {target} is in another namespace and was not checked",
+                    service.full_name()
+                ),
+            );
             return None;
         }
         let so = || {
@@ -109,10 +112,13 @@ fn external(context: &mut CheckContext<'_>, service: &Value, wanted: &Value) -> 
             _ => None,
         };
     }
-    context.note(format!(
-        "Service {}: points to {target} outside the cluster (ExternalName), so it needs no endpoints",
-        service.full_name()
-    ));
+    context.note_on(
+        service,
+        format!(
+            "Service {}: points to {target} outside the cluster (ExternalName), so it needs no endpoints",
+            service.full_name()
+        ),
+    );
     None
 }
 

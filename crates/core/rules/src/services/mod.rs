@@ -3,7 +3,7 @@
 pub(crate) mod dns;
 
 use object::{ObjectExt, Selector, Value};
-use report::{Code, Evidence, ObjectRef, Rule};
+use report::{Code, Evidence, Note, ObjectRef, Rule};
 
 use crate::Parameter;
 use crate::check::{Check, Layer, Stage};
@@ -220,16 +220,16 @@ fn without_endpoints(context: &mut CheckContext<'_>, service: &Value) {
     }
     let name = service.full_name();
     if !pods.is_empty() {
-        return context.note(format!(
-            "Service {name} has no ready endpoints: {} not Ready",
-            plural(pods.len() as u64, "pod")
-        ));
+        return context.note_on(
+            service,
+            format!("Service {name} has no ready endpoints: {} not Ready", plural(pods.len() as u64, "pod")),
+        );
     }
     if let Some(template) = context.indexes().templates(namespace, &selector).first() {
         let wants = if template.wants == DesiredState::Pods { "has no pods" } else { template.wants.words() };
-        return context.note(format!(
-            "Service {name} has no endpoints because {} {wants}",
-            ObjectRef::of(template.workload)
+        return context.note(Note::about(
+            [service, template.workload].map(ObjectRef::of),
+            format!("Service {name} has no endpoints because {} {wants}", ObjectRef::of(template.workload)),
         ));
     }
     let so = || format!("cannot check which pods Service {name} selects");

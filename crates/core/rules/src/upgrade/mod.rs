@@ -24,7 +24,7 @@ pub use replacement::is_label_set_with_kubectl;
 pub use schema::ClusterVersion;
 
 use object::{ObjectExt, Value};
-use report::Code;
+use report::{Code, Note, NoteKind};
 use schema::{KubernetesVersion, VersionError};
 use view::View;
 
@@ -242,9 +242,6 @@ const REMOVED_API_CODES: [Code; 4] = [
     Code::UPGRADE_RELEASE_BROKEN,
 ];
 
-/// The start of the note that the check adds if nothing uses a removed API.
-pub const NO_REMOVED_APIS: &str = "no removed APIs found";
-
 /// The source and target versions. Either may be older than the simulated versions.
 #[derive(Clone, Copy)]
 struct Upgrade {
@@ -340,9 +337,9 @@ fn evaluate(context: &mut CheckContext<'_>) {
     changes::regressions(context, &target, data);
     replacement::judge(context, &platforms);
     if has_read_releases && !context.has_reported(&REMOVED_API_CODES) {
-        context.note(no_removed_apis(context, to));
+        context.note(Note::new(NoteKind::NoRemovedApis, no_removed_apis(context, to)));
     }
-    context.note(data.describe_age());
+    context.note(Note::new(NoteKind::DataAge, data.describe_age()));
 }
 
 /// Says that no removed API is in use, and which resources that statement does not cover.
@@ -356,7 +353,7 @@ fn no_removed_apis(context: &CheckContext<'_>, to: ClusterVersion) -> String {
     let except =
         if unread.is_empty() { String::new() } else { format!("; not checked: {}", listed(&unread)) };
     format!(
-        "{NO_REMOVED_APIS}: none of the checked objects and Helm releases uses an API version \
+        "no removed APIs found: none of the checked objects and Helm releases uses an API version \
          that {to} removes{except}"
     )
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use object::{ObjectExt, Value};
-use report::{Code, Evidence, Finding, ObjectRef, Outcome};
+use report::{Code, Evidence, Finding, Note, ObjectRef, Outcome};
 
 use super::users::{ClaimUsers, is_waiting};
 use super::{ATTACH_GRACE, DETACH_GRACE, LOST_NODE_GRACE};
@@ -217,9 +217,10 @@ pub(super) fn on_two_nodes<'a>(
         if !pods.iter().any(|pod| is_waiting(pod)) {
             let nodes: Vec<&str> = nodes.into_iter().collect();
             let name = claim.full_name();
-            context.note(format!(
-                "PVC {name} is ReadWriteOnce, but running pods use it on nodes {}",
-                listed(&nodes)
+            let subjects = nodes.iter().map(|node| ObjectRef::new("v1", "Node", "", node));
+            context.note(Note::about(
+                subjects.chain([ObjectRef::of(claim)]),
+                format!("PVC {name} is ReadWriteOnce, but running pods use it on nodes {}", listed(&nodes)),
             ));
         }
         return;

@@ -132,8 +132,10 @@ fn of_class(
 ) -> Option<PendingReason> {
     let consumers = users.of_claim(claim);
     if class::waits_for_consumer(class) && consumers.is_empty() {
-        context
-            .note(format!("PVC {} is Pending until a pod uses it (WaitForFirstConsumer)", claim.full_name()));
+        context.note_on(
+            claim,
+            format!("PVC {} is Pending until a pod uses it (WaitForFirstConsumer)", claim.full_name()),
+        );
         return None;
     }
     match drivers.of(context.view(), class) {
@@ -146,10 +148,13 @@ fn of_class(
         let is_bound = consumers.iter().any(|pod| !pod.node_name().is_empty());
         let since = consumers.iter().filter_map(|pod| pod["metadata"]["creationTimestamp"].as_time()).min();
         if !is_chosen && !is_bound || context.since(since).is_within(context.duration(&PENDING_GRACE)) {
-            context.note(format!(
-                "PVC {} is Pending until its pod is scheduled (WaitForFirstConsumer)",
-                claim.full_name()
-            ));
+            context.note_on(
+                claim,
+                format!(
+                    "PVC {} is Pending until its pod is scheduled (WaitForFirstConsumer)",
+                    claim.full_name()
+                ),
+            );
             return None;
         }
         // The scheduler binds a pod only after its PVCs (`volumebinding` plugin), so it has not seen this

@@ -1,7 +1,7 @@
 //! Bound PVCs that no pod uses: leftovers, or a replica that lost its pod.
 
 use object::{ObjectExt, Time, Value};
-use report::{Code, Evidence, Finding, ObjectRef, Outcome};
+use report::{Code, Evidence, Finding, Note, ObjectRef, Outcome};
 
 use super::ordinal::{self, StatefulSetSlot};
 use super::users::ClaimUsers;
@@ -98,10 +98,9 @@ fn is_excused<'a>(context: &mut CheckContext<'a>, claim: &'a Value, users: &Clai
         if template.wants == DesiredState::Pods {
             without_pod(context, claim, &workload, users);
         } else {
-            context.note(format!(
-                "PVC {} is unused because {workload} {}",
-                claim.full_name(),
-                template.wants.words()
+            context.note(Note::about(
+                [ObjectRef::of(claim), workload.clone()],
+                format!("PVC {} is unused because {workload} {}", claim.full_name(), template.wants.words()),
             ));
         }
         return true;
@@ -110,11 +109,10 @@ fn is_excused<'a>(context: &mut CheckContext<'a>, claim: &'a Value, users: &Clai
     let last = ended.iter().filter_map(|pod| ended_at(pod)).max();
     let is_recent = context.since(last).may_be_within(context.duration(&UNUSED_FAIL));
     if let Some(pod) = ended.first().filter(|_| is_recent) {
-        context.note(format!(
-            "PVC {} is unused because pod {} has terminated",
-            claim.full_name(),
-            pod.name()
-        ));
+        context.note_on(
+            claim,
+            format!("PVC {} is unused because pod {} has terminated", claim.full_name(), pod.name()),
+        );
         return true;
     }
     false
@@ -153,7 +151,10 @@ fn of_set(
 ) {
     let set = ObjectRef::of(place.set);
     if place.replicas() == 0 {
-        return context.note(format!("PVC {} is unused because {set} is scaled to zero", claim.full_name()));
+        return context.note(Note::about(
+            [ObjectRef::of(claim), set.clone()],
+            format!("PVC {} is unused because {set} is scaled to zero", claim.full_name()),
+        ));
     }
     if place.is_wanted() { lost_replica(context, claim, place) } else { beyond(context, claim, place, users) }
 }
@@ -166,8 +167,10 @@ fn lost_replica(context: &mut CheckContext<'_>, claim: &Value, place: &StatefulS
     let status = &place.set["status"];
     let is_settling = status["observedGeneration"].int() < place.set.generation();
     if place.set.is_deleting() || is_settling {
-        return context
-            .note(format!("PVC {} is unused while {set} is being updated or deleted", claim.full_name()));
+        return context.note(Note::about(
+            [ObjectRef::of(claim), set.clone()],
+            format!("PVC {} is unused while {set} is being updated or deleted", claim.full_name()),
+        ));
     }
     let (what, mut outcome) = match pod {
         Some(pod) if pod.is_finished() => (format!("pod {pod_name} has terminated"), Outcome::Fail),

@@ -32,18 +32,24 @@ fn blocks(context: &mut CheckContext<'_>, budget: &Value) {
     }
     if healthy < pods || healthy < desired {
         // The PDB is protecting an unhealthy workload, as intended.
-        return context.note(format!(
-            "PodDisruptionBudget {} allows 0 disruptions because it has too few healthy pods \
+        return context.note_on(
+            budget,
+            format!(
+                "PodDisruptionBudget {} allows 0 disruptions because it has too few healthy pods \
              ({healthy} of {pods})",
-            budget.full_name()
-        ));
+                budget.full_name()
+            ),
+        );
     }
     if is_unblocked_by_operator(context, budget) {
         let name = budget.full_name();
-        return context.note(format!(
-            "PodDisruptionBudget {name} allows 0 disruptions, but its operator unblocks the drain \
+        return context.note_on(
+            budget,
+            format!(
+                "PodDisruptionBudget {name} allows 0 disruptions, but its operator unblocks the drain \
              when the node is cordoned"
-        ));
+            ),
+        );
     }
     let title = format!(
         "PDB allows 0 disruptions ({}, {desired} required), so a node drain will hang",

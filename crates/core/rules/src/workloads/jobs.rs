@@ -48,7 +48,7 @@ fn export_duration(view: &View) -> Duration {
 
 fn failed(context: &mut CheckContext<'_>, job: &Value) {
     if let Some(later) = workload::later_success(context, job) {
-        return context.note(format!("Job {} failed, but {later} succeeded", job.full_name()));
+        return context.note_on(job, format!("Job {} failed, but {later} succeeded", job.full_name()));
     }
     let failed = job.condition("Failed");
     let ago = context.since(condition::since(job, "Failed"));
@@ -107,12 +107,15 @@ fn cron_job(context: &mut CheckContext<'_>, cron_job: &Value, export: Duration) 
     // A CronJob that has never run may be new, or scheduled for a future date.
     let seems_late = started.is_some() && idle.has_reached(period + LATE) && status["active"].is_empty();
     if seems_late && !idle.has_reached(period + LATE + export) {
-        context.note(format!(
-            "CronJob {} last started a Job {}, but the export took at least {}",
-            cron_job.full_name(),
-            idle.ago(),
-            span(export)
-        ));
+        context.note_on(
+            cron_job,
+            format!(
+                "CronJob {} last started a Job {}, but the export took at least {}",
+                cron_job.full_name(),
+                idle.ago(),
+                span(export)
+            ),
+        );
     } else if seems_late {
         let title = format!(
             "CronJob has not started a Job {}, although its schedule is {:?}",

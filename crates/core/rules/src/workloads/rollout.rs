@@ -51,11 +51,14 @@ fn deployment(context: &mut CheckContext<'_>, deployment: &Value) {
     }
     let lasted = context.since(condition::since(deployment, "Available"));
     if lasted.is_within(context.duration(&PROGRESS_GRACE)) {
-        return context.note(format!(
-            "Deployment {} has had too few available replicas {}, which is within the grace period",
-            deployment.full_name(),
-            lasted.lasted()
-        ));
+        return context.note_on(
+            deployment,
+            format!(
+                "Deployment {} has had too few available replicas {}, which is within the grace period",
+                deployment.full_name(),
+                lasted.lasted()
+            ),
+        );
     }
     let available = status["availableReplicas"].int();
     let title =

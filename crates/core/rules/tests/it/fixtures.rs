@@ -101,8 +101,8 @@ fn said(result: &CheckResult) -> String {
             .map(|lacking| format!("lacks {} {}", lacking.resource, lacking.objects.join(", "))),
     );
     // Every run of upgrade-readiness on files has these two notes, which the tests of the command line cover.
-    let is_constant = |note: &&String| {
-        note.starts_with("the data on platforms") || note.ends_with("the input does not have it")
+    let is_constant = |note: &&report::Note| {
+        note.kind == report::NoteKind::DataAge || note.text.ends_with("the input does not have it")
     };
     lines.extend(result.notes.iter().filter(|note| !is_constant(note)).map(|note| format!("note {note}")));
     match (&result.skipped, result.outcome) {

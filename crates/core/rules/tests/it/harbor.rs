@@ -148,7 +148,8 @@ fn identities_survive_new_pods_new_revisions_and_time() {
 #[test]
 fn names_the_lookalikes_only_as_harmless() {
     let results = run(&harbor());
-    let notes: Vec<&String> = results.iter().flat_map(|result| &result.notes).collect();
+    let notes: Vec<&String> =
+        results.iter().flat_map(|result| &result.notes).map(|note| &note.text).collect();
     for lookalike in ["shop/mailer", "shop/legacy-erp", "data/dump-space"] {
         assert!(notes.iter().any(|note| note.contains(lookalike)), "{lookalike} in {notes:#?}");
     }

@@ -61,6 +61,19 @@ pub struct StoryLine {
     pub text: String,
     /// Whether it describes an operation that only the fault-free run has.
     pub is_missing: bool,
+    /// The signature of the operation that it describes.
+    operation: Option<String>,
+}
+
+impl StoryLine {
+    fn of(act: &Operation, text: String) -> Self {
+        Self { at: act.at, text, is_missing: false, operation: Some(act.signature.clone()) }
+    }
+
+    /// Returns whether the line describes this operation, or a repetition of it.
+    pub(crate) fn describes(&self, act: &Operation) -> bool {
+        self.operation.as_ref() == Some(&act.signature)
+    }
 }
 
 /// A failed run, compared with the fault-free run.
@@ -271,7 +284,8 @@ impl Story {
             let text = cause.map_or(format!("FAULT: {words}"), |act| {
                 format!("{}. Then FAULT: {words}", line(act, false))
             });
-            lines.push(StoryLine { at: *at, text, is_missing: false });
+            let operation = cause.map(|act| act.signature.clone());
+            lines.push(StoryLine { at: *at, text, is_missing: false, operation });
         }
         let lacking = self.missing.iter().filter(is_own).filter(|act| act.is_major || is_about(act));
         // What is missing before the user's last step has had time to heal.
@@ -289,6 +303,7 @@ impl Story {
                 timestamp(act.at)
             ),
             is_missing: true,
+            operation: Some(act.signature.clone()),
         });
         lines.extend(never);
         let extra = extra.filter(|act| wrong.is_none_or(|wrong| wrong.signature != act.signature));
@@ -353,11 +368,11 @@ impl Story {
             if (lines.len() < LINES_MAX || wrong.is_some_and(|it| it.place == act.place))
                 && told.insert(act.place)
             {
-                lines.push(StoryLine { at: act.at, text: line(act, is_culprit), is_missing: false });
+                lines.push(StoryLine::of(act, line(act, is_culprit)));
             }
         }
         for act in writes_to(acts, symptom).into_iter().filter(|act| told.insert(act.place)) {
-            lines.push(StoryLine { at: act.at, text: line(act, false), is_missing: false });
+            lines.push(StoryLine::of(act, line(act, false)));
         }
         lines.sort_by_key(|line| line.at);
         lines

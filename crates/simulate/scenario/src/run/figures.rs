@@ -278,7 +278,7 @@ pub(crate) fn compare(
     };
     let mut findings = Vec::new();
     let mut differ = |subject: &str, message: String| {
-        findings.push(super::Finding { kind: FindingKind::Unexpected, subject: subject.to_owned(), message });
+        findings.push(super::Finding::new(FindingKind::Unexpected, subject.to_owned(), message));
     };
     for expectation in expectations.iter().filter(applies) {
         for (name, (least, most)) in &expectation.figures {

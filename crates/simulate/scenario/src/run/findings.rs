@@ -1,16 +1,24 @@
 //! Problems of a run other than violations.
 
 use super::workload::StepProgress;
-use super::{Finding, FindingKind, RunResult, figures};
+use super::{Finding, FindingKind, ProgramExit, RunResult, figures};
 use crate::format::Scenario;
 use rules::property::Outcome;
 
 /// Reports a program that failed, with the tail of its log.
 pub(super) fn failure(failure: &controlplane::ProgramFailure) -> Finding {
     let controlplane::ProgramFailure { process, at, why, log, .. } = failure;
-    let log: String = log.iter().map(|line| format!("\n  | {line}")).collect();
-    let message = format!("{process} failed after {:.1}s: {why}{log}", at.elapsed().as_secs_f64());
-    Finding { kind: FindingKind::ProgramFailed, subject: process.clone(), message }
+    let failed = format!("{process} failed after {:.1}s", at.elapsed().as_secs_f64());
+    let quoted: String = log.iter().map(|line| format!("\n  | {line}")).collect();
+    let message = format!("{failed}: {why}{quoted}");
+
+    // The error of a WebAssembly trap continues with a backtrace.
+    let mut lines = why.lines().map(str::to_owned);
+    let cause = lines.next().unwrap_or_default();
+    let log = lines.chain(log.iter().cloned()).collect();
+    let exit = ProgramExit { summary: format!("{failed}: {cause}"), cause, log };
+
+    Finding { kind: FindingKind::ProgramFailed, subject: process.clone(), message, exit: Some(exit) }
 }
 
 /// `errors` has the name and the error of each property whose rule could not be evaluated.
@@ -22,7 +30,7 @@ pub(super) fn findings(
 ) -> Vec<Finding> {
     let mut findings = Vec::new();
     let mut add = |kind: FindingKind, subject: &str, message: String| {
-        findings.push(Finding { kind, subject: subject.to_owned(), message });
+        findings.push(Finding::new(kind, subject.to_owned(), message));
     };
     if let Some(why) = &result.broken_off {
         add(FindingKind::BrokenOff, &scenario.name, format!("the run was aborted: {why}"));

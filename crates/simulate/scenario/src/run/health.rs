@@ -70,7 +70,7 @@ impl Problem {
             "without faults, {self}\n  fix: {}\n  or accept it: acceptedProblems: [{accept}]",
             self.fix
         );
-        Finding { kind: FindingKind::Unhealthy, subject: self.key.clone(), message }
+        Finding::new(FindingKind::Unhealthy, self.key.clone(), message)
     }
 }
 

@@ -186,6 +186,7 @@ pub(super) fn idle_clients<'a>(
     idle.map(|clients| Finding {
         kind: FindingKind::Unexpected,
         subject: clients.name.clone(),
+        exit: None,
         message: format!(
             "no request of client {} reached an API server; check `from`, and that a simulated object exists for get and patch",
             clients.name

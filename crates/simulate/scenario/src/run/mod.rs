@@ -25,7 +25,9 @@ pub use health::{Problem, ProblemKind};
 pub use idle::{SkipIdle, is_activity};
 pub use load::{FeedbackLoop, LoadSummary, RequestSummary};
 pub use outages::ServiceOutage;
-pub use result::{FaultReport, Figure, Finding, FindingKind, RunResult, Writes, describe_outcome};
+pub use result::{
+    FaultReport, Figure, Finding, FindingKind, ProgramExit, RunResult, Writes, describe_outcome,
+};
 pub use running_copy::RunningCopy;
 
 use crate::format::{Deadlines, RunRule, Scenario, ScenarioFile, Settings};
@@ -130,6 +132,8 @@ pub struct StepResult {
     /// When the step finished, since the start of the run; `None` if it did not.
     pub at: Option<Duration>,
     pub failure: Option<String>,
+    /// The node, if the step is a drain.
+    pub drained_node: Option<String>,
     /// The pods that made a drain time out.
     pub drain_blockers: Vec<steps::DrainBlocker>,
 }
@@ -486,7 +490,7 @@ impl PreparedRun {
                 "{process} was still running when the run ended after {}s (deadlines.runLength){busy}",
                 at.as_secs()
             );
-            Finding { kind: FindingKind::ProgramFailed, subject: process, message }
+            Finding::new(FindingKind::ProgramFailed, process, message)
         }));
         let state = self.cluster.world.snapshot();
         let log = self.log.borrow();
@@ -494,6 +498,10 @@ impl PreparedRun {
             name: step.name.clone(),
             at: progress.over_at.map(|at| at.saturating_sub(self.began)),
             failure: progress.failure.clone(),
+            drained_node: match &step.action {
+                steps::Action::Drain { node, .. } => Some(node.clone()),
+                _ => None,
+            },
             drain_blockers: progress.drain_blockers.clone(),
         });
         let steps = steps.collect();

@@ -85,6 +85,20 @@ pub struct Finding {
     pub subject: String,
     /// One sentence.
     pub message: String,
+    /// Present if a program ended unexpectedly.
+    #[serde(skip)]
+    pub exit: Option<ProgramExit>,
+}
+
+/// The unexpected end of a program.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct ProgramExit {
+    /// Which program ended, when and how.
+    pub summary: String,
+    /// How it ended, such as its exit status.
+    pub cause: String,
+    /// The backtrace of a trap, and the last lines of its log.
+    pub log: Vec<String>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -111,6 +125,10 @@ pub enum FindingKind {
 }
 
 impl Finding {
+    pub(crate) fn new(kind: FindingKind, subject: String, message: String) -> Self {
+        Self { kind, subject, message, exit: None }
+    }
+
     /// Returns whether both findings have the same kind and subject.
     pub fn is_like(&self, other: &Self) -> bool {
         self.kind == other.kind && self.subject == other.subject

@@ -4,7 +4,7 @@ use super::runner::ClusterCopy;
 use super::upgrade::Rehearsal;
 use crate::{ClusterPart, Release, platform};
 use object::ObjectExt;
-use report::{Chapter, Code, ObjectRef};
+use report::{Chapter, Code, NoteKind, ObjectRef};
 use rules::UpgradeData;
 
 /// The checks and rules that run before the first step. `upgrade-readiness` must be first.
@@ -30,11 +30,11 @@ impl Rehearsal<'_> {
         let age = UpgradeData::of(parameters.rules()).describe_age();
         // A report shows the notes of a check only with --verbose.
         let readiness = chapter.checks.iter().filter(|check| check.name == PREFLIGHT[0]);
-        for note in readiness.flat_map(|check| &check.notes).filter(|note| **note != age) {
-            chapter.prose.push(if note.starts_with(rules::NO_REMOVED_APIS) {
-                format!("Removed APIs: none in use ({}).", to.minor)
-            } else {
-                format!("Preflight: {note}.")
+        for note in readiness.flat_map(|check| &check.notes) {
+            chapter.prose.push(match note.kind {
+                NoteKind::DataAge => continue,
+                NoteKind::NoRemovedApis => format!("Removed APIs: none in use ({}).", to.minor),
+                _ => format!("Preflight: {note}."),
             });
         }
         chapter.prose.push(platform::describe(self.runner.platforms, self.runner.plan));

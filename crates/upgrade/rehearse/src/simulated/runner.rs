@@ -221,11 +221,11 @@ pub(crate) fn violations(run: &Run, property: &str) -> Vec<Violation> {
 
 /// Returns the drain of a node in a run.
 pub(crate) fn drain_of<'r>(run: &'r Run, node: &str) -> Option<&'r StepResult> {
-    run.steps.iter().find(|step| step.name.strip_prefix("drain ") == Some(node))
+    run.steps.iter().find(|step| step.drained_node.as_deref() == Some(node))
 }
 
 /// Returns when the last drain of a run finished.
 pub(crate) fn took(run: &Run) -> Duration {
-    let drains = run.steps.iter().filter(|step| step.name.starts_with("drain "));
+    let drains = run.steps.iter().filter(|step| step.drained_node.is_some());
     drains.filter_map(|step| step.at).max().unwrap_or_default()
 }

@@ -211,7 +211,7 @@ impl Row<'_> {
     fn check(&self, object: &ObjectRef) -> CheckResult {
         let Self { label, step, is_optional, causes } = self;
         let mut check = CheckResult::new(label, "workflow", "the step succeeds");
-        check.notes.clone_from(&step.notes);
+        check.notes = step.notes.iter().cloned().map(Into::into).collect();
         let reason = || format!("{}{}", step.reason, causes.summary(&step.log));
         match step.status {
             StepStatus::Passed => check,

@@ -48,7 +48,10 @@ pub(super) fn judge_service(context: &mut CheckContext<'_>, service: &Value) -> 
     let all_nodes = |holds: fn(&Value) -> bool| view.count("nodes") > 0 && view.list("nodes").all(holds);
     if all_nodes(|node| node.label("eks.amazonaws.com/compute-type") == Some("auto")) {
         let name = service.full_name();
-        context.note(format!("Service {name} has no endpoints, but EKS Auto Mode runs DNS on each node"));
+        context.note_on(
+            service,
+            format!("Service {name} has no endpoints, but EKS Auto Mode runs DNS on each node"),
+        );
         return true;
     }
     let title = format!("the cluster DNS has no ready endpoints: {reason}");
