@@ -13,6 +13,7 @@ use std::path::{Path, PathBuf};
 use view::View;
 
 const DEFAULT_FILE: &str = "seaworthy.yaml";
+const SIMILAR_FILES: [&str; 3] = ["seaworthy.yml", ".seaworthy.yaml", ".seaworthy.yml"];
 const KIND: &str = "Config";
 const BYTES_MAX: u64 = 16 << 20;
 /// The fields of the file, without `apiVersion` and `kind`.
@@ -45,6 +46,8 @@ pub struct Config {
     file: Option<String>,
     /// Whether `seaworthy.yaml` exists, but is something else.
     is_file_ignored: bool,
+    /// The files and directories that look like settings or rules, but are not read.
+    overlooked: Vec<Gap>,
 }
 
 impl ConfigSources {
@@ -61,6 +64,17 @@ impl ConfigSources {
         };
         if !self.rules.is_empty() {
             config.parameters = config.parameters.with_rules(rule_files::read(&self.rules)?);
+            config.overlooked = rule_files::skipped_directories(&self.rules);
+        }
+        if config.file.is_none() && !self.no_config_file {
+            let misnamed = SIMILAR_FILES.into_iter().filter(|name| Path::new(name).is_file());
+            config.overlooked.extend(misnamed.map(|name| {
+                Gap::new(
+                    GapKind::Excluded,
+                    name,
+                    format!("only {DEFAULT_FILE} is read without --config-file"),
+                )
+            }));
         }
 
         for setting in &self.param {
@@ -131,6 +145,7 @@ impl Config {
             rules.as_ref().map(texts).transpose().map_err(|error| invalid(&error))?.unwrap_or_default();
         let paths: Vec<PathBuf> = paths.iter().map(|rules| path.with_file_name("").join(rules)).collect();
         config.parameters = config.parameters.with_rules(rule_files::read(&paths)?);
+        config.overlooked = rule_files::skipped_directories(&paths);
         if let Some(severities) = severities {
             config.severities = config.read_severities(&severities).map_err(|error| invalid(&error))?;
         }
@@ -217,6 +232,7 @@ impl Config {
     /// Adds the note that names the configuration file.
     pub(crate) fn note(&self, draft: &mut Draft) {
         draft.notes.extend(self.file.as_ref().map(|name| format!("settings were read from {name}")));
+        draft.gaps.extend(self.overlooked.iter().cloned());
 
         if self.is_file_ignored {
             let reason = "it is not a Seaworthy configuration file";

@@ -5,7 +5,7 @@ use crate::frontend::Frontend;
 use daemon::{Receiver, ReceiverKind};
 use host::secret::SecretError;
 use redact::Secret;
-use report::{ProblemKind, Report};
+use report::{Decision, ProblemKind, Report};
 use std::path::Path;
 
 /// Validated receivers. Without any, it sends nothing.
@@ -38,7 +38,7 @@ impl Notifier {
 
     /// Posts the report to every receiver, even if one of them fails.
     pub(crate) fn send(&self, report: &Report, frontend: &dyn Frontend) -> Result<(), Failure> {
-        if self.only_problems && report.verdict.exit_code == 0 {
+        if self.only_problems && report.verdict.exit_code == 0 && report.decision != Some(Decision::Unknown) {
             return Ok(());
         }
         let errors = self.receivers.iter().filter_map(|receiver| {

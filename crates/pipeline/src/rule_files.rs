@@ -2,6 +2,7 @@
 
 use crate::failure::Failure;
 use crate::files;
+use report::{Gap, GapKind};
 use rules::RuleSet;
 use std::path::{Path, PathBuf};
 
@@ -17,6 +18,17 @@ pub fn read(paths: &[PathBuf]) -> Result<RuleSet, Failure> {
         }
     }
     Ok(rules)
+}
+
+/// Returns the visible subdirectories of rule directories, which [`read`] skips.
+pub(crate) fn skipped_directories(paths: &[PathBuf]) -> Vec<Gap> {
+    let entries = paths.iter().flat_map(std::fs::read_dir).flatten().flatten();
+    let visible = entries.filter(|entry| !entry.file_name().to_string_lossy().starts_with('.'));
+
+    let gap = |path: PathBuf| {
+        Gap::new(GapKind::Excluded, format!("rules in {}", path.display()), "subdirectories are not read")
+    };
+    visible.map(|entry| entry.path()).filter(|path| path.is_dir()).map(gap).collect()
 }
 
 /// Subdirectories are skipped: a mounted ConfigMap has each file a second time in `..data`.

@@ -336,6 +336,14 @@ impl Pipeline {
         if !input.namespaces().is_empty() {
             let subject = format!("all namespaces but {}", input::sample(&input.namespaces()));
             draft.gaps.push(Gap::new(GapKind::Excluded, subject, "set by --namespace"));
+        } else if let Some(namespace) = loaded.view.namespace() {
+            let subject = format!("all namespaces but {namespace}");
+            draft.gaps.push(Gap::new(GapKind::NotInInput, subject, "the copy was taken with --namespace"));
+        }
+
+        if let Some(reason) = views[0].requested_deprecated_apis().err().filter(|_| needs.releases) {
+            let kind = if input.live().is_some() { GapKind::Unreadable } else { GapKind::NotInInput };
+            draft.gaps.push(Gap::new(kind, "requests to removed APIs", reason));
         }
         Ok((loaded, views, draft))
     }

@@ -8,7 +8,7 @@ use crate::upgrade::{Upgrade, refuse};
 use crate::{input, memory};
 use indicatif::ProgressBar;
 use object::Value;
-use report::{Chapter, Code, Draft, Finding, Headline};
+use report::{Chapter, Code, Draft, Finding, Gap, GapKind, Headline};
 use std::cell::RefCell;
 use std::path::PathBuf;
 use trial::{ClusterOrigin, UpgradeTest};
@@ -78,7 +78,17 @@ impl Job for Trial {
 
         if !new_manifests.is_empty() {
             begin(4, "applying the new manifests");
-            draft.chapters.push(trial::try_manifests(view, new_manifests, parameters, *seed));
+            let chapter = trial::try_manifests(view, new_manifests, parameters, *seed);
+
+            let mut gap = Gap::new(
+                GapKind::NotSimulated,
+                "the upgrade with the new manifests",
+                "it was tested without them",
+            );
+            gap.prevents_go =
+                chapter.unranked_findings().any(|finding| finding.code == Code::BUDGET_BLOCKS_DRAIN);
+            draft.gaps.push(gap);
+            draft.chapters.push(chapter);
         }
         bar.finish_and_clear();
 

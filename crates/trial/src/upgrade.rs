@@ -4,12 +4,12 @@ use crate::demo::run::DemoCluster;
 use object::{Selector, Value};
 use rehearse::{NODE_DRAIN, Plan, PlanError, Progress, rehearse_copy, skipped_drain, upgrade_headline};
 use report::runbook::Runbook;
-use report::{Chapter, Code, Finding, Gap, GapKind, Note, ObjectRef, Standing, Table, plural};
+use report::{Chapter, Code, Finding, Gap, GapKind, Note, ObjectRef, Outcome, Standing, Table, plural};
 use rules::Parameters;
 use scenario::InitialState;
 use scenario::simulation::{self, ControllerManagerLookup, STAND_INS, affected_objects};
 use schema::{ClusterVersion, KubernetesVersion};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use view::View;
 
 const TITLE: &str = "Upgrade";
@@ -67,6 +67,10 @@ impl UpgradeTest<'_> {
                 chapter.title = format!("{TITLE} to {to}");
                 chapter.checks.retain(|check| plan.parameters.rules().rule(&check.name).is_none());
                 remove_health_checks(chapter);
+                if runbook.steps.is_empty() {
+                    chapter.headline = "the version does not change".to_owned();
+                    chapter.skipped = Some(chapter.headline.clone());
+                }
             } else if chapter.id == format!("back-from-{}", to.minor) {
                 chapter.id = IDS[1].to_owned();
                 chapter.title = format!("Rollback to {}", plan.from.minor);
@@ -80,13 +84,20 @@ impl UpgradeTest<'_> {
 fn remove_health_checks(chapter: &mut Chapter) {
     let repeated =
         chapter.checks.extract_if(.., |check| check.name != "upgrade-readiness" && check.name != NODE_DRAIN);
-    let codes: BTreeSet<String> =
-        repeated.flat_map(|check| check.findings).map(|finding| finding.code).collect();
+    let repeated: Vec<Finding> = repeated.flat_map(|check| check.findings).collect();
+    let codes: BTreeSet<&str> = repeated.iter().map(|finding| finding.code.as_str()).collect();
+
     chapter.judge();
     chapter.headline = upgrade_headline(chapter);
     if !codes.is_empty() {
         let codes = codes.into_iter().collect::<Vec<_>>().join(", ");
         chapter.headline += &format!("; before the upgrade, also fix {codes} (listed under Health)");
+    }
+
+    // `rehearse` would fail here, so the section must not pass.
+    if chapter.outcome == Outcome::Pass && repeated.iter().any(|finding| finding.outcome == Outcome::Fail) {
+        chapter.skipped = Some("a failure under Health blocks the upgrade".to_owned());
+        chapter.judge();
     }
 }
 
@@ -158,22 +169,39 @@ fn drain_only(
 /// Removes what the chapters of a trial would repeat: the table of stand-ins, and the warning about a PDB that is also reported
 /// as a blocked drain.
 pub fn merge_repeats(view: &View, chapters: &mut [Chapter]) {
-    let findings = chapters.iter().flat_map(|chapter| &chapter.findings);
-    let blocking: Vec<ObjectRef> = findings
-        .filter(|finding| finding.code == Code::UPGRADE_DRAIN_BLOCKED)
-        .map(|finding| finding.object.clone())
-        .collect();
-    let is_repeated = |finding: &Finding| {
-        let ObjectRef { namespace, name, .. } = &finding.object;
-        let budget = view.get("poddisruptionbudgets.policy", namespace, name);
-        let selector =
-            budget.and_then(|budget| Selector::from_label_selector(&budget["spec"]["selector"]).ok());
-        finding.code == Code::BUDGET_BLOCKS_DRAIN
-            && selector.is_some_and(|selector| {
-                view.pods_matching(namespace, &selector)
-                    .any(|pod| blocking.contains(&rules::workload_of(view, pod)))
-            })
+    let workloads_of = |budget: &ObjectRef| -> Vec<ObjectRef> {
+        let found = view.get("poddisruptionbudgets.policy", &budget.namespace, &budget.name);
+        let selector = found.and_then(|found| Selector::from_label_selector(&found["spec"]["selector"]).ok());
+        let pods = selector.iter().flat_map(|selector| view.pods_matching(&budget.namespace, selector));
+        pods.map(|pod| rules::workload_of(view, pod)).collect()
     };
+
+    // Overlapping PDBs are a failure by themselves, so they stay, as the cause of the blocked drain.
+    let mut overlaps = BTreeMap::new();
+    for finding in chapters
+        .iter()
+        .flat_map(Chapter::unranked_findings)
+        .filter(|finding| finding.code == Code::BUDGETS_OVERLAP)
+    {
+        overlaps.extend(
+            workloads_of(&finding.object).into_iter().map(|workload| (workload, finding.identity.clone())),
+        );
+    }
+
+    let mut blocking = BTreeSet::new();
+    for finding in chapters
+        .iter_mut()
+        .flat_map(|chapter| &mut chapter.findings)
+        .filter(|finding| finding.code == Code::UPGRADE_DRAIN_BLOCKED)
+    {
+        finding.caused_by = overlaps.get(&finding.object).cloned();
+        blocking.insert(finding.object.clone());
+    }
+    let is_repeated = |finding: &Finding| {
+        finding.code == Code::BUDGET_BLOCKS_DRAIN
+            && workloads_of(&finding.object).iter().any(|workload| blocking.contains(workload))
+    };
+
     let mut shown: Vec<Table> = Vec::new();
     for chapter in chapters {
         chapter.tables.retain(|table| !shown.contains(table));

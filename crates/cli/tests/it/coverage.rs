@@ -3,11 +3,23 @@
 use crate::common::cli;
 use crate::support::{CRASHING, FakeCluster, json, kubeconfig};
 use serde_json::Value;
-use testkit::{Cli, HttpReply, HttpServer};
+use testkit::{Cli, HttpReply, HttpServer, RunningProcess};
 
 /// Two nodes. A PDB in the namespace `sandbox` blocks the drain of `worker-1`.
 const BLOCKED: &str = include_str!("../fixtures/blocked-sandbox.yaml");
 const CONTROL_PLANE: &str = "{upgrade: apiServers, to: '1.35'}, {upgrade: controllers, to: '1.35'}";
+
+const SHOP: &str = include_str!("../fixtures/manual-shop.yaml");
+
+/// Serves a simulated cluster, with the kubeconfig `config`, until the result is dropped.
+fn start_cluster<'a>(cli: &'a Cli, manifests: &str) -> RunningProcess<'a> {
+    cli.write("shop.yaml", manifests);
+
+    let up = "up -f shop.yaml --listen 127.0.0.1:0 --kubeconfig config --after 10m --kubernetes-version 1.34";
+    let mut cluster = cli.spawn(up.split(' '));
+    cluster.wait_for_file("config");
+    cluster
+}
 
 fn nodes(name: &str) -> String {
     format!("{{upgrade: nodes, to: '1.35', nodes: [{name}]}}")
@@ -106,12 +118,7 @@ fn a_plan_that_omits_a_node_or_a_component_is_incomplete() {
 #[test]
 fn go_needs_a_whole_cluster_and_tests_that_can_pass() {
     let cli = cli();
-    cli.write("shop.yaml", include_str!("../fixtures/manual-shop.yaml"));
-    let mut cluster = cli.spawn(
-        "up -f shop.yaml --listen 127.0.0.1:0 --kubeconfig config --after 10m --kubernetes-version 1.34"
-            .split(' '),
-    );
-    cluster.wait_for_file("config");
+    let _cluster = start_cluster(&cli, SHOP);
 
     assert_eq!(report(&cli, "trial --kubeconfig config", 0)["decision"], "go");
     assert_eq!(report(&cli, "trial --kubeconfig config -n shop", 0)["decision"], "unknown");
@@ -124,6 +131,22 @@ fn go_needs_a_whole_cluster_and_tests_that_can_pass() {
     let misspelled = report(&cli, "trial --kubeconfig config --plan plan.yaml", 0);
     assert_eq!(misspelled["decision"], "unknown");
     assert_eq!(misspelled["chapters"][2]["findings"][0]["code"], "UPGRADE_TEST_INCONCLUSIVE");
+
+    for (options, decision) in [("", "go"), (" -n shop", "unknown")] {
+        cli.run(format!("copy take --kubeconfig config -o copy.tar.gz{options}").split(' ')).exits(0);
+        assert_eq!(report(&cli, "trial -f copy.tar.gz", 0)["decision"], decision);
+    }
+
+    let budget = "metadata: {name: cart, namespace: shop}\nspec: {maxUnavailable: 0, selector: {matchLabels: {app: cart}}}";
+    cli.write("new.yaml", format!("apiVersion: policy/v1\nkind: PodDisruptionBudget\n{budget}"));
+    assert_eq!(report(&cli, "trial --kubeconfig config --with new.yaml", 0)["decision"], "unknown");
+
+    let (steps, _) = plan.split_once("\ntests:").expect("the tests come last");
+    for pointless in [plan.replace("1.35", "1.34"), format!("{steps}\ntests: [{{name: empty, steps: []}}]")] {
+        cli.write("plan.yaml", pointless);
+        let report = report(&cli, "trial --kubeconfig config --plan plan.yaml", 0);
+        assert!(report["decision"] == "unknown" && report["verdict"]["result"] != "proven");
+    }
 
     write_plan(&cli, &[CONTROL_PLANE]);
     assert_eq!(report(&cli, "trial --kubeconfig config --plan plan.yaml", 0)["decision"], "unknown");
@@ -197,4 +220,67 @@ fn a_bug_of_the_version_is_not_new_when_another_workload_shows_it() {
 
     report(&cli, "trial -f before.yaml --strict --save-baseline known.json", 1);
     report(&cli, "trial -f after.yaml --strict --baseline known.json", 0);
+}
+
+#[test]
+fn a_running_workload_whose_config_map_is_gone_blocks_the_upgrade() {
+    let cli = cli();
+    let _cluster = start_cluster(
+        &cli,
+        &SHOP.replace("name: app,", "name: app, envFrom: [{configMapRef: {name: gone}}],"),
+    );
+
+    let command = "rehearse --kubeconfig config --controllers model";
+    assert_eq!(report(&cli, command, 1)["decision"], "no_go");
+    assert_eq!(
+        report(&cli, &format!("{command} --waive POD_CONFIG_MISSING=later"), 0)["decision"],
+        "unknown"
+    );
+}
+
+#[test]
+fn generated_tests_that_cannot_pass_are_reported_and_do_not_prevent_a_go() {
+    let cli = cli();
+    // With one pod on each node, neither a rollout nor a scale-up finds room.
+    let (cart, _) = SHOP.split_once("---\napiVersion: v1\nkind: Service").unwrap();
+    let _cluster = start_cluster(
+        &cli,
+        &cart.replace("replicas: 2", "replicas: 3").replace("8080}", "8080, hostPort: 8080}"),
+    );
+
+    let report = report(&cli, "rehearse --kubeconfig config --controllers model", 0);
+    assert_eq!(report["decision"], "go");
+    assert!(
+        gaps(&report, "not_simulated").contains(&"test \"Deployment shop/cart rolls out\""),
+        "{}",
+        report["coverage"]
+    );
+}
+
+#[test]
+fn rules_and_settings_that_have_no_effect_are_named() {
+    let cli = cli();
+    let _cluster = start_cluster(&cli, SHOP);
+    let check = |fields: &str, exit_code| {
+        let rule = format!("{{code: MINE, message: m, remedy: r, {fields}}}");
+        cli.write(
+            "rules/mine.yaml",
+            format!("apiVersion: seaworthy.dev/v1alpha1\nkind: RuleSet\nrules: [{rule}]"),
+        );
+        report(&cli, "check --kubeconfig config --rules rules", exit_code)
+    };
+
+    let correct = "kinds: [Pod], namespaces: [shop], require: \"object.status.phase != 'Failed'\"";
+    assert_eq!(check(correct, 0)["coverage"]["summary"], "no gaps");
+
+    check(&correct.replace("Failed", "failed"), 2);
+    for mistaken in
+        [correct.replace("shop", "shop, sandbx"), correct.replace("Pod", "Pod, Widget.example.com")]
+    {
+        assert_eq!(gaps(&check(&mistaken, 0), "unmatched"), ["rule MINE"]);
+    }
+
+    cli.write("rules/team/theirs.yaml", "");
+    cli.write("seaworthy.yml", "");
+    assert_eq!(gaps(&check(correct, 0), "excluded"), ["rules in rules/team", "seaworthy.yml"]);
 }

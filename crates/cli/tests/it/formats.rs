@@ -35,7 +35,12 @@ fn the_last_screen_has_the_top_findings_and_the_verdict() {
 
     let compact = cli.run(["check", "-f", HARBOR, "--format", "compact"]);
     let findings = report["ranking"].as_array().expect("the ranking").len();
-    assert_eq!(compact.exits(1).lines().count(), findings + 1, "{}", compact.stdout);
+    assert_eq!(
+        compact.exits(1).lines().count(),
+        findings + 2,
+        "with coverage and verdict: {}",
+        compact.stdout
+    );
     assert_eq!(compact.stdout.lines().last(), Some(words));
 }
 

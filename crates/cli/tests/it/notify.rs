@@ -38,8 +38,9 @@ fn both_messages_start_with_the_last_line_and_follow_the_ranking() {
     let (slack, webhook) = (json(&requests[0].body), json(&requests[1].body));
     let lines: Vec<&str> = slack["text"].as_str().expect("Slack gets text").lines().collect();
     assert_eq!(lines[0], report.verdict.words);
-    assert!(lines[2].starts_with(&format!("FAIL {}: ", ranked[0].shown_object())), "{lines:#?}");
-    assert_eq!(lines[3].trim(), ranked[0].consequences[0]);
+    assert!(lines[2].starts_with("Coverage: "), "{lines:#?}");
+    assert!(lines[3].starts_with(&format!("FAIL {}: ", ranked[0].shown_object())), "{lines:#?}");
+    assert_eq!(lines[4].trim(), ranked[0].consequences[0]);
     assert_eq!(lines.last().copied(), Some(format!("and {} more", ranked.len() - 10).as_str()));
 
     let sent = webhook["changes"].as_array().expect("a webhook gets findings");

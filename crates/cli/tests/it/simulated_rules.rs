@@ -131,7 +131,7 @@ fn a_rule_that_fails_in_a_simulated_state_is_an_error() {
 #[test]
 fn a_scenario_checks_the_rules_of_the_command_line_and_prints_how_to_replay_them() {
     let healthy = with_files("");
-    healthy.write("idle.yaml", BROKEN.replace("[Deployment]", "[CronJob]"));
+    healthy.write("idle.yaml", BROKEN.replace("[Deployment]", "[StatefulSet]"));
     let both = "simulate zones.yaml --seeds 2 --rules rules.yaml --rules idle.yaml";
     assert!(healthy.run(words(both)).exits(0).contains("SKIP BROKEN"));
     healthy.run(words(&format!("{both} -o junit"))).exits(0);

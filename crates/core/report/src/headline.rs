@@ -70,7 +70,8 @@ impl LastLine<'_> {
     pub(crate) fn words(&self, result: Verdict) -> String {
         let line = match result {
             Verdict::Proven => self.passed(false),
-            Verdict::NothingWrong => self.passed(true),
+            Verdict::NothingWrong => self
+                .passed(self.chapters.iter().flat_map(|chapter| &chapter.checks).any(|check| check.partial)),
             Verdict::Findings => self.failed(),
             Verdict::CouldNotLook => self.incomplete(),
             Verdict::Usage | Verdict::Internal => result.words().to_owned(),

@@ -15,7 +15,7 @@ use crate::{Chapter, CheckResult, Outcome};
 pub enum Verdict {
     /// Everything was checked and passed. There may be warnings.
     Proven,
-    /// The input was part of a cluster, and that part passed.
+    /// Only a part of a cluster or of its upgrade was tested, and that part passed.
     NothingWrong,
     /// Something is wrong, or a property was violated.
     Findings,
@@ -195,7 +195,8 @@ pub(crate) fn judge(chapters: &[Chapter], problems: &[Problem], terms: &Terms) -
     }
     let rank = |verdict| Verdict::BY_PRECEDENCE.iter().position(|v| *v == verdict);
     held.sort_by_key(|(verdict, _)| rank(*verdict));
-    let otherwise = if is_partial { Verdict::NothingWrong } else { Verdict::Proven };
+    let is_untested = terms.gaps.iter().any(|gap| gap.prevents_go);
+    let otherwise = if is_partial || is_untested { Verdict::NothingWrong } else { Verdict::Proven };
     let result = held.first().map_or(otherwise, |(verdict, _)| *verdict);
     let mut reasons: Vec<String> = held.into_iter().map(|(_, reason)| reason).collect();
     if counts.warnings > 0 && !strict {
@@ -217,8 +218,10 @@ pub(crate) fn nothing_checked(chapters: &[Chapter]) -> &'static str {
 /// Says what a partial input has and lacks.
 pub(crate) fn partial_input(chapters: &[Chapter], result: Verdict, terms: &Terms) -> Vec<String> {
     let checked = checked(chapters);
-    let lists_kinds =
-        result == Verdict::NothingWrong && terms.omission.is_none() && checked.len() > KINDS_MAX;
+    let lists_kinds = result == Verdict::NothingWrong
+        && checks(chapters).any(|check| check.partial)
+        && terms.omission.is_none()
+        && checked.len() > KINDS_MAX;
     let kinds = lists_kinds.then(|| format!("checked: {}", listed(&checked)));
     kinds.into_iter().chain(not_given(chapters)).collect()
 }

@@ -110,7 +110,10 @@ pub(crate) fn gather(mut batch: Batch, origin: Origin, options: &Options<'_>) ->
         }
     }
     if let Some(record) = record {
-        // A copy records which resources it lacks.
+        // A copy records which namespaces and resources it lacks.
+        if let Some(namespace) = record.namespace.as_deref().filter(|_| options.namespace.is_none()) {
+            view = view.with_namespace(namespace);
+        }
         view = record.unread().fold(view, View::with_unread);
         if let Some(requested) = &record.requested_deprecated_apis {
             view = view.with_requested_deprecated_apis(Ok(requested.clone()));

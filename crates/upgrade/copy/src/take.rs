@@ -76,5 +76,8 @@ pub fn record_of(loaded: &Loaded) -> Record {
         unread: loaded.view.unread().iter().map(UnreadList::from).collect(),
         ..Record::default()
     };
-    loaded.record.clone().unwrap_or_else(not_covered)
+
+    let mut record = loaded.record.clone().unwrap_or_else(not_covered);
+    record.namespace = loaded.view.namespace().map(str::to_owned);
+    record
 }

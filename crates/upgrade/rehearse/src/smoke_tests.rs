@@ -28,9 +28,13 @@ pub(crate) enum SmokeTestResult {
 }
 
 /// Adds the table of results, and a finding for each test that fails after the upgrade.
+///
+/// A test of the user that proves nothing prevents a "Go". One of the `generated` tests does not, because it may not
+/// suit the cluster, as a scale-up does not suit a Deployment with one replica on every node.
 pub(crate) fn report_results(
     chapter: &mut Chapter,
     tests: &[SmokeTest],
+    generated: &[SmokeTest],
     before: &[SmokeTestResult],
     after: &[SmokeTestResult],
 ) {
@@ -48,8 +52,15 @@ pub(crate) fn report_results(
         table.row([test.name.as_str(), word(before), word(after)]);
 
         let object = ObjectRef::new("", "Test", "", &test.name);
-        let gap = |reason| Gap::new(GapKind::NotSimulated, format!("test {:?}", test.name), reason);
+        let is_users = !generated.contains(test);
+        let gap = |reason| {
+            let mut gap = Gap::new(GapKind::NotSimulated, format!("test {:?}", test.name), reason);
+            gap.prevents_go = is_users;
+            gap
+        };
+
         match (before, after) {
+            _ if test.run.is_none() && test.steps.is_empty() => chapter.gaps.push(gap("it has no steps")),
             (_, SmokeTestResult::Passed) => {}
             (_, SmokeTestResult::Skipped) => chapter.gaps.push(gap("shell commands run only with --live")),
             (SmokeTestResult::Passed, SmokeTestResult::Failed { message }) => {
@@ -64,9 +75,9 @@ pub(crate) fn report_results(
                 let mut finding = Finding::new(Code::UPGRADE_TEST_INCONCLUSIVE, Outcome::Warn, object, title)
                     .because("a test that never passes cannot show whether the upgrade breaks anything")
                     .remedy("correct the test in the plan, or fix what keeps it from passing today");
-                finding.impact = Some(Impact::AtRisk);
+                finding.impact = is_users.then_some(Impact::AtRisk);
                 chapter.findings.push(finding);
-                chapter.gaps.push(gap("it also fails without the upgrade").preventing_go());
+                chapter.gaps.push(gap("it also fails without the upgrade"));
             }
         }
     }
@@ -183,10 +194,11 @@ pub(crate) fn tests(view: &View) -> Vec<SmokeTest> {
     let Some(chosen) = choice::deployment(view) else { return Vec::new() };
     let (namespace, name) = (chosen.namespace(), chosen.name());
     let target = || value!({"kind": "Deployment", "namespace": namespace, "name": name});
-    let ready = |count: i64| {
-        let wait = target().with(&["field"], "status.readyReplicas").with(&["equals"], count);
+    let reaches = |field: &str, count: i64| {
+        let wait = target().with(&["field"], field).with(&["equals"], count);
         value!({"waitFor": wait.with(&["timeout"], "5m")})
     };
+    let ready = |count: i64| reaches("status.readyReplicas", count);
     let scale = |count: i64| value!({"scale": target().with(&["replicas"], count)});
     let restart =
         value!({"spec": {"template": {"metadata": {"annotations": {"seaworthy.dev/rolled-out": "again"}}}}});
@@ -216,7 +228,14 @@ pub(crate) fn tests(view: &View) -> Vec<SmokeTest> {
     vec![
         test(
             format!("Deployment {of} rolls out"),
-            vec![value!({"patch": target().with(&["merge"], restart)}), value!({"sleep": "30s"}), ready(now)],
+            vec![
+                value!({"patch": target().with(&["merge"], restart)}),
+                value!({"sleep": "30s"}),
+                // The old pods are ready too, so they must be gone first.
+                reaches("status.updatedReplicas", now),
+                reaches("status.replicas", now),
+                ready(now),
+            ],
         ),
         test(format!("Deployment {of} is scaled"), vec![scale(now + 1), ready(now + 1), scale(now)]),
         test("a Job runs".to_owned(), vec![value!({"create": job}), value!({"waitFor": complete})]),

@@ -262,7 +262,10 @@ fn reports_follow_the_findings_and_nothing_is_left_after_upgrade_and_uninstall()
 fn reports_wait_for_a_busy_server() {
     let (cli, is_ready) = (cli(), AtomicBool::new(false));
     let server = HttpServer::start(move |_| {
-        HttpReply::json(if is_ready.swap(true, Ordering::SeqCst) { 200 } else { 429 }, "{}")
+        HttpReply::json(
+            if is_ready.swap(true, Ordering::SeqCst) { 200 } else { 429 },
+            r#"{"kind": "List", "items": []}"#,
+        )
     });
     let clusters = format!("clusters: [{{name: a, cluster: {{server: '{}'}}}}]", server.url());
     cli.write(

@@ -18,7 +18,7 @@ use super::{
 use crate::chapter::plural;
 use crate::figure::number;
 use crate::rank::Ranked;
-use crate::{Chapter, Code, Figure, Finding, Outcome, Report, Standing};
+use crate::{Chapter, Code, Decision, Figure, Finding, Outcome, Report, Standing};
 
 const SCRIPT: &str = include_str!("../../templates/filter.js");
 
@@ -51,7 +51,8 @@ pub fn content_security_policy() -> &'static str {
 pub fn html(report: &Report) -> Result<String, WriteError> {
     let outline = Outline::of(report);
     let open = outline.ranked.iter().filter(|entry| is_open(entry.finding)).count();
-    let card = |entry| Card::new(&outline, entry);
+    // A few findings are shown expanded.
+    let card = |entry| Card::new(&outline, entry, open <= TOP_MAX);
     let (causes, _) = outline.causes();
     let top = causes.iter().take(TOP_MAX).map(|cause| (card(&cause.entry), cause.others()));
     let (cards, alike) = part(outline.ranked.iter().map(card));
@@ -67,7 +68,11 @@ pub fn html(report: &Report) -> Result<String, WriteError> {
         unread: unread_by_reason(report),
         banner: report.decision.map(|_| Banner::of(report)),
         window: super::runbook::window(report),
-        decisive_gaps: decisive_gaps(report),
+        decisive_gaps: if report.decision == Some(Decision::Unknown) {
+            decisive_gaps(report)
+        } else {
+            Vec::new()
+        },
         gaps: gap_details(report),
         top: top.collect(),
         total: outline.ranked.len(),
@@ -129,7 +134,7 @@ pub(super) fn cards(
     entries: &[&Ranked<'_>],
     is_expanded: bool,
 ) -> Result<String, WriteError> {
-    let card = |entry| Card { is_expanded, is_explained: false, ..Card::new(outline, entry) };
+    let card = |entry| Card { is_expanded, is_explained: false, ..Card::new(outline, entry, false) };
     Ok(Cards { cards: entries.iter().copied().map(card).collect() }.render()?)
 }
 
@@ -150,7 +155,7 @@ struct Card<'a> {
 }
 
 impl<'a> Card<'a> {
-    fn new(outline: &Outline<'a>, entry: &Ranked<'a>) -> Self {
+    fn new(outline: &Outline<'a>, entry: &Ranked<'a>, is_short: bool) -> Self {
         let finding = entry.finding;
         Self {
             finding,
@@ -158,7 +163,7 @@ impl<'a> Card<'a> {
             chapter: outline.chapter_of(entry),
             cause: cause_text(entry).zip(entry.cause.map(|(_, index)| index)),
             is_symptom: entry.is_symptom,
-            is_expanded: false,
+            is_expanded: is_short && finding.counts(),
             is_explained: Code::parse(&finding.code).is_some(),
             namespaces: namespaces(finding).into_iter().collect::<Vec<_>>().join("/"),
         }

@@ -1,7 +1,7 @@
 //! The ranked findings of a report, as the writers present them.
 
 use crate::rank::{Ranked, rank};
-use crate::{Finding, ObjectRef, Outcome, Report, Standing, plural};
+use crate::{Finding, Impact, ObjectRef, Outcome, Report, Standing, plural};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The length of the "Fix first" list.
@@ -58,7 +58,7 @@ impl<'a> Outline<'a> {
 
     /// Returns the counted root causes, the most urgent first: those that need action, and the minor ones.
     ///
-    /// Warnings with the same code are one entry, and so are failures with the same message.
+    /// Warnings with the same code are one entry, and so are failures with the same message that break nothing yet.
     pub(super) fn causes(&self) -> (Vec<Cause<'a>>, Vec<Cause<'a>>) {
         let mut causes: Vec<Cause<'a>> = Vec::new();
         let mut places = BTreeMap::new();
@@ -68,7 +68,11 @@ impl<'a> Outline<'a> {
         {
             let entry = family[0];
             let needs_action = family.iter().any(|member| self.needs_action(member.finding));
-            let message = (entry.finding.outcome == Outcome::Fail).then_some(&entry.finding.title);
+            let message = match (entry.finding.outcome, entry.finding.impact) {
+                (Outcome::Fail, Some(Impact::AtRisk)) => Some(&entry.finding.title),
+                (Outcome::Fail, _) => Some(&entry.finding.identity),
+                _ => None,
+            };
 
             let key = (entry.chapter, &entry.finding.code, message, needs_action);
             let place = *places.entry(key).or_insert(causes.len());

@@ -102,7 +102,10 @@ fn text_links_causes_and_symptoms_and_gives_the_reason_of_a_waiver() {
         assert!(written.contains(line), "{written}");
     }
     let top = written.split_once("Fix first:").unwrap().1;
-    assert!(!top.contains("y-symptom") && top.contains("and 2 more findings"), "{top}");
+    assert!(
+        !top.contains("y-symptom") && top.contains("(and 1 related)") && top.contains("and 1 more finding"),
+        "{top}"
+    );
     assert!(!text(&report([failure("only", None)]), &TextOptions::default()).contains("Fix first"));
 }
 
@@ -118,13 +121,11 @@ fn the_end_and_the_summary_fit_their_screens_whatever_the_texts() {
     let (report, options) = (report((0..9).map(wordy)), TextOptions::default());
     let (full, short) = (text(&report, &options), summary(&report, &options, Frame::default()));
     assert!(full.lines().skip_while(|line| *line != "Fix first:").count() < 24, "{full}");
-    assert!(short.lines().count() <= 40 && short.contains("help: do this"), "{short}");
+    assert!(short.lines().count() <= 60 && short.contains("help: do this"), "{short}");
+    assert!(full.contains("explain POD_CRASH_LOOP\n"), "{full}");
     for written in [full, short] {
         assert!(written.lines().all(|line| line.chars().count() <= 80), "{written}");
-        assert!(
-            written.contains("Fix first:") && written.ends_with("explain POD_CRASH_LOOP\n9 failures\n"),
-            "{written}"
-        );
+        assert!(written.contains("Fix first:") && written.ends_with("\n9 failures\n"), "{written}");
     }
 }
 

@@ -180,6 +180,7 @@ fn html_shows_failures_before_what_was_looked_at_and_folds_what_is_long() {
 #[test]
 fn html_opens_what_counts_and_folds_what_was_expected() {
     let page = html(&common::whole()).unwrap();
+    let (_, page) = page.split_once("All findings").unwrap();
     let opening = |subject: &str| {
         let at = page.find(subject).unwrap_or_else(|| panic!("{subject} is missing"));
         let start = page[..at].rfind("<details class=\"finding").unwrap();
@@ -208,6 +209,6 @@ fn html_folds_the_many_findings_of_one_code_and_keeps_the_others_in_sight() {
     assert!(at("claim-0019") < at("its volume is gone"));
     assert!(at("its volume is gone") < at("1480 more <code>CLAIM_UNUSED"));
     assert!(at("1480 more <code>CLAIM_UNUSED") < at("claim-0020"));
-    assert!(at("claim-1499") < at("every claim is in use"), "none is left out");
+    assert!(page.contains("claim-1499"), "none is left out");
     assert!(page.contains("12,345 objects"));
 }

@@ -114,21 +114,42 @@ impl<'a> Shape<'a> {
         Err(format!("has no field {name:?}; {}", document::suggestion(name, &names)))
     }
 
-    fn check(
-        mut self,
-        kind: &KindName,
-        steps: &[Step],
-        compared_with: Option<JsonType>,
-    ) -> Result<(), FieldError> {
+    /// Returns the values of a field that is an enumeration.
+    fn allowed_values(self, step: &Step) -> Vec<&'a str> {
+        let Step::Named(name) = step else { return Vec::new() };
+
+        match self {
+            Self::BuiltIn(ty) => {
+                let fields = ty.fields().filter(|field| field.name() == name);
+                fields.flat_map(|field| field.enum_values()).map(|value| &**value).collect()
+            }
+            Self::OpenApi(schema) => {
+                schema["properties"][name.as_str()]["enum"].items().iter().map(Value::str).collect()
+            }
+            Self::Any => Vec::new(),
+        }
+    }
+
+    fn check(mut self, kind: &KindName, steps: &[Step], field: &FieldUse) -> Result<(), FieldError> {
         let error = |depth: usize, problem: String| FieldError {
             depth,
             message: format!("{} {problem}", describe_place(kind, &steps[..depth])),
         };
+        let mut allowed = Vec::new();
         for (depth, step) in steps.iter().enumerate() {
+            allowed = self.allowed_values(step);
             self = self.child(step).map_err(|problem| error(depth, problem))?;
         }
 
-        let Some((own, other)) = self.json_type().zip(compared_with).filter(|(own, other)| own != other)
+        // Another version may have further values, so only a wrong case is certainly a mistake.
+        if let Some(constant) = field.constant.as_deref().filter(|constant| !allowed.contains(constant))
+            && let Some(meant) = allowed.iter().find(|value| value.eq_ignore_ascii_case(constant))
+        {
+            return Err(error(steps.len(), format!("is never {constant:?}; did you mean {meant:?}?")));
+        }
+
+        let Some((own, other)) =
+            self.json_type().zip(field.compared_with).filter(|(own, other)| own != other)
         else {
             return Ok(());
         };
@@ -209,7 +230,7 @@ impl FieldUse {
             }
 
             for version in versions {
-                let Err(error) = version.check(kind, steps, self.compared_with) else { return Ok(()) };
+                let Err(error) = version.check(kind, steps, self) else { return Ok(()) };
                 errors.push(error);
             }
         }
@@ -224,6 +245,7 @@ impl KindName {
         let segments = path::parse(path).unwrap_or_default();
         let steps = segments.into_iter().map(|name| Step::Named(name.into_owned())).collect();
 
-        FieldUse { sources: [(self.clone(), steps)].into(), compared_with: None }.check(|_| None)
+        FieldUse { sources: [(self.clone(), steps)].into(), compared_with: None, constant: None }
+            .check(|_| None)
     }
 }

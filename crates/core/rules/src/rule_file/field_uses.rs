@@ -42,6 +42,8 @@ pub(super) enum JsonType {
 pub(super) struct FieldUse {
     pub(super) sources: BTreeSet<Source>,
     pub(super) compared_with: Option<JsonType>,
+    /// The string that it is compared with.
+    pub(super) constant: Option<String>,
 }
 
 /// What is known about the value of an expression.
@@ -135,15 +137,21 @@ impl Tracer {
         }
     }
 
-    fn record(&mut self, at: &Expr, origin: &Origin, compared_with: Option<JsonType>) {
+    fn record(
+        &mut self,
+        at: &Expr,
+        origin: &Origin,
+        compared_with: Option<JsonType>,
+        constant: Option<String>,
+    ) {
         if let Origin::Field(sources, _) = origin {
-            self.uses.push((at.at as usize, FieldUse { sources: sources.clone(), compared_with }));
+            self.uses.push((at.at as usize, FieldUse { sources: sources.clone(), compared_with, constant }));
         }
     }
 
     fn select(&mut self, at: &Expr, of: Origin, names: impl IntoIterator<Item: ToString>) -> Origin {
         let field = names.into_iter().fold(of, |origin, name| origin.child(&Step::Named(name.to_string())));
-        self.record(at, &field, None);
+        self.record(at, &field, None, None);
         field
     }
 
@@ -207,7 +215,9 @@ impl Tracer {
             Origin::Computed(computed) => *computed,
             _ => return,
         };
-        self.record(at, field, Some(other_type));
+        let constant =
+            if let Origin::Constant(Literal::Str(text)) = other { Some(text.to_string()) } else { None };
+        self.record(at, field, Some(other_type), constant);
     }
 
     fn comprehension(&mut self, fold: &Fold) -> Origin {

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use object::Value;
+use object::{ObjectExt, Value};
 use view::{KnownKind, View};
 
 use super::field_check::describe_place;
@@ -40,6 +40,10 @@ impl FileRule {
                         mistakes.errors.push(error(self.line_of(name), &message))
                     }
                     Some(Suggestion::Possible(message)) => mistakes.doubts.push(message),
+                    // Otherwise the rule is reported for matching nothing.
+                    None if self.all_kinds().count() > 1 => {
+                        mistakes.doubts.push(format!("no kind {name} was found"))
+                    }
                     None => {}
                 },
             }
@@ -50,6 +54,14 @@ impl FileRule {
             mistakes.errors.push(error(self.line_of(&self.kinds[0]), &out_of_scope[0]));
         } else {
             mistakes.doubts.extend(out_of_scope);
+        }
+
+        if view.namespace().is_none() && view.readable("namespaces").is_ok() && view.count("namespaces") > 0 {
+            let exists = |pattern: &str| {
+                view.list("namespaces").any(|namespace| crate::waivers::matches(pattern, namespace.name()))
+            };
+            let unknown = self.namespaces.iter().filter(|pattern| !exists(pattern));
+            mistakes.doubts.extend(unknown.map(|pattern| format!("no namespace matches {pattern:?}")));
         }
 
         // Without CRDs, the parser has already checked all that can be checked.

@@ -176,7 +176,7 @@ pub async fn upgrade<C: LiveClient>(
     if chapter.errors.is_empty() {
         progress("running smoke tests");
         let after = smoke_tests::run_live(cluster, &plan.tests, last.minor, user_rules).await;
-        smoke_tests::report_results(&mut chapter, &plan.tests, &before, &after);
+        smoke_tests::report_results(&mut chapter, &plan.tests, &[], &before, &after);
     }
     chapter.judge();
     chapter.headline = match (stopped, format::findings(&chapter)) {

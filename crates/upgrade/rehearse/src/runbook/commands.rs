@@ -34,7 +34,7 @@ pub(super) struct PlatformCommands {
     pub(super) name: String,
     /// Each with the day on which it was read.
     pub(super) sources: Vec<String>,
-    /// Parts of a version, such as `-eks-`, that identify the control plane.
+    /// Parts of a version or of an OS image, such as `-eks-`, that identify the control plane.
     version_markers: Vec<String>,
     /// A label of nodes that identifies the control plane. May be empty.
     cluster_label: String,
@@ -104,7 +104,9 @@ impl Commands {
         let no_parameters = Parameters::default();
         let is_overridden = is_default(platforms)
             && NodePlatforms::of_cluster(view, &no_parameters).is_ok_and(|detected| !is_default(&detected));
-        let versions = view.list("nodes").map(|node| node["status"]["nodeInfo"]["kubeletVersion"].str());
+        let versions = view.list("nodes").flat_map(|node| {
+            ["kubeletVersion", "osImage"].map(|field| node["status"]["nodeInfo"][field].str())
+        });
         let versions: Vec<&str> = versions.chain(view.kubernetes_version()).collect();
         let is_marked = |platform: &&PlatformCommands| {
             platform

@@ -44,7 +44,7 @@ finish:
 platforms:
   # Any platform, or part of a platform, that has no commands of its own.
   - name: other
-    versionMarkers: [+k3s, +rke2, +k0s]
+    versionMarkers: [+k3s, +rke2, +k0s, Talos]
     checked: 2026-12-27
     sources: [https://kubernetes.io/docs/tasks/administer-cluster/cluster-upgrade/]
     controlPlane:

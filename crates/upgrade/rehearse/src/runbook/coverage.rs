@@ -3,7 +3,7 @@
 use super::stages::Cluster;
 use crate::waves::waves;
 use crate::{ClusterPart, Forecast, Plan, PlanStep};
-use object::ObjectExt;
+use object::{ObjectExt, Value};
 use report::{Chapter, Gap, GapKind};
 use std::collections::BTreeSet;
 use view::View;
@@ -19,7 +19,12 @@ pub(super) fn gaps(
     let Cluster { view, plan, .. } = *cluster;
 
     let mut gaps = of_input(view, plan, chapters);
-    if has_stages {
+
+    // A plan that stays at its version is still an upgrade if it brings old kubelets to that version.
+    let to = plan.target();
+    let is_idle =
+        to.is(&plan.from.to_string()) && view.list("nodes").all(|node| to.is(kubelet_version(node)));
+    if has_stages && !is_idle {
         gaps.extend(of_steps(plan, forecast));
         gaps.extend(of_nodes(view, plan));
     } else {
@@ -27,6 +32,10 @@ pub(super) fn gaps(
     }
 
     gaps.into_iter().map(Gap::preventing_go).collect()
+}
+
+fn kubelet_version(node: &Value) -> &str {
+    node["status"]["nodeInfo"]["kubeletVersion"].str()
 }
 
 fn incomplete(plan: &Plan) -> String {
@@ -101,14 +110,14 @@ fn of_nodes(view: &View, plan: &Plan) -> Vec<Gap> {
             continue;
         }
         // A plan that only finishes an earlier upgrade need not repeat the nodes that are done.
-        if to.is(node["status"]["nodeInfo"]["kubeletVersion"].str()) {
+        if to.is(kubelet_version(node)) {
             continue;
         }
 
         let subject = format!("node {}", node.name());
         gaps.push(match drainable.contains(node.name()) {
             true if plan.upgrades_nodes() => Gap::new(GapKind::NotPlanned, subject, incomplete(plan)),
-            true => Gap::new(GapKind::NotSimulated, subject, "the plan upgrades only the control plane"),
+            true => Gap::new(GapKind::NotPlanned, subject, "the plan upgrades only the control plane"),
             false if node.condition("Ready")["status"] == "True" => Gap::new(
                 GapKind::NotSimulated,
                 subject,

@@ -46,8 +46,10 @@ impl RehearsalResult {
     ) -> Result<(Vec<Chapter>, Runbook), PlanError> {
         let runbook = crate::runbook(view, plan, &self.chapters, &self.forecast, context)?;
 
-        // Unlike other gaps, an incomplete plan is a mistake that the user can correct, so it is an error.
-        let unplanned = runbook.gaps.iter().find(|gap| gap.kind == GapKind::NotPlanned);
+        // Unlike other gaps, an incomplete plan is a mistake that the user can correct, so it is an error. A
+        // plan without any node deliberately tests only the control plane.
+        let unplanned =
+            runbook.gaps.iter().find(|gap| gap.kind == GapKind::NotPlanned && plan.upgrades_nodes());
         if let (Some(gap), Some(first)) = (unplanned, self.chapters.first_mut()) {
             first.errors.push(gap.reason.clone());
             first.judge();
@@ -154,6 +156,9 @@ pub fn rehearse_copy(
         first.gaps.extend(left_out(imported));
         first.errors.extend(simulation::read_errors(view));
         first.judge();
+        if !first.errors.is_empty() {
+            first.headline = upgrade::upgrade_headline(first);
+        }
     }
     Ok(RehearsalResult { chapters, forecast })
 }

@@ -2,10 +2,11 @@
 
 use super::runner::ClusterCopy;
 use super::upgrade::Rehearsal;
-use crate::{ClusterPart, Release, platform};
+use crate::{ClusterPart, PlanStep, Release, platform};
 use object::ObjectExt;
-use report::{Chapter, Code, NoteKind, ObjectRef};
+use report::{Chapter, Code, Gap, GapKind, NoteKind, ObjectRef};
 use rules::UpgradeData;
+use std::collections::BTreeSet;
 
 /// The checks and rules that run before the first step. `upgrade-readiness` must be first.
 const PREFLIGHT: [&str; 5] = [
@@ -61,5 +62,33 @@ impl Rehearsal<'_> {
             check.findings.retain(|finding| self.reported.insert(finding.identity.clone()));
         }
         chapter.checks.retain(|check| check.name == PREFLIGHT[0] || !check.findings.is_empty());
+
+        if from == self.runner.plan.from {
+            self.missing_references(chapter);
+        }
+    }
+
+    /// Reports the running workloads whose ConfigMap or Secret is gone. A real kubelet would not start their pods after a
+    /// drain, but the simulated one does.
+    fn missing_references(&self, chapter: &mut Chapter) {
+        let nodes = self.runner.plan.steps.iter().flat_map(PlanStep::nodes);
+        let running =
+            nodes.flat_map(|node| self.view.pods_on_node(node)).filter(|pod| pod.phase() == "Running");
+        let drained: BTreeSet<ObjectRef> = running.map(|pod| rules::workload_of(self.view, pod)).collect();
+
+        let codes = [Code::POD_CONFIG_MISSING.as_str()];
+        for mut check in rules::run_all(self.view, None, &self.runner.plan.parameters, &codes) {
+            check
+                .findings
+                .retain(|finding| drained.contains(finding.owner.as_ref().unwrap_or(&finding.object)));
+            for finding in &check.findings {
+                let subject = format!("the restart of {}", finding.shown_object());
+                chapter.gaps.push(Gap::new(GapKind::NotSimulated, subject, &finding.title).preventing_go());
+            }
+
+            if !check.findings.is_empty() {
+                chapter.checks.push(check);
+            }
+        }
     }
 }

@@ -218,7 +218,13 @@ impl<'a> Rehearsal<'a> {
         forward.errors.append(&mut minor.errors);
         let (findings, estimates) = minor.finish(&control);
         forward.findings.extend(findings);
-        smoke_tests::report_results(forward, tests, &control.tests?, &tests_after?);
+        smoke_tests::report_results(
+            forward,
+            tests,
+            &smoke_tests::tests(self.view),
+            &control.tests?,
+            &tests_after?,
+        );
         Ok((after, estimates))
     }
 

@@ -359,7 +359,8 @@ fn what_was_there_before_the_upgrade_stays_and_does_not_stop_it() {
     let plan = PLAN.replace("soak: 30s", "soak: 10m").replace("[n1]", "[n3]").replace("[n2, n3]", "[n2]");
     let (upgraded, _, after) =
         upgrade_after(steps, FORWARD, &Plan::parse("plan.yaml", &plan).expect("a plan"), false, ("", ""));
-    assert_eq!((upgraded.stopped, codes(&upgraded.chapter)), (None, vec![]));
+    // The plan's test cannot create its ConfigMap, before or after the upgrade.
+    assert_eq!((upgraded.stopped, codes(&upgraded.chapter)), (None, vec!["UPGRADE_TEST_INCONCLUSIVE"]));
     assert_eq!(cordoned(&after), ["n2"], "n3 was cordoned by an earlier run");
     assert!(after.get("configmaps", "default", "made").is_some(), "the plan's test did not create it");
 }

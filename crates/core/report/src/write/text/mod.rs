@@ -227,7 +227,9 @@ impl Page {
             self.wrapped("Coverage: ", PLAIN, &coverage.summary);
         }
         if self.options.verbose {
-            gap_details(report).iter().for_each(|gap| self.wrapped("  - ", DIM, gap));
+            for gap in gap_details(report) {
+                self.wrapped("  - ", DIM, &gap);
+            }
         }
     }
 
