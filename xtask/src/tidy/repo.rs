@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::OnceLock;
 
-/// The text files of the working tree that git does not ignore.
+/// The files of the working tree that git does not ignore. A binary file has no text, but can be linked to.
 pub(crate) struct Repo {
     root: PathBuf,
     files: BTreeMap<String, File>,
@@ -42,9 +42,8 @@ impl Repo {
         for path in listed.split('\0').filter(|path| !path.is_empty()) {
             // The file may have been deleted without a commit.
             let Ok(bytes) = std::fs::read(root.join(path)) else { continue };
-            if let Ok(text) = String::from_utf8(bytes) {
-                files.insert(path.to_owned(), File { text, code: OnceLock::new() });
-            }
+            let text = String::from_utf8(bytes).unwrap_or_default();
+            files.insert(path.to_owned(), File { text, code: OnceLock::new() });
         }
         Ok(Self { root: root.to_owned(), files })
     }
