@@ -147,7 +147,7 @@ fn a_fault_that_the_seed_does_not_have_cannot_be_left_out() {
 }
 
 /// Rehearses the next version on the demo cluster, and returns the upgrade chapter.
-fn rehearsed(demo: &DemoCluster) -> Chapter {
+fn rehearsed(demo: &DemoCluster, rollback: Outcome) -> Chapter {
     let copy = &scenario::simulation::import(&demo.view);
     let upgrade = trial::UpgradeTest {
         view: &demo.view,
@@ -161,14 +161,14 @@ fn rehearsed(demo: &DemoCluster) -> Chapter {
         trial::expect_demo_upgrade(demo, upgrade.next_version(&rules::Parameters::default()).0);
     let titles: Vec<&str> = chapters.iter().map(|chapter| chapter.title.as_str()).collect();
     assert_eq!(titles, ["Upgrade to 1.37", "Rollback to 1.36"]);
-    assert_eq!(chapters[1].outcome, Outcome::Pass, "{:?}", chapters[1]);
+    assert_eq!(chapters[1].outcome, rollback, "{:?}", chapters[1]);
     chapters.swap_remove(0)
 }
 
 #[test]
 fn an_upgrade_finds_what_follows_from_the_faults_and_nothing_else() {
     for seed in 1..4 {
-        let chapter = rehearsed(&run_demo(seed, &BTreeSet::new()).unwrap());
+        let chapter = rehearsed(&run_demo(seed, &BTreeSet::new()).unwrap(), Outcome::Pass);
         assert_eq!(chapter.outcome, Outcome::Pass, "seed {seed}: {chapter:?}");
         assert!(!chapter.findings.is_empty(), "seed {seed}: the leaking cart has one pod, which moves");
     }
@@ -189,7 +189,7 @@ fn a_budget_that_nobody_planted_counts() {
     });
     let objects = view.snapshot().iter().map(|(_, object)| object.clone()).chain([budget]);
     unhealthy.view = View::from_objects(objects, view.now()).with_kubernetes_version("v1.36.3");
-    let chapter = rehearsed(&unhealthy);
+    let chapter = rehearsed(&unhealthy, Outcome::Skip);
     let counted: Vec<&str> = chapter
         .all_findings()
         .into_iter()
