@@ -284,3 +284,17 @@ fn rules_and_settings_that_have_no_effect_are_named() {
     cli.write("seaworthy.yml", "");
     assert_eq!(gaps(&check(correct, 0), "excluded"), ["rules in rules/team", "seaworthy.yml"]);
 }
+
+#[test]
+fn a_baseline_does_not_make_a_run_pass_that_checked_nothing() {
+    let cli = cli();
+    cli.write("dump.yaml", "{apiVersion: example.com/v1, kind: Widget, metadata: {name: a}}");
+    report(&cli, "trial -f dump.yaml --save-baseline known.json", 3);
+
+    for (baseline, reason) in
+        [("known.json", "nothing was checked"), ("knwon.json", "there is no baseline to compare with")]
+    {
+        let report = report(&cli, &format!("trial -f dump.yaml --baseline {baseline}"), 3);
+        assert_eq!(report["chapters"][3]["skipped"], reason);
+    }
+}

@@ -1,7 +1,7 @@
 //! Compares findings with an earlier report: new and worse findings count, known ones do not, and fixed ones are listed.
 
 use object::{ObjectExt, Value};
-use report::{Chapter, CheckResult, Finding, Report, Standing, Table};
+use report::{Chapter, CheckResult, Finding, Outcome, Report, Standing, Table};
 use std::collections::{BTreeMap, BTreeSet};
 use view::View;
 
@@ -96,6 +96,14 @@ impl Baseline {
         });
         let mut chapter = Chapter::new("baseline", "Comparison with the baseline");
         self.describe(&mut chapter, &changes, known);
+
+        // A comparison tests nothing itself, so it must not be the section that makes a run pass.
+        if self.is_missing {
+            chapter.headline += &format!("; {} does not exist yet", self.source);
+            chapter.skipped = Some("there is no baseline to compare with".to_owned());
+        } else if chapters.iter().all(|tested| tested.outcome == Outcome::Skip) {
+            chapter.skipped = Some("nothing was checked".to_owned());
+        }
         chapter
     }
 
@@ -226,7 +234,7 @@ fn gaps(report: &Report) -> BTreeSet<Gap> {
 mod tests {
     use super::*;
     use object::Time;
-    use report::{Draft, ObjectRef, Outcome, Source};
+    use report::{Draft, ObjectRef, Source};
 
     #[test]
     fn a_baseline_with_the_same_gaps_in_other_words_is_replaced() {
