@@ -43,7 +43,9 @@ impl Release {
 }
 
 pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {
-    let (mut binary, mut url, mut out) = (None, None, root().join("target/dist"));
+    let mut binary = None;
+    let mut url = None;
+    let mut out = root().join("target/dist");
     let mut rest = arguments.iter();
     while let Some(argument) = rest.next() {
         match (argument.as_str(), rest.next()) {
@@ -108,7 +110,8 @@ fn build(directory: &Path) -> Result<PathBuf, Failure> {
 ///
 /// The binary keeps its symbols. Backtraces have line numbers again if `seaworthy.debug` is put next to it.
 fn split_debug_info(binary: &Path, out: &Path) -> Result<PathBuf, Failure> {
-    let (debug, stripped) = (out.join("seaworthy.debug"), binary.with_file_name("seaworthy-stripped"));
+    let debug = out.join("seaworthy.debug");
+    let stripped = binary.with_file_name("seaworthy-stripped");
     let help = "install binutils";
     steps::run(Command::new("objcopy").arg("--only-keep-debug").args([binary, &debug]), help)?;
     let link = format!("--add-gnu-debuglink={}", debug.display());

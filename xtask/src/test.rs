@@ -22,7 +22,8 @@ const EXTERNAL: &str = "binary_id(seaworthy::external) | (package(seaworthy-gues
 pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {
     let (quick, arguments): (Vec<&str>, Vec<&str>) =
         arguments.iter().map(String::as_str).partition(|argument| *argument == "--quick");
-    let (mut steps, mut summary) = (Steps::default(), Summary::default());
+    let mut steps = Steps::default();
+    let mut summary = Summary::default();
     let outcome = run_steps(&mut steps, &mut summary, !quick.is_empty(), &arguments);
     steps.print_times();
     print!("{summary}");

@@ -32,7 +32,8 @@ impl Curve {
     fn saturation(&self) -> Option<f64> {
         let shares: Vec<_> = self.served_shares().collect();
         let first = shares.iter().position(|(_, share)| *share < SERVED_MIN)?;
-        let ((low, above), (high, below)) = (shares[first.checked_sub(1)?], shares[first]);
+        let (low, above) = shares[first.checked_sub(1)?];
+        let (high, below) = shares[first];
         Some(low + (high - low) * (above - SERVED_MIN) / (above - below))
     }
 
@@ -48,7 +49,8 @@ impl Curve {
 pub async fn compare(subject: &Subject<'_>, profile: &Profile) -> Result<Chapter> {
     let mut cluster = Cluster::start(subject).await?;
     cluster.fill(PODS.0, PODS.1).await?;
-    let (pod_bytes, mut steps) = (cluster.pod_bytes, Vec::new());
+    let pod_bytes = cluster.pod_bytes;
+    let mut steps = Vec::new();
     for workload in &WORKLOADS {
         let load = workloads::simulate(subject, profile, pod_bytes, &[Step { workload, rate: PROBE_RATE }])?;
         let cpu: f64 = load
@@ -80,9 +82,11 @@ pub async fn compare(subject: &Subject<'_>, profile: &Profile) -> Result<Chapter
 fn chapter<'a>(results: impl Iterator<Item = ((&'a Workload, Curve), Curve)>) -> Chapter {
     let mut chapter = Chapter::new("comparison", "The real and the simulated API server");
     let mut table = Table::new("Results", ["workload", "measurement", "real", "simulated", "error"]);
-    let (mut saturation_errors, mut rejection_errors) = (Vec::new(), Vec::new());
+    let mut saturation_errors = Vec::new();
+    let mut rejection_errors = Vec::new();
     for ((workload, real), simulated) in results {
-        let (name, both) = (workload.name, [("real", &real), ("simulated", &simulated)]);
+        let name = workload.name;
+        let both = [("real", &real), ("simulated", &simulated)];
         chapter.prose.push(format!("Workload {name}: {}.", workload.description));
         let mut row = |what: String, unit: &str, values: [Option<f64>; 2], floor: f64| {
             let error = values[0]
@@ -109,8 +113,8 @@ fn chapter<'a>(results: impl Iterator<Item = ((&'a Workload, Curve), Curve)>) ->
         let chart = |title: &str, unit: &str| {
             Chart::new(format!("{title}: {name}"), ChartKind::Line, "requests per second", unit)
         };
-        let (mut served, mut rejected) =
-            (chart("Served requests", "served per second"), chart("Status 429", "percent"));
+        let mut served = chart("Served requests", "served per second");
+        let mut rejected = chart("Status 429", "percent");
         for (server, curve) in both {
             served = served
                 .series(server, curve.served_shares().map(|(rate, share)| (rate, (rate * share).round())));

@@ -66,7 +66,9 @@ impl Meter<'_> {
     ) -> Result<(f64, f64, f64)> {
         (self.subject.progress)(&format!("measuring {what}"));
         let before = self.cluster.cpu_seconds().await?;
-        let (end, served, rejected) = (Instant::now() + MEASUREMENT_TIME, Cell::new(0), Cell::new(0));
+        let end = Instant::now() + MEASUREMENT_TIME;
+        let served = Cell::new(0);
+        let rejected = Cell::new(0);
         let work = async |_| {
             while Instant::now() < end && served.get() + rejected.get() < REQUESTS_MAX {
                 let call = call();
@@ -96,7 +98,8 @@ impl Meter<'_> {
     }
 
     async fn sample(&self) -> Result<Sample> {
-        let (cluster, client) = (self.cluster, &self.cluster.connect(WORKLOAD_LOW).await?);
+        let cluster = self.cluster;
+        let client = &self.cluster.connect(WORKLOAD_LOW).await?;
         let no_match = format!("labelSelector={LABEL}%3Dnone");
         let exact =
             format!("{no_match}&resourceVersionMatch=Exact&resourceVersion={}", cluster.revision().await?);
@@ -123,7 +126,8 @@ impl Meter<'_> {
 pub async fn measure(subject: &Subject<'_>) -> Result<Profile> {
     let mut cluster = Cluster::start(subject).await?;
     cluster.throttle().await?;
-    let (mut samples, mut idle) = ([Sample::default(); 2], 0.0);
+    let mut samples = [Sample::default(); 2];
+    let mut idle = 0.0;
     for (sample, (pods, variables)) in samples.iter_mut().zip([SMALL, LARGE]) {
         (subject.progress)("creating pods");
         cluster.fill(pods, variables).await?;
@@ -132,7 +136,8 @@ pub async fn measure(subject: &Subject<'_>) -> Result<Profile> {
         idle = cluster.cpu_seconds().await? - before;
         *sample = Meter { cluster: &cluster, subject, idle }.sample().await?;
     }
-    let (meter, client) = (Meter { cluster: &cluster, subject, idle }, cluster.connect(THROTTLED).await?);
+    let meter = Meter { cluster: &cluster, subject, idle };
+    let client = cluster.connect(THROTTLED).await?;
     let (cpu, served, rejected) =
         meter.run("rejections", &client, 4 * WORKERS_PER_CORE, || cluster.get()).await?;
     let description = format!(
@@ -216,7 +221,9 @@ mod tests {
     #[test]
     fn the_costs_are_recovered_from_the_times_that_they_predict() {
         let sample = |pods: f64, kib: f64| {
-            let (request, decode, encode) = (500e-6, 20e-6 * kib, 10e-6 * kib);
+            let request = 500e-6;
+            let decode = 20e-6 * kib;
+            let encode = 10e-6 * kib;
             let patch = request + encode + 2.0 * decode + 100e-6 + 2e-3 + 300e-6 * kib;
             let scan = request + pods * 200e-9;
             Sample {

@@ -133,7 +133,8 @@ async fn send_part(
     rate: f64,
     began: Instant,
 ) -> Result<Counts> {
-    let (rate, mut pending) = (rate * part.share, JoinSet::new());
+    let rate = rate * part.share;
+    let mut pending = JoinSet::new();
     let mut counts = Counts { sent: (rate * STEP_TIME.as_secs_f64()) as u64, ..Counts::default() };
     for number in 0..counts.sent {
         let due = began + Duration::from_secs_f64(number as f64 / rate);

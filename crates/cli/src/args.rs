@@ -138,7 +138,8 @@ fn usage_error(mut error: clap::Error) -> Failure {
     let usage = error.remove(ContextKind::Usage).map(|usage| usage.to_string());
     let text = error.render().to_string();
     let lines = text.trim_start_matches("error: ").lines().filter(|line| !line.is_empty());
-    let (mut message, mut hints) = (Vec::new(), Vec::new());
+    let mut message = Vec::new();
+    let mut hints = Vec::new();
     for line in lines.filter(|line| !line.starts_with("For more information")) {
         match line.strip_prefix("  tip: ") {
             // clap suggests `--` for every unknown flag of a command that has positional arguments.
@@ -162,8 +163,8 @@ fn usage_error(mut error: clap::Error) -> Failure {
 /// They are not global options of clap, because several commands define them differently or not at all.
 fn move_leading_flags(root: &clap::Command, arguments: Vec<OsString>) -> Result<Vec<OsString>, Failure> {
     let mut rest = arguments.into_iter();
-    let (mut kept, mut moved): (Vec<OsString>, Vec<OsString>) =
-        (rest.next().into_iter().collect(), Vec::new());
+    let mut kept: Vec<OsString> = rest.next().into_iter().collect();
+    let mut moved: Vec<OsString> = Vec::new();
     let mut command = root;
     while command.has_subcommands() {
         let Some(word) = rest.next() else { break };

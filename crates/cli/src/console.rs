@@ -156,7 +156,8 @@ fn print_progress(bar: &ProgressBar) {
 }
 
 fn progress_line(bar: &ProgressBar) -> String {
-    let (done, total) = (bar.position(), bar.length());
+    let done = bar.position();
+    let total = bar.length();
     let line = format!("{}{} {}", bar.prefix(), count(done, total), bar.message());
     format!("{}{}", line.trim_end(), remaining(done, total, bar.elapsed()))
 }

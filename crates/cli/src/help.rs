@@ -42,7 +42,8 @@ Examples:
   seaworthy demo";
 
 pub(crate) fn with_grouped_commands(root: Command) -> Command {
-    let (header, literal) = (root.get_styles().get_header(), root.get_styles().get_literal());
+    let header = root.get_styles().get_header();
+    let literal = root.get_styles().get_literal();
     let mut template = StyledStr::from("{about}\n\n{usage-heading} {usage}\n");
     for (job, names) in GROUPS {
         // Writing to a string cannot fail.

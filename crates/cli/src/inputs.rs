@@ -16,7 +16,8 @@ const PATHS_OR_NAMES: [&str; 3] = ["scenario", "target", "file"];
 /// among the arguments.
 pub(crate) fn protect(matches: &ArgMatches, report_folder: Option<&Path>) -> Result<(), Failure> {
     let is_copy = matches.subcommand_name() == Some("copy");
-    let (mut command, mut matches) = ("", matches);
+    let mut command = "";
+    let mut matches = matches;
     while let Some(inner) = matches.subcommand() {
         (command, matches) = inner;
     }

@@ -102,7 +102,8 @@ fn prefix(context: &str) -> String {
 
 /// Adds the cluster to the name, the subject and the identity of each finding, and `--context` to its commands.
 pub(crate) fn qualify(chapter: &mut Chapter, context: &str) {
-    let (prefix, kubectl) = (prefix(context), format!("kubectl --context {} ", redact::shell_word(context)));
+    let prefix = prefix(context);
+    let kubectl = format!("kubectl --context {} ", redact::shell_word(context));
     let mut identities = BTreeMap::new();
     for finding in chapter.all_findings_mut() {
         let shown = format!("{} in cluster {context}", finding.shown_object());

@@ -28,7 +28,8 @@ fn write_for(readers: Readers, path: &Path, text: &str) -> Result<(), Failure> {
 pub fn relative(path: &Path, directory: &Path) -> String {
     let absolute =
         |path: &Path| path.canonicalize().or_else(|_| std::path::absolute(path)).unwrap_or_default();
-    let (path, directory) = (absolute(path), absolute(directory));
+    let path = absolute(path);
+    let directory = absolute(directory);
     let mut ancestors = directory.ancestors().enumerate();
     let relative = ancestors
         .find_map(|(up, shared)| Some(Path::new(&"../".repeat(up)).join(path.strip_prefix(shared).ok()?)));

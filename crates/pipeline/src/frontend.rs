@@ -45,7 +45,8 @@ impl dyn Frontend + '_ {
 /// Runs a test on a local control plane. SIGINT and SIGTERM drop it, which stops its processes.
 pub fn until_interrupted<T>(frontend: &dyn Frontend, test: impl Future<Output = T>) -> Result<T, Failure> {
     let result = frontend.block_on(async {
-        let (mut interrupted, mut test) = (pin!(host::shutdown::requested()), pin!(test));
+        let mut interrupted = pin!(host::shutdown::requested());
+        let mut test = pin!(test);
         poll_fn(|context| match interrupted.as_mut().poll(context) {
             Poll::Ready(()) => Poll::Ready(None),
             Poll::Pending => test.as_mut().poll(context).map(Some),

@@ -114,7 +114,8 @@ impl Input {
             bar.set_position(progress.done as u64);
             bar.set_message(format!("{} objects, {}", progress.objects, progress.last));
         };
-        let (namespace, progress) = (self.namespace(), Some(&show as &dyn Fn(&Progress)));
+        let namespace = self.namespace();
+        let progress = Some(&show as &dyn Fn(&Progress));
         let options = Options { at: self.at, namespace, progress, ..*options };
         let loaded = match &self.manifests[..] {
             [] => read_cluster(&self.access(), &options),

@@ -78,7 +78,9 @@ fn view_like<'a>(
     objects: impl Iterator<Item = (&'a GroupResource, &'a Value)>,
     unread: impl IntoIterator<Item = &'a Unread>,
 ) -> View {
-    let (mut plurals, mut values, mut last) = (Plurals::new(), Vec::new(), None);
+    let mut plurals = Plurals::new();
+    let mut values = Vec::new();
+    let mut last = None;
     for (resource, object) in objects {
         if last.replace(resource) != Some(resource)
             && let Ok(served) = GroupVersion::parse(object.api_version())

@@ -112,7 +112,8 @@ fn for_installed(
             .hint("run the command once for each context"));
     }
     let loaded = source.in_namespace(None).load(frontend, Some(&[CRDS]))?;
-    let (view, is_live) = (&loaded.view, matches!(loaded.origin, Origin::Cluster { .. }));
+    let view = &loaded.view;
+    let is_live = matches!(loaded.origin, Origin::Cluster { .. });
     if let Some(unread) = view.readable(CRDS).err().filter(|unread| !unread.is_not_given) {
         return Err(Failure::unchecked(format!("--operators needs the CRDs, but {unread}"))
             .hint("run the command as a user who may list CRDs, or pass the CRDs with -f"));
@@ -150,7 +151,8 @@ fn for_installed(
 
 /// Returns the resource and the kind of a CRD. The CRD may come from a file that no API server has validated.
 fn names_of(crd: &Value) -> Result<(GroupResource, &str), Failure> {
-    let (group, names) = (crd["spec"]["group"].str(), &crd["spec"]["names"]);
+    let group = crd["spec"]["group"].str();
+    let names = &crd["spec"]["names"];
     let plural = names["plural"].str();
     if !group.contains('.') || plural.contains('.') || !is_resource(&format!("{plural}.{group}")) {
         return Err(Failure::usage(format!(

@@ -35,7 +35,8 @@ pub(crate) struct Checker {
 impl Checker {
     pub(crate) fn new(properties: Vec<Property>, always: impl IntoIterator<Item = (Arc<str>, Rule)>) -> Self {
         let always = always.into_iter().map(|(name, rule)| CustomRule { name, rule, read: None }).collect();
-        let (hot_loops, testers) = (HotLoops::default(), BTreeSet::new());
+        let hot_loops = HotLoops::default();
+        let testers = BTreeSet::new();
         Self { monitor: Monitor::new(properties), always, hot_loops, testers, violation: None }
     }
 

@@ -96,7 +96,8 @@ impl Sim {
         let picked = self.choose("which resource", watched.len() as u64 + 1) as usize;
         let target = Target::new(program.name(), watched.get(picked).map_or("*", String::as_str));
         let every = Target::new(program.name(), "*");
-        let (verb, ppm) = ("*".into(), REQUESTS_HIT_PPM);
+        let verb = "*".into();
+        let ppm = REQUESTS_HIT_PPM;
         match self.choose("which fault", 11) {
             0 | 1 => Disturbance::Api(Fault::DelayWatch {
                 target,

@@ -76,7 +76,8 @@ impl Driver {
         is_faultless: bool,
     ) -> (Rc<Self>, UnboundedReceiver<Command>) {
         let (sender, receiver) = unbounded_channel();
-        let (checker, committed) = (Rc::new(RefCell::new(checker)), Rc::<Notify>::default());
+        let checker = Rc::new(RefCell::new(checker));
+        let committed = Rc::<Notify>::default();
         Checker::follow(&checker, &cluster.world);
         let waiting = committed.clone();
         cluster.world.observe(Box::new(move |_| waiting.notify_waiters()));
@@ -152,7 +153,9 @@ impl Driver {
                 };
                 let number = self.log.borrow_mut().request(entry, &request.body);
                 let mut pending = PendingRequest { number, answer: Some(answer), events: None };
-                let (log, control, epoch) = (self.log.clone(), self.control.clone(), self.epoch);
+                let log = self.log.clone();
+                let control = self.control.clone();
+                let epoch = self.epoch;
                 let listener = move |http_event| {
                     pending.handle(http_event, &mut log.borrow_mut(), control.now().elapsed(), epoch)
                 };
@@ -231,12 +234,14 @@ impl Driver {
 
     /// Routes a Service's webhook calls to a program.
     pub(crate) fn serve(&self, program: &str, service: (&str, &str), answer: AsyncWebhookHandler) {
-        let (asked, commands) = (self.asked.clone(), self.commands.clone());
+        let asked = self.asked.clone();
+        let commands = self.commands.clone();
         let answerer = move |request: WebhookRequest, sender: WebhookReplySender| {
             // All programs share one ID space.
             let id = asked.borrow().last_key_value().map_or(0, |(id, _)| id + 1);
             asked.borrow_mut().insert(id, sender);
-            let (replied, commands) = (answer(request), commands.clone());
+            let replied = answer(request);
+            let commands = commands.clone();
             tokio::spawn(
                 async move { commands.send(Command::WebhookResponse { id, replied: replied.await }) },
             );
@@ -317,7 +322,8 @@ impl PendingRequest {
     fn handle(&mut self, http_event: HttpEvent, log: &mut Log, at: Duration, epoch: Time) {
         match http_event {
             HttpEvent::Response(response) => {
-                let (code, headers) = (response.code, response.headers);
+                let code = response.code;
+                let headers = response.headers;
                 let content = if let Some(form) = response.body.events() {
                     let (sender, events) = unbounded_channel();
                     self.events = Some((sender, form.clone()));

@@ -70,7 +70,8 @@ fn untested<'a>(runs: &'a [Run], optional: &[&str]) -> Option<TestError<'a>> {
     let mut required = verdicts.filter(|(_, verdict)| !tests_any || !optional.contains(&&*verdict.property));
     required.find_map(|(at, verdict)| {
         let outcomes = || runs.iter().filter_map(|run| run.verdicts.get(at)).map(|verdict| verdict.outcome);
-        let (property, runs) = (&*verdict.property, runs.len());
+        let property = &*verdict.property;
+        let runs = runs.len();
         if outcomes().all(|outcome| outcome == Outcome::NeverReached) {
             return Some(TestError::NeverApplied { property, runs });
         }

@@ -95,7 +95,8 @@ fn run_once(setup: &Setup, seed: u64, scenario: Scenario<'_>, is_faultless: bool
     if let Some(driver) = driver.get() {
         run.log = driver.log();
         run.virtual_time = driver.control().now().elapsed();
-        let (mut checker, view) = (driver.checker().borrow_mut(), driver.view_at(run.virtual_time));
+        let mut checker = driver.checker().borrow_mut();
+        let view = driver.view_at(run.virtual_time);
         run.failure = run.failure.take().or_else(|| checker.catch_up(run.virtual_time, &view));
         verdicts = checker.finish(run.virtual_time, &view);
     }
@@ -117,7 +118,8 @@ async fn wind_down(driver: &Driver) {
         let next = driver.checker().borrow().next_deadline();
         let Some(next) = next else { return };
         sleep_until(Instant::now() + next.saturating_sub(driver.now())).await;
-        let (now, view) = (driver.now(), driver.view());
+        let now = driver.now();
+        let view = driver.view();
         driver.checker().borrow_mut().pass_time(now, &view);
     }
 }

@@ -310,7 +310,8 @@ fn webhook(view: &View) -> Result<Loss, Skipped> {
         configurations.flat_map(|object| object["webhooks"].items().iter().map(move |of| (object, of)));
     for (configuration, webhook) in webhooks.filter(|(_, webhook)| rules::guards_pods(webhook)) {
         let service = &webhook["clientConfig"]["service"];
-        let (namespace, name) = (service["namespace"].str(), service["name"].str());
+        let namespace = service["namespace"].str();
+        let name = service["name"].str();
         let Some(service) = view.get("services", namespace, name) else { continue };
         let selects = Selector::from_map(&service["spec"]["selector"]);
         let Some(pod) = view.pods_matching(namespace, &selects).next() else { continue };

@@ -58,8 +58,10 @@ pub fn validate_manifests<'a>(
     let mut manifests = manifests.into_iter().filter(|(object, _)| is_manifest(object)).peekable();
     manifests.peek()?;
     let mut validator = Validator::new(view);
-    let (mut findings, mut notes, mut without_crd, mut validated) =
-        (Vec::new(), Vec::new(), BTreeSet::new(), 0);
+    let mut findings = Vec::new();
+    let mut notes = Vec::new();
+    let mut without_crd = BTreeSet::new();
+    let mut validated = 0;
     for (object, location) in manifests {
         match validator.validate(object) {
             Validation::NoCrd => _ = without_crd.insert(object.kind().to_owned()),
@@ -70,7 +72,8 @@ pub fn validate_manifests<'a>(
             Validation::Accepted => validated += 1,
             Validation::OffByDefault => {
                 validated += 1;
-                let (api, version) = (object.api_version(), validator.version);
+                let api = object.api_version();
+                let version = validator.version;
                 let title = format!("Kubernetes {version} does not serve {api} by default");
                 let remedy = format!("check that kubectl api-versions lists {api}");
                 findings.push(finding(object, location, Outcome::Warn, title).remedy(remedy));
@@ -178,7 +181,8 @@ impl<'a> Validator<'a> {
         if !*self.installed.entry(crd.name()).or_insert_with(install) {
             return Validation::Skipped("its CRD is not a valid apiextensions.k8s.io/v1 object");
         }
-        let ((group, version), spec) = (split_api_version(object.api_version()), &crd["spec"]);
+        let (group, version) = split_api_version(object.api_version());
+        let spec = &crd["spec"];
         let served =
             || spec["versions"].items().iter().filter(|of| of["served"].bool()).map(|of| of["name"].str());
         if !served().any(|served| served == version) {

@@ -169,7 +169,8 @@ fn stall_watch(
     let runs = play(state, &subject, seed, manager.as_ref())?;
     let wanted = 2 * subject.replicas;
     if peak(&runs[1].result) < wanted as f64 {
-        let (scaled, created) = (&subject.scaled, peak(&runs[1].result));
+        let scaled = &subject.scaled;
+        let created = peak(&runs[1].result);
         return Ok(Some(format!(
             "{scaled} could not be scaled to {wanted} pods: admission or a quota allowed only {created:.0}"
         )));

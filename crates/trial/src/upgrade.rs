@@ -239,7 +239,8 @@ pub fn expect_demo_upgrade(demo: &DemoCluster, mut chapters: Vec<Chapter>) -> Ve
             || behind.iter().any(|pod| unhealthy.contains(&rules::workload_of(view, pod)))
     };
     for chapter in &mut chapters {
-        let (mut planned, mut own) = (0, 0);
+        let mut planned = 0;
+        let mut own = 0;
         for finding in chapter.all_findings_mut() {
             if affected_objects(view, finding).iter().all(is_planned) {
                 finding.set_standing(

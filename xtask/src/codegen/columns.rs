@@ -30,7 +30,8 @@ pub fn table(release: &Release) -> Outcome<String> {
     let source = release.text(PRINTERS)?;
     let fault = |line: &str| format!("1.{} {PRINTERS}: {line}", release.minor);
     let texts = field_texts(release)?;
-    let (mut lists, mut open): (BTreeMap<&str, Vec<Column>>, _) = (BTreeMap::new(), None);
+    let mut lists: BTreeMap<&str, Vec<Column>> = BTreeMap::new();
+    let mut open = None;
     let mut printers: Vec<(&str, &str)> = Vec::new();
     let mut kinds: BTreeMap<&str, &str> = BTreeMap::new();
     for line in source.lines() {
@@ -94,7 +95,8 @@ fn column(code: &str, source: &str) -> Option<Column> {
     let (package, ty) = ty.split_once('.')?;
     let import = source.lines().find_map(|line| line.trim().strip_prefix(package)?.strip_prefix(' '))?;
     let mut path = quoted(import)?.rsplit('/');
-    let (version, group) = (path.next()?, path.next()?);
+    let version = path.next()?;
+    let group = path.next()?;
     Some(Column { head, described_by: Some(format!("{group}.{version}.{ty}.{}", quoted(field)?)) })
 }
 
@@ -102,7 +104,8 @@ fn column(code: &str, source: &str) -> Option<Column> {
 fn field_texts(release: &Release) -> Outcome<BTreeMap<String, String>> {
     let source = release.text(DOCUMENTATION)?;
     let mut texts = BTreeMap::new();
-    let (mut owner, mut field) = (None, None);
+    let mut owner = None;
+    let mut field = None;
     for line in source.lines() {
         let code = line.trim_start_matches('\t');
         let indent = line.len() - code.len();

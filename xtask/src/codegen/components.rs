@@ -19,7 +19,8 @@ const METRICS: &str = "test/instrumentation/documentation/documentation-list.yam
 const METRICS_MINOR: u8 = 36;
 
 pub fn table(releases: &[Release]) -> Outcome<String> {
-    let (mut gates, mut metrics) = (BTreeMap::new(), Variants::default());
+    let mut gates = BTreeMap::new();
+    let mut metrics = Variants::default();
     for release in releases {
         for (name, state) in gates::read(release)? {
             let variants: &mut Variants = gates.entry(name).or_default();

@@ -54,7 +54,8 @@ pub fn table(releases: &[Release]) -> Outcome<String> {
             note_type(release, &types::short(&name)?, &schema, &described, &mut rows)?;
         }
     }
-    let (mut parameters, mut everywhere) = (Variants::default(), Variants::default());
+    let mut parameters = Variants::default();
+    let mut everywhere = Variants::default();
     for release in releases {
         note_parameters(release, &mut parameters)?;
         let document = release.json("api/openapi-spec/swagger.json")?;
@@ -176,7 +177,8 @@ fn note_parameters(release: &Release, parameters: &mut Variants) -> Outcome<()> 
                 };
                 let own = operation["parameters"].as_array().map(Vec::as_slice).unwrap_or_default();
                 for parameter in common.iter().chain(own) {
-                    let (name, place) = (parameter["name"].as_str(), parameter["in"].as_str());
+                    let name = parameter["name"].as_str();
+                    let place = parameter["in"].as_str();
                     let use_of = match (name, place, action) {
                         (Some("name"), Some("path"), _) => continue,
                         (_, Some("path"), _) | (Some("pretty"), ..) => "*",
@@ -205,7 +207,8 @@ fn description(line: &str) -> Option<&str> {
 /// Reads the descriptions from the generated Go source. The error is the line that has no valid JSON string.
 fn read(source: &str) -> Result<Descriptions, String> {
     let mut described = Descriptions::new();
-    let (mut owner, mut field) = (None, String::new());
+    let mut owner = None;
+    let mut field = String::new();
     for line in source.lines() {
         let code = line.trim_start_matches('\t');
         let indent = line.len() - code.len();

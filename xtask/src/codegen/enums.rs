@@ -22,7 +22,8 @@ pub type Enums = BTreeMap<(String, String), Vec<String>>;
 pub fn read(release: &Release) -> Outcome<Enums> {
     let source = release.text(SOURCE)?;
     let mut enums = Enums::new();
-    let (mut owner, mut field) = (None, None);
+    let mut owner = None;
+    let mut field = None;
     for line in source.lines() {
         let indent = line.len() - line.trim_start_matches('\t').len();
         let code = line.trim_start_matches('\t');

@@ -222,7 +222,8 @@ fn resolve(ty: &str, package: &str, imports: &BTreeMap<String, String>) -> (Stri
         Some((alias, ty)) => {
             let path = imports.get(alias).map_or(alias, String::as_str);
             let mut parts = path.rsplit('/');
-            let (last, before) = (parts.next().unwrap_or(alias), parts.next().unwrap_or_default());
+            let last = parts.next().unwrap_or(alias);
+            let before = parts.next().unwrap_or_default();
             (format!("{last}.{ty}"), format!("{before}.{last}.{ty}"))
         }
     }

@@ -278,8 +278,9 @@ fn atomic(schema: &Value) -> Outcome<&'static str> {
 
 pub fn group_version_kinds(list: &Value) -> Outcome<String> {
     let one = |entry: &Value| -> Option<String> {
-        let (group, version, kind) =
-            (entry["group"].as_str()?, entry["version"].as_str()?, entry["kind"].as_str()?);
+        let group = entry["group"].as_str()?;
+        let version = entry["version"].as_str()?;
+        let kind = entry["kind"].as_str()?;
         Some(if group.is_empty() { format!("{version}/{kind}") } else { format!("{group}/{version}/{kind}") })
     };
     let kinds: Option<Vec<String>> = list.as_array().and_then(|list| list.iter().map(one).collect());

@@ -111,7 +111,8 @@ impl System {
         for status in steps::capture(&mut query)?.split_terminator("\n\n") {
             let field =
                 |name: &str| status.lines().find_map(|line| line.strip_prefix(name)).unwrap_or_default();
-            let (package, source) = (field("Package: "), field("Source: "));
+            let package = field("Package: ");
+            let source = field("Source: ");
             self.licences.insert(licence_of(source.split(' ').next().unwrap_or_default())?);
             // A static program also contains the code of the packages in `Built-Using`.
             let sources = field("Built-Using: ").split_terminator(", ").chain([source]);

@@ -230,7 +230,8 @@ impl ScenarioRunner {
                 seen.live.insert((resource.clone(), key), object.clone());
             }
             drop(seen);
-            let (watching, since) = (self.clone(), list["metadata"]["resourceVersion"].str().to_owned());
+            let watching = self.clone();
+            let since = list["metadata"]["resourceVersion"].str().to_owned();
             std::thread::spawn(move || {
                 let path = format!("{path}?watch=1&resourceVersion={since}&timeoutSeconds=900");
                 // The watch ends with its server.
@@ -282,7 +283,8 @@ impl ScenarioRunner {
         let [pods, claims] = ["pods", "persistentvolumeclaims"].map(|name| GroupResource::new("", name));
         while !self.is_over.load(Ordering::Relaxed) {
             let live = locked(&self.seen).live.clone();
-            let (at, alive) = (self.began.elapsed(), locked(&self.alive).clone());
+            let at = self.began.elapsed();
+            let alive = locked(&self.alive).clone();
             for ((resource, _), object) in live.iter().filter(|(_, object)| object.namespace() == NAMESPACE) {
                 let is_alive = || alive.get(object.node_name()).copied().unwrap_or(false);
                 if *resource == pods && is_alive() {
@@ -317,7 +319,8 @@ impl ScenarioRunner {
 
     fn step(&self, step: &Value, played: &mut RawRun) -> Result<(), Failure> {
         if let Some(method) = step["do"].as_str() {
-            let (path, kind) = (step["path"].str(), step["type"].as_str().unwrap_or("application/json"));
+            let path = step["path"].str();
+            let kind = step["type"].as_str().unwrap_or("application/json");
             let (status, _) = self.ask(method, path, kind, step.get("body"))?;
             played.answers.push((method.to_owned(), path.to_owned(), status));
         } else if let Some(path) = step["wait"].as_str() {

@@ -118,10 +118,12 @@ pub(crate) fn bench_load(_arguments: &[String]) -> Result<(), Failure> {
         command.args(arguments);
         crate::steps::run(&mut command, "")
     };
-    let (bin, program) = (build::programs()?, build_seaworthy()?);
+    let bin = build::programs()?;
+    let program = build_seaworthy()?;
     // Build first, so that the compiler does not disturb the measurement.
     bench(&["--no-run"])?;
-    let (real, ours) = (ControlPlane::real(&bin)?, ControlPlane::ours(&program)?);
+    let real = ControlPlane::real(&bin)?;
+    let ours = ControlPlane::ours(&program)?;
     bench(&["--", &real.for_bench(), &ours.for_bench()])
 }
 

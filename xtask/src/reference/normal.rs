@@ -159,7 +159,8 @@ impl Comparison {
     }
 
     fn is_same_text(&mut self, real: &str, ours: &str) -> bool {
-        let ((real, a), (ours, b)) = (without_uids(real), without_uids(ours));
+        let (real, a) = without_uids(real);
+        let (ours, b) = without_uids(ours);
         real == ours
             && a.len() == b.len()
             && a.into_iter().zip(b).all(|(a, b)| {
@@ -172,7 +173,8 @@ impl Comparison {
 /// Removes the numbered UIDs from a text, and returns them separately.
 fn without_uids(text: &str) -> (String, Vec<String>) {
     let mut pieces = text.split("<uid");
-    let (mut plain, mut uids) = (pieces.next().unwrap_or_default().to_owned(), Vec::new());
+    let mut plain = pieces.next().unwrap_or_default().to_owned();
+    let mut uids = Vec::new();
     for piece in pieces {
         let (number, rest) = piece.split_once('>').unwrap_or((piece, ""));
         uids.push(number.to_owned());

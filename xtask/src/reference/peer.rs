@@ -52,10 +52,13 @@ pub(crate) fn run(kubernetes: Option<PathBuf>, kwok: Option<PathBuf>) -> Result<
     plane.start_kwok(&kwok, &stages)?;
     let with_logs = |failure: Failure| plane.failure(&failure.message);
     add_nodes(&plane.endpoint).map_err(with_logs)?;
-    let (before, start) = (usage(&plane)?, Instant::now());
+    let before = usage(&plane)?;
+    let start = Instant::now();
     roll_out(&plane.endpoint).map_err(with_logs)?;
-    let (after, wall) = (usage(&plane)?, start.elapsed().as_secs_f64());
-    let (mut all_cpu, mut all_mb) = (0.0, 0.0);
+    let after = usage(&plane)?;
+    let wall = start.elapsed().as_secs_f64();
+    let mut all_cpu = 0.0;
+    let mut all_mb = 0.0;
     for (before, after) in before.iter().zip(&after) {
         let cpu = after.cpu_seconds - before.cpu_seconds;
         println!("  {:<44} {cpu:>9.3} s CPU {:>24.0} MB", after.name, after.peak_mb);
@@ -159,7 +162,8 @@ struct Usage {
 fn usage(plane: &ControlPlane) -> Result<Vec<Usage>, Failure> {
     let read = |process: u32| {
         let file = |name: &str| fs::read_to_string(format!("/proc/{process}/{name}")).ok();
-        let (stat, status) = (file("stat")?, file("status")?);
+        let stat = file("stat")?;
+        let status = file("status")?;
         let field = |name: &str| status.lines().find_map(|line| line.strip_prefix(name)).map(str::trim);
         // These fields are `utime` and `stime` in proc_pid_stat(5).
         let ticks = stat.rsplit(')').next()?.split_whitespace().skip(11).take(2).map(str::parse::<f64>);

@@ -41,7 +41,8 @@ pub(super) fn read(path: &Path) -> Result<Vec<Value>, Failure> {
 
 /// Runs a script, and returns its rows with the normalized responses.
 pub(super) fn play(endpoint: &Endpoint, script: &[Value]) -> Vec<Value> {
-    let (mut saved, mut normal) = (BTreeMap::new(), Normalizer::default());
+    let mut saved = BTreeMap::new();
+    let mut normal = Normalizer::default();
     script.iter().map(|row| play_row(endpoint, row, &mut saved, &mut normal)).collect()
 }
 

@@ -37,7 +37,8 @@ impl Nextest {
         summary: &mut Summary,
     ) -> Result<(), Failure> {
         let directory = root().join("target/nextest").join(profile);
-        let (junit, skips) = (directory.join("junit.xml"), directory.join("skips.tsv"));
+        let junit = directory.join("junit.xml");
+        let skips = directory.join("skips.tsv");
         let io_failure = |error| Failure::new(format!("cannot prepare the test run: {error}"), "");
         std::fs::create_dir_all(&directory)
             .and_then(|()| std::fs::write(&junit, ""))

@@ -43,7 +43,8 @@ fn line_end(bytes: &[u8], from: usize) -> usize {
 }
 
 fn block_comment_end(bytes: &[u8], from: usize) -> usize {
-    let (mut at, mut depth) = (from, 0);
+    let mut at = from;
+    let mut depth = 0;
     while at < bytes.len() {
         match (bytes[at], bytes.get(at + 1)) {
             (b'/', Some(b'*')) => {

@@ -45,7 +45,8 @@ impl Bench {
         self.write_cluster(shape, 2_000, 200);
         let check = self.before("check", &["check", "--strict", "--manifests", CLUSTER]);
         let after = self.after("trial", &TRIAL);
-        let (check, after) = (check.as_ref(), after.as_ref());
+        let check = check.as_ref();
+        let after = after.as_ref();
         self.table.figure(
             "CPU time, times the baseline's check",
             ratio(after, check, cpu),
@@ -60,8 +61,10 @@ impl Bench {
     }
 
     fn growth(&mut self, shape: Shape) {
-        let (small, large) = (self.trial(shape, 2_000, 200), self.trial(shape, 20_000, 2_000));
-        let (small, large) = (small.as_ref(), large.as_ref());
+        let small = self.trial(shape, 2_000, 200);
+        let large = self.trial(shape, 20_000, 2_000);
+        let small = small.as_ref();
+        let large = large.as_ref();
         self.table.figure("CPU time, times that of 2,000 pods", ratio(large, small, cpu), AtMost(14.0, 10.0));
         self.table.figure(
             "memory, times that of 2,000 pods",
@@ -79,7 +82,9 @@ impl Bench {
 
     fn rolling_update(&mut self) {
         let [before, after, fast] = self.three_ways(&inputs::rollout(100));
-        let (before, after, fast) = (before.as_ref(), after.as_ref(), fast.as_ref());
+        let before = before.as_ref();
+        let after = after.as_ref();
+        let fast = fast.as_ref();
         self.table.figure("times as fast", ratio(before, after, cpu), AtLeast(2.5, 4.0));
         self.table.figure("times as fast with fastPaths", ratio(before, fast, cpu), AtLeast(6.0, 15.0));
     }
@@ -120,7 +125,8 @@ impl Bench {
 
     fn demo(&mut self) {
         // The baseline has no command `demo`. The exit code 0 means that the demo found what it injected.
-        let (before, after) = (self.before("demo", &["trial"]), self.after("demo", &["trial"]));
+        let before = self.before("demo", &["trial"]);
+        let after = self.after("demo", &["trial"]);
         self.table.figure(
             "times as fast, wall time",
             ratio(before.as_ref(), after.as_ref(), wall),
@@ -142,7 +148,8 @@ impl Bench {
     /// Runs a scenario with the baseline, without fast paths and with them, and compares the results.
     fn three_ways(&mut self, scenario: &Value) -> [Option<Run>; 3] {
         let arguments = self.write_scenario(scenario);
-        let (before, after) = (self.before("simulate", &arguments), self.after("simulate", &arguments));
+        let before = self.before("simulate", &arguments);
+        let after = self.after("simulate", &arguments);
         self.write_scenario(&inputs::with_fast_paths(scenario));
         let fast = self.after("simulate with fastPaths", &arguments);
         self.table.same("trace hash", before.as_ref().map(trace_hash).zip(after.as_ref().map(trace_hash)));

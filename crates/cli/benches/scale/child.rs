@@ -54,7 +54,10 @@ impl Runner {
 
     fn sample(&self, program: &Path, arguments: &[&str]) -> Measured {
         let before = children_cpu_seconds()?;
-        let (mut runs, mut cpu_seconds, mut wall_seconds, mut peak_mb) = (0.0, 0.0, f64::INFINITY, 0.0_f64);
+        let mut runs = 0.0;
+        let mut cpu_seconds = 0.0;
+        let mut wall_seconds = f64::INFINITY;
+        let mut peak_mb = 0.0_f64;
         while cpu_seconds < SAMPLE_CPU_SECONDS_MIN {
             let (wall, peak) = self.run(program, arguments).map_err(|error| error.to_string())?;
             (wall_seconds, peak_mb) = (wall_seconds.min(wall.as_secs_f64()), peak_mb.max(peak));

@@ -67,7 +67,8 @@ pub(crate) fn run(args: &CalibrateArgs, console: &Console) -> Result<CommandOutp
     })?;
     let available = std::thread::available_parallelism().map_or(1, usize::from);
     if 2 * args.cores as usize > available {
-        let (cores, needed) = (args.cores, 2 * args.cores);
+        let cores = args.cores;
+        let needed = 2 * args.cores;
         return Err(Failure::usage(format!(
             "--cores {cores} needs a machine with {needed} cores, but this one has {available}"
         )));

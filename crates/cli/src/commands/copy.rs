@@ -391,7 +391,8 @@ fn load(args: &LoadArgs, console: &Console) -> Result<Report, Failure> {
         .iter()
         .map(|path| format!(" --kubeconfig {}", files::quoted(path)))
         .collect::<String>();
-    let (copy, context) = (files::quoted(&args.copy), redact::shell_word(&args.context));
+    let copy = files::quoted(&args.copy);
+    let context = redact::shell_word(&args.context);
     draft.next.push(format!("seaworthy copy diff {copy} {context}{kubeconfig}"));
     Ok(draft.conclude())
 }
@@ -400,7 +401,8 @@ fn diff(args: &DiffArgs, console: &Console) -> Result<Report, Failure> {
     let names = [&args.one, &args.other];
     let sources = names.map(|name| sources::named(name, args.kubeconfig.as_deref(), args.request_timeout));
     let read = |source: &Input| source.read_by(read_cluster, console, &Options::default());
-    let (one, other) = (read(&sources[0])?, read(&sources[1])?);
+    let one = read(&sources[0])?;
+    let other = read(&sources[1])?;
     let source = report::Source::new("clusters", format!("{}, {}", args.one, args.other));
     let mut draft = Draft::new("copy", source);
     // A copy is named after the last component of its path.

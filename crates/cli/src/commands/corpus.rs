@@ -148,11 +148,14 @@ fn search(
     runs: u64,
     budget: Duration,
 ) -> Result<String, Failure> {
-    let (strategies, jobs) = (vec![strategy.to_owned()], Some(std::num::NonZeroUsize::MIN));
+    let strategies = vec![strategy.to_owned()];
+    let jobs = Some(std::num::NonZeroUsize::MIN);
     let options =
         SearchOptions { strategies, jobs, is_blind: true, only_properties: true, ..SearchOptions::default() };
-    let (broken, fixed) = (Search::new(file, broken, options.clone())?, Search::new(file, fixed, options)?);
-    let (began, mut progress) = (Instant::now(), SearchState::default());
+    let broken = Search::new(file, broken, options.clone())?;
+    let fixed = Search::new(file, fixed, options)?;
+    let began = Instant::now();
+    let mut progress = SearchState::default();
     // The first batch is only the run without faults.
     let mut most = 0;
     let is_over = || began.elapsed() > budget;

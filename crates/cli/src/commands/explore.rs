@@ -211,7 +211,8 @@ fn spend(
     budget: &mut Budget,
     bar: &ProgressBar,
 ) -> Result<(), Failure> {
-    let (before, known) = (progress.seconds, progress.bugs.len());
+    let before = progress.seconds;
+    let known = progress.bugs.len();
     let end = args.runs.map_or(u64::MAX, |runs| progress.runs().saturating_add(runs));
     let mut saved = (Instant::now(), known);
     bar.set_length(budget.total.map_or(end, |total| total.as_secs()));

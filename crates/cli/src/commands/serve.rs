@@ -223,7 +223,8 @@ pub(crate) fn run(
     let directory =
         args.file.as_deref().and_then(Path::parent).filter(|directory| directory.is_dir()).unwrap_or(here);
     let parser = RefCell::new(parser);
-    let (rule_flags, are_rules_used) = (rule_flags(&args.rules)?, Cell::new(false));
+    let rule_flags = rule_flags(&args.rules)?;
+    let are_rules_used = Cell::new(false);
     let context = ParseContext {
         check_command: &|mut words| {
             if words.first().is_some_and(|command| COMMANDS_WITH_RULES.contains(&command.as_str())) {

@@ -30,7 +30,9 @@ impl TimeLimit {
         let limit = self.time_limit.or(settings.programs.others().next().map(|_| DEFAULT));
         let bar = bar.clone();
         settings.watch = RunMonitor::new(move |seed| {
-            let (began, bar, mut shown) = (Instant::now(), bar.clone(), Duration::ZERO);
+            let began = Instant::now();
+            let bar = bar.clone();
+            let mut shown = Duration::ZERO;
             Box::new(move |at, length| {
                 let taken = began.elapsed();
                 if taken > shown + SHOWN_EVERY {

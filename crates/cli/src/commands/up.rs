@@ -183,7 +183,8 @@ pub(crate) fn run(args: &UpArgs, console: &Console) -> Result<CommandOutput, Fai
     }
     if let Some(run) = recorded {
         print(&redact::text(&run.status()))?;
-        let (show, stopper) = (server.projector(), server.stop_handle());
+        let show = server.projector();
+        let stopper = server.stop_handle();
         std::thread::spawn(move || recorded_run::interact(run, show).then(|| stopper.stop()));
     }
     server.until_stopped().map_err(failure)?;

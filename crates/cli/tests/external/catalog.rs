@@ -58,7 +58,8 @@ fn with_entry(name: &str, test: impl FnOnce(&Entry<'_>) -> Result<(), Unavailabl
 #[test]
 fn postgresql_must_accept_a_write_and_have_its_replica() {
     with_entry("postgresql", |entry| {
-        let (postgres, directory) = (Postgres::find()?, directory());
+        let postgres = Postgres::find()?;
+        let directory = directory();
         let primary = postgres.primary(directory.path(), &[]);
         let replica = postgres.replica(directory.path(), &primary);
         let [of_primary, of_replica] = [primary.port, replica.port]
@@ -77,7 +78,8 @@ fn postgresql_must_accept_a_write_and_have_its_replica() {
 #[test]
 fn the_writer_of_a_failover_does_not_delay_a_smart_shutdown() {
     with_entry("database-failover", |entry| {
-        let (postgres, directory) = (Postgres::find()?, directory());
+        let postgres = Postgres::find()?;
+        let directory = directory();
         let primary = postgres.primary(directory.path(), &["synchronous_standby_names=*"]);
         let replica = postgres.replica(directory.path(), &primary);
         let pid_file = directory.path().join("primary/postmaster.pid").display().to_string();
@@ -143,7 +145,8 @@ fn redis_must_accept_a_write() {
 #[test]
 fn kafka_must_have_enough_replicas_in_sync() {
     with_entry("kafka", |entry| {
-        let (kafka, directory) = (Kafka::find()?, directory());
+        let kafka = Kafka::find()?;
+        let directory = directory();
         let mut brokers = kafka.brokers(directory.path(), 2, "");
         let config = format!("address=127.0.0.1:{} brokers=2", brokers[0].port);
         entry.passes(&config);
@@ -166,7 +169,8 @@ fn kafka_must_have_enough_replicas_in_sync() {
 #[test]
 fn rabbitmq_must_deliver_a_message() {
     with_entry("rabbitmq", |entry| {
-        let (healthy, full) = (directory(), directory());
+        let healthy = directory();
+        let full = directory();
         let config = |port: u16| format!("address=127.0.0.1:{port} user=app secret=login");
         let (server, management) = servers::rabbitmq(healthy.path(), "")?;
         entry.passes(&format!("{} options=management={management}", config(server.port)));

@@ -25,7 +25,8 @@ fn pack(xtask: &str, directory: &Path) -> [PathBuf; 2] {
     tool(directory, &["strip", "-o", "seaworthy", env!("CARGO_BIN_EXE_seaworthy")]);
     // xtask finds the checkout through this variable, which is set to the package under test.
     let manifest = concat!("CARGO_MANIFEST_DIR=", env!("CARGO_MANIFEST_DIR"), "/../../xtask");
-    let (out, binary) = (directory.display().to_string(), directory.join("seaworthy").display().to_string());
+    let out = directory.display().to_string();
+    let binary = directory.join("seaworthy").display().to_string();
     tool(directory, &["env", manifest, xtask, "dist", "--out", &out, "--binary", &binary]);
     [".tar.gz", ".oci.tar"].map(|extension| {
         let files =

@@ -35,7 +35,8 @@ pub struct GitServers {
 
 impl GitServers {
     pub fn start() -> Result<Self, Unavailable> {
-        let (sshd, busybox) = (debian_program(&["sshd"])?, debian_program(&["busybox"])?);
+        let sshd = debian_program(&["sshd"])?;
+        let busybox = debian_program(&["busybox"])?;
         let directory = directory();
         let path = directory.path();
         run_tool(path, &["sh", "-c", REPOSITORY, TOKEN]).unwrap();
@@ -64,7 +65,8 @@ impl GitServers {
         if is_root() {
             std::fs::create_dir_all("/run/sshd").unwrap();
         }
-        let (port, at) = (free_port(), path.display());
+        let port = free_port();
+        let at = path.display();
         let config = format!(
             "ListenAddress 127.0.0.1:{port}\nHostKey {at}/host\nAuthorizedKeysFile {at}/client.pub\nPidFile none\n\
              StrictModes no\nPasswordAuthentication no\nKbdInteractiveAuthentication no\nUsePAM yes\n"
@@ -134,7 +136,8 @@ fn from_secret(key: &str) -> Value {
 #[test]
 fn tokens_and_keys_open_a_repository_and_wrong_ones_are_named() {
     with_tools(|| {
-        let (servers, cli) = (GitServers::start()?, cli());
+        let servers = GitServers::start()?;
+        let cli = cli();
         let with_login = |login: &str| servers.https("ada").replace("://", &format!("://{login}@"));
         for git in [
             json!({"uri": servers.https("ada"), "username": "ada", "tokenFrom": from_secret("token")}),
@@ -173,7 +176,8 @@ fn tokens_and_keys_open_a_repository_and_wrong_ones_are_named() {
 #[test]
 fn revisions_and_paths_select_files_and_are_never_options() {
     with_tools(|| {
-        let (servers, cli) = (GitServers::start()?, cli());
+        let servers = GitServers::start()?;
+        let cli = cli();
         let check = |mut git: Value, script: &str| {
             if git["uri"].is_null() {
                 git["uri"] = servers.https("token").into();
@@ -181,7 +185,8 @@ fn revisions_and_paths_select_files_and_are_never_options() {
             (git["token"], git["retry"]) = (TOKEN.into(), json!({"count": 1}));
             servers.check(&cli, git, "host", script)
         };
-        let (first, dumb) = (servers.read("first"), servers.https("dumb").replace("tests.git", ""));
+        let first = servers.read("first");
+        let dumb = servers.https("dumb").replace("tests.git", "");
         for (git, script) in [
             (
                 json!({}),
@@ -219,7 +224,8 @@ fn revisions_and_paths_select_files_and_are_never_options() {
 
 #[test]
 fn a_timeout_and_sigterm_end_a_clone_from_a_silent_server() {
-    let (cli, silent) = (cli(), std::net::TcpListener::bind("127.0.0.1:0").unwrap());
+    let cli = cli();
+    let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let content = format!("content: {{git: {{uri: 'http://{}/a.git'}}}}", silent.local_addr().unwrap());
     let (ran, _) = run(&cli, &format!("  steps: [{{name: clones, timeout: 1s, {content}}}]"), &[]);
     assert!(ran.code != Some(0) && ran.stdout.contains("git was stopped"), "{}", ran.transcript());

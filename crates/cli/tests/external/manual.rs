@@ -20,7 +20,9 @@ struct Block {
 }
 
 fn blocks(page: &str) -> Vec<Block> {
-    let (mut blocks, mut comment, mut lines) = (Vec::new(), "", page.lines());
+    let mut blocks = Vec::new();
+    let mut comment = "";
+    let mut lines = page.lines();
     while let Some(line) = lines.next() {
         let trimmed = line.trim_start();
         if let Some(language) = trimmed.strip_prefix("```") {
@@ -71,7 +73,8 @@ fn run_page(page: &Path, programs: &[(&str, PathBuf)]) -> Result<(), String> {
         .with_timeout(Duration::from_secs(400));
     // The examples of the command reference name files and clusters that only the reader has.
     let is_reference = page.parent().is_some_and(|directory| directory.ends_with("commands"));
-    let (mut script, mut has_commands) = (String::new(), false);
+    let mut script = String::new();
+    let mut has_commands = false;
     for (index, block) in blocks(&std::fs::read_to_string(page).unwrap()).iter().enumerate() {
         if let Some(name) = block.comment.strip_prefix("file: ") {
             let saved = shell.write(&format!("../blocks/{index}"), &block.text);
@@ -88,8 +91,10 @@ fn run_page(page: &Path, programs: &[(&str, PathBuf)]) -> Result<(), String> {
         return Ok(());
     }
     let server = cli();
-    let (mut clusters, mut users, mut contexts, mut running) =
-        (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+    let mut clusters = Vec::new();
+    let mut users = Vec::new();
+    let mut contexts = Vec::new();
+    let mut running = Vec::new();
     for name in ["prod", "staging"] {
         let up = ["up", "--listen", "127.0.0.1:0", "--kubeconfig", name, "-f", SHOP, "--after", "10m"];
         let mut process = server.spawn(up);

@@ -24,13 +24,15 @@ fn postgresql_says_how_it_is() {
         Ok(postgres) => postgres,
         Err(missing) => return missing.skip(),
     };
-    let (mut log, directory) = (ProbeLog::new(), directory());
+    let mut log = ProbeLog::new();
+    let directory = directory();
     let expired = issue(directory.path(), "localhost", -3);
     // PostgreSQL rejects a key that other users can read.
     let owner = std::process::Command::new("chown").arg("postgres").arg(&expired.key).status();
     let mode = std::process::Command::new("chmod").arg("600").arg(&expired.key).status();
     assert!(owner.is_ok() && mode.is_ok());
-    let (certificate, key) = (path(&expired.certificate), path(&expired.key));
+    let certificate = path(&expired.certificate);
+    let key = path(&expired.key);
     let tls = [
         "ssl=on",
         &format!("ssl_cert_file={certificate}"),
@@ -92,7 +94,8 @@ fn postgresql_says_how_it_is() {
 
 #[test]
 fn mariadb_says_how_it_is() {
-    let (mut log, directory) = (ProbeLog::new(), directory());
+    let mut log = ProbeLog::new();
+    let directory = directory();
     let server = match servers::mariadb(directory.path(), &["--max-connections=10"]) {
         Ok(server) => server,
         Err(missing) => return missing.skip(),
@@ -137,7 +140,8 @@ fn hold(server: &Server, count: usize) -> Vec<TcpStream> {
 
 #[test]
 fn redis_says_how_it_is() {
-    let (mut log, directory) = (ProbeLog::new(), directory());
+    let mut log = ProbeLog::new();
+    let directory = directory();
     let secret = ["--requirepass", PASSWORD, "--masterauth", PASSWORD];
     let master = match servers::redis(directory.path(), &[&secret[..], &["--maxclients", "10"]].concat()) {
         Ok(server) => server,
@@ -181,7 +185,8 @@ fn redis_says_how_it_is() {
 
 #[test]
 fn rabbitmq_says_how_it_is() {
-    let (mut log, directory) = (ProbeLog::new(), directory());
+    let mut log = ProbeLog::new();
+    let directory = directory();
     let (server, management) = match servers::rabbitmq(directory.path(), "") {
         Ok(started) => started,
         Err(missing) => return missing.skip(),
@@ -200,9 +205,12 @@ fn rabbitmq_says_how_it_is() {
         assert_eq!(output.stdout.contains("the tag management"), lacks_tag, "{}", output.stdout);
     }
     drop(server);
-    let (directory, tls_port, https_port) = (servers::directory(), free_port(), free_port());
+    let directory = servers::directory();
+    let tls_port = free_port();
+    let https_port = free_port();
     let tls = issue(directory.path(), "localhost", 90);
-    let (certificate, key) = (path(&tls.certificate), path(&tls.key));
+    let certificate = path(&tls.certificate);
+    let key = path(&tls.key);
     let settings = format!(
         "disk_free_limit.absolute = 900000GB
 listeners.ssl.1 = 127.0.0.1:{tls_port}\nssl_options.certfile = {certificate}\nssl_options.keyfile = {key}
@@ -243,7 +251,8 @@ fn rabbitmq_user(server: &Server, management: u16, name: &str, write: &str, tags
 
 #[test]
 fn nats_says_how_it_is() {
-    let (mut log, directory) = (ProbeLog::new(), directory());
+    let mut log = ProbeLog::new();
+    let directory = directory();
     let monitoring = free_port();
     let settings = format!(
         "http: \"127.0.0.1:{monitoring}\"\nmax_connections: 10\njetstream {{ store_dir: \"{}\", max_file_store: 1G }}\n\
@@ -266,7 +275,8 @@ fn nats_says_how_it_is() {
 
 #[test]
 fn nginx_says_how_it_is() {
-    let (mut log, directory) = (ProbeLog::new(), directory());
+    let mut log = ProbeLog::new();
+    let directory = directory();
     let locations = "\
         location /health { return 200 '{\"status\": {\"ready\": true, \"since\": 7}}'; }\n\
         location /down { return 503 'no upstream'; }\n\
@@ -322,7 +332,8 @@ fn kafka_says_how_it_is() {
         Ok(kafka) => kafka,
         Err(missing) => return missing.skip(),
     };
-    let (mut log, directory) = (ProbeLog::new(), directory());
+    let mut log = ProbeLog::new();
+    let directory = directory();
     let settings = "broker.session.timeout.ms=3000\nallow.everyone.if.no.acl.found=true\n\
                     authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
     let mut brokers = kafka.brokers(directory.path(), 2, settings);
@@ -360,7 +371,8 @@ fn kafka_says_how_it_is() {
 
 #[test]
 fn a_grpc_server_says_how_it_is() {
-    let (mut log, directory) = (ProbeLog::new(), directory());
+    let mut log = ProbeLog::new();
+    let directory = directory();
     let server = match servers::grpc(directory.path()) {
         Ok(server) => server,
         Err(missing) => return missing.skip(),
@@ -381,7 +393,8 @@ fn a_grpc_server_says_how_it_is() {
 
 #[test]
 fn a_name_server_says_how_it_is() {
-    let (mut log, directory) = (ProbeLog::new(), directory());
+    let mut log = ProbeLog::new();
+    let directory = directory();
     let server = match servers::dns(directory.path()) {
         Ok(server) => server,
         Err(missing) => return missing.skip(),

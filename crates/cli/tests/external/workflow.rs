@@ -9,7 +9,8 @@ fn services_answer_and_copies_run_at_once() {
     if let Err(missing) = system_program("python3").and_then(|_| debian_program(&["curl"])) {
         return missing.skip();
     }
-    let (cli, port) = (cli(), free_port());
+    let cli = cli();
+    let port = free_port();
     let spec = format!(
         r#"
   services:

@@ -174,8 +174,9 @@ fn one_namespace_has_its_own_findings_and_those_of_what_its_objects_use() {
         })
         .collect()
     };
-    let (shop, data, whole) =
-        (run("shop"), run("data"), json(&cli().run(["check", "-f", HARBOR, "--format", "json"]).stdout));
+    let shop = run("shop");
+    let data = run("data");
+    let whole = json(&cli().run(["check", "-f", HARBOR, "--format", "json"]).stdout);
     assert!(
         findings(&shop).iter().all(|found| !found.contains("StorageClass") && !found.contains("Claim")),
         "{shop:#}"
@@ -269,7 +270,8 @@ spec: {leaseDurationSeconds: 40, renewTime: '2026-03-10T12:00:00.000000Z'}
     );
     let told =
         |files: &str| json(&cli.run(["check", "--format", "json", "-f", files]).stdout)["notes"].to_string();
-    let (alone, leased) = (told("pods.json"), told("pods.json,lease.yaml"));
+    let alone = told("pods.json");
+    let leased = told("pods.json,lease.yaml");
     assert!(alone.contains("exported at an unknown time"), "{alone}");
     assert!(leased.contains("between 2026-03-10T12:00:00Z and 2026-03-10T12:00:40Z"), "{leased}");
 }

@@ -31,7 +31,8 @@ fn the_rule_tables_match_the_registry() {
 #[test]
 fn findings_of_other_commands_can_be_waived() {
     let closed = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
-    let (cli, address) = (cli(), format!("redis://{closed}"));
+    let cli = cli();
+    let address = format!("redis://{closed}");
     let probe = |more: &[&str]| cli.run([&["probe", &address, "--format", "json"], more].concat());
     probe(&[]).exits(1);
     probe(&["--waive", "SERVER_TLS=another code"]).exits(1);

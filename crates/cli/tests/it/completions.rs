@@ -10,7 +10,8 @@ fn bash_completes_commands_and_their_options() {
     let bash = Cli::new("/bin/bash");
     bash.write("seaworthy.bash", script);
     let completes = |words: &[&str]| {
-        let (line, last) = (words.join(" "), words.last().expect("a word"));
+        let line = words.join(" ");
+        let last = words.last().expect("a word");
         let ask = format!(
             "source seaworthy.bash; COMP_WORDS=({line}); COMP_CWORD={}; _seaworthy seaworthy '{last}' ''; \
              echo ${{COMPREPLY[@]}}",

@@ -122,8 +122,8 @@ fn a_mistake_in_the_file_has_a_position_and_another_file_of_that_name_is_ignored
 fn an_annotation_waives_named_codes_only_with_a_reason() {
     let cli = project();
     let rules = ["--rules", "policies"];
-    let (waived, counted) =
-        (["lab fail counted", "shop fail waived"], ["lab fail counted", "shop fail counted"]);
+    let waived = ["lab fail counted", "shop fail waived"];
+    let counted = ["lab fail counted", "shop fail counted"];
     for (of_namespace, of_object, expected) in [
         ("seaworthy.dev/waive: NO_OWNER=a test", "", waived),
         ("", "seaworthy.dev/waive: \"OTHER=x\\nCLAIM_UNUSED,NO_OWNER=a test\"", waived),

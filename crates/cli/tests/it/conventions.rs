@@ -109,7 +109,9 @@ fn a_path_without_f_gets_a_hint() {
 
 #[test]
 fn namespaces_are_combined_and_excluded() {
-    let (shop, data, all) = (found("-n shop"), found("-n data"), found(""));
+    let shop = found("-n shop");
+    let data = found("-n data");
+    let all = found("");
     assert_eq!(found("-n shop -n data"), &shop | &data);
     assert_eq!(found("-n shop,data,shop"), &shop | &data);
     assert_eq!(found("-n shop -A"), all, "as in kubectl");
@@ -134,7 +136,8 @@ fn namespaces_are_combined_and_excluded() {
 
 #[test]
 fn each_namespace_is_listed_on_its_own() {
-    let (cluster, cli) = (FakeCluster::start(), cli());
+    let cluster = FakeCluster::start();
+    let cli = cli();
     cli.write("config", kubeconfig(&cluster.url()));
     let report =
         json(run(&cli, "check --kubeconfig config -n shop -n bank --only pod-health -o json").exits(3));
@@ -192,7 +195,8 @@ fn impersonation_reaches_every_request_and_flags_may_come_first() {
         "--kubeconfig config copy --as jane take --as-group dev --as-group ops -o copy.tgz",
         "copy diff play other --kubeconfig config --as jane --as-group dev --as-group ops",
     ] {
-        let (cluster, cli) = (FakeCluster::start(), cli());
+        let cluster = FakeCluster::start();
+        let cli = cli();
         let user = "users: [{name: u, user: {as: joe, as-groups: [admins]}}]";
         cli.write(
             "config",
@@ -215,7 +219,8 @@ fn impersonation_reaches_every_request_and_flags_may_come_first() {
 
 #[test]
 fn a_leading_kubeconfig_is_not_overwritten_by_up() {
-    let (cli, config) = (cli(), kubeconfig("http://127.0.0.1:9"));
+    let cli = cli();
+    let config = kubeconfig("http://127.0.0.1:9");
     cli.write("config", &config);
     refuses(&cli, "--kubeconfig config up", 2, &["seaworthy up --kubeconfig FILE"]);
     assert_eq!(cli.read("config"), config);
@@ -310,7 +315,8 @@ fn clusters(cli: &Cli, servers: &[(&str, String)]) -> String {
 
 #[test]
 fn several_clusters_give_one_report() {
-    let (cluster, cli) = (FakeCluster::start(), cli());
+    let cluster = FakeCluster::start();
+    let cli = cli();
     let check = clusters(&cli, &[("east", cluster.url()), ("west", cluster.url())]);
     let report = json(run(&cli, &format!("{check} -o json")).exits(1));
     let of_chapters =
@@ -351,7 +357,8 @@ fn several_clusters_give_one_report() {
 
 #[test]
 fn clusters_have_their_own_baselines_and_errors() {
-    let (cluster, cli) = (FakeCluster::start(), cli());
+    let cluster = FakeCluster::start();
+    let cli = cli();
     let down = HttpServer::start(|_| HttpReply::json(401, "{}"));
     let first = clusters(&cli, &[("east", cluster.url()), ("west", cluster.url())]);
     run(&cli, &format!("{first} --save-baseline base.json")).exits(1);
@@ -373,12 +380,14 @@ fn clusters_have_their_own_baselines_and_errors() {
 #[test]
 fn clusters_are_read_in_parallel() {
     // Each server responds only when the other one has a request, too.
-    let (arrived, met) =
-        (Arc::new([AtomicUsize::new(0), AtomicUsize::new(0)]), Arc::new(AtomicUsize::new(0)));
+    let arrived = Arc::new([AtomicUsize::new(0), AtomicUsize::new(0)]);
+    let met = Arc::new(AtomicUsize::new(0));
     let servers = [0, 1].map(|own: usize| {
-        let (arrived, met) = (arrived.clone(), met.clone());
+        let arrived = arrived.clone();
+        let met = met.clone();
         HttpServer::start(move |_| {
-            let (is_first, began) = (arrived[own].fetch_add(1, Ordering::SeqCst) == 0, Instant::now());
+            let is_first = arrived[own].fetch_add(1, Ordering::SeqCst) == 0;
+            let began = Instant::now();
             while arrived[1 - own].load(Ordering::SeqCst) == 0 && began.elapsed() < Duration::from_secs(20) {
                 std::thread::sleep(Duration::from_millis(5));
             }

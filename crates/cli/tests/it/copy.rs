@@ -145,7 +145,8 @@ fn a_copy_without_names_says_the_same() {
             ["rehearse", "--from", "1.35", "--to", "1.36", "--controllers", "model", "--format", "json"];
         codes(&cli.run([&upgrade[..], &["-f", path]].concat()))
     };
-    let (checked, rehearsed) = (check(harbor), rehearse(harbor));
+    let checked = check(harbor);
+    let rehearsed = rehearse(harbor);
     assert!(checked.len() > 20 && rehearsed.len() > 4, "{checked:?} {rehearsed:?}");
     assert_eq!(check("nobody.tar.gz"), checked);
     assert_eq!(rehearse("nobody.tar.gz"), rehearsed);

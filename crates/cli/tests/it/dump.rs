@@ -19,13 +19,14 @@ fn up<'a>(cli: &'a Cli, arguments: &[&str]) -> RunningProcess<'a> {
 /// Reads the objects in a state directory, by resource and full name.
 fn held(cli: &Cli, directory: &str) -> BTreeMap<(String, String), Value> {
     let mut objects = BTreeMap::new();
-    let (first, changes) =
-        (cli.read(&format!("{directory}/objects")), cli.read(&format!("{directory}/changes")));
+    let first = cli.read(&format!("{directory}/objects"));
+    let changes = cli.read(&format!("{directory}/changes"));
     // The last line may be half written while the cluster is up.
     let lines = first.split_inclusive('\n').skip(1).chain(changes.split_inclusive('\n'));
     for line in lines.filter(|line| line.ends_with('\n')).map(json) {
         let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-        let (object, resource) = (&line["object"], text(&line["resource"]));
+        let object = &line["object"];
+        let resource = text(&line["resource"]);
         if object.is_null() {
             objects.remove(&(resource, format!("{}/{}", text(&line["namespace"]), text(&line["name"]))));
         } else {
@@ -48,7 +49,8 @@ fn a_folder_of_the_first_release_opens_whole() {
             std::fs::read(file.path()).expect("its content"),
         );
     }
-    let (before, token) = (held(&cli, "state"), cli.read("state/token"));
+    let before = held(&cli, "state");
+    let token = cli.read("state/token");
     let authority = cli.read("state/ca.crt");
     let ended = up(&cli, &["--state", "state"]).terminate();
     assert!(ended.exits(0).contains("2 nodes"), "{}", ended.transcript());
@@ -142,7 +144,8 @@ fn assert_same_findings(cli: &Cli, dump: &Path) {
         json(&ran.stdout)
     };
     let running = up(cli, &["--manifests", dump]);
-    let (of_dump, of_copy) = (check(&["--manifests", dump]), check(&["--kubeconfig", "ship.yaml"]));
+    let of_dump = check(&["--manifests", dump]);
+    let of_copy = check(&["--kubeconfig", "ship.yaml"]);
     assert!(!findings(&of_dump).is_empty(), "{of_dump}");
     assert_eq!(findings(&of_copy), findings(&of_dump));
     running.terminate().exits(0);

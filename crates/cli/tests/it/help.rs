@@ -113,7 +113,8 @@ fn the_command_reference_is_current() {
 
 #[test]
 fn every_command_has_a_short_summary_and_examples_and_fits_80_columns() {
-    let (cli, mut faults) = (cli(), Vec::new());
+    let cli = cli();
+    let mut faults = Vec::new();
     let pages = pages(&cli, &[]);
     assert!(pages.iter().any(|page| page.path == ["copy", "take"]), "subcommands are included");
     for page in &pages {

@@ -32,10 +32,12 @@ fn both_messages_start_with_the_last_line_and_follow_the_ranking() {
     let ran =
         cli.run(["check", "-f", HARBOR, "--slack=env:HOOK", "--webhook=file:hook.txt", "--format=json"]);
     let report = report::write::from_json(ran.exits(1)).expect("the output is a report");
-    let (ranked, requests) = (report.ranked(), receiver.requests());
+    let ranked = report.ranked();
+    let requests = receiver.requests();
     assert_eq!(requests.iter().map(|request| request.path()).collect::<Vec<_>>(), [SECRET_PATH, "/hook"]);
 
-    let (slack, webhook) = (json(&requests[0].body), json(&requests[1].body));
+    let slack = json(&requests[0].body);
+    let webhook = json(&requests[1].body);
     let lines: Vec<&str> = slack["text"].as_str().expect("Slack gets text").lines().collect();
     assert_eq!(lines[0], report.verdict.words);
     assert!(lines[2].starts_with("Coverage: "), "{lines:#?}");
@@ -87,8 +89,8 @@ fn only_transient_errors_are_retried_and_the_url_is_never_printed() {
 #[test]
 fn an_invalid_reference_stops_the_command_before_it_runs() {
     let (cli, receiver) = with_receiver(&[200]);
-    let (cli, literal) =
-        (cli.with_env("WORDS", "hunter2 is not a URL"), format!("{}{SECRET_PATH}", receiver.url()));
+    let cli = cli.with_env("WORDS", "hunter2 is not a URL");
+    let literal = format!("{}{SECRET_PATH}", receiver.url());
     for (reference, error) in [
         (literal.as_str(), "takes env:NAME or file:PATH"),
         ("env:UNSET", "UNSET"),

@@ -143,7 +143,8 @@ fn a_load_is_compared_with_an_earlier_one() {
 
 #[test]
 fn every_accelerator_computes_what_it_must_or_is_told_of() {
-    let (mut said, directory) = (ProbeLog::new(), TestDir::new());
+    let mut said = ProbeLog::new();
+    let directory = TestDir::new();
     let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/cuda.c");
     let library = directory.path().join("libcuda.so.1");
     let mut build = std::process::Command::new("cc");

@@ -52,7 +52,8 @@ fn a_secret_header_reaches_only_its_origin_and_no_output() {
         "/echo" => HttpReply::json(500, request.header("authorization").unwrap_or_default()),
         _ => HttpReply::json(302, "").with_header("Location", &location),
     });
-    let (cli, url) = (ProbeLog::new().cli, server.url());
+    let cli = ProbeLog::new().cli;
+    let url = server.url();
     cli.write("token", format!("{PASSWORD}\n"));
     let headers = "headers: {Authorization: 'Bearer file:token', X-Tenant: 7}";
     let post = "method: POST, body: '{}', expectStatus: [200, 204]";
@@ -62,7 +63,8 @@ fn a_secret_header_reaches_only_its_origin_and_no_output() {
     );
     let ran = cli.run(["probe", "--targets-from", "probes.yaml", "--verbose"]);
     assert!(ran.exits(1).contains("500") && !ran.transcript().contains("horse"), "{}", ran.transcript());
-    let (own, redirected) = (server.requests(), other.requests());
+    let own = server.requests();
+    let redirected = other.requests();
     assert_eq!((own.len(), redirected.len()), (2, 1));
     for request in &own {
         assert_eq!(request.header("authorization"), Some(format!("Bearer {PASSWORD}").as_str()));
@@ -104,7 +106,8 @@ fn a_service_annotation_sends_only_get_requests_to_its_own_site() {
 #[test]
 fn invalid_http_settings_are_usage_errors() {
     let server = HttpServer::start(|_| HttpReply::json(200, "{}"));
-    let (cli, url) = (ProbeLog::new().cli.with_env("LINES", "wrong-horse\nX-Other: 1"), server.url());
+    let cli = ProbeLog::new().cli.with_env("LINES", "wrong-horse\nX-Other: 1");
+    let url = server.url();
     for (flag, value, message) in [
         ("--header", "wrong-horse", "expected NAME: VALUE"),
         ("--header", "Authorization: Bearer wrong-horse", "visible in process lists"),
@@ -131,7 +134,8 @@ fn invalid_http_settings_are_usage_errors() {
 #[test]
 fn two_probes_of_one_address_have_different_names_in_junit_and_in_metrics() {
     let server = HttpServer::start(|_| HttpReply::json(200, "{}"));
-    let (cli, url) = (ProbeLog::new().cli, server.url());
+    let cli = ProbeLog::new().cli;
+    let url = server.url();
     let probe = |status: u16| format!("- {{url: '{url}', query: status, expect: {status}}}\n");
     cli.write("probes.yaml", [PROBES, &probe(200), &probe(204)].concat());
     let report =

@@ -22,7 +22,9 @@ fn is_signed_with(request: &HttpRequest, key: &str, region: &str) -> bool {
 
 #[test]
 fn the_endpoint_and_the_region_come_from_the_url_then_the_environment_then_the_profile() {
-    let (of_url, of_variable, of_profile) = (store(), store(), store());
+    let of_url = store();
+    let of_variable = store();
+    let of_profile = store();
     let with_profile = |environment: &[(&str, &str)], url: &str| {
         let cli = cli(environment).with_env("AWS_CONFIG_FILE", "config");
         let key = "aws_access_key_id=KEY\naws_secret_access_key=correct-horse";
@@ -47,7 +49,8 @@ fn the_endpoint_and_the_region_come_from_the_url_then_the_environment_then_the_p
 
 #[test]
 fn a_service_annotation_gets_no_local_credentials() {
-    let (server, issuer) = (store(), store());
+    let server = store();
+    let issuer = store();
     let cli = cli(&[
         ("AWS_ACCESS_KEY_ID", "KEY"),
         ("AWS_SECRET_ACCESS_KEY", "correct-horse"),
@@ -70,7 +73,8 @@ fn a_service_annotation_gets_no_local_credentials() {
 
 #[test]
 fn instance_metadata_is_not_requested_without_the_option() {
-    let (server, stand_in) = (store(), store());
+    let server = store();
+    let stand_in = store();
     let cli =
         cli(&[("AWS_EC2_METADATA_SERVICE_ENDPOINT", &stand_in.url()), ("AWS_ENDPOINT_URL", &server.url())]);
     let cli = cli.with_env("AWS_CONFIG_FILE", "config");

@@ -100,7 +100,8 @@ fn no_process_or_directory_outlives_a_signal() {
         write_both_versions(&cli, &server);
         let mut running = cli.spawn(COMMAND.split(' ').chain(["--from", "1.98", "--to", "1.99"]));
         running.wait_for_file("server");
-        let (server, etcd) = (cli.read("server"), cli.read("etcd.pid"));
+        let server = cli.read("server");
+        let etcd = cli.read("etcd.pid");
         let [seaworthy, server, directory] = server.trim().splitn(3, ' ').collect::<Vec<_>>()[..] else {
             panic!("{server}")
         };

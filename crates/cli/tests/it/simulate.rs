@@ -152,7 +152,8 @@ fn a_page_shows_the_violation_the_figures_and_the_course_of_a_run() {
     ] {
         assert!(page.contains(shown), "{shown} is missing");
     }
-    let (first, last) = (page.find("PROPERTY_VIOLATED"), page.find("<polyline"));
+    let first = page.find("PROPERTY_VIOLATED");
+    let last = page.find("<polyline");
     assert!(first < last && last.is_some(), "what failed stands before what was measured");
     let again =
         cli.run(["simulate", "k8s-129795", "--seeds", "3", "--param", "replicas=10", "--format", "html"]);

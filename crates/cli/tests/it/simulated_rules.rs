@@ -65,7 +65,8 @@ fn words(command: &str) -> impl Iterator<Item = &str> {
 
 /// Returns the outcome and title of each finding with a code.
 fn findings(report: &str, code: &str) -> Vec<String> {
-    let (report, mut found) = (json(report), Vec::new());
+    let report = json(report);
+    let mut found = Vec::new();
     for chapter in report["chapters"].as_array().expect("chapters") {
         let parts = chapter["checks"].as_array().into_iter().flatten().chain([chapter]);
         let all = parts.flat_map(|part| part["findings"].as_array().into_iter().flatten());

@@ -303,7 +303,8 @@ fn the_upgrade_headline_counts_what_it_lists_and_a_lost_zone_is_shown_as_the_zon
 
 #[test]
 fn the_last_line_says_what_blocks_an_upgrade_and_exit_zero_ignores_it() {
-    let (cli, dump) = (cli(), cluster("budget-blocks"));
+    let cli = cli();
+    let dump = cluster("budget-blocks");
     let arguments = ["rehearse", "--to", "1.35", "--controllers", "model", "-v", "-f", &dump];
     let text = cli.run(arguments).exits(1).to_owned();
     assert!(text.ends_with("\nUpgrade to 1.35 is blocked by 1 problem\n"), "{text}");

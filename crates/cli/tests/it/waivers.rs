@@ -48,7 +48,8 @@ fn shows(ran: &RunOutput, code: i32, texts: &[&str]) {
 
 #[test]
 fn a_waived_finding_shows_its_reason_owner_and_date() {
-    let (cli, reason) = (with_pod(), "it moves (owner: team-a, until 2026-02-01)");
+    let cli = with_pod();
+    let reason = "it moves (owner: team-a, until 2026-02-01)";
     shows(&waive(&cli, &waiver("Pod shop/*", "2026-02-01")), 0, &[reason]);
     let report = check(&cli, &["--waivers", "waivers.yaml", "--format", "json"]);
     assert_eq!(first_finding(report.exits(0))["standing_reason"], reason);
@@ -80,7 +81,8 @@ fn an_empty_list_of_waivers_is_valid() {
 
 #[test]
 fn an_invalid_waiver_is_an_error_with_its_position() {
-    let (cli, valid) = (with_pod(), waiver("*", "2026-02-01"));
+    let cli = with_pod();
+    let valid = waiver("*", "2026-02-01");
     for (old, new, message) in [
         ("2026-02-01", "soon", "until must be a date such as 2026-12-31, not \"soon\""),
         ("POD_CRASH_LOOP", "POD_CRASHLOOP", "did you mean POD_CRASH_LOOP"),

@@ -169,8 +169,8 @@ fn public_workflows_end_as_their_authors_say() {
     let directory = shared.join("test/special-cases");
     let cli = cli();
     let path = |path: PathBuf| path.display().to_string();
-    let (good, bad) =
-        (path(directory.join("special-cases.yaml")), path(directory.join("edge-cases-expected-fails.yaml")));
+    let good = path(directory.join("special-cases.yaml"));
+    let bad = path(directory.join("edge-cases-expected-fails.yaml"));
     let templates = path(shared.join("k8s/templates"));
     let passes = "global-env step-env-override env-expression-env-not-set workingdir-override optional-step-failed \
         conditional-step-skipped conditional-step-passed step-retry negative-step custom-shared-volume-steps step-timeout-ok \

@@ -108,7 +108,8 @@ pub(crate) fn mask(text: &str) -> String {
     let Some(matcher) = matcher() else { return text.to_owned() };
     let mut found: Vec<_> = matcher.find_overlapping_iter(text).map(|at| (at.start(), at.end())).collect();
     found.sort_unstable();
-    let (mut masked, mut done) = (String::new(), 0);
+    let mut masked = String::new();
+    let mut done = 0;
     for (start, end) in found {
         if start >= done {
             masked.extend([&text[done..start], MASK]);

@@ -77,7 +77,8 @@ pub(crate) fn find(text: &str) -> Vec<Range<usize>> {
 const RESCANNED_BYTES_MAX: usize = 2048;
 
 pub(crate) fn mask(text: &str) -> String {
-    let (mut masked, mut done) = (String::new(), 0);
+    let mut masked = String::new();
+    let mut done = 0;
     for range in find(text) {
         if range.start >= done {
             masked.extend([&text[done..range.start], MASK]);

@@ -161,7 +161,8 @@ impl Report {
 
     /// Applies [`redact::text`] to every text.
     pub(crate) fn redacted(mut self) -> Self {
-        let (terms, runbook) = (self.terms.clone(), self.runbook.take().map(redacted));
+        let terms = self.terms.clone();
+        let runbook = self.runbook.take().map(redacted);
         Self { runbook, terms, ..redacted(self) }
     }
 

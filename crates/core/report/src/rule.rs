@@ -48,7 +48,8 @@ impl Rule {
 
     /// Creates a finding with the code's default outcome and the rule's reason and remedy.
     pub fn finding(&self, object: ObjectRef, title: impl Into<String>) -> Finding {
-        let (name, namespace) = (redact::name_argument(&object.name), redact::shell_word(&object.namespace));
+        let name = redact::name_argument(&object.name);
+        let namespace = redact::shell_word(&object.namespace);
         // One pass: a name may itself contain `{namespace}`.
         let fill = |step: &&str| {
             let parts: Vec<String> =

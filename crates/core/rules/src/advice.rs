@@ -251,7 +251,8 @@ fn protected(context: &CheckContext<'_>) -> BTreeSet<ObjectRef> {
 
 /// Checks how the replicas of a workload are spread and protected.
 fn together(context: &mut CheckContext<'_>, template: &Template<'_>, has_budget: bool) {
-    let (view, workload) = (context.view(), template.workload);
+    let view = context.view();
+    let workload = template.workload;
     let replicas = workload["spec"]["replicas"].int();
     if replicas < 2 || template.wants != DesiredState::Pods {
         return;

@@ -224,7 +224,8 @@ fn worst_loss<'g, 'a>(
             let missing = moves - (free - own);
             let share = missing as f64 / moves.max(1) as f64;
             if missing > 0 && worst.as_ref().is_none_or(|(most, _, _)| share > *most) {
-                let (moves, left) = (amount(name, moves), amount(name, free - own));
+                let moves = amount(name, moves);
+                let left = amount(name, free - own);
                 let what = format!("its pods request {moves}, but the other nodes have only {left} free");
                 worst = Some((share, group, what));
             }
@@ -252,7 +253,8 @@ fn rollouts(context: &mut CheckContext<'_>, rooms: &[NodeCapacity<'_>]) -> bool 
     rooms.sort_by_key(|room| std::cmp::Reverse(room.free.get("cpu")));
     let mut stuck: Vec<(i64, &Value)> = Vec::new();
     for deployment in context.view().list("deployments.apps") {
-        let (spec, status) = (&deployment["spec"], &deployment["status"]);
+        let spec = &deployment["spec"];
+        let status = &deployment["status"];
         let replicas = spec["replicas"].as_i64().unwrap_or(1);
         // Other rules cover Deployments that are unhealthy or rolling out.
         let counts = ["availableReplicas", "replicas", "updatedReplicas"];
@@ -313,12 +315,14 @@ fn needs_room(spec: &Value, replicas: i64) -> bool {
 /// Checks only amounts, because a quota on object counts is often meant to be exactly full.
 fn quota(context: &mut CheckContext<'_>, quota: &Value) {
     let nearly = context.count(&NEARLY) as f64;
-    let (hard, used) = (&quota["status"]["hard"], &quota["status"]["used"]);
+    let hard = &quota["status"]["hard"];
+    let used = &quota["status"]["used"];
     let is_amount =
         |name: &str| name.ends_with("cpu") || name.ends_with("memory") || name.contains("storage");
     let full = hard.entries().filter_map(|(name, hard)| {
         let read = |value: &Value| Quantity::of(value).map_or(0.0, Quantity::approximate);
-        let (most, now) = (read(hard), read(&used[name.as_str()]));
+        let most = read(hard);
+        let now = read(&used[name.as_str()]);
         let is_full = is_amount(name.as_str()) && most > 0.0 && now * 100.0 >= most * nearly;
         is_full.then(|| format!("{name} {}/{}", used[name.as_str()].str(), hard.str()))
     });

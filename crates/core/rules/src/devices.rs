@@ -249,7 +249,8 @@ fn unhealthy(context: &mut CheckContext<'_>, pod: &Value) {
         for resource in status["allocatedResourcesStatus"].items() {
             let ill = resource["resources"].items().iter().find(|device| device["health"] == "Unhealthy");
             let Some(device) = ill else { continue };
-            let (container, name) = (status["name"].str(), resource["name"].str());
+            let container = status["name"].str();
+            let name = resource["name"].str();
             let title = format!(
                 "container {container:?} uses the Unhealthy device {} ({name})",
                 device["resourceID"].str()
@@ -283,7 +284,8 @@ fn scattered(context: &mut CheckContext<'_>, nodes: &[&Value]) {
             let rooms = rooms.entry(name.clone()).or_insert_with(all_nodes).iter();
             let free: Vec<i64> =
                 rooms.filter(|(node, _)| matches_node(pod, node)).map(|(_, free)| *free).collect();
-            let (most, all) = (free.iter().copied().max().unwrap_or_default(), free.iter().sum::<i64>());
+            let most = free.iter().copied().max().unwrap_or_default();
+            let all = free.iter().sum::<i64>();
             // If no node is large enough, the request is the problem rather than fragmentation.
             let could =
                 nodes.iter().any(|node| count(&node["status"]["allocatable"][name.as_str()]) >= *wanted);

@@ -40,14 +40,16 @@ type Groups = BTreeMap<String, Vec<Value>>;
 
 /// Returns one line per difference between two states. `names` label the two states.
 pub fn differences(one: &Snapshot, other: &Snapshot, names: [&str; 2]) -> Vec<String> {
-    let (one, other) = (groups(one), groups(other));
+    let one = groups(one);
+    let other = groups(other);
     let mut all: Vec<&String> = one.keys().chain(other.keys()).collect();
     all.sort();
     all.dedup();
     let mut found = Vec::new();
     for name in all {
         let none = Vec::new();
-        let (left, right) = (one.get(name).unwrap_or(&none), other.get(name).unwrap_or(&none));
+        let left = one.get(name).unwrap_or(&none);
+        let right = other.get(name).unwrap_or(&none);
         if left.len() != right.len() {
             found.push(format!("{name}: {} {}, {} {}", names[0], left.len(), names[1], right.len()));
             continue;
@@ -71,7 +73,8 @@ fn first_difference(left: &Value, right: &Value, path: String) -> (String, Strin
             return first_difference(&left[key], &right[key], format!("{path}/{key}"));
         }
     }
-    let (items, others) = (left.items(), right.items());
+    let items = left.items();
+    let others = right.items();
     if items.len() == others.len()
         && let Some(at) = items.iter().zip(others).position(|(one, other)| one != other)
     {
@@ -135,7 +138,8 @@ impl GeneratedNames {
 
     /// Records an object whose owner is already known.
     pub fn learn(&mut self, resource: &str, object: &Value) {
-        let (owner, base) = (object.controller_of(), object["metadata"]["generateName"].str());
+        let owner = object.controller_of();
+        let base = object["metadata"]["generateName"].str();
         let is_numbered = owner.is_some_and(|owner| owner.kind == "StatefulSet") && resource == "pods";
         let is_made = owner.is_some() && matches!(resource, "replicasets" | "jobs" | "controllerrevisions");
         let stands_for = storage(resource, object).or_else(|| {
@@ -155,7 +159,8 @@ impl GeneratedNames {
         if let Some(stands_for) = self.0.get(text) {
             return stands_for.clone();
         }
-        let (mut out, mut rest) = (String::new(), text);
+        let mut out = String::new();
+        let mut rest = text;
         while let Some(first) = rest.chars().next() {
             // Use the longest known name that ends at a word boundary.
             let word = &rest[..rest

@@ -266,7 +266,8 @@ impl Tally {
     /// Returns the fields with uncompared values that only the run without faults updated after the last change of a spec.
     fn not_updated(&self, faultless: &Self, objects: [&Value; 2], reduced: [&Value; 2]) -> Vec<FieldPath> {
         let [own, other] = [(self, objects[0]), (faultless, objects[1])].map(|(tally, object)| {
-            let (before, definitions) = (tally.updates.before(object), tally.definitions());
+            let before = tally.updates.before(object);
+            let definitions = tally.definitions();
             let [old, new] = [before, object].map(|it| lists::by_key(it, &definitions));
             (!before.is_null()).then(|| FieldPath::default().differences(&old, &new))
         });
@@ -287,7 +288,8 @@ impl Tally {
             Mask { kind: "VolumeAttachment".to_owned(), hides: Hides::Counts, ..Mask::default() };
         let chance: Vec<Mask> =
             CHANCE.iter().map(|(kind, field)| Mask::field(kind, field)).chain([attachments]).collect();
-        let (mut found, none) = (Vec::new(), Group::default());
+        let mut found = Vec::new();
+        let none = Group::default();
         for key in self.groups.keys().chain(faultless.groups.keys()).collect::<BTreeSet<_>>() {
             let [kind, namespace, name] = key;
             let fits = |it: &&Mask| {
@@ -305,7 +307,8 @@ impl Tally {
                 left: it.left.len(),
             });
             let mut add = |deviation: Deviation, [observed, faultless]: [String; 2], surplus| {
-                let (how, hides) = (deviation.words(), deviation.hides());
+                let how = deviation.words();
+                let hides = deviation.hides();
                 let mask =
                     Mask { kind: kind.clone(), namespace: namespace.clone(), name: name.clone(), hides };
                 found.push(Difference { mask, observed, how, faultless, surplus, deviation, counts });
@@ -420,7 +423,8 @@ fn fields(mut own: Vec<Value>, mut other: Vec<Value>) -> BTreeMap<FieldPath, [Va
             // A list item that only one object has is one difference, and so is another order of a list.
             let is_whole = |end: &usize| {
                 let part = FieldPath(path.0[..*end].to_vec());
-                let (own, other) = (part.get(own), part.get(other));
+                let own = part.get(own);
+                let other = part.get(other);
                 let is_lone = lists::is_item(&path.0[end - 1]) && (own.is_null() || other.is_null());
                 is_lone || lists::is_reordered(own, other)
             };

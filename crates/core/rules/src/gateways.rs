@@ -130,7 +130,8 @@ fn troubled(
     for condition in wrong {
         let lasted = context.since(condition["lastTransitionTime"].as_time());
         if !lasted.is_within(context.duration(&GRACE)) {
-            let (kind, reason) = (condition["type"].str(), condition["reason"].str());
+            let kind = condition["type"].str();
+            let reason = condition["reason"].str();
             let title = format!(
                 "condition {kind} has been {} {} ({reason}): {}",
                 condition["status"].str(),
@@ -232,7 +233,8 @@ fn backend_answers(context: &mut CheckContext<'_>, route: &Value, backend: &Valu
         return true;
     }
     let namespace = backend["namespace"].as_str().unwrap_or(route.namespace());
-    let (name, port) = (backend["name"].str(), backend["port"].int());
+    let name = backend["name"].str();
+    let port = backend["port"].int();
     let service = ObjectRef::new("v1", "Service", namespace, name);
     let so = || format!("cannot check that {service}, a backend of route {}, exists", route.full_name());
     let (code, title, expected) = match context.get("services", namespace, name, so) {

@@ -180,7 +180,8 @@ impl Arguments {
         }
         for parameter in declared {
             let is_required = matches!(parameter.of, ParameterType::Required | ParameterType::Expression);
-            let (rule, name) = (rule.to_owned(), parameter.name.to_owned());
+            let rule = rule.to_owned();
+            let name = parameter.name.to_owned();
             if is_required && !arguments.0.contains_key(parameter.name) {
                 return Err(ParameterError::Missing { rule, name });
             }
@@ -200,13 +201,15 @@ impl Arguments {
         given: &str,
         read: impl FnOnce(ParameterType) -> Option<Setting>,
     ) -> Result<(), ParameterError> {
-        let (rule, known) = (rule.to_owned(), || declared.iter().map(|parameter| parameter.name).collect());
+        let rule = rule.to_owned();
+        let known = || declared.iter().map(|parameter| parameter.name).collect();
         let parameter = declared.iter().find(|parameter| parameter.name == name);
         let Some(parameter) = parameter else {
             return Err(ParameterError::Unknown { rule, name: name.to_owned(), known: known() });
         };
         let setting = read(parameter.of).ok_or_else(|| {
-            let (name, expected) = (name.to_owned(), parameter.of.describe());
+            let name = name.to_owned();
+            let expected = parameter.of.describe();
             ParameterError::Type { rule, name, expected, value: given.to_owned() }
         })?;
         self.0.insert(parameter.name, setting);

@@ -220,7 +220,8 @@ fn edited(context: &mut CheckContext<'_>, config: &Value) {
     else {
         return;
     };
-    let (applied, data) = (&applied["data"], &config["data"]);
+    let applied = &applied["data"];
+    let data = &config["data"];
     let keys: BTreeSet<&str> = applied.entries().chain(data.entries()).map(|(key, _)| key.as_str()).collect();
     let changed: Vec<&str> = keys.into_iter().filter(|key| applied[*key] != data[*key]).collect();
     if changed.is_empty() {
@@ -243,7 +244,8 @@ fn edited(context: &mut CheckContext<'_>, config: &Value) {
 
 fn role(context: &mut CheckContext<'_>, binding: &Value) {
     let role = &binding["roleRef"];
-    let (kind, name) = (role["kind"].str(), role["name"].str());
+    let kind = role["kind"].str();
+    let name = role["name"].str();
     let (resource, namespace) = match kind {
         "Role" => ("roles.rbac.authorization.k8s.io", binding.namespace()),
         "ClusterRole" => ("clusterroles.rbac.authorization.k8s.io", ""),

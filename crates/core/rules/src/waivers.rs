@@ -91,7 +91,8 @@ impl Waivers {
             let mut results = chapters.iter().flat_map(|chapter| &chapter.checks);
             results.any(|result| result.name == check && result.errors.is_empty())
         };
-        let (mut notes, mut unused) = (Vec::new(), Vec::new());
+        let mut notes = Vec::new();
+        let mut unused = Vec::new();
         for waiver in self.waivers.iter().filter(|waiver| !findings.iter().any(|it| waiver.is_for(it))) {
             let Waiver { code, object, .. } = waiver;
             match findings.iter().find(|finding| finding.code == *code) {
@@ -123,8 +124,10 @@ impl Waiver {
             ["code", "reason", "owner", "until"].map(|name| fields.require(name));
         // A misspelled field is more useful to report than the missing one.
         fields.finish()?;
-        let (code, until) = (code?, until?);
-        let (name, day) = (code.text()?, until.text()?);
+        let code = code?;
+        let until = until?;
+        let name = code.text()?;
+        let day = until.text()?;
         let unknown = || WaiverError::UnknownCode {
             error: code.error(format!("unknown finding code {name:?}")),
             code: name.to_owned(),

@@ -195,7 +195,8 @@ pub(crate) fn later_success(context: &CheckContext<'_>, job: &Value) -> Option<S
 /// Returns the name of a later, completed Job of the same CronJob.
 fn later_sibling<'a>(context: &CheckContext<'a>, job: &Value) -> Option<&'a str> {
     let created = |job: &Value| job["metadata"]["creationTimestamp"].as_time();
-    let (cron_job, since) = (job.controller_of()?, created(job)?);
+    let cron_job = job.controller_of()?;
+    let since = created(job)?;
     let is_later = |other: &&&Value| {
         other.controller_of().is_some_and(|owner| owner.uid == cron_job.uid)
             && created(other).is_some_and(|at| at > since)

@@ -36,7 +36,8 @@ pub async fn execute(
         }
         Action::Apply(objects) => {
             for (resource, object) in objects {
-                let (namespace, name) = (object.namespace(), object.name());
+                let namespace = object.namespace();
+                let name = object.name();
                 let request = Request::patch(resource, namespace, name, PatchType::Apply, object.clone());
                 let request = request.with(|options| {
                     options.field_manager = MANAGER.into();
@@ -138,7 +139,8 @@ async fn create(
 }
 
 fn target_of(resource: &GroupVersionResource, object: &Value) -> Target {
-    let (namespace, name) = (object.namespace().to_owned(), object.name().to_owned());
+    let namespace = object.namespace().to_owned();
+    let name = object.name().to_owned();
     Target { resource: resource.clone(), namespace, name }
 }
 

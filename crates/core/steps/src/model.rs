@@ -28,7 +28,8 @@ impl Step {
 
     /// Returns a step that the default user does once, after that user's previous step.
     pub fn new(name: impl Into<String>, action: Action) -> Self {
-        let (name, actor) = (name.into(), "user".to_owned());
+        let name = name.into();
+        let actor = "user".to_owned();
         Self { name, actor, at: None, repeat: None, patience: Self::PATIENCE, action, if_created: None }
     }
 

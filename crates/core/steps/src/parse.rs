@@ -487,7 +487,8 @@ fn resolve_object<'s>(
     context: &StepContext<'s>,
 ) -> Read<(&'s Resource, Value)> {
     let (group, version) = schema::split_api_version(object.api_version());
-    let (kind, name) = (object.kind().to_owned(), object.name().to_owned());
+    let kind = object.kind().to_owned();
+    let name = object.name().to_owned();
     if kind.is_empty() || object.api_version().is_empty() {
         return Err(node.error("an object needs apiVersion and kind"));
     }

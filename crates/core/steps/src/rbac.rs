@@ -100,7 +100,8 @@ fn of_action(action: &Action) -> Vec<Permission> {
         Action::DryRun { object, .. } => vec![of_object(object, "create")],
         Action::Send(request) => {
             let resource = GroupVersionResource::new(&request.group, &request.version, &request.resource);
-            let (namespace, name) = (request.namespace.to_string(), request.name.to_string());
+            let namespace = request.namespace.to_string();
+            let name = request.name.to_string();
             vec![on(&Target { resource, namespace, name }, &request.subresource, request.verb.as_str())]
         }
         Action::Patch { target, subresource, .. } => vec![on(target, subresource, "patch")],

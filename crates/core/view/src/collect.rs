@@ -112,8 +112,10 @@ impl SnapshotBuilder<'_> {
             Err(reason) => return not_an_object(reason.into()),
         };
         let identical = stored == object;
-        let (stored_at, revision) = (stored.revision(), object.revision());
-        let (kept, dropped) = (stored_at.max(revision), stored_at.min(revision));
+        let stored_at = stored.revision();
+        let revision = object.revision();
+        let kept = stored_at.max(revision);
+        let dropped = stored_at.min(revision);
         if revision <= stored_at {
             self.snapshot.insert(&resource, stored, self.indexes).expect("it was there");
         }
@@ -121,7 +123,8 @@ impl SnapshotBuilder<'_> {
     }
 
     fn resource(&mut self, object: &Value) -> Result<GroupResource, InvalidObject> {
-        let (api_version, kind) = (object.api_version(), object.kind());
+        let api_version = object.api_version();
+        let kind = object.kind();
         if kind.is_empty() {
             return Err(InvalidObject::NoKind);
         }

@@ -72,7 +72,8 @@ const LISTING_MAX: Duration = Duration::from_mins(10);
 /// Leases and node heartbeats are renewed periodically, so the newest one is at most one period old. Returns
 /// `None` if there are neither.
 pub fn latest_time<'a>(objects: impl IntoIterator<Item = &'a Value>, newest: Time) -> Option<Time> {
-    let (mut by_leases, mut by_nodes) = (None, None);
+    let mut by_leases = None;
+    let mut by_nodes = None;
     for object in objects {
         match object.kind() {
             "Lease" => {

@@ -21,7 +21,8 @@ pub fn matches_selector(selector: &Value, node: &Value) -> bool {
 
 /// Returns whether a node satisfies all expressions and fields of a term. An empty term matches nothing.
 pub fn matches_term(term: &Value, node: &Value) -> bool {
-    let (expressions, fields) = (term["matchExpressions"].items(), term["matchFields"].items());
+    let expressions = term["matchExpressions"].items();
+    let fields = term["matchFields"].items();
     let by_label = |rule: &Value| holds(rule, node.label(rule["key"].str()));
     // `matchFields` supports only the name.
     let by_field = |rule: &Value| rule["key"] == "metadata.name" && holds(rule, Some(node.name()));
@@ -121,7 +122,8 @@ pub fn requests_by(pod: &Value, of: impl Fn(&Value) -> Resources) -> Resources {
     for container in pod["spec"]["containers"].items() {
         total.add(&of(container));
     }
-    let (mut sidecars, mut most) = (Resources::default(), Resources::default());
+    let mut sidecars = Resources::default();
+    let mut most = Resources::default();
     for container in pod["spec"]["initContainers"].items() {
         let mut asked = of(container);
         if container["restartPolicy"] == "Always" {

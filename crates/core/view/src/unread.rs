@@ -36,7 +36,8 @@ pub struct Unread {
 impl Unread {
     /// Records a failed list. `None` means all namespaces.
     pub fn new<'a>(resource: impl Into<ResourceName<'a>>, namespace: Option<&str>, reason: &str) -> Self {
-        let (resource, namespace) = (resource.into().into(), namespace.map(Text::from));
+        let resource = resource.into().into();
+        let namespace = namespace.map(Text::from);
         Self {
             resource,
             namespace,

@@ -182,7 +182,8 @@ fn with_descendants(root: Pid) -> Vec<Pid> {
     };
     let all: Vec<(Pid, Pid)> =
         std::fs::read_dir("/proc").into_iter().flatten().flatten().filter_map(with_parent).collect();
-    let (mut tree, mut next) = (vec![root], 0);
+    let mut tree = vec![root];
+    let mut next = 0;
     while let Some(&parent) = tree.get(next).filter(|_| next <= all.len()) {
         tree.extend(all.iter().filter(|(_, of)| *of == parent).map(|(process, _)| *process));
         next += 1;

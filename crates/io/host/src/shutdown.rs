@@ -11,7 +11,8 @@ use tokio::signal::unix::{SignalKind, signal};
 ///
 /// If a handler cannot be installed, its signal keeps the default action and terminates the process.
 pub fn requested() -> impl Future<Output = ()> + Send + 'static {
-    let (interrupt, terminate) = (received(SignalKind::interrupt()), received(SignalKind::terminate()));
+    let interrupt = received(SignalKind::interrupt());
+    let terminate = received(SignalKind::terminate());
     async move {
         select(pin!(interrupt), pin!(terminate)).await;
         tracing::debug!("shutdown requested");

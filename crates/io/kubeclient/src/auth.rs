@@ -72,8 +72,9 @@ impl Authenticator {
     }
 
     async fn obtain(&self, former: Option<&Identity>) -> Result<Identity, CredentialError> {
-        let (mut authorization, mut certificate, mut expiry) =
-            (String::new(), self.user.certificate.clone(), None);
+        let mut authorization = String::new();
+        let mut certificate = self.user.certificate.clone();
+        let mut expiry = None;
         match &self.user.credentials {
             // Like kubectl, send no credentials without TLS
             // (`DirectClientConfig.ClientConfig` in client-go).

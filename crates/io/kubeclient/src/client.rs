@@ -164,7 +164,8 @@ impl Client {
 
     /// Sends a request, retries it as its policy allows, and parses the response.
     pub async fn request(&self, request: Request) -> Result<Value, RequestError> {
-        let (retry, began) = (request.retry, Instant::now());
+        let retry = request.retry;
+        let began = Instant::now();
         let mut retries_left = if request.is_idempotent { retry.retries } else { 0 };
         let time_left = || {
             self.request_timeout.saturating_sub(if retry.is_throttled {
@@ -229,7 +230,8 @@ impl Client {
 
     /// Makes one attempt, which follows redirects and renews rejected plugin credentials.
     async fn attempt(&self, request: &Request) -> Result<Value, RequestError> {
-        let (mut url, mut path) = (self.url.clone(), format!("{}{}", self.url.path, request.path));
+        let mut url = self.url.clone();
+        let mut path = format!("{}{}", self.url.path, request.path);
         for _ in 0..=REDIRECTS_MAX {
             let identity = self.authenticator.identity().await?;
             let mut response = self.exchange(&url, &path, request, &identity).await?;
@@ -304,7 +306,8 @@ impl Client {
         let identity = self.authenticator.identity().await?;
         let began = Instant::now();
         let stream = self.transport.connect(&self.url, identity.tls.as_ref()).await?;
-        let (scheme, authority) = (if self.url.is_secure() { "wss" } else { "ws" }, self.url.authority());
+        let scheme = if self.url.is_secure() { "wss" } else { "ws" };
+        let authority = self.url.authority();
         let request =
             http::Request::builder().uri(format!("{scheme}://{authority}{}{path}", self.url.path)).body(());
         let mut request = request.map_err(|_| HttpError::InvalidPath)?;

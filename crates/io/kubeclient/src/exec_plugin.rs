@@ -124,7 +124,8 @@ impl Plugin {
         }
         let status = &parsed["status"];
         let text = |field: &str| status[field].str();
-        let (certificate, key) = (text("clientCertificateData"), text("clientKeyData"));
+        let certificate = text("clientCertificateData");
+        let key = text("clientKeyData");
         if certificate.is_empty() != key.is_empty() {
             return Err(PluginError::IncompleteCertificate);
         }

@@ -236,7 +236,8 @@ fn cluster_info(cluster: &Entry<'_>, resolved: &ResolvedContext) -> Value {
 fn in_cluster() -> Result<ResolvedContext, OpenError> {
     let directory = Path::new(SERVICE_ACCOUNT);
     let variable = |name: &str| std::env::var(name).unwrap_or_default();
-    let (host, port) = (variable("KUBERNETES_SERVICE_HOST"), variable("KUBERNETES_SERVICE_PORT"));
+    let host = variable("KUBERNETES_SERVICE_HOST");
+    let port = variable("KUBERNETES_SERVICE_PORT");
     let host = if host.contains(':') { format!("[{host}]") } else { host };
     let server = Url::parse(&format!("https://{host}:{port}"));
     let server = server.ok_or_else(|| invalid(directory, KubeconfigError::InvalidServiceAddress))?;
@@ -245,7 +246,8 @@ fn in_cluster() -> Result<ResolvedContext, OpenError> {
         Trust { ca_bundle: std::fs::read(directory.join("ca.crt")).ok(), insecure_skip_verify: false };
     let credentials = Credentials::TokenFile(directory.join("token"), Secret::new(""));
     let user = User { credentials, ..User::default() };
-    let (name, server_name) = ("in-cluster".to_owned(), String::new());
+    let name = "in-cluster".to_owned();
+    let server_name = String::new();
     Ok(ResolvedContext { name, server, proxy: None, server_name, trust, compresses: true, user })
 }
 
@@ -376,9 +378,12 @@ impl<'a> Entry<'a> {
     }
 
     fn credentials(&self, cluster_info: &dyn Fn() -> Value) -> Result<Credentials, OpenError> {
-        let (token, token_file) = (self.text("token")?, self.file("tokenFile")?);
-        let (name, password) = (self.text("username")?, self.text("password")?);
-        let (plugin, provider) = (&self.value["exec"], &self.value["auth-provider"]);
+        let token = self.text("token")?;
+        let token_file = self.file("tokenFile")?;
+        let name = self.text("username")?;
+        let password = self.text("password")?;
+        let plugin = &self.value["exec"];
+        let provider = &self.value["auth-provider"];
         let has_password = !name.is_empty() || !password.is_empty();
         if has_password && (!token.is_empty() || token_file.is_some()) {
             return Err(self.invalid(EntryError::TokenWithPassword));
@@ -409,7 +414,8 @@ impl<'a> Entry<'a> {
             if is_path { self.resolve_path(command).display().to_string() } else { command.to_owned() };
         let mut environment = Vec::new();
         for variable in exec["env"].items() {
-            let (name, value) = (self.text_of(variable, "name")?, self.text_of(variable, "value")?);
+            let name = self.text_of(variable, "name")?;
+            let value = self.text_of(variable, "value")?;
             environment.push((name.to_owned(), value.to_owned()));
         }
         let api_version = self.text_of(exec, "apiVersion")?.to_owned();
@@ -449,7 +455,9 @@ impl<'a> Entry<'a> {
     /// Returns the impersonation headers (`ImpersonatingRoundTripper` in client-go).
     fn impersonation(&self) -> Result<Vec<(String, String)>, OpenError> {
         let groups = self.texts(&self.value["as-groups"], "as-groups")?;
-        let (name, uid, extra) = (self.text("as")?, self.text("as-uid")?, &self.value["as-user-extra"]);
+        let name = self.text("as")?;
+        let uid = self.text("as-uid")?;
+        let extra = &self.value["as-user-extra"];
         let mut headers = Vec::new();
         let mut add =
             |name: &str, value: &str| headers.push((format!("Impersonate-{name}"), value.to_owned()));

@@ -13,7 +13,8 @@ const YEAR: i64 = 365 * DAY;
 /// second of clock skew.
 pub fn human_duration(seconds: i64) -> String {
     let with_rest = |unit: i64, name: char, rest: i64, rest_name: char| {
-        let (whole, rest) = (seconds / unit, seconds % unit / rest);
+        let whole = seconds / unit;
+        let rest = seconds % unit / rest;
         if rest == 0 { format!("{whole}{name}") } else { format!("{whole}{name}{rest}{rest_name}") }
     };
     match seconds {

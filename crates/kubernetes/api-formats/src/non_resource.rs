@@ -366,7 +366,8 @@ fn published(
     let header = if question.accept.is_empty() { "*/*" } else { question.accept };
     let clauses = accept::clauses(header);
     let wants = |name: &str| clauses.iter().position(|clause| clause.names(name));
-    let (as_json, as_protobuf) = (wants(JSON), [wants(&protobuf), wants(&older)].into_iter().flatten().min());
+    let as_json = wants(JSON);
+    let as_protobuf = [wants(&protobuf), wants(&older)].into_iter().flatten().min();
     let vary = |document: Document| NonResourceResponse::Document(document.with("vary", "Accept"));
     let (content_type, body) = match (as_json, as_protobuf) {
         (None, None) => return vary(Document::new(406, Vec::new())),

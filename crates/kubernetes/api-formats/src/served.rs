@@ -41,11 +41,14 @@ impl CustomVersion {
         }
         let text = |value: &Value| value.as_text().cloned().unwrap_or_default();
         let texts = |value: &Value| value.items().iter().map(text).collect();
-        let (spec, names) = (&definition["spec"], &definition["status"]["acceptedNames"]);
+        let spec = &definition["spec"];
+        let names = &definition["status"]["acceptedNames"];
         let versions = spec["versions"].items();
         let stored = versions.iter().find(|version| version["storage"].bool());
         let one = |version: &Value| {
-            let (group, name, kind) = (text(&spec["group"]), text(&version["name"]), text(&names["kind"]));
+            let group = text(&spec["group"]);
+            let name = text(&version["name"]);
+            let kind = text(&names["kind"]);
             let sub = |sub: &str, group: &Text, version: &Text, kind: &Text| Subresource {
                 name: sub.into(),
                 group: group.clone(),

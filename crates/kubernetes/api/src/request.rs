@@ -119,7 +119,8 @@ impl Request {
 
     /// Replaces the object identified by the metadata of `object`.
     pub fn update(resource: &GroupVersionResource, object: Value) -> Self {
-        let (namespace, name) = (metadata_text(&object, "namespace"), metadata_text(&object, "name"));
+        let namespace = metadata_text(&object, "namespace");
+        let name = metadata_text(&object, "name");
         Self { namespace, name, ..Self::new(Verb::Update, resource, "") }.with_body(object)
     }
 

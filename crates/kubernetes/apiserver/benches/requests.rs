@@ -30,8 +30,8 @@ fn pod(name: &str) -> Value {
 }
 
 fn cluster() -> (Server, MemoryDriver) {
-    let (server, driver) =
-        (Server::new(KubernetesVersion::V1_36), MemoryDriver::new(Time::from_unix_seconds(1_790_000_000)));
+    let server = Server::new(KubernetesVersion::V1_36);
+    let driver = MemoryDriver::new(Time::from_unix_seconds(1_790_000_000));
     let namespaces = GroupVersionResource::new("", "v1", "namespaces");
     driver.handle(&server, Request::create(&namespaces, value!({"metadata": {"name": "a"}})));
     for at in 0..PODS {

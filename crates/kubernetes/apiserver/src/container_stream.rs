@@ -127,7 +127,8 @@ pub(crate) fn log_options(
 /// Returns the state of the container run whose log is requested.
 fn run<'a>(pod: &'a Value, container: &str, previous: bool) -> Result<&'a Value, StatusError> {
     let status = status(pod, container);
-    let (state, last) = (&status["state"], &status["lastState"]["terminated"]);
+    let state = &status["state"];
+    let last = &status["lastState"]["terminated"];
     let name = format!("container {container:?} in pod {:?}", pod.name());
     let message = match () {
         () if status.is_null() => format!("{name} is not available"),

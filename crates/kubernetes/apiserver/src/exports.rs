@@ -22,7 +22,8 @@ impl StorageLocator {
         let is_definition = |object: &&Value| object.kind() == "CustomResourceDefinition";
         let defined = objects.into_iter().filter(is_definition).map(|definition| {
             let spec = &definition["spec"];
-            let (group, names) = (spec["group"].str(), &spec["names"]);
+            let group = spec["group"].str();
+            let names = &spec["names"];
             let resource = GroupResource::new(group, names["plural"].str());
             ((group.into(), names["kind"].str().into()), resource)
         });

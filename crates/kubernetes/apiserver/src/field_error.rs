@@ -113,7 +113,8 @@ impl FieldError {
 
     /// Reports a list or map with too many entries.
     pub fn too_many(field: &impl Display, found: impl Display, max: impl Display) -> Self {
-        let (found, max) = (found.to_string(), max.to_string());
+        let found = found.to_string();
+        let max = max.to_string();
         let items = if max == "1" { "item" } else { "items" };
         let detail = format!("must have at most {max} {items}");
         Self::make("FieldValueTooMany", field, "Too many", Some(&found), &detail)

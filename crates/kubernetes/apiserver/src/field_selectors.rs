@@ -184,10 +184,9 @@ mod tests {
 
     #[test]
     fn each_group_has_its_own_names_for_the_fields_of_events() {
-        let (events, event) = (
-            GroupResource::new("", "events"),
-            value!({"involvedObject": {"name": "web"}, "reason": "Started", "reportingComponent": "kubelet"}),
-        );
+        let events = GroupResource::new("", "events");
+        let event =
+            value!({"involvedObject": {"name": "web"}, "reason": "Started", "reportingComponent": "kubelet"});
         for (group, selector, is_known) in [
             ("events.k8s.io", "regarding.name=web,reason=Started,reportingController=kubelet", true),
             ("", "involvedObject.name=web,reason=Started,reportingComponent=kubelet", true),

@@ -128,7 +128,8 @@ impl Driver for MemoryDriver {
     }
 
     fn uid(&self) -> Text {
-        let (high, low) = (self.draw(), self.draw());
+        let high = self.draw();
+        let low = self.draw();
         crate::restore::uid(high, low).into()
     }
 

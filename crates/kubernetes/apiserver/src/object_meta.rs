@@ -188,11 +188,13 @@ pub fn keep_system_fields(new: &mut Value, old: &Value) {
 
 /// Validates a metadata update, repeating errors as often as the real server does.
 pub fn validate_update(new: &Value, old: &Value, checks: MetadataChecks, errors: &mut Vec<FieldError>) {
-    let (now, before) = (&new["metadata"], &old["metadata"]);
+    let now = &new["metadata"];
+    let before = &old["metadata"];
     if now.same(before) {
         return;
     }
-    let (path, first) = (&"metadata", errors.len());
+    let path = &"metadata";
+    let first = errors.len();
     validate_change(now, before, path, errors);
     if errors.len() == first {
         return;

@@ -43,7 +43,9 @@ pub(crate) fn set_query(options: &mut Options, name: &str, text: &str) -> Result
 /// # Errors
 /// Status 422 if one is invalid.
 pub(crate) fn validate(request: &Request) -> Result<(), StatusError> {
-    let (options, verb, patch_type) = (&request.options, request.verb, request.patch_type);
+    let options = &request.options;
+    let verb = request.verb;
+    let patch_type = request.patch_type;
     let mut errors = Vec::new();
     let kind = match verb {
         Verb::Get => return Ok(()),

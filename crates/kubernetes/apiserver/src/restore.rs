@@ -219,7 +219,8 @@ fn complete_workload(object: &mut Value, resource: &Resource, now: Time) -> Resu
         "" if &*resource.kind == "ReplicationController" => {}
         _ => return Ok(()),
     }
-    let (spec, is_old) = (&object["spec"], &*resource.kind == "ReplicationController");
+    let spec = &object["spec"];
+    let is_old = &*resource.kind == "ReplicationController";
     let selector = if is_old {
         Ok(Selector::from_map(&spec["selector"]))
     } else {

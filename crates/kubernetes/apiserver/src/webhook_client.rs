@@ -35,7 +35,8 @@ pub(crate) async fn webhook_call(
         call.url = format!("{url}{separator}timeout={seconds}s");
         return Ok(call);
     }
-    let (namespace, name) = (service["namespace"].str(), service["name"].str());
+    let namespace = service["namespace"].str();
+    let name = service["name"].str();
     let port = service["port"].as_i64().unwrap_or(443);
     let path = service["path"].str().trim_start_matches('/');
     call.url = format!("https://{name}.{namespace}.svc:{port}/{path}?timeout={seconds}s");

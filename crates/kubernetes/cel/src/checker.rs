@@ -254,7 +254,8 @@ impl Checker<'_> {
     }
 
     fn map(&mut self, entries: &mut [(Expr, Expr, bool)]) -> Type {
-        let (mut keys, mut values) = (None, None);
+        let mut keys = None;
+        let mut values = None;
         for (key, value, optional) in entries {
             let ty = self.check(key);
             keys = Some(self.join(keys, ty));

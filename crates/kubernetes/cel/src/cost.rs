@@ -59,7 +59,8 @@ struct Entry {
 
 impl Entry {
     fn union(one: Option<Self>, other: Option<Self>) -> Option<Self> {
-        let (one, other) = (one?, other?);
+        let one = one?;
+        let other = other?;
         Some(Self { list: one.list, key: one.key.union(other.key), value: one.value.union(other.value) })
     }
 }
@@ -131,7 +132,9 @@ impl Estimate<'_> {
             }
             Node::Map(entries) => {
                 let start = Range { min: if entries.is_empty() { 0 } else { u64::MAX }, max: 0 };
-                let (mut keys, mut values, mut sum) = (start, start, MAP);
+                let mut keys = start;
+                let mut values = start;
+                let mut sum = MAP;
                 for (key, value, _) in entries {
                     sum = sum.plus(self.cost(key)).plus(self.cost(value));
                     keys = keys.union(self.size_or_unknown(key));
@@ -148,7 +151,8 @@ impl Estimate<'_> {
         let mut sum = self.cost(&fold.range).plus(self.cost(&fold.start));
         let outside = self.locals.len();
         let path = self.path(&fold.start).unwrap_or_default();
-        let (size, entry) = (self.size(&fold.start), self.entry(&fold.start));
+        let size = self.size(&fold.start);
+        let entry = self.entry(&fold.start);
         self.locals.push(Local { path, size, entry });
         if &*fold.names.0 == "#unused" {
             // This is `cel.bind`, which only names a value.
@@ -164,7 +168,8 @@ impl Estimate<'_> {
             let path = path.iter().cloned().chain([name.into()]).collect();
             self.locals.push(Local { path, size, entry: None });
         };
-        let (key, value) = (entry.map(|entry| entry.key), entry.map(|entry| entry.value));
+        let key = entry.map(|entry| entry.key);
+        let value = entry.map(|entry| entry.value);
         match (fold.names.1.is_some(), list) {
             (true, true) => {
                 hold("@indices", key);

@@ -42,7 +42,10 @@ pub(crate) fn names() -> impl Iterator<Item = &'static str> {
 /// Reads `name kind id (types) type`.
 fn read(line: &'static str) -> Option<(&'static str, Overload)> {
     let mut words = line.splitn(4, ' ');
-    let (name, kind, id, signature) = (words.next()?, words.next()?, words.next()?, words.next()?);
+    let name = words.next()?;
+    let kind = words.next()?;
+    let id = words.next()?;
+    let signature = words.next()?;
     let mut letters = Vec::new();
     let mut rest = signature.strip_prefix('(')?;
     let args = read_types(&mut rest, &mut letters)?;

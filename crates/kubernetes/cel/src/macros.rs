@@ -152,9 +152,11 @@ impl MacroExpander<'_> {
                 ]
             }
             _ => {
-                let (one, wanted) = (self.literal(Literal::Int(1)), self.literal(Literal::Int(1)));
+                let one = self.literal(Literal::Int(1));
+                let wanted = self.literal(Literal::Int(1));
                 let next = self.call("_+_", vec![so_far, one]);
-                let (same, end) = (self.result(), self.result());
+                let same = self.result();
+                let end = self.result();
                 [
                     self.literal(Literal::Int(0)),
                     self.literal(Literal::Bool(true)),
@@ -216,7 +218,8 @@ impl MacroExpander<'_> {
 
     /// Expands `cel.bind` to a comprehension over an empty list.
     fn bind(&mut self, name: &Text, value: Expr, within: Expr) -> Expr {
-        let (range, condition) = (self.make(Node::List(Vec::new())), self.literal(Literal::Bool(false)));
+        let range = self.make(Node::List(Vec::new()));
+        let condition = self.literal(Literal::Bool(false));
         let step = self.ident(name);
         let fold = Fold {
             range,

@@ -152,7 +152,8 @@ fn repetition(rest: &str) -> Result<Option<usize>, PatternError> {
         return Ok(None);
     }
     let number = |text: &str| text.parse::<u32>().ok().filter(|count| *count <= REPEAT_MAX);
-    let (least, most) = (number(least), if most.is_empty() { Some(REPEAT_MAX) } else { number(most) });
+    let least = number(least);
+    let most = if most.is_empty() { Some(REPEAT_MAX) } else { number(most) };
     match (least, most) {
         (Some(least), Some(most)) if least <= most => Ok(Some(end + 1)),
         _ => Err(PatternError::InvalidRepeatCount(rest[..=end].to_owned())),
@@ -251,7 +252,8 @@ fn class(text: &str, out: &mut String) -> Result<usize, PatternError> {
     }
     let first = at;
     // The previous character, which could start a range, and whether a range has started.
-    let (mut low, mut is_range) = (None, false);
+    let mut low = None;
+    let mut is_range = false;
     loop {
         let rest = &text[at..];
         let Some(c) = rest.chars().next() else { return Err(PatternError::MissingBracket(text.to_owned())) };

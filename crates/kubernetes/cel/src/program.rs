@@ -105,13 +105,15 @@ impl Program {
 
     /// Lists the calls of these functions.
     pub fn calls_of(&self, functions: &HostFunctions) -> Vec<HostCall<'_>> {
-        let (mut calls, mut open) = (Vec::new(), vec![&self.expr]);
+        let mut calls = Vec::new();
+        let mut open = vec![&self.expr];
         while let Some(expr) = open.pop() {
             if let Node::Call(call) = &expr.node
                 && functions.overloads(&call.function).is_some()
             {
                 let first = call.args.get(usize::from(call.member));
-                let (at, literal) = (first.unwrap_or(expr).at as usize, first.and_then(Expr::as_text));
+                let at = first.unwrap_or(expr).at as usize;
+                let literal = first.and_then(Expr::as_text);
                 calls.push(HostCall { function: &call.function, at, literal: literal.map(|text| &**text) });
             }
             open.extend(expr.node.parts());

@@ -52,7 +52,8 @@ impl GoDuration {
         if unsigned.is_empty() {
             return Err(invalid());
         }
-        let (mut sum, mut rest) = (0_u64, unsigned);
+        let mut sum = 0_u64;
+        let mut rest = unsigned;
         while !rest.is_empty() {
             let (nanos, after) = term(rest, text)?;
             // Go accepts `i64::MIN`, whose magnitude is one more than `i64::MAX`.
@@ -125,7 +126,8 @@ fn quoted(text: &str) -> String {
 
 /// Returns a decimal fraction of a unit in nanoseconds, in the same floating point steps as Go.
 fn fraction_nanos(fraction: &str, unit: u64) -> u64 {
-    let (mut number, mut scale) = (0_u64, 1_f64);
+    let mut number = 0_u64;
+    let mut scale = 1_f64;
     for digit in fraction.bytes().map(|byte| u64::from(byte - b'0')) {
         // Further digits are beyond the precision of the result; Go ignores them too.
         let Some(next) = number.checked_mul(10).and_then(|n| n.checked_add(digit)).filter(|n| *n <= 1 << 63)
@@ -155,7 +157,8 @@ impl std::str::FromStr for GoDuration {
 /// Formats the duration like Go: `1h0m0.5s`, or `1.5ms` below one second.
 impl fmt::Display for GoDuration {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (nanos, sign) = (self.nanos.unsigned_abs(), if self.nanos < 0 { "-" } else { "" });
+        let nanos = self.nanos.unsigned_abs();
+        let sign = if self.nanos < 0 { "-" } else { "" };
         let (unit, name) = match nanos {
             0 => return f.write_str("0s"),
             1..1_000 => (1, "ns"),
@@ -163,7 +166,8 @@ impl fmt::Display for GoDuration {
             1_000_000..1_000_000_000 => (1_000_000, "ms"),
             _ => (1_000_000_000, "s"),
         };
-        let (whole, width) = (nanos / unit, unit.ilog10() as usize);
+        let whole = nanos / unit;
+        let width = unit.ilog10() as usize;
         let digits = if width == 0 { String::new() } else { format!(".{:0width$}", nanos % unit) };
         let fraction = digits.trim_end_matches('0').trim_end_matches('.');
         match (name, whole) {

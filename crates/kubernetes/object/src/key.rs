@@ -79,7 +79,8 @@ pub(crate) const MIX: u64 = 0x9e37_79b9_7f4a_7c15;
 fn padded(bytes: &[u8]) -> u64 {
     // The two halves overlap.
     if let (Some(first), Some(last)) = (bytes.first_chunk(), bytes.last_chunk()) {
-        let (first, last) = (u64::from(u32::from_be_bytes(*first)), u64::from(u32::from_be_bytes(*last)));
+        let first = u64::from(u32::from_be_bytes(*first));
+        let last = u64::from(u32::from_be_bytes(*last));
         return first << 32 | last << (64 - 8 * bytes.len());
     }
     let byte = |at: usize| bytes.get(at).map_or(0, |byte| u64::from(*byte) << (56 - 8 * at));
@@ -186,7 +187,8 @@ impl Key {
     /// Returns whether the key equals `text`, whose digest is precomputed.
     #[inline]
     pub(crate) fn is(&self, digest: Digest, text: &str) -> bool {
-        let (own, other) = (self.text.as_bytes(), text.as_bytes());
+        let own = self.text.as_bytes();
+        let other = text.as_bytes();
         // The digest covers a key of up to 16 bytes.
         self.digest == digest
             && own.len() == other.len()

@@ -224,7 +224,8 @@ impl fmt::Display for Quantity {
         if self.format == Format::BinarySi && self.nanos % NANOS == 0 && units.abs() >= 1024 {
             return write_binary(f, units);
         }
-        let (mut mantissa, mut exponent) = (self.nanos, -9);
+        let mut mantissa = self.nanos;
+        let mut exponent = -9;
         while mantissa % 1000 == 0 {
             mantissa /= 1000;
             exponent += 3;

@@ -83,7 +83,8 @@ enum Rule {
 impl Schedule {
     /// Parses a schedule.
     pub fn parse(text: &str) -> Result<Self, ScheduleError> {
-        let (mut text, mut zone) = (text, Zone::UTC);
+        let mut text = text;
+        let mut zone = Zone::UTC;
         if text.starts_with("TZ=") || text.starts_with("CRON_TZ=") {
             // Upstream's library panics on a slice here, and its caller recovers.
             let (name, rest) = text.split_once(' ').ok_or(ScheduleError::OnlyTimeZone)?;
@@ -176,7 +177,8 @@ impl Schedule {
 fn falls_on([dom, month, dow]: [u64; 3], date: &Date, day: i64) -> bool {
     // Day 0 was a Thursday.
     let weekday = (day + 4).rem_euclid(7);
-    let (by_month, by_week) = (dom >> date.day & 1 == 1, dow >> weekday & 1 == 1);
+    let by_month = dom >> date.day & 1 == 1;
+    let by_week = dow >> weekday & 1 == 1;
     // If both day fields are restricted, either may match. If one is a star, both must match.
     let by_day = if (dom | dow) & STAR != 0 { by_month && by_week } else { by_month || by_week };
     month >> date.month & 1 == 1 && by_day
@@ -250,7 +252,8 @@ struct Date {
 /// Converts days since 1970 to a date, using 400-year eras that start on 1 March.
 fn date_of(day: i64) -> Date {
     let shifted = day + 719_468;
-    let (era, of_era) = (shifted.div_euclid(146_097), shifted.rem_euclid(146_097));
+    let era = shifted.div_euclid(146_097);
+    let of_era = shifted.rem_euclid(146_097);
     let year_of_era = (of_era - of_era / 1_460 + of_era / 36_524 - of_era / 146_096) / 365;
     let of_year = of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
     let from_march = (5 * of_year + 2) / 153;

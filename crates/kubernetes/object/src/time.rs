@@ -102,7 +102,10 @@ impl Time {
         const MONTHS: [&str; 12] =
             ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
         let text = self.rfc3339();
-        let (year, month, day, time) = (&text[..4], &text[5..7], &text[8..10], &text[11..19]);
+        let year = &text[..4];
+        let month = &text[5..7];
+        let day = &text[8..10];
+        let time = &text[11..19];
         let month = month.parse::<usize>().map_or("Jan", |month| MONTHS[month - 1]);
         let weekday = DAYS[self.unix_seconds.div_euclid(24 * 60 * 60).rem_euclid(7) as usize];
         format!("{weekday}, {day} {month} {year} {time} UTC")
@@ -126,7 +129,8 @@ impl Time {
         const FIRST: i64 = -62_167_219_200;
         const LAST: i64 = 253_402_300_799;
         let seconds = self.unix_seconds.clamp(FIRST, LAST);
-        let (days, second) = (seconds.div_euclid(SECONDS_PER_DAY), seconds.rem_euclid(SECONDS_PER_DAY));
+        let days = seconds.div_euclid(SECONDS_PER_DAY);
+        let second = seconds.rem_euclid(SECONDS_PER_DAY);
         let date = EPOCH + jiff::SignedDuration::from_secs(days * SECONDS_PER_DAY);
         let mut text = *b"0000-00-00T00:00:00";
         write_digits(&mut text[..4], date.year().into());
@@ -162,7 +166,9 @@ fn read(text: &[u8]) -> Option<Time> {
     let part = |from, to| number(&date_time[from..to]);
     let year = i16::try_from(part(0, 4)?).ok()?;
     let date = Date::new(year, i8::try_from(part(5, 7)?).ok()?, i8::try_from(part(8, 10)?).ok()?).ok()?;
-    let (hour, minute, second) = (part(11, 13)?, part(14, 16)?, part(17, 19)?);
+    let hour = part(11, 13)?;
+    let minute = part(14, 16)?;
+    let second = part(17, 19)?;
     if hour > 23 || minute > 59 || second > 59 {
         return None;
     }
@@ -188,7 +194,8 @@ fn offset_seconds(zone: &[u8]) -> Option<i64> {
     match *zone {
         [b'Z'] => Some(0),
         [sign @ (b'+' | b'-'), h1, h2, b':', m1, m2] => {
-            let (hours, minutes) = (number(&[h1, h2])?, number(&[m1, m2])?);
+            let hours = number(&[h1, h2])?;
+            let minutes = number(&[m1, m2])?;
             let seconds = hours * 3_600 + minutes * 60;
             (hours <= 24 && minutes <= 60).then_some(if sign == b'-' { -seconds } else { seconds })
         }

@@ -189,7 +189,9 @@ fn read_parameter(
     let words: Vec<&str> = words.split(' ').collect();
     let [use_of, place, name, type_name] = words[..] else { return None };
     let in_path = place == "path";
-    let (use_of, name, type_name) = (use_of.into(), name.into(), type_name.into());
+    let use_of = use_of.into();
+    let name = name.into();
+    let type_name = type_name.into();
     read.parameters.push(Parameter { use_of, in_path, name, type_name, text });
     Some(())
 }

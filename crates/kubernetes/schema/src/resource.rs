@@ -47,7 +47,8 @@ impl Resource {
     }
 
     pub fn group_version_resource(&self) -> GroupVersionResource {
-        let (group, version) = (self.group.clone(), self.version.clone());
+        let group = self.group.clone();
+        let version = self.version.clone();
         GroupVersionResource { group, version, resource: self.plural.clone() }
     }
 

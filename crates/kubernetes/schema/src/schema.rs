@@ -63,7 +63,8 @@ impl Schema {
             order.sort_by(|a, b| key(&resources[*a]).cmp(&key(&resources[*b])));
             order
         };
-        let (by_plural, by_kind) = (sorted_by(plural_key), sorted_by(kind_key));
+        let by_plural = sorted_by(plural_key);
+        let by_kind = sorted_by(kind_key);
         Self {
             version,
             served: table.served,

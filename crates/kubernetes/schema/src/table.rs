@@ -81,7 +81,10 @@ fn served(word: &str) -> Option<ServedVersion> {
 fn resource(rest: &str) -> Option<Resource> {
     let mut words = rest.split(' ');
     let (group, version) = split_api_version(words.next()?);
-    let (plural, kind, scope, verb_list) = (words.next()?, words.next()?, words.next()?, words.next()?);
+    let plural = words.next()?;
+    let kind = words.next()?;
+    let scope = words.next()?;
+    let verb_list = words.next()?;
     let mut resource = Resource {
         group: group.into(),
         version: version.into(),

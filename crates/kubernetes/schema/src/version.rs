@@ -52,7 +52,8 @@ impl KubernetesVersion {
     pub fn parse(text: &str) -> Result<Self, VersionError> {
         let malformed = || VersionError::Malformed(text.to_owned());
         let mut parts = text.strip_prefix('v').unwrap_or(text).splitn(3, '.');
-        let (major, minor) = (parts.next(), parts.next().ok_or_else(malformed)?);
+        let major = parts.next();
+        let minor = parts.next().ok_or_else(malformed)?;
         // Some vendors report the minor version as `36+`.
         let digits = minor.strip_suffix('+').unwrap_or(minor);
         if major != Some("1") || !digits.bytes().all(|byte| byte.is_ascii_digit()) {
@@ -160,7 +161,8 @@ impl ReleaseSet {
         let mut set = 0;
         for range in text.split(',') {
             let (first, last) = range.split_once('-').unwrap_or((range, range));
-            let (first, last) = (first.parse::<u8>().ok()?, last.parse::<u8>().ok()?);
+            let first = first.parse::<u8>().ok()?;
+            let last = last.parse::<u8>().ok()?;
             (first..=last).try_for_each(|minor| {
                 set |= 1_u64.checked_shl(minor.into())?;
                 Some(())

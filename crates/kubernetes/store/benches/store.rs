@@ -21,7 +21,8 @@ type Json = BTreeMap<(String, String), serde_json::Value>;
 
 static STATE: LazyLock<Snapshot> = LazyLock::new(|| {
     let mut snapshot = Snapshot::empty();
-    let (pods, indexes) = (store::ResourceName::from("pods").into(), store::Indexes::kubernetes());
+    let pods = store::ResourceName::from("pods").into();
+    let indexes = store::Indexes::kubernetes();
     for pod in pods_of_a_cluster() {
         snapshot.insert(&pods, pod, &indexes).expect("pods have names");
     }
@@ -106,7 +107,8 @@ fn to_json(value: &Value) -> serde_json::Value {
 /// Returns the key of the `n`-th pod in a fixed shuffled order, which defeats prefetching.
 fn place(n: usize) -> (String, String) {
     let number = n.wrapping_mul(2_654_435_761) % PODS;
-    let (template, at) = (number / (PODS / TEMPLATES), number % (PODS / TEMPLATES));
+    let template = number / (PODS / TEMPLATES);
+    let at = number % (PODS / TEMPLATES);
     (format!("team-{}", template % 100), format!("web-{template}-5d4f8c7b9-{at:05}"))
 }
 
@@ -171,7 +173,9 @@ mod put {
 
     #[divan::bench(sample_count = 1000, sample_size = 20)]
     fn store(bencher: Bencher<'_, '_>) {
-        let (store, next, mut count) = (RefCell::new(full_store()), places(), 0_i64);
+        let store = RefCell::new(full_store());
+        let next = places();
+        let mut count = 0_i64;
         let update = || {
             count += 1;
             let (namespace, name) = next();
@@ -186,7 +190,9 @@ mod put {
     /// The map alone, without history, events, indexes or revisions.
     #[divan::bench(sample_count = 1000, sample_size = 20)]
     fn btree_map_of_json_in_place(bencher: Bencher<'_, '_>) {
-        let (mut pods, next, mut count) = (JSON.clone(), places(), 0_i64);
+        let mut pods = JSON.clone();
+        let next = places();
+        let mut count = 0_i64;
         let update = || {
             count += 1;
             let place = next();
@@ -209,7 +215,8 @@ mod list_one_namespace {
 
     #[divan::bench]
     fn btree_map_of_trees(bencher: Bencher<'_, '_>) {
-        let (low, high) = (("team-7".to_owned(), String::new()), ("team-7\0".to_owned(), String::new()));
+        let low = ("team-7".to_owned(), String::new());
+        let high = ("team-7\0".to_owned(), String::new());
         bencher.bench(|| TREES.range(black_box(&low)..&high).map(black_box).count());
     }
 }

@@ -69,7 +69,8 @@ impl History {
         while self.checkpoints.get(1).is_some_and(|next| next.revision <= revision) {
             self.checkpoints.pop_front();
         }
-        let (known, count) = (self.oldest(), self.first_after(revision));
+        let known = self.oldest();
+        let count = self.first_after(revision);
         for event in self.events.drain(..count).filter(|event| event.revision > known) {
             replay(&mut self.checkpoints[0], &event, indexes);
         }

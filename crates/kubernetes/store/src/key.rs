@@ -100,7 +100,8 @@ impl Equivalent<ObjectKey> for Position<'_> {
 
 impl Comparable<ObjectKey> for Position<'_> {
     fn compare(&self, key: &ObjectKey) -> Ordering {
-        let (Self(text, last), key) = (*self, key.0.as_bytes());
+        let Self(text, last) = *self;
+        let key = key.0.as_bytes();
         match (last, key.split_at_checked(text.len())) {
             (Some(last), Some((head, rest))) => text.cmp(head).then_with(|| [last].iter().cmp(rest)),
             _ => text.cmp(key),

@@ -25,7 +25,8 @@ fn growth(new: &Value, old: &Value) -> usize {
     match (new, old) {
         _ if new.same(old) => 0,
         (Value::Map(new), Value::Map(old)) => {
-            let (mut bytes, mut in_step) = (0, old.iter());
+            let mut bytes = 0;
+            let mut in_step = old.iter();
             for (key, item) in new.iter() {
                 // Most versions have the same keys.
                 let before = in_step.next().filter(|(other, _)| *other == key).map(|(_, before)| before);

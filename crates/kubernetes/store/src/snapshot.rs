@@ -60,7 +60,8 @@ impl Snapshot {
         if object.as_map().is_none() {
             return Err(InsertError::NotAnObject);
         }
-        let (namespace, name) = (object.namespace(), object.name());
+        let namespace = object.namespace();
+        let name = object.name();
         if !can_form_key(namespace, name) {
             return Err(InsertError::Key { namespace: namespace.to_owned(), name: name.to_owned() });
         }
@@ -106,7 +107,8 @@ impl Snapshot {
 
     /// Gives the snapshot's revision to the objects that have none.
     pub(crate) fn stamp_all(&mut self) {
-        let (before, revision) = (self.clone(), Value::from(self.revision.to_string()));
+        let before = self.clone();
+        let revision = Value::from(self.revision.to_string());
         for (resource, unstamped) in before.tables.iter().filter(|(_, table)| table.has_unstamped) {
             let table = self.table_mut(resource, &Indexes::none());
             table.has_unstamped = false;

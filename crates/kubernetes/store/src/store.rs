@@ -100,7 +100,8 @@ impl Store {
     pub fn from_snapshot(snapshot: Snapshot, indexes: Indexes, limits: Limits) -> Self {
         let mut head = snapshot;
         head.stamp_all();
-        let (compacted, history) = (head.revision, History::starting_at(head.clone()));
+        let compacted = head.revision;
+        let history = History::starting_at(head.clone());
         Self { head, history, compacted, indexes, limits, statistics: Statistics::default() }
     }
 
@@ -158,7 +159,8 @@ impl Store {
         let write = self
             .prepare(transaction, self.head.revision + 1)
             .inspect_err(|_| self.statistics.refused += 1)?;
-        let (object, changed) = (write.stored.object.clone(), write.change.is_some());
+        let object = write.stored.object.clone();
+        let changed = write.change.is_some();
         self.apply([write]);
         Ok(Committed { revision: self.head.revision, object, changed })
     }
@@ -258,7 +260,8 @@ impl Store {
         let current = entry.map(|(_, stored)| &stored.object);
         let unmet = precondition.unmet(current).or_else(|| op.unmet(current));
         if let Some(unmet) = unmet {
-            let (current, revision) = (current.cloned(), self.head.revision);
+            let current = current.cloned();
+            let revision = self.head.revision;
             let conflict = Conflict { resource, namespace, name, unmet, current, revision };
             return Err(CommitError::Conflict(Box::new(conflict)));
         }
@@ -357,7 +360,8 @@ impl Store {
 
     /// Asserts the cheap invariants, also in release builds.
     fn assert_consistent(&self) {
-        let (oldest, events) = (self.oldest(), &self.history.events);
+        let oldest = self.oldest();
+        let events = &self.history.events;
         let newest = events.back().map_or(oldest, |event| event.revision);
         assert_eq!(newest, self.head.revision, "the kept events lead to the current state");
         assert!(self.compacted <= oldest, "a state before the compacted revision is kept");

@@ -102,7 +102,8 @@ impl Table {
         if old.is_some() != new.is_some() {
             self.count(key.namespace(), new.is_some());
         }
-        let (before, after) = (old.as_ref().unwrap_or(&Value::Null), new.as_ref().unwrap_or(&Value::Null));
+        let before = old.as_ref().unwrap_or(&Value::Null);
+        let after = new.as_ref().unwrap_or(&Value::Null);
         // Most writes affect no index, so the indexes stay shared with the previous revision.
         for at in 0..self.indexes.len() {
             if self.indexes[at].is_touched(before, after) {

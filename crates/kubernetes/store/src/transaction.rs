@@ -102,7 +102,8 @@ impl Transaction {
     /// Like [`Transaction::put`], without copying the name of the resource.
     pub fn put_in(resource: GroupResource, object: Value) -> Self {
         let text = |field: &str| object["metadata"][field].as_text().cloned().unwrap_or_default();
-        let (namespace, name) = (text("namespace"), text("name"));
+        let namespace = text("namespace");
+        let name = text("name");
         let precondition = Precondition::none();
         Self { resource, namespace, name, op: Op::Put(object), precondition }
     }

@@ -203,7 +203,8 @@ fn names<'a>(options: &CheckOptions, only: &[&str], wanted: &[&'static Check]) -
 
 /// Adds a note about the `--previous` input, and its read errors.
 fn note_previous(draft: &mut Draft, previous: &Loaded) {
-    let (objects, then) = (previous.objects, previous.view.now().rfc3339());
+    let objects = previous.objects;
+    let then = previous.view.now().rfc3339();
     draft.notes.push(format!(
         "restarts are counted since {then} (--previous has {})",
         report::plural(objects, "object")

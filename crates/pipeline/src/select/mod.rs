@@ -287,7 +287,8 @@ impl Selection {
         if self.excluded.is_empty() {
             return Ok(());
         }
-        let (existing, by) = (namespaces_of(view), self.excluded_by);
+        let existing = namespaces_of(view);
+        let by = self.excluded_by;
         let (found, missing): (Vec<&str>, Vec<&str>) =
             self.excluded.iter().map(String::as_str).partition(|name| existing.contains(name));
         if !found.is_empty() && found.len() == existing.len() {

@@ -57,7 +57,8 @@ impl<'a> Scope<'a> {
                 children.entry(parent).or_default().push(key_of(object));
             }
         }
-        let (mut objects, mut pending) = (BTreeSet::new(), roots.into_iter().map(key_of).collect::<Vec<_>>());
+        let mut objects = BTreeSet::new();
+        let mut pending = roots.into_iter().map(key_of).collect::<Vec<_>>();
         while let Some(next) = pending.pop() {
             if !objects.insert(next.clone()) {
                 continue;
@@ -225,7 +226,8 @@ const CLUSTER_SCOPED: [&str; 2] = ["PersistentVolume", "StorageClass"];
 
 /// Returns the objects that an object's spec refers to, and for a Service its pods.
 fn used_by(object: &Value, view: &View) -> Vec<Key> {
-    let (mut used, mut pending) = (Vec::new(), vec![("spec", &object["spec"])]);
+    let mut used = Vec::new();
+    let mut pending = vec![("spec", &object["spec"])];
     while let Some((field, value)) = pending.pop() {
         for (_, name, kind) in REFERENCES.iter().filter(|(parent, ..)| *parent == field) {
             let namespace = value["namespace"].as_str().unwrap_or(object.namespace());

@@ -66,7 +66,8 @@ pub(crate) async fn run(ctx: Ctx, transport: Rc<Transport>, config: StorageConfi
         lost: RefCell::default(),
     });
     let queue = |name| WorkQueue::with_backoff(&ctx, name, ATTACHER_RETRY_MIN, ATTACHER_RETRY_MAX);
-    let (attachments, volumes) = (queue("attachments"), queue("volumes"));
+    let attachments = queue("attachments");
+    let volumes = queue("volumes");
     attacher.watch(&attachments, &volumes);
     for lister in [&attacher.attachments, &attacher.volumes, &attacher.drivers] {
         lister.informer().wait_for_sync().await;
@@ -119,7 +120,8 @@ fn is_relevant_change(old: &Value, new: &Value) -> bool {
 
 impl Attacher {
     fn watch(&self, attachments: &Rc<WorkQueue<String>>, volumes: &Rc<WorkQueue<String>>) {
-        let (adding, freeing) = (attachments.clone(), volumes.clone());
+        let adding = attachments.clone();
+        let freeing = volumes.clone();
         self.attachments.informer().handle(move |notification| match notification {
             Notification::Update(old, new) if !is_relevant_change(old, new) => {}
             Notification::Delete(gone) => freeing.add(volume_of(gone).to_owned()),
@@ -131,7 +133,8 @@ impl Attacher {
                 freeing.add(notification.object().name().to_owned());
             }
         });
-        let (adding, known) = (attachments.clone(), self.attachments.clone());
+        let adding = attachments.clone();
+        let known = self.attachments.clone();
         self.drivers.informer().handle(move |notification| {
             if matches!(notification, Notification::Add(_)) {
                 known.list().iter().for_each(|attachment| adding.add(attachment.name().to_owned()));

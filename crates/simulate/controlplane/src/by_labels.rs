@@ -35,7 +35,8 @@ impl Hash for LabelSet {
 
 impl LabelSet {
     pub(crate) fn of(object: &Value) -> Self {
-        let (namespace, labels) = (object["metadata"]["namespace"].clone(), object.labels().clone());
+        let namespace = object["metadata"]["namespace"].clone();
+        let labels = object.labels().clone();
         let mut hasher = FxBuildHasher.build_hasher();
         hasher.write(namespace.str().as_bytes());
         labels.entries().for_each(|(_, value)| hasher.write(value.str().as_bytes()));
@@ -192,7 +193,8 @@ mod tests {
         let labels =
             [value!({}), value!({"a": "1"}), value!({"a": "2", "b": "2"}), value!({"a": "1", "b": "2"})];
         let object = |namespace: &str, labels: &Value| value!({"metadata": {"namespace": namespace, "labels": labels}});
-        let (mut by_labels, mut by_selector) = (ByLabels::<usize>::default(), BySelector::default());
+        let mut by_labels = ByLabels::<usize>::default();
+        let mut by_selector = BySelector::default();
         for namespace in ["x", "y"] {
             for (at, labels) in labels.iter().enumerate() {
                 by_labels.change(&LabelSet::of(&object(namespace, labels)), |group| {

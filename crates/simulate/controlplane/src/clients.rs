@@ -86,7 +86,8 @@ impl Cluster {
         if self.sim.control().find(&clients.name).is_some() {
             return Err(ClusterError::Taken(clients.name.clone()));
         }
-        let (label, user) = (clients.name.as_str().into(), clients.user.clone());
+        let label = clients.name.as_str().into();
+        let user = clients.user.clone();
         let identity = Identity { label, user, timeout: Some(clients.timeout), discards: true };
         self.world.capacity.get().expect("clients need a capacity").introduce(&clients.name, identity);
         let (lowered_at, staying) =
@@ -98,9 +99,12 @@ impl Cluster {
             Some(leaving).filter(|it| !it.1.is_empty()),
         ];
         for (process, replicas, until) in parts.into_iter().flatten() {
-            let (clients, servers) = (clients.clone(), self.servers.clone());
+            let clients = clients.clone();
+            let servers = self.servers.clone();
             self.sim.spawn_process(&process, move |ctx| {
-                let (clients, servers, round) = (clients.clone(), servers.clone(), RefCell::default());
+                let clients = clients.clone();
+                let servers = servers.clone();
+                let round = RefCell::default();
                 let group = Group { world: ctx.world(), ctx, clients, servers, streams_lists, round };
                 Rc::new(group).run(replicas.clone(), until)
             });

@@ -241,7 +241,8 @@ impl Cluster {
         let (_, newest) = apis.last_key_value().expect("there is one");
         load(&world, newest, &config.objects, start)?;
         *world.owners_elsewhere.borrow_mut() = config.owners_elsewhere;
-        let (disk, times) = (world.clone(), config.etcd);
+        let disk = world.clone();
+        let times = config.etcd;
         sim.spawn_process(etcd::NAME, move |ctx| etcd::run(ctx, disk.clone(), times));
         let servers: Rc<[String]> = (0..count).map(|i| format!("kube-apiserver-{i}")).collect();
         *world.servers.borrow_mut() = servers.to_vec();
@@ -273,14 +274,16 @@ impl Cluster {
             spawn_agent(&sim, &world, &servers, role);
         }
         if config.provisioner {
-            let (servers, storage) = (servers.clone(), config.storage.clone());
+            let servers = servers.clone();
+            let storage = config.storage.clone();
             sim.spawn_process(provisioner::NAME, move |ctx| {
                 let transport = Transport::new(&ctx, &servers);
                 provisioner::run(ctx, transport, storage.clone())
             });
         }
         if config.attacher {
-            let (servers, storage) = (servers.clone(), config.storage.clone());
+            let servers = servers.clone();
+            let storage = config.storage.clone();
             sim.spawn_process(attacher::NAME, move |ctx| {
                 let transport = Transport::new(&ctx, &servers);
                 attacher::run(ctx, transport, storage.clone())
@@ -328,7 +331,8 @@ impl Cluster {
             cluster.sim.spawn_process(&name, move |ctx| manager.clone().run(ctx));
         }
         for i in 0..config.schedulers {
-            let (servers, elect) = (cluster.servers.clone(), config.schedulers > 1);
+            let servers = cluster.servers.clone();
+            let elect = config.schedulers > 1;
             let name = format!("{}-{i}", Component::Scheduler.name());
             if let Some(program) = config.programs.of(Component::Scheduler, &name) {
                 let component = Some(Component::Scheduler);
@@ -337,7 +341,8 @@ impl Cluster {
                 continue;
             }
             let world = cluster.world.clone();
-            let (version, gates) = (config.version, gates.clone());
+            let version = config.version;
+            let gates = gates.clone();
             cluster.sim.spawn_process(&name, move |ctx| {
                 let health = world.listen(SCHEDULER_PORT);
                 run_scheduler(ctx, servers.clone(), (version, gates.clone()), elect, health)
@@ -362,7 +367,8 @@ impl Cluster {
         options: ComponentOptions,
         hosting: Hosting,
     ) {
-        let (world, servers) = (self.world.clone(), self.servers.clone());
+        let world = self.world.clone();
+        let servers = self.servers.clone();
         self.sim.spawn_process(name, move |ctx| {
             let client = HttpClient::new(servers.clone());
             let place = ProgramContext {
@@ -388,7 +394,8 @@ impl Cluster {
     /// # Panics
     /// If a node of that name exists or has existed.
     pub fn add_node(&mut self, node: NodeConfig) {
-        let (world, servers) = (self.world.clone(), self.servers.clone());
+        let world = self.world.clone();
+        let servers = self.servers.clone();
         let number = u32::try_from(self.nodes.len()).expect("fewer nodes than addresses");
         self.nodes.push(node.name.clone());
         if self.has_node_proxies {
@@ -463,7 +470,8 @@ impl Cluster {
 }
 
 fn spawn_agent(sim: &Sim, world: &Rc<World>, servers: &Rc<[String]>, role: Role) {
-    let (world, servers) = (world.clone(), servers.clone());
+    let world = world.clone();
+    let servers = servers.clone();
     sim.spawn_process(&role.process(), move |ctx| {
         let transport = Transport::new(&ctx, &servers);
         dataplane::run(ctx, world.clone(), transport, role.clone())

@@ -70,7 +70,8 @@ impl Script {
 
     /// Returns a script that prints a canned result and exits.
     pub(crate) fn replying(reply: &ExecStub) -> Self {
-        let (output, stderr) = (vec![(Duration::ZERO, reply.output.to_string())], reply.stderr.to_string());
+        let output = vec![(Duration::ZERO, reply.output.to_string())];
+        let stderr = reply.stderr.to_string();
         let is_guess = *reply.command == *ANY_COMMAND;
         Self { output, stderr, is_guess, lasts: Some(Duration::ZERO), code: reply.code, is_significant: true }
     }
@@ -170,7 +171,8 @@ impl Shell {
 
 /// Tokenizes a script; `None` if it contains anything but words, quotes, `&&` and `;`.
 fn tokens(text: &str) -> Option<Vec<Token>> {
-    let (mut tokens, mut word) = (Vec::new(), None::<String>);
+    let mut tokens = Vec::new();
+    let mut word = None::<String>;
     let mut letters = text.chars().peekable();
     while let Some(letter) = letters.next() {
         let between = match letter {

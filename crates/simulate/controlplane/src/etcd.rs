@@ -204,7 +204,9 @@ impl Etcd {
                     (Some(old), true) if old != object => (EventKind::Updated, twin),
                     (Some(_), _) => continue,
                 };
-                let (resource, object, previous) = (resource.clone(), object.clone(), previous.cloned());
+                let resource = resource.clone();
+                let object = object.clone();
+                let previous = previous.cloned();
                 events.push(Event { revision, kind, resource, key, object, previous });
             }
         }
@@ -241,7 +243,8 @@ impl Etcd {
         loop {
             let now = self.ctx.now();
             {
-                let (mut database, mut log) = (model.database.borrow_mut(), model.log.borrow_mut());
+                let mut database = model.database.borrow_mut();
+                let mut log = model.log.borrow_mut();
                 database.grow(model.bytes(&self.world.snapshot(), now).values().sum(), capacity);
                 log.record(Measure::EtcdSize, NAME, now, database.file_bytes as f64);
                 log.etcd_full = log.etcd_full.or(database.is_full.then_some(now.elapsed()));

@@ -108,12 +108,14 @@ impl Gateway {
             return known.clone();
         }
         let client = HttpClient::new(self.servers.clone());
-        let (answerer, answers) =
-            (Rc::<RefCell<Option<WebhookHandler>>>::default(), Rc::new(Notify::named("webhooks")));
+        let answerer = Rc::<RefCell<Option<WebhookHandler>>>::default();
+        let answers = Rc::new(Notify::named("webhooks"));
         // A program may have the same name as a simulated process.
         let taken = self.control.find(&name).is_some();
         let process = if taken { format!("{NAMELESS}-{name}") } else { name.clone() };
-        let (inner, answering, told) = (client.clone(), answerer.clone(), answers.clone());
+        let inner = client.clone();
+        let answering = answerer.clone();
+        let told = answers.clone();
         let process = self.control.spawn_process(&process, move |ctx| {
             if ctx.incarnation() > 1 {
                 // The open requests of an earlier incarnation are lost.
@@ -138,7 +140,8 @@ async fn serve_webhooks(ctx: Ctx, answerer: Rc<RefCell<Option<WebhookHandler>>>,
     };
     let listener = ctx.listen(SERVING);
     loop {
-        let (connection, answer) = (listener.accept().await, answer.clone());
+        let connection = listener.accept().await;
+        let answer = answer.clone();
         ctx.spawn("question", async move {
             let Ok(question) = connection.recv().await else { return };
             let (sender, replied) = oneshot::channel();

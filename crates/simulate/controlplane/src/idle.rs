@@ -232,7 +232,8 @@ impl IdleTracker {
                 node.fed.notify_all();
             }
         };
-        let (pod, node) = (&event.object, event.object.node_name());
+        let pod = &event.object;
+        let node = event.object.node_name();
         match &event.previous {
             _ if event.kind == EventKind::Deleted => send(node, Notification::Delete(pod.clone())),
             Some(old) if old.node_name() == node => {

@@ -101,8 +101,10 @@ impl<G> Default for Groups<G> {
 
 impl<G: Grouping> StoreIndex for Groups<G> {
     fn update(&mut self, old: Option<&Value>, new: Option<&Value>) {
-        let (from, to) = (old.and_then(G::group_of), new.and_then(G::group_of));
-        let (from, to) = (from.as_ref().map(AsRef::as_ref), to.as_ref().map(AsRef::as_ref));
+        let from = old.and_then(G::group_of);
+        let to = new.and_then(G::group_of);
+        let from = from.as_ref().map(AsRef::as_ref);
+        let to = to.as_ref().map(AsRef::as_ref);
         if let Some((old, name)) = old.zip(from).filter(|_| from != to)
             && let Some(group) = self.0.get_mut(name)
         {

@@ -132,7 +132,8 @@ fn habit(pod: &Value, container: &Value, status: &Value) -> Option<Behaviour> {
     let ended = if waits_for == "CrashLoopBackOff" { last } else { &state["terminated"] };
     let starts_again = pod["spec"]["restartPolicy"] == "Always" || ended["exitCode"].int() != 0;
     if !ended.is_null() && starts_again && pod.phase() != "Failed" {
-        let (from, to) = (ended["startedAt"].as_time(), ended["finishedAt"].as_time());
+        let from = ended["startedAt"].as_time();
+        let to = ended["finishedAt"].as_time();
         let ran =
             from.zip(to).map_or(Duration::ZERO, |(from, to)| to.since(from)).max(Duration::from_secs(1));
         let after = DurationRange::new(ran, ran);

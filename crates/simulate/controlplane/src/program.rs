@@ -67,7 +67,8 @@ impl ProgramContext {
         if !self.hosting.is_restarted {
             return;
         }
-        let (settling, world) = (ctx.clone(), self.world.clone());
+        let settling = ctx.clone();
+        let world = self.world.clone();
         ctx.spawn("settled", async move {
             settling.sleep(SETTLED).await;
             let process = settling.process_name();

@@ -120,7 +120,8 @@ impl ProgramErrors {
 
     /// Forgets the errors that a successful request resolves.
     fn succeeded(&mut self, request: &Request) {
-        let (own_resource, own_object) = (resource_of(request), object_of(request));
+        let own_resource = resource_of(request);
+        let own_object = object_of(request);
         let is_read = |verb: Verb| matches!(verb, Verb::Get | Verb::List | Verb::Watch);
         self.errors.retain(|cause, _| match cause {
             // Clients that are denied a WebSocket, which is a GET, fall back to a POST.

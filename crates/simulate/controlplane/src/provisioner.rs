@@ -129,12 +129,14 @@ pub(crate) async fn run(ctx: Ctx, transport: Rc<Transport>, config: StorageConfi
         lost: RefCell::default(),
     });
     let queue = |name| WorkQueue::with_backoff(&ctx, name, PROVISIONER_RETRY_MIN, PROVISIONER_RETRY_MAX);
-    let (claims, volumes) = (queue("claims"), queue("volumes"));
+    let claims = queue("claims");
+    let volumes = queue("volumes");
     let adding = claims.clone();
     provisioner.claims.informer().handle(move |n| adding.add(ObjectKey::of(n.object())));
     let adding = volumes.clone();
     provisioner.volumes.informer().handle(move |n| adding.add(ObjectKey::of(n.object())));
-    let (adding, known) = (claims.clone(), provisioner.claims.clone());
+    let adding = claims.clone();
+    let known = provisioner.claims.clone();
     provisioner.drivers.informer().handle(move |_| {
         known.list().iter().for_each(|claim| adding.add(ObjectKey::of(claim)));
     });
@@ -206,7 +208,8 @@ impl Provisioner {
         let Some((driver, class)) = self.provisioning_request(&claim).filter(|_| !is_lost) else {
             return Ok(());
         };
-        let (selected, name) = (selected_node(&claim), volume_name(&claim));
+        let selected = selected_node(&claim);
+        let name = volume_name(&claim);
         let node = match selected {
             Some(selected) => match self.nodes.get("", selected) {
                 Some(node) => Some(node),

@@ -93,7 +93,8 @@ fn enter(
     stream: String,
     resource: &str,
 ) -> Option<oneshot::Receiver<()>> {
-    let (order, mut gate) = (holding.order()?, holding.gate.borrow_mut());
+    let order = holding.order()?;
+    let mut gate = holding.gate.borrow_mut();
     if let (Ordering::Priority(points), true) = (order.ordering, gate.streams.is_empty()) {
         gate.change_points = (0..points).map(|_| order.choose(control, "change point", HORIZON)).collect();
     }
@@ -114,7 +115,8 @@ fn enter(
         let holding = holding.clone();
         control.after(order.within / TURNS, move |control| take_turn(holding, control));
     }
-    let ((pass, turn), rank) = (oneshot::channel(), order.choose(control, &key, RANKS));
+    let (pass, turn) = oneshot::channel();
+    let rank = order.choose(control, &key, RANKS);
     gate.waiting.push(Message {
         key,
         stream,

@@ -33,7 +33,8 @@ struct Resizer {
 impl Cluster {
     /// Starts the CSI resizer, which does not run by default.
     pub fn start_resizer(&self) {
-        let (servers, storage) = (self.servers.clone(), self.storage.clone());
+        let servers = self.servers.clone();
+        let storage = self.storage.clone();
         self.sim.spawn_process(NAME, move |ctx| {
             let transport = Transport::new(&ctx, &servers);
             run(ctx, transport, storage.clone())
@@ -44,7 +45,8 @@ impl Cluster {
 async fn run(ctx: Ctx, transport: Rc<Transport>, config: StorageConfig) {
     let client = Client::new(&ctx, &transport, NAME, PROVISIONER_QPS, PROVISIONER_BURST);
     let lister = |resource| Informer::start(&ctx, &client, resource, ListScope::default()).lister();
-    let (claims, drivers) = (lister(&CLAIMS), lister(&CSIDRIVERS));
+    let claims = lister(&CLAIMS);
+    let drivers = lister(&CSIDRIVERS);
     let queue = WorkQueue::with_backoff(&ctx, "claims", PROVISIONER_RETRY_MIN, PROVISIONER_RETRY_MAX);
     let adding = queue.clone();
     claims.informer().handle(move |n| {

@@ -44,7 +44,8 @@ impl Traffic {
     /// Starts the client as a process.
     pub fn start(&self, control: &Control, process: &str) -> Rc<TrafficGenerator> {
         let sending = Rc::<TrafficGenerator>::default();
-        let (traffic, shared) = (self.clone(), sending.clone());
+        let traffic = self.clone();
+        let shared = sending.clone();
         control.spawn_process(process, move |ctx| traffic.clone().run(ctx, shared.clone()));
         sending
     }

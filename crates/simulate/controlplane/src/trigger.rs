@@ -81,7 +81,8 @@ impl Trigger {
 
     /// Calls a function at the instant of the event, before any process can react to it.
     pub fn arm(&self, world: &World, control: &Control, then: Action) -> Armed {
-        let (trigger, control) = (self.clone(), control.clone());
+        let trigger = self.clone();
+        let control = control.clone();
         let waiting = Waiting {
             trigger,
             count: 0,

@@ -64,7 +64,8 @@ const CSI_PREFIX: &str = "kubernetes.io/csi/";
 /// Returns the unique name of a volume in node statuses; `None` unless it is a CSI volume.
 pub(crate) fn unique_name(volume: &Value) -> Option<Text> {
     let source = &volume["spec"]["csi"];
-    let (driver, handle) = (source["driver"].str(), source["volumeHandle"].str());
+    let driver = source["driver"].str();
+    let handle = source["volumeHandle"].str();
     (!driver.is_empty() && !handle.is_empty()).then(|| format!("{CSI_PREFIX}{driver}^{handle}").into())
 }
 

@@ -367,7 +367,8 @@ mod tests {
             let before = world.disk.borrow().revision();
             world.disk.borrow_mut().commit(transaction).expect("it is new");
             let events = world.disk.borrow().events_after(before).expect("kept").cloned().collect();
-            let (at, wall) = (sim::Instant::START, object::Time::from_unix_seconds(0));
+            let at = sim::Instant::START;
+            let wall = object::Time::from_unix_seconds(0);
             world.committed(&Commit { at, wall, user_agent: "op".into(), events, after: world.snapshot() });
         };
         write("leases", "op");

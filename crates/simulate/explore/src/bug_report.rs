@@ -71,7 +71,8 @@ pub(crate) fn is_crd(object: &Value) -> bool {
 /// Moves the CRDs of a bug's scenario into files in the directory of the search, which all bugs share. Returns the
 /// scenario that refers to them, and their paths from the bug's directory with their contents.
 pub fn share_crds(scenario: &Value) -> (Value, Vec<(String, String)>) {
-    let (mut scenario, mut files) = (scenario.clone(), Vec::new());
+    let mut scenario = scenario.clone();
+    let mut files = Vec::new();
     for section in CRD_SECTIONS {
         let (crds, others): (Vec<Value>, Vec<Value>) =
             scenario[section].items().iter().cloned().partition(is_crd);
@@ -200,11 +201,9 @@ pub fn files(
         .enumerate()
         .map(|(at, line)| format!("{}. {}\n", at + 1, escape_markdown(line)))
         .collect();
-    let (title, result, [replay, up]) = (
-        escape_markdown(&page.title),
-        escape_markdown(&redact::text(result)),
-        [0, 1].map(|at| &page.commands[at]),
-    );
+    let title = escape_markdown(&page.title);
+    let result = escape_markdown(&redact::text(result));
+    let [replay, up] = [0, 1].map(|at| &page.commands[at]);
     let verdict = format!("bug found ({})", escape_markdown(&symptom.severity.with_cause(&symptom.cause)));
     let unfinished = if bug.is_minimal {
         ""

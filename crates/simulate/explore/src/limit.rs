@@ -111,7 +111,8 @@ type Judge<'a> = dyn FnMut(f64) -> Result<Option<bool>, LimitError> + 'a;
 impl LimitSearch<'_> {
     /// Searches, and returns the report. Its verdict is that of the value from which the search starts.
     pub fn run(&self) -> Result<Report, LimitError> {
-        let (Campaign { file, settings, .. }, name) = (self.campaign, self.parameter);
+        let Campaign { file, settings, .. } = self.campaign;
+        let name = self.parameter;
         let scenario = file.resolve(settings).map_err(RunError::from)?;
         let (axis, start, range) = self.axis(&scenario)?;
         let mut trials = Table::new("Values in the order of the search", [name, "test", "result"]);
@@ -120,7 +121,8 @@ impl LimitSearch<'_> {
             if let Some((_, known)) = results.iter().find(|(known, _)| *known == value) {
                 return Ok(Some(known.violated().next().is_some()));
             }
-            let (text, settings) = (axis.text(value), self.settings(axis, value));
+            let text = axis.text(value);
+            let settings = self.settings(axis, value);
             // A value that the user named must be valid.
             if file.resolve(&settings).is_err()
                 && range.is_none_or(|(one, other)| value != one && value != other)
@@ -188,7 +190,8 @@ impl LimitSearch<'_> {
             .and_then(|(_, it)| it.violated().next().or(it.runs.first()))
         {
             chapter.prose.push(format!("The plots show seed {} at {name} = {}.", run.seed, axis.text(shown)));
-            let (settings, record) = (self.settings(axis, shown), RecordOptions::default());
+            let settings = self.settings(axis, shown);
+            let record = RecordOptions::default();
             let scenario = file.resolve(&settings).map_err(RunError::from)?;
             campaign_report::add_run(
                 &mut chapter,
@@ -229,7 +232,8 @@ impl LimitSearch<'_> {
             Some(Scalar::Duration(nanos)) if nanos > 0.0 => Ok(nanos / 1e9),
             _ => Err(LimitError::NotNumeric { name: name.clone(), value: text.to_owned() }),
         };
-        let (is_duration, start) = (matches!(start, Scalar::Duration(_)), number(&start.to_string())?);
+        let is_duration = matches!(start, Scalar::Duration(_));
+        let start = number(&start.to_string())?;
         let range = match self.range {
             Some((one, other)) => Some((number(one)?, number(other)?)),
             None => None,
@@ -285,7 +289,8 @@ impl LimitSearch<'_> {
         bad: f64,
         trials: &mut Table,
     ) -> Result<(String, Option<f64>), LimitError> {
-        let (Campaign { file, settings, .. }, name) = (self.campaign, self.parameter);
+        let Campaign { file, settings, .. } = self.campaign;
+        let name = self.parameter;
         let settings = Settings {
             programs: settings.programs.clone(),
             watch: settings.watch.clone(),
@@ -300,7 +305,8 @@ impl LimitSearch<'_> {
             let Some(lowered) = lowered(file, &[bad, surge, value].map(|it| self.settings(axis, it))) else {
                 return Ok(None);
             };
-            let (text, test) = (axis.text(value), format!("after an overload at {}", axis.text(surge)));
+            let text = axis.text(value);
+            let test = format!("after an overload at {}", axis.text(surge));
             let result =
                 self.trial(&file.with_contents(lowered), settings.clone(), &format!("{name}={text} {test}"))?;
             let stays = result.violated().next().is_some();
@@ -346,8 +352,9 @@ impl LimitSearch<'_> {
 /// Returns a scenario whose `cluster` gets the load of the `high` settings, then that of the `low` ones, and must leave
 /// overload. It is `None` if the two have the same load.
 fn lowered(file: &ScenarioFile, [cluster, high, low]: &[Settings; 3]) -> Option<Value> {
-    let (mut written, before, after) =
-        (file.flatten(cluster).ok()?, file.resolve(high).ok()?, file.resolve(low).ok()?);
+    let mut written = file.flatten(cluster).ok()?;
+    let before = file.resolve(high).ok()?;
+    let after = file.resolve(low).ok()?;
     let pairs = || before.topology.clients.iter().zip(&after.topology.clients);
     let ends = pairs().filter(|(high, low)| high.pace != low.pace).map(|(high, _)| high.until);
     let loads = before.topology.load.as_ref().zip(after.topology.load.as_ref());

@@ -48,10 +48,8 @@ pub fn report(directory: &Path, mut draft: Draft, progress: &SearchState) -> Rep
     let worst = bugs.first().map(|(at, bug)| bug_directory(directory, *at, &bug.symptom));
     let mut findings = Vec::new();
     for (at, bug) in bugs {
-        let (path, faults) = (
-            bug_directory(directory, at, &bug.symptom).join(SUMMARY_FILE),
-            bug.scenario["faults"].items().len(),
-        );
+        let path = bug_directory(directory, at, &bug.symptom).join(SUMMARY_FILE);
+        let faults = bug.scenario["faults"].items().len();
         let numbers = [
             bug.runs.to_string(),
             format!("{:.1}", bug.seconds),

@@ -99,7 +99,8 @@ impl Code {
             parts,
         });
         if directory.is_some() {
-            let (groups, weak) = (code.load_groups(), Arc::downgrade(&code));
+            let groups = code.load_groups();
+            let weak = Arc::downgrade(&code);
             for _ in 1..thread::available_parallelism().map_or(1, NonZeroUsize::get) {
                 let weak = weak.clone();
                 thread::spawn(move || {
@@ -211,7 +212,8 @@ fn improve(code: &Weak<Code>, mut list: String) {
     if let Some(code) = code.upgrade().filter(|_| list.is_empty()) {
         code.cache.trim(cache::BYTES_MAX);
     }
-    let (slow, mut misses) = (engine(true), 0);
+    let slow = engine(true);
+    let mut misses = 0;
     loop {
         thread::sleep(LOOK_EVERY);
         let Some(code) = code.upgrade() else { return };

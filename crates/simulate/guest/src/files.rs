@@ -106,7 +106,8 @@ impl Files {
     /// Opens a file or a directory.
     pub(crate) fn open(&mut self, path: &str, how: OpenFlags) -> FsResult<i32> {
         let path = plain(path);
-        let (is_directory, has_parent) = (self.directories.contains(&*path), self.has_parent(&path));
+        let is_directory = self.directories.contains(&*path);
+        let has_parent = self.has_parent(&path);
         match self.files.get_mut(&*path) {
             Some(_) if how.directory => return Err(Errno::NoFolder),
             Some(_) if how.create && how.new => return Err(Errno::Exists),
@@ -152,7 +153,8 @@ impl Files {
     /// Reads at the current offset or at a given one, and returns the number of bytes.
     pub(crate) fn read(&mut self, descriptor: i32, from: Option<usize>, into: &mut [u8]) -> FsResult<usize> {
         let open = self.opened(descriptor)?;
-        let (path, at) = (open.path.clone(), from.unwrap_or(open.at));
+        let path = open.path.clone();
+        let at = from.unwrap_or(open.at);
         let bytes = self.files.get(&path).cloned().unwrap_or_default();
         let rest = bytes.get(at..).unwrap_or_default();
         let taken = rest.len().min(into.len());
@@ -250,7 +252,8 @@ impl Files {
     }
 
     pub(crate) fn rename(&mut self, from: &str, to: &str) -> FsResult<()> {
-        let (from, to) = (plain(from), plain(to));
+        let from = plain(from);
+        let to = plain(to);
         self.about(&from)?;
         if !self.has_parent(&to) {
             return Err(Errno::Missing);

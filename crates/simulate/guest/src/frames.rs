@@ -85,7 +85,8 @@ impl GuestMessage {
         let id = number(&mut rest)?;
         match kind {
             1 => {
-                let (method, target) = (text(&mut rest)?, text(&mut rest)?);
+                let method = text(&mut rest)?;
+                let target = text(&mut rest)?;
                 let count = number(&mut rest)?;
                 let mut headers = Vec::new();
                 for _ in 0..count {

@@ -182,7 +182,8 @@ impl Program<'_> {
         let list = |go: &Go| Package::list(go, tags, &["-find", self.package]);
         // A package may have only Linux files.
         let mut found = list(go).or_else(|error| list(&go.for_linux()).map_err(|_| error))?;
-        let (pattern, count) = (self.package.to_owned(), found.len());
+        let pattern = self.package.to_owned();
+        let count = found.len();
         match found.pop() {
             Some(root) if count == 1 && (self.tests || root.name == "main") => Ok(root),
             Some(_) if count == 1 => Err(BuildError::NotMain(pattern)),

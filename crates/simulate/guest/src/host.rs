@@ -163,7 +163,8 @@ pub(crate) fn memory(caller: &mut Context<'_>) -> wasmtime::Result<Memory> {
 
 /// Returns a slice of the guest's memory.
 pub(crate) fn part(bytes: &mut [u8], at: i32, length: i32) -> wasmtime::Result<&mut [u8]> {
-    let (at, length) = (at as u32 as usize, length as u32 as usize);
+    let at = at as u32 as usize;
+    let length = length as u32 as usize;
     bytes.get_mut(at..at + length).ok_or_else(|| wasmtime::Error::msg("the guest points outside its memory"))
 }
 
@@ -368,7 +369,8 @@ fn poll_oneoff(
     let now = elapsed(&caller);
     let memory = memory(&mut caller)?;
     let (bytes, host) = memory.data_and_store_mut(&mut caller);
-    let (mut alarm, mut reader) = (None::<(u64, [u8; 8])>, None::<[u8; 8]>);
+    let mut alarm = None::<(u64, [u8; 8])>;
+    let mut reader = None::<[u8; 8]>;
     for n in 0..count.max(0) as usize {
         let at = subscriptions as u32 as usize + n * SUBSCRIPTION_BYTES;
         let subscription: [u8; SUBSCRIPTION_BYTES] =

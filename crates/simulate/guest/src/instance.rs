@@ -166,7 +166,8 @@ impl Template {
         store.data_mut().links = links;
         let start = instance.get_typed_func(&mut store, "_initialize")?;
         let step = instance.get_typed_func(&mut store, "seaworthy_step")?;
-        let (pages, groups) = (Pages::default(), self.code.groups());
+        let pages = Pages::default();
+        let groups = self.code.groups();
         Ok(RunningGuest { store, memory, globals, start, step, bounds: self.bounds, pages, groups })
     }
 
@@ -178,7 +179,8 @@ impl Template {
         let recycled = self.recycled.lock().unwrap_or_else(PoisonError::into_inner).pop();
         let used = recycled.as_ref().map_or(0, RunningGuest::memory_bytes);
         let mut running = recycled.unwrap_or_else(|| self.instantiate().expect("the same was done before"));
-        let (wanted, present) = (from.host.limits.bytes, running.memory.data_size(&running.store));
+        let wanted = from.host.limits.bytes;
+        let present = running.memory.data_size(&running.store);
         let more = wanted.saturating_sub(present) / WASM_PAGE_BYTES;
         running.memory.grow(&mut running.store, more as u64).expect("the copied guest had this much");
         let memory = &mut running.memory.data_mut(&mut running.store)[..wanted.max(used)];
@@ -291,7 +293,8 @@ impl RunningGuest {
     pub fn ask(&mut self, path: &str) -> Option<String> {
         self.tell(&HostMessage::Ask(path));
         let host = self.store.data();
-        let (now_ns, wall_offset_ns) = (host.began_ns, host.wall_offset_ns);
+        let now_ns = host.began_ns;
+        let wall_offset_ns = host.wall_offset_ns;
         let step = self.step(now_ns, wall_offset_ns).ok()?;
         step.said.into_iter().find_map(|(_, said)| match said {
             GuestMessage::Answer(text) => Some(text),

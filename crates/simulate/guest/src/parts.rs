@@ -61,10 +61,16 @@ fn malformed(error: impl std::error::Error + Send + Sync + 'static) -> WasmError
 impl Parts {
     /// Parses and splits a module. Fails if it is malformed or uses a feature that Go programs do not.
     pub(crate) fn of(bytes: Vec<u8>) -> Result<Self, WasmError> {
-        let (mut types, mut hosts, mut exports, mut globals) =
-            (Vec::new(), Vec::new(), Vec::new(), Vec::new());
-        let (mut of_type, mut bodies, mut slots) = (Vec::new(), Vec::new(), BTreeMap::new());
-        let (mut tables, mut memories, mut sections) = (Vec::new(), Vec::new(), BTreeMap::new());
+        let mut types = Vec::new();
+        let mut hosts = Vec::new();
+        let mut exports = Vec::new();
+        let mut globals = Vec::new();
+        let mut of_type = Vec::new();
+        let mut bodies = Vec::new();
+        let mut slots = BTreeMap::new();
+        let mut tables = Vec::new();
+        let mut memories = Vec::new();
+        let mut sections = BTreeMap::new();
         for payload in Parser::new(0).parse_all(&bytes) {
             let payload = payload.map_err(malformed)?;
             match &payload {
@@ -205,7 +211,8 @@ impl Parts {
             imports.import(module, name, EntityType::Function(*ty));
         }
         imports.import(LOAD.0, LOAD.1, EntityType::Function(self.types.len() as u32));
-        let (mut functions, mut code) = (FunctionSection::new(), CodeSection::new());
+        let mut functions = FunctionSection::new();
+        let mut code = CodeSection::new();
         let mut exports = ExportSection::new();
         for (name, kind, index) in &self.exports {
             match kind {
@@ -269,7 +276,9 @@ fn trampoline(ty: u32, given: usize, load: u32) -> Function {
 /// Groups adjacent small functions into parts. A large function is a part by itself, so a change to the
 /// program moves no boundary beyond the next large function.
 fn divide(own: &[DefinedFunction]) -> Vec<Range<usize>> {
-    let (mut parts, mut begin, mut bytes) = (Vec::new(), 0, 0);
+    let mut parts = Vec::new();
+    let mut begin = 0;
+    let mut bytes = 0;
     for (number, function) in own.iter().enumerate() {
         bytes += function.body.len();
         if bytes >= PART_BYTES || own.get(number + 1).is_none_or(|next| next.body.len() >= PART_BYTES) {

@@ -113,8 +113,8 @@ impl Program for LoadedProgram {
                 log.retain(|line| !line.is_empty() && !line.contains(ProgramFailure::STUB_CALLED));
             }
             let failure = (end != Termination::Exited(0) && !lost_lease).then(|| {
-                let (process, why) =
-                    (process.to_string(), stub.map_or_else(|| end.to_string(), str::to_owned));
+                let process = process.to_string();
+                let why = stub.map_or_else(|| end.to_string(), str::to_owned);
                 ProgramFailure { process, at: ctx.now(), why, log, is_crash }
             });
             place.end(&ctx, failure);
@@ -230,7 +230,8 @@ fn log(ctx: &Ctx, place: &ProgramContext, lines: &[String]) {
         return;
     }
     let recovered = lines.iter().find(|line| place.hosting.is_restarted && line.contains(RECOVERED));
-    let (process, mut failures) = (ctx.process_name().to_string(), place.world.failures.borrow_mut());
+    let process = ctx.process_name().to_string();
+    let mut failures = place.world.failures.borrow_mut();
     if let Some(line) = recovered.filter(|_| !failures.iter().any(|it| it.is_crash && it.process == process))
     {
         let why = "the controller panicked and recovered".to_owned();
@@ -272,15 +273,19 @@ fn carry_out(ctx: &Ctx, said: GuestMessage, place: &ProgramContext, mailbox: &Rc
             let _ = asked.map(|connection| connection.send(WebhookResponse(code, body), "webhook"));
         }
         GuestMessage::Request { id, request } if !is_for_api(&request) => {
-            let (ctx, world, mailbox) = (ctx.clone(), place.world.clone(), mailbox.clone());
+            let ctx = ctx.clone();
+            let world = place.world.clone();
+            let mailbox = mailbox.clone();
             ctx.clone().spawn("http", browse(ctx, world, id, request, mailbox));
         }
         GuestMessage::Request { id, mut request } => {
             let asked = (Text::from(&*ctx.process_name()), described(&request));
             *place.world.program_requests.borrow_mut().entry(asked).or_default() += 1;
             request.certificate_user = Some(mailbox.user.clone());
-            let (ctx, mailbox) = (ctx.clone(), mailbox.clone());
-            let (method, target) = (request.method.clone(), request.target.clone());
+            let ctx = ctx.clone();
+            let mailbox = mailbox.clone();
+            let method = request.method.clone();
+            let target = request.target.clone();
             let sent = HttpRequest { method, target, ..HttpRequest::default() };
             let world = place.options.component.is_none().then(|| place.world.clone());
             let mut form = EventEncoder::default();

@@ -124,7 +124,9 @@ impl GuestExecutor {
         seed: u64,
         recordings: Option<&Arc<Recordings>>,
     ) -> Self {
-        let (template, booted, recordings) = (template.clone(), booted.clone(), recordings.cloned());
+        let template = template.clone();
+        let booted = booted.clone();
+        let recordings = recordings.cloned();
         Self { template, booted, seed, recordings, key: seed, digest: 0, running: None, skipped: Vec::new() }
     }
 
@@ -150,7 +152,8 @@ impl GuestExecutor {
             }
         }
         let running = self.running();
-        let (outcome, digest) = (execute(running, &input), running.digest());
+        let outcome = execute(running, &input);
+        let digest = running.digest();
         self.digest = digest;
         if let Some(recordings) = recordings {
             let step = RecordedStep { outcome: outcome.clone(), digest };

@@ -119,7 +119,8 @@ fn missing_crds(
         rules.iter().copied().filter(is_named).any(|rule| allows(rule, &["get", "list", "watch"], crd, ""))
             || given.iter().any(|sample| samples::is_instance(sample, crd))
     };
-    let (mut crds, mut directories) = (Vec::<Value>::new(), BTreeSet::new());
+    let mut crds = Vec::<Value>::new();
+    let mut directories = BTreeSet::new();
     for file in project.crds() {
         for crd in file.objects.into_iter().filter(|it| it.kind() == CRD_KIND && is_needed(it)) {
             if crds.iter().all(|known| known.name() != crd.name()) {

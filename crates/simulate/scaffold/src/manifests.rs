@@ -49,7 +49,8 @@ pub(crate) fn is_namespaced(object: &Value, others: &[Value]) -> bool {
 /// each converted API version.
 pub(crate) fn read(path: &Path, notes: &mut Vec<String>) -> Result<Vec<Value>, ScaffoldError> {
     let written = read_as_written(path, notes)?;
-    let (mut objects, mut converted) = (Vec::new(), BTreeSet::new());
+    let mut objects = Vec::new();
+    let mut converted = BTreeSet::new();
     for object in &written {
         match convert::to_current(object) {
             None => objects.push(object.clone()),
@@ -105,7 +106,8 @@ fn read_file(path: &Path) -> Result<Vec<Value>, ScaffoldError> {
 /// Reads each manifest below a directory, if it exists. Patches have the name of the object that they patch,
 /// so of two objects with one name the larger wins.
 pub(crate) fn read_directory(directory: &Path, notes: &mut Vec<String>) -> Result<Vec<Value>, ScaffoldError> {
-    let (mut waiting, mut found) = (vec![directory.to_owned()], BTreeMap::<_, Value>::new());
+    let mut waiting = vec![directory.to_owned()];
+    let mut found = BTreeMap::<_, Value>::new();
     for _ in 0..FILES_MAX {
         let Some(path) = waiting.pop() else { return Ok(found.into_values().collect()) };
         waiting.extend(std::fs::read_dir(&path).into_iter().flatten().flatten().map(|entry| entry.path()));

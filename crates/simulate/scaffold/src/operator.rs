@@ -186,7 +186,8 @@ impl<'a> Operator<'a> {
     /// Returns the objects that the operator needs, and the `included` ones. Operators often look up their own Pod and
     /// Deployment, so these exist too.
     pub(crate) fn objects(&self, included: &[Value], notes: &mut Vec<String>) -> Vec<Value> {
-        let (mut objects, mut known) = (Vec::new(), BTreeSet::new());
+        let mut objects = Vec::new();
+        let mut known = BTreeSet::new();
         let own = self.service().map(|service| &service["name"]);
         let of_kind = |kind| self.manifests.iter().filter(move |object| object.kind() == kind);
         let needed = CLUSTER_SCOPED.into_iter().chain(NAMESPACED).flat_map(of_kind);
@@ -282,7 +283,8 @@ impl<'a> Operator<'a> {
             environment.extend(all.map(|(name, text)| (format!("{}{name}", from["prefix"].str()), text)));
         }
         for variable in self.container["env"].items() {
-            let (name, from) = (variable["name"].str(), &variable["valueFrom"]);
+            let name = variable["name"].str();
+            let from = &variable["valueFrom"];
             let keyed =
                 |kind, field: &str| self.data(kind, &from[field]["name"]).remove(from[field]["key"].str());
             let text = match from["fieldRef"]["fieldPath"].str() {

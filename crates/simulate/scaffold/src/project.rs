@@ -42,7 +42,9 @@ impl Project {
         let absolute = start.canonicalize().unwrap_or_default();
         let is_root = |directory: &&Path| ROOT_MARKERS.iter().any(|name| directory.join(name).exists());
         let root = absolute.ancestors().take(ANCESTORS_MAX + 1).find(is_root).unwrap_or(manifests).to_owned();
-        let (mut waiting, mut files, mut left) = (VecDeque::from([root.clone()]), Vec::new(), ENTRIES_MAX);
+        let mut waiting = VecDeque::from([root.clone()]);
+        let mut files = Vec::new();
+        let mut left = ENTRIES_MAX;
         while let Some(directory) = waiting.pop_front() {
             let mut entries: Vec<_> =
                 std::fs::read_dir(directory).into_iter().flatten().flatten().take(left).collect();

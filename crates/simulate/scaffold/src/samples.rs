@@ -78,7 +78,8 @@ fn special_words(path: &Path, sample: &Value) -> usize {
 
 /// Generates a sample from the schema of the storage version. Returns `None` if the CRD serves no version.
 pub(crate) fn generate(crd: &Value, notes: &mut Vec<String>) -> Option<Value> {
-    let (kind, api_version) = (kind_of(crd), steps::crd_resources(crd).first()?.api_version());
+    let kind = kind_of(crd);
+    let api_version = steps::crd_resources(crd).first()?.api_version();
     let schema = schema_of(crd, &api_version);
     let mut minimal = example("", schema).with(&["spec"], example("spec", &schema["properties"]["spec"]));
     minimal.remove(&["status"]);

@@ -254,7 +254,8 @@ fn untested_properties(runs: &[RunResult]) -> Vec<Finding> {
         if all(Outcome::NeverReached) && !runs.iter().all(is_reported) {
             return None;
         }
-        let (name, runs) = (&verdict.property, plural(runs.len(), "run"));
+        let name = &verdict.property;
+        let runs = plural(runs.len(), "run");
         let message = if all(Outcome::NeverReached) {
             format!("property {name} was not tested: nothing that it applies to occurred in {runs}")
         } else if outcomes().all(|outcome| matches!(outcome, Outcome::DidNotHappen | Outcome::NeverReached)) {

@@ -60,7 +60,8 @@ fn key(object: &Value) -> ObjectKey {
 impl History {
     pub(crate) fn follow(world: &World, epoch: Time) -> Rc<RefCell<Self>> {
         let history = Rc::new(RefCell::new(Self { epoch, start: world.snapshot(), entries: Vec::new() }));
-        let (commits, receipts) = (history.clone(), history.clone());
+        let commits = history.clone();
+        let receipts = history.clone();
         world.observe(Box::new(move |commit| {
             commits.borrow_mut().push(commit.at.elapsed(), HistoryEntry::Commit(commit.clone()))
         }));
@@ -177,7 +178,8 @@ impl InformerCaches {
             .0
             .iter()
             .flat_map(|(resource, watched)| watched.objects.values().map(|object| (&**resource, object)));
-        let (mut state, indexes) = (Snapshot::empty_at(truth.revision()), Indexes::kubernetes());
+        let mut state = Snapshot::empty_at(truth.revision());
+        let indexes = Indexes::kubernetes();
         for (resource, object) in needed.chain(seen) {
             let (resource, group) = resource.split_once('.').unwrap_or((resource, ""));
             state

@@ -61,7 +61,8 @@ pub(crate) fn draw(
 }
 
 fn fault(plan: &FaultPlan, name: String, at: Duration, until: Duration, kind: FaultKind) -> PlannedFault {
-    let (triggers, details) = (plan.triggers.clone(), plan.written[kind.name()].clone());
+    let triggers = plan.triggers.clone();
+    let details = plan.written[kind.name()].clone();
     PlannedFault { name, plan: plan.name.clone(), at, until, kind, waits: None, triggers, details }
 }
 

@@ -59,7 +59,8 @@ pub fn replay_with(file: &ScenarioFile, key: &Key, record: &RecordOptions) -> Re
 /// sides of the first difference.
 pub fn prove(file: &ScenarioFile, settings: &Settings, seed: u64) -> Result<u64, ReplayError> {
     let untraced = |_| run(file, settings, seed, &RecordOptions::default()).map(|run| run.result);
-    let (first, second) = (untraced(0)?, untraced(1)?);
+    let first = untraced(0)?;
+    let second = untraced(1)?;
     if first == second {
         return Ok(first.trace_hash);
     }
@@ -69,7 +70,8 @@ pub fn prove(file: &ScenarioFile, settings: &Settings, seed: u64) -> Result<u64,
         ..RecordOptions::default()
     };
     let traced = |_| run(file, settings, seed, &record).map(|run| run.trace);
-    let (left, right) = (traced(0)?, traced(1)?);
+    let left = traced(0)?;
+    let right = traced(1)?;
     let unseen = Divergence {
         seq_after: 0,
         seq_before: left.len(),

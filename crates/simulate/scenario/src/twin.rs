@@ -52,7 +52,8 @@ pub(crate) fn twins(file: &ScenarioFile, settings: &Settings, seed: u64) -> Resu
     let model = run(file, &plain, seed, &RecordOptions::default())?;
     let guest = run(file, settings, seed, &RecordOptions::default())?;
     let differences = equivalence::differences(&model.state, &guest.state, ["simulated", "real"]);
-    let (model, guest) = (model.result, guest.result);
+    let model = model.result;
+    let guest = guest.result;
     let verdicts = model.verdicts.iter().zip(&guest.verdicts).filter(|(a, b)| a.outcome != b.outcome);
     let verdicts = verdicts
         .map(|(a, b)| {

@@ -149,7 +149,8 @@ impl KubeconfigFile {
                 let path =
                     format!("/api/v1/namespaces/default/configmaps?watch=true&resourceVersion={revision}");
                 let mut events = client.send("GET", &path, &[], "").await.expect("a watch").into_body();
-                let (ready, told) = (ready.clone(), told.clone());
+                let ready = ready.clone();
+                let told = told.clone();
                 tasks.spawn(async move {
                     let _ = ready.send(());
                     let mut each = Vec::with_capacity(CHANGES);

@@ -107,7 +107,8 @@ fn named(name: &str) -> DistinguishedName {
 /// common name.
 pub(crate) fn user_of(certificate: &CertificateDer<'_>) -> Option<User> {
     let certificate = x509_cert::Certificate::from_der(certificate).ok()?;
-    let (mut name, mut groups) = (None, Vec::new());
+    let mut name = None;
+    let mut groups = Vec::new();
     for attribute in certificate.tbs_certificate().subject().iter() {
         let Ok(text) = std::str::from_utf8(attribute.value.value()) else { continue };
         if attribute.oid == rfc4519::CN {

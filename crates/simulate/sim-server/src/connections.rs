@@ -86,7 +86,9 @@ async fn serve(
     let user: Option<User> = certificates.and_then(|certificates| user_of(certificates.first()?));
     let (requests, open) = watch::channel(0);
     let service = service_fn(move |request| {
-        let (frontend, user, busy) = (frontend.clone(), user.clone(), ActiveRequest::new(&requests));
+        let frontend = frontend.clone();
+        let user = user.clone();
+        let busy = ActiveRequest::new(&requests);
         async move {
             frontend.handle(request, user).await.map(|answer| answer.map(|body| TrackedBody(body, busy)))
         }
@@ -187,7 +189,8 @@ mod tests {
         let runtime = Builder::new_current_thread().enable_time().start_paused(true).build();
         runtime.expect("a runtime").block_on(async {
             let (requests, open) = watch::channel(0);
-            let (begin, answering) = (Instant::now(), ActiveRequest::new(&requests));
+            let begin = Instant::now();
+            let answering = ActiveRequest::new(&requests);
             tokio::spawn(async move {
                 sleep(Duration::from_hours(1)).await;
                 drop(answering);

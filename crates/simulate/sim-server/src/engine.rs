@@ -109,9 +109,10 @@ impl Engine {
     ) -> (Self, Sender<Command>, oneshot::Receiver<()>) {
         let (sender, commands) = mpsc::channel();
         let gateway = cluster.gateway();
-        let (webhooks, pending) =
-            (Rc::<ExternalWebhooks>::default(), Rc::<RefCell<BTreeSet<u64>>>::default());
-        let (asking, requests) = (webhooks.clone(), pending.clone());
+        let webhooks = Rc::<ExternalWebhooks>::default();
+        let pending = Rc::<RefCell<BTreeSet<u64>>>::default();
+        let asking = webhooks.clone();
+        let requests = pending.clone();
         let ask = move |call: WebhookCall, responder: WebhookResponder| {
             let id = asking.count.get();
             asking.count.set(id + 1);
@@ -270,7 +271,8 @@ impl Engine {
                 let mut waiting =
                     Some(PendingRequest { answer, _counted: PendingGuard(self.pending.clone(), id) });
                 let mut events: Option<EventSender> = None;
-                let (recent, clock) = (self.recent.clone(), self.clock());
+                let recent = self.recent.clone();
+                let clock = self.clock();
                 let has_responded = self.has_responded.clone();
                 let listener = move |event: HttpEvent| match event {
                     HttpEvent::Response(response) => {

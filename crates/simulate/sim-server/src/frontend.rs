@@ -129,7 +129,8 @@ fn write(
     let SimResponse { response, at, events } = answer;
     let status = StatusCode::from_u16(response.code).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
     let switches = status == StatusCode::SWITCHING_PROTOCOLS;
-    let (mut written, mut is_gzip) = (Response::new(ResponseBody::Whole(None)), false);
+    let mut written = Response::new(ResponseBody::Whole(None));
+    let mut is_gzip = false;
     match events {
         Some(events) if switches => upgrading.accept(&mut written, events, cancellation),
         Some(events) => *written.body_mut() = ResponseBody::watch(events, cancellation),

@@ -80,7 +80,8 @@ impl RecordedRun {
 
     /// Describes the current position.
     pub fn status(&self) -> String {
-        let ((place, now), result) = (self.here, &self.result);
+        let (place, now) = self.here;
+        let result = &self.result;
         let truth = self.history.state(place);
         let mut text = format!(
             "at {} of {}, revision {}",
@@ -90,10 +91,8 @@ impl RecordedRun {
         );
         if let Some(process) = &self.viewer {
             let beliefs = self.history.beliefs(process, place);
-            let (watched, wrong) = (
-                report::plural(beliefs.resources().count(), "resource"),
-                report::plural(beliefs.errors(truth).len(), "object"),
-            );
+            let watched = report::plural(beliefs.resources().count(), "resource");
+            let wrong = report::plural(beliefs.errors(truth).len(), "object");
             text +=
                 &format!(", as seen by {process}, which watches {watched} and has a stale view of {wrong}");
         }
@@ -128,7 +127,8 @@ impl RecordedRun {
 
     /// Executes a command, such as `step` or `stop`, with its argument. Returns the text to print.
     pub fn execute(&mut self, command: &str, what: &str) -> Result<String, NavigationError> {
-        let (from, end) = (self.here, (self.history.entries.len(), self.result.virtual_time));
+        let from = self.here;
+        let end = (self.history.entries.len(), self.result.virtual_time);
         let skip = || {
             if what.is_empty() {
                 Ok(0)

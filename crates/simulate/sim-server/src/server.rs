@@ -132,9 +132,11 @@ impl SimServer {
         let tls = TlsAcceptor::from(Arc::new(authority.tls(address.ip())?));
 
         let (started, on_start) = std::sync::mpsc::channel();
-        let (stop, speed) = (StopHandle::default(), options.speed);
+        let stop = StopHandle::default();
+        let speed = options.speed;
         let writer = options.state.map(|directory| directory.writer(stop.clone())).transpose()?;
-        let (ended, entrance) = (stop.clone(), writer.as_ref().map(StateWriter::sender));
+        let ended = stop.clone();
+        let entrance = writer.as_ref().map(StateWriter::sender);
         let (call_sender, calls) = tokio::sync::mpsc::unbounded_channel();
         let simulation = std::thread::Builder::new().name("simulation".to_owned()).spawn(move || {
             // The cluster's clock is set while it is built, and must not lag by the time that takes.
@@ -186,7 +188,8 @@ impl SimServer {
     /// Stops the server gracefully on SIGINT or SIGTERM, from this call on.
     pub fn stop_on_signal(&self) {
         let _runtime = self.runtime.enter();
-        let (requested, stop) = (host::shutdown::requested(), self.stop.clone());
+        let requested = host::shutdown::requested();
+        let stop = self.stop.clone();
         self.runtime.spawn(async move {
             requested.await;
             stop.stop();

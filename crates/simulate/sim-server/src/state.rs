@@ -227,7 +227,8 @@ type Objects = BTreeMap<(GroupResource, Text, Text), Value>;
 
 /// Reads everything; `None` if there is no file of objects.
 fn read_state(objects: &Path, changes: &Path) -> Result<Option<Snapshot>, StateError> {
-    let (mut held, mut revision) = (Objects::new(), 0);
+    let mut held = Objects::new();
+    let mut revision = 0;
     let mut has_head = false;
     let found = each_line(objects, |line| {
         if !has_head {
@@ -276,7 +277,8 @@ fn text(line: &Value, field: &str) -> Text {
 }
 
 fn resource_of(line: &Value) -> Result<GroupResource, RecordError> {
-    let (resource, group) = (line["resource"].str(), line["group"].str());
+    let resource = line["resource"].str();
+    let group = line["group"].str();
     if resource.is_empty() { Err(RecordError::NoResource) } else { Ok(GroupResource::new(group, resource)) }
 }
 
@@ -331,7 +333,8 @@ struct ChangeLog {
 
 impl ChangeLog {
     fn begin(directory: &Path, state: &Snapshot) -> Result<Self, StateError> {
-        let (objects, changes) = (directory.join("objects"), directory.join("changes"));
+        let objects = directory.join("objects");
+        let changes = directory.join("changes");
         write_objects(&objects, state)?;
         let file = create_private(&changes).map_err(in_file(&changes))?;
         let size = std::fs::metadata(&objects).map_err(in_file(&objects))?.len();

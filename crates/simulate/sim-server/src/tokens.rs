@@ -74,7 +74,8 @@ fn parse_tokens(text: &str) -> Result<TokenTable, TokenFileError> {
 
 /// Splits a CSV line; `None` if its quotes do not match.
 fn fields(line: &str) -> Option<Vec<String>> {
-    let (mut fields, mut rest) = (Vec::new(), line);
+    let mut fields = Vec::new();
+    let mut rest = line;
     loop {
         let (field, after) = match rest.strip_prefix('"') {
             None => {
@@ -97,7 +98,8 @@ fn fields(line: &str) -> Option<Vec<String>> {
 
 /// Reads a field up to its closing quotation mark; two in a row stand for one.
 fn quoted_field(text: &str) -> Option<(String, &str)> {
-    let (mut field, mut rest) = (String::new(), text);
+    let mut field = String::new();
+    let mut rest = text;
     loop {
         let end = rest.find('"')?;
         field.push_str(&rest[..end]);

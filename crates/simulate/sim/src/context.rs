@@ -144,7 +144,8 @@ impl Ctx {
         min: Duration,
         max: Duration,
     ) -> Duration {
-        let (min, max) = (nanos(min), nanos(max));
+        let min = nanos(min);
+        let max = nanos(max);
         let span = max.saturating_sub(min).saturating_add(1);
         Duration::from_nanos(min + self.kernel.choose(site, entity, span))
     }

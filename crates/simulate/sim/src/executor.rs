@@ -123,9 +123,12 @@ impl Kernel {
         let mut trace = self.trace.borrow_mut();
         trace.fold(now, KIND_STEP.hash, task.name_hash);
         if trace.keeps(TraceLevel::Steps) {
-            let (name, process) = (task.name.clone(), self.processes.borrow().name(task.process));
-            let (seq, hash) = (trace.len(), trace.hash());
-            let (subject, detail) = (String::new(), String::new());
+            let name = task.name.clone();
+            let process = self.processes.borrow().name(task.process);
+            let seq = trace.len();
+            let hash = trace.hash();
+            let subject = String::new();
+            let detail = String::new();
             trace.push(Entry {
                 seq,
                 at: now,

@@ -157,7 +157,8 @@ impl Kernel {
             self.now.set(at);
             self.events_at_instant.set(0);
         }
-        let (events, here) = (self.events.get() + 1, self.events_at_instant.get() + 1);
+        let events = self.events.get() + 1;
+        let here = self.events_at_instant.get() + 1;
         self.events.set(events);
         self.events_at_instant.set(here);
         if events > self.config.limits.events_max {
@@ -173,7 +174,8 @@ impl Kernel {
 
     #[cold]
     fn livelock(&self) -> Outcome {
-        let (now, tasks) = (self.now.get(), self.tasks.borrow());
+        let now = self.now.get();
+        let tasks = self.tasks.borrow();
         let hottest = tasks
             .iter()
             .map(|(_, task)| task)
@@ -217,7 +219,8 @@ impl Kernel {
     }
 
     pub(crate) fn add_timer(&self, at: Instant, cx: &Context<'_>) -> Key {
-        let (tie, wakeup) = (self.tie_of_current(), self.wakeup(cx));
+        let tie = self.tie_of_current();
+        let wakeup = self.wakeup(cx);
         let mut queue = self.queue.borrow_mut();
         if queue.pending_len() >= self.config.limits.pending_max {
             self.stop_at_limit(Limit::PendingEvents);

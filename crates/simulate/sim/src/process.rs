@@ -211,8 +211,9 @@ impl Kernel {
         process.state = State::Running;
         process.exit_reason = None;
         process.root = TaskName::root(&process.name, process.incarnation);
-        let (root, factory, incarnation) =
-            (process.root.clone(), process.factory.clone(), process.incarnation);
+        let root = process.root.clone();
+        let factory = process.factory.clone();
+        let incarnation = process.incarnation;
         drop(processes);
         self.record(KIND_START, Some(id), root.hash, || (root.to_string(), String::new()));
         let ctx = Ctx::new(self.clone(), id, incarnation);

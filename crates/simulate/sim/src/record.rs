@@ -23,7 +23,8 @@ impl TraceKind {
 
 impl Kernel {
     pub(crate) fn choose(&self, site: &'static str, entity: &str, n: u64) -> u64 {
-        let (site_hash, entity_hash) = (text(site), text(entity));
+        let site_hash = text(site);
+        let entity_hash = text(entity);
         let key = key_of_hashes(self.config.seed, site_hash, entity_hash);
         let (value, over) = self.choices.borrow_mut().draw((key, site), entity, n, self.branch.get());
         if over {
@@ -75,7 +76,8 @@ impl Kernel {
         let task = self.current_task_name();
         let name = process.map_or_else(|| "".into(), |process| self.processes.borrow().name(process));
         let mut trace = self.trace.borrow_mut();
-        let (seq, hash) = (trace.len(), trace.hash());
+        let seq = trace.len();
+        let hash = trace.hash();
         let at = self.now.get();
         trace.push(Entry { seq, at, process: name, task, kind: kind.name, subject, detail, hash });
     }

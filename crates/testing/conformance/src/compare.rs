@@ -147,7 +147,8 @@ pub fn compare(name: &str, real: &Value, ours: &MergedRuns) -> Comparison {
     let shown = |value: Option<&Value>| value.map_or("∅".to_owned(), object::json::to_string);
     let mut differing = Vec::new();
     for path in &paths {
-        let (a, b) = (expected.get(*path), ours.flat.get(*path));
+        let a = expected.get(*path);
+        let b = ours.flat.get(*path);
         if a != b {
             differing.push(((*path).clone(), shown(a), shown(b)));
         }
@@ -156,7 +157,8 @@ pub fn compare(name: &str, real: &Value, ours: &MergedRuns) -> Comparison {
     for (resource, kinds) in real["counts"].entries() {
         for kind in KINDS {
             let range = &kinds[kind];
-            let (least, most) = (range[0].int() as f64, range[1].int() as f64);
+            let least = range[0].int() as f64;
+            let most = range[1].int() as f64;
             let (our_least, our_most) = ours.count(resource.as_str(), kind);
             if our_most as f64 > 1.5 * most + 2.0 || (our_least as f64) < least / 1.5 - 2.0 {
                 writes.push(format!("{resource} {kind} {our_least}..{our_most}, real {least}..{most}"));

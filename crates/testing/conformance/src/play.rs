@@ -55,7 +55,9 @@ pub fn run(scenario: &Value, seed: u64, programs: &Programs) -> RunSummary {
             sink.played.borrow_mut().events.extend(wanted.cloned());
         }
     }));
-    let (world, played, kept) = (cluster.world.clone(), scenario.clone(), record.clone());
+    let world = cluster.world.clone();
+    let played = scenario.clone();
+    let kept = record.clone();
     cluster.user("script", move |ctx, client| {
         let nodes = played["nodes"].entries().map(|(name, _)| (name.to_string(), true)).collect();
         let player = Rc::new(ScenarioRunner {

@@ -87,7 +87,9 @@ impl Cli {
     /// Runs the program to completion. Panics if it cannot be started or times out.
     pub fn run<A: AsRef<OsStr>>(&self, arguments: impl IntoIterator<Item = A>) -> RunOutput {
         let mut child = self.start(arguments);
-        let (mut stdin, stdout, stderr) = (child.stdin.take(), child.stdout.take(), child.stderr.take());
+        let mut stdin = child.stdin.take();
+        let stdout = child.stdout.take();
+        let stderr = child.stderr.take();
         // All three pipes are handled concurrently, because a full one would block the program.
         std::thread::scope(|scope| {
             scope.spawn(move || {
@@ -109,7 +111,8 @@ impl Cli {
         let mut child = self.start(arguments);
         // The program may exit without reading its input.
         drop(child.stdin.take().map(|mut input| input.write_all(&self.input)));
-        let (stdout, stderr) = (child.stdout.take(), child.stderr.take());
+        let stdout = child.stdout.take();
+        let stderr = child.stderr.take();
         RunningProcess { cli: self, child: Some(child), pipes: [Pipe::read(stdout), Pipe::read(stderr)] }
     }
 
@@ -182,7 +185,8 @@ impl Pipe {
         let written = Arc::new(Mutex::new(Vec::new()));
         let into = written.clone();
         let reader = std::thread::spawn(move || {
-            let (mut pipe, mut part) = (pipe, [0; 4096]);
+            let mut pipe = pipe;
+            let mut part = [0; 4096];
             // A read error counts as the end of the output.
             while let Some(Ok(count @ 1..)) = pipe.as_mut().map(|pipe| pipe.read(&mut part)) {
                 into.lock().expect("nobody panics with it").extend_from_slice(&part[..count]);

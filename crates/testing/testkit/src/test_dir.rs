@@ -51,7 +51,8 @@ mod tests {
 
     #[test]
     fn folders_are_apart_and_vanish() {
-        let (one, two) = (TestDir::new(), TestDir::new());
+        let one = TestDir::new();
+        let two = TestDir::new();
         let file = one.write("deep/down/a.txt", "x");
         assert_eq!(fs::read_to_string(&file).unwrap(), "x");
         assert!(fs::read_dir(two.path()).unwrap().next().is_none());

@@ -121,10 +121,13 @@ impl ActionRunner {
     /// Starts a simulated user that performs one action.
     fn user(&mut self, cluster: &mut Cluster, action: Action) {
         self.users += 1;
-        let (failures, action) = (self.failures.clone(), Rc::new(action));
+        let failures = self.failures.clone();
+        let action = Rc::new(action);
         let world = cluster.world.clone();
         cluster.user(&format!("kubectl-{}", self.users), move |ctx, client| {
-            let (failures, action, world) = (failures.clone(), action.clone(), world.clone());
+            let failures = failures.clone();
+            let action = action.clone();
+            let world = world.clone();
             async move {
                 if let Err(failure) =
                     steps::execute(&SimulatedUser::new(ctx, client, world), &action, TIMEOUT, 0).await

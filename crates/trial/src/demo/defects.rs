@@ -101,7 +101,8 @@ fn node_replaced(shop: &Shop) -> Defect {
 
 /// A controller's upgrade rolls out a configuration with which pods never become ready.
 fn readiness_lost(shop: &Shop) -> Defect {
-    let (name, controller) = (shop.checkout, shop.controller);
+    let name = shop.checkout;
+    let controller = shop.controller;
     let never = Behaviour { ready_after: None, ..Behaviour::default() };
     let restart = value!({"spec": {"template": {"metadata": {"annotations": {
         "sessions.example.com/config-version": "2"}}}}});
@@ -129,7 +130,8 @@ fn readiness_lost(shop: &Shop) -> Defect {
 }
 
 fn image_misspelt(shop: &Shop) -> Defect {
-    let (name, version) = (shop.promotions, "1.1.O");
+    let name = shop.promotions;
+    let version = "1.1.O";
     let missing = Behaviour { image_missing: true, ..Behaviour::default() };
     Defect {
         name: "image-misspelt",

@@ -77,7 +77,8 @@ fn restarts(pod: &Value) -> i64 {
 }
 
 fn restarts_long_ago(shop: &Shop) -> Lookalike {
-    let (namespace, name) = (shop.namespace, shop.mailer);
+    let namespace = shop.namespace;
+    let name = shop.mailer;
     let ends = ExitBehaviour::Exits { after: DurationRange::secs(15, 30), code: 1 };
     let crashes = Behaviour { course: ends, ..Behaviour::default() };
     let deployment = objects::deployment(namespace, name, 1, objects::template(name, Pool::Files));
@@ -105,7 +106,8 @@ fn restarts_long_ago(shop: &Shop) -> Lookalike {
 }
 
 fn job_tried_again(shop: &Shop) -> Lookalike {
-    let (namespace, name) = (shop.namespace, shop.reindex);
+    let namespace = shop.namespace;
+    let name = shop.reindex;
     let ends = |code| Behaviour {
         course: ExitBehaviour::Exits { after: DurationRange::secs(3, 8), code },
         ..Behaviour::default()
@@ -136,7 +138,8 @@ fn job_tried_again(shop: &Shop) -> Lookalike {
 }
 
 fn claim_of_finished_job(shop: &Shop) -> Lookalike {
-    let (namespace, name) = (shop.namespace, shop.dump);
+    let namespace = shop.namespace;
+    let name = shop.dump;
     let template = objects::mounting(objects::template(name, Pool::Files), name);
     let made = vec![
         objects::claim(namespace, name, objects::DISK_CLASS),
@@ -157,7 +160,8 @@ fn claim_of_finished_job(shop: &Shop) -> Lookalike {
 }
 
 fn claim_waits(shop: &Shop) -> Lookalike {
-    let (namespace, name) = (shop.namespace, shop.scratch);
+    let namespace = shop.namespace;
+    let name = shop.scratch;
     let made = objects::claim(namespace, name, objects::DISK_CLASS);
     lookalike(
         "claim-waits",
@@ -172,7 +176,8 @@ fn claim_waits(shop: &Shop) -> Lookalike {
 }
 
 fn scaled_to_zero(shop: &Shop) -> Lookalike {
-    let (namespace, name) = (shop.namespace, shop.backoffice);
+    let namespace = shop.namespace;
+    let name = shop.backoffice;
     let made = vec![
         objects::deployment(namespace, name, 0, objects::template(name, Pool::General)),
         objects::service(namespace, name),
@@ -192,7 +197,8 @@ fn scaled_to_zero(shop: &Shop) -> Lookalike {
 
 /// A StatefulSet whose name starts with another's, so the name of a PVC does not identify its owner.
 fn claim_of_no_replica(shop: &Shop) -> Lookalike {
-    let (namespace, name) = (shop.namespace, format!("{}-archive", shop.database));
+    let namespace = shop.namespace;
+    let name = format!("{}-archive", shop.database);
     let set = objects::stateful_set(namespace, &name, 1, Pool::Files);
     let none = value!({"spec": {"replicas": 0}});
     let scale = PlannedAction::patch(&kinds::STATEFULSETS, namespace, &name, none);
@@ -217,7 +223,8 @@ fn claim_of_no_replica(shop: &Shop) -> Lookalike {
 }
 
 fn name_elsewhere(shop: &Shop) -> Lookalike {
-    let (namespace, name) = (shop.namespace, shop.erp);
+    let namespace = shop.namespace;
+    let name = shop.erp;
     lookalike(
         "name-elsewhere",
         object(shop, "v1", "Service", name),
@@ -234,7 +241,8 @@ fn name_elsewhere(shop: &Shop) -> Lookalike {
 }
 
 fn newborn(shop: &Shop) -> Lookalike {
-    let (namespace, name) = (shop.namespace, shop.newcomer);
+    let namespace = shop.namespace;
+    let name = shop.newcomer;
     let deployment = objects::deployment(namespace, name, 1, objects::template(name, Pool::General));
     let slow = Behaviour { ready_after: Some(DurationRange::secs(20, 40)), ..Behaviour::default() };
     lookalike(
@@ -257,7 +265,8 @@ fn newborn(shop: &Shop) -> Lookalike {
 }
 
 fn paused(shop: &Shop) -> Lookalike {
-    let (namespace, name) = (shop.namespace, format!("{}-next", shop.backoffice));
+    let namespace = shop.namespace;
+    let name = format!("{}-next", shop.backoffice);
     let deployment = objects::deployment(namespace, &name, 1, objects::template(&name, Pool::Files));
     let release = value!({"spec": {"paused": true, "template": {"metadata": {"annotations": {
         "example.com/release": "2"}}}}});
@@ -299,7 +308,8 @@ fn volume_in_stock(_: &Shop) -> Lookalike {
 }
 
 fn egress_but_names(shop: &Shop) -> Lookalike {
-    let (namespace, name) = (shop.namespace, shop.mailer);
+    let namespace = shop.namespace;
+    let name = shop.mailer;
     let policy = value!({
         "apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy",
         "metadata": {"name": name, "namespace": namespace},
@@ -321,7 +331,8 @@ fn egress_but_names(shop: &Shop) -> Lookalike {
 }
 
 fn config_optional(shop: &Shop) -> Lookalike {
-    let (namespace, name) = (shop.namespace, format!("{}-beta", shop.chat));
+    let namespace = shop.namespace;
+    let name = format!("{}-beta", shop.chat);
     let mut template = objects::template(&name, Pool::Files);
     let container = template["spec"]["containers"].items()[0]
         .clone()

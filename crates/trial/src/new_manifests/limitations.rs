@@ -45,7 +45,8 @@ fn is_custom_version(api_version: &str) -> bool {
 
 /// Returns why a finding may not occur in the real cluster.
 pub(super) fn limitation(finding: &Finding, manifests: &[Value], has_real_nodes: bool) -> Option<String> {
-    let (code, namespace) = (Code::parse(&finding.code)?, finding.object.namespace.as_str());
+    let code = Code::parse(&finding.code)?;
+    let namespace = finding.object.namespace.as_str();
     let is_custom = |object: &&Value| is_custom_version(object.api_version());
     let has_operator = manifests.iter().any(|object| object.kind() == CRD);
     let limitation = match code {

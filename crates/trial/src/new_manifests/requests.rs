@@ -56,7 +56,8 @@ impl<'a> Kinds<'a> {
     }
 
     fn resource(&self, object: &Value) -> Result<Resource, Disposition> {
-        let (kind, (group, version)) = (object.kind(), split_api_version(object.api_version()));
+        let kind = object.kind();
+        let (group, version) = split_api_version(object.api_version());
         let unserved = |remedy: String| {
             let message = format!("no matches for kind {kind:?} in version {:?}", object.api_version());
             Disposition::Unserved { message, remedy }

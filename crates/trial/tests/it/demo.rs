@@ -43,7 +43,8 @@ fn each_fault_makes_exactly_its_findings(seeds: std::ops::Range<u64>) -> BTreeSe
         let Some(defect) = whole.defects.iter().find(|defect| left_out.insert(defect.name)) else { continue };
         let (_, without) = run(seed, &[defect.name]);
         check(seed, &without);
-        let (mut before, after) = (findings(&chapter), findings(&without));
+        let mut before = findings(&chapter);
+        let after = findings(&without);
         let is_of_fault =
             |text: &str| defect.expected.iter().any(|expected| text.starts_with(expected.code.as_str()));
         let missing: Vec<String> =

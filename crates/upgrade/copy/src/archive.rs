@@ -62,7 +62,8 @@ fn pack_archive<'a>(
     objects: impl Iterator<Item = (&'a GroupResource, &'a Value)>,
     record: &Record,
 ) -> io::Result<(Vec<u8>, usize, ResourceList)> {
-    let (mut count, mut listed) = (0, ResourceList::new());
+    let mut count = 0;
+    let mut listed = ResourceList::new();
     let time = record.taken().map_or(0, |taken| taken.as_nanos() / 1_000_000_000);
     let mut archive = Builder::new(GzEncoder::new(Vec::new(), Compression::fast()));
     let mut add = |path: &str, text: &str| {
@@ -80,7 +81,8 @@ fn pack_archive<'a>(
             "" => "cluster".to_owned(),
             namespace => format!("namespaces/{namespace}"),
         };
-        let (name, api_version) = (object.name(), object.api_version());
+        let name = object.name();
+        let api_version = object.api_version();
         let version = api_version.rsplit('/').next().unwrap_or_default();
         let mut text = json::to_string(object);
         count += 1;

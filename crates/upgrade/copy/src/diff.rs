@@ -130,7 +130,9 @@ const ASPECTS: &[Aspect] = &[
 /// Compares two clusters, each with its display name.
 pub fn compare([one, other]: [(&str, &Loaded); 2]) -> Chapter {
     let mut chapter = Chapter::new("copy-diff", &format!("Differences between {} and {}", one.0, other.0));
-    let (mut alike, mut unknown, mut differing) = (Vec::new(), Vec::new(), Vec::new());
+    let mut alike = Vec::new();
+    let mut unknown = Vec::new();
+    let mut differing = Vec::new();
     for aspect in ASPECTS {
         let (Some(here), Some(there)) = ((aspect.inventory)(one.1), (aspect.inventory)(other.1)) else {
             unknown.push(aspect.label());

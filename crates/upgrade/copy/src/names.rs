@@ -68,7 +68,8 @@ impl NameMap {
             return Cow::Borrowed(text);
         }
         found.sort_by_key(|found| (found.start(), std::cmp::Reverse(found.end())));
-        let (mut replaced, mut done) = (String::with_capacity(text.len()), 0);
+        let mut replaced = String::with_capacity(text.len());
+        let mut done = 0;
         for found in found {
             if found.start() < done {
                 continue;
@@ -95,7 +96,8 @@ impl NameMap {
 fn read(node: &Node<'_>) -> Read<Replacement> {
     let mut fields = node.fields()?;
     let [from, to] = ["from", "to"].map(|field| fields.require(field));
-    let (from, to) = (from?, to?);
+    let from = from?;
+    let to = to?;
     fields.finish()?;
     for node in [&from, &to] {
         if node.text()?.trim().is_empty() {

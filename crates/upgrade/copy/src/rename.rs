@@ -50,7 +50,8 @@ pub fn rename(view: &View, names: &NameMap) -> Result<Renamed, NameCollision> {
         // The group and plural of a custom resource may contain a name too.
         let mut part = |text: &str| names.replace(text, &mut renamed.counts).into_owned();
         let resource = GroupResource::new(&part(&resource.group), &part(&resource.resource));
-        let (old_name, name) = (object.full_name(), new.full_name());
+        let old_name = object.full_name();
+        let name = new.full_name();
         if let Some(other) = places.insert((resource.clone(), name.clone()), old_name.clone()) {
             return Err(NameCollision {
                 resource: resource.to_string(),

@@ -128,7 +128,8 @@ impl Api {
         for response in responses {
             // A group that the previous version served stays in the list for a moment.
             let Response::Accepted(list) = response else { continue };
-            let (api_version, entries) = (list["groupVersion"].str(), list["resources"].items());
+            let api_version = list["groupVersion"].str();
+            let entries = list["resources"].items();
             for entry in entries {
                 let allows = |verb: &str| entry["verbs"].items().iter().any(|known| *known == verb);
                 // This excludes ComponentStatuses, for which the API server would connect to other ports.
@@ -228,7 +229,8 @@ impl Api {
         for (kind, resources) in self.resources.iter().filter(|(kind, _)| !UNLISTED.contains(&kind.pair())) {
             let is_wanted = |resource: &&Resource| wanted.get(kind) == Some(&resource.name.api_version());
             let resource = &resources.iter().find(is_wanted).unwrap_or(&resources[0]).name;
-            let (api_version, mut next) = (resource.api_version(), String::new());
+            let api_version = resource.api_version();
+            let mut next = String::new();
             loop {
                 let path = format!("{}?limit={PAGE_OBJECTS}&continue={next}", path_of(resource, "", None));
                 let page = match self.send(Request::get(&path)).await? {

@@ -143,7 +143,9 @@ impl Binaries {
             first = first.any_patch();
         }
         let between = (first.minor..to.minor).skip(1).map(|minor| Version { minor, patch: None });
-        let (mut versions, mut missing, mut directories) = (Vec::new(), Vec::new(), Vec::new());
+        let mut versions = Vec::new();
+        let mut missing = Vec::new();
+        let mut directories = Vec::new();
         for wanted in [first].into_iter().chain(between).chain([to]) {
             let found = newest(wanted).and_then(|(named, path)| {
                 let [api_server, controller_manager] = Component::ALL.map(|it| file_in(path, it.name()));

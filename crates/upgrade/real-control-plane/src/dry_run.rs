@@ -42,7 +42,8 @@ pub(crate) async fn dry_runs(api: &Api, listing: &Listing) -> Result<DryRuns> {
         Ok(((key.clone(), Operation::CreatePod), response))
     };
     let pods = listing.objects.iter().filter_map(|(key, object)| Some((key, pod_of(object)?)));
-    let (updates, pods) = (for_each(&listing.objects, update).await?, for_each(pods, create).await?);
+    let updates = for_each(&listing.objects, update).await?;
+    let pods = for_each(pods, create).await?;
     Ok(updates.into_iter().chain(pods).collect())
 }
 

@@ -79,7 +79,8 @@ impl<'a> Loader<'a> {
 
     /// Loads the objects that earlier versions did not serve. Returns how many this version accepted.
     pub(crate) async fn load_unserved(&mut self, api: &Api) -> Result<usize> {
-        let (objects, before) = (std::mem::take(&mut self.unserved), self.loaded.len());
+        let objects = std::mem::take(&mut self.unserved);
+        let before = self.loaded.len();
         self.create_all(api, objects).await?;
         Ok(self.loaded.len() - before)
     }

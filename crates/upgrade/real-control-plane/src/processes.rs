@@ -104,7 +104,8 @@ impl Process {
         while !is_ready().await {
             self.check()?;
             if began.elapsed() > START_TIMEOUT {
-                let (program, reason) = (self.program, self.last_error());
+                let program = self.program;
+                let reason = self.last_error();
                 return Err(ControlPlaneError::NotReady { program, limit: START_TIMEOUT, reason });
             }
             sleep(POLL).await;
@@ -114,7 +115,8 @@ impl Process {
 
     fn last_error(&self) -> String {
         let read = || -> io::Result<Vec<u8>> {
-            let (mut file, mut tail) = (File::open(&self.log)?, Vec::new());
+            let mut file = File::open(&self.log)?;
+            let mut tail = Vec::new();
             file.seek(SeekFrom::Start(file.metadata()?.len().saturating_sub(LOG_TAIL_BYTES)))?;
             file.take(LOG_TAIL_BYTES).read_to_end(&mut tail)?;
             Ok(tail)

@@ -15,7 +15,8 @@ pub(crate) fn step(view: &View, from: Option<Release>, to: Release) -> Option<Pl
         Some(_) => format!("v{release}"),
         None => Schema::for_version(release.minor).patch_version().to_owned(),
     };
-    let (old, new) = (from.map(tag), tag(to));
+    let old = from.map(tag);
+    let new = tag(to);
     let workloads = KINDS.into_iter().flat_map(|kind| view.list_in(kind, "kube-system"));
     let changes: Vec<[Value; 2]> =
         workloads.filter_map(|workload| change(workload, old.as_deref(), &new)).collect();

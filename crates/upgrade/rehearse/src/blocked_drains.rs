@@ -108,7 +108,9 @@ fn blocked(subject: ObjectRef, why: &str, Blockage { nodes, budgets }: Blockage)
 
 /// Returns what makes a PDB allow an eviction.
 fn budget_remedy(budget: &Value) -> String {
-    let (name, spec, status) = (budget.name(), &budget["spec"], &budget["status"]);
+    let name = budget.name();
+    let spec = &budget["spec"];
+    let status = &budget["status"];
     if spec["maxUnavailable"] == 0 || spec["maxUnavailable"] == "0%" || spec["minAvailable"] == "100%" {
         format!(
             "set maxUnavailable: 1 in the PDB {name}, which allows no eviction with any number of replicas"

@@ -222,7 +222,8 @@ impl Plan {
         let mut serve = self.from.minor;
         let chunks = self.steps.chunk_by(|one, next| one.to.minor == next.to.minor);
         let steps = chunks.flat_map(|steps| {
-            let (to, served) = (steps[0].to, std::mem::replace(&mut serve, steps[0].to.minor));
+            let to = steps[0].to;
+            let served = std::mem::replace(&mut serve, steps[0].to.minor);
             let emulates = served != to.minor && served >= EMULATED_MIN;
             let emulate = |step: &PlanStep| PlanStep {
                 emulate: (step.part == ClusterPart::ApiServers && emulates).then_some(served),
@@ -299,7 +300,8 @@ impl Plan {
             let last = steps.iter().rev().find(|step| step.part == ClusterPart::ApiServers);
             last.map_or(self.from, |step| step.to)
         };
-        let (before, after) = (apis(&self.steps[..step - 1]), apis(&self.steps[..step]));
+        let before = apis(&self.steps[..step - 1]);
+        let after = apis(&self.steps[..step]);
         if before.is(runs) || after.is(runs) {
             return Ok(());
         }

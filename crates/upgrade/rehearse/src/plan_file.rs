@@ -117,7 +117,9 @@ impl Plan {
 
 /// Parses the steps, and checks their order against the Version Skew Policy (kubernetes.io).
 fn read_steps(node: &Node<'_>, from: Release, rules: &RuleSet) -> Read<Vec<PlanStep>> {
-    let (mut apis, mut served, mut controllers) = (from.minor, from.minor, from.minor);
+    let mut apis = from.minor;
+    let mut served = from.minor;
+    let mut controllers = from.minor;
     let read = |node: &Node<'_>| {
         let mut fields = node.fields()?;
         let what = fields.require("upgrade")?;
@@ -204,7 +206,8 @@ fn read_steps(node: &Node<'_>, from: Release, rules: &RuleSet) -> Read<Vec<PlanS
             };
             fields.or(field, value!([]), read)
         };
-        let (steps, back) = (addon_steps("steps")?, addon_steps("back")?);
+        let steps = addon_steps("steps")?;
+        let back = addon_steps("back")?;
         let faults = fields.get("faults");
         faults.as_ref().map_or(Ok(()), scenario::check_faults)?;
         let run = fields.maybe("run", command)?;

@@ -52,8 +52,8 @@ pub(crate) fn describe(platforms: &NodePlatforms<'_>, plan: &Plan) -> String {
 
 /// Returns why a blocked drain matters on a platform.
 pub(crate) fn after_blocked_drain(platform: &Platform) -> String {
-    let (title, timeout) =
-        (&platform.title, duration_text(platform.drain_timeout.unwrap_or(crate::plan::DRAIN_TIMEOUT)));
+    let title = &platform.title;
+    let timeout = duration_text(platform.drain_timeout.unwrap_or(crate::plan::DRAIN_TIMEOUT));
     match platform.after_timeout {
         AfterTimeout::Fail => {
             format!("on {title}, the upgrade fails if a node is not drained within {timeout}")

@@ -111,8 +111,8 @@ fn seconds(field: &Value, default: i64) -> Duration {
 /// Returns the start-up time that the status of a Ready pod shows. The shortest time covers only what its containers did. The
 /// longest also covers image pulls and volume attachment, and a readiness probe that comes one period late.
 fn measured_start(pod: &Value, of_spec: DurationRange) -> Option<DurationRange> {
-    let (containers, statuses) =
-        (pod["spec"]["containers"].items(), pod["status"]["containerStatuses"].items());
+    let containers = pod["spec"]["containers"].items();
+    let statuses = pod["status"]["containerStatuses"].items();
     let between = |from: Option<Time>, to: Option<Time>| {
         let (from, to) = from.zip(to).filter(|(from, to)| from <= to)?;
         Some(to.since(from)).filter(|time| *time <= START_MAX.max(of_spec.longest))

@@ -131,7 +131,8 @@ async fn run_and_clean_up<C: LiveClient>(
     rules: &RuleSet,
 ) -> Result<(), UpgradeError> {
     let steps = read(&test.steps, version, rules)?;
-    let (tracking, mut made) = (TrackingClient::new(cluster), Vec::new());
+    let tracking = TrackingClient::new(cluster);
+    let mut made = Vec::new();
     let mut result = Ok(());
     for step in &steps {
         if let Action::Create(objects) = &step.action {
@@ -144,7 +145,8 @@ async fn run_and_clean_up<C: LiveClient>(
     }
     let cleanup = TrackingClient::protecting_others(cluster, tracking.into_created(), &|_| {});
     for (resource, object) in made.into_iter().rev() {
-        let (namespace, name) = (object.namespace().to_owned(), object.name().to_owned());
+        let namespace = object.namespace().to_owned();
+        let name = object.name().to_owned();
         let target = Target { resource: resource.clone(), namespace, name };
         let gone = Action::Delete { target, propagation: Some("Background"), grace_s: None };
         result = result.and(steps::execute(&cleanup, &gone, TEST_MAX, 0).await);
@@ -192,7 +194,8 @@ pub(crate) fn run_simulated(
 /// Returns the default tests: roll out and scale a healthy Deployment of an application, and run a Job.
 pub(crate) fn tests(view: &View) -> Vec<SmokeTest> {
     let Some(chosen) = choice::deployment(view) else { return Vec::new() };
-    let (namespace, name) = (chosen.namespace(), chosen.name());
+    let namespace = chosen.namespace();
+    let name = chosen.name();
     let target = || value!({"kind": "Deployment", "namespace": namespace, "name": name});
     let reaches = |field: &str, count: i64| {
         let wait = target().with(&["field"], field).with(&["equals"], count);

@@ -50,7 +50,8 @@ pub struct Contents {
 }
 
 fn trailer_of(mut database: impl Read) -> io::Result<String> {
-    let (mut context, mut buffer) = (Context::new(&SHA256), vec![0; 1 << 16]);
+    let mut context = Context::new(&SHA256);
+    let mut buffer = vec![0; 1 << 16];
     while let count @ 1.. = database.read(&mut buffer)? {
         context.update(&buffer[..count]);
     }
@@ -60,8 +61,8 @@ fn trailer_of(mut database: impl Read) -> io::Result<String> {
 
 /// Returns the size of the database in a backup, and the trailer after it.
 fn stored_trailer(file: &File) -> Option<(u64, [u8; TRAILER_BYTES])> {
-    let (size, mut trailer) =
-        (file.metadata().ok()?.len().checked_sub(TRAILER_BYTES as u64)?, [0; TRAILER_BYTES]);
+    let size = file.metadata().ok()?.len().checked_sub(TRAILER_BYTES as u64)?;
+    let mut trailer = [0; TRAILER_BYTES];
     file.read_exact_at(&mut trailer, size).ok()?;
     trailer.starts_with(TRAILER_LABEL.as_bytes()).then_some((size, trailer))
 }
@@ -133,7 +134,8 @@ pub fn restore(state: &Path, input: &mut dyn Read) -> Result<(Contents, Option<P
     }
     let _lock = lock(state)?;
     let directory = temporary_directory_in(state, "restore")?;
-    let (copy, database) = (directory.path().join(DATABASE), state.join(DATABASE));
+    let copy = directory.path().join(DATABASE);
+    let database = state.join(DATABASE);
     let mut file = File::create_new(&copy)?;
     if io::copy(&mut header.as_slice().chain(input).take(BYTES_MAX + 1), &mut file)? > BYTES_MAX {
         return Err(BackupError::TooLarge);

@@ -226,7 +226,8 @@ impl Engine {
     /// Removes the state of deleted tasks and triggers. Their history is kept for a while, in case the wrong
     /// file was given.
     fn remove_others(&self) -> DbResult<()> {
-        let (store, now) = (&self.store, self.now());
+        let store = &self.store;
+        let now = self.now();
         let is_gone = |key: &str| {
             self.trigger(key).is_none()
                 && !self.is_temporarily_missing(key.split(' ').next().unwrap_or_default())

@@ -47,7 +47,8 @@ impl Engine {
     /// Processes an object from a list or a watch.
     pub(crate) fn observe(&self, trigger: &Trigger, object: &Value) -> DbResult<()> {
         let Some(task) = self.task(&trigger.task).filter(|_| trigger.covers(object)) else { return Ok(()) };
-        let (uid, before) = (object.uid(), self.record(trigger, object.uid())?);
+        let uid = object.uid();
+        let before = self.record(trigger, object.uid())?;
         let has_begun = self.has_begun(trigger)?;
         let cause = || format!("{} {}", ObjectRef::of(object), trigger.event.words);
         let generation = match trigger.is_deletion() {

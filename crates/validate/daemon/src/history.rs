@@ -184,7 +184,8 @@ pub(crate) fn update(
     let open = history.open()?;
     let mut open: BTreeMap<&str, &FindingRow> =
         open.iter().map(|entry| (entry.identity.as_str(), entry)).collect();
-    let (mut changes, mut positions) = (Vec::new(), BTreeMap::new());
+    let mut changes = Vec::new();
+    let mut positions = BTreeMap::new();
     let found = ranked(report, &history.checks);
     for (position, (urgency, (check, finding))) in urgencies(&found).into_iter().zip(found).enumerate() {
         let id = history.set_finding(check, finding, urgency, position)?;
@@ -339,8 +340,9 @@ impl History<'_> {
                    ON CONFLICT DO UPDATE SET command = ?4, stages = ?6, outcome = ?7, errors = ?8, last_seen = ?9,
                    failures = CASE ?7 WHEN 'fail' THEN failures + 1 WHEN 'error' THEN failures ELSE 0 END";
         for check in checks.values() {
-            let (stages, outcome, errors) =
-                (stages(&run.command, &check.stages), check.outcome.as_str(), check.errors.len() as i64);
+            let stages = stages(&run.command, &check.stages);
+            let outcome = check.outcome.as_str();
+            let errors = check.errors.len() as i64;
             store.execute(
                 sql,
                 &[&run.task, scope, &check.name, &run.command, &check.layer, &stages, &outcome, &errors, now],

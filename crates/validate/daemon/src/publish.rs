@@ -76,7 +76,8 @@ pub async fn push(url: &str, run: Option<(&Report, Duration)>) -> Result<(), Pub
 /// Returns the RBAC permissions that [`write_reports`] needs.
 pub fn rbac_rules(name: &str) -> Vec<PolicyRule> {
     let rule = |(api_version, kind): (&str, &str)| {
-        let (group, plural) = (api_version.split('/').next().unwrap_or_default(), kind.to_lowercase() + "s");
+        let group = api_version.split('/').next().unwrap_or_default();
+        let plural = kind.to_lowercase() + "s";
         PolicyRule::new(
             group,
             &[&format!("cluster{plural}"), &plural],
@@ -107,7 +108,8 @@ pub async fn write_reports(
         let reference = value!({"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "ClusterRole", "name": owner, "uid": uid});
         metadata.set(&["ownerReferences"], std::iter::once(reference).collect::<Value>());
     }
-    let (mut report, mut done) = (report, Vec::new());
+    let mut report = report;
+    let mut done = Vec::new();
     for (api_version, kind) in GROUPS {
         match send(&cluster, Method::GET, &format!("/apis/{api_version}"), None).await {
             Err(error) if error.code() == Some(404) => {}
@@ -164,7 +166,8 @@ impl ReportWriter<'_> {
     /// Writes and deletes Reports. One rejected write does not stop the others.
     async fn write(&self, report: Option<&Report>) -> Result<String, PublishError> {
         let Self { cluster, api_version, kind, metadata } = *self;
-        let (name, resource) = (metadata["name"].str(), kind.to_lowercase() + "s");
+        let name = metadata["name"].str();
+        let resource = kind.to_lowercase() + "s";
         let mut stored = BTreeMap::new();
         for scope in ["cluster", ""] {
             let objects =
@@ -178,7 +181,8 @@ impl ReportWriter<'_> {
             "" => format!("/apis/{api_version}/cluster{resource}/{name}"),
             _ => format!("/apis/{api_version}/namespaces/{}/{resource}/{name}", escape(namespace)),
         };
-        let (mut requests, mut refused) = (Vec::new(), Vec::new());
+        let mut requests = Vec::new();
+        let mut refused = Vec::new();
         for (namespace, content) in &wanted {
             let object = self.object(namespace, content);
             let is_same = |before: &Value| {
@@ -201,7 +205,8 @@ impl ReportWriter<'_> {
         requests.extend(
             stored.values().filter(|of| is_ours(of)).map(|of| (Method::DELETE, path(of.namespace()), None)),
         );
-        let (mut written, mut deleted) = (0, 0);
+        let mut written = 0;
+        let mut deleted = 0;
         for (method, path, object) in requests {
             match send(cluster, method, &path, object.as_ref()).await {
                 Ok(_) if object.is_some() => written += 1,

@@ -54,7 +54,8 @@ impl Engine {
     /// Queues a run or counts a skip. Returns false if the request must wait, because the queued run is for
     /// another object or because it is for an upgrade, which is never dropped.
     pub(crate) fn queue(&self, task: &Task, request: &RunRequest<'_>) -> DbResult<bool> {
-        let (store, name) = (&self.store, &task.name);
+        let store = &self.store;
+        let name = &task.name;
         let RunRequest { mut cause, variables, mut upgrade_began } = *request;
         let open = store.rows::<Run>("SELECT * FROM runs WHERE task = ? AND ended IS NULL", &[name])?;
         let replaces = task.concurrency == Concurrency::Replace;
@@ -171,7 +172,9 @@ impl Engine {
 
     /// Stores the result of a run, and returns its final state.
     fn end(&self, run: &Run, task: &Task, report: &Report, has_report: bool) -> DbResult<&'static str> {
-        let (store, now, code) = (&self.store, self.now(), report.verdict.exit_code);
+        let store = &self.store;
+        let now = self.now();
+        let code = report.verdict.exit_code;
         let before = store.value::<String>("SELECT state FROM runs WHERE id = ?", &[&run.id])?;
         let state = match before.as_deref() {
             // The task was removed.
@@ -196,7 +199,8 @@ impl Engine {
 
     /// Deletes history by its age. A task's last result and its open findings stay, because they are its current state.
     pub(crate) fn expire(&self) -> DbResult<()> {
-        let (store, now) = (&self.store, self.now());
+        let store = &self.store;
+        let now = self.now();
         if let Some(oldest) = self.config.keep_days.map(|days| now - days * DAY_SECONDS) {
             let sql = "DELETE FROM runs WHERE ended < ?
                        AND id NOT IN (SELECT max(id) FROM runs WHERE exit_code NOT NULL GROUP BY task) RETURNING id";

@@ -71,7 +71,8 @@ impl Cron {
 
     /// Reads a task's `schedule`, `timeZone` and `missed` fields.
     pub(crate) fn read(fields: &mut Fields<'_>) -> Read<Option<Self>> {
-        let (zone, missed) = (fields.get("timeZone"), fields.get("missed"));
+        let zone = fields.get("timeZone");
+        let missed = fields.get("missed");
         let Some(schedule) = fields.get("schedule") else {
             return zone
                 .or(missed)
@@ -96,7 +97,8 @@ impl Cron {
 
     /// Returns the last due time from `due` to `now`, and the number of earlier ones.
     fn last(&self, due: i64, now: i64) -> (i64, i64) {
-        let (mut last, mut before) = (due, 0);
+        let mut last = due;
+        let mut before = 0;
         while let Some(next) = self.after(last).filter(|next| *next <= now) {
             (last, before) = (next, before + 1);
             let span = last - due;
@@ -113,12 +115,13 @@ impl Cron {
 impl Engine {
     /// Stores a task that is new or whose schedule has changed.
     pub(crate) fn plan(&self, task: &Task) -> DbResult<()> {
-        let (now, cron) = (self.now(), task.cron.as_ref());
+        let now = self.now();
+        let cron = task.cron.as_ref();
         let sql = "INSERT INTO tasks (task, schedule, due, planned, added) VALUES (?1, ?2, ?3, ?4, ?4)
                    ON CONFLICT DO UPDATE SET schedule = ?2, due = ?3, planned = ?4, added = ?4, removed = NULL
                    WHERE schedule != ?2 OR removed";
-        let (mut text, first) =
-            (cron.map_or(String::new(), |cron| cron.text.clone()), cron.and_then(|cron| cron.first(now)));
+        let mut text = cron.map_or(String::new(), |cron| cron.text.clone());
+        let first = cron.and_then(|cron| cron.first(now));
         if text.starts_with("@every") {
             // Changing the command restarts an interval.
             text += &format!(" {}", digest(&task.command.join("\0")));

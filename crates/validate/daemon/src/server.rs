@@ -197,7 +197,8 @@ pub async fn serve(mut config: Config, options: &ServeOptions) -> Result<(), Ser
         opened => Some(opened?),
     };
     let state = std::path::absolute(&options.state).map_err(|error| unusable(&options.state, error))?;
-    let (runs, database) = (state.join(RUNS), state.join(DATABASE));
+    let runs = state.join(RUNS);
+    let database = state.join(DATABASE);
     let _lock = lock(&state).map_err(|error| unusable(&state, error))?;
     DirBuilder::new().recursive(true).mode(0o700).create(&runs).map_err(|error| unusable(&runs, error))?;
     let store = Store::open(&database).map_err(|error| unusable(&database, error))?;

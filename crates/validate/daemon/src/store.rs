@@ -90,7 +90,8 @@ impl Store {
 
     /// Runs `write` in a transaction, and returns whether any row changed.
     pub(crate) fn transaction(&self, write: &mut dyn FnMut() -> DbResult<()>) -> DbResult<bool> {
-        let (before, transaction) = (self.0.total_changes(), self.0.unchecked_transaction()?);
+        let before = self.0.total_changes();
+        let transaction = self.0.unchecked_transaction()?;
         write()?;
         transaction.commit()?;
         Ok(self.0.total_changes() != before)

@@ -200,8 +200,8 @@ impl Engine {
         if !self.config.testkube.namespaces.iter().any(|taken| taken == namespace) {
             return Err(TestkubeError::NamespaceNotEnabled { namespace: namespace.to_owned() });
         }
-        let (pattern, selector) =
-            (trigger::pattern(wanted, "name")?, trigger::selector(&wanted["labelSelector"])?);
+        let pattern = trigger::pattern(wanted, "name")?;
+        let selector = trigger::selector(&wanted["labelSelector"])?;
         let is_wanted = |workflow: &&Value| {
             pattern.as_ref().is_some_and(|pattern| pattern.is_match(workflow.name()))
                 || !selector.is_everything() && selector.matches(workflow.labels())

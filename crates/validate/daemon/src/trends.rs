@@ -51,7 +51,8 @@ impl Figures {
                 .map(|(.., count)| count)
                 .sum()
         };
-        let (runs, mut seen) = (count(&["pass", "warn", "fail", "error"]), 0);
+        let runs = count(&["pass", "warn", "fail", "error"]);
+        let mut seen = 0;
         let p95 = rows.iter().find(|(.., count)| {
             seen += count;
             seen * 100 >= runs * 95

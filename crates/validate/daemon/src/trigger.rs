@@ -288,9 +288,10 @@ impl Trigger {
     pub(crate) fn selects(&self, object: &Value, before: &str) -> bool {
         let mut past = before.split(' ').skip(1);
         let holds = |of: &FieldMatch| {
-            let (now, before) = (text_at(&of.path, object), past.next().unwrap_or_default());
-            let (is_equal, has_changed) =
-                (now.as_ref() == Some(&of.value), now.as_deref().map(digest).unwrap_or_default() != before);
+            let now = text_at(&of.path, object);
+            let before = past.next().unwrap_or_default();
+            let is_equal = now.as_ref() == Some(&of.value);
+            let has_changed = now.as_deref().map(digest).unwrap_or_default() != before;
             match of.test {
                 MatchOperator::Equals => is_equal,
                 MatchOperator::NotEquals => !is_equal,
@@ -311,8 +312,8 @@ impl Trigger {
         self.conditions.iter().all(|wanted| {
             let found = object.condition(wanted["type"].str());
             let updated = found["lastUpdateTime"].as_time().max(found["lastTransitionTime"].as_time());
-            let (age, age_max) =
-                (updated.map_or(0, |time| now.since(time).as_secs() as i64), wanted["ttl"].int());
+            let age = updated.map_or(0, |time| now.since(time).as_secs() as i64);
+            let age_max = wanted["ttl"].int();
             found["status"] == wanted["status"]
                 && (wanted["reason"].str().is_empty() || found["reason"] == wanted["reason"])
                 && (age_max == 0 || age <= age_max)
@@ -371,7 +372,8 @@ impl Trigger {
                 path.ok_or_else(|| field.error("invalid JSONPath; expected a path such as .status.phase"))?;
             self.target.check_path(field.text()?).map_err(|why| field.error(why.to_string()))?;
 
-            let (from, to) = (fields.maybe("from", scalar)?, fields.maybe("to", scalar)?);
+            let from = fields.maybe("from", scalar)?;
+            let to = fields.maybe("to", scalar)?;
             // An object may already have the target value when it is first observed.
             self.event.counts_first = to.is_some();
             for (test, value) in [

@@ -54,7 +54,9 @@ impl Engine {
     }
 
     fn observe_versions(&self, trigger: &Trigger, server: &str) -> DbResult<()> {
-        let (kubelets, key, now) = (self.kubelets.borrow(), &trigger.key, self.now());
+        let kubelets = self.kubelets.borrow();
+        let key = &trigger.key;
+        let now = self.now();
         let others =
             kubelets.values().filter(|kubelet| !kubelet.is_empty() && numbers(kubelet) < numbers(server));
         let behind = others.clone().count() as i64;

@@ -62,7 +62,8 @@ impl Engine {
     pub(crate) async fn watch_forever(self: Rc<Self>, target: WatchTarget, keys: Vec<String>) {
         self.listed.borrow_mut().remove(&target);
         let watch = Watch { engine: &self, target: &target, keys: &keys };
-        let (mut cursor, mut pause) = (None, PAUSE_MIN);
+        let mut cursor = None;
+        let mut pause = PAUSE_MIN;
         loop {
             let began = Instant::now();
             match watch.resume(&mut cursor).await {
@@ -128,7 +129,9 @@ impl Watch<'_> {
 
     /// Lists without a `resourceVersion`, so that a lagging API server cannot revert a record.
     async fn list(&self, path: String) -> Result<WatchCursor, ClusterError> {
-        let (engine, mut uids, mut next) = (self.engine, BTreeSet::new(), String::new());
+        let engine = self.engine;
+        let mut uids = BTreeSet::new();
+        let mut next = String::new();
         loop {
             let page = expect_list(engine.get(&format!("{path}?limit={PAGE_OBJECTS}{next}")).await?)?;
             let revision = page["metadata"]["resourceVersion"].as_str();
@@ -157,7 +160,9 @@ impl Watch<'_> {
     }
 
     async fn watch(&self, cursor: &mut WatchCursor) -> Result<(), ClusterError> {
-        let (engine, seconds, from) = (self.engine, WATCH.as_secs(), escape(&cursor.revision));
+        let engine = self.engine;
+        let seconds = WATCH.as_secs();
+        let from = escape(&cursor.revision);
         let path = format!(
             "{}?watch=true&allowWatchBookmarks=true&timeoutSeconds={seconds}&resourceVersion={from}",
             cursor.path
@@ -168,7 +173,8 @@ impl Watch<'_> {
         engine.track_problem(&self.target.component(), Ok::<_, ClusterError>(()));
         engine.listed.borrow_mut().entry(self.target.clone()).or_insert_with(Instant::now);
         engine.wake.notify_one();
-        let (end, mut bytes) = (Instant::now() + WATCH + PAUSE_MAX, Vec::new());
+        let end = Instant::now() + WATCH + PAUSE_MAX;
+        let mut bytes = Vec::new();
         while let Some(chunk) = timeout_at(end, chunks.next()).await.map_err(timed_out)? {
             bytes.extend_from_slice(&chunk);
             while bytes.len() < BATCH_BYTES_MAX
@@ -187,7 +193,8 @@ impl Watch<'_> {
     }
 
     async fn take_lines(&self, lines: &[u8], cursor: &mut WatchCursor) -> Result<(), ClusterError> {
-        let (mut objects, mut ended) = (Vec::new(), Ok(()));
+        let mut objects = Vec::new();
+        let mut ended = Ok(());
         for line in lines.split(|byte| *byte == b'\n').filter(|line| !line.is_empty()) {
             let event = json::parse(line).unwrap_or_default();
             let object = &event["object"];

@@ -49,7 +49,8 @@ pub fn compare(declared: &[Declaration], running: &View) -> CheckResult {
     let mut findings = Vec::new();
     let mut looked_at: BTreeMap<String, usize> = BTreeMap::new();
     // The objects that could not be looked up, and those that could not be normalized.
-    let (mut unknown, mut as_written) = (ByReason::new(), ByReason::new());
+    let mut unknown = ByReason::new();
+    let mut as_written = ByReason::new();
     for declaration in declared {
         let object = &declaration.object;
         let Some(kind) = resource_of(running, object) else {

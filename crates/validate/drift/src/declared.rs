@@ -32,7 +32,8 @@ impl Declaration {
 /// Returns the declarations that a cluster stores, which are Helm release manifests and last-applied
 /// configurations, and a message for each that is unreadable.
 pub fn declared_in_cluster(view: &View) -> (Vec<Declaration>, Vec<String>) {
-    let (mut declared, mut unreadable) = (Vec::new(), Vec::new());
+    let mut declared = Vec::new();
+    let mut unreadable = Vec::new();
     for secret in view.list("secrets") {
         let release = &secret["release"];
         if release.is_null() {
@@ -114,7 +115,8 @@ pub fn record_dry_runs<E: Display>(
             Err(error) => *errors.entry(error.to_string()).or_default() += 1,
         }
     }
-    let (first, failed) = (errors.keys().next()?, errors.values().sum::<usize>());
+    let first = errors.keys().next()?;
+    let failed = errors.values().sum::<usize>();
     Some(format!(
         "the server-side dry run failed for {failed} of {}, so Seaworthy computed the defaults itself: {first}",
         report::plural(total, "object")

@@ -40,7 +40,8 @@ fn part(text: &str, from: usize) -> String {
 
 /// Returns excerpts of two values around their first difference.
 fn short_both(one: &Value, other: &Value) -> (String, String) {
-    let (one, other) = (one.to_string(), other.to_string());
+    let one = one.to_string();
+    let other = other.to_string();
     let alike = one.chars().zip(other.chars()).take_while(|(a, b)| a == b).count();
     let is_long = one.chars().count().max(other.chars().count()) > VALUE_CHARACTERS_MAX;
     let from = if is_long { alike.saturating_sub(VALUE_CHARACTERS_MAX / 3) } else { 0 };
@@ -71,7 +72,8 @@ impl Difference {
 
     /// Describes the difference: `spec.replicas is 0 (declared as 3)`.
     pub(crate) fn sentence(&self, is_snapshot: bool) -> String {
-        let (location, declared) = (&self.location, if is_snapshot { "was" } else { "declared as" });
+        let location = &self.location;
+        let declared = if is_snapshot { "was" } else { "declared as" };
         match (&self.declared, &self.runs) {
             (Some(wanted), Some(runs)) if wanted == runs => format!("{location} differs in a secret value"),
             (Some(wanted), Some(runs)) => {

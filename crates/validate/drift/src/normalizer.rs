@@ -94,7 +94,8 @@ impl Normalizer {
         kind: &ResourceInfo,
         running: &Value,
     ) -> Result<Value, NormalizeError> {
-        let (namespace, name) = (declared.namespace(), declared.name());
+        let namespace = declared.namespace();
+        let name = declared.name();
         if !namespace.is_empty() && self.namespaces.borrow_mut().insert(namespace.to_owned()) {
             let namespaces = GroupVersionResource::new("", "v1", "namespaces");
             let made = value!({"metadata": {"name": namespace}});

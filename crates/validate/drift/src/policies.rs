@@ -66,7 +66,8 @@ fn leads(field: &[&str], change: &Difference) -> bool {
 
 impl Weakening {
     fn applies(&self, change: &Difference) -> bool {
-        let (before, after) = (change.declared.as_ref(), change.runs.as_ref());
+        let before = change.declared.as_ref();
+        let after = change.runs.as_ref();
         match self {
             Self::Any => true,
             Self::Less => after.is_none(),

@@ -25,7 +25,8 @@ pub(crate) fn examine(chain: &[CertificateDer<'_>], now: Time, is_verified: bool
         let time = |time: x509_cert::time::Time| {
             Time::from_unix_seconds(i64::try_from(time.to_unix_duration().as_secs()).unwrap_or(i64::MAX))
         };
-        let (from, until) = (time(of.validity().not_before), time(of.validity().not_after));
+        let from = time(of.validity().not_before);
+        let until = time(of.validity().not_after);
         (until, from, of.subject().to_string())
     });
     let Some((until, from, subject)) = ends.min() else { return };
@@ -39,7 +40,8 @@ pub(crate) fn examine(chain: &[CertificateDer<'_>], now: Time, is_verified: bool
         let outcome = if is_verified { Outcome::Fail } else { Outcome::Warn };
         return result.add_finding_as(Code::SERVER_CERTIFICATE_EXPIRES, outcome, title);
     }
-    let (left, life) = (until.since(now), until.since(from));
+    let left = until.since(now);
+    let life = until.since(from);
     let near = LIMITS.iter().find(|(_, limit, share)| left < (*limit).min(life / *share));
     match near {
         Some((outcome, ..)) => {

@@ -85,7 +85,8 @@ pub fn compare(before: &[Block], now: &[Block], interleaved: bool) -> Vec<Metric
         let share = |block: &Block| block.failed as f64 / (block.failed + block.answered).max(1) as f64;
         blocks.iter().map(share).collect()
     };
-    let (before, now) = (failed(before), failed(now));
+    let before = failed(before);
+    let now = failed(now);
     let interval = bootstrap_interval(&before, &now, confidence, interleaved, |before, now| now - before);
     let change = judge(interval, FAILED_TOLERATED);
     compared.push(MetricComparison {

@@ -32,7 +32,8 @@ impl ProbeContext {
 
     /// Creates a context that skips the check of other addresses, for repeated connections.
     pub(crate) fn for_known_server(target: &Arc<Target>, limit: Duration) -> Self {
-        let (target, deadline) = (target.clone(), Instant::now() + limit);
+        let target = target.clone();
+        let deadline = Instant::now() + limit;
         let host = target.hosts.first().map(|address| address.host.clone()).unwrap_or_default();
         Self {
             target,
@@ -191,7 +192,8 @@ impl ProbeContext {
         let secured = self.phase(Phase::Tls, handshake).await?;
         let session = secured.get_ref().1;
         let chain = session.peer_certificates().unwrap_or_default();
-        let (certificate, protocol) = (chain.first().cloned(), session.alpn_protocol().map(<[u8]>::to_vec));
+        let certificate = chain.first().cloned();
+        let protocol = session.alpn_protocol().map(<[u8]>::to_vec);
         // A probe may connect several times.
         if !certificate.as_ref().is_some_and(|new| self.certificates.contains(new)) {
             certificate::examine(chain, host::clock::now(), target.verifies_certificates(), &mut self.result);

@@ -38,7 +38,8 @@ const PROGRAM: &str = include_str!("gpu/answer.ptx");
 fn answer(thread: u32) -> u32 {
     const FACTOR: f32 = f32::from_bits(0x3F7F_BE77);
     const SUMMAND: f32 = 1.25;
-    let (mut whole, mut fraction) = (thread, thread as f32);
+    let mut whole = thread;
+    let mut fraction = thread as f32;
     for _ in 0..STEPS {
         whole = whole.wrapping_mul(1_664_525).wrapping_add(1_013_904_223);
         fraction = fraction.mul_add(FACTOR, SUMMAND);
@@ -99,7 +100,8 @@ fn name(number: usize) -> String {
 /// Probes one device on a separate thread, because a call to a hung device never returns.
 fn probe_device(driver: &Arc<Driver>, number: i32, known: &Arc<Vec<u32>>, limit: Duration) -> Device {
     let (sender, answer) = channel();
-    let (driver, known) = (driver.clone(), known.clone());
+    let driver = driver.clone();
+    let known = known.clone();
     let name = driver.name(number);
     std::thread::spawn(move || sender.send(compute(&driver, number, &known)));
     let mut device = Device { name, result: ProbeResult::default(), time: None };
@@ -134,7 +136,8 @@ fn probe_device(driver: &Arc<Driver>, number: i32, known: &Arc<Vec<u32>>, limit:
 fn compute(driver: &Driver, number: i32, known: &[u32]) -> Result<(u64, u64, Duration, u64), DriverError> {
     let session = driver.open(number, PROGRAM, THREADS)?;
     let (free, total) = session.memory()?;
-    let (mut quickest, mut wrong) = (Duration::MAX, 0);
+    let mut quickest = Duration::MAX;
+    let mut wrong = 0;
     for _ in 0..ROUNDS {
         let began = Instant::now();
         session.run()?;

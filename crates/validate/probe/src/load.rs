@@ -105,7 +105,8 @@ pub async fn run_load(
     let servers: Vec<Server> = targets.iter().map(Server::new).collect();
 
     let (sender, mut due) = unbounded_channel();
-    let (count, load) = (servers.len(), *load);
+    let count = servers.len();
+    let load = *load;
     let clock = std::thread::Builder::new().name("clock".to_owned());
     let clock = clock.spawn(move || pace_requests(count, &load, &sender))?;
 

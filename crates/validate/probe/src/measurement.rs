@@ -53,7 +53,8 @@ impl Measurement {
     pub fn chapter(&self, target: &Target, before: Option<&Self>, interleaved: bool) -> Chapter {
         let mut chapter = Chapter::new(LOAD, &format!("Load test of {target}"));
         let sum = |count: fn(&Block) -> usize| self.blocks.iter().map(count).sum::<usize>();
-        let (answered, failed) = (sum(|block| block.answered), sum(|block| block.failed));
+        let answered = sum(|block| block.answered);
+        let failed = sum(|block| block.failed);
         let requests = counted((answered + failed) as u64, "request");
         chapter.headline = format!("{requests}; latency is measured from each request's scheduled start");
         chapter.figures.push(Figure::new(RATE, self.rate, ""));

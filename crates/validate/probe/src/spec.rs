@@ -243,7 +243,8 @@ impl ProbeSpec {
     }
 
     fn annotated(service: &Value, annotations: &[(&str, &str)]) -> Result<Self, SpecError> {
-        let (name, namespace) = (service.name(), service.namespace());
+        let name = service.name();
+        let namespace = service.namespace();
         let default_host = match service["spec"]["ports"].items() {
             [port] => format!("{name}.{namespace}.svc:{}", port["port"]),
             _ => format!("{name}.{namespace}.svc"),

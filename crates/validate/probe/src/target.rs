@@ -113,7 +113,8 @@ impl Target {
         variables: Variables<'_>,
     ) -> Result<Self, TargetError> {
         let Address { protocol, scheme, user, password, hosts, path, query } = Address::parse(text)?;
-        let (mut options, mut unknown_options) = (BTreeMap::new(), Vec::new());
+        let mut options = BTreeMap::new();
+        let mut unknown_options = Vec::new();
         for (name, value) in
             [("user", user), ("password", password)].into_iter().filter(|(_, value)| !value.is_empty())
         {
@@ -134,7 +135,8 @@ impl Target {
         let is_secret =
             |name: &str| protocol.find_option(name).is_some_and(|option| option.value == OptionValue::Secret);
         let has_written_secret = options.iter().any(|(name, value)| is_secret(name) && !value.is_empty());
-        let (written_hosts, written_ports) = (options.remove("host"), options.remove("port"));
+        let written_hosts = options.remove("host");
+        let written_ports = options.remove("port");
         for (variable, name) in protocol.variables {
             let option = protocol.find_option(name).expect("a variable sets a known option");
             let is_written = options.contains_key(option.name) || *name == "dbname" && !path.is_empty();

@@ -99,8 +99,10 @@ async fn write_until(target: &Arc<Target>, is_over: &AtomicBool) -> Result<Write
     if let Some(session) = &mut session {
         session.execute(&format!("create table {table} (n bigint primary key)")).await?;
     }
-    let (mut last, mut ledger) = (Instant::now(), WriteLedger::default());
-    let (mut number, mut opened) = (0, Instant::now());
+    let mut last = Instant::now();
+    let mut ledger = WriteLedger::default();
+    let mut number = 0;
+    let mut opened = Instant::now();
     while !is_over.load(Ordering::Relaxed) {
         number += 1;
         if opened.elapsed() > SESSION_AGE_MAX {

@@ -185,7 +185,8 @@ fn with_tags(spec: Value) -> Result<Value, FieldError> {
     if !object::json::to_string(&spec).contains("execution.tags") {
         return Ok(spec);
     }
-    let (mut scope, mut known) = (Scope::default(), Value::map());
+    let mut scope = Scope::default();
+    let mut known = Value::map();
     for (name, tag) in spec["execution"]["tags"].entries() {
         match parse_value(tag)?.resolve(&Scope::default())? {
             Expression::Value(tag) => {

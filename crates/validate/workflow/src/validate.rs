@@ -65,10 +65,8 @@ impl Validator<'_> {
     fn report_syntax_error(&mut self, pointer: &str, text: &str, syntax: &ParseError) {
         let mut error = self.document.error(pointer, syntax.to_string());
         if let Some(position) = &mut error.position {
-            let (lines, last) = (
-                text[..syntax.at].matches('\n').count(),
-                text[..syntax.at].rsplit('\n').next().unwrap_or_default(),
-            );
+            let lines = text[..syntax.at].matches('\n').count();
+            let last = text[..syntax.at].rsplit('\n').next().unwrap_or_default();
             let line = self.text.lines().nth(position.line.saturating_sub(1)).unwrap_or_default();
             // A block scalar starts on the line after its `|`, and keeps its line breaks.
             if line.chars().nth(position.column.saturating_sub(1)) == Some('|') {

@@ -23,7 +23,8 @@ const STATEFUL_REPLICAS_MAX: usize = 6;
 
 /// Passes each object of the cluster to `output`. `pods` includes two DaemonSet pods on each node.
 pub(crate) fn generate(pods: usize, nodes: usize, output: &mut dyn FnMut(&Value)) {
-    let (pods_on, volumes_on) = (vec![0; nodes], vec![Vec::new(); nodes]);
+    let pods_on = vec![0; nodes];
+    let volumes_on = vec![Vec::new(); nodes];
     let mut cluster = Cluster { output, objects: 0, pods_on, volumes_on, placed_in: [0; ZONES] };
     cluster.infrastructure();
     cluster.daemon_set("log-agent");

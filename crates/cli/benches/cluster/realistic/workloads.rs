@@ -163,7 +163,8 @@ impl Cluster<'_> {
         self.configuration(app);
         self.custom_resources(app);
         self.service(app, pods);
-        let (all, unavailable) = (integer(app.replicas), integer(app.replicas.div_ceil(10)));
+        let all = integer(app.replicas);
+        let unavailable = integer(app.replicas.div_ceil(10));
         let condition = value!({
             "type": "DisruptionAllowed", "status": "True", "reason": "SufficientPods", "message": "",
             "observedGeneration": 1, "lastTransitionTime": CREATED,

@@ -60,7 +60,8 @@ fn text(checks: &[&Check]) -> String {
 }
 
 fn code_text(check: &Check, rule: &Rule) -> String {
-    let (code, explanation) = (rule.code, rule.code.explanation());
+    let code = rule.code;
+    let explanation = rule.code.explanation();
     let mut text =
         format!("{code} ({} at worst, check {})\n  {}\n", code.outcome(), check.name, explanation.meaning);
     let applies = |parameter: &&Parameter| explanation.parameters.iter().any(|name| name == parameter.name);

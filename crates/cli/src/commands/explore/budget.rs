@@ -47,7 +47,8 @@ impl Budget {
     /// Calls `shrink` with a function that says when to stop. Unless the search `is_ending`, half of the time that is
     /// left for shrinking is saved for later bugs.
     pub(super) fn shrink(&mut self, is_ending: bool, shrink: impl FnOnce(&(dyn Fn() -> bool + Sync))) {
-        let (began, deadline) = (Instant::now(), self.deadline());
+        let began = Instant::now();
+        let deadline = self.deadline();
         let allowed =
             self.part(SHRINKING).filter(|_| !is_ending).map(|all| all.saturating_sub(self.shrinking) / 2);
         shrink(&|| {

@@ -169,7 +169,8 @@ fn failures(run: &RunResult) -> Vec<String> {
 
 fn answer(args: &TestArgs, runs: &[RunResult]) -> CommandOutput {
     let failed: Vec<&RunResult> = runs.iter().filter(|run| !failures(run).is_empty()).collect();
-    let (package, seeds) = (&args.package, report::plural(runs.len(), "seed"));
+    let package = &args.package;
+    let seeds = report::plural(runs.len(), "seed");
     let Some(first) = failed.first() else {
         return CommandOutput::Text(format!("ok: the tests of {package} passed with {seeds}\n"));
     };

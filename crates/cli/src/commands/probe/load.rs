@@ -69,7 +69,8 @@ impl LoadArgs {
             return Ok(vec![chapter]);
         }
         let load = LoadOptions { rate, lasts: self.lasts, limit };
-        let (mut asked, mut earlier) = (targets.to_vec(), Vec::new());
+        let mut asked = targets.to_vec();
+        let mut earlier = Vec::new();
         match self.against.as_deref() {
             Some(url) if url.contains("://") => {
                 if targets.len() > 1 {
@@ -114,7 +115,8 @@ fn read(path: &Path, wanted: usize) -> Result<Vec<Measurement>, Failure> {
     if measured.len() == wanted {
         return Ok(measured);
     }
-    let (found, wanted) = (report::plural(measured.len(), "load test"), report::plural(wanted, "target"));
+    let found = report::plural(measured.len(), "load test");
+    let wanted = report::plural(wanted, "target");
     Err(Failure::usage(format!(
         "cannot compare the load tests: the report {shown} contains {found}, but you are testing {wanted}"
     ))

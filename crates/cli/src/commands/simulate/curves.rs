@@ -46,7 +46,8 @@ pub(super) fn run(
     console: &Console,
     bar: &indicatif::ProgressBar,
 ) -> Result<CommandOutput, Failure> {
-    let (file, (axis, mut points)) = (campaign.file, points(args, &campaign.settings)?);
+    let file = campaign.file;
+    let (axis, mut points) = points(args, &campaign.settings)?;
     points.sort_by(|one, other| one.value.total_cmp(&other.value));
     points.dedup_by(|one, other| one.value == other.value);
     if points.len() > POINTS_MAX {

@@ -17,7 +17,8 @@ pub(super) fn describe(
     result: &CampaignResult,
     elapsed: Duration,
 ) -> Result<String, RunError> {
-    let (file, settings) = (campaign.file, &campaign.settings);
+    let file = campaign.file;
+    let settings = &campaign.settings;
     let scenario = file.resolve(settings)?;
     let mut paragraphs = vec![
         header(&scenario, result, elapsed),
@@ -114,7 +115,8 @@ fn violations(run: &RunResult) -> Vec<String> {
     let mut lines = vec![format!("First violation (seed {})", run.seed)];
     for verdict in run.verdicts.iter().filter(|verdict| verdict.outcome == Outcome::Violated) {
         let Some(violation) = &verdict.violation else { continue };
-        let (at, revision) = (violation.at.as_secs_f64(), violation.revision);
+        let at = violation.at.as_secs_f64();
+        let revision = violation.revision;
         lines.push(format!("  {} at {at:.1}s (revision {revision})", verdict.property));
         lines.push(format!(
             "    {}: {} (allowed: {})",

@@ -15,7 +15,8 @@ pub(super) fn run(
     format: Format,
     bar: &ProgressBar,
 ) -> Result<CommandOutput, Failure> {
-    let (file, settings) = (campaign.file, &campaign.settings);
+    let file = campaign.file;
+    let settings = &campaign.settings;
     let scenario = file.resolve(settings).map_err(|error| Failure::usage(error.to_string()))?;
     if scenario.topology.components.values().all(|what| what == MODEL) {
         return Err(Failure::usage(

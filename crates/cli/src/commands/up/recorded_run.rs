@@ -47,7 +47,8 @@ pub(super) fn open(
     let run =
         scenario::replay_with(&file, &key, &RecordOptions { history: true, ..RecordOptions::default() });
     let run = run.map_err(|error| Failure::usage(error.to_string()))?;
-    let (history, mut result) = (run.history.expect("it was kept"), run.result);
+    let history = run.history.expect("it was kept");
+    let mut result = run.result;
     if let Some((at, _)) = history.entries.last().filter(|_| !history.is_whole()) {
         print_stderr(&format!(
             "note: the run is too long to record completely; it is available up to {}",

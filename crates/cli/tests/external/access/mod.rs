@@ -37,7 +37,8 @@ struct AccessCase {
 
 impl Fixture {
     fn new() -> Self {
-        let (authority, other) = (CertificateAuthority::new(), CertificateAuthority::new());
+        let authority = CertificateAuthority::new();
+        let other = CertificateAuthority::new();
         let names = ["127.0.0.1", "0.0.0.0", "cluster.test"];
         let own = self_signed(&names);
         let accept = |pair: &KeyPairPem| tls(pair, &authority.certificate);
@@ -50,7 +51,8 @@ impl Fixture {
         let open = cluster(plain);
         let proxies =
             vec![Proxy::start(plain, http), Proxy::start(accept(&signed), http), Proxy::start(plain, socks)];
-        let (user, former) = (authority.user(2090), authority.user(2020));
+        let user = authority.user(2090);
+        let former = authority.user(2020);
         let port = |server: &HttpServer| server.url().rsplit(':').next().unwrap_or_default().to_owned();
         let text = |text: &str| Base64::encode_string(text.as_bytes());
         let word = |name: &str, value: String| (format!("<{name}>"), value);

@@ -176,12 +176,14 @@ impl Proxy {
     ) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").expect("the loopback has a free port");
         let port = listener.local_addr().expect("a bound port has an address").port();
-        let (asked, accept) = (Arc::new(Mutex::new(Vec::new())), Arc::new(accept));
+        let asked = Arc::new(Mutex::new(Vec::new()));
+        let accept = Arc::new(accept);
         let noted = asked.clone();
         // The thread ends with the process.
         std::thread::spawn(move || {
             for stream in listener.incoming().flatten() {
-                let (noted, accept) = (noted.clone(), accept.clone());
+                let noted = noted.clone();
+                let accept = accept.clone();
                 std::thread::spawn(move || {
                     stream.set_read_timeout(Some(POLL_INTERVAL))?;
                     let note = |line: String| noted.lock().expect("no proxy panicked").push(line);
@@ -237,7 +239,8 @@ pub fn http(client: &mut dyn Connection, note: &dyn Fn(String)) -> std::io::Resu
     }
     let text = String::from_utf8_lossy(&head).into_owned();
     let mut words = text.split_whitespace();
-    let (method, target) = (words.next().unwrap_or_default(), words.next().unwrap_or_default());
+    let method = words.next().unwrap_or_default();
+    let target = words.next().unwrap_or_default();
     let login = text.lines().find_map(|line| {
         line.strip_prefix("Proxy-Authorization: ").or_else(|| line.strip_prefix("proxy-authorization: "))
     });

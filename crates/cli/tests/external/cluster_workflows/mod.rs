@@ -40,7 +40,8 @@ impl Cluster {
             return Err(missing("a cluster with real containers needs root on Linux"));
         }
         let files = TestDir::new();
-        let (own, state) = (files.path().join("nodes"), files.path().join("state"));
+        let own = files.path().join("nodes");
+        let state = files.path().join("state");
         link_nodes(Path::new(&nodes), &own);
         symlink(build_image(&files.path().join("dist")), own.join("images/seaworthy.tar"))
             .expect("a symlink");

@@ -67,9 +67,11 @@ fn the_shared_cases_pass() {
     let cases: serde_json::Map<String, Value> = serde_json::from_str(&cases).expect("JSON");
     assert!(!cases.is_empty());
     for (name, case) in cases {
-        let (file, kubeconfig) = (directory.join(&name).display().to_string(), cluster.kubeconfig());
+        let file = directory.join(&name).display().to_string();
+        let kubeconfig = cluster.kubeconfig();
         let ran = cli().run(["workflow", "run", &file, "--runner", "cluster", "--kubeconfig", &kubeconfig]);
-        let (text, list) = (ran.transcript(), |field: &str| case[field].as_array().into_iter().flatten());
+        let text = ran.transcript();
+        let list = |field: &str| case[field].as_array().into_iter().flatten();
         assert!(list("exit").any(|code| code.as_i64() == ran.code.map(i64::from)), "{name}: {text}");
         assert!(list("says").all(|word| text.contains(word.as_str().expect("text"))), "{name}: {text}");
         assert!(!text.contains("{{"), "{name}: {text}");

@@ -115,7 +115,9 @@ fn requests_and_redirects_agree_with_curl() {
 #[test]
 fn http_versions_and_proxies_agree_with_curl() {
     with_curl(22, |curl, directory| {
-        let (h2c, h2, certificate) = (free_port(), free_port(), issue(directory, "localhost", 60));
+        let h2c = free_port();
+        let h2 = free_port();
+        let certificate = issue(directory, "localhost", 60);
         let upgrade = format!("location /secure {{ return 301 https://localhost:{h2}/h2; }}");
         let plain =
             servers::nginx(directory, &format!("listen 127.0.0.1:{h2c} http2; {upgrade} {LOCATIONS}"), None)?;
@@ -144,7 +146,9 @@ fn http_versions_and_proxies_agree_with_curl() {
         let proxy = tinyproxy(directory)?;
         let [good, wrong, anonymous] =
             ["app:made-up@", "app:wrong@", ""].map(|login| format!("http://{login}127.0.0.1:{}", proxy.port));
-        let (good, wrong, anonymous) = (good.as_str(), wrong.as_str(), anonymous.as_str());
+        let good = good.as_str();
+        let wrong = wrong.as_str();
+        let anonymous = anonymous.as_str();
         // The resolver reads 127.1 as 127.0.0.1, but the rule that loopback bypasses a proxy does not.
         let address = format!("http://127.1:{}/proxied", plain.port);
         for (environment, arguments, expect) in [

@@ -18,7 +18,8 @@ fn the_kafka_probe_connects_where_real_clients_do() {
         Err(missing) => return missing.skip(),
     };
     let directory = directory();
-    let (own, other) = (issue(directory.path(), "127.0.0.1", 300), issue(directory.path(), "app", 300));
+    let own = issue(directory.path(), "127.0.0.1", 300);
+    let other = issue(directory.path(), "app", 300);
     let (_broker, ports) = kafka.secured_broker(directory.path(), &own);
     let address = |login: &str, listener: &str, options: &str| {
         format!("kafka://{login}127.0.0.1:{}?{options}", ports[listener])
@@ -39,7 +40,8 @@ fn the_kafka_probe_connects_where_real_clients_do() {
             "security.protocol=SASL_PLAINTEXT sasl.mechanism=OAUTHBEARER enable.sasl.oauthbearer.unsecure.jwt=true sasl.oauthbearer.config={claims}"
         )
     };
-    let (token, bad_token) = (&*format!(":{TOKEN}@"), &*format!(":{TOKEN_WITHOUT_SUBJECT}@"));
+    let token = &*format!(":{TOKEN}@");
+    let bad_token = &*format!(":{TOKEN_WITHOUT_SUBJECT}@");
     let [authority, other_authority, certificate, key] =
         [&own.authority, &other.authority, &own.certificate, &own.key].map(|path| path.display());
     let trusting = (format!("tls=true&sslrootcert={authority}"), format!("ssl.ca.location={authority}"));

@@ -60,7 +60,8 @@ impl Comparison {
     pub fn compare(&mut self, case: Case<'_>, client: &mut Command, expect: Expect) {
         self.cases += 1;
         let ran = client.envs(case.environment.iter().copied()).stdin(Stdio::null()).output();
-        let (client, probe) = (ran.unwrap_or_else(|error| panic!("{client:?}: {error}")), case.probe());
+        let client = ran.unwrap_or_else(|error| panic!("{client:?}: {error}"));
+        let probe = case.probe();
         self.last_report = probe.transcript();
         let (expected, reason) = match expect {
             Expect::BothConnect => ((true, true), ""),

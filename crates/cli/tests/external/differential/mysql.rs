@@ -45,7 +45,8 @@ impl Database<'_> {
     /// Compares each address with the client's arguments for the same connection.
     fn compare(&mut self, cases: &[(&str, &str, Expect)]) {
         for (address, arguments, expect) in cases {
-            let (expanded, mut client) = (self.expand(address), self.client(arguments, "select 1"));
+            let expanded = self.expand(address);
+            let mut client = self.client(arguments, "select 1");
             self.comparison.compare(Case::new(address, &expanded), &mut client, *expect);
         }
     }
@@ -88,7 +89,8 @@ fn mysql_agrees_with_its_client() {
         Ok(started) => started,
         Err(missing) => return missing.skip(),
     };
-    let (directory, comparison) = (directory.path(), Comparison::default());
+    let directory = directory.path();
+    let comparison = Comparison::default();
     let mut mysql = Database { client, directory, port: server.port, root_password: "", comparison };
     std::fs::copy(issue(directory, "other", 90).authority, directory.join("other.pem")).expect("a copy");
     mysql.administer(USERS);
@@ -168,9 +170,11 @@ fn mysql_agrees_with_its_client() {
 #[test]
 fn mariadb_agrees_with_its_client() {
     let directory = directory();
-    let (directory, comparison) = (directory.path(), Comparison::default());
+    let directory = directory.path();
+    let comparison = Comparison::default();
     // The files are named after the certificate's name and days.
-    let (own, of_client) = (issue(directory, "localhost", 90), issue(directory, "client", 90));
+    let own = issue(directory, "localhost", 90);
+    let of_client = issue(directory, "client", 90);
     let files = [("cert", own.certificate), ("key", own.key), ("ca", of_client.authority)];
     let files = files.map(|(option, path)| format!("--ssl-{option}={}", path.display()));
     let mut settings = vec!["--log-bin=log", "--replicate-same-server-id", "--plugin-load-add=auth_ed25519"];
@@ -240,7 +244,8 @@ fn a_faulty_mysql_server_gets_no_password_and_causes_no_panic() {
         let listener = TcpListener::bind("127.0.0.1:0").expect("loopback has a free port");
         let address = format!("mysql://app:{PASSWORD}@{}", listener.local_addr().expect("it is bound"));
         let server = std::thread::spawn(move || {
-            let (mut stream, mut received) = (listener.accept().expect("a client").0, Vec::new());
+            let mut stream = listener.accept().expect("a client").0;
+            let mut received = Vec::new();
             stream.write_all(&sent).expect("the client reads");
             drop(stream.read_to_end(&mut received));
             String::from_utf8_lossy(&received).into_owned()

@@ -105,7 +105,8 @@ fn compare_with_client(directory: &Path) -> Result<(), Unavailable> {
     };
     // `password` is passed as it would be from a Secret.
     let assert_reports = |server: &Server, address: &str, password: &str, exit_code, text: &str| {
-        let (address, environment) = (expand(server, address), &[("SECRET", password)]);
+        let address = expand(server, address);
+        let environment = &[("SECRET", password)];
         let probe_arguments: &[&str] = if password.is_empty() { &[] } else { &["--password", "env:SECRET"] };
         let ran = Case { environment, probe_arguments, ..Case::new("", &address) }.probe();
         assert!(ran.code == Some(exit_code) && ran.stdout.contains(text), "{address}: {}", ran.transcript());

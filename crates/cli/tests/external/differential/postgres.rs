@@ -239,7 +239,8 @@ impl Lab<'_> {
 
     fn compare(&mut self, rows: &[Row]) {
         for (name, expect, reported) in rows {
-            let (line, reported) = (self.fill(name), self.fill(reported));
+            let line = self.fill(name);
+            let reported = self.fill(reported);
             let mut parts: Vec<&str> = line.split("; ").collect();
             let address = parts.pop().expect("a line has an address");
             let mut environment = vec![("PGPASSWORD", PASSWORD)];
@@ -258,7 +259,8 @@ impl Lab<'_> {
     #[track_caller]
     fn expect(&self, address: &str, query: &str, exit_code: i32, reported: &str) -> String {
         let address = self.fill(address);
-        let (environment, probe_arguments) = (&[("PGPASSWORD", PASSWORD)], &["--query", query]);
+        let environment = &[("PGPASSWORD", PASSWORD)];
+        let probe_arguments = &["--query", query];
         let probe = Case { environment, probe_arguments, ..Case::new("", &address) }.probe();
         assert!(probe.exits(exit_code).contains(reported), "{}", probe.transcript());
         probe.stdout

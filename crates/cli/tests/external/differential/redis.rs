@@ -103,7 +103,8 @@ fn logins_and_queries_agree_with_redis_cli() {
          user open on nopass ~* +@all\nuser odd on >p@ss/w:rd ~* +@all\nuser watcher on >{PASSWORD} +info +ping"
     ));
     let user = |name: &str| address(&format!("{name}:{PASSWORD}@"), &server);
-    let (admin, reader) = (user("default"), user("reader"));
+    let admin = user("default");
+    let reader = user("reader");
     for (name, address, query, expect) in [
         ("only a password", address(&format!("{PASSWORD}@"), &server), "PING", BothConnect),
         ("only a wrong password", address("wrong-horse@", &server), "PING", BothFail),
@@ -123,7 +124,8 @@ fn logins_and_queries_agree_with_redis_cli() {
     ] {
         redis.compare(name, &address, query, expect);
     }
-    let (plain, mut client) = (address("", &server), redis.client(&address("", &server), &["PING"]));
+    let plain = address("", &server);
+    let mut client = redis.client(&address("", &server), &["PING"]);
     let case = Case { environment: &[("REDISCLI_AUTH", PASSWORD)], ..Case::new("REDISCLI_AUTH", &plain) };
     redis.comparison.compare(case, &mut client, BothConnect);
 
@@ -159,7 +161,8 @@ fn a_redis_that_rejects_writes_fails() {
     let Some(redis) = Redis::find() else { return };
     let server =
         redis.start(&format!("repl-diskless-sync-delay 0\nuser app on >{PASSWORD} ~* +@all -config"));
-    let (master, app) = (address("", &server), address(&format!("app:{PASSWORD}@"), &server));
+    let master = address("", &server);
+    let app = address(&format!("app:{PASSWORD}@"), &server);
     let set = |name: &str, value: &str| redis.run(&master, &["CONFIG", "SET", name, value]);
 
     set("min-replicas-to-write", "1");

@@ -57,15 +57,18 @@ fn the_s3_probe_lists_where_rclone_does() {
 }
 
 fn compare_with_rclone() -> Result<(), Unavailable> {
-    let (program, directory) = (conda_program("rclone", "rclone")?, directory());
+    let program = conda_program("rclone", "rclone")?;
+    let directory = directory();
     let certificate = issue(directory.path(), "localhost", 300);
     let (server, tls_port) = seaweedfs(directory.path(), &certificate)?;
-    let (host, authority) =
-        (format!("127.0.0.1:{}", server.port), certificate.authority.display().to_string());
-    let (http, https) = (&*format!("http://{host}"), &*format!("https://localhost:{tls_port}"));
+    let host = format!("127.0.0.1:{}", server.port);
+    let authority = certificate.authority.display().to_string();
+    let http = &*format!("http://{host}");
+    let https = &*format!("https://localhost:{tls_port}");
     let temporary = assume_role(http)?;
     let issuer = credential_server(temporary.clone());
-    let (issuer_url, container_url) = (issuer.url(), format!("{}/container", issuer.url()));
+    let issuer_url = issuer.url();
+    let container_url = format!("{}/container", issuer.url());
     let rclone = |endpoint: &str, login: &str| {
         let mut command = Command::new(&program);
         // The proxy would catch a request for any host but loopback.
@@ -93,7 +96,8 @@ fn compare_with_rclone() -> Result<(), Unavailable> {
         testkit::poll(copy, |output| output.status.success());
     }
 
-    let (good_token, bad_token) = (file("good-token", IDENTITY_TOKEN), file("bad-token", "wrong-horse"));
+    let good_token = file("good-token", IDENTITY_TOKEN);
+    let bad_token = file("bad-token", "wrong-horse");
     let profiles = file(
         "config",
         &format!("[profile shop]\naws_access_key_id=READER\naws_secret_access_key={PASSWORD}\n"),
@@ -119,8 +123,8 @@ fn compare_with_rclone() -> Result<(), Unavailable> {
         ("AWS_SESSION_TOKEN", &temporary[2]),
     ];
     let key = [("AWS_ACCESS_KEY_ID", "READER"), ("AWS_SECRET_ACCESS_KEY", PASSWORD)];
-    let (web_server, https_by_address) =
-        (HttpServer::start(|_| HttpReply::json(200, "hello")), format!("https://127.0.0.1:{tls_port}"));
+    let web_server = HttpServer::start(|_| HttpReply::json(200, "hello"));
+    let https_by_address = format!("https://127.0.0.1:{tls_port}");
     // The last column is a part of the probe's error, if it must fail.
     let cases: [(_, &str, _, &str, Environment<'_>, _); 22] = [
         ("access key", &reader, "shop", http, &[], ""),

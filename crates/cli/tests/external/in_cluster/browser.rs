@@ -19,7 +19,8 @@ struct Browser {
 
 impl Browser {
     fn start(cli: &Cli) -> Result<Self, Unavailable> {
-        let (port, mut command) = (free_port(), Command::new(debian_program(&["chromedriver"])?));
+        let port = free_port();
+        let mut command = Command::new(debian_program(&["chromedriver"])?);
         let driver = Server::start(command.arg(format!("--port={port}")), &cli.directory(), port);
         let profile = format!("--user-data-dir={}", cli.directory().join("profile").display());
         let options = "--headless --disable-gpu --disable-quic --disable-dev-shm-usage --disable-background-networking \
@@ -85,7 +86,8 @@ impl Browser {
 fn the_page_works_by_keyboard_on_a_phone_and_in_the_dark() {
     with_tools(|| {
         let cli = cli();
-        let (browser, cluster) = (Browser::start(&cli)?, Cluster::start(&cli));
+        let browser = Browser::start(&cli)?;
+        let cluster = Cluster::start(&cli);
         cluster.apply(INGRESS, BROKEN);
         let steps = "[{shell: 'sleep 3; echo \"<b>first</b>\"; sleep 600'}]";
         cli.write("slow.yaml", format!("{{apiVersion: testworkflows.testkube.io/v1, kind: TestWorkflow, metadata: {{name: slow}}, spec: {{steps: {steps}}}}}"));
@@ -155,7 +157,8 @@ fn the_page_works_by_keyboard_on_a_phone_and_in_the_dark() {
 #[test]
 fn under_a_prefix_a_run_for_an_object_shows_colored_steps_and_a_trend() {
     with_tools(|| {
-        let (cli, directory) = (cli(), crate::servers::directory());
+        let cli = cli();
+        let directory = crate::servers::directory();
         let browser = Browser::start(&cli)?;
         let steps = r#"[{name: greet, shell: 'printf "\033[31mred {{ config.app }}\033[0m\n"'}]"#;
         let spec = format!("{{config: {{app: {{type: string}}}}, steps: {steps}}}");

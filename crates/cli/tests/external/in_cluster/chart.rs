@@ -212,8 +212,8 @@ fn reports_follow_the_findings_and_nothing_is_left_after_upgrade_and_uninstall()
             .exits(0)
             .to_owned()
         };
-        let (older, newer) =
-            ("/apis/wgpolicyk8s.io/v1alpha2/policyreports", "/apis/openreports.io/v1alpha1/reports");
+        let older = "/apis/wgpolicyk8s.io/v1alpha2/policyreports";
+        let newer = "/apis/openreports.io/v1alpha1/reports";
         cluster.apply(INGRESS, BROKEN);
         assert!(check().contains("no Reports were written"));
         define(&cluster, ("wgpolicyk8s.io", "v1alpha2", "PolicyReport"));
@@ -260,7 +260,8 @@ fn reports_follow_the_findings_and_nothing_is_left_after_upgrade_and_uninstall()
 /// A real API server answers the first list of a custom kind with 429.
 #[test]
 fn reports_wait_for_a_busy_server() {
-    let (cli, is_ready) = (cli(), AtomicBool::new(false));
+    let cli = cli();
+    let is_ready = AtomicBool::new(false);
     let server = HttpServer::start(move |_| {
         HttpReply::json(
             if is_ready.swap(true, Ordering::SeqCst) { 200 } else { 429 },

@@ -26,7 +26,8 @@ impl Prometheus {
             "{{job_name: other, honor_labels: true, scrape_interval: 1s, static_configs: [{target}]}}"
         );
         cli.write("prometheus.yml", format!("{{rule_files: [rules.yaml], scrape_configs: [{scrape}]}}"));
-        let (port, mut command) = (free_port(), Command::new(debian_program(&["prometheus"])?));
+        let port = free_port();
+        let mut command = Command::new(debian_program(&["prometheus"])?);
         command.args([
             "--config.file=prometheus.yml",
             "--storage.tsdb.path=series",
@@ -101,7 +102,8 @@ fn lint(cli: &Cli, url: &str) {
 #[test]
 fn what_the_cronjob_pushes_answers_every_query() {
     with_tools(|| {
-        let (cli, port) = (cli(), free_port());
+        let cli = cli();
+        let port = free_port();
         let mut command = Command::new(debian_program(&["prometheus-pushgateway", "pushgateway"])?);
         let gateway = Server::start(
             command.args(["--persistence.file=", &format!("--web.listen-address=127.0.0.1:{port}")]),
@@ -110,8 +112,8 @@ fn what_the_cronjob_pushes_answers_every_query() {
         );
         let url = format!("http://127.0.0.1:{port}");
         let objects = render(&cli, &format!("{VALUES},cronjob.pushgateway={url},cronjob.intervalMinutes=2"))?;
-        let (prometheus, cluster) =
-            (Prometheus::start(&cli, objects.clone(), &url, "")?, Cluster::start(&cli));
+        let prometheus = Prometheus::start(&cli, objects.clone(), &url, "")?;
+        let cluster = Cluster::start(&cli);
         let check = arguments(of_kind(&objects, "CronJob"));
         cluster.apply(INGRESS, BROKEN);
         cli.run(&check).exits(0);
@@ -137,11 +139,13 @@ fn what_the_cronjob_pushes_answers_every_query() {
 #[test]
 fn each_cluster_of_a_fleet_has_its_own_panel() {
     with_tools(|| {
-        let (cli, port) = (cli(), free_port());
+        let cli = cli();
+        let port = free_port();
         let mut command = Command::new(debian_program(&["prometheus-pushgateway", "pushgateway"])?);
         command.args(["--persistence.file=", &format!("--web.listen-address=127.0.0.1:{port}")]);
         let _gateway = Server::start(&mut command, &cli.directory(), port);
-        let (url, cluster) = (format!("http://127.0.0.1:{port}"), Cluster::start(&cli));
+        let url = format!("http://127.0.0.1:{port}");
+        let cluster = Cluster::start(&cli);
         let values = |name: &str| {
             format!("{VALUES},clusterName={name},cronjob.pushgateway={url},check.args={{--layer=networking}}")
         };

@@ -20,7 +20,8 @@ fn proof(page: &str) -> &str {
 #[test]
 fn links_forms_and_cookies_stay_under_the_prefix_whether_or_not_nginx_strips_it() {
     with_tools(|| {
-        let (cli, directory) = (cli(), servers::directory());
+        let cli = cli();
+        let directory = servers::directory();
         let daemon = Daemon::start_with(&cli, TASKS, &SIGN_IN[..1]);
         for strip in ["", "/"] {
             let location = format!("location /tools/sw/ {{ proxy_pass {}{strip}; }}", daemon.url);
@@ -58,7 +59,8 @@ fn links_forms_and_cookies_stay_under_the_prefix_whether_or_not_nginx_strips_it(
 #[test]
 fn the_users_of_oauth2_proxy_can_read_and_only_admins_start_runs() {
     with_tools(|| {
-        let (cli, port) = (cli(), free_port());
+        let cli = cli();
+        let port = free_port();
         let mut command = Command::new(conda_program("oauth2-proxy", "oauth2-proxy")?);
         let daemon =
             Daemon::start_with(&cli, TASKS, &[&SIGN_IN[..], &["--trusted-proxy=127.0.0.1/32"]].concat());

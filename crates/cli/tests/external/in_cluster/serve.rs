@@ -7,7 +7,8 @@ use testkit::{HttpReply, HttpServer, poll};
 
 #[test]
 fn a_break_and_its_repair_reach_the_page_the_metrics_and_the_webhook() {
-    let (cli, receiver) = (cli(), HttpServer::start(|_| HttpReply::json(200, "ok")));
+    let cli = cli();
+    let receiver = HttpServer::start(|_| HttpReply::json(200, "ok"));
     let cluster = Cluster::start(&cli);
     let ingresses = "apiVersion: networking.k8s.io/v1, kind: Ingress";
     let tasks = format!(
@@ -42,7 +43,8 @@ fn a_break_and_its_repair_reach_the_page_the_metrics_and_the_webhook() {
 
 #[test]
 fn findings_of_the_servers_rules_reach_the_page_the_metrics_and_the_webhook() {
-    let (cli, receiver) = (cli(), HttpServer::start(|_| HttpReply::json(200, "ok")));
+    let cli = cli();
+    let receiver = HttpServer::start(|_| HttpReply::json(200, "ok"));
     let rules = |require: &str| {
         format!(
             "{{apiVersion: seaworthy.dev/v1alpha1, kind: RuleSet, rules: [{{code: TEAM_MISSING, kinds: [Namespace], \
@@ -66,7 +68,8 @@ fn findings_of_the_servers_rules_reach_the_page_the_metrics_and_the_webhook() {
 
 #[test]
 fn the_web_ui_and_the_notification_list_findings_in_the_order_of_the_report() {
-    let (cli, receiver) = (cli(), HttpServer::start(|_| HttpReply::json(200, "ok")));
+    let cli = cli();
+    let receiver = HttpServer::start(|_| HttpReply::json(200, "ok"));
     let harbor = concat!(env!("CARGO_MANIFEST_DIR"), "/../core/rules/tests/fixtures/harbor");
     let task = format!("{{name: t, run: [check, -f, '{harbor}'], schedule: '@every 1h'}}");
     let daemon =
@@ -85,7 +88,8 @@ fn the_web_ui_and_the_notification_list_findings_in_the_order_of_the_report() {
 fn two_probes_of_one_address_have_their_own_metrics() {
     let target =
         HttpServer::start(|request| HttpReply::json(if request.target == "/?up" { 200 } else { 500 }, "{}"));
-    let (cli, url) = (cli(), target.url());
+    let cli = cli();
+    let url = target.url();
     let task = format!("{{name: t, run: [probe, '{url}/?up', '{url}/?down'], schedule: '@every 1h'}}");
     let daemon = Daemon::start(&cli, &format!("tasks: [{task}]"));
     daemon.shows("/metrics", &format!("seaworthy_probe_success{{task=\"t\",target=\"{url}\"}} 1"));
@@ -95,7 +99,8 @@ fn two_probes_of_one_address_have_their_own_metrics() {
 #[test]
 fn a_run_that_outlives_a_killed_server_is_not_made_twice_and_one_that_was_ended_is_made_again() {
     for (is_killed, requests) in [(true, 1), (false, 2)] {
-        let (cli, answers) = (cli(), Arc::new(AtomicBool::new(false)));
+        let cli = cli();
+        let answers = Arc::new(AtomicBool::new(false));
         let may_answer = answers.clone();
         let target = HttpServer::start(move |_| {
             poll(|| may_answer.load(Ordering::SeqCst), |may_answer| *may_answer);
@@ -199,7 +204,8 @@ fn the_oldest_files_go_when_runs_take_too_much_and_no_old_report_passes_for_new(
 
 #[test]
 fn a_finding_is_not_gone_when_it_spreads_or_is_waived() {
-    let (cli, receiver) = (cli(), HttpServer::start(|_| HttpReply::json(200, "ok")));
+    let cli = cli();
+    let receiver = HttpServer::start(|_| HttpReply::json(200, "ok"));
     let cluster = Cluster::start(&cli);
     for (name, option, message) in [("b", "--quiet", 1), ("a", "--waive=ROUTE_NO_CLASS=known", 2)] {
         cluster.apply(&INGRESS.replace("shop", name), &BROKEN.replace("shop", name));
@@ -217,7 +223,8 @@ fn a_finding_is_not_gone_when_it_spreads_or_is_waived() {
 
 #[test]
 fn a_state_that_cannot_be_read_is_left_as_it_is() {
-    let (cli, text) = (cli(), "These are somebody's notes. ".repeat(50));
+    let cli = cli();
+    let text = "These are somebody's notes. ".repeat(50);
     write_tasks(&cli, "tasks: []");
     cli.write("seaworthy-state/state.db", &text);
     let ran = cli.run(["serve", "tasks.yaml", "--listen=127.0.0.1:0"]);

@@ -65,7 +65,8 @@ fn copy_release_fixture(cli: &Cli) {
 
 #[test]
 fn a_state_directory_of_the_first_release_opens_with_all_its_history() {
-    let (cli, receiver) = (cli(), HttpServer::start(|_| HttpReply::json(200, "ok")));
+    let cli = cli();
+    let receiver = HttpServer::start(|_| HttpReply::json(200, "ok"));
     let _cluster = Cluster::start(&cli);
     copy_release_fixture(&cli);
     let tasks = include_str!("../../fixtures/serve-0.1.0/tasks.yaml");

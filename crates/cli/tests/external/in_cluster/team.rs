@@ -10,7 +10,8 @@ fn the_api_pages_through_runs_and_trends_count_runs_that_are_no_longer_kept() {
     cli.write("in.yaml", BROKEN);
     let daemon = Daemon::start(&cli, "keep: 2\ntasks: [{name: t, run: [check, -f, in.yaml]}]");
     let states: Vec<Value> = (0..5).map(|_| daemon.run("task=t")["state"].clone()).collect();
-    let (mut ids, mut next) = (Vec::new(), Some(String::new()));
+    let mut ids = Vec::new();
+    let mut next = Some(String::new());
     while let Some(token) = next {
         let page = daemon.api(&format!("runs?task=t&limit=1&continue={token}"));
         ids.extend(page["items"].items().iter().map(|run| run["id"].int()));
@@ -147,7 +148,8 @@ fn the_examples_for_pagerduty_and_teams_get_their_alerts_and_resolutions() {
     let bodies = |server: &HttpServer| {
         server.requests().iter().map(|request| parsed(&request.body)).collect::<Vec<_>>()
     };
-    let (events, cards) = (bodies(&pager), bodies(&teams));
+    let events = bodies(&pager);
+    let cards = bodies(&teams);
     let actions: Vec<&str> = events.iter().map(|event| event["event_action"].str()).collect();
     assert_eq!(actions, ["trigger", "resolve", "trigger", "resolve"]);
     assert!(

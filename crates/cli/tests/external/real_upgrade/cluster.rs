@@ -46,7 +46,8 @@ impl Prerequisites {
                 succeed(Command::new(shared.join("tools/reference/prebuilt.sh")).arg(directory).arg(version));
             }
         }
-        let (helm, socat) = (conda_program("helm", "kubernetes-helm")?, system_program("socat")?);
+        let helm = conda_program("helm", "kubernetes-helm")?;
+        let socat = system_program("socat")?;
         Ok(Self { shared, helm, socat, versions: directory.into() })
     }
 }
@@ -64,7 +65,8 @@ pub struct RealCluster {
 
 impl RealCluster {
     pub fn start(prerequisites: Prerequisites, version: &str) -> Self {
-        let (only_cluster, files) = (lock_cache_entry("real-upgrade-cluster"), TestDir::new());
+        let only_cluster = lock_cache_entry("real-upgrade-cluster");
+        let files = TestDir::new();
         let watchdog = Command::new("sh")
             .args(["-c", r#"read -r _; exec "$0" "$1""#])
             .arg(prerequisites.shared.join("tools/reference/node-down.sh"))
@@ -103,7 +105,8 @@ impl RealCluster {
     pub fn install_script(&self) -> String {
         let quote = |path: &Path| shlex::try_quote(&path.to_string_lossy()).expect("a path").into_owned();
         let script = quote(&self.prerequisites.shared.join("tools/reference/node-up.sh"));
-        let (versions, state) = (quote(&self.prerequisites.versions), quote(&self.state()));
+        let versions = quote(&self.prerequisites.versions);
+        let state = quote(&self.state());
         format!(r#"NODES=${{NODES:-2}} OFFSET={PORT_OFFSET} {script} {versions}/"$RELEASE" {state}"#)
     }
 

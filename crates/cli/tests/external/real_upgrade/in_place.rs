@@ -56,7 +56,8 @@ fn upgrade_and_roll_back(
     cluster.kubectl("exec --namespace shop deployment/cache -- touch /cache/written");
     let manifest = cluster.files.write("new-object.json", new_object.to_string()).display().to_string();
 
-    let (plan, dump) = (prediction::plan(versions, &NODES), prediction::dump(cluster));
+    let plan = prediction::plan(versions, &NODES);
+    let dump = prediction::dump(cluster);
     let report = Report::simulate(cluster, "cluster", &plan, &["--kubeconfig", &cluster.kubeconfig()]);
     let with_new_object = Report::simulate(cluster, "new-object", &plan, &["-f", &dump, "-f", &manifest]);
     let seeds_with_dead_webhook = (1..=SEEDS).filter(|seed| {
@@ -102,14 +103,17 @@ fn compare_upgrade(
     let failed_jobs = || names(cluster, "jobs", |job| condition(job, "Failed")["status"] == "True");
     let last_report =
         || cluster.get("cronjob report --namespace tools")["status"]["lastSuccessfulTime"].clone();
-    let (pods, unmanaged_before, failed_before) = (RunningPods::of(cluster), unmanaged(), failed_jobs());
+    let pods = RunningPods::of(cluster);
+    let unmanaged_before = unmanaged();
+    let failed_before = failed_jobs();
     let last_report_before = last_report();
 
     let ((restarted, blocked, window), downtimes) = traffic::measure(cluster, || {
         let mut window: Duration =
             timed_step(cluster, "API server", || cluster.install(version, &[("ONLY", "apiserver")]));
         window += timed_step(cluster, "controllers", || outcome::replace_controllers(cluster, version));
-        let (restarted, mut blocked) = (pods.restarted(cluster), Names::new());
+        let restarted = pods.restarted(cluster);
+        let mut blocked = Names::new();
         for node in NODES {
             window += timed_step(cluster, node, || {
                 let left = outcome::drain(cluster, node);

@@ -36,18 +36,22 @@ fn a_live_upgrade_and_rollback_report_what_happened() {
         };
         let unmanaged = || names(cluster, "pods", |pod| owner_kind(pod).is_empty());
         let failed_jobs = || names(cluster, "jobs", |job| condition(job, "Failed")["status"] == "True");
-        let (pods, unmanaged_before, failed_before) = (RunningPods::of(cluster), unmanaged(), failed_jobs());
+        let pods = RunningPods::of(cluster);
+        let unmanaged_before = unmanaged();
+        let failed_before = failed_jobs();
         let mut comparison = Comparison::default();
 
         let ((stopped, restarted, resumed), downtimes) = traffic::measure(cluster, || {
-            let (stopped, restarted) = (live("stopped", &[]), pods.restarted(cluster));
+            let stopped = live("stopped", &[]);
+            let restarted = pods.restarted(cluster);
             cluster.kubectl("cordon node1");
             (stopped, restarted, live("resumed", &["--start-at", "3", "--waive", "JOB_FAILED=evicted"]))
         });
         assert_eq!(cluster.get("node node1")["spec"]["unschedulable"], true, "it was cordoned before");
         cluster.kubectl("uncordon node1");
         outcome::wait_until_settled(cluster);
-        let (stopped, resumed) = (stopped.upgrade(), resumed.upgrade());
+        let stopped = stopped.upgrade();
+        let resumed = resumed.upgrade();
         comparison.objects(
             "The new controllers restart",
             &stopped.objects("UPGRADE_RESTARTS_PODS"),

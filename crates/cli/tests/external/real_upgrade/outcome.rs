@@ -23,7 +23,8 @@ pub fn wait_until_settled(cluster: &RealCluster) -> Instant {
             || pod["metadata"]["deletionTimestamp"].is_null()
                 && (is_finished || condition(pod, "Ready")["status"] == "True" || is_unschedulable(pod))
     };
-    let (began, mut settled_since) = (Instant::now(), None);
+    let began = Instant::now();
+    let mut settled_since = None;
     loop {
         let pods = cluster.list("pods");
         let busy: Names = pods.iter().filter(|pod| !is_settled(pod)).map(workload_of).collect();
@@ -41,7 +42,8 @@ pub fn wait_until_settled(cluster: &RealCluster) -> Instant {
 pub fn timed_step(cluster: &RealCluster, name: &str, step: impl FnOnce()) -> Duration {
     let began = Instant::now();
     step();
-    let (command, whole) = (began.elapsed(), wait_until_settled(cluster) - began);
+    let command = began.elapsed();
+    let whole = wait_until_settled(cluster) - began;
     println!("{name}: took {} s; the pods had settled after {} s", command.as_secs(), whole.as_secs());
     whole
 }
@@ -55,7 +57,8 @@ pub fn replace_controllers(cluster: &RealCluster, version: &str) {
 
 /// Returns whether both leaders renew their Leases.
 pub fn are_leases_renewed(cluster: &RealCluster) -> bool {
-    let (old, began) = (leases(cluster, "renewTime"), Instant::now());
+    let old = leases(cluster, "renewTime");
+    let began = Instant::now();
     let is_renewed = || leases(cluster, "renewTime").is_disjoint(&old);
     poll(is_renewed, |is_renewed| *is_renewed || began.elapsed() > Duration::from_secs(15))
 }

@@ -29,17 +29,20 @@ impl Drop for StopOnDrop<'_> {
 
 /// Sends requests from node2 to each Service that has a selector, until `work` returns.
 pub fn measure<T>(cluster: &RealCluster, work: impl FnOnce() -> T) -> (T, BTreeMap<String, Downtime>) {
-    let (node, is_done) = (cluster.process_of("node2"), AtomicBool::new(false));
+    let node = cluster.process_of("node2");
+    let is_done = AtomicBool::new(false);
     let services = cluster.list("services");
     let services = services.iter().filter(|service| service["spec"]["selector"].is_object());
     std::thread::scope(|scope| {
         let stop = StopOnDrop(&is_done);
         let mut clients = Vec::new();
         for service in services {
-            let (name, spec) = (full_name(&service["metadata"]), &service["spec"]);
+            let name = full_name(&service["metadata"]);
+            let spec = &service["spec"];
             let scheme = if spec["ports"][0]["port"] == 443 { "https" } else { "http" };
             let url = format!("{scheme}://{}/", text(&spec["clusterIP"]));
-            let (node, is_done) = (&node, &is_done);
+            let node = &node;
+            let is_done = &is_done;
             assert!(responds(node, &url), "the Service {name} is down before the upgrade");
             clients.push((name, scope.spawn(move || follow(node, &url, is_done))));
         }
@@ -50,7 +53,8 @@ pub fn measure<T>(cluster: &RealCluster, work: impl FnOnce() -> T) -> (T, BTreeM
 }
 
 fn follow(node: &str, url: &str, is_done: &AtomicBool) -> Downtime {
-    let (mut outages, mut down_since) = (Vec::new(), None::<Instant>);
+    let mut outages = Vec::new();
+    let mut down_since = None::<Instant>;
     while !is_done.load(Ordering::Relaxed) {
         let asked = Instant::now();
         if responds(node, url) {

@@ -101,7 +101,8 @@ impl Postgres {
     pub fn hold(&self, directory: &Path, server: &Server, count: usize) -> Vec<Server> {
         let hold = |nth| {
             let held = directory.join(format!("held{count}.{nth}"));
-            let (port, first) = (server.port.to_string(), format!("\\! touch {}", text(&held)));
+            let port = server.port.to_string();
+            let first = format!("\\! touch {}", text(&held));
             let mut command = self.command("psql");
             command.args(["-h", "127.0.0.1", "-U", "app", "-d", "postgres", "-p", &port, "-c", &first]);
             command.args(["-c", "select pg_sleep(600)"]).env("PGPASSWORD", PASSWORD);
@@ -115,8 +116,10 @@ impl Postgres {
 
 /// MariaDB with the user `root`.
 pub fn mariadb(directory: &Path, settings: &[&str]) -> Result<Server, Unavailable> {
-    let (server, install) = (debian_program(&["mariadbd"])?, debian_program(&["mariadb-install-db"])?);
-    let (port, data) = (free_port(), directory.join("data"));
+    let server = debian_program(&["mariadbd"])?;
+    let install = debian_program(&["mariadb-install-db"])?;
+    let port = free_port();
+    let data = directory.join("data");
     let place = format!("--datadir={}", text(&data));
     let first = directory.join("first.sql");
     std::fs::write(&first, format!("alter user root@localhost identified by '{PASSWORD}';"))
@@ -251,7 +254,8 @@ impl Kafka {
     pub fn brokers(&self, directory: &Path, count: usize, settings: &str) -> Vec<Server> {
         let controller = free_port();
         let start = |nth: usize| {
-            let (port, name) = (free_port(), format!("broker{nth}"));
+            let port = free_port();
+            let name = format!("broker{nth}");
             let (roles, listener) = if nth == 1 {
                 ("broker,controller", format!(",CONTROLLER://127.0.0.1:{controller}"))
             } else {
@@ -277,7 +281,8 @@ impl Kafka {
 
     /// Creates a topic that is replicated to every broker.
     pub fn topic(&self, directory: &Path, brokers: &[Server], name: &str, settings: &[&str]) {
-        let (place, copies) = (format!("127.0.0.1:{}", brokers[0].port), brokers.len().to_string());
+        let place = format!("127.0.0.1:{}", brokers[0].port);
+        let copies = brokers.len().to_string();
         let topic = [
             "org.apache.kafka.tools.TopicCommand",
             "--bootstrap-server",

@@ -27,7 +27,8 @@ pub fn mysql(directory: &Path, settings: &[&str]) -> Result<(Server, PathBuf), U
         command
     };
     run(mysqld().arg("--initialize-insecure"));
-    let (port, mut command) = (free_port(), mysqld());
+    let port = free_port();
+    let mut command = mysqld();
     command.args(["--bind-address=127.0.0.1", "--mysqlx=OFF", &format!("--port={port}")]);
     command.arg(format!("--socket={}", directory.join("s").display())).args(settings);
     Ok((Server::start(&mut command, directory, port), installed.join("own/bin/mysql")))

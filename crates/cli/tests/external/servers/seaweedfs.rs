@@ -35,7 +35,8 @@ pub fn seaweedfs(directory: &Path, certificate: &Certificate) -> Result<(Server,
     for (name, content) in [("s3.json", identities), ("iam.json", roles.to_string())] {
         std::fs::write(directory.join(name), content).expect("the directory is writable");
     }
-    let (port, tls_port) = (free_port(), free_port());
+    let port = free_port();
+    let tls_port = free_port();
     let mut command = Command::new(conda_program("weed", "seaweedfs")?);
     command.env_clear().args(["server", "-dir=.", "-ip=127.0.0.1", "-master.telemetry=false"]);
     command.args(["-master.electionTimeout=1s", "-master.volumeSizeLimitMB=8"]);

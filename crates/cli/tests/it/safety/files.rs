@@ -4,7 +4,8 @@ use super::{cli, failing_pod, parsed, run};
 
 #[test]
 fn a_report_does_not_overwrite_its_input() {
-    let (cli, pod) = (cli(), failing_pod("web", "no"));
+    let cli = cli();
+    let pod = failing_pod("web", "no");
     cli.write("dump/pod.json", &pod);
     std::os::unix::fs::symlink("dump/pod.json", cli.directory().join("link.json")).unwrap();
     for line in [

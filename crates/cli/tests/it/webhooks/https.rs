@@ -108,7 +108,9 @@ impl WebhookServer {
         let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
         let address = listener.local_addr().expect("an address");
         let stopping = Arc::new(AtomicBool::new(false));
-        let (stopped, tls, answer) = (stopping.clone(), Arc::new(tls), Arc::new(answer));
+        let stopped = stopping.clone();
+        let tls = Arc::new(tls);
+        let answer = Arc::new(answer);
         let listening = std::thread::spawn(move || {
             for stream in listener.incoming() {
                 if stopped.load(Ordering::SeqCst) {

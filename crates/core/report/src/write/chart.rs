@@ -190,7 +190,8 @@ fn lines(chart: &Chart, x: &Scale, y: &Scale) -> Vec<Polyline> {
         let mut text = String::new();
         let mut last_y = None;
         for [px, py] in thin(&series.points) {
-            let (px, py) = (x.place(px), y.place(py));
+            let px = x.place(px);
+            let py = y.place(py);
             if let (ChartKind::Step, Some(last_y)) = (chart.kind, last_y) {
                 text.push_str(&format!("{px},{last_y} "));
             }
@@ -242,7 +243,8 @@ fn bars(chart: &Chart, xs: &[f64], y: &Scale) -> Vec<Bar> {
     for (at, series) in chart.series.iter().enumerate() {
         for [px, py] in &series.points {
             let Some(place) = xs.iter().position(|x| x == px) else { continue };
-            let (zero, top) = (y.place(0.0), y.place(*py));
+            let zero = y.place(0.0);
+            let top = y.place(*py);
             bars.push(Bar {
                 class: at % COLOURS,
                 x: round(LEFT + place as f64 * slot + slot * 0.1 + at as f64 * width),

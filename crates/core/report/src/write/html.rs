@@ -185,7 +185,8 @@ fn namespaces(finding: &Finding) -> BTreeSet<&str> {
 /// Splits findings into visible and collapsed ones, keeping their order.
 fn part<'a>(cards: impl Iterator<Item = Card<'a>>) -> (Vec<Card<'a>>, BTreeMap<&'a str, Vec<Card<'a>>>) {
     let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
-    let (mut shown, mut alike) = (Vec::new(), BTreeMap::<&str, Vec<Card<'_>>>::new());
+    let mut shown = Vec::new();
+    let mut alike = BTreeMap::<&str, Vec<Card<'_>>>::new();
     for card in cards {
         let code = card.finding.code.as_str();
         let count = counts.entry(code).or_default();

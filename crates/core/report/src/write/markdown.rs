@@ -20,7 +20,8 @@ pub fn markdown(report: &Report) -> String {
     text += &format!("{}\n\n", plain(&source_facts(report).join(", ")));
     text.extend(coverage_lines(report).map(|line| format!("{}\n\n", plain(&line))));
     for chapter in &report.chapters {
-        let (marker, title) = (chapter.outcome.marker(), plain(&chapter.title));
+        let marker = chapter.outcome.marker();
+        let title = plain(&chapter.title);
         text += &format!("- {marker} **{title}**: {}\n", plain(chapter.one_line()));
     }
     let errors = errors(report);

@@ -81,7 +81,8 @@ fn add_findings(metrics: &mut Metrics, report: &Report) {
     let of_chapters = report.chapters.iter().map(|of| (of.cluster.as_deref(), of.id.as_str(), &of.findings));
     for (cluster, check, findings) in of_checks.chain(of_chapters) {
         for finding in findings {
-            let (severity, standing) = (finding.outcome.as_str(), finding.standing.as_str());
+            let severity = finding.outcome.as_str();
+            let standing = finding.standing.as_str();
             *counts.entry((cluster, [check, severity, standing, &finding.object.namespace])).or_default() +=
                 1;
         }

@@ -82,7 +82,8 @@ fn rule(finding: &Finding) -> Value {
         let items: String = items.iter().map(|item| format!("- {item}\n")).collect();
         if items.is_empty() { items } else { format!("{title}:\n\n{items}\n") }
     };
-    let (causes, fix) = (list("Usual causes", &explanation.causes), list("How to fix", &explanation.fix));
+    let causes = list("Usual causes", &explanation.causes);
+    let fix = list("How to fix", &explanation.fix);
     let help = format!("{meaning}\n\n{causes}{fix}For more, run `seaworthy explain {code}`.");
     json!({
         "id": code.as_str(),

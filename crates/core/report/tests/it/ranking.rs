@@ -55,12 +55,14 @@ fn mixed() -> Report {
 
 #[test]
 fn every_format_has_the_same_order() {
-    let (report, options) = (mixed(), TextOptions::default());
+    let report = mixed();
+    let options = TextOptions::default();
     assert_eq!(names(&report), ORDER);
     assert_eq!(report.ranking, report.ranked().iter().map(|of| of.identity.clone()).collect::<Vec<_>>());
     let page = html(&report).unwrap();
     let cards = page.split_once("id=\"findings\"").unwrap().1.to_owned();
-    let (junit, sarif) = (junit(&report).unwrap(), sarif(&report).unwrap());
+    let junit = junit(&report).unwrap();
+    let sarif = sarif(&report).unwrap();
     for written in
         [text(&report, &options), compact(&report, &options), markdown(&report), junit, sarif, cards]
     {
@@ -118,8 +120,10 @@ fn the_end_and_the_summary_fit_their_screens_whatever_the_texts() {
         finding.consequences = vec!["a long consequence ".repeat(30)];
         finding
     };
-    let (report, options) = (report((0..9).map(wordy)), TextOptions::default());
-    let (full, short) = (text(&report, &options), summary(&report, &options, Frame::default()));
+    let report = report((0..9).map(wordy));
+    let options = TextOptions::default();
+    let full = text(&report, &options);
+    let short = summary(&report, &options, Frame::default());
     assert!(full.lines().skip_while(|line| *line != "Fix first:").count() < 24, "{full}");
     assert!(short.lines().count() <= 60 && short.contains("help: do this"), "{short}");
     assert!(full.contains("explain POD_CRASH_LOOP\n"), "{full}");
@@ -131,7 +135,8 @@ fn the_end_and_the_summary_fit_their_screens_whatever_the_texts() {
 
 #[test]
 fn the_short_forms_of_a_whole_report() {
-    let (report, options) = (crate::common::whole(), TextOptions::default());
+    let report = crate::common::whole();
+    let options = TextOptions::default();
     let written = format!("{}\n{}", compact(&report, &options), summary(&report, &options, Frame::default()));
     testkit::expect_file(env!("CARGO_MANIFEST_DIR"), "tests/golden/short.txt", &written);
 }

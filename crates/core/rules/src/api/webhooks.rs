@@ -34,7 +34,8 @@ pub(super) fn judge(context: &mut CheckContext<'_>) {
 
 /// Returns why a webhook's Service has no backend, if it has none.
 pub(super) fn unanswered(context: &mut CheckContext<'_>, object: &Value, service: &Value) -> Option<String> {
-    let (namespace, name) = (service["namespace"].str(), service["name"].str());
+    let namespace = service["namespace"].str();
+    let name = service["name"].str();
     // A webhook with a URL is outside the cluster.
     if name.is_empty() || context.age(object).is_within(context.duration(&GRACE)) {
         return None;
@@ -59,7 +60,8 @@ pub(super) fn unanswered(context: &mut CheckContext<'_>, object: &Value, service
 }
 
 fn down(context: &mut CheckContext<'_>, configuration: &Value, at: usize, webhook: &Value, why: &str) {
-    let (name, client) = (webhook["name"].str(), &webhook["clientConfig"]["service"]);
+    let name = webhook["name"].str();
+    let client = &webhook["clientConfig"]["service"];
     // `Fail` is the default in `admissionregistration.k8s.io/v1`.
     let is_needed = webhook["failurePolicy"].as_str().unwrap_or("Fail") == "Fail";
     let code = if is_needed { Code::WEBHOOK_DOWN } else { Code::WEBHOOK_IDLE };

@@ -27,7 +27,8 @@ pub(super) fn is_item(part: &str) -> bool {
 /// Returns an object with its keyed lists as maps and its sets sorted. `definitions` are the cluster's CRDs.
 pub(super) fn by_key(object: &Value, definitions: &[&Value]) -> Value {
     let schema = Schema::for_version(KubernetesVersion::LATEST);
-    let ((group, version), kind) = (split_api_version(object.api_version()), object.kind());
+    let (group, version) = split_api_version(object.api_version());
+    let kind = object.kind();
     let is_its = |it: &&&Value| it["spec"]["group"] == group && it["spec"]["names"]["kind"] == kind;
     let versions = definitions.iter().find(is_its).map_or(&[][..], |it| it["spec"]["versions"].items());
     let custom = versions.iter().find(|it| it["name"] == version).map(|it| {

@@ -93,7 +93,8 @@ impl<'a, 'i> Topology<'a, 'i> {
         let all = || {
             let mut down: BTreeMap<ObjectRef, BTreeSet<ServiceName<'a>>> = BTreeMap::new();
             for service in self.view.list("services") {
-                let (namespace, labels) = (service.namespace(), &service["spec"]["selector"]);
+                let namespace = service.namespace();
+                let labels = &service["spec"]["selector"];
                 if labels.entries().next().is_none() || service["spec"]["type"] == "ExternalName" {
                     continue;
                 }
@@ -196,7 +197,8 @@ fn route_name(object: &Value, host: Option<&str>, path: &str) -> String {
 }
 
 fn ingress_routes(ingress: &Value) -> Vec<(ServiceName<'_>, String)> {
-    let (namespace, spec) = (ingress.namespace(), &ingress["spec"]);
+    let namespace = ingress.namespace();
+    let spec = &ingress["spec"];
     let mut routes = Vec::new();
     if let Some(name) = spec["defaultBackend"]["service"]["name"].as_str() {
         routes.push(((namespace, name), format!("the default backend of {}", ObjectRef::of(ingress))));

@@ -76,7 +76,8 @@ fn unhealthy_status(kind: &str) -> Option<&'static str> {
 
 pub(super) fn judge(context: &mut CheckContext<'_>, node: &Value) {
     for condition in node.conditions().iter().filter(|condition| condition["type"] != "Ready") {
-        let (kind, status) = (condition["type"].str(), condition["status"].str());
+        let kind = condition["type"].str();
+        let status = condition["status"].str();
         let (code, outcome, what) = match PROBLEMS.iter().find(|(known, ..)| *known == kind) {
             Some((_, code, what)) if status == "True" => (*code, code.outcome(), (*what).to_owned()),
             None if unhealthy_status(kind) == Some(status) => {

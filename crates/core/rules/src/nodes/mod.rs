@@ -212,7 +212,9 @@ fn evaluate(context: &mut CheckContext<'_>) {
                     context.report(deletion::stuck(context, node, deletion, lasted));
                     readiness(context, node, heard, &READY_GRACE);
                 } else {
-                    let (name, lasted, marker) = (node.name(), lasted.lasted(), deletion.marker);
+                    let name = node.name();
+                    let lasted = lasted.lasted();
+                    let marker = deletion.marker;
                     context.note_on(node, format!("Node {name} has been in deletion {lasted} ({marker})"));
                     if deletion::remaining_pods(context, node).is_empty() {
                         continue;

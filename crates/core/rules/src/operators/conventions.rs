@@ -31,9 +31,12 @@ pub(super) fn check(
     resource: &GroupResource,
     plan: Plan<'_>,
 ) -> (Vec<Finding>, usize) {
-    let (view, grace) = (context.view(), context.duration(&GRACE));
+    let view = context.view();
+    let grace = context.duration(&GRACE);
     let is_report = view.list(resource).next().is_some_and(|first| ends_with(first.kind(), REPORTS));
-    let (mut findings, mut failed_runs, mut checked) = (Vec::new(), Vec::new(), 0);
+    let mut findings = Vec::new();
+    let mut failed_runs = Vec::new();
+    let mut checked = 0;
     let mut first_by_message = BTreeMap::new();
 
     for object in view.list(resource) {
@@ -96,7 +99,8 @@ fn recent_runs(
     resource: &GroupResource,
     failed: Vec<(&Value, Problem)>,
 ) -> Vec<Finding> {
-    let (last, count) = (runs::last_runs(context.view(), resource), failed.len());
+    let last = runs::last_runs(context.view(), resource);
+    let count = failed.len();
     let mut findings = Vec::new();
     for (run, problem) in failed {
         let series = runs::series(run);

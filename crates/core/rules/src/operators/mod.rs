@@ -199,7 +199,8 @@ fn evaluate(context: &mut CheckContext<'_>) {
 
 /// Evaluates the built-in rule files, and records their errors.
 fn apply_rules<'a>(context: &mut CheckContext<'a>) -> RuleResult<'a> {
-    let (view, indexes) = (context.view(), context.indexes());
+    let view = context.view();
+    let indexes = context.indexes();
     let mut result = RuleResult::default();
     for rule in RULES.rules() {
         rule.evaluate(view, &indexes, context.duration(&GRACE), &mut result);
@@ -223,10 +224,13 @@ fn apply_conventions(
     resources: &[&GroupResource],
     rules: &RuleResult<'_>,
 ) -> usize {
-    let (view, user_rules) = (context.view(), context.user_rules());
-    let (mut total, mut without_status) = (0, Vec::new());
+    let view = context.view();
+    let user_rules = context.user_rules();
+    let mut total = 0;
+    let mut without_status = Vec::new();
     for resource in resources {
-        let (name, group) = (resource.to_string(), &*resource.group);
+        let name = resource.to_string();
+        let group = &*resource.group;
         let kind = view.list(*resource).next().map_or("", ObjectExt::kind);
         let reported = (rules.findings.iter().map(|finding| &finding.object))
             .filter(|object| object.kind == kind && schema::split_api_version(&object.api_version).0 == group)

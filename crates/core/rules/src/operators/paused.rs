@@ -22,7 +22,8 @@ const OFF: &[&str] = &["disabled", "false", "no", "off"];
 
 /// Returns whether an object is paused, suspended, stopped, hibernated or scaled to zero.
 pub(crate) fn is_paused(object: &Value) -> bool {
-    let (spec, status) = (&object["spec"], &object["status"]);
+    let spec = &object["spec"];
+    let status = &object["status"];
     let is_switched = |(key, value): (&object::Key, &Value)| {
         value.as_bool().is_some_and(|flag| {
             SWITCHES.iter().any(|(keys, stops)| flag == *stops && is_in(key.as_str(), keys))

@@ -322,7 +322,8 @@ impl Reader<'_> {
         if !text.is_empty() {
             let evidence = Evidence::new(path.pointer(), cause(text)).expected("absent");
             let title = with_message(&format!("{} is set", path.dotted()), text);
-            let (code, outcome) = (Code::CUSTOM_RESOURCE_FAILED, Outcome::Warn);
+            let code = Code::CUSTOM_RESOURCE_FAILED;
+            let outcome = Outcome::Warn;
             self.add(
                 changed(parent),
                 Problem { code, outcome, title, evidence, is_readiness: false, message: text.to_owned() },
@@ -395,7 +396,8 @@ impl Reader<'_> {
 
     /// Returns the code and the severity of a condition that shows a problem.
     fn judge(&self, name: &str, condition: &Value) -> Option<(Code, Outcome)> {
-        let (status, reason) = (truth(&condition["status"]), condition["reason"].str());
+        let status = truth(&condition["status"]);
+        let reason = condition["reason"].str();
         if self.is_outdated(condition) || status == Some(true) && is_in(name, READINESS) {
             return None;
         }

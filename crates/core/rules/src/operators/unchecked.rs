@@ -70,7 +70,8 @@ pub(super) fn without_status(context: &mut CheckContext<'_>, mut counts: Vec<(St
 
     let total = plural(counts.iter().map(|(_, count)| *count as u64).sum(), "custom resource");
     let names: Vec<String> = counts.iter().map(|(resource, count)| format!("{resource} ({count})")).collect();
-    let (shown, all) = (listed(&names), names.join(", "));
+    let shown = listed(&names);
+    let all = names.join(", ");
     context.note(Note::new(
         NoteKind::NotChecked,
         format!("not checked: {total} without a status that Seaworthy understands: {shown}"),

@@ -260,7 +260,9 @@ pub(super) fn tone(text: &str) -> Tone {
     if let Some((_, tone)) = WHOLE_VALUES.iter().find(|(values, _)| is_in(text, values)) {
         return *tone;
     }
-    let (mut worst, mut previous, mut is_negated) = (Tone::Neutral, "", false);
+    let mut worst = Tone::Neutral;
+    let mut previous = "";
+    let mut is_negated = false;
     let mut words = words(text).peekable();
     while let Some(word) = words.next() {
         let pair = PAIRS

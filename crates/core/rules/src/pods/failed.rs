@@ -30,7 +30,8 @@ pub(super) struct FailedPods<'a> {
 
 /// Returns whether the kubelet rejected the pod at admission (`kubelet/lifecycle`).
 fn is_rejected(pod: &Value) -> bool {
-    let (reason, message) = (pod["status"]["reason"].str(), pod["status"]["message"].str());
+    let reason = pod["status"]["reason"].str();
+    let message = pod["status"]["message"].str();
     reason == "UnexpectedAdmissionError"
         || reason.starts_with("OutOf")
         || message.starts_with("Pod was rejected")
@@ -322,7 +323,8 @@ fn ended_at(pod: &Value) -> Option<Time> {
 
 /// Describes how a pod ended: `Evicted`, or `container "app" exited with code 3 (Error)`.
 fn ending(pod: &Value) -> String {
-    let (reason, message) = (pod["status"]["reason"].str(), pod["status"]["message"].str());
+    let reason = pod["status"]["reason"].str();
+    let message = pod["status"]["message"].str();
     if !reason.is_empty() {
         return if message.is_empty() { reason.to_owned() } else { format!("{reason}: {}", cause(message)) };
     }

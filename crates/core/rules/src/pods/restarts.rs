@@ -42,7 +42,8 @@ struct RestartHistory<'a> {
 impl<'a> RestartHistory<'a> {
     fn of(context: &CheckContext<'_>, pod: &Value, container: &Container<'a>) -> Option<Self> {
         let (end, pointer) = container.last_end()?;
-        let (started, finished) = (end["startedAt"].as_time(), end["finishedAt"].as_time());
+        let started = end["startedAt"].as_time();
+        let finished = end["finishedAt"].as_time();
         let window = context.duration(&RESTARTS_WINDOW);
         let total = container.restarts();
         let is_within = |time: Option<Time>| time.is_some() && context.since(time).may_be_within(window);
@@ -277,7 +278,8 @@ pub(super) fn judge_rate<'a>(
     }
     let enough = if history.is_counted { warn } else { 1 };
     if history.in_window < enough {
-        let (restarts, last) = (plural(history.total, "restart"), history.ago(context));
+        let restarts = plural(history.total, "restart");
+        let last = history.ago(context);
         context.note_on(
             pod,
             format!("Pod {}: {} has {restarts}, most recently {last}", pod.full_name(), place.named()),

@@ -82,7 +82,8 @@ impl<'a> Symptom<'a> {
 
     /// Adds `kubectl VERB` with the pod's namespace: `command("describe pod", "")`.
     pub(super) fn command(self, verb: &str, arguments: &str) -> Self {
-        let (namespace, name) = (self.pod.namespace(), self.pod.name());
+        let namespace = self.pod.namespace();
+        let name = self.pod.name();
         self.remedy(format!(
             "kubectl -n {} {verb} {}{arguments}",
             redact::shell_word(namespace),

@@ -69,7 +69,8 @@ impl Subject {
 
     /// Refers to an object whose UID is unknown.
     pub(crate) fn named(kind: &str, namespace: &str, name: &str) -> Self {
-        let (uid, part) = (NOTHING.clone(), NOTHING.clone());
+        let uid = NOTHING.clone();
+        let part = NOTHING.clone();
         Self { kind: kind.into(), namespace: namespace.into(), name: name.into(), uid, part }
     }
 

@@ -29,7 +29,8 @@ pub(super) fn routes(ingress: &Value) -> Vec<Route<'_>> {
     for field in ["defaultBackend", "backend"] {
         let default = &ingress["spec"][field];
         if !default.is_null() {
-            let (name, pointer) = ("default backend".to_owned(), format!("/spec/{field}"));
+            let name = "default backend".to_owned();
+            let pointer = format!("/spec/{field}");
             routes.push(Route { ingress, name, backend: default, pointer });
         }
     }
@@ -98,7 +99,9 @@ fn resource_backend(
     namespace: &str,
     backend: &Value,
 ) -> Option<RouteProblem> {
-    let (group, kind, name) = (backend["apiGroup"].str(), backend["kind"].str(), backend["name"].str());
+    let group = backend["apiGroup"].str();
+    let kind = backend["kind"].str();
+    let name = backend["name"].str();
     let resource = resource_of(context, group, kind);
     let so = || format!("cannot check that backend {kind} {namespace}/{name} exists");
     let text = resource.to_string();

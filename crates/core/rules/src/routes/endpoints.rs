@@ -43,7 +43,8 @@ pub(crate) fn pods_of<'v>(view: &'v View, service: &'v Value) -> BTreeSet<&'v st
 
 /// Returns the state of the port with this name, or `None` if the endpoints could not be read.
 pub(crate) fn behind(context: &mut CheckContext<'_>, service: &Value, port: &str) -> Option<EndpointState> {
-    let (namespace, name) = (service.namespace(), service.name());
+    let namespace = service.namespace();
+    let name = service.name();
     let view = context.view();
     let slices = slices(view, service);
     if !slices.is_empty() {

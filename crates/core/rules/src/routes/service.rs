@@ -130,7 +130,8 @@ fn inside(target: &str) -> Option<(&str, &str)> {
 }
 
 fn leads_nowhere(service: &Value, target: &str, name: &str, namespace: &str) -> RouteProblem {
-    let (object, missing) = (ObjectRef::of(service), ObjectRef::new("v1", "Service", namespace, name));
+    let object = ObjectRef::of(service);
+    let missing = ObjectRef::new("v1", "Service", namespace, name);
     let title =
         format!("ExternalName Service {:?} points to {target}, but {missing} does not exist", object.name);
     RouteProblem::new(Code::ROUTE_SERVICE_MISSING, Outcome::Fail, object.to_string(), title)
@@ -229,7 +230,8 @@ fn unserved(service: &Value, port: &Value) -> RouteProblem {
 
 /// The manually created endpoints of a Service without a selector use another port name.
 fn unserved_by_hand(object: &ObjectRef, port: &Value) -> RouteProblem {
-    let (number, name) = (port["port"].int(), port["name"].str());
+    let number = port["port"].int();
+    let name = port["name"].str();
     let wanted = if name.is_empty() { "without a name".to_owned() } else { format!("named {name}") };
     let title = format!("the manually managed endpoints of Service {:?} have no port {wanted}", object.name);
     RouteProblem::new(Code::ROUTE_PORT_UNSERVED, Outcome::Fail, format!("{object} port {number}"), title)
@@ -334,7 +336,8 @@ fn without_pods(
     changed: Option<Time>,
     no_endpoints: impl Fn(Outcome, String) -> RouteProblem,
 ) -> Option<RouteProblem> {
-    let (namespace, name) = (service.namespace(), service.name());
+    let namespace = service.namespace();
+    let name = service.name();
     let templates = context.indexes().templates(namespace, selector);
     let so = || format!("cannot check whether the workload of Service {namespace}/{name} is scaled to zero");
     if templates.is_empty() && WITH_TEMPLATES.iter().any(|resource| !context.knows(resource, namespace, so)) {

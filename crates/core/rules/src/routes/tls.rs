@@ -104,7 +104,8 @@ fn of_secret(
             return Some(invalid(format!("Secret {name:?} has no {key}{kind}"), evidence));
         }
     }
-    let (crt, key) = (content(secret, CERTIFICATE), content(secret, KEY));
+    let crt = content(secret, CERTIFICATE);
+    let key = content(secret, KEY);
     if crt.is_masked()
         || matches!((&crt, &key), (SecretValue::Text(a), SecretValue::Text(b)) if a == b && !a.is_empty())
     {
@@ -149,8 +150,10 @@ fn of_certificate(
     problem: impl Fn(Code, Outcome, String) -> RouteProblem,
 ) -> Option<RouteProblem> {
     // A dump may be old, so expiry is compared with the latest time at which it can have been taken.
-    let (latest, name) = (context.latest(), &secret.name);
-    let (from, until) = (certificate.not_before, certificate.not_after);
+    let latest = context.latest();
+    let name = &secret.name;
+    let from = certificate.not_before;
+    let until = certificate.not_after;
     let validity = Evidence::new("/data/tls.crt", format!("valid {from} to {until}")).on(secret.clone());
     let renew = "renew the certificate; if cert-manager manages it, check the status of its Certificate and Order objects";
     if latest >= until {

@@ -65,7 +65,8 @@ impl FileRule {
             |unread: &Unread| unread.namespace.as_deref().is_none_or(|namespace| self.covers(namespace));
         result.gaps.extend(resources.iter().flat_map(|resource| Gap::all_of(view, resource, is_meant)));
         let cluster = Cluster::new(view, indexes, &self.related);
-        let (mut budget, mut failures) = (RULE_COST_MAX, 0);
+        let mut budget = RULE_COST_MAX;
+        let mut failures = 0;
         let mut first_failure = None;
         for resource in resources {
             let mut checked = 0;

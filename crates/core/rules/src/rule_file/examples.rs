@@ -122,7 +122,8 @@ impl Expected {
 }
 
 fn evaluate<'a>(rules: &'a [FileRule], view: &'a View) -> RuleResult<'a> {
-    let (indexes, mut result) = (ViewIndexes::of(view), RuleResult::default());
+    let indexes = ViewIndexes::of(view);
+    let mut result = RuleResult::default();
     for rule in rules {
         rule.evaluate(view, &indexes, operators::grace(&Parameters::default()), &mut result);
     }

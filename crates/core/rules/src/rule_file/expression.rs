@@ -107,7 +107,8 @@ impl<'t> Compiler<'t> {
         if text.is_empty() {
             return Err(node.error("this text must not be empty"));
         }
-        let (mut parts, mut rest) = (Vec::new(), text);
+        let mut parts = Vec::new();
+        let mut rest = text;
         while let Some((before, after)) = rest.split_once("{{") {
             let offset = text[..text.len() - after.len()].chars().count();
             let Some((source, after)) = after.split_once("}}") else {

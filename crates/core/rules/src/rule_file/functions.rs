@@ -148,7 +148,8 @@ impl<'a, 'c> Evaluator<'a, 'c> {
     }
 
     fn condition(&self, of: Option<&'a Map>, kind: &Val<'a>) -> Result<Val<'a>, EvalError> {
-        let (conditions, name) = (part(of, "status")["conditions"].items(), text(kind)?);
+        let conditions = part(of, "status")["conditions"].items();
+        let name = text(kind)?;
         let position = conditions.iter().position(|condition| condition["type"] == name);
         let condition = position.map_or(&NULL, |position| &conditions[position]);
         let text_of = |key: &str| match &condition[key] {

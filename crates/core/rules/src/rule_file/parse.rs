@@ -79,7 +79,8 @@ fn rule(node: &Node<'_>, text: &str, documentation: &str, check: &Check) -> Read
     let [code_node, kinds_node, require, message, remedy] =
         ["code", "kinds", "require", "message", "remedy"].map(|name| fields.require(name));
     let [variables, when, since] = ["variables", "when", "since"].map(|name| fields.get(name));
-    let (description, why) = (fields.text("description")?, fields.text("why")?);
+    let description = fields.text("description")?;
+    let why = fields.text("why")?;
     let severities = [("fail", Outcome::Fail), ("warn", Outcome::Warn)];
     let severity = fields.or("severity", Outcome::Fail, |node| node.word(&severities))?;
     let layers = Layer::ALL.map(|layer| (layer.as_str(), layer));

@@ -33,7 +33,9 @@ pub(super) fn judge(context: &mut CheckContext<'_>, upgrade: Upgrade, data: Upgr
     let mut running: Vec<Template<'_>> = templates(context.view()).filter(is_of_user).collect();
     // An add-on often has several workloads with one image. Its finding is about the one with the shortest name.
     running.sort_by_key(|template| template.workload.name().len());
-    let (to, mut probable, mut unknown) = (upgrade.to, BTreeSet::new(), BTreeMap::new());
+    let to = upgrade.to;
+    let mut probable = BTreeSet::new();
+    let mut unknown = BTreeMap::new();
     for row in data.add_ons() {
         for ((namespace, version), workload) in installations(&running, &row.facts) {
             let name = match &version {
@@ -181,7 +183,9 @@ fn support<'a>(add_on: &'a AddOn, version: Option<&Version>, target: &Version) -
 }
 
 fn remedy(row: &Row<AddOn>, version: Option<&Version>, upgrade: Upgrade) -> String {
-    let (name, to, target) = (&row.name, upgrade.to, Version::of_kubernetes(upgrade.to.minor));
+    let name = &row.name;
+    let to = upgrade.to;
+    let target = Version::of_kubernetes(upgrade.to.minor);
     let fitting = row.facts.versions.iter().filter(|(_, kubernetes)| kubernetes.contains(&target));
     let mut firsts = fitting.filter_map(|(own, _)| own.first.as_ref());
     let first = firsts.find(|first| version.is_none_or(|version| first.is_after(version)));

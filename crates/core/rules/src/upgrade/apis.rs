@@ -93,7 +93,8 @@ fn is_removed(api_version: &str, kind: &str, upgrade: Upgrade) -> bool {
     }
     let Some((from, to)) = upgrade.tables() else { return false };
     let (group, version) = split_api_version(api_version);
-    let (old, new) = (Schema::for_version(from), Schema::for_version(to));
+    let old = Schema::for_version(from);
+    let new = Schema::for_version(to);
     old.resource_for_kind(group, version, kind).is_some()
         && new.resource_for_kind(group, version, kind).is_none()
 }

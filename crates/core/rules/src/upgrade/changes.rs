@@ -128,7 +128,8 @@ pub(super) fn removed_flags(context: &mut CheckContext<'_>, upgrade: Upgrade, da
 /// `release` is the target as the user wrote it.
 pub(super) fn regressions(context: &mut CheckContext<'_>, release: &str, data: UpgradeData<'_>) {
     for row in data.regressions_of(release) {
-        let (regression, view) = (&row.facts, context.view());
+        let regression = &row.facts;
+        let view = context.view();
         let count = view.count(&regression.resource);
         if count == 0 && !regression.resource.is_empty() && view.readable(&regression.resource).is_ok() {
             continue;

@@ -298,7 +298,8 @@ fn rows<T>(
         if Time::parse(&format!("{checked}T00:00:00Z")).is_err() {
             return Err(day.error("checked must be a date such as 2026-12-26"));
         }
-        let (name, source) = (text(&mut fields, "name")?, text(&mut fields, "source")?);
+        let name = text(&mut fields, "name")?;
+        let source = text(&mut fields, "source")?;
         let facts = facts(&mut fields)?;
         fields.finish()?;
         Ok(Row { name, source, checked, facts })

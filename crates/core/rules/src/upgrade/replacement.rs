@@ -96,8 +96,8 @@ fn report_lost_labels(context: &mut CheckContext<'_>, template: &Template<'_>, m
     if needed.is_empty() {
         return;
     }
-    let (labels, is_certain) =
-        (listed(&needed.keys().collect::<Vec<_>>()), needed.values().all(|certain| *certain));
+    let labels = listed(&needed.keys().collect::<Vec<_>>());
+    let is_certain = needed.values().all(|certain| *certain);
     let title = if is_certain {
         format!("selects nodes by {labels}, which was set with kubectl; new nodes will not have it")
     } else {
@@ -144,7 +144,8 @@ type ManualLabels<'a> = BTreeMap<(&'a str, &'a str), bool>;
 /// files is that other nodes of the same pool lack the label.
 fn manual_labels<'a>(nodes: &[&'a Value], platforms: &NodePlatforms<'_>) -> ManualLabels<'a> {
     let pool_of = |node: &'a Value| platforms.of(node.name()).map_or("", |row| row.facts.pool_of(node));
-    let (mut sizes, mut carriers) = (BTreeMap::<&str, usize>::new(), BTreeMap::<_, usize>::new());
+    let mut sizes = BTreeMap::<&str, usize>::new();
+    let mut carriers = BTreeMap::<_, usize>::new();
     for node in nodes {
         *sizes.entry(pool_of(node)).or_default() += 1;
         for (key, _) in node.labels().entries() {
@@ -153,7 +154,8 @@ fn manual_labels<'a>(nodes: &[&'a Value], platforms: &NodePlatforms<'_>) -> Manu
     }
     let mut manual = ManualLabels::new();
     for node in nodes {
-        let (pool, managers) = (pool_of(node), node["metadata"]["managedFields"].items());
+        let pool = pool_of(node);
+        let managers = node["metadata"]["managedFields"].items();
         // The nodes of a Karpenter NodePool have the labels that their first pods asked for.
         let is_uniform = !pool.is_empty() && node.label("karpenter.sh/nodepool").is_none();
         for key in node.labels().entries().map(|(key, _)| key.as_str()) {

@@ -56,7 +56,8 @@ fn served<'u, 'a>(
     else {
         return AttachedClaim { claim: None, pods: &[] };
     };
-    let (namespace, name) = (claim["namespace"].str(), claim["name"].str());
+    let namespace = claim["namespace"].str();
+    let name = claim["name"].str();
     AttachedClaim {
         claim: Some(ObjectRef::new("v1", "PersistentVolumeClaim", namespace, name)),
         pods: users.of_name(namespace, name),

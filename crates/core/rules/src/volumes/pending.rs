@@ -293,7 +293,8 @@ fn volume_taken(
     let volume = context.view().get("persistentvolumes", "", name);
     let kept_for = volume.map(|volume| &volume["spec"]["claimRef"]);
     let text = |field: &str| kept_for.map_or("", |claim| claim[field].str());
-    let (other, uid) = (format!("{}/{}", text("namespace"), text("name")), text("uid"));
+    let other = format!("{}/{}", text("namespace"), text("name"));
+    let uid = text("uid");
     let is_former = other == claim.full_name();
     let whom =
         if is_former { "an earlier PVC with the same name".to_owned() } else { format!("PVC {other}") };

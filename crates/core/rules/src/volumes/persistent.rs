@@ -128,7 +128,8 @@ fn policy(context: &mut CheckContext<'_>, volume: &Value) {
 fn unreachable_by_node<'a>(context: &mut CheckContext<'a>, volume: &'a Value, users: &ClaimUsers<'a>) {
     let terms = &volume["spec"]["nodeAffinity"]["required"];
     let claim = &volume["spec"]["claimRef"];
-    let (namespace, name) = (claim["namespace"].str(), claim["name"].str());
+    let namespace = claim["namespace"].str();
+    let name = claim["name"].str();
     let waiting: Vec<&Value> =
         users.of_name(namespace, name).iter().copied().filter(|pod| is_waiting(pod)).collect();
     let Some(first) = waiting.first() else { return };

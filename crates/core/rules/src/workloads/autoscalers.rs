@@ -27,7 +27,9 @@ pub(super) fn judge(context: &mut CheckContext<'_>) {
 
 fn target_is_missing(context: &mut CheckContext<'_>, autoscaler: &Value) -> bool {
     let target = &autoscaler["spec"]["scaleTargetRef"];
-    let (kind, name, namespace) = (target["kind"].str(), target["name"].str(), autoscaler.namespace());
+    let kind = target["kind"].str();
+    let name = target["name"].str();
+    let namespace = autoscaler.namespace();
     let Some(resource) = workload::resource_of(kind) else { return false };
     let so = || format!("could not check whether {kind} {namespace}/{name}, the target of an HPA, exists");
     if !matches!(context.get(resource, namespace, name, so), Lookup::Absent) {
@@ -57,7 +59,8 @@ fn conditions(context: &mut CheckContext<'_>, autoscaler: &Value) {
         if condition["status"] != *wrong || matches!(reason, "ScalingDisabled" | "TooFewReplicas") {
             continue;
         }
-        let (spec, is_limit) = (&autoscaler["spec"], *code == Code::AUTOSCALER_AT_LIMIT);
+        let spec = &autoscaler["spec"];
+        let is_limit = *code == Code::AUTOSCALER_AT_LIMIT;
         if is_limit && spec["minReplicas"].as_i64().unwrap_or(1) == spec["maxReplicas"].int() {
             continue;
         }

@@ -24,7 +24,8 @@ pub(super) fn judge(context: &mut CheckContext<'_>) {
 
 fn blocks(context: &mut CheckContext<'_>, budget: &Value) {
     let status = &budget["status"];
-    let (healthy, desired) = (status["currentHealthy"].int(), status["desiredHealthy"].int());
+    let healthy = status["currentHealthy"].int();
+    let desired = status["desiredHealthy"].int();
     let is_observed = status["observedGeneration"].int() >= budget.generation();
     let pods = status["expectedPods"].int();
     if !is_observed || pods == 0 || status["disruptionsAllowed"].int() > 0 {

@@ -94,7 +94,8 @@ fn cron_job(context: &mut CheckContext<'_>, cron_job: &Value, export: Duration) 
     let status = &cron_job["status"];
     let Some(period) = longest_period(cron_job["spec"]["schedule"].str()) else { return };
     let created = cron_job["metadata"]["creationTimestamp"].as_time();
-    let (started, succeeded) = (status["lastScheduleTime"].as_time(), status["lastSuccessfulTime"].as_time());
+    let started = status["lastScheduleTime"].as_time();
+    let succeeded = status["lastSuccessfulTime"].as_time();
 
     // Jobs that were exported after their CronJob are more recent than its status.
     let indexes = context.indexes();

@@ -22,7 +22,8 @@ pub(super) fn judge(context: &mut CheckContext<'_>, template: &Template<'_>) {
 
 /// Reports a probe whose named port the container does not have. Such a probe always fails.
 fn ports(context: &mut CheckContext<'_>, template: &Template<'_>, container: &Value, place: &str) {
-    let (workload, name) = (template.workload, container["name"].str());
+    let workload = template.workload;
+    let name = container["name"].str();
     for probe in PROBES {
         for kind in ["httpGet", "tcpSocket"] {
             let Some(port) = container[probe][kind]["port"].as_str() else { continue };
@@ -60,15 +61,18 @@ fn times(probe: &Value) -> (i64, i64) {
 
 /// Reports a container whose liveness probe kills it before its readiness probe expects it to be ready.
 fn patience(context: &mut CheckContext<'_>, template: &Template<'_>, container: &Value, place: &str) {
-    let (liveness, readiness) = (&container["livenessProbe"], &container["readinessProbe"]);
+    let liveness = &container["livenessProbe"];
+    let readiness = &container["readinessProbe"];
     if liveness.is_null() || readiness.is_null() || !container["startupProbe"].is_null() {
         return;
     }
-    let ((_, killed), (asked, _)) = (times(liveness), times(readiness));
+    let (_, killed) = times(liveness);
+    let (asked, _) = times(readiness);
     if killed >= asked {
         return;
     }
-    let (workload, name) = (template.workload, container["name"].str());
+    let workload = template.workload;
+    let name = container["name"].str();
     let title = format!(
         "the livenessProbe can kill container {name:?} after {killed}s, before its \
          readinessProbe starts at {asked}s"

@@ -55,7 +55,9 @@ pub(crate) fn find<'a>(context: &CheckContext<'a>) -> Vec<RejectedWorkload<'a>> 
             continue;
         }
         let about = events::about_whom(event);
-        let (kind, namespace, name) = (about["kind"].str(), event.namespace(), about["name"].str());
+        let kind = about["kind"].str();
+        let namespace = event.namespace();
+        let name = about["name"].str();
         let resource = workload::resource_of(kind);
         let object = resource.and_then(|resource| view.get(resource, namespace, name));
         // An Event outlives the problem.
@@ -85,7 +87,8 @@ fn top(object: &Value) -> ObjectRef {
 
 /// Returns how many desired pods a workload lacks, according to its status.
 fn lacks(object: &Value) -> i64 {
-    let (spec, status) = (&object["spec"], &object["status"]);
+    let spec = &object["spec"];
+    let status = &object["status"];
     let (wanted, there) = match object.kind() {
         "DaemonSet" => (status["desiredNumberScheduled"].int(), status["currentNumberScheduled"].int()),
         // A CronJob creates Jobs, not pods.

@@ -27,7 +27,8 @@ fn is_observed(object: &Value) -> bool {
 }
 
 fn deployment(context: &mut CheckContext<'_>, deployment: &Value) {
-    let (spec, status) = (&deployment["spec"], &deployment["status"]);
+    let spec = &deployment["spec"];
+    let status = &deployment["status"];
     let wanted = spec["replicas"].as_i64().unwrap_or(1);
     if wanted == 0 || spec["paused"].bool() || status.is_empty() || !is_observed(deployment) {
         return;
@@ -35,7 +36,8 @@ fn deployment(context: &mut CheckContext<'_>, deployment: &Value) {
     let progressing = deployment.condition("Progressing");
     if progressing["status"] == "False" && progressing["reason"] == "ProgressDeadlineExceeded" {
         let lasted = context.since(condition::since(deployment, "Progressing"));
-        let (updated, available) = (status["updatedReplicas"].int(), status["availableReplicas"].int());
+        let updated = status["updatedReplicas"].int();
+        let available = status["availableReplicas"].int();
         let title = format!(
             "rollout has been stalled (ProgressDeadlineExceeded) {}: {updated}/{wanted} replicas \
              updated, {available} available",
@@ -71,7 +73,8 @@ fn deployment(context: &mut CheckContext<'_>, deployment: &Value) {
 
 /// A StatefulSet's status has no timestamps, so it is reported only if it is unchanged and has no Ready pod.
 fn stateful_set(context: &mut CheckContext<'_>, set: &Value) {
-    let (spec, status) = (&set["spec"], &set["status"]);
+    let spec = &set["spec"];
+    let status = &set["status"];
     let wanted = spec["replicas"].as_i64().unwrap_or(1);
     let is_rolling = status["currentRevision"] != status["updateRevision"];
     let is_quiet = is_observed(set) && !is_rolling && !status.is_empty();
@@ -121,7 +124,8 @@ fn daemon_set(context: &mut CheckContext<'_>, set: &Value) {
             );
         context.report(finding);
     }
-    let (wanted, there) = (status["desiredNumberScheduled"].int(), status["currentNumberScheduled"].int());
+    let wanted = status["desiredNumberScheduled"].int();
+    let there = status["currentNumberScheduled"].int();
     // A node that has just joined has no pod yet.
     let newest =
         context.view().list("nodes").filter_map(|node| node["metadata"]["creationTimestamp"].as_time()).max();

@@ -67,7 +67,9 @@ fn document() -> String {
         page.push_str("| Code | Worst severity | Stages | Meaning |\n|---|---|---|---|\n");
         for rule in check.rules {
             let stages: Vec<&str> = check.stages_of(rule).iter().map(|stage| stage.as_str()).collect();
-            let (code, outcome, meaning) = (rule.code, rule.code.outcome(), rule.code.meaning());
+            let code = rule.code;
+            let outcome = rule.code.outcome();
+            let meaning = rule.code.meaning();
             let stages = stages.join(", ");
             let _ = writeln!(page, "| [`{code}`](codes/{code}.md) | {outcome} | {stages} | {meaning} |");
         }
@@ -75,7 +77,9 @@ fn document() -> String {
             page.push_str("\n| Parameter | Default | Description |\n|---|---|---|\n");
         }
         for parameter in check.parameters {
-            let (name, default, meaning) = (parameter.name, parameter.default, parameter.meaning);
+            let name = parameter.name;
+            let default = parameter.default;
+            let meaning = parameter.meaning;
             let _ = writeln!(page, "| `{}.{name}` | {default} | {meaning} |", check.name);
         }
         let reads: Vec<String> = check.reads.iter().map(|resource| format!("`{resource}`")).collect();

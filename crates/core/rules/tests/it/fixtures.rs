@@ -124,7 +124,8 @@ fn run(case: &Case, view: &View, previous: Option<&View>) -> Vec<CheckResult> {
 
 #[test]
 fn each_check_says_what_the_fixtures_expect_and_each_code_is_shown() {
-    let (mut shown, mut understated) = (BTreeSet::new(), BTreeSet::new());
+    let mut shown = BTreeSet::new();
+    let mut understated = BTreeSet::new();
     each_file(env!("CARGO_MANIFEST_DIR"), "tests/fixtures", |file| {
         let mut before = None;
         file.check(|case| {

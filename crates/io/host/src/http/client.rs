@@ -172,7 +172,8 @@ impl Client {
         let began = Instant::now();
         let result = self.transport.send(&server, tls.as_ref(), message, false).await;
         // The path is not logged: that of a Slack webhook is a secret.
-        let (method, duration_ms) = (&request.method, began.elapsed().as_millis() as u64);
+        let method = &request.method;
+        let duration_ms = began.elapsed().as_millis() as u64;
         match &result {
             Ok(response) => {
                 tracing::debug!(%method, %server, status = response.status.as_u16(), duration_ms, "HTTP request")

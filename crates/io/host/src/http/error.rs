@@ -115,7 +115,9 @@ impl ConnectError {
     pub fn from_error(error: &(dyn Error + 'static)) -> Self {
         let is_incomplete =
             error.downcast_ref::<hyper::Error>().is_some_and(hyper::Error::is_incomplete_message);
-        let (mut next, mut kind, mut message) = (Some(error), None, String::new());
+        let mut next = Some(error);
+        let mut kind = None;
+        let mut message = String::new();
         while let Some(error) = next {
             if let Some(error) = error.downcast_ref::<rustls::Error>() {
                 return Self::Tls(error.into());

@@ -50,7 +50,8 @@ fn matches(rule: &str, host: &str, address: Option<IpAddr>, port: u16) -> bool {
         return true;
     }
     if let Some((network, bits)) = rule.split_once('/') {
-        let (network, bits) = (network.parse::<IpAddr>(), bits.parse::<u32>());
+        let network = network.parse::<IpAddr>();
+        let bits = bits.parse::<u32>();
         return matches!((network, bits, address), (Ok(network), Ok(bits), Some(address)) if contains(network, bits, address));
     }
     let (name, rule_port) = split_port(rule);
@@ -85,7 +86,8 @@ fn contains(network: IpAddr, bits: u32, address: IpAddr) -> bool {
         IpAddr::V4(address) => (32_u32, u128::from(address.to_bits())),
         IpAddr::V6(address) => (128, address.to_bits()),
     };
-    let ((width, network), (other_width, address)) = (number(network), number(address));
+    let (width, network) = number(network);
+    let (other_width, address) = number(address);
     let shift = width.checked_sub(bits);
     width == other_width
         && shift.is_some_and(|shift| {

@@ -140,7 +140,8 @@ fn read(certificate: &CertificateDer<'_>) -> Result<Certificate, Error> {
 pub(super) fn validity(certificate: &CertificateDer<'_>) -> Result<(UnixTime, UnixTime), Error> {
     let read = read(certificate)?;
     let validity = read.tbs_certificate().validity();
-    let (from, until) = (validity.not_before.to_unix_duration(), validity.not_after.to_unix_duration());
+    let from = validity.not_before.to_unix_duration();
+    let until = validity.not_after.to_unix_duration();
     Ok((UnixTime::since_unix_epoch(from), UnixTime::since_unix_epoch(until)))
 }
 

@@ -71,7 +71,8 @@ impl Lister<'_> {
                 }
             };
             let mut objects = self.redacted(items(&page, resource));
-            let (bytes, metadata) = (trim(&mut objects), &page["metadata"]);
+            let bytes = trim(&mut objects);
+            let metadata = &page["metadata"];
             if metadata["continue"].str().is_empty() {
                 let read =
                     budget.allows(bytes).map(|()| (objects, metadata["resourceVersion"].str().to_owned()));
@@ -105,7 +106,8 @@ impl Lister<'_> {
         budget: &mut Budget,
     ) -> Result<(Vec<Value>, String), ListError> {
         let Estimate { resource, object_bytes, .. } = *estimate;
-        let (mut objects, mut bytes) = (Vec::new(), 0);
+        let mut objects = Vec::new();
+        let mut bytes = 0;
         let mut keep = |mut page: Vec<Value>| {
             bytes += trim(&mut page);
             objects.append(&mut page);

@@ -221,7 +221,8 @@ impl DiscoveryBuilder {
     /// Adds the legacy `APIResourceList` of one group version.
     fn add_list(&mut self, group: &str, version: &str, list: &Value) {
         for resource in list["resources"].items() {
-            let (name, kind) = (resource["name"].str(), resource["kind"].str());
+            let name = resource["name"].str();
+            let kind = resource["kind"].str();
             self.add(group, version, name, kind, resource["namespaced"].bool(), resource);
         }
     }
@@ -245,8 +246,10 @@ impl DiscoveryBuilder {
         let verbs = &entry["verbs"];
         let can_be_listed = verbs.items().iter().any(|verb| *verb == "list");
         if can_be_listed && !plural.contains('/') && !kind.is_empty() {
-            let (group, version) = (group.to_owned(), version.to_owned());
-            let (plural, kind) = (plural.to_owned(), kind.to_owned());
+            let group = group.to_owned();
+            let version = version.to_owned();
+            let plural = plural.to_owned();
+            let kind = kind.to_owned();
             let is_extension = is_custom_group(&group);
             let is_stored = verbs.items().iter().any(|verb| *verb == "create");
             let is_derived = !verbs.items().iter().any(|verb| *verb == "watch");

@@ -109,8 +109,11 @@ pub(super) struct ListOutcome<'a> {
 
 impl<'a> Lister<'a> {
     pub(super) fn new(client: &'a Client, options: &'a Options<'a>) -> Self {
-        let (objects, done, unanswered) = (Cell::new(0), Cell::new(0), Cell::new(0));
-        let (streams, down) = (Cell::new(true), RefCell::default());
+        let objects = Cell::new(0);
+        let done = Cell::new(0);
+        let unanswered = Cell::new(0);
+        let streams = Cell::new(true);
+        let down = RefCell::default();
         Self { client, options, total: 0, objects, done, unanswered, streams, down }
     }
 
@@ -204,7 +207,8 @@ impl<'a> Lister<'a> {
         namespaces: &[String],
         listed: &mut ListResults,
     ) {
-        let (mut tried, mut given_up) = (0, Vec::new());
+        let mut tried = 0;
+        let mut given_up = Vec::new();
         refused.sort_by_key(|outcome| (outcome.resource.is_extension, outcome.resource.name()));
         let is_tenant = refused.iter().any(|outcome| outcome.resource.kind == "Pod");
         let mut tried_custom = 0;
@@ -238,7 +242,8 @@ impl<'a> Lister<'a> {
     /// Reads one list completely, and restarts it if it expires.
     async fn list<'r>(&self, resource: &'r Resource, namespace: Option<String>) -> ListOutcome<'r> {
         let path = self.path(resource, namespace.as_deref());
-        let (objects, revision) = (Vec::new(), String::new());
+        let objects = Vec::new();
+        let revision = String::new();
         let mut outcome =
             ListOutcome { resource, namespace, objects, error: None, revision, is_stored_form: false };
         if let Some((objects, revision)) = self.stream(&path, resource).await {
@@ -294,7 +299,9 @@ impl<'a> Lister<'a> {
 
     fn report(&self, resource: &Resource) {
         if let Some(report) = self.options.progress {
-            let (done, total, objects) = (self.done.get(), self.total, self.objects.get());
+            let done = self.done.get();
+            let total = self.total;
+            let objects = self.objects.get();
             report(&Progress { done, total, objects, last: resource.name().to_string() });
         }
     }
@@ -403,7 +410,8 @@ fn is_list_of(list: &Value, resource: &Resource) -> bool {
 
 /// Returns the items of a page, with the `apiVersion` and `kind` that list items lack.
 pub(super) fn items(page: &Value, resource: &Resource) -> Vec<Value> {
-    let (api_version, kind) = (Value::from(resource.api_version()), Value::from(&resource.kind));
+    let api_version = Value::from(resource.api_version());
+    let kind = Value::from(&resource.kind);
     let item = |item: &Value| {
         let mut item = item.clone();
         item.set(&["apiVersion"], api_version.clone());

@@ -173,7 +173,8 @@ pub async fn read_cluster(client: &Client, options: &Options<'_>) -> Result<Load
 fn undiscovered(discovered: &Discovered, options: &Options<'_>) -> Vec<Unread> {
     let mut lost = Vec::new();
     for unread in &discovered.unread {
-        let (group, is_group) = (&*unread.resource.group, &*unread.resource.resource == "*");
+        let group = &*unread.resource.group;
+        let is_group = &*unread.resource.resource == "*";
         if options.names(&unread.resource, "")
             || is_group && is_custom_group(group) && options.wants_group(group)
         {
@@ -209,7 +210,8 @@ fn finish(listed: ListResults, client: &Client, discovered: &Discovered, options
     if let (Some(date), Some(newest)) = (client.server_time(), newest)
         && newest.since(date) > SKEW_MAX
     {
-        let (ahead, newest) = (newest.since(date).as_secs(), newest.rfc3339());
+        let ahead = newest.since(date).as_secs();
+        let newest = newest.rfc3339();
         notes.push(format!(
             "possible clock skew: an object has the timestamp {newest}, {ahead}s ahead of the API server"
         ));

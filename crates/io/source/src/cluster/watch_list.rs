@@ -27,7 +27,9 @@ pub(super) async fn read(
     else {
         return Ok(None);
     };
-    let (mut listed, mut rest, mut read) = (Collection::default(), Vec::new(), 0);
+    let mut listed = Collection::default();
+    let mut rest = Vec::new();
+    let mut read = 0;
     while let Ok(Some(data)) = timeout(client.request_timeout(), body.next()).await {
         read += data.len();
         if read > RESPONSE_BYTES_MAX {

@@ -92,7 +92,8 @@ struct RatioLimitedReader<R>(CountingReader<R>, Rc<Cell<u64>>);
 impl<R: Read> Read for RatioLimitedReader<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let length = self.0.read(buffer)?;
-        let (given, taken) = (self.0.1.get(), self.1.get());
+        let given = self.0.1.get();
+        let taken = self.1.get();
         if given > EXPANDED_BYTES_FREE.max(taken.saturating_mul(EXPANSION_MAX)) {
             let message = format!(
                 "the archive expands to more than {EXPANSION_MAX} times its size and may be a decompression bomb"

@@ -49,7 +49,8 @@ pub(super) fn read(text: &str, lines_before: usize, file: &mut File<'_>) {
             }
             Err(error) => {
                 let fault = place.fault(&error);
-                let (document, line) = (found.document(place.lines_before + 1), error.line());
+                let document = found.document(place.lines_before + 1);
+                let line = error.line();
                 file.add_broken(document, fault);
                 if !place.resume(line) {
                     return;

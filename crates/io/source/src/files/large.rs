@@ -62,7 +62,8 @@ struct Cursor<'a> {
 impl<'a> Cursor<'a> {
     /// Scans an object that has a list `items`.
     fn outline(&mut self) -> Option<Outline> {
-        let (mut pairs, mut items) = (Vec::new(), None);
+        let mut pairs = Vec::new();
+        let mut items = None;
         (self.next()? == b'{').then_some(())?;
         loop {
             let key: String = self.value()?;

@@ -82,7 +82,8 @@ impl FileReader<'_> {
         for (done, file) in walked.files.iter().enumerate() {
             let named = InputName::new(file.display().to_string(), true);
             if let Some(report) = self.progress {
-                let (objects, last) = (self.batch.objects.len(), named.name.clone());
+                let objects = self.batch.objects.len();
+                let last = named.name.clone();
                 report(&Progress { done, total, objects, last });
             }
             match std::fs::File::open(file) {
@@ -93,7 +94,8 @@ impl FileReader<'_> {
                 Err(_) => self.batch.skipped += 1,
             }
             if self.bytes > TOTAL_BYTES_MAX {
-                let (path, what) = (path.to_owned(), "bytes for all files together".to_owned());
+                let path = path.to_owned();
+                let what = "bytes for all files together".to_owned();
                 return Err(SourceError::TooLarge { path, what, limit: TOTAL_BYTES_MAX });
             }
         }

@@ -288,7 +288,8 @@ fn without<'a>(text: &'a str, lines: &[Range<usize>]) -> Cow<'a, str> {
     if lines.is_empty() {
         return Cow::Borrowed(text);
     }
-    let (mut rest, mut at) = (String::with_capacity(text.len()), 0);
+    let mut rest = String::with_capacity(text.len());
+    let mut at = 0;
     for line in lines {
         rest.push_str(&text[at..line.start]);
         // Offsets are preserved, so that errors in the remaining text have the right position.
@@ -305,7 +306,8 @@ impl SplitText<'_> {
         let ends = self.starts.iter().skip(1).copied().chain([self.text.len()]);
         let mut lines = 0;
         self.starts.iter().zip(ends).map(move |(start, end)| {
-            let (document, before) = (&self.text[*start..end], lines);
+            let document = &self.text[*start..end];
+            let before = lines;
             lines += memchr::memchr_iter(b'\n', document.as_bytes()).count();
             (document, before)
         })

@@ -129,7 +129,8 @@ fn flux(batch: &mut Batch, paths: &[PathBuf], troubles: &mut Vec<LoadProblem>) -
     let found: Vec<_> = batch.objects.iter().filter(|given| is_flux(&given.object)).collect();
     let kustomization = found.iter().find(|given| given.object.kind() == "Kustomization");
     let Some(first) = kustomization.or(found.first()) else { return Vec::new() };
-    let (file, object) = (&batch.files[first.place.file], &first.object);
+    let file = &batch.files[first.place.file];
+    let object = &first.object;
     let helm = "helm template with the chart and values of each HelmRelease";
     let command = match kustomization {
         Some(_) => format!(

@@ -71,7 +71,8 @@ impl Walk<'_> {
             Err(_) => self.found.files.push(path.to_owned()),
         }
         if self.found.files.len() > FILES_MAX {
-            let (path, what) = (self.root.to_owned(), "files".to_owned());
+            let path = self.root.to_owned();
+            let what = "files".to_owned();
             return Err(SourceError::TooLarge { path, what, limit: FILES_MAX as u64 });
         }
         Ok(())

@@ -124,7 +124,8 @@ impl Batch {
 
     /// Returns the current size of the batch.
     pub(crate) fn mark(&self) -> BatchSize {
-        let (objects, troubles) = (self.objects.len(), self.troubles.len());
+        let objects = self.objects.len();
+        let troubles = self.troubles.len();
         BatchSize { objects, others: self.lists.len() + self.foreign_documents, troubles }
     }
 
@@ -278,8 +279,8 @@ impl File<'_> {
         };
         for (api_version, kind) in kinds.iter().filter(|(_, kind)| !kind.is_empty() && kind != "List") {
             let reason = format!("some objects could not be parsed: {trouble}");
-            let (api_version, kind) =
-                (api_version.clone(), kind.strip_suffix("List").unwrap_or(kind).to_owned());
+            let api_version = api_version.clone();
+            let kind = kind.strip_suffix("List").unwrap_or(kind).to_owned();
             self.batch.broken.push(UnreadableKind { file: self.number, api_version, kind, reason });
         }
         self.batch.troubles.push(trouble);
@@ -330,7 +331,8 @@ impl File<'_> {
             of_layout().map(|resource| (resource.api_version(), format!("{}List", resource.kind)))
         };
         if let Some((api_version, kind)) = listed {
-            let (file, document) = (self.number, place.document);
+            let file = self.number;
+            let document = place.document;
             self.batch.lists.push(CompleteList { file, document, api_version, kind, is_empty });
         }
         for (at, mut item) in items.into_iter().enumerate() {
@@ -349,7 +351,8 @@ impl File<'_> {
         if let Some(resource) = kindless::refused(file) {
             let reason =
                 format!("the tool that wrote {file} could not list them: {}", collection_errors(&object));
-            let (api_version, kind) = (resource.api_version(), resource.kind.to_string());
+            let api_version = resource.api_version();
+            let kind = resource.kind.to_string();
             self.batch.broken.push(UnreadableKind { file: self.number, api_version, kind, reason });
             return;
         }

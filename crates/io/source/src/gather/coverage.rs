@@ -87,7 +87,8 @@ impl InputCoverage {
             BTreeMap::new();
         let mut loose: BTreeMap<GroupResource, ListContents<'_>> = BTreeMap::new();
         let mut resources: BTreeMap<(&str, &str), GroupResource> = BTreeMap::new();
-        let (mut active, mut seen) = (BTreeSet::new(), BTreeSet::new());
+        let mut active = BTreeSet::new();
+        let mut seen = BTreeSet::new();
         for ParsedObject { object, place } in kept {
             let kind = (object.api_version(), object.kind());
             let resource = resources.entry(kind).or_insert_with(|| kinds.resource(object)).clone();
@@ -254,7 +255,8 @@ fn lacks_token_secrets(kept: &[ParsedObject], coverage: &Coverage) -> bool {
 /// Splits the Lists of each file where a resource repeats: `kubectl cluster-info dump` writes one round per namespace.
 fn rounds<'l, 'a>(mut listings: &'l [Listing<'a>]) -> impl Iterator<Item = &'l [Listing<'a>]> {
     std::iter::from_fn(move || {
-        let (file, mut resources) = (listings.first()?.file, BTreeSet::new());
+        let file = listings.first()?.file;
+        let mut resources = BTreeSet::new();
         let length =
             listings.iter().take_while(|next| next.file == file && resources.insert(&next.resource)).count();
         listings.split_off(..length)

@@ -257,8 +257,8 @@ fn page_of(request: &HttpRequest, total: usize) -> HttpReply {
             "annotations": {"kubectl.kubernetes.io/last-applied-configuration": "{}", "team": "a"},
         }})
     };
-    let (items, next): (Value, _) =
-        ((from..to).map(item).collect(), if to < total { to.to_string() } else { String::new() });
+    let items: Value = (from..to).map(item).collect();
+    let next = if to < total { to.to_string() } else { String::new() };
     ok(&value!({"kind": "List", "metadata": {"continue": next}, "items": items}))
 }
 

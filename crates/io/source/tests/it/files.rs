@@ -49,7 +49,8 @@ fn answer(case: &Case) -> String {
 }
 
 fn summary(loaded: &Loaded, case: &Case) -> String {
-    let (mut text, view) = (String::new(), &loaded.view);
+    let mut text = String::new();
+    let view = &loaded.view;
     for resource in view.resources() {
         for object in view.list(resource) {
             writeln!(text, "{resource} {}", object.full_name()).unwrap();

@@ -67,10 +67,8 @@ pub(crate) fn add<'a>(
     paths: &mut Paths<'a>,
     components: &mut Components<'a>,
 ) {
-    let (object, list) = (
-        model_name(&custom.resource, &custom.resource.kind),
-        model_name(&custom.resource, &custom.list_kind),
-    );
+    let object = model_name(&custom.resource, &custom.resource.kind);
+    let list = model_name(&custom.resource, &custom.list_kind);
     let [object_type, list_type] =
         [&object, &list].map(|name| ResponseType::Type(format!("{WHOLE}{name}").into()));
     add_paths(custom, texts, &object_type, &list_type, paths);
@@ -88,11 +86,10 @@ fn add_paths<'a>(
     paths: &mut Paths<'a>,
 ) {
     let resource = &custom.resource;
-    let (kind, article) = (&*resource.kind, routes::article(&resource.kind));
-    let (title, tag) = (
-        routes::title(&resource.group, Some(&resource.version)),
-        routes::tag(&resource.group, Some(&resource.version)),
-    );
+    let kind = &*resource.kind;
+    let article = routes::article(&resource.kind);
+    let title = routes::title(&resource.group, Some(&resource.version));
+    let tag = routes::tag(&resource.group, Some(&resource.version));
     let namespaced = if resource.namespaced { "Namespaced" } else { "" };
     let root = routes::root(&resource.group, &resource.version);
     let within = if resource.namespaced { "/namespaces/{namespace}" } else { "" };
@@ -188,7 +185,8 @@ fn object_schema<'a>(custom: &'a CustomVersion, components: &mut Components<'a>)
 }
 
 fn list_schema<'a>(custom: &'a CustomVersion, object: &str, components: &mut Components<'a>) -> Node<'a> {
-    let (resource, list) = (&custom.resource, &custom.list_kind);
+    let resource = &custom.resource;
+    let list = &custom.list_kind;
     let text = format!(
         "List of {}. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md",
         resource.plural

@@ -153,7 +153,8 @@ pub(crate) fn built_in<'a>(
 ) -> Paths<'a> {
     let mut paths = Paths::new();
     let root = root(group, version);
-    let (title, tag) = (title(group, Some(version)), tag(group, Some(version)));
+    let title = title(group, Some(version));
+    let tag = tag(group, Some(version));
     paths.insert(
         format!("{root}/"),
         vec![discovery(
@@ -339,7 +340,9 @@ impl<'a> RouteBuilder<'a> {
     /// Adds the operations on the collection.
     fn collection(&self, root: &str, paths: &mut Paths<'a>) {
         let resource = self.resource;
-        let (kind, verbs, own) = (&*resource.kind, resource.verbs, self.own_kind());
+        let kind = &*resource.kind;
+        let verbs = resource.verbs;
+        let own = self.own_kind();
         let [namespaced, within] =
             if resource.namespaced { ["Namespaced", "/namespaces/{namespace}"] } else { ["", ""] };
         let object = self.type_of(&resource.group, &resource.version, kind);
@@ -414,7 +417,9 @@ impl<'a> RouteBuilder<'a> {
     /// Adds the operations on a single object.
     fn item(&self, root: &str, paths: &mut Paths<'a>) {
         let resource = self.resource;
-        let (kind, verbs, own) = (&*resource.kind, resource.verbs, self.own_kind());
+        let kind = &*resource.kind;
+        let verbs = resource.verbs;
+        let own = self.own_kind();
         let [namespaced, within] =
             if resource.namespaced { ["Namespaced", "/namespaces/{namespace}"] } else { ["", ""] };
         let name = format!("{namespaced}{kind}");
@@ -495,7 +500,8 @@ impl<'a> RouteBuilder<'a> {
         let resource = self.resource;
         let [namespaced, within] =
             if resource.namespaced { ["Namespaced", "/namespaces/{namespace}"] } else { ["", ""] };
-        let (parent, word) = (&resource.kind, titled(&sub.name));
+        let parent = &resource.kind;
+        let word = titled(&sub.name);
         let kind = [&*sub.group, &*sub.version, &*sub.kind];
         let path = format!("{root}{within}/{}/{{name}}/{}", resource.plural, sub.name);
         if sub.kind.ends_with("Options") {

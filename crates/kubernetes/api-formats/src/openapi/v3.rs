@@ -36,7 +36,8 @@ pub(crate) fn document<'a>(served: &ServedApis<'a>, name: &'a str) -> Option<Nod
         ["apis", group, version] => (group, version),
         _ => return other(served, name),
     };
-    let (mut own, custom) = (served.built_in(group, version).peekable(), served.custom(group, version));
+    let mut own = served.built_in(group, version).peekable();
+    let custom = served.custom(group, version);
     let everywhere = if custom.is_empty() { vec![[group, version]] } else { known_to_clients(served) };
     let mut components = Components::new(served.schema, OpenApiVersion::V3, everywhere);
     let (mut paths, title, release) = if own.peek().is_some() {

@@ -31,7 +31,8 @@ pub(super) fn role_binding(object: &Value, now: Time) -> Cells {
 }
 
 pub(super) fn signing_request(object: &Value, now: Time) -> Cells {
-    let (spec, status) = (&object["spec"], &object["status"]);
+    let spec = &object["spec"];
+    let status = &object["status"];
     let is = |name: &str| condition(object, name).is_some();
     let decision = match (is("Denied"), is("Approved")) {
         (true, _) => "Denied",

@@ -8,7 +8,8 @@ use object::{Time, Value};
 const METRICS_SHOWN: usize = 2;
 
 pub(super) fn autoscaler(object: &Value, now: Time) -> Cells {
-    let (spec, status) = (&object["spec"], &object["status"]);
+    let spec = &object["spec"];
+    let status = &object["status"];
     let target = &spec["scaleTargetRef"];
     let min = spec["minReplicas"].as_i64().map_or_else(|| "<unset>".to_owned(), |min| min.to_string());
     cells![
@@ -66,7 +67,8 @@ fn one(metric: &Value, status: &Value) -> String {
         return format!("{prefix}{current}/{}", pointer(average));
     }
     if is_resource {
-        let (current, target) = (&current["averageUtilization"], &target["averageUtilization"]);
+        let current = &current["averageUtilization"];
+        let target = &target["averageUtilization"];
         return format!("{prefix}{}/{}", percent(current, "<unknown>"), percent(target, "<auto>"));
     }
     if average.is_null() {

@@ -127,7 +127,8 @@ pub(super) fn component_status(object: &Value, _: Time) -> Cells {
 
 pub(super) fn quota(object: &Value, now: Time) -> Cells {
     let status = &object["status"];
-    let (mut requests, mut limits) = (Vec::new(), Vec::new());
+    let mut requests = Vec::new();
+    let mut limits = Vec::new();
     for (resource, hard) in status["hard"].entries() {
         let used = quantity(&status["used"][resource.as_str()]);
         let text = format!("{resource}: {used}/{}", quantity(hard));

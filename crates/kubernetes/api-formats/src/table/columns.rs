@@ -33,7 +33,9 @@ fn read(text: &str) -> Result<BTreeMap<&str, Value>, &str> {
 /// empty.
 fn column(line: &str, texts: &BTreeMap<&str, Value>) -> Option<Value> {
     let mut parts = line.splitn(5, '|');
-    let (name, ty, format) = (parts.next()?, parts.next()?, parts.next()?);
+    let name = parts.next()?;
+    let ty = parts.next()?;
+    let format = parts.next()?;
     let priority: i64 = parts.next()?.parse().ok()?;
     let description = match parts.next()? {
         "" => Value::from(""),

@@ -32,7 +32,8 @@ pub(super) fn read(declared: &Value, name: Value, age: Value) -> (Value, Vec<Cus
             "" => format!("Custom resource definition column (in JSONPath format): {path}"),
             text => text.to_owned(),
         };
-        let (kind, format) = (column["type"].str(), column["format"].str());
+        let kind = column["type"].str();
+        let format = column["format"].str();
         let priority = column["priority"].int();
         definitions.push(definition(column["name"].str(), kind, format, description.into(), priority));
         columns.push(CustomColumn { path: read, kind: kind.to_owned() });

@@ -53,8 +53,10 @@ pub(super) fn taint_rule(object: &Value, now: Time) -> Cells {
 pub(super) fn pool_status_request(object: &Value, now: Time) -> Cells {
     let status = &object["status"];
     let is = |name: &str| condition(object, name).filter(|condition| condition["status"] == "True");
-    let (complete, failed) = (is("Complete"), is("Failed"));
-    let (pools, count) = (status["pools"].items(), status["poolCount"].int());
+    let complete = is("Complete");
+    let failed = is("Failed");
+    let pools = status["pools"].items();
+    let count = status["poolCount"].int();
     let state = match (complete, failed) {
         (Some(_), _) if count > pools.len() as i64 => format!("Complete ({}/{count} pools)", pools.len()),
         (Some(_), _) => "Complete".to_owned(),

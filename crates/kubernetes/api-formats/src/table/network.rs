@@ -26,7 +26,8 @@ pub(super) fn service(object: &Value, now: Time) -> Cells {
 }
 
 fn service_port(port: &Value) -> String {
-    let (number, protocol) = (port["port"].int(), port["protocol"].str());
+    let number = port["port"].int();
+    let protocol = port["protocol"].str();
     match port["nodePort"].int() {
         node_port if node_port > 0 => format!("{number}:{node_port}/{protocol}"),
         _ => format!("{number}/{protocol}"),
@@ -165,7 +166,8 @@ pub(super) fn ip_address(object: &Value, now: Time) -> Cells {
     let parent = if parent.is_null() {
         "<none>".to_owned()
     } else {
-        let (group, namespace) = (parent["group"].str(), parent["namespace"].str());
+        let group = parent["group"].str();
+        let namespace = parent["namespace"].str();
         let group = if group.is_empty() { String::new() } else { format!(".{group}") };
         let namespace = if namespace.is_empty() { String::new() } else { format!("/{namespace}") };
         let resource = format!("{}{group}", parent["resource"].str()).to_lowercase();

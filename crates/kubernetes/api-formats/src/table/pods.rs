@@ -8,7 +8,8 @@ use object::{ObjectExt, Time, Value, value};
 ///
 /// Upstream: `printPod` in `pkg/printers/internalversion/printers.go`.
 pub(super) fn pod(pod: &Value, now: Time) -> Cells {
-    let (spec, status) = (&pod["spec"], &pod["status"]);
+    let spec = &pod["spec"];
+    let status = &pod["status"];
     let seen = ContainerSummary::of(spec, status);
     let deleting = !pod["metadata"]["deletionTimestamp"].is_null();
     let reason = match status["phase"].str() {
@@ -108,7 +109,8 @@ impl ContainerSummary {
             if sidecar {
                 of_sidecars.add(container);
             }
-            let (terminated, waiting) = (&container["state"]["terminated"], &container["state"]["waiting"]);
+            let terminated = &container["state"]["terminated"];
+            let waiting = &container["state"]["waiting"];
             if !terminated.is_null() && terminated["exitCode"].int() == 0 {
                 continue;
             }
@@ -130,7 +132,8 @@ impl ContainerSummary {
 
     /// Adds containers from last to first, so that the first container's reason wins.
     fn add_containers(&mut self, status: &Value) {
-        let (mut has_running, mut failure) = (false, None);
+        let mut has_running = false;
+        let mut failure = None;
         for container in status["containerStatuses"].items().iter().rev() {
             self.restarts.add(container);
             let state = &container["state"];

@@ -34,7 +34,8 @@ fn class(object: &Value) -> &str {
 }
 
 pub(super) fn volume(object: &Value, now: Time) -> Cells {
-    let (spec, status) = (&object["spec"], &object["status"]);
+    let spec = &object["spec"];
+    let status = &object["status"];
     let claim = &spec["claimRef"];
     let claim = match claim {
         Value::Null => String::new(),
@@ -56,7 +57,8 @@ pub(super) fn volume(object: &Value, now: Time) -> Cells {
 }
 
 pub(super) fn claim(object: &Value, now: Time) -> Cells {
-    let (spec, status) = (&object["spec"], &object["status"]);
+    let spec = &object["spec"];
+    let status = &object["status"];
     let volume = spec["volumeName"].str();
     let of_volume = |text: String| if volume.is_empty() { String::new() } else { text };
     cells![

@@ -21,7 +21,8 @@ fn ready_of_desired(object: &Value) -> String {
 }
 
 pub(super) fn deployment(object: &Value, now: Time) -> Cells {
-    let (spec, status) = (&object["spec"], &object["status"]);
+    let spec = &object["spec"];
+    let status = &object["status"];
     let [names, images] = containers(&spec["template"]);
     cells![
         name(object),
@@ -39,7 +40,8 @@ pub(super) fn deployment(object: &Value, now: Time) -> Cells {
 
 /// Returns the cells of a ReplicaSet, or with `selected_by` of a ReplicationController.
 fn replicas(object: &Value, now: Time, selected_by: String) -> Cells {
-    let (spec, status) = (&object["spec"], &object["status"]);
+    let spec = &object["spec"];
+    let status = &object["status"];
     let [names, images] = containers(&spec["template"]);
     cells![
         name(object),
@@ -67,7 +69,8 @@ pub(super) fn stateful_set(object: &Value, now: Time) -> Cells {
 }
 
 pub(super) fn daemon_set(object: &Value, now: Time) -> Cells {
-    let (spec, status) = (&object["spec"], &object["status"]);
+    let spec = &object["spec"];
+    let status = &object["status"];
     let [names, images] = containers(&spec["template"]);
     cells![
         name(object),
@@ -85,7 +88,8 @@ pub(super) fn daemon_set(object: &Value, now: Time) -> Cells {
 }
 
 pub(super) fn job(object: &Value, now: Time) -> Cells {
-    let (spec, status) = (&object["spec"], &object["status"]);
+    let spec = &object["spec"];
+    let status = &object["status"];
     let succeeded = status["succeeded"].int();
     let completions = match (spec["completions"].as_i64(), spec["parallelism"].int()) {
         (Some(completions), _) => format!("{succeeded}/{completions}"),
@@ -122,7 +126,8 @@ fn job_status(job: &Value) -> &'static str {
 }
 
 pub(super) fn cron_job(object: &Value, now: Time) -> Cells {
-    let (spec, status) = (&object["spec"], &object["status"]);
+    let spec = &object["spec"];
+    let status = &object["status"];
     let job = &spec["jobTemplate"]["spec"];
     let last = &status["lastScheduleTime"];
     let [names, images] = containers(&job["template"]);

@@ -30,9 +30,11 @@ fn compare(what: &str, ours: &Value, real: &Value, wrong: &mut Vec<String>) {
 
 #[test]
 fn tables_have_the_columns_and_cells_of_the_real_server() {
-    let (mut rows, mut wrong) = (0, Vec::new());
+    let mut rows = 0;
+    let mut wrong = Vec::new();
     for line in lines(include_str!("../fixtures/tables.jsonl")) {
-        let (path, list) = (line["path"].str(), &line["list"]);
+        let path = line["path"].str();
+        let list = &line["list"];
         let printer = printer(&line, list["kind"].str());
         let presenter = Presenter::new(&printer, OutputForm::Table(MetaVersion::V1)).including(Include::None);
         let table = presenter.list(list, now(&line)).expect("a list can be a table");
@@ -51,7 +53,9 @@ fn tables_have_the_columns_and_cells_of_the_real_server() {
 fn answers_have_the_form_that_was_asked_for() {
     let mut wrong = Vec::new();
     for line in lines(include_str!("../fixtures/forms.jsonl")) {
-        let (name, path, plain) = (line["name"].str(), line["path"].str(), &line["plain"]);
+        let name = line["name"].str();
+        let path = line["path"].str();
+        let plain = &line["plain"];
         let events = plain.as_list().map(|events| events.as_slice());
         let first = events.map_or(plain, |events| &events[0]["object"]);
         let printer = printer(&line, first["kind"].str());

@@ -70,7 +70,8 @@ impl<'a> Attributes<'a> {
     /// Returns the Forbidden error for this request. `reason` is usually empty.
     pub fn refusal(&self, reason: &str) -> StatusError {
         let reason = if reason.is_empty() { String::new() } else { format!(": {reason}") };
-        let (user, verb) = (&*self.user.name, &self.verb);
+        let user = &*self.user.name;
+        let verb = &self.verb;
         let Some(resource) = &self.resource else {
             let why = format!("User {user:?} cannot {verb} path {:?}{reason}", self.path);
             return StatusError::forbidden(&GroupResource::new("", ""), "", &why);

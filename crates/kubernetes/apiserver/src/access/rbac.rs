@@ -142,9 +142,11 @@ fn applies(subject: &Value, user: &User, namespace: &str) -> bool {
 impl Grant {
     /// Describes the binding that grants the rule.
     fn source(&self) -> String {
-        let (binding, reference) = (&self.binding, &self.binding["roleRef"]);
+        let binding = &self.binding;
+        let reference = &self.binding["roleRef"];
         let subject = &binding["subjects"][self.subject];
-        let (kind, name) = (subject["kind"].str(), subject["name"].str());
+        let kind = subject["kind"].str();
+        let name = subject["name"].str();
         let to = if kind == "ServiceAccount" {
             let own = subject["namespace"].str();
             format!("{name}/{}", if own.is_empty() { binding.namespace() } else { own })
@@ -156,7 +158,8 @@ impl Grant {
             "" => ("ClusterRoleBinding", binding.name().to_owned()),
             namespace => ("RoleBinding", format!("{}/{namespace}", binding.name())),
         };
-        let (role_kind, role) = (reference["kind"].str(), reference["name"].str());
+        let role_kind = reference["kind"].str();
+        let role = reference["name"].str();
         format!("{what} {name:?} of {role_kind} {role:?} to {kind} {to:?}")
     }
 }

@@ -143,7 +143,8 @@ pub(crate) fn user_info(user: &User) -> Value {
 fn errors_of(review: &Value, is_self: bool, is_local: bool) -> Vec<FieldError> {
     let spec = &review["spec"];
     let path = FieldPath::new("spec");
-    let (resource, other) = (&spec["resourceAttributes"], &spec["nonResourceAttributes"]);
+    let resource = &spec["resourceAttributes"];
+    let other = &spec["nonResourceAttributes"];
     let mut errors = Vec::new();
     if !resource.is_null() && !other.is_null() {
         let detail = "cannot be specified in combination with resourceAttributes";
@@ -193,7 +194,8 @@ fn internal(attributes: &Value) -> Value {
 }
 
 fn validate_selector(selector: &Value, path: &FieldPath, errors: &mut Vec<FieldError>) {
-    let (raw, requirements) = (&selector["rawSelector"], &selector["requirements"]);
+    let raw = &selector["rawSelector"];
+    let requirements = &selector["requirements"];
     if !raw.is_empty() && !requirements.is_empty() {
         let detail = "may not specified at the same time as requirements";
         errors.push(FieldError::invalid(&path.child("rawSelector"), raw, detail));

@@ -102,7 +102,8 @@ impl<D: Driver> Call<'_, D> {
 
     /// Binds a token to the lifetime of a Pod, Node or Secret.
     async fn bind_token(&self, reference: &Value, claims: &mut Value) -> Result<(), StatusError> {
-        let (version, kind) = (reference["apiVersion"].str(), reference["kind"].str());
+        let version = reference["apiVersion"].str();
+        let kind = reference["kind"].str();
         let (plural, namespace) = match (version, kind) {
             ("v1", "Pod") => ("pods", &*self.request.namespace),
             ("v1", "Secret") => ("secrets", &*self.request.namespace),
@@ -113,7 +114,8 @@ impl<D: Driver> Call<'_, D> {
                 return Err(StatusError::bad_request(message));
             }
         };
-        let (resource, name) = (GroupResource::new("", plural), reference["name"].str());
+        let resource = GroupResource::new("", plural);
+        let name = reference["name"].str();
         let found = self.read_other(&resource, namespace, name, ReadAt::Latest).await?;
         let found = found.ok_or_else(|| StatusError::not_found(&resource, name))?;
         let account = &*self.request.name;
@@ -188,7 +190,8 @@ impl Server {
             return Err(TokenError::WrongAudience { token: own, target: asked.to_vec() });
         }
         let bound = &claims["kubernetes.io"];
-        let (namespace, account) = (bound["namespace"].str(), &bound["serviceaccount"]);
+        let namespace = bound["namespace"].str();
+        let account = &bound["serviceaccount"];
         let mut extra = std::collections::BTreeMap::new();
         let mut say = |key: &str, text: &str| {
             extra.insert(Text::from(format!("authentication.kubernetes.io/{key}")), vec![Text::from(text)]);
@@ -203,7 +206,8 @@ impl Server {
             if reference.is_null() {
                 continue;
             }
-            let (resource, name) = (GroupResource::new("", plural), reference["name"].str());
+            let resource = GroupResource::new("", plural);
+            let name = reference["name"].str();
             let found = driver.get(&resource, place, name, ReadAt::Latest).await.ok().flatten();
             if found.is_none_or(|found| found.uid() != reference["uid"].str()) {
                 return Err(TokenError::BoundObjectGone { kind: field, name: name.to_owned() });

@@ -32,7 +32,8 @@ impl<D: Driver> Call<'_, D> {
         admission: AdmissionRequest<'_>,
         request: &Value,
     ) -> Result<(), StatusError> {
-        let (new, old) = (&request["status"], &admission.old["status"]);
+        let new = &request["status"];
+        let old = &admission.old["status"];
         let is_same = new["certificate"] == old["certificate"] && new["conditions"] == old["conditions"];
         if !self.is_certificate_request("status") || !admission.updates() || is_same {
             return Ok(());

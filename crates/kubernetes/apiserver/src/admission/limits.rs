@@ -123,7 +123,8 @@ impl Amounts<'_> {
 
     fn below(&self, name: &str, least: &Value) -> Option<String> {
         let said = format!("minimum {name} usage per {} is {}", self.of, shown(least));
-        let (request, limit) = (&self.requests[name], &self.limits[name]);
+        let request = &self.requests[name];
+        let limit = &self.limits[name];
         let [asked, limited, enforced] = comparable([request, limit, least]);
         if request.is_null() {
             Some(format!("{said}.  No request is specified"))
@@ -138,7 +139,8 @@ impl Amounts<'_> {
 
     fn above(&self, name: &str, most: &Value) -> Option<String> {
         let said = format!("maximum {name} usage per {} is {}", self.of, shown(most));
-        let (request, limit) = (&self.requests[name], &self.limits[name]);
+        let request = &self.requests[name];
+        let limit = &self.limits[name];
         let [asked, limited, enforced] = comparable([request, limit, most]);
         let is_claim = self.of == "PersistentVolumeClaim";
         if is_claim && request.is_null() {

@@ -59,7 +59,8 @@ impl<'c, D: Driver> Call<'c, D> {
     }
 
     pub(super) async fn namespace_object(&self) -> Result<Value, StatusError> {
-        let (namespaces, name) = (&*NAMESPACES, &*self.request.namespace);
+        let namespaces = &*NAMESPACES;
+        let name = &*self.request.namespace;
         if name.is_empty() {
             return Ok(Value::Null);
         }
@@ -101,7 +102,8 @@ impl<'c, D: Driver> Call<'c, D> {
         object: &Value,
         old: &Value,
     ) -> Result<[Value; 2], StatusError> {
-        let (version, kind) = (Text::from(matched.resource.api_version()), &matched.resource.kind);
+        let version = Text::from(matched.resource.api_version());
+        let kind = &matched.resource.kind;
         let mut objects = [object.clone(), old.clone()];
         if let Some(converter) = self.converter() {
             converter.convert(self.driver, &mut objects, &version).await?;
@@ -123,7 +125,8 @@ impl<'c, D: Driver> Call<'c, D> {
         object: &Value,
         matched: &MatchedResource<'_>,
     ) -> Value {
-        let (found, own) = (matched.resource, self.resource);
+        let found = matched.resource;
+        let own = self.resource;
         let subresource = own.subresource(&self.request.subresource);
         let kind = |resource: &Resource| match subresource {
             Some(sub) => value!({"group": &sub.group, "version": &sub.version, "kind": &sub.kind}),

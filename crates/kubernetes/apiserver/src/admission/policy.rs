@@ -122,7 +122,8 @@ impl<D: Driver> Call<'_, D> {
         object: &Value,
         refusal: &mut Option<StatusError>,
     ) {
-        let (policy, name) = (policy.name(), binding.name());
+        let policy = policy.name();
+        let name = binding.name();
         for action in binding["spec"]["validationActions"].items() {
             match action.str() {
                 "Deny" if refusal.is_none() => {
@@ -218,7 +219,8 @@ impl<D: Driver> Call<'_, D> {
         policy: &Value,
         binding: &Value,
     ) -> Result<Result<Vec<Value>, ParamError>, StatusError> {
-        let (kind, reference) = (&policy["spec"]["paramKind"], &binding["spec"]["paramRef"]);
+        let kind = &policy["spec"]["paramKind"];
+        let reference = &binding["spec"]["paramRef"];
         if kind.is_null() || reference.is_null() {
             return Ok(Ok(vec![Value::Null]));
         }

@@ -108,7 +108,8 @@ impl<D: Driver> Call<'_, D> {
                 claim.annotation(OLD_CLASS).unwrap_or_else(|| claim["spec"]["storageClassName"].str());
             class.to_owned()
         };
-        let (class, old) = (class_of(claim), class_of(admission.old));
+        let class = class_of(claim);
+        let old = class_of(admission.old);
         if !class.is_empty() && class == old {
             let classes = GroupResource::new("storage.k8s.io", "storageclasses");
             let found = self.read_other(&classes, "", &class, ReadAt::Any).await?.unwrap_or_default();

@@ -232,7 +232,8 @@ impl<D: Driver> Call<'_, D> {
         let response = self
             .review_with_webhook(AdmissionRequest { old: &old, ..admission }, &object, hook, matched)
             .await?;
-        let (patch, kind) = (&response["patch"], &response["patchType"]);
+        let patch = &response["patch"];
+        let kind = &response["patchType"];
         let invalid = |error| WebhookFailure::Call(CallError::InvalidResponse(error));
         match (patch.is_empty(), kind.is_null()) {
             (true, true) => return Ok(None),

@@ -30,7 +30,8 @@ impl<D: Driver> Call<'_, D> {
 
     /// Decodes the body as a custom resource, with pruning and defaulting.
     pub fn decoded_custom(&self, custom: &CustomResource, body: &Value) -> Result<Value, BodyError> {
-        let (kind, api_version) = (body.kind(), body.api_version());
+        let kind = body.kind();
+        let api_version = body.api_version();
         let wanted = &self.resource.kind;
         let (group, version) = split_api_version(api_version);
         // A patch that changes `apiVersion` is rejected later, in validation.

@@ -80,7 +80,9 @@ impl<D: Driver> Call<'_, D> {
         let resource = self.resource;
         match resource.subresource(&self.request.subresource) {
             Some(part) if part.kind != resource.kind => {
-                let (group, version, kind) = (&*part.group, &*part.version, &*part.kind);
+                let group = &*part.group;
+                let version = &*part.version;
+                let kind = &*part.kind;
                 BodyType {
                     group,
                     version,
@@ -252,7 +254,8 @@ impl<D: Driver> Call<'_, D> {
         }
         let known =
             |field: &str| old.is_some_and(|old| old[field].same(&object[field]) && !old[field].is_null());
-        let (spec_known, status_known) = (known("spec"), known("status"));
+        let spec_known = known("spec");
+        let status_known = known("status");
         let strategy = self.strategy;
         // Defaults depend only on the spec, except for a Namespace's name label, which depends on its
         // metadata.
@@ -261,7 +264,8 @@ impl<D: Driver> Call<'_, D> {
         let outcome =
             outcome.and_then(|()| if status_known { Ok(()) } else { strategy.normalize_status(&mut object) });
         outcome?;
-        let (old, status) = (old.unwrap_or(&Value::Null), self.completed_status.take());
+        let old = old.unwrap_or(&Value::Null);
+        let status = self.completed_status.take();
         if status_known || !object["status"].same(&status) || status.is_null() {
             return Ok(self.completed(object, old));
         }

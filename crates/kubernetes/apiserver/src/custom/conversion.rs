@@ -103,12 +103,14 @@ impl Converter {
         objects: Value,
         to: &str,
     ) -> Result<Value, ConversionError> {
-        let (uid, version) = (driver.uid(), self.review_version.as_str());
+        let uid = driver.uid();
+        let version = self.review_version.as_str();
         let request = value!({"uid": &uid, "desiredAPIVersion": to, "objects": objects});
         let review = value!({"kind": "ConversionReview", "apiVersion": version, "request": request});
         let call = webhook_call(driver, &self.client, review, TIMEOUT_SECONDS).await?;
         let answer = driver.call_webhook(call).await?;
-        let (response, is_strict) = (&answer["response"], version.ends_with("/v1"));
+        let response = &answer["response"];
+        let is_strict = version.ends_with("/v1");
         if is_strict && (answer.api_version(), answer.kind()) != (version, "ConversionReview") {
             return Err(ConversionError::WrongKind {
                 expected_version: version.to_owned(),
@@ -148,7 +150,8 @@ fn accept(original: &Value, converted: &Value, to: &str) -> Result<Value, Invali
     }
     let mut metadata = original["metadata"].clone();
     for (what, field) in [("name", "name"), ("namespace", "namespace"), ("UID", "uid")] {
-        let (expected, found) = (metadata[field].str(), converted["metadata"][field].str());
+        let expected = metadata[field].str();
+        let found = converted["metadata"][field].str();
         if expected != found {
             return Err(InvalidConversion::ChangedIdentity {
                 field: what,

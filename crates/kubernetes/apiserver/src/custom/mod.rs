@@ -68,7 +68,8 @@ impl CustomResource {
         }
         let text = |value: &Value| value.as_text().cloned().unwrap_or_default();
         let texts = |value: &Value| value.items().iter().map(text).collect::<Vec<Text>>();
-        let (group, kind) = (text(&spec["group"]), text(&names["kind"]));
+        let group = text(&spec["group"]);
+        let kind = text(&names["kind"]);
         let part = |name: &str, group: &str, version: &str, kind: &str| Subresource {
             name: name.into(),
             group: group.into(),

@@ -25,7 +25,8 @@ impl Strategy for CustomResource {
 
     /// Keeps only the status of the submitted object.
     fn prepare_status(&self, new: &mut Value, old: &Value, _: Time) {
-        let (status, managed) = (new.get("status").cloned(), new["metadata"]["managedFields"].clone());
+        let status = new.get("status").cloned();
+        let managed = new["metadata"]["managedFields"].clone();
         *new = old.clone();
         new.set_or_omit(&["metadata", "managedFields"], managed);
         match status {

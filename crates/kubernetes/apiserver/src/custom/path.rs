@@ -30,7 +30,8 @@ pub(crate) fn resolve<'a>(
     brackets: bool,
 ) -> Result<(String, &'a Schema), PathError> {
     let mut words = words(path).into_iter();
-    let (mut shown, mut at) = (String::new(), schema);
+    let mut shown = String::new();
+    let mut at = schema;
     while let Some(word) = words.next() {
         let name = match &*word {
             "." => words.next().ok_or(PathError::UnexpectedEnd)?,
@@ -67,7 +68,9 @@ pub(crate) fn resolve<'a>(
 /// Splits a path into tokens. Dots and brackets outside quotes are tokens of their own.
 fn words(path: &str) -> Vec<String> {
     let mut words: Vec<String> = Vec::new();
-    let (mut quoted, mut escaped, mut open) = (false, false, false);
+    let mut quoted = false;
+    let mut escaped = false;
+    let mut open = false;
     for c in path.chars() {
         if !quoted && matches!(c, '.' | '[' | ']') {
             words.push(c.to_string());

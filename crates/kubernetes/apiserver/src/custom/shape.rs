@@ -122,7 +122,8 @@ mod tests {
         let frame = read(lines.next().expect("the first line has the schema"));
         let declared = shape(&Schema::read(&frame["schema"]), false, "selfType").expect("a type");
         let environment = Environment::new().with("self", declared.clone()).with("oldSelf", declared.clone());
-        let (mut differences, mut equal) = (String::new(), 0);
+        let mut differences = String::new();
+        let mut equal = 0;
         for row in lines.map(read) {
             let source = row["expr"].str();
             let (expected, actual) = match environment.compile(source) {
@@ -138,7 +139,8 @@ mod tests {
                     let (min, max) = program.cost();
                     let actual = format!("{} {min} {max} {value}", program.output());
                     let estimate = row["estimate"].items();
-                    let (fault, value) = (row["evalError"].str(), row["value"].str());
+                    let fault = row["evalError"].str();
+                    let value = row["value"].str();
                     let value = match value {
                         "" => format!("fault {fault}"),
                         "true" | "false" => value.to_owned(),

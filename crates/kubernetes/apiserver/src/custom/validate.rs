@@ -360,7 +360,8 @@ impl Validator<'_> {
             found.merge(good.or(best.take()).unwrap_or_default());
         }
         if !schema.one_of.is_empty() {
-            let (mut count, mut first) = (0, None);
+            let mut count = 0;
+            let mut first = None;
             for one in &schema.one_of {
                 let next = self.value(value, old, one);
                 if next.problems.is_empty() {

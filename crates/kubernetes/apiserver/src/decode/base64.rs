@@ -20,7 +20,8 @@ pub fn decode(text: &str) -> Result<Vec<u8>, usize> {
     let mut letters = source.iter().enumerate().filter(|(_, byte)| !matches!(byte, b'\r' | b'\n'));
     let mut bytes = Vec::with_capacity(source.len() / 4 * 3);
     loop {
-        let (mut bits, mut count) = (0_u32, 0);
+        let mut bits = 0_u32;
+        let mut count = 0;
         while count < 4 {
             let Some((at, byte)) = letters.next() else {
                 return if count == 0 { Ok(bytes) } else { Err(source.len() - count) };

@@ -189,7 +189,8 @@ struct NormalizedFields<'a> {
 
 impl NormalizedFields<'_> {
     fn changed(&mut self) -> &mut Vec<(Key, Value)> {
-        let (map, passed) = (self.map, self.passed);
+        let map = self.map;
+        let passed = self.passed;
         self.kept.get_or_insert_with(|| {
             let mut kept = Vec::with_capacity(map.len() + 4);
             kept.extend(map.iter().take(passed).map(|(key, value)| (key.clone(), value.clone())));

@@ -46,7 +46,8 @@ struct Decoder<'a> {
 
 impl<'a> Decoder<'a> {
     fn wrong(&self, found: &str, go: &str) -> DecodeError {
-        let (found, go_type) = (found.to_owned(), go.to_owned());
+        let found = found.to_owned();
+        let go_type = go.to_owned();
         if self.fields.is_empty() {
             return DecodeError::WrongValueType { found, go_type };
         }

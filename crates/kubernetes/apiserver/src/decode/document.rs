@@ -201,7 +201,8 @@ impl Parser<'_> {
         for (at, wanted) in word.bytes().enumerate() {
             let found = *self.text.get(self.at).ok_or(SyntaxError::UnexpectedEnd)?;
             if found != wanted {
-                let (wanted, before) = (char::from(wanted), &word[..at]);
+                let wanted = char::from(wanted);
+                let before = &word[..at];
                 debug_assert!(!before.is_empty(), "the first letter decided for the word");
                 return Err(unexpected(found, &format!("in literal {word} (expecting '{wanted}')")));
             }

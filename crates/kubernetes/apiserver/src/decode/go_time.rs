@@ -66,7 +66,8 @@ pub fn error(text: &str, layout: &str) -> String {
             return format!("parsing time {}: {what} out of range", quoted(text));
         }
         let Some(taken) = taken else {
-            let (text, layout) = (quoted(text), quoted(layout));
+            let text = quoted(text);
+            let layout = quoted(layout);
             return format!(
                 "parsing time {text} as {layout}: cannot parse {} as {}",
                 quoted(rest),

@@ -63,7 +63,8 @@ impl<D: Driver> Call<'_, D> {
     /// Handles exec, attach and port-forward.
     async fn stream(&self) -> Result<Response, StatusError> {
         let pod = self.read_present(ReadAt::Latest).await?;
-        let (options, subresource) = (&self.request.options, &*self.request.subresource);
+        let options = &self.request.options;
+        let subresource = &*self.request.subresource;
         let container = match subresource {
             "portforward" => "",
             _ => container(&pod, options.other("container").unwrap_or(""))?,

@@ -135,7 +135,8 @@ fn step(definition: &Value, all: &[&Value], now: Time) -> Option<CrdAction> {
         if condition["reason"] == "InstanceDeletionInProgress" {
             return Some(CrdAction::Empty);
         }
-        let (reason, message) = ("InstanceDeletionInProgress", "CustomResource deletion is in progress");
+        let reason = "InstanceDeletionInProgress";
+        let message = "CustomResource deletion is in progress";
         set_condition(&mut new, "Terminating", true, reason, message, now);
         return Some(CrdAction::Write(new));
     }
@@ -172,7 +173,8 @@ fn accept_names(definition: &mut Value, all: &[&Value], now: Time) {
         return;
     }
     let group = definition["spec"]["group"].clone();
-    let (mut resources, mut kinds) = (BTreeSet::new(), BTreeSet::new());
+    let mut resources = BTreeSet::new();
+    let mut kinds = BTreeSet::new();
     for other in all.iter().filter(|other| other["spec"]["group"] == group) {
         let names = &other["status"]["acceptedNames"];
         resources.extend([names["plural"].str(), names["singular"].str()]);
@@ -187,7 +189,8 @@ fn accept_names(definition: &mut Value, all: &[&Value], now: Time) {
         ("kind", "KindConflict", &kinds),
         ("listKind", "ListKindConflict", &kinds),
     ] {
-        let (name, own) = (&wanted[field], &accepted[field]);
+        let name = &wanted[field];
+        let own = &accepted[field];
         if field == "shortNames" {
             let taken =
                 name.items().iter().filter(|name| !own.items().contains(name) && used.contains(name.str()));

@@ -24,7 +24,8 @@ impl<D: Driver> Call<'_, D> {
 
     /// Decodes the body. The spec of a pod is decoded only once per template.
     fn decoded_for_create(&self, body: &Value) -> Result<Value, StatusError> {
-        let (prefix, spec) = (body["metadata"]["generateName"].as_text(), &body["spec"]);
+        let prefix = body["metadata"]["generateName"].as_text();
+        let spec = &body["spec"];
         let Some(prefix) = prefix.filter(|_| {
             self.custom.is_none()
                 && &*self.storage.resource == "pods"

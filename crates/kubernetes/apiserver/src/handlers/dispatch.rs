@@ -38,7 +38,9 @@ impl Server {
 
     /// Resolves the resource of a request.
     pub(crate) async fn subject(&self, driver: &impl Driver, request: &Request) -> ResolvedResource {
-        let (group, version, plural) = (&*request.group, &*request.version, &*request.resource);
+        let group = &*request.group;
+        let version = &*request.version;
+        let plural = &*request.resource;
         match self.built_in(group, version, plural) {
             Some(resource) => ResolvedResource::BuiltIn(resource),
             None => match Box::pin(self.custom_resource(driver, group, version, plural)).await {
@@ -60,7 +62,8 @@ impl Server {
                 if &*built_in.resource.plural == "bindings" && request.verb == Verb::Create =>
             {
                 let name = request.body.as_ref().map_or("", ObjectExt::name).into();
-                let (resource, subresource) = ("pods".into(), "binding".into());
+                let resource = "pods".into();
+                let subresource = "binding".into();
                 // The legacy `bindings` resource has the pod's name only in the body (`LegacyBindingREST`).
                 let request = Request { resource, name, subresource, ..request.clone() };
                 return Box::pin(self.handle(driver, request)).await;
@@ -93,7 +96,8 @@ impl Server {
     /// Calls the handler of the request. Each one but `get` is boxed, so that a request does not pay for the size of
     /// the others.
     async fn dispatch<D: Driver>(&self, call: &Call<'_, D>) -> Result<Response, StatusError> {
-        let (request, resource) = (call.request, call.resource);
+        let request = call.request;
+        let resource = call.resource;
         self.check_route(request, resource).map_err(|refusal| match call.custom {
             Some(_)
                 if resource.subresource(&request.subresource).is_none()

@@ -166,7 +166,8 @@ impl<D: Driver> Call<'_, D> {
                     let current = conflict.current.ok_or_else(absent)?;
                     if attempt < ATTEMPTS_MAX {
                         self.driver.sleep(RETRY_AFTER).await;
-                        let (namespace, name) = (current.namespace(), current.name());
+                        let namespace = current.namespace();
+                        let name = current.name();
                         budget = self
                             .read_other(&BUDGETS, namespace, name, ReadAt::Latest)
                             .await?
@@ -199,7 +200,8 @@ fn being_processed(budget: &str) -> StatusError {
 /// Decides the eviction of a pod that exactly one PDB selects.
 pub(crate) fn verdict(pod: &Value, budget: &Value) -> EvictionDecision {
     let status = &budget["status"];
-    let (healthy, desired) = (status["currentHealthy"].int(), status["desiredHealthy"].int());
+    let healthy = status["currentHealthy"].int();
+    let desired = status["desiredHealthy"].int();
     if !pod_is_ready(pod) {
         let always = budget["spec"]["unhealthyPodEvictionPolicy"] == "AlwaysAllow";
         if always || (healthy >= desired && desired > 0) {

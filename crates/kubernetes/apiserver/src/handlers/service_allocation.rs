@@ -121,7 +121,8 @@ impl<D: Driver> Call<'_, D> {
         let mut shared: Vec<(i64, u16)> = Vec::new();
         for at in 0..service["spec"]["ports"].items().len() {
             let port = &service["spec"]["ports"][at];
-            let (number_inside, asked) = (port["port"].int(), port["nodePort"].int());
+            let number_inside = port["port"].int();
+            let asked = port["nodePort"].int();
             if asked != 0 {
                 let asked = u16::try_from(asked).unwrap_or(0);
                 let is_again = own.contains(&asked) && !shared.contains(&(number_inside, asked));
@@ -205,7 +206,8 @@ impl Ranges<'_> {
 
     /// Returns a free address. The lower band is used last, because it is meant for static allocation.
     fn free_address(&self, entropy: u32) -> Option<u32> {
-        let (first, count) = (self.first_address() + 1, self.address_count());
+        let first = self.first_address() + 1;
+        let count = self.address_count();
         let lower = if count < 16 { 0 } else { (count / 16).clamp(16, 256) };
         let upper = count - lower;
         let from_upper = (0..upper).map(|step| lower + (entropy + step) % upper);
@@ -235,7 +237,8 @@ impl Ranges<'_> {
     }
 
     fn free_port(&self, entropy: u32, taken: impl Fn(&u16) -> bool) -> Option<u16> {
-        let (low, high) = (self.options.node_port_min, self.options.node_port_max);
+        let low = self.options.node_port_min;
+        let high = self.options.node_port_max;
         let count = u32::from(high.saturating_sub(low)) + 1;
         let offsets = (0..count).map(|step| (entropy + step) % count);
         offsets.filter_map(|offset| low.checked_add(u16::try_from(offset).ok()?)).find(|port| !taken(port))
@@ -243,7 +246,8 @@ impl Ranges<'_> {
 
     /// Returns why a port cannot be allocated. A dry run does not check the range.
     fn port_error(&self, port: u16, is_dry_run: bool) -> Option<String> {
-        let (low, high) = (self.options.node_port_min, self.options.node_port_max);
+        let low = self.options.node_port_min;
+        let high = self.options.node_port_max;
         if !is_dry_run && !(low..=high).contains(&port) {
             return Some(format!(
                 "provided port is not in the valid range. The range of valid ports is {low}-{high}"

@@ -16,7 +16,8 @@ impl<D: Driver> Call<'_, D> {
         if self.request.verb == Verb::Patch && self.request.patch_type.is_none() {
             return Err(StatusError::unsupported_patch_type());
         }
-        let (name, verb) = (&*self.request.subresource, self.request.verb);
+        let name = &*self.request.subresource;
+        let verb = self.request.verb;
         let scope = match name {
             "status" => Some(UpdateScope::Status),
             "approval" => Some(UpdateScope::Approval),

@@ -78,7 +78,8 @@ impl<D: Driver> Call<'_, D> {
 
     /// Checks that the name in the body matches the name in the path.
     pub fn check_name(&self, body: &Value) -> Result<(), StatusError> {
-        let (found, asked) = (body.name(), &self.request.name);
+        let found = body.name();
+        let asked = &self.request.name;
         if found.is_empty() {
             return Err(StatusError::bad_request(format!(
                 "the name of the object ({asked} based on URL) was undeterminable: name must be provided"
@@ -171,8 +172,8 @@ impl<D: Driver> Call<'_, D> {
 
     /// Checks the submitted resourceVersion and sets the current one.
     fn check_revision(&self, new: &mut Value, old: &Value) -> Result<(), StatusError> {
-        let (sent, present) =
-            (new["metadata"]["resourceVersion"].str(), old["metadata"]["resourceVersion"].str());
+        let sent = new["metadata"]["resourceVersion"].str();
+        let present = old["metadata"]["resourceVersion"].str();
         if matches!(sent, "" | "0") {
             if !self.traits.unconditional_update {
                 let path = FieldPath::new("metadata").child("resourceVersion");

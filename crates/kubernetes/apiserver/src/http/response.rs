@@ -152,7 +152,9 @@ impl ResponseEncoder {
 
     /// Encodes a response and sets its headers.
     pub fn write(self, response: Response, http: &HttpRequest, now: Time) -> HttpResponse {
-        let (code, warnings, retry_after_s) = (response.code, response.warnings, response.retry_after_s);
+        let code = response.code;
+        let warnings = response.warnings;
+        let retry_after_s = response.retry_after_s;
         let written = match response.body {
             Body::Text(text) => EncodedBody {
                 code,
@@ -346,7 +348,8 @@ mod tests {
         let pod = value!({"kind": "Pod", "apiVersion": "v1", "metadata": {"name": "a"}});
         let event = WatchEvent { kind: WatchEventKind::Added, object: pod };
         let mut written = || json::parse(&form.write(&event, Time::UNIX_EPOCH)).expect("an event is JSON");
-        let (first, second) = (written(), written());
+        let first = written();
+        let second = written();
         assert_eq!(first["object"]["columnDefinitions"].items().len(), 9);
         assert_eq!(second["object"]["columnDefinitions"], Value::Null);
         assert_eq!(second["object"]["rows"][0]["cells"][0], "a");

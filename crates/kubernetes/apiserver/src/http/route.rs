@@ -33,7 +33,8 @@ pub fn parse_request(
     let mut is_watch = false;
     for pair in query.split('&').filter(|pair| !pair.is_empty()) {
         let (name, text) = pair.split_once('=').unwrap_or((pair, ""));
-        let (name, text) = (percent_decode(name, true), percent_decode(text, true));
+        let name = percent_decode(name, true);
+        let text = percent_decode(text, true);
         match name.as_str() {
             "watch" => is_watch = !matches!(text.as_str(), "false" | "0"),
             _ => set_query(&mut options, &name, &text)?,

@@ -27,7 +27,9 @@ pub fn parse(text: &str) -> Option<Address> {
             mapped: inner.is_some(),
         });
     }
-    let (mut parts, mut bytes, mut padded) = (text.split('.'), [0_u8; 4], false);
+    let mut parts = text.split('.');
+    let mut bytes = [0_u8; 4];
+    let mut padded = false;
     for byte in &mut bytes {
         let part = parts.next()?;
         if part.is_empty() || !part.bytes().all(|b| b.is_ascii_digit()) {

@@ -82,7 +82,9 @@ pub(super) fn cpu_metric(percent: i64) -> Value {
 }
 
 fn validate(spec: &Value, old: &Value, errors: &mut ErrorList) {
-    let (min, max, max_at) = (&spec["minReplicas"], spec["maxReplicas"].int(), SPEC.field("maxReplicas"));
+    let min = &spec["minReplicas"];
+    let max = spec["maxReplicas"].int();
+    let max_at = SPEC.field("maxReplicas");
     let lowest = i64::from(old["minReplicas"] != 0);
     if !min.is_null() && min.int() < lowest {
         let fault = format!("must be greater than or equal to {lowest}");
@@ -96,7 +98,8 @@ fn validate(spec: &Value, old: &Value, errors: &mut ErrorList) {
     if !min.is_null() && max < min.int() {
         max_at.invalid(errors, max, "must be greater than or equal to `minReplicas`");
     }
-    let (target, before) = (&spec["scaleTargetRef"], &old["scaleTargetRef"]);
+    let target = &spec["scaleTargetRef"];
+    let before = &old["scaleTargetRef"];
     let is_known =
         !before.is_null() && ["apiVersion", "kind"].iter().all(|field| target[*field] == before[*field]);
     let needs_group = target["kind"] != "ReplicationController";
@@ -121,8 +124,8 @@ fn validate(spec: &Value, old: &Value, errors: &mut ErrorList) {
 }
 
 fn scaling(scaling: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
-    let (window, window_at) =
-        (scaling["stabilizationWindowSeconds"].int(), at.field("stabilizationWindowSeconds"));
+    let window = scaling["stabilizationWindowSeconds"].int();
+    let window_at = at.field("stabilizationWindowSeconds");
     if window < 0 {
         window_at.invalid(errors, window, "must be greater than or equal to zero");
     }

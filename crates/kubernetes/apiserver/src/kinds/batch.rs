@@ -57,7 +57,8 @@ impl Strategy for Job {
         if object["spec"]["manualSelector"].bool() {
             return;
         }
-        let (uid, name) = (object.uid().to_owned(), object.name().to_owned());
+        let uid = object.uid().to_owned();
+        let name = object.name().to_owned();
         let labels = [
             ("job-name", &name),
             ("batch.kubernetes.io/job-name", &name),
@@ -82,7 +83,8 @@ impl Strategy for Job {
     fn validate(&self, object: &Value, errors: &mut ErrorList) {
         generated_selector(object, errors);
         whole(object, errors);
-        let (spec, name) = (&object["spec"], object.name());
+        let spec = &object["spec"];
+        let name = object.name();
         let count = spec["completions"].int();
         if spec["completionMode"] == "Indexed" && count > 0 {
             let host = format!("{name}-{}", count - 1);
@@ -162,7 +164,8 @@ fn generated_selector(object: &Value, errors: &mut ErrorList) {
     if spec["manualSelector"].bool() || spec["selector"].is_null() {
         return;
     }
-    let (uid, name) = (object.uid(), object.name());
+    let uid = object.uid();
+    let name = object.name();
     let expected = [
         ("controller-uid", uid),
         ("job-name", name),
@@ -219,7 +222,8 @@ fn validate_spec(spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     if !spec["maxFailedIndexes"].is_null() && spec["backoffLimitPerIndex"].is_null() {
         at.field("backoffLimitPerIndex").required(errors, "when maxFailedIndexes is specified");
     }
-    let (manager, manager_at) = (&spec["managedBy"], at.field("managedBy"));
+    let manager = &spec["managedBy"];
+    let manager_at = at.field("managedBy");
     if !manager.is_null() {
         rules::domain_path(manager.str(), &manager_at, errors);
         if manager.str().len() > MANAGER_LENGTH_MAX {
@@ -240,7 +244,8 @@ fn validate_spec(spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     policies::validate(spec, at, errors);
     let (template, template_at) = (&spec["template"], at.field("template"));
     template::validate(template, &template_at, errors);
-    let (policy, policy_at) = (template["spec"]["restartPolicy"].str(), template_at.field("spec"));
+    let policy = template["spec"]["restartPolicy"].str();
+    let policy_at = template_at.field("spec");
     let policy_at = policy_at.field("restartPolicy");
     match policy {
         "Always" | "" => policy_at.required(errors, "valid values: \"OnFailure\", \"Never\""),
@@ -254,8 +259,11 @@ fn validate_spec(spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
 }
 
 fn indexed(spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
-    let (count, parallel, failed) = (&spec["completions"], &spec["parallelism"], &spec["maxFailedIndexes"]);
-    let (parallel_at, failed_at) = (at.field("parallelism"), at.field("maxFailedIndexes"));
+    let count = &spec["completions"];
+    let parallel = &spec["parallelism"];
+    let failed = &spec["maxFailedIndexes"];
+    let parallel_at = at.field("parallelism");
+    let failed_at = at.field("maxFailedIndexes");
     let above = |number: &Value, limit: i64, at: &PathRef<'_>, more: &str, errors: &mut ErrorList| {
         if number.int() > limit {
             at.invalid(errors, number.int(), &format!("must be less than or equal to {limit}{more}"));
@@ -283,7 +291,8 @@ fn indexed(spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
 }
 
 fn completions_change(new: &Value, old: &Value, errors: &mut ErrorList) {
-    let (now, at) = (&new["completions"], SPEC.field("completions"));
+    let now = &new["completions"];
+    let at = SPEC.field("completions");
     if new["completionMode"] != "Indexed" {
         return rules::unchanged(now, &old["completions"], &at, errors);
     }
@@ -308,7 +317,8 @@ fn immutable(new: &Value, old: &Value, fields: &[&str], errors: &mut ErrorList) 
 
 /// A Job's template is immutable, except for scheduling constraints and resources while the Job is suspended.
 fn template_change(new: &Value, old: &Value, errors: &mut ErrorList) {
-    let (now, before) = (&new["spec"]["template"], &old["spec"]["template"]);
+    let now = &new["spec"]["template"];
+    let before = &old["spec"]["template"];
     if now == before {
         return;
     }
@@ -411,8 +421,10 @@ impl Strategy for CronJob {
 }
 
 fn cron_spec(spec: &Value, old: &Value, errors: &mut ErrorList) {
-    let (text, at) = (spec["schedule"].str(), SPEC.field("schedule"));
-    let (zone, zone_at) = (&spec["timeZone"], SPEC.field("timeZone"));
+    let text = spec["schedule"].str();
+    let at = SPEC.field("schedule");
+    let zone = &spec["timeZone"];
+    let zone_at = SPEC.field("timeZone");
     if text.is_empty() {
         at.required(errors, "");
     } else {
@@ -436,7 +448,8 @@ fn cron_spec(spec: &Value, old: &Value, errors: &mut ErrorList) {
     }
     let policies = ["Allow", "Forbid", "Replace"];
     rules::given_one_of(&spec["concurrencyPolicy"], &policies, &SPEC.field("concurrencyPolicy"), errors);
-    let (job, job_at) = (&spec["jobTemplate"]["spec"], SPEC.field("jobTemplate"));
+    let job = &spec["jobTemplate"]["spec"];
+    let job_at = SPEC.field("jobTemplate");
     let job_at = job_at.field("spec");
     validate_spec(job, &job_at, errors);
     if !job["selector"].is_null() {

@@ -87,7 +87,8 @@ impl Strategy for SigningRequest {
         {
             at.index(place).duplicate(errors, usage.str());
         }
-        let (signer, at) = (spec["signerName"].str(), SPEC.field("signerName"));
+        let signer = spec["signerName"].str();
+        let at = SPEC.field("signerName");
         if signer == "kubernetes.io/legacy-unknown" {
             at.invalid(errors, signer, "the legacy signerName is not allowed via this API version");
         } else {
@@ -109,7 +110,8 @@ impl Strategy for SigningRequest {
         for kind in DECISIONS.into_iter().filter(|kind| count(new, kind) > count(old, kind)) {
             at.forbidden(errors, &format!("updates may not add a condition of type {kind:?}"));
         }
-        let (now, before) = (&new["status"]["certificate"], &old["status"]["certificate"]);
+        let now = &new["status"]["certificate"];
+        let before = &old["status"]["certificate"];
         if now != before && !before.is_empty() {
             let fault = "updates may not modify existing certificate content";
             STATUS.field("certificate").forbidden(errors, fault);
@@ -150,9 +152,11 @@ pub(crate) fn set_requester(user: &User, request: &mut Value) {
 }
 
 fn conditions(list: &Value, errors: &mut ErrorList) {
-    let (list, root) = (list.items(), STATUS.field("conditions"));
+    let list = list.items();
+    let root = STATUS.field("conditions");
     for (place, condition) in list.iter().enumerate() {
-        let (kind, at) = (condition["type"].str(), root.index(place));
+        let kind = condition["type"].str();
+        let at = root.index(place);
         if kind.is_empty() {
             at.field("type").required(errors, "");
         }
@@ -224,7 +228,8 @@ impl Strategy for ApiService {
 
     fn validate(&self, object: &Value, errors: &mut ErrorList) {
         let spec = &object["spec"];
-        let (group, version) = (spec["group"].str(), spec["version"].str());
+        let group = spec["group"].str();
+        let version = spec["version"].str();
         let expected = format!("{version}.{group}");
         if object.name() != expected {
             let fault = format!("must be `spec.version+\".\"+spec.group`: {expected:?}");
@@ -243,8 +248,9 @@ impl Strategy for ApiService {
                 SPEC.field(field).invalid(errors, number, &fault);
             }
         }
-        let (service, bundle, skips) =
-            (&spec["service"], spec["caBundle"].str(), &spec["insecureSkipTLSVerify"]);
+        let service = &spec["service"];
+        let bundle = spec["caBundle"].str();
+        let skips = &spec["insecureSkipTLSVerify"];
         let skips_at = SPEC.field("insecureSkipTLSVerify");
         if service.is_null() {
             if !bundle.is_empty() {
@@ -279,7 +285,8 @@ impl Strategy for ApiService {
     fn validate_status(&self, new: &Value, _: &Value, errors: &mut ErrorList) {
         let at = STATUS.field("conditions");
         for (place, condition) in new.conditions().iter().enumerate() {
-            let (status, allowed) = (&condition["status"], ["True", "False", "Unknown"]);
+            let status = &condition["status"];
+            let allowed = ["True", "False", "Unknown"];
             if !allowed.contains(&status.str()) {
                 let at = at.index(place);
                 errors.push(FieldError::not_supported(&at.field("status"), status.str(), &allowed));

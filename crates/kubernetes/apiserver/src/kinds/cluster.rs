@@ -37,7 +37,8 @@ const NODE_INFO: [&str; 10] = [
 impl Strategy for Node {
     fn default(&self, object: &mut Value) -> Result<(), QuantityError> {
         default_to(object, &["spec"], value!({}));
-        let (range, ranges) = (object["spec"]["podCIDR"].clone(), &object["spec"]["podCIDRs"]);
+        let range = object["spec"]["podCIDR"].clone();
+        let ranges = &object["spec"]["podCIDRs"];
         if !range.is_empty() && ranges[0] != range {
             object.set(&["spec", "podCIDRs"], value!([range]));
         } else if !ranges[0].is_null() {
@@ -86,7 +87,8 @@ impl Strategy for Node {
     fn validate(&self, object: &Value, errors: &mut ErrorList) {
         scheduling::taints(&object["spec"]["taints"], &METADATA.field("taints"), errors);
         resources(object, errors);
-        let (ranges, at) = (object["spec"]["podCIDRs"].items(), SPEC.field("podCIDRs"));
+        let ranges = object["spec"]["podCIDRs"].items();
+        let at = SPEC.field("podCIDRs");
         for (place, range) in ranges.iter().enumerate() {
             addresses::range(range.str(), &at.index(place), errors);
         }
@@ -144,15 +146,18 @@ fn resources(node: &Value, errors: &mut ErrorList) {
 
 fn node_change(new: &Value, old: &Value, errors: &mut ErrorList) {
     resources(new, errors);
-    let (list, at) = (new["status"]["addresses"].items(), STATUS.field("addresses"));
+    let list = new["status"]["addresses"].items();
+    let at = STATUS.field("addresses");
     for (place, address) in
         list.iter().enumerate().filter(|(place, address)| list[..*place].contains(address))
     {
         let shown = go_format::shown("core.NodeAddress", address);
         errors.push(FieldError::duplicate_shown(&at.index(place), &shown));
     }
-    let (now, before) = (&new["spec"], &old["spec"]);
-    let (ranges, old_ranges) = (now["podCIDRs"].items(), before["podCIDRs"].items());
+    let now = &new["spec"];
+    let before = &old["spec"];
+    let ranges = now["podCIDRs"].items();
+    let old_ranges = before["podCIDRs"].items();
     if !old_ranges.is_empty() {
         let changed = if ranges.len() == old_ranges.len() {
             ranges.iter().zip(old_ranges).filter(|(now, before)| now != before).count()
@@ -255,8 +260,8 @@ impl Strategy for Lease {
     }
 
     fn validate(&self, object: &Value, errors: &mut ErrorList) {
-        let (duration, transitions) =
-            (&object["spec"]["leaseDurationSeconds"], &object["spec"]["leaseTransitions"]);
+        let duration = &object["spec"]["leaseDurationSeconds"];
+        let transitions = &object["spec"]["leaseTransitions"];
         if !duration.is_null() && duration.int() <= 0 {
             let at = SPEC.field("leaseDurationSeconds");
             at.invalid(errors, duration.int(), "must be greater than 0");
@@ -285,7 +290,8 @@ impl Strategy for RuntimeClass {
         }
         let (scheduling, at) = (&object["scheduling"], PathRef::root("scheduling"));
         rules::labels(&scheduling["nodeSelector"], &at.field("nodeSelector"), errors);
-        let (list, at) = (&scheduling["tolerations"], at.field("tolerations"));
+        let list = &scheduling["tolerations"];
+        let at = at.field("tolerations");
         scheduling::tolerations(list, &at, errors);
         let list = list.items();
         for (place, toleration) in list.iter().enumerate() {

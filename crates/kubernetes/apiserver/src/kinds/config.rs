@@ -20,11 +20,13 @@ pub(super) struct ConfigMap;
 
 impl Strategy for ConfigMap {
     fn validate(&self, object: &Value, errors: &mut ErrorList) {
-        let (texts, binary, binary_at) =
-            (&object["data"], &object["binaryData"], PathRef::root("binaryData"));
+        let texts = &object["data"];
+        let binary = &object["binaryData"];
+        let binary_at = PathRef::root("binaryData");
         let mut bytes = 0;
         for (key, text) in texts.entries() {
-            let (at, key) = (DATA.key(key.as_str()), key.as_str());
+            let at = DATA.key(key.as_str());
+            let key = key.as_str();
             at.messages(errors, key, rules::config_key_errors(key));
             if binary.get(key).is_some() {
                 at.invalid(errors, key, "duplicate of key present in binaryData");
@@ -125,8 +127,8 @@ impl Strategy for Secret {
 
     fn warn(&self, new: &Value, _: Option<&Value>, warnings: &mut Vec<String>) {
         if new["type"] == "kubernetes.io/tls" {
-            let (certificate, key) =
-                (base64::decode(new["data"]["tls.crt"].str()).unwrap_or_default(), &new["data"]["tls.key"]);
+            let certificate = base64::decode(new["data"]["tls.crt"].str()).unwrap_or_default();
+            let key = &new["data"]["tls.key"];
             warnings.extend(key_pair_error(&certificate, &base64::decode(key.str()).unwrap_or_default()));
         }
     }
@@ -178,7 +180,8 @@ fn key_pair_error(certificate: &[u8], key: &[u8]) -> Option<String> {
         whole.map(str::to_owned).collect()
     };
     let is_key = |label: &String| label == "PRIVATE KEY" || label.ends_with(" PRIVATE KEY");
-    let (certificates, keys) = (blocks(certificate), blocks(key));
+    let certificates = blocks(certificate);
+    let keys = blocks(key);
     let listed = |labels: &[String]| format!("[{}]", labels.join(" "));
     let has_certificate = certificates.iter().any(|label| label == "CERTIFICATE");
     let fault = if certificates.is_empty() {

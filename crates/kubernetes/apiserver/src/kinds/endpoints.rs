@@ -124,7 +124,8 @@ impl Strategy for EndpointSlice {
         let family = &object["addressType"];
         rules::given_one_of(family, &["FQDN", "IPv4", "IPv6"], &PathRef::root("addressType"), errors);
         ports(object["ports"].items(), errors);
-        let (list, root) = (object["endpoints"].items(), PathRef::root("endpoints"));
+        let list = object["endpoints"].items();
+        let root = PathRef::root("endpoints");
         if list.len() > ENDPOINTS_MAX {
             return errors.push(FieldError::too_many(&root, list.len(), ENDPOINTS_MAX));
         }
@@ -172,7 +173,8 @@ fn ports(ports: &[Value], errors: &mut ErrorList) {
         return errors.push(FieldError::too_many(&root, ports.len(), PORTS_MAX));
     }
     for (place, port) in ports.iter().enumerate() {
-        let (at, name) = (root.index(place), port["name"].str());
+        let at = root.index(place);
+        let name = port["name"].str();
         if !name.is_empty() {
             rules::label(name, &at.field("name"), errors);
         }
@@ -187,14 +189,16 @@ fn ports(ports: &[Value], errors: &mut ErrorList) {
 }
 
 fn validate_endpoint(endpoint: &Value, family: &str, at: &PathRef<'_>, errors: &mut ErrorList) {
-    let (list, list_at) = (endpoint["addresses"].items(), at.field("addresses"));
+    let list = endpoint["addresses"].items();
+    let list_at = at.field("addresses");
     if list.is_empty() {
         list_at.required(errors, "must contain at least 1 address");
     } else if list.len() > ADDRESSES_MAX {
         errors.push(FieldError::too_many(&list_at, list.len(), ADDRESSES_MAX));
     }
     for (place, address) in list.iter().enumerate() {
-        let (text, at) = (address.str(), list_at.index(place));
+        let text = address.str();
+        let at = list_at.index(place);
         match family {
             "IPv4" | "IPv6" => {
                 let before = errors.len();
@@ -255,7 +259,8 @@ fn hints(list: &[Value], messages: impl Fn(&str) -> Vec<String>, at: &PathRef<'_
         return errors.push(FieldError::too_many(at, list.len(), HINTS_MAX));
     }
     for (place, hint) in list.iter().enumerate() {
-        let (at, name) = (at.index(place), hint["name"].str());
+        let at = at.index(place);
+        let name = hint["name"].str();
         if list[..place].iter().any(|other| other["name"].str() == name) {
             at.field("name").duplicate(errors, name);
         }

@@ -82,7 +82,8 @@ impl Strategy for Event {
             ("reportingComponent", ""),
             ("reportingInstance", ""),
         ] {
-            let (now, before) = (&new[field], &old[field]);
+            let now = &new[field];
+            let before = &old[field];
             if now == before || (now.is_empty() && before.is_empty()) {
                 continue;
             }
@@ -121,7 +122,8 @@ impl Event {
             }
             reporter.messages(errors, name, names::qualified_name_errors(name));
             for field in ["reportingInstance", "action", "reason"] {
-                let (text, at) = (object[field].str(), PathRef::root(field));
+                let text = object[field].str();
+                let at = PathRef::root(field);
                 if text.is_empty() {
                     at.required(errors, "");
                 }

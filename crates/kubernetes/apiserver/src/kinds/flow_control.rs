@@ -34,7 +34,8 @@ impl Strategy for FlowSchema {
 
     fn validate(&self, object: &Value, errors: &mut ErrorList) {
         let spec = &object["spec"];
-        let (precedence, at) = (spec["matchingPrecedence"].int(), SPEC.field("matchingPrecedence"));
+        let precedence = spec["matchingPrecedence"].int();
+        let at = SPEC.field("matchingPrecedence");
         if precedence <= 0 {
             at.invalid(errors, precedence, "must be a positive value");
         }
@@ -44,14 +45,15 @@ impl Strategy for FlowSchema {
         if precedence == 1 && object.name() != "exempt" {
             at.invalid(errors, 1, "only the schema named 'exempt' may have matchingPrecedence 1");
         }
-        let (method, kinds) = (&spec["distinguisherMethod"], ["ByNamespace", "ByUser"]);
+        let method = &spec["distinguisherMethod"];
+        let kinds = ["ByNamespace", "ByUser"];
         if !method.is_null() && !kinds.contains(&method["type"].str()) {
             let shown = go_format::shown("flowcontrol.FlowDistinguisherMethod", method);
             let at = SPEC.field("distinguisherMethod");
             errors.push(FieldError::not_supported_shown(&at.field("type"), &shown, &kinds));
         }
-        let (level, at) =
-            (spec["priorityLevelConfiguration"]["name"].str(), SPEC.field("priorityLevelConfiguration"));
+        let level = spec["priorityLevelConfiguration"]["name"].str();
+        let at = SPEC.field("priorityLevelConfiguration");
         if level.is_empty() {
             at.field("name").required(errors, "must reference a priority level");
         } else {
@@ -76,10 +78,12 @@ impl Strategy for FlowSchema {
 }
 
 fn condition_types(status: &Value, errors: &mut ErrorList) {
-    let (list, root) = (status["conditions"].items(), PathRef::root("status"));
+    let list = status["conditions"].items();
+    let root = PathRef::root("status");
     let root = root.field("conditions");
     for (place, condition) in list.iter().enumerate() {
-        let (kind, at) = (condition["type"].str(), root.index(place));
+        let kind = condition["type"].str();
+        let at = root.index(place);
         if list[..place].iter().any(|other| other["type"].str() == kind) {
             at.field("type").duplicate(errors, kind);
         }
@@ -108,7 +112,8 @@ fn flow_rule(rule: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     for (place, found) in rule["nonResourceRules"].items().iter().enumerate() {
         let at = rules_at.index(place);
         verbs(&found["verbs"], &at.field("verbs"), errors);
-        let (paths, at) = (&found["nonResourceURLs"], at.field("nonResourceURLs"));
+        let paths = &found["nonResourceURLs"];
+        let at = at.field("nonResourceURLs");
         if paths.is_empty() {
             at.required(errors, "nonResourceURLs must contain at least one value");
         } else if !has_star(paths) {
@@ -134,7 +139,8 @@ fn subject(subject: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
             &["Group", "ServiceAccount", "User"],
         );
     };
-    let (found, own_at) = (&subject[own], at.field(own));
+    let found = &subject[own];
+    let own_at = at.field(own);
     let name = found["name"].str();
     if found.is_null() {
         own_at.required(errors, &format!("{own} is required when subject kind is '{kind}'"));
@@ -180,7 +186,8 @@ fn resource_rule(rule: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     for (field, one, many) in
         [("apiGroups", "api group", "api groups"), ("resources", "resource", "resources")]
     {
-        let (list, at) = (&rule[field], at.field(field));
+        let list = &rule[field];
+        let at = at.field(field);
         if list.is_empty() {
             at.required(errors, &format!("resource rules must supply at least one {one}"));
         } else if list.items().len() > 1 && has_star(list) {
@@ -252,7 +259,8 @@ impl Strategy for PriorityLevel {
         if (object.name() == "exempt") != (kind == "Exempt") {
             type_at.invalid(errors, kind, "must be 'Exempt' if and only if `name` is 'exempt'");
         }
-        let (limited, exempt) = (&spec["limited"], &spec["exempt"]);
+        let limited = &spec["limited"];
+        let exempt = &spec["exempt"];
         match kind {
             "Exempt" => {
                 if !limited.is_null() {
@@ -304,7 +312,8 @@ fn lendable(level: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
 
 fn limits(level: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     shares(level, at, errors);
-    let (response, response_at) = (&level["limitResponse"], at.field("limitResponse"));
+    let response = &level["limitResponse"];
+    let response_at = at.field("limitResponse");
     let (queuing, queuing_at) = (&response["queuing"], response_at.field("queuing"));
     match response["type"].str() {
         "Reject" if !queuing.is_null() => {
@@ -327,7 +336,8 @@ fn limits(level: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
 
 fn queues(queuing: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let [length, queues, hand] = ["queueLengthLimit", "queues", "handSize"].map(|field| queuing[field].int());
-    let (queues_at, hand_at) = (at.field("queues"), at.field("handSize"));
+    let queues_at = at.field("queues");
+    let hand_at = at.field("handSize");
     if length <= 0 {
         at.field("queueLengthLimit").invalid(errors, length, "must be positive");
     }

@@ -48,7 +48,8 @@ impl Strategy for ResourceQuota {
             return;
         }
         self.validate(new, errors);
-        let (now, before) = (&new["spec"]["scopes"], &old["spec"]["scopes"]);
+        let now = &new["spec"]["scopes"];
+        let before = &old["spec"]["scopes"];
         let within =
             |one: &Value, other: &Value| one.items().iter().all(|scope| other.items().contains(scope));
         if !within(now, before) || !within(before, now) {
@@ -69,14 +70,17 @@ impl Strategy for ResourceQuota {
             return;
         }
         for name in ["cpu", "memory", "storage", "ephemeral-storage"] {
-            let (mut request, limit) = (format!("requests.{name}"), format!("limits.{name}"));
+            let mut request = format!("requests.{name}");
+            let limit = format!("limits.{name}");
             if hard[request.as_str()].is_null() && matches!(name, "cpu" | "memory") {
                 name.clone_into(&mut request);
             }
-            let (asked, most) = (&hard[request.as_str()], &hard[limit.as_str()]);
+            let asked = &hard[request.as_str()];
+            let most = &hard[limit.as_str()];
             if !asked.is_null() && !most.is_null() && resource_lists::read(asked) > resource_lists::read(most)
             {
-                let (asked, most) = (asked.str(), most.str());
+                let asked = asked.str();
+                let most = most.str();
                 warnings
                     .push(format!("ResourceQuota {request} ({asked}) should be less than {limit} ({most})"));
             }
@@ -138,7 +142,9 @@ fn scope_selector(spec: &Value, errors: &mut ErrorList) {
     let at = at.field("matchExpressions");
     let expressions = selector["matchExpressions"].items();
     for rule in expressions {
-        let (scope, operator, values) = (rule["scopeName"].str(), rule["operator"].str(), &rule["values"]);
+        let scope = rule["scopeName"].str();
+        let operator = rule["operator"].str();
+        let values = &rule["values"];
         if !SCOPES.contains(&scope) {
             at.field("scopeName").invalid(errors, scope, "unsupported scope");
         }
@@ -220,7 +226,8 @@ fn other_digit(digit: char) -> char {
 }
 
 fn validate_limit(limit: &Value, before: &[Value], at: &PathRef<'_>, errors: &mut ErrorList) {
-    let (kind, kind_at) = (limit["type"].str(), at.field("type"));
+    let kind = limit["type"].str();
+    let kind_at = at.field("type");
     let messages = names::qualified_name_errors(kind);
     let is_standard = matches!(kind, "Pod" | "Container" | "PersistentVolumeClaim");
     if messages.is_empty() && !kind.contains('/') && !is_standard {

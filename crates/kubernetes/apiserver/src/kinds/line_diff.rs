@@ -29,7 +29,8 @@ struct Part {
 
 /// Returns a unified diff without file headers.
 pub fn difference(old: &str, new: &str) -> String {
-    let (a, b): (Vec<&str>, Vec<&str>) = (old.split('\n').collect(), new.split('\n').collect());
+    let a: Vec<&str> = old.split('\n').collect();
+    let b: Vec<&str> = new.split('\n').collect();
     let mut text = String::new();
     for group in grouped(parts(&a, &b)) {
         let (Some(first), Some(last)) = (group.first(), group.last()) else { continue };
@@ -83,7 +84,8 @@ fn parts(a: &[&str], b: &[&str]) -> Vec<Part> {
         if run.len == 0 {
             continue;
         }
-        let (a_end, b_end) = (run.a + run.len, run.b + run.len);
+        let a_end = run.a + run.len;
+        let b_end = run.b + run.len;
         if a_end < a1 && b_end < b1 {
             open.push(Err((a_end, a1, b_end, b1)));
         }
@@ -93,7 +95,8 @@ fn parts(a: &[&str], b: &[&str]) -> Vec<Part> {
         }
     }
     let mut parts: Vec<Part> = Vec::new();
-    let (mut i, mut j) = (0, 0);
+    let mut i = 0;
+    let mut j = 0;
     for run in joined(runs).into_iter().chain([Run { a: a.len(), b: b.len(), len: 0 }]) {
         if i < run.a || j < run.b {
             parts.push(Part { is_equal: false, a: (i, run.a), b: (j, run.b) });
@@ -163,7 +166,8 @@ fn grouped(mut parts: Vec<Part>) -> Vec<Vec<Part>> {
     let mut group = Vec::new();
     for mut part in parts {
         if part.is_equal && part.a.1 - part.a.0 > 2 * CONTEXT {
-            let (a, b) = (part.a.0 + CONTEXT, part.b.0 + CONTEXT);
+            let a = part.a.0 + CONTEXT;
+            let b = part.b.0 + CONTEXT;
             group.push(Part { a: (part.a.0, a), b: (part.b.0, b), ..part });
             groups.push(std::mem::take(&mut group));
             part.a.0 = part.a.1 - CONTEXT;

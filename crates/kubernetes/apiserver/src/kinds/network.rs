@@ -31,7 +31,8 @@ impl Strategy for Ingress {
 
     fn validate(&self, object: &Value, errors: &mut ErrorList) {
         ingress_spec(&object["spec"], errors);
-        let (old, new) = (&object["metadata"]["annotations"][CLASS], &object["spec"]["ingressClassName"]);
+        let old = &object["metadata"]["annotations"][CLASS];
+        let new = &object["spec"]["ingressClassName"];
         if !old.is_null() && !new.is_null() && old != new {
             let fault = "must match `ingressClassName` when both are specified";
             PathRef::root("annotations").field(CLASS).invalid(errors, old.str(), fault);
@@ -49,7 +50,8 @@ impl Strategy for Ingress {
         let at = at.field("loadBalancer");
         let at = at.field("ingress");
         let list = |object: &'_ Value| object["status"]["loadBalancer"]["ingress"].clone();
-        let (now, before) = (list(new), list(old));
+        let now = list(new);
+        let before = list(old);
         for (place, entry) in now.items().iter().enumerate() {
             service::balancer_address(entry, &before, &at.index(place), errors);
             service::balancer_name(entry["hostname"].str(), &at.index(place), errors);
@@ -67,7 +69,8 @@ impl Strategy for Ingress {
 }
 
 fn ingress_spec(spec: &Value, errors: &mut ErrorList) {
-    let (rules, default) = (spec["rules"].items(), &spec["defaultBackend"]);
+    let rules = spec["rules"].items();
+    let default = &spec["defaultBackend"];
     if rules.is_empty() && default.is_null() {
         let detail = "either `defaultBackend` or `rules` must be specified";
         SPEC.invalid(errors, &spec["rules"], detail);
@@ -77,7 +80,8 @@ fn ingress_spec(spec: &Value, errors: &mut ErrorList) {
     }
     let rules_at = SPEC.field("rules");
     for (place, rule) in rules.iter().enumerate() {
-        let (at, name) = (rules_at.index(place), rule["host"].str());
+        let at = rules_at.index(place);
+        let name = rule["host"].str();
         if !name.is_empty() {
             if addresses::parse(name).is_some() {
                 at.field("host").invalid(errors, name, "must be a DNS name, not an IP address");
@@ -158,7 +162,8 @@ fn path(entry: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
 }
 
 fn backend(backend: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
-    let (service, resource) = (&backend["service"], &backend["resource"]);
+    let service = &backend["service"];
+    let resource = &backend["resource"];
     match (service.is_null(), resource.is_null()) {
         (false, false) => return at.invalid(errors, "", "cannot set both resource and service backends"),
         (true, true) => return at.invalid(errors, "", "resource or service backend is required"),
@@ -167,7 +172,8 @@ fn backend(backend: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     }
     let service_at = at.field("service");
     rules::given_label(service["name"].str(), &service_at.field("name"), errors);
-    let (name, number) = (service["port"]["name"].str(), &service["port"]["number"]);
+    let name = service["port"]["name"].str();
+    let number = &service["port"]["number"];
     let port_at = service_at.field("port");
     match (name.is_empty(), number.int() == 0) {
         (false, false) => at.invalid(errors, "", "cannot set both port name & port number"),
@@ -227,7 +233,8 @@ impl Strategy for IngressClass {
     }
 
     fn validate_update(&self, new: &Value, old: &Value, errors: &mut ErrorList) {
-        let (now, before) = (&new["spec"]["controller"], &old["spec"]["controller"]);
+        let now = &new["spec"]["controller"];
+        let before = &old["spec"]["controller"];
         rules::unchanged(now, before, &SPEC.field("controller"), errors);
         if !new["spec"].same(&old["spec"]) {
             self.validate(new, errors);
@@ -270,7 +277,8 @@ impl Strategy for NetworkPolicy {
                 }
             }
         }
-        let (types, at) = (&spec["policyTypes"], SPEC.field("policyTypes"));
+        let types = &spec["policyTypes"];
+        let at = SPEC.field("policyTypes");
         if types.items().len() > 2 {
             return at.invalid(errors, types, "may not specify more than two policyTypes");
         }
@@ -286,7 +294,8 @@ impl Strategy for NetworkPolicy {
                 let at = at.index(place);
                 let at = at.field(peers);
                 for (place, peer) in rule[peers].items().iter().enumerate() {
-                    let (block, at) = (&peer["ipBlock"], at.index(place));
+                    let block = &peer["ipBlock"];
+                    let at = at.index(place);
                     let at = at.field("ipBlock");
                     addresses::warn_range(block["cidr"].str(), &at.field("cidr"), warnings);
                     let except_at = at.field("except");
@@ -301,7 +310,9 @@ impl Strategy for NetworkPolicy {
 
 fn policy_port(port: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     rules::any_one_of(&port["protocol"], &["TCP", "UDP", "SCTP"], &at.field("protocol"), errors);
-    let (first, last, last_at) = (&port["port"], &port["endPort"], at.field("endPort"));
+    let first = &port["port"];
+    let last = &port["endPort"];
+    let last_at = at.field("endPort");
     if first.is_null() {
         if !last.is_null() {
             last_at.invalid(errors, last.int(), "may not be specified when `port` is not specified");
@@ -369,7 +380,8 @@ impl Strategy for IpAddress {
     }
 
     fn validate(&self, object: &Value, errors: &mut ErrorList) {
-        let (parent, at) = (&object["spec"]["parentRef"], SPEC.field("parentRef"));
+        let parent = &object["spec"]["parentRef"];
+        let at = SPEC.field("parentRef");
         if parent.is_null() {
             return at.required(errors, "");
         }
@@ -381,7 +393,8 @@ impl Strategy for IpAddress {
     }
 
     fn validate_update(&self, new: &Value, old: &Value, errors: &mut ErrorList) {
-        let (now, before) = (&new["spec"]["parentRef"], &old["spec"]["parentRef"]);
+        let now = &new["spec"]["parentRef"];
+        let before = &old["spec"]["parentRef"];
         if now != before {
             let shown = go_format::shown_pointer("networking.ParentReference", now);
             errors.push(FieldError::invalid_shown(&SPEC.field("parentRef"), &shown, rules::IMMUTABLE));
@@ -403,7 +416,8 @@ impl Strategy for ServiceCidr {
     }
 
     fn validate(&self, object: &Value, errors: &mut ErrorList) {
-        let (ranges, at) = (object["spec"]["cidrs"].items(), SPEC.field("cidrs"));
+        let ranges = object["spec"]["cidrs"].items();
+        let at = SPEC.field("cidrs");
         if ranges.is_empty() {
             return at.required(errors, "at least one CIDR required");
         }
@@ -425,8 +439,9 @@ impl Strategy for ServiceCidr {
     }
 
     fn validate_update(&self, new: &Value, old: &Value, errors: &mut ErrorList) {
-        let (now, before, at) =
-            (new["spec"]["cidrs"].items(), old["spec"]["cidrs"].items(), SPEC.field("cidrs"));
+        let now = new["spec"]["cidrs"].items();
+        let before = old["spec"]["cidrs"].items();
+        let at = SPEC.field("cidrs");
         // A second IP family may be added.
         let grows = (before.len(), now.len()) == (1, 2);
         if !grows && now.len() != before.len() {

@@ -44,7 +44,8 @@ impl Strategy for PodDisruptionBudget {
             rules::at_most_all(&spec[field], &SPEC.field(field), errors);
         }
         rules::selector(&spec["selector"], &SPEC.field("selector"), errors);
-        let (field, policies) = ("unhealthyPodEvictionPolicy", ["AlwaysAllow", "IfHealthyBudget"]);
+        let field = "unhealthyPodEvictionPolicy";
+        let policies = ["AlwaysAllow", "IfHealthyBudget"];
         rules::any_one_of(&spec[field], &policies, &SPEC.field(field), errors);
     }
 
@@ -72,7 +73,8 @@ impl Strategy for PriorityClass {
     }
 
     fn validate(&self, object: &Value, errors: &mut ErrorList) {
-        let (name, priority) = (object.name(), object["value"].int());
+        let name = object.name();
+        let priority = object["value"].int();
         if name.starts_with("system-") {
             let fault = match SYSTEM_CLASSES.iter().find(|(known, _)| *known == name) {
                 None => Some(format!("{name} is not a known system priority class")),

@@ -27,7 +27,8 @@ impl Strategy for Role {
         for (place, rule) in object["rules"].items().iter().enumerate() {
             self.validate_rule(rule, &root.index(place), errors);
         }
-        let (aggregation, at) = (&object["aggregationRule"], PathRef::root("aggregationRule"));
+        let aggregation = &object["aggregationRule"];
+        let at = PathRef::root("aggregationRule");
         if self.is_namespaced || aggregation.is_null() {
             return;
         }
@@ -51,7 +52,8 @@ impl Role {
             at.field("verbs").required(errors, "verbs must contain at least one value");
         }
         if !lacks("nonResourceURLs") {
-            let (paths, at) = (&rule["nonResourceURLs"], at.field("nonResourceURLs"));
+            let paths = &rule["nonResourceURLs"];
+            let at = at.field("nonResourceURLs");
             if self.is_namespaced {
                 at.invalid(errors, paths, "namespaced rules cannot apply to non-resource URLs");
             }
@@ -91,7 +93,8 @@ impl Strategy for Binding {
     }
 
     fn validate(&self, object: &Value, errors: &mut ErrorList) {
-        let (role, at) = (&object["roleRef"], PathRef::root("roleRef"));
+        let role = &object["roleRef"];
+        let at = PathRef::root("roleRef");
         rules::one_of(&role["apiGroup"], &[GROUP], &at.field("apiGroup"), errors);
         let kinds: &[&str] = if self.is_namespaced { &["Role", "ClusterRole"] } else { &["ClusterRole"] };
         rules::one_of(&role["kind"], kinds, &at.field("kind"), errors);
@@ -120,7 +123,8 @@ impl Strategy for Binding {
 
 impl Binding {
     fn validate_subject(&self, subject: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
-        let (name, group_at) = (subject["name"].str(), at.field("apiGroup"));
+        let name = subject["name"].str();
+        let group_at = at.field("apiGroup");
         if name.is_empty() {
             at.field("name").required(errors, "");
         }

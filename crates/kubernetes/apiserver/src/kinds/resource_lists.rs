@@ -136,8 +136,10 @@ pub fn map(amounts: &Value, allowed: AllowedResources, at: &PathRef<'_>, errors:
 
 /// Validates requests and limits.
 pub fn requirements(resources: &Value, allowed: AllowedResources, at: &PathRef<'_>, errors: &mut ErrorList) {
-    let (limits, requests) = (&resources["limits"], &resources["requests"]);
-    let (limits_at, requests_at) = (at.field("limits"), at.field("requests"));
+    let limits = &resources["limits"];
+    let requests = &resources["requests"];
+    let limits_at = at.field("limits");
+    let requests_at = at.field("requests");
     for (key, value) in limits.entries() {
         let at = limits_at.key(key.as_str());
         name(key.as_str(), allowed, &at, errors);
@@ -148,7 +150,8 @@ pub fn requirements(resources: &Value, allowed: AllowedResources, at: &PathRef<'
         let (key, at) = (key.as_str(), requests_at.key(key.as_str()));
         name(key, allowed, &at, errors);
         quantity(key, value, &at, errors);
-        let (asked, limit) = (read(value), &limits[key]);
+        let asked = read(value);
+        let limit = &limits[key];
         if limit.is_null() {
             if !can_overcommit(key) {
                 limits_at.required(errors, "Limit must be set for non overcommitable resources");
@@ -190,7 +193,8 @@ pub fn claims(claims: &Value, known: &Value, at: &PathRef<'_>, errors: &mut Erro
     let mut seen: Vec<String> = Vec::new();
     for (place, claim) in claims.items().iter().enumerate() {
         let at = at.index(place);
-        let (name, request) = (claim["name"].str(), claim["request"].str());
+        let name = claim["name"].str();
+        let request = claim["request"].str();
         if name.is_empty() {
             at.required(errors, "");
             continue;

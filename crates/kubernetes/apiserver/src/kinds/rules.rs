@@ -320,7 +320,8 @@ pub fn bare_number(amount: &Value) -> i64 {
 pub fn conditions(list: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let list = list.items();
     for (place, condition) in list.iter().enumerate() {
-        let (at, kind) = (at.index(place), condition["type"].str());
+        let at = at.index(place);
+        let kind = condition["type"].str();
         if list[..place].iter().any(|other| other["type"].str() == kind) {
             at.field("type").duplicate(errors, kind);
         }

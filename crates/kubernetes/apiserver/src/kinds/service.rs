@@ -148,14 +148,16 @@ impl Strategy for Service {
         let at = PathRef::root("status");
         let at = at.field("loadBalancer");
         let at = at.field("ingress");
-        let (now, before) =
-            (&new["status"]["loadBalancer"]["ingress"], &old["status"]["loadBalancer"]["ingress"]);
+        let now = &new["status"]["loadBalancer"]["ingress"];
+        let before = &old["status"]["loadBalancer"]["ingress"];
         if new["spec"]["type"] != "LoadBalancer" && !now.is_empty() {
             return at.forbidden(errors, "may only be used when `spec.type` is 'LoadBalancer'");
         }
         for (place, entry) in now.items().iter().enumerate() {
             let at = at.index(place);
-            let (ip, mode, mode_at) = (entry["ip"].str(), &entry["ipMode"], at.field("ipMode"));
+            let ip = entry["ip"].str();
+            let mode = &entry["ipMode"];
+            let mode_at = at.field("ipMode");
             balancer_address(entry, before, &at, errors);
             if mode.is_null() {
                 if !ip.is_empty() {
@@ -216,7 +218,8 @@ fn keep_allocated(new: &mut Value, old: &Value) {
         let ports = |service: &Value| -> Vec<i64> {
             service["spec"]["ports"].items().iter().map(|port| port["nodePort"].int()).collect()
         };
-        let (now, before) = (ports(new), ports(old));
+        let now = ports(new);
+        let before = ports(old);
         each(new, &["spec", "ports"], |port| {
             let same = |other: &&Value| other["name"].str() == port["name"].str();
             let known =
@@ -273,7 +276,8 @@ fn drop_unneeded(new: &mut Value, old: &Value) {
 }
 
 fn balancer_class(spec: &Value, errors: &mut ErrorList) {
-    let (class, at) = (&spec["loadBalancerClass"], SPEC.field("loadBalancerClass"));
+    let class = &spec["loadBalancerClass"];
+    let at = SPEC.field("loadBalancerClass");
     if class.is_null() {
         return;
     }
@@ -325,7 +329,8 @@ fn validate(service: &Value, old: &Value, errors: &mut ErrorList) {
     families::validate(spec, &old["spec"], errors);
     let externals = SPEC.field("externalIPs");
     for (place, ip) in spec["externalIPs"].items().iter().enumerate() {
-        let (at, before) = (externals.index(place), errors.len());
+        let at = externals.index(place);
+        let before = errors.len();
         if !old["spec"]["externalIPs"].items().contains(ip) {
             addresses::address(ip.str(), &at, errors);
         }
@@ -367,7 +372,8 @@ fn by_type(spec: &Value, errors: &mut ErrorList) {
 }
 
 fn affinity(spec: &Value, errors: &mut ErrorList) {
-    let (kind, config) = (&spec["sessionAffinity"], &spec["sessionAffinityConfig"]);
+    let kind = &spec["sessionAffinity"];
+    let config = &spec["sessionAffinityConfig"];
     rules::given_one_of(kind, &["ClientIP", "None"], &SPEC.field("sessionAffinity"), errors);
     let at = SPEC.field("sessionAffinityConfig");
     if *kind == "None" && !config.is_null() {
@@ -408,7 +414,8 @@ fn node_ports(spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
 fn source_ranges(service: &Value, old: &Value, errors: &mut ErrorList) {
     let spec = &service["spec"];
     let fault = "may only be used when `type` is 'LoadBalancer'";
-    let (ranges, at) = (&spec["loadBalancerSourceRanges"], SPEC.field("LoadBalancerSourceRanges"));
+    let ranges = &spec["loadBalancerSourceRanges"];
+    let at = SPEC.field("LoadBalancerSourceRanges");
     if !ranges.is_empty() {
         if spec["type"] != "LoadBalancer" {
             at.forbidden(errors, fault);
@@ -435,14 +442,16 @@ fn source_ranges(service: &Value, old: &Value, errors: &mut ErrorList) {
 
 fn traffic(service: &Value, errors: &mut ErrorList) {
     let spec = &service["spec"];
-    let (outer, at) = (&spec["externalTrafficPolicy"], SPEC.field("externalTrafficPolicy"));
+    let outer = &spec["externalTrafficPolicy"];
+    let at = SPEC.field("externalTrafficPolicy");
     let policies = ["Cluster", "Local"];
     if is_external(spec) {
         rules::given_one_of(outer, &policies, &at, errors);
     } else if !outer.is_null() {
         at.invalid(errors, outer.str(), "may only be set for externally-accessible services");
     }
-    let (port, at) = (&spec["healthCheckNodePort"], SPEC.field("healthCheckNodePort"));
+    let port = &spec["healthCheckNodePort"];
+    let at = SPEC.field("healthCheckNodePort");
     if needs_health_port(service) {
         if port.int() == 0 {
             at.required(errors, "");
@@ -470,7 +479,8 @@ fn warn(service: &Value, warnings: &mut Vec<String>) {
     let text = format!("annotation {OLD_TOPOLOGY} is deprecated, please use {TOPOLOGY} instead");
     say(service["metadata"]["annotations"].get(OLD_TOPOLOGY).is_some(), &text);
     let headless = spec["type"] == "ClusterIP" && spec["clusterIP"] == "None";
-    let (is_name, externals) = (spec["type"] == "ExternalName", !spec["externalIPs"].is_empty());
+    let is_name = spec["type"] == "ExternalName";
+    let externals = !spec["externalIPs"].is_empty();
     say(
         headless && !spec["loadBalancerIP"].is_empty(),
         "spec.loadBalancerIP is ignored for headless services",

@@ -37,7 +37,8 @@ pub fn validate_claim_spec(spec: &Value, at: &PathRef<'_>, errors: &mut ErrorLis
     }
     rules::selector(&spec["selector"], &at.field("selector"), errors);
     access_modes(&spec["accessModes"], &at.field("accessModes"), errors);
-    let (size, size_at) = (&spec["resources"]["requests"]["storage"], at.field("resources"));
+    let size = &spec["resources"]["requests"]["storage"];
+    let size_at = at.field("resources");
     let size_at = size_at.key("storage");
     if size.is_null() {
         size_at.required(errors, "");
@@ -46,7 +47,8 @@ pub fn validate_claim_spec(spec: &Value, at: &PathRef<'_>, errors: &mut ErrorLis
     }
     rules::any_subdomain(spec["storageClassName"].str(), &at.field("storageClassName"), errors);
     rules::any_one_of(&spec["volumeMode"], &["Block", "Filesystem"], &at.field("volumeMode"), errors);
-    let (source, reference) = (&spec["dataSource"], &spec["dataSourceRef"]);
+    let source = &spec["dataSource"];
+    let reference = &spec["dataSourceRef"];
     for (source, field) in [(source, "dataSource"), (reference, "dataSourceRef")] {
         if !source.is_null() {
             data_source(source, &at.field(field), errors);
@@ -114,7 +116,8 @@ fn data_source(source: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
             at.field(field).required(errors, "");
         }
     }
-    let (group, kind) = (source["apiGroup"].str(), source["kind"].str());
+    let group = source["apiGroup"].str();
+    let kind = source["kind"].str();
     if group.is_empty() && kind != "PersistentVolumeClaim" {
         let fault = "must be 'PersistentVolumeClaim' when referencing the default apiGroup";
         at.invalid(errors, kind, fault);
@@ -144,7 +147,8 @@ fn agree_on_source(spec: &mut Value, old: &Value) {
     for field in ["dataSource", "dataSourceRef"] {
         inside(spec, &[field], |source| default_to(source, &["apiGroup"], Value::Null));
     }
-    let (source, reference) = (spec["dataSource"].clone(), spec["dataSourceRef"].clone());
+    let source = spec["dataSource"].clone();
+    let reference = spec["dataSourceRef"].clone();
     if reference.is_null() && !source.is_null() {
         spec.set(&["dataSourceRef"], source);
     } else if source.is_null() && !reference.is_null() && reference["namespace"].is_empty() {
@@ -219,9 +223,12 @@ impl Strategy for PersistentVolumeClaim {
 
 /// Checks that a PVC update changes only the mutable fields.
 fn claim_change(new: &Value, old: &Value, errors: &mut ErrorList) {
-    let (now, before) = (&new["spec"], &old["spec"]);
-    let (class_now, class_before) = (new.annotation(OLD_CLASS), old.annotation(OLD_CLASS));
-    let (mut kept, mut reference) = (now.clone(), before.clone());
+    let now = &new["spec"];
+    let before = &old["spec"];
+    let class_now = new.annotation(OLD_CLASS);
+    let class_before = old.annotation(OLD_CLASS);
+    let mut kept = now.clone();
+    let mut reference = before.clone();
     if before["volumeName"].is_empty() {
         keep(&mut reference, now, &["volumeName"]);
     }
@@ -396,14 +403,15 @@ pub fn validate_volume_spec(spec: &Value, is_inline: bool, at: &PathRef<'_>, err
     if !is_inline {
         capacity(&spec["capacity"], &at.field("capacity"), errors);
     }
-    let (policy, policy_at) =
-        (&spec["persistentVolumeReclaimPolicy"], at.field("persistentVolumeReclaimPolicy"));
+    let policy = &spec["persistentVolumeReclaimPolicy"];
+    let policy_at = at.field("persistentVolumeReclaimPolicy");
     if !is_inline {
         rules::any_one_of(policy, &["Delete", "Recycle", "Retain"], &policy_at, errors);
     } else if !matches!(policy.str(), "" | "Retain") {
         policy_at.forbidden(errors, "may only be Retain in the context of inline volumes");
     }
-    let (affinity, affinity_at) = (&spec["nodeAffinity"], at.field("nodeAffinity"));
+    let affinity = &spec["nodeAffinity"];
+    let affinity_at = at.field("nodeAffinity");
     if is_inline && !affinity.is_null() {
         affinity_at.forbidden(errors, INLINE);
     } else if !affinity.is_null() {
@@ -422,7 +430,8 @@ pub fn validate_volume_spec(spec: &Value, is_inline: bool, at: &PathRef<'_>, err
     if is_root(spec["hostPath"]["path"].str()) && *policy == "Recycle" {
         policy_at.forbidden(errors, "may not be 'recycle' for a hostPath mount of '/'");
     }
-    let (class, mode) = (spec["storageClassName"].str(), &spec["volumeMode"]);
+    let class = spec["storageClassName"].str();
+    let mode = &spec["volumeMode"];
     if !is_inline {
         rules::any_subdomain(class, &at.field("storageClassName"), errors);
         rules::any_one_of(mode, &["Block", "Filesystem"], &at.field("volumeMode"), errors);
@@ -445,7 +454,8 @@ fn capacity(capacity: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
         at.unsupported(errors, capacity, &["storage"]);
     }
     for (key, size) in capacity.entries() {
-        let (at, amount) = (at.key(key.as_str()), resource_lists::read(size));
+        let at = at.key(key.as_str());
+        let amount = resource_lists::read(size);
         if amount.value() < 0 {
             at.invalid(errors, amount.value(), "must be a valid resource quantity");
         }
@@ -477,7 +487,8 @@ fn volume_change(now: &Value, before: &Value, errors: &mut ErrorList) {
         SPEC.field("persistentvolumesource").forbidden(errors, &fault);
     }
     rules::unchanged(&now["volumeMode"], &before["volumeMode"], &PathRef::root("volumeMode"), errors);
-    let (affinity, old) = (&now["nodeAffinity"], &before["nodeAffinity"]);
+    let affinity = &now["nodeAffinity"];
+    let old = &before["nodeAffinity"];
     if !old.is_null() && affinity != old && !only_renamed(affinity, old) {
         let shown = go_format::shown_pointer("core.VolumeNodeAffinity", affinity);
         let fault = "field is immutable, except for updating from beta label to GA";

@@ -93,7 +93,8 @@ fn topologies(terms: &Value, errors: &mut ErrorList) {
     let root = PathRef::root("allowedTopologies");
     let terms = terms.items();
     for (place, term) in terms.iter().enumerate() {
-        let (rules, at) = (term["matchLabelExpressions"].items(), root.index(place));
+        let rules = term["matchLabelExpressions"].items();
+        let at = root.index(place);
         let rules_at = at.field("matchLabelExpressions");
         for (place, rule) in rules.iter().enumerate() {
             let at = rules_at.index(place);
@@ -187,14 +188,17 @@ impl Strategy for CsiDriver {
         let spec = &object["spec"];
         let policies = ["File", "None", "ReadWriteOnceWithFSType"];
         rules::any_one_of(&spec["fsGroupPolicy"], &policies, &SPEC.field("fsGroupPolicy"), errors);
-        let (requests, requests_at) = (spec["tokenRequests"].items(), SPEC.field("tokenRequests"));
+        let requests = spec["tokenRequests"].items();
+        let requests_at = SPEC.field("tokenRequests");
         for (place, request) in requests.iter().enumerate() {
-            let (audience, at) = (&request["audience"], requests_at.index(place));
+            let audience = &request["audience"];
+            let at = requests_at.index(place);
             if requests[..place].iter().any(|other| other["audience"].str() == audience.str()) {
                 at.field("audience").duplicate(errors, audience.str());
                 continue;
             }
-            let (seconds, at) = (&request["expirationSeconds"], at.field("expirationSeconds"));
+            let seconds = &request["expirationSeconds"];
+            let at = at.field("expirationSeconds");
             if !seconds.is_null() && seconds.int() < 600 {
                 at.invalid(errors, seconds.int(), "may not specify a duration less than 10 minutes");
             }
@@ -252,7 +256,9 @@ impl Strategy for CsiNode {
     fn validate(&self, object: &Value, errors: &mut ErrorList) {
         let (drivers, drivers_at) = (object["spec"]["drivers"].items(), SPEC.field("drivers"));
         for (place, driver) in drivers.iter().enumerate() {
-            let (at, name, id) = (drivers_at.index(place), driver["name"].str(), driver["nodeID"].str());
+            let at = drivers_at.index(place);
+            let name = driver["name"].str();
+            let id = driver["nodeID"].str();
             storage::driver_name(name, &at.field("name"), errors);
             if id.is_empty() {
                 at.field("nodeID").required(errors, "");
@@ -369,9 +375,11 @@ impl Strategy for VolumeAttachment {
     }
 
     fn validate(&self, object: &Value, errors: &mut ErrorList) {
-        let (spec, source_at) = (&object["spec"], SPEC.field("source"));
+        let spec = &object["spec"];
+        let source_at = SPEC.field("source");
         storage::driver_name(spec["attacher"].str(), &SPEC.field("attacher"), errors);
-        let (inline, name) = (&spec["source"]["inlineVolumeSpec"], &spec["source"]["persistentVolumeName"]);
+        let inline = &spec["source"]["inlineVolumeSpec"];
+        let name = &spec["source"]["persistentVolumeName"];
         let one = "must specify exactly one of inlineVolumeSpec and persistentVolumeName";
         match (inline.is_null(), name.as_str()) {
             (true, None) => source_at.required(errors, one),
@@ -413,7 +421,8 @@ fn status(status: &Value, errors: &mut ErrorList) {
         errors.push(FieldError::too_long(&at.field("attachmentMetadata"), PARAMETER_BYTES_MAX));
     }
     for field in ["attachError", "detachError"] {
-        let (error, at) = (&status[field], at.field(field));
+        let error = &status[field];
+        let at = at.field(field);
         if error["message"].str().len() > MESSAGE_LENGTH_MAX {
             // Upstream reports a different limit than the one it checks.
             errors.push(FieldError::too_long(&at.field("message"), PARAMETER_BYTES_MAX));

@@ -42,7 +42,8 @@ fn counts(status: &Value, fields: &[&str], parts: &[&str], ready: &str, errors: 
 
 /// Checks that `collisionCount` does not decrease.
 fn collisions(new: &Value, old: &Value, errors: &mut ErrorList) {
-    let (now, before) = (&new["status"]["collisionCount"], &old["status"]["collisionCount"]);
+    let now = &new["status"]["collisionCount"];
+    let before = &old["status"]["collisionCount"];
     if !before.is_null() && now.int() < before.int() || now.is_null() && !before.is_null() {
         STATUS.field("collisionCount").invalid(errors, now.int(), "cannot be decremented");
     }
@@ -128,7 +129,8 @@ impl Strategy for Deployment {
         long_running_template(object, selector.as_ref(), errors);
         validate_rolling(&spec["strategy"], &SPEC.field("strategy"), errors);
         rules::none_negative(spec, &["minReadySeconds", "revisionHistoryLimit"], &SPEC, errors);
-        let (progress, at) = (&spec["progressDeadlineSeconds"], SPEC.field("progressDeadlineSeconds"));
+        let progress = &spec["progressDeadlineSeconds"];
+        let at = SPEC.field("progressDeadlineSeconds");
         if !progress.is_null() {
             rules::not_negative(progress, &at, errors);
             if progress.int() <= spec["minReadySeconds"].int() {
@@ -171,7 +173,8 @@ impl Strategy for Deployment {
 }
 
 fn selector_unchanged(new: &Value, old: &Value, errors: &mut ErrorList) {
-    let (now, before) = (&new["spec"]["selector"], &old["spec"]["selector"]);
+    let now = &new["spec"]["selector"];
+    let before = &old["spec"]["selector"];
     if now != before {
         let shown = go_format::shown_pointer("meta.LabelSelector", now);
         errors.push(FieldError::invalid_shown(&SPEC.field("selector"), &shown, rules::IMMUTABLE));
@@ -179,14 +182,16 @@ fn selector_unchanged(new: &Value, old: &Value, errors: &mut ErrorList) {
 }
 
 fn validate_rolling(strategy: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
-    let (rolling, rolling_at) = (&strategy["rollingUpdate"], at.field("rollingUpdate"));
+    let rolling = &strategy["rollingUpdate"];
+    let rolling_at = at.field("rollingUpdate");
     match strategy["type"].str() {
         "Recreate" if !rolling.is_null() => {
             rolling_at.forbidden(errors, "may not be specified when strategy `type` is 'Recreate'");
         }
         "Recreate" => {}
         "RollingUpdate" => {
-            let (off, off_at) = (&rolling["maxUnavailable"], rolling_at.field("maxUnavailable"));
+            let off = &rolling["maxUnavailable"];
+            let off_at = rolling_at.field("maxUnavailable");
             let surge = &rolling["maxSurge"];
             rules::amount_or_percent(off, &off_at, errors);
             rules::amount_or_percent(surge, &rolling_at.field("maxSurge"), errors);
@@ -292,7 +297,8 @@ impl Strategy for ReplicationController {
     }
 
     fn validate(&self, object: &Value, errors: &mut ErrorList) {
-        let (spec, template_at) = (&object["spec"], SPEC.field("template"));
+        let spec = &object["spec"];
+        let template_at = SPEC.field("template");
         rules::none_negative(spec, &["minReadySeconds"], &SPEC, errors);
         if spec["selector"].is_empty() {
             SPEC.field("selector").required(errors, "");

@@ -15,7 +15,9 @@ const DEPTH_MAX: usize = 128;
 /// Fields unknown to this Kubernetes version are skipped. Zero values in the message are kept.
 pub fn decode(bytes: &[u8], schema: &Schema, default_kind: &str) -> Result<Value, ProtobufError> {
     let unknown = bytes.strip_prefix(MAGIC).ok_or(ProtobufError::MissingPrefix)?;
-    let (mut api_version, mut kind, mut raw) = (String::new(), String::new(), &[][..]);
+    let mut api_version = String::new();
+    let mut kind = String::new();
+    let mut raw = &[][..];
     for field in Fields::of(unknown) {
         match field? {
             (envelope::TYPE, WireValue::Bytes(meta)) => {
@@ -121,7 +123,8 @@ fn part<'a>(
             }
         }
         (Form::Map(values), WireValue::Bytes(entry)) => {
-            let (mut key, mut found) = (String::new(), None);
+            let mut key = String::new();
+            let mut found = None;
             for field in Fields::of(entry) {
                 match field? {
                     (1, WireValue::Bytes(text)) => key = scalar::text(text),
@@ -176,7 +179,9 @@ fn schema_or(
     is_boolean: bool,
     depth: usize,
 ) -> Result<Value, ProtobufError> {
-    let (mut allows, mut found, mut list) = (false, None, Vec::new());
+    let mut allows = false;
+    let mut found = None;
+    let mut list = Vec::new();
     for field in Fields::of(bytes) {
         match field? {
             (1, WireValue::Varint(flag)) => allows = flag != 0,

@@ -35,7 +35,8 @@ fn a_pod_of_a_known_template_is_created_like_the_first() {
     let unknown = pod_spec().with(&["unknown"], 1);
     let bodies = [pod_spec(), pod_spec().with(&["hostNetwork"], true), unknown].map(pod);
     let create_all = |keeps_server: bool| {
-        let (known, driver) = (server(), MemoryDriver::new(NOW));
+        let known = server();
+        let driver = MemoryDriver::new(NOW);
         driver.handle(
             &known,
             Request::create(
@@ -85,7 +86,8 @@ fn samples() -> Vec<(GroupVersionResource, Value, Value)> {
 }
 
 fn cluster(server: &Server) -> MemoryDriver {
-    let (driver, namespaces) = (MemoryDriver::new(NOW), GroupVersionResource::new("", "v1", "namespaces"));
+    let driver = MemoryDriver::new(NOW);
+    let namespaces = GroupVersionResource::new("", "v1", "namespaces");
     driver.handle(server, Request::create(&namespaces, value!({"metadata": {"name": "n"}})));
     driver
 }
@@ -120,7 +122,8 @@ fn outcome(response: &Response) -> (u16, Option<&Response>) {
 
 #[test]
 fn a_write_that_shares_subtrees_has_the_result_of_one_that_shares_none() {
-    let (server, samples) = (server(), samples());
+    let server = server();
+    let samples = samples();
     let values =
         value!([null, "", "other", 0, 1, 3, false, true, {}, [], "1000m", "2026-01-01T02:00:00+01:00"]);
     let edit = (any::<bool>(), vec(any::<Index>(), 2..8), any::<Index>());
@@ -129,7 +132,8 @@ fn a_write_that_shares_subtrees_has_the_result_of_one_that_shares_none() {
     let cases = (any::<Index>(), vec(edit, 1..12));
     let result = TestRunner::new_with_rng(config, seeded).run(&cases, |(sample, edits)| {
         let (resource, object, status) = sample.get(&samples);
-        let (incremental, full) = (cluster(&server), cluster(&server));
+        let incremental = cluster(&server);
+        let full = cluster(&server);
         let send = |request: Request| {
             let copy = request.clone().with_body(copied(request.body.as_ref().unwrap()));
             let response = incremental.handle(&server, request);
@@ -159,7 +163,8 @@ fn a_write_that_shares_subtrees_has_the_result_of_one_that_shares_none() {
 
 #[test]
 fn the_pods_of_one_template_and_their_versions_share_subtrees() {
-    let (server, apps) = (server(), GroupVersionResource::new("apps", "v1", "replicasets"));
+    let server = server();
+    let apps = GroupVersionResource::new("apps", "v1", "replicasets");
     let driver = cluster(&server);
     let send = |request: Request| driver.handle(&server, request).value().clone();
     let template = send(Request::create(&apps, samples().remove(1).1))["spec"]["template"].clone();

@@ -51,7 +51,8 @@ fn check(resource: &Resource, object: &Value, subresource: &str) -> Result<(), S
 
 #[test]
 fn writing_back_what_a_real_server_stored_changes_nothing() {
-    let (mut checked, mut faults) = (0, Vec::new());
+    let mut checked = 0;
+    let mut faults = Vec::new();
     for resource in Schema::for_version(KubernetesVersion::V1_36).resources_by_default() {
         // `events.k8s.io` serves the same objects as the core group.
         if !resource.verbs.contains(Verb::Update) || &*resource.group == "events.k8s.io" {
@@ -76,7 +77,8 @@ fn writing_back_what_a_real_server_stored_changes_nothing() {
 #[test]
 fn what_a_real_server_stored_is_restored_as_it_was() {
     let server = Server::new(KubernetesVersion::V1_36);
-    let (mut checked, mut faults) = (0, Vec::new());
+    let mut checked = 0;
+    let mut faults = Vec::new();
     for resource in Schema::for_version(KubernetesVersion::V1_36).resources_by_default() {
         // Objects without a UID are computed per request and never stored.
         let is_stored = |object: &Value| &*resource.group != "events.k8s.io" && !object.uid().is_empty();

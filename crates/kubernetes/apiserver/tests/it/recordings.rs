@@ -13,7 +13,9 @@ use std::fmt::Write;
 fn answers_are_those_of_the_real_server() {
     testkit::each_text(env!("CARGO_MANIFEST_DIR"), "tests/recordings", "jsonl", |name, text| {
         let mut player = Player::new();
-        let (mut rows, mut same_status, mut same) = (0_u32, 0, 0);
+        let mut rows = 0_u32;
+        let mut same_status = 0;
+        let mut same = 0;
         let mut differing = String::new();
         for line in text.lines() {
             let row = Row::parse(line);

@@ -37,7 +37,9 @@ impl Row {
 /// Extracts the raw text of the first `body` field, which the recorder wrote exactly as it was sent.
 fn first_body(line: &str) -> Option<String> {
     let (_, rest) = line.split_once("\"body\": ")?;
-    let (mut depth, mut in_text, mut escaped) = (0_u32, false, false);
+    let mut depth = 0_u32;
+    let mut in_text = false;
+    let mut escaped = false;
     for (at, letter) in rest.char_indices() {
         match letter {
             _ if escaped => escaped = false,
@@ -242,11 +244,13 @@ impl Player {
     }
 
     fn same_text(&mut self, ours: &str, real: &str) -> bool {
-        let (ours, real) = (uids_apart(ours), uids_apart(real));
+        let ours = uids_apart(ours);
+        let real = uids_apart(real);
         ours.len() == real.len()
             && ours.iter().zip(&real).all(|(a, b)| match (a, b) {
                 (Part::Uid(a), Part::Uid(b)) => {
-                    let (there, back) = (format!("ours {a}"), format!("real {b}"));
+                    let there = format!("ours {a}");
+                    let back = format!("real {b}");
                     self.pairs.entry(there.clone()).or_insert_with(|| back.clone()) == &back
                         && self.pairs.entry(back).or_insert_with(|| there.clone()) == &there
                 }

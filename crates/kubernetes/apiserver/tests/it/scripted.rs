@@ -148,7 +148,8 @@ impl Script {
         let mut text =
             format!("from {:?} bookmarks={} timeout={:?}\n", start.from, start.bookmarks, start.timeout_s);
         for event in events {
-            let (kind, object) = (event.kind.as_str(), &event.object);
+            let kind = event.kind.as_str();
+            let object = &event.object;
             let labels =
                 if object.labels().is_null() { String::new() } else { format!(" {:?}", object.labels()) };
             let message = if object.kind() == "Status" {
@@ -172,7 +173,8 @@ impl Script {
 /// Reads `METHOD path [BODY]`.
 fn parse(line: &str) -> Result<Request, Response> {
     let mut parts = line.splitn(3, ' ');
-    let (method, path) = (parts.next().unwrap_or(""), parts.next().unwrap_or(""));
+    let method = parts.next().unwrap_or("");
+    let path = parts.next().unwrap_or("");
     let body = parts
         .next()
         .map(|text| object::json::parse(text.as_bytes()).unwrap_or_else(|e| panic!("{line}: {e}")));

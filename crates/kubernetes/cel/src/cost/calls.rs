@@ -24,7 +24,8 @@ impl Estimate<'_> {
         let size = |estimate: &Self, at: usize| {
             call.args.get(at).and_then(|arg| estimate.size(arg)).unwrap_or(Range::UNKNOWN)
         };
-        let (a, b) = (size(self, 0), size(self, 1));
+        let a = size(self, 0);
+        let b = size(self, 1);
         let (cost, result) = match overload {
             "string_format" => (a.scaled(TRAVERSAL), None),
             "string_to_bytes" => {
@@ -114,7 +115,8 @@ impl Estimate<'_> {
         let size = |estimate: &Self, at: usize| {
             call.args.get(at).and_then(|arg| estimate.size(arg)).unwrap_or(Range::UNKNOWN)
         };
-        let (a, b) = (size(self, 0), size(self, 1));
+        let a = size(self, 0);
+        let b = size(self, 1);
         let plain = |cost: Range| Some((cost, None));
         match &*call.function {
             "check" => plain(Range::fixed(AUTHORIZER)),

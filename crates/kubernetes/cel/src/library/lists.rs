@@ -55,7 +55,9 @@ pub(super) fn find(name: &str) -> Option<NativeFunction> {
             Ok(Val::list(flat))
         },
         "slice" => |args| {
-            let (all, start, end) = (items(&args[0])?, number(args, 1)?, number(args, 2)?);
+            let all = items(&args[0])?;
+            let start = number(args, 1)?;
+            let end = number(args, 2)?;
             if start < 0 || end < 0 {
                 return Err(EvalError::new(format!(
                     "cannot slice({start}, {end}), negative indexes not supported"
@@ -86,11 +88,13 @@ pub(super) fn find(name: &str) -> Option<NativeFunction> {
         "@sortByAssociatedKeys" => |args| sorted(items(&args[0])?, items(&args[1])?),
         "sets.contains" => |args| Ok(Val::Bool(covers(&items(&args[0])?, &items(&args[1])?))),
         "sets.equivalent" => |args| {
-            let (a, b) = (items(&args[0])?, items(&args[1])?);
+            let a = items(&args[0])?;
+            let b = items(&args[1])?;
             Ok(Val::Bool(covers(&a, &b) && covers(&b, &a)))
         },
         "sets.intersects" => |args| {
-            let (a, b) = (items(&args[0])?, items(&args[1])?);
+            let a = items(&args[0])?;
+            let b = items(&args[1])?;
             Ok(Val::Bool(a.iter().any(|item| b.iter().any(|other| item.equals(other)))))
         },
         _ => return None,
@@ -136,7 +140,8 @@ fn flatten<'a>(value: &Val<'a>, depth: i64, flat: &mut Vec<Val<'a>>) -> Result<(
 
 fn sorted<'a>(items: Vec<Val<'a>>, keys: Vec<Val<'a>>) -> EvalResult<'a> {
     if items.len() != keys.len() {
-        let (items, keys) = (items.len(), keys.len());
+        let items = items.len();
+        let keys = keys.len();
         let why = format!(
             "@sortByAssociatedKeys() expected a list of the same size as the associated keys list, but \
                            got {items} and {keys} elements respectively"

@@ -105,10 +105,8 @@ pub(super) fn add<'a>(a: &Val<'a>, b: &Val<'a>) -> EvalResult<'a> {
             moved(*time, *nanos)
         }
         _ => {
-            let (mut items, more) = (
-                a.items().ok_or_else(EvalError::no_overload)??,
-                b.items().ok_or_else(EvalError::no_overload)??,
-            );
+            let mut items = a.items().ok_or_else(EvalError::no_overload)??;
+            let more = b.items().ok_or_else(EvalError::no_overload)??;
             // Concatenating `set` and `map` lists appends new items and replaces existing ones.
             let identity = match a {
                 Val::Array(_, _, identity) | Val::List(_, identity) => *identity,

@@ -12,7 +12,8 @@ const REPLACED_BYTES_MAX: usize = 64 * 1024 * 1024;
 pub(super) fn find(name: &str) -> Option<NativeFunction> {
     Some(match name {
         "charAt" => |args| {
-            let (text, at) = (text(args, 0)?, number(args, 1)?);
+            let text = text(args, 0)?;
+            let at = number(args, 1)?;
             let found = usize::try_from(at).ok().filter(|at| *at <= text.chars().count());
             let Some(found) = found else { return Err(out_of_range(at)) };
             Ok(Val::text(text.chars().nth(found).map(String::from).unwrap_or_default()))
@@ -118,7 +119,8 @@ fn split<'a>(args: &[Val<'a>]) -> EvalResult<'a> {
 }
 
 fn substring<'a>(args: &[Val<'a>]) -> EvalResult<'a> {
-    let (text, start) = (text(args, 0)?, number(args, 1)?);
+    let text = text(args, 0)?;
+    let start = number(args, 1)?;
     let length = text.chars().count() as i64;
     let end = if args.len() > 2 { number(args, 2)? } else { length };
     if args.len() > 2 && start > end {

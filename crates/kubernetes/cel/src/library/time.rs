@@ -43,7 +43,8 @@ fn local_seconds(time: Time, args: &[Val<'_>]) -> Result<i64, EvalError> {
     let offset = match name.split_once(':') {
         Some((hours, minutes)) => {
             let number = |text: &str| text.parse::<i64>().map_err(|why| EvalError::new(why.to_string()));
-            let (hours, minutes) = (number(hours)?, number(minutes)?);
+            let hours = number(hours)?;
+            let minutes = number(minutes)?;
             hours * 3_600 + if name.starts_with('-') { -minutes } else { minutes } * 60
         }
         None => match Zone::named(name) {

@@ -93,7 +93,8 @@ fn read(text: &str) -> Result<Url, UrlSyntaxError> {
             return Err(UrlSyntaxError::Relative);
         }
         // An opaque URL such as `mailto:user` has neither host nor path.
-        let (host, path) = (String::new(), String::new());
+        let host = String::new();
+        let path = String::new();
         return Ok(Url { text: text.to_owned(), scheme, host, path, query: query.to_owned() });
     }
     let authority = rest.strip_prefix("//").filter(|_| !scheme.is_empty() || !rest.starts_with("///"));

@@ -24,11 +24,13 @@ const DIFFERENT: [(&str, &str); 5] = [
 #[test]
 fn expressions_are_what_the_real_server_makes_of_them() {
     let mut differences = String::new();
-    let (mut equal, mut unlike) = (0, Vec::new());
+    let mut equal = 0;
+    let mut unlike = Vec::new();
     for line in include_str!("../recorded/expressions.jsonl").lines() {
         let row = json::parse(line.as_bytes()).expect("a recorded line is JSON");
         let source = row["expr"].str();
-        let (expected, actual) = (recorded(&row), answer(source, !row["estimate"].is_null()));
+        let expected = recorded(&row);
+        let actual = answer(source, !row["estimate"].is_null());
         if expected == actual {
             equal += 1;
         } else {
@@ -44,7 +46,8 @@ fn expressions_are_what_the_real_server_makes_of_them() {
 
 /// Returns the recorded compile error, or the type, estimated cost and result.
 fn recorded(row: &Value) -> String {
-    let (error, fault) = (row["error"].str(), row["evalError"].str());
+    let error = row["error"].str();
+    let fault = row["evalError"].str();
     // Upstream evaluates calls on literals when it builds the program.
     let fault = error.strip_prefix("program: ").unwrap_or(fault);
     if row["type"].is_null() {

@@ -30,7 +30,8 @@ pub(super) fn known_by(item: &Value) -> Option<(&'static str, &Value)> {
 pub(super) fn align<'a>(old: &'a [Value], new: &'a [Value]) -> Vec<Pair<'a>> {
     let equal = |(old, new): &(&Value, &Value)| old == new;
     let head = old.iter().zip(new).take_while(equal).count();
-    let (old_rest, new_rest) = (&old[head..], &new[head..]);
+    let old_rest = &old[head..];
+    let new_rest = &new[head..];
     let tail = old_rest.iter().rev().zip(new_rest.iter().rev()).take_while(equal).count();
     let (old_middle, old_tail) = old_rest.split_at(old_rest.len() - tail);
     let (new_middle, new_tail) = new_rest.split_at(new_rest.len() - tail);
@@ -71,9 +72,13 @@ fn best<'a>(old: &'a [Value], new: &'a [Value], pairs: &mut Vec<Pair<'a>>) {
             score[i * width + j] = matched.max(score[(i + 1) * width + j]).max(score[i * width + j + 1]);
         }
     }
-    let (mut i, mut j, mut old_from, mut new_from) = (0, 0, 0, 0);
+    let mut i = 0;
+    let mut j = 0;
+    let mut old_from = 0;
+    let mut new_from = 0;
     while i < old.len() && j < new.len() {
-        let (here, best) = (like[i * width + j], score[i * width + j]);
+        let here = like[i * width + j];
+        let best = score[i * width + j];
         if here > 0 && best == here + score[(i + 1) * width + j + 1] {
             run(&old[old_from..i], &new[new_from..j], pairs);
             pairs.push(Pair::Both(&old[i], &new[j]));

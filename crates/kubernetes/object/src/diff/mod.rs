@@ -99,7 +99,8 @@ impl<'a> Differ<'a> {
 
     /// Walks two maps side by side in the order of their keys.
     fn maps(&mut self, old: &'a Map, new: &'a Map) {
-        let (mut olds, mut news) = (old.iter().peekable(), new.iter().peekable());
+        let mut olds = old.iter().peekable();
+        let mut news = new.iter().peekable();
         loop {
             let order = match (olds.peek(), news.peek()) {
                 (None, None) => return,

@@ -177,7 +177,8 @@ fn passes(item: &Value, left: &JsonPath, right: Option<&(Comparison, JsonPath)>)
     let Some((comparison, right)) = right else {
         return Ok(of_item(left).is_ok_and(|found| !found.is_empty()));
     };
-    let (left, right) = (of_item(left)?, of_item(right)?);
+    let left = of_item(left)?;
+    let right = of_item(right)?;
     match (&left[..], &right[..]) {
         ([], _) | (_, []) => Ok(false),
         ([left], [right]) => comparison.holds(left, right),

@@ -100,7 +100,8 @@ impl<'a> Reader<'a> {
 
     fn quoted(&mut self, quote: char) -> Option<()> {
         self.rest = &self.rest[1..];
-        let (mut text, mut escaped) = (String::new(), false);
+        let mut text = String::new();
+        let mut escaped = false;
         for (at, character) in self.rest.char_indices() {
             match character {
                 '\n' => return None,
@@ -156,7 +157,8 @@ impl<'a> Reader<'a> {
         let (left, rest) = text.split_at(at);
         let end = rest.find(|character| !matches!(character, '!' | '<' | '>' | '='))?;
         let (operator, right) = rest.split_at(end);
-        let (left, right) = (parse(left, self.depth)?, parse(right, self.depth)?);
+        let left = parse(left, self.depth)?;
+        let right = parse(right, self.depth)?;
         let comparison = match operator {
             "==" => Comparison::Equal,
             "!=" => Comparison::NotEqual,
@@ -175,7 +177,9 @@ impl<'a> Reader<'a> {
 
     /// Consumes the input up to the `)]` that is outside the filter's quoted string.
     fn take_filter(&mut self) -> Option<&'a str> {
-        let (mut quote, mut closed, mut before) = (None, false, ' ');
+        let mut quote = None;
+        let mut closed = false;
+        let mut before = ' ';
         for (at, character) in self.rest.char_indices() {
             match character {
                 '\n' => return None,

@@ -81,7 +81,8 @@ mod tests {
 
     fn check(text: &str, pointer: &str, key: (usize, usize), value: (usize, usize)) {
         let (_, positions) = parse_with_positions(text, Limits::default()).unwrap();
-        let (k, v) = (positions.of_key(pointer), positions.of(pointer));
+        let k = positions.of_key(pointer);
+        let v = positions.of(pointer);
         assert_eq!(((k.line, k.column), (v.line, v.column)), (key, value), "{pointer}");
     }
 

@@ -261,11 +261,13 @@ fn float(number: f64) -> String {
 
 /// Compares keys in natural order: embedded numbers by value, and letters after all other characters.
 fn natural_order(a: &str, b: &str) -> Ordering {
-    let (a_chars, b_chars): (Vec<char>, Vec<char>) = (a.chars().collect(), b.chars().collect());
+    let a_chars: Vec<char> = a.chars().collect();
+    let b_chars: Vec<char> = b.chars().collect();
     let Some(at) = a_chars.iter().zip(&b_chars).position(|(a, b)| a != b) else {
         return a_chars.len().cmp(&b_chars.len());
     };
-    let (x, y) = (a_chars[at], b_chars[at]);
+    let x = a_chars[at];
+    let y = b_chars[at];
     match (x.is_alphabetic(), y.is_alphabetic()) {
         (true, true) => return x.cmp(&y),
         (true, false) => return Ordering::Greater,

@@ -4,7 +4,8 @@ use object::{Pointer, Pool, Value, diff, json, value};
 #[test]
 fn patches_and_lines() {
     let check = |old: &str, new: &str, patch: &str, lines: &str| {
-        let (old, new) = (json::parse(old.as_bytes()).expect(old), json::parse(new.as_bytes()).expect(new));
+        let old = json::parse(old.as_bytes()).expect(old);
+        let new = json::parse(new.as_bytes()).expect(new);
         let made = diff::json_patch(&old, &new);
         assert_eq!(made.to_string(), patch);
         assert_eq!(diff::readable(&old, &new).trim_end(), lines);
@@ -106,7 +107,8 @@ fn pools_share_what_is_equal() {
         .unwrap()
     };
     let mut pool = Pool::default();
-    let (a, b) = (pool.share(&pod("a")), pool.share(&pod("b")));
+    let a = pool.share(&pod("a"));
+    let b = pool.share(&pod("b"));
     assert_eq!((&a, &b), (&pod("a"), &pod("b")), "sharing changes nothing");
     assert!(a["spec"].same(&b["spec"]) && !a["metadata"].same(&b["metadata"]));
     assert!(pool.share(&pod("a")).same(&a), "a whole equal tree is shared as well");

@@ -43,7 +43,8 @@ fn applied(node: &Value, path: &[String], operation: &Value) -> Value {
             map.into()
         }
         Value::List(list) => {
-            let (mut items, at) = (list.as_slice().to_vec(), step.parse::<usize>().expect("an index"));
+            let mut items = list.as_slice().to_vec();
+            let at = step.parse::<usize>().expect("an index");
             match (op, rest) {
                 ("remove", []) => drop(items.remove(at)),
                 ("add", []) => items.insert(at, operation["value"].clone()),

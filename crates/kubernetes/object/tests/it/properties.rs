@@ -159,8 +159,10 @@ proptest! {
     fn quantities_compute_like_rationals(a in -1_000_000_000_000_i64..1_000_000_000_000, b in any::<i32>(), x in -9..=9_i32, y in -9..=9_i32) {
         // Both sides are in units of 10⁻⁹, the precision of a quantity.
         let exact = |number: i64, exponent: i32| i128::from(number) * 10_i128.pow((exponent + 9).try_into().unwrap());
-        let (left, right) = (exact(a, x), exact(b.into(), y));
-        let (p, q) = (Quantity::parse(&format!("{a}e{x}")).unwrap(), Quantity::parse(&format!("{b}e{y}")).unwrap());
+        let left = exact(a, x);
+        let right = exact(b.into(), y);
+        let p = Quantity::parse(&format!("{a}e{x}")).unwrap();
+        let q = Quantity::parse(&format!("{b}e{y}")).unwrap();
         prop_assert_eq!((p + q).nano_value(), left + right);
         prop_assert_eq!((p - q).nano_value(), left - right);
         prop_assert_eq!(p.cmp(&q), left.cmp(&right));

@@ -122,7 +122,8 @@ fn whole_and_milli_values_round_up() {
 #[test]
 fn sums_keep_the_notation_of_the_first_that_is_not_zero() {
     let check = |left: &str, right: &str, sum: &str, difference: &str| {
-        let (left, right) = (Quantity::parse(left).expect(left), Quantity::parse(right).expect(right));
+        let left = Quantity::parse(left).expect(left);
+        let right = Quantity::parse(right).expect(right);
         assert_eq!(
             ((left + right).to_string(), (left - right).to_string()),
             (sum.to_owned(), difference.to_owned())

@@ -72,7 +72,8 @@ fn refused() {
 
 #[test]
 fn arithmetic() {
-    let (early, late) = (Time::from_unix_seconds(100), Time::from_nanos(103_500_000_000));
+    let early = Time::from_unix_seconds(100);
+    let late = Time::from_nanos(103_500_000_000);
     assert_eq!(late - early, Duration::from_millis(3_500));
     assert_eq!(early - late, Duration::ZERO, "what is later did not happen before");
     assert_eq!(early + Duration::from_millis(3_500), late);

@@ -91,7 +91,8 @@ fn shapes(ty: Type<'_>, old: &Value, new: &Value) -> (Shape, Shape) {
     if old.is_empty() && new.is_empty() {
         return (Shape::Leaf, Shape::Leaf);
     }
-    let (before, after) = (if old.is_null() { new } else { old }, if new.is_null() { old } else { new });
+    let before = if old.is_null() { new } else { old };
+    let after = if new.is_null() { old } else { new };
     (ty.shape(before), ty.shape(after))
 }
 
@@ -181,10 +182,12 @@ fn are_in_place(ty: Type<'_>, old: &[Value], new: &[Value]) -> bool {
 
 fn compare_items(ty: Type<'_>, old: &Value, new: &Value, changes: &mut Changes) {
     let inner = ty.items().unwrap_or(Type::UNKNOWN);
-    let (before, after) = (groups(ty, old), groups(ty, new));
+    let before = groups(ty, old);
+    let after = groups(ty, new);
     let new_steps = after.iter().filter(|(step, _)| !before.iter().any(|(other, _)| other == step));
     for (step, _) in before.iter().chain(new_steps) {
-        let (old, new) = (items_of(&before, step), items_of(&after, step));
+        let old = items_of(&before, step);
+        let new = items_of(&after, step);
         let member = |into: &mut Vec<(Key, Value)>| into.push((step.clone(), Value::map()));
         match (old, new) {
             ([] | [_], [] | [_]) => {
@@ -214,7 +217,8 @@ fn items_of<'g, 'a>(groups: &'g [(Key, Vec<&'a Value>)], step: &Key) -> &'g [&'a
 
 /// Iterates over the entries of two maps together, in key order.
 fn zip_entries(old: &Value, new: &Value, mut visit: impl FnMut(&Key, Option<&Value>, Option<&Value>)) {
-    let (mut left, mut right) = (old.entries().peekable(), new.entries().peekable());
+    let mut left = old.entries().peekable();
+    let mut right = new.entries().peekable();
     loop {
         let order = match (left.peek(), right.peek()) {
             (None, None) => return,

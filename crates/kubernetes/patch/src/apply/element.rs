@@ -124,7 +124,8 @@ pub fn compare_steps(a: &str, b: &str) -> Ordering {
         PathElement::Scalar(_) => 2,
         PathElement::Index(_) => 3,
     };
-    let (a, b) = (decode(a), decode(b));
+    let a = decode(a);
+    let b = decode(b);
     rank(&a).cmp(&rank(&b)).then_with(|| match (&a, &b) {
         (PathElement::Field(a), PathElement::Field(b)) => a.cmp(b),
         (PathElement::Keyed(a), PathElement::Keyed(b)) => compare_fields(a, b),

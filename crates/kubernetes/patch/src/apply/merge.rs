@@ -62,7 +62,8 @@ impl<'a> Items<'a> {
 /// their position between them, and new items are inserted where the applied list has them.
 fn merge_lists(ty: Type<'_>, live: &Value, applied: &Value) -> Value {
     let inner = ty.items().unwrap_or(Type::UNKNOWN);
-    let (left, right) = (Items::of(ty, live), Items::of(ty, applied));
+    let left = Items::of(ty, live);
+    let right = Items::of(ty, applied);
     let merge_item = |step: &Key, item: &Value| match left.only(step) {
         Some(before) => merge(inner, before, item),
         None => item.clone(),
@@ -71,7 +72,8 @@ fn merge_lists(ty: Type<'_>, live: &Value, applied: &Value) -> Value {
     let mut next_shared = shared.next();
     let mut taken: Vec<&Key> = Vec::new();
     let mut merged: Vec<Value> = Vec::new();
-    let (mut l, mut r) = (0, 0);
+    let mut l = 0;
+    let mut r = 0;
     while l < left.0.len() || r < right.0.len() {
         if let (Some((step, _)), Some((other, item))) = (left.0.get(l), right.0.get(r)) {
             if step == other {

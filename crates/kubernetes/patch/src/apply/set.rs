@@ -208,7 +208,8 @@ fn united_below(a: &Value, b: &Value) -> Outcome<Vec<(Key, Value)>> {
     }
     let mut nodes: Vec<(Key, Value)> = Vec::new();
     let mut changed = false;
-    let (mut left, mut right) = (below(a).peekable(), below(b).peekable());
+    let mut left = below(a).peekable();
+    let mut right = below(b).peekable();
     loop {
         let order = match (left.peek(), right.peek()) {
             (None, None) => break,
@@ -238,7 +239,8 @@ fn united_below(a: &Value, b: &Value) -> Outcome<Vec<(Key, Value)>> {
 }
 
 fn united(a: &Value, b: &Value) -> Outcome<Value> {
-    let (was, is) = (is_member(a), is_member(a) || is_member(b));
+    let was = is_member(a);
+    let is = is_member(a) || is_member(b);
     let nodes = match united_below(a, b) {
         Outcome::Same if was == is => return Outcome::Same,
         Outcome::Same => below(a).map(|(step, node)| (step.clone(), node.clone())).collect(),
@@ -278,7 +280,8 @@ fn rest(a: &Value, b: &Value, recursive: bool) -> Outcome<Option<Value>> {
     if taken && recursive {
         return Outcome::New(None);
     }
-    let (was, is) = (is_member(a), is_member(a) && !taken);
+    let was = is_member(a);
+    let is = is_member(a) && !taken;
     let nodes = match rest_below(a, b, recursive) {
         Outcome::Same if was == is => return Outcome::Same,
         Outcome::Same => below(a).map(|(step, node)| (step.clone(), node.clone())).collect(),

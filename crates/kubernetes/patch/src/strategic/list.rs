@@ -15,7 +15,8 @@ pub(super) fn merge_field(
     if !meta.strategy.merge && !deletes {
         return Ok(Value::List(change.clone()));
     }
-    let (before, change) = (before.as_slice(), change.as_slice());
+    let before = before.as_slice();
+    let change = change.as_slice();
     if before.is_empty() && change.is_empty() {
         return Ok(Value::list());
     }

@@ -125,7 +125,8 @@ fn merge_map<'a>(original: &'a Map, patch: &'a Map, ty: TypeRef<'_>) -> Result<V
         };
         let field = directive_field(key.as_str(), ELEMENT_ORDER).ok_or(StrategicError::BadElementOrder)?;
         let meta = lookup_ordered(&merged, patch, field, ty)?;
-        let (before, change) = (merged.get(field), patch.get(field));
+        let before = merged.get(field);
+        let change = patch.get(field);
         if let Some(list) = order::merge_ordered(before, change, wanted.as_slice(), &meta)? {
             merged.set(field, Some(list));
             done.push(field);

@@ -141,7 +141,8 @@ pub(super) fn merge_ordered(
             return Err(StrategicError::NoMapAt(at));
         }
     }
-    let (present, change) = (before.map_or(&[][..], Value::items), change.map_or(&[][..], Value::items));
+    let present = before.map_or(&[][..], Value::items);
+    let change = change.map_or(&[][..], Value::items);
     if holds_maps(present, change)? {
         for item in wanted {
             key_of(item, key)?;

@@ -150,7 +150,8 @@ impl Model {
     fn write(&mut self, writes: &[Transaction]) -> Result<Vec<(Value, bool)>, ConflictReason> {
         let revision = self.revision + 1;
         let mut state = self.head().clone();
-        let (mut results, mut events) = (Vec::new(), Vec::new());
+        let mut results = Vec::new();
+        let mut events = Vec::new();
         for Transaction { resource, namespace, name, op, precondition } in writes {
             let key = (resource.clone(), namespace.to_string(), name.to_string());
             let current = self.head().get(&key).cloned();
@@ -224,8 +225,9 @@ impl Pair {
     }
 
     fn transaction(&self, write: &Write) -> Transaction {
-        let (resource, namespace, name) =
-            (RESOURCES[write.place.0], NAMESPACES[write.place.1], NAMES[write.place.2]);
+        let resource = RESOURCES[write.place.0];
+        let namespace = NAMESPACES[write.place.1];
+        let name = NAMES[write.place.2];
         let resource = GroupResource::from(store::ResourceName::from(resource));
         let current = self.model.head().get(&(resource.clone(), namespace.into(), name.into()));
         let revision = |fresh: bool| current.map_or(1, |object| object.revision() - u64::from(!fresh));

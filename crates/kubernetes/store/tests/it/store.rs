@@ -318,7 +318,8 @@ fn the_budgets_that_may_select_a_pod_are_found_without_the_others() {
 
 #[test]
 fn snapshots_can_be_combined() {
-    let (mut ours, mut theirs) = (Store::new(), Store::new());
+    let mut ours = Store::new();
+    let mut theirs = Store::new();
     ours.commit(Transaction::create("pods", pod("a").with(&["status", "phase"], "Running"))).unwrap();
     for (resource, name) in [("pods", "a"), ("pods", "b"), ("secrets", "c")] {
         theirs.commit(Transaction::create(resource, pod(name))).unwrap();

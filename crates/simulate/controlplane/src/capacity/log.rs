@@ -75,7 +75,8 @@ impl LoadLog {
 
     /// Adds to the value of the current second, or raises it if the measure is a level.
     pub(crate) fn record(&mut self, measure: Measure, subject: &str, now: Instant, value: f64) {
-        let (subjects, second) = (self.series.entry(measure).or_default(), now.elapsed().as_secs());
+        let subjects = self.series.entry(measure).or_default();
+        let second = now.elapsed().as_secs();
         let Some(values) = subjects.get_mut(subject) else {
             subjects.insert(subject.into(), vec![(second, value)]);
             return;
@@ -160,8 +161,8 @@ impl crate::World {
     /// Records that a client is about to repeat a request.
     pub(crate) fn retried(&self, ctx: &sim::Ctx, request: &apiserver::Request) {
         if let Some(model) = self.capacity.get() {
-            let (client, resource) =
-                (model.identity(&ctx.process_name()), request.group_resource().to_string());
+            let client = model.identity(&ctx.process_name());
+            let resource = request.group_resource().to_string();
             Account::new(model, &client.label, request.verb, &resource.into()).retried(ctx.now());
         }
     }

@@ -242,7 +242,8 @@ impl CapacityModel {
 impl Cluster {
     /// Turns the capacity model on. Call it before the kernel runs.
     pub fn limit_capacity(&self, capacity: Capacity) {
-        let (world, kubelets) = (&self.world, self.nodes.len() as u32);
+        let world = &self.world;
+        let kubelets = self.nodes.len() as u32;
         let costs = world.work.costs.get().unwrap_or_else(Capacity::default_costs);
         world.work.costs.set(Some(costs));
         world.holds.caches_everything.set(true);

@@ -85,7 +85,8 @@ impl Backends {
 /// Returns whether a pod changed in a way that affects its endpoint.
 pub(super) fn endpoint_changed(old: &Value, new: &Value) -> bool {
     fn shown(pod: &Value) -> impl PartialEq {
-        let (spec, status) = (&pod["spec"], &pod["status"]);
+        let spec = &pod["spec"];
+        let status = &pod["status"];
         (&status["podIPs"], &spec["nodeName"], &spec["hostname"], is_pod_ready(pod), is_pod_terminal(pod))
     }
     let is_untouched = old["status"].same(&new["status"]) && old["spec"].same(&new["spec"]);

@@ -105,7 +105,8 @@ fn is_active(cronjob: &Value, uid: &str) -> bool {
 
 /// Returns the text of a CronJob's schedule with its zone (`formatSchedule`).
 fn schedule_of(cronjob: &Value) -> String {
-    let (text, zone) = (cronjob["spec"]["schedule"].str(), cronjob["spec"]["timeZone"].str());
+    let text = cronjob["spec"]["schedule"].str();
+    let zone = cronjob["spec"]["timeZone"].str();
     if text.contains("TZ") || zone.is_empty() || Zone::named(zone).is_none() {
         return text.to_owned();
     }
@@ -146,7 +147,8 @@ impl CronJobController {
     fn cronjob_changed(&self, notification: &Notification) {
         let key = ObjectKey::of(notification.object());
         let Notification::Update(old, new) = notification else { return self.queue.add(key) };
-        let (was, is) = (&old["spec"], &new["spec"]);
+        let was = &old["spec"];
+        let is = &new["spec"];
         if was["schedule"] == is["schedule"] && was["timeZone"] == is["timeZone"] {
             return self.queue.add(key);
         }

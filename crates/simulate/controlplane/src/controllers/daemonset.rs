@@ -73,7 +73,8 @@ struct DaemonSetController {
 pub(super) async fn run(context: ControllerContext) {
     let ctx = context.sim().clone();
     let client = context.client("daemon-set-controller");
-    let (sets, pods) = (context.lister(&DAEMONSETS), context.lister(&PODS));
+    let sets = context.lister(&DAEMONSETS);
+    let pods = context.lister(&PODS);
     let consistency = context.consistency("StaleControllerConsistencyDaemonSet", &[&sets, &pods]);
     let controller = Rc::new(DaemonSetController {
         control: PodControl::new(&client, consistency.noting(&PODS)),
@@ -306,7 +307,8 @@ impl DaemonSetController {
         let mut open = self.open_nodes(sync).await?;
         let now = self.context.now();
         let [mut desired, mut current, mut ready, mut available] = [open.serving; 4];
-        let (mut misplaced, mut updated) = (0, open.updated);
+        let mut misplaced = 0;
+        let mut updated = open.updated;
         for (name, placement) in &open.nodes {
             let pods = open.by_node.get_mut(&**name);
             if !placement.should_run {

@@ -61,7 +61,8 @@ impl EndpointsController {
         }
         let is_relabelled = old.labels() != new.labels();
         if self.context.has_fast_paths() {
-            let (old_ip, new_ip) = (&old["status"]["podIP"], &new["status"]["podIP"]);
+            let old_ip = &old["status"]["podIP"];
+            let new_ip = &new["status"]["podIP"];
             let is_same = matches!(notification, Notification::Update(..))
                 && !is_relabelled
                 && old_ip == new_ip
@@ -99,7 +100,8 @@ impl EndpointsController {
             self.pods.read_matching(service.namespace(), &Selector::from_map(selector), |pods| {
                 subsets(self.backends.borrow_mut().entry(key).or_default(), &service, pods, held.as_ref())
             });
-        let (subsets, labels) = (Value::from((!subsets.is_empty()).then_some(subsets)), labels(&service));
+        let subsets = Value::from((!subsets.is_empty()).then_some(subsets));
+        let labels = labels(&service);
         if held.as_ref().is_some_and(|held| held["subsets"] == subsets && *held.labels() == labels) {
             return Ok(());
         }

@@ -104,7 +104,9 @@ fn watch_everything(
 /// Starts watching each custom resource once its CRD is established.
 fn watch_definitions(context: &ControllerContext, changes: &UnboundedSender<GraphEvent>) -> CustomMonitors {
     let monitors = CustomMonitors::default();
-    let (known, context, changes) = (monitors.clone(), context.clone(), changes.clone());
+    let known = monitors.clone();
+    let context = context.clone();
+    let changes = changes.clone();
     context.clone().lister(&DEFINITIONS).informer().handle(move |notification| {
         let defined = discovery::defined(notification.object());
         if let (Notification::Add(_) | Notification::Update(..), Some(resource)) = (notification, defined) {
@@ -121,8 +123,10 @@ fn watch_definitions(context: &ControllerContext, changes: &UnboundedSender<Grap
 /// Feeds the objects of a resource into the graph.
 fn watch(context: &ControllerContext, resource: &Resource, changes: &UnboundedSender<GraphEvent>) -> Lister {
     let lister = context.lister(&resource.group_version_resource());
-    let (api_version, kind) = (Text::from(resource.api_version()), resource.kind.clone());
-    let (changes, has_fast_paths) = (changes.clone(), context.has_fast_paths());
+    let api_version = Text::from(resource.api_version());
+    let kind = resource.kind.clone();
+    let changes = changes.clone();
+    let has_fast_paths = context.has_fast_paths();
     lister.informer().handle(move |notification| {
         if has_fast_paths && leaves_graph_unchanged(notification) {
             return;
@@ -135,7 +139,8 @@ fn watch(context: &ControllerContext, resource: &Resource, changes: &UnboundedSe
 
 fn leaves_graph_unchanged(notification: &Notification) -> bool {
     let Notification::Update(old, new) = notification else { return false };
-    let (old, new) = (&old["metadata"], &new["metadata"]);
+    let old = &old["metadata"];
+    let new = &new["metadata"];
     ["uid", "ownerReferences", "deletionTimestamp", "finalizers"]
         .iter()
         .all(|field| old[*field] == new[*field])

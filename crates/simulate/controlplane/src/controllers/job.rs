@@ -62,7 +62,8 @@ struct JobController {
 pub(super) async fn run(context: ControllerContext) {
     let ctx = context.sim().clone();
     let client = context.client("job-controller");
-    let (jobs, pods) = (context.lister(&JOBS), context.lister(&PODS));
+    let jobs = context.lister(&JOBS);
+    let pods = context.lister(&PODS);
     let consistency = context.consistency("StaleControllerConsistencyJob", &[&jobs, &pods]);
     let refs = RefManager::new(&client, &PODS, &JOBS, consistency.noting(&PODS)).with_finalizer(FINALIZER);
     let controller = Rc::new(JobController {

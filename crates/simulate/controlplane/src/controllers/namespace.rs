@@ -49,7 +49,8 @@ struct NamespaceController {
 pub(super) async fn run(context: ControllerContext) {
     let ctx = context.sim().clone();
     let client = || {
-        let (qps, burst) = (KCM_QPS * NAMESPACE_QPS_FACTOR, KCM_BURST * NAMESPACE_BURST_FACTOR);
+        let qps = KCM_QPS * NAMESPACE_QPS_FACTOR;
+        let burst = KCM_BURST * NAMESPACE_BURST_FACTOR;
         context.client_with("namespace-controller", qps, burst)
     };
     let controller = Rc::new(NamespaceController {

@@ -108,7 +108,8 @@ impl Autoscaler {
         let now = self.context.now();
         self.memories.borrow_mut().entry(key.clone()).or_insert_with(|| ScaleHistory::new(current, now));
         let spec = autoscaler["spec"].clone();
-        let (least, most) = (spec["minReplicas"].as_i64().unwrap_or(1), spec["maxReplicas"].int());
+        let least = spec["minReplicas"].as_i64().unwrap_or(1);
+        let most = spec["maxReplicas"].int();
         let mut statuses = Value::Null;
         let mut deciding_metric = String::new();
         let desired = if current == 0 {
@@ -208,7 +209,8 @@ impl Autoscaler {
         }
         let selector = Selector::parse(text)?;
         let pods = self.pods.matching(autoscaler.namespace(), &selector);
-        let (world, now) = (self.context.sim().world::<crate::World>(), self.context.now());
+        let world = self.context.sim().world::<crate::World>();
+        let now = self.context.now();
         let source = metrics::MetricInputs {
             pods: &pods,
             uses: &|metric| {
@@ -221,7 +223,8 @@ impl Autoscaler {
         let metrics = autoscaler["spec"]["metrics"].items().to_vec();
         let mut best: Option<metrics::Proposal> = None;
         let mut first_failure: Option<MetricFailure> = None;
-        let (mut failures, mut shown) = (0, Vec::new());
+        let mut failures = 0;
+        let mut shown = Vec::new();
         for metric in &metrics {
             match source.propose(metric) {
                 Ok(proposal) => {

@@ -89,7 +89,8 @@ pub(super) async fn run_replication(context: ControllerContext) {
 async fn run_for(context: ControllerContext, kind: ReplicaKind) {
     let ctx = context.sim().clone();
     let client = context.client(kind.agent);
-    let (replicasets, pods) = (context.lister(kind.resource), context.lister(&PODS));
+    let replicasets = context.lister(kind.resource);
+    let pods = context.lister(&PODS);
     let consistency = context.consistency("StaleControllerConsistencyReplicaSet", &[&replicasets, &pods]);
     // Nearly every cluster needs them, and they are cheaper to fill while the informer stores each pod.
     pods.index::<Tallies>();
@@ -241,7 +242,8 @@ impl ReplicaSetController {
                         && self.pods.orphans(rs.namespace(), &selector).is_empty()
                 },
             );
-        let (mut pods, mut terminating) = (Vec::new(), 0);
+        let mut pods = Vec::new();
+        let mut terminating = 0;
         if tallied.is_none() {
             let candidates = self.pods.claimable(&rs, &selector);
             let is_leaving = |pod: &&Value| status::is_terminating(pod) && selector.matches(pod.labels());
@@ -331,7 +333,8 @@ impl ReplicaSetController {
 
     /// Requeues a ReplicaSet whose status has been out of date for less than `limit`, and returns whether it did.
     fn postpone(&self, key: &ObjectKey, limit: std::time::Duration) -> bool {
-        let (now, mut postponed) = (self.context.sim().now(), self.postponed.borrow_mut());
+        let now = self.context.sim().now();
+        let mut postponed = self.postponed.borrow_mut();
         let left = limit.saturating_sub(now.since(*postponed.entry(key.clone()).or_insert(now)));
         if left.is_zero() {
             postponed.swap_remove(key);

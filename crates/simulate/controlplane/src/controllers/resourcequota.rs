@@ -78,8 +78,11 @@ fn watch_quotable(
             continue;
         }
         let lister = context.lister(&resource.group_version_resource());
-        let (name, changes, context) = (resource.group_resource(), changes.clone(), context.clone());
-        let (handled, quotas) = (name.clone(), OnceCell::new());
+        let name = resource.group_resource();
+        let changes = changes.clone();
+        let context = context.clone();
+        let handled = name.clone();
+        let quotas = OnceCell::new();
         lister.informer().handle(move |notification| {
             let matters = match notification {
                 Notification::Add(_) => false,
@@ -142,7 +145,8 @@ impl QuotaController {
             self.ledgers.borrow_mut().remove(&key);
             return Ok(());
         };
-        let (hard, status) = (&quota["spec"]["hard"], &quota["status"]);
+        let hard = &quota["spec"]["hard"];
+        let status = &quota["status"];
         let mut used = amounts(&status["used"]);
         used.extend(self.ledgers.borrow_mut().entry(key).or_default().compute(
             &quota,

@@ -24,7 +24,8 @@ pub(super) fn is_same(a: &Value, b: &Value) -> bool {
     a.same(b)
         || match (a, b) {
             (Value::Map(a), Value::Map(b)) => {
-                let (mut a, mut b) = (a.iter().filter(is_set), b.iter().filter(is_set));
+                let mut a = a.iter().filter(is_set);
+                let mut b = b.iter().filter(is_set);
                 a.all(|(key, field)| b.next().is_some_and(|other| key == other.0 && is_same(field, other.1)))
                     && b.next().is_none()
             }

@@ -70,9 +70,11 @@ impl<'a, C: 'static> ControllerRunner<'a, C> {
         K: Ord + Clone + Display + 'static,
         E: Display + 'static,
     {
-        let (controller, sync) = (self.controller.clone(), Rc::new(sync));
+        let controller = self.controller.clone();
+        let sync = Rc::new(sync);
         run_workers(self.ctx, queue, workers, move |key| {
-            let (controller, sync) = (controller.clone(), sync.clone());
+            let controller = controller.clone();
+            let sync = sync.clone();
             async move { sync(&controller, key).await }
         });
         self

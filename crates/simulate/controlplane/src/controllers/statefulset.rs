@@ -54,8 +54,10 @@ struct StatefulSetController {
 pub(super) async fn run(context: ControllerContext) {
     let ctx = context.sim().clone();
     let client = context.client("statefulset-controller");
-    let (sets, pods) = (context.lister(&STATEFULSETS), context.lister(&PODS));
-    let (claims, revisions) = (context.lister(&CLAIMS), context.lister(&REVISIONS));
+    let sets = context.lister(&STATEFULSETS);
+    let pods = context.lister(&PODS);
+    let claims = context.lister(&CLAIMS);
+    let revisions = context.lister(&REVISIONS);
     let consistency = context.consistency("StaleControllerConsistencyStatefulSet", &[&sets, &pods, &claims]);
     let controller = Rc::new(StatefulSetController {
         control: PodControl::new(&client, consistency.noting(&PODS)),

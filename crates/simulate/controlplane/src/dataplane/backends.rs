@@ -61,8 +61,10 @@ pub(super) fn behind(
     reach: &dyn Fn(&str, i64) -> Reachability,
 ) -> Result<Vec<Backend>, Hop> {
     let name = port["name"].str();
-    let (mut ready, mut ending) = (Vec::new(), Vec::new());
-    let (mut known, mut elsewhere) = (0, 0);
+    let mut ready = Vec::new();
+    let mut ending = Vec::new();
+    let mut known = 0;
+    let mut elsewhere = 0;
     for slice in table.slices_of(service) {
         let number = slice["ports"].items().iter().find(|p| p["name"].str() == name);
         for endpoint in slice["endpoints"].items() {

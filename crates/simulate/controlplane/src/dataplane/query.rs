@@ -30,7 +30,8 @@ impl Cluster {
             let chain = vec![Hop::of(found.ingress, said)];
             return RouteResult { certificate, ..RouteResult::new(RouteStatus::Outside, chain) };
         }
-        let (name, wanted) = (backend["name"].str(), &backend["port"]);
+        let name = backend["name"].str();
+        let wanted = &backend["port"];
         let said = format!("{} → Service {name}:{}", found.rule, port_text(wanted));
         let chain = vec![Hop::of(found.ingress, said)];
         let answer = self.pass_on(&table, found.ingress.namespace(), name, wanted, Fallback::None, chain);

@@ -130,7 +130,8 @@ impl RouteResult {
         });
         match broken {
             Some(broken) => {
-                let (well, all) = (self.answering(), self.backends.len());
+                let well = self.answering();
+                let all = self.backends.len();
                 format!("{last}; {well} of {all} endpoints answer; {broken}")
             }
             None => last,

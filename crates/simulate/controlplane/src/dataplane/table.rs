@@ -27,7 +27,8 @@ impl Table {
 
     /// Returns the slices of a Service.
     pub(super) fn slices_of(&self, service: &Value) -> impl Iterator<Item = &Value> {
-        let (namespace, name) = (service.namespace().to_owned(), service.name().to_owned());
+        let namespace = service.namespace().to_owned();
+        let name = service.name().to_owned();
         self.slices
             .range(ObjectKey::new(&namespace, "")..)
             .take_while(move |(key, _)| *key.namespace == *namespace)

@@ -22,7 +22,8 @@ impl Demand {
     }
 
     pub(super) fn set(&mut self, now: Instant, seats: u32) {
-        let (time, before) = (now.since(self.since).as_secs_f64(), f64::from(self.seats));
+        let time = now.since(self.since).as_secs_f64();
+        let before = f64::from(self.seats);
         let [all, sum, squares] = self.moments;
         self.moments = [all + time, sum + time * before, squares + time * before * before];
         (self.seats, self.peak, self.since) = (seats, self.peak.max(seats), now);
@@ -59,10 +60,12 @@ pub(super) fn allocate(claims: &[Claim]) -> Vec<u32> {
     let limited = |of: &dyn Fn(&Claim) -> f64| claims.iter().filter(|it| !it.is_exempt).map(of).sum::<f64>();
     let total: f64 = claims.iter().map(|it| it.nominal).sum();
     let left = total - claims.iter().filter(|it| it.is_exempt).map(|it| it.least).sum::<f64>();
-    let (kept, least) = (limited(&|it| it.kept), limited(&|it| it.least));
+    let kept = limited(&|it| it.kept);
+    let least = limited(&|it| it.least);
     let scaled = |claim: &Claim, factor: f64| (factor * claim.wanted).min(claim.most).max(claim.least);
     // All levels get the same multiple of what they want, within their bounds.
-    let (mut low, mut high) = (0.0, total);
+    let mut low = 0.0;
+    let mut high = total;
     for _ in 0..50 {
         let factor = f64::midpoint(low, high);
         *(if limited(&|it| scaled(it, factor)) > total { &mut high } else { &mut low }) = factor;

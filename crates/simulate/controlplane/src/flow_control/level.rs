@@ -200,7 +200,8 @@ impl State {
             return None;
         }
         place.queue = Some(index);
-        let (place, (sender, turn)) = (Rc::new(place), oneshot::channel());
+        let place = Rc::new(place);
+        let (sender, turn) = oneshot::channel();
         let queue = self.queues.entry(index).or_default();
         if queue.waiting.is_empty() {
             queue.served = queue.served.max(self.round);
@@ -250,7 +251,8 @@ impl Drop for Seats {
         if !self.level.ctx.is_alive() {
             return;
         }
-        let (now, width) = (self.level.ctx.now(), self.place.width);
+        let now = self.level.ctx.now();
+        let width = self.place.width;
         let state = &mut *self.level.state.borrow_mut();
         let started = self.place.started.get();
         match (self.place.queue.and_then(|index| state.queues.get_mut(&index)), started) {

@@ -51,7 +51,8 @@ pub(super) async fn wait_for_work(
     idle: &Rc<NodeIdleState>,
     feed: &PodFeed,
 ) -> Option<Dormancy> {
-    let (state, name) = (world.snapshot(), text(&node["metadata"]["name"]));
+    let state = world.snapshot();
+    let name = text(&node["metadata"]["name"]);
     let pods = world.initial_pods.get_or_init(|| InitialPods::of(&state));
     if pods.revision != state.revision()
         || pods.busy_nodes.contains(&name)

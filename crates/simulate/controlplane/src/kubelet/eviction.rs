@@ -160,7 +160,8 @@ fn shortages(kubelet: &Kubelet, workers: &[Rc<PodWorker>], now: Instant) -> Vec<
     let measure = |resource: Resource| {
         let capacity = Quantity::of(&kubelet.config.capacity[resource.name()]).ok()?.value();
         let used: i64 = workers.iter().map(|worker| worker.used(resource, now)).sum();
-        let (available, threshold) = ((capacity - used).max(0), resource.threshold(capacity));
+        let available = (capacity - used).max(0);
+        let threshold = resource.threshold(capacity);
         (available < threshold).then_some(Shortage { resource, threshold, available })
     };
     Resource::ALL.into_iter().filter_map(measure).collect()

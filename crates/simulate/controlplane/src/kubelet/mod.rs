@@ -179,7 +179,8 @@ pub async fn run(ctx: Ctx, world: Rc<World>, transport: Rc<Transport>, config: N
         }
         kubelet.start_watch();
     }
-    let (known, pods) = (kubelet.admitted(), kubelet.pods.get().expect("the watch has begun"));
+    let known = kubelet.admitted();
+    let pods = kubelet.pods.get().expect("the watch has begun");
     pods.informer().wait_for_sync().await;
     kubelet.forget_unlisted(known, pods);
     kubelet.volumes.listed();
@@ -219,7 +220,8 @@ impl Kubelet {
 
     /// Returns the pods that the node has admitted.
     fn admitted(&self) -> Vec<Value> {
-        let (workers, steady) = (self.workers.borrow(), self.steady.borrow());
+        let workers = self.workers.borrow();
+        let steady = self.steady.borrow();
         let admitted = workers.values().filter(|of| of.was_admitted()).map(|of| of.pod());
         admitted.chain(steady.values().cloned()).collect()
     }

@@ -80,7 +80,8 @@ impl PodWorker {
 
     /// Returns the true status, if the pod shows another.
     fn unreported(&self) -> Option<Report> {
-        let (pod, wall) = (self.pod(), self.wall());
+        let pod = self.pod();
+        let wall = self.wall();
         if self.agreed.borrow().as_ref().is_some_and(|agreed| self.has_same_status(agreed, &pod)) {
             return None;
         }

@@ -24,8 +24,9 @@ pub(super) struct StatusInputs<'a> {
 fn container_status(container: &Container, now: Instant) -> Value {
     container.shown_status(now).unwrap_or_else(|| {
         let status = describe(container, now);
-        let (state, restarts, is_ready) =
-            (container.state.clone(), container.restarts, container.is_ready(now));
+        let state = container.state.clone();
+        let restarts = container.restarts;
+        let is_ready = container.is_ready(now);
         container.shown.replace(Some(ShownStatus { status: status.clone(), state, restarts, is_ready }));
         status
     })

@@ -98,7 +98,8 @@ impl PodWorker {
         let now = kubelet.ctx.now();
         let mut containers = containers_of(pod);
         let status = &pod["status"];
-        let (is_restart, wall) = (kubelet.ctx.incarnation() > 1, Time::from_nanos(kubelet.ctx.wall()));
+        let is_restart = kubelet.ctx.incarnation() > 1;
+        let wall = Time::from_nanos(kubelet.ctx.wall());
         let has_begun = !status["startTime"].is_null();
         if has_begun {
             let policy = pod["spec"]["restartPolicy"].str();

@@ -59,7 +59,8 @@ impl ConsistencyStore {
     /// Returns a callback for [`Self::wrote_at`] that takes the owner object. Without an owner it records
     /// nothing.
     pub fn noting(self: &Rc<Self>, resource: &GroupVersionResource) -> impl Fn(&Value, u64) + use<> {
-        let (store, resource) = (self.clone(), resource.group_resource());
+        let store = self.clone();
+        let resource = resource.group_resource();
         move |owner, revision| {
             if !owner.is_null() {
                 store.wrote_at(&ObjectKey::of(owner), owner.uid(), &resource, revision);

@@ -72,7 +72,8 @@ impl Groups {
 
     /// Returns the members of a group, and the place among them that the object at a position has or would have.
     fn place(&mut self, group: &str, at: u32, objects: &Objects) -> (&mut Vec<u32>, usize) {
-        let (members, key) = (self.members(group), key_at(objects, at));
+        let members = self.members(group);
+        let key = key_at(objects, at);
         let place = members.partition_point(|other| key_at(objects, *other) < key);
         (members, place)
     }
@@ -192,8 +193,8 @@ impl Contents {
     fn update_indexes(&mut self, at: usize, old: Option<&Value>, new: Option<&Value>) {
         for (by, groups) in GroupBy::ALL.into_iter().zip(&mut self.groups) {
             let Some(groups) = groups.get_mut() else { continue };
-            let (before, after) =
-                (old.and_then(|old| by.group_of(old)), new.and_then(|new| by.group_of(new)));
+            let before = old.and_then(|old| by.group_of(old));
+            let after = new.and_then(|new| by.group_of(new));
             if before != after {
                 before.inspect(|group| groups.remove(group, at as u32, &self.objects));
                 after.inspect(|group| groups.insert(group, at as u32, &self.objects));
@@ -277,7 +278,8 @@ mod tests {
                 "status": {"nominatedNodeName": pick(&["", "n"])},
             })
         };
-        let (mut contents, mut expected) = (Contents::default(), BTreeMap::new());
+        let mut contents = Contents::default();
+        let mut expected = BTreeMap::new();
         for step in 1..500 {
             let object = pod();
             if step % 100 == 0 {

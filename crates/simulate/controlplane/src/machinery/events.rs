@@ -41,8 +41,10 @@ impl Client {
             return;
         }
         let message = message.into();
-        let (client, about) = (self.clone(), about.clone());
-        let (part, reason) = (part.to_owned(), reason.to_owned());
+        let client = self.clone();
+        let about = about.clone();
+        let part = part.to_owned();
+        let reason = reason.to_owned();
         self.ctx.spawn("event", async move {
             let event = client.event(&about, &part, severity, &reason, &message);
             client.write_event(&about, event).await;

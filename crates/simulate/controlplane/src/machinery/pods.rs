@@ -89,7 +89,8 @@ where
     F: Fn(usize) -> Fut,
     Fut: Future<Output = Result<T, E>>,
 {
-    let (mut done, mut successes) = (0, 0);
+    let mut done = 0;
+    let mut successes = 0;
     let mut batch = SLOW_START_INITIAL_BATCH.min(count);
     while batch > 0 {
         let results = join_all((done..done + batch).map(&call)).await;

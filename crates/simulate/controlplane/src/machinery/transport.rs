@@ -161,7 +161,8 @@ impl Transport {
             session = link.session();
         }
         let id = link.next.replace(link.next.get() + 1);
-        let (request, by_reflector) = (request.clone(), purpose != Purpose::Answer);
+        let request = request.clone();
+        let by_reflector = purpose != Purpose::Answer;
         if let Some(session) = session.take() {
             if let Poll::Ready(response) = session.respond_now(id, request, by_reflector) {
                 link.heard.set(self.ctx.now());
@@ -191,7 +192,8 @@ impl Transport {
 
 /// Connects to a random API server, unless a fault or the topology routes the process to a particular one.
 pub(crate) async fn dial(ctx: &Ctx, servers: &[String]) -> Option<Connection> {
-    let (world, process) = (ctx.world::<World>(), ctx.process_name());
+    let world = ctx.world::<World>();
+    let process = ctx.process_name();
     let pick = ctx.choose("apiserver", &process, servers.len() as u64) as usize;
     let pinned = || world.holds.pins.borrow().get(process.split('/').next()?).cloned();
     let routed = world.holds.routes.borrow().get(&*process).cloned();
@@ -271,7 +273,8 @@ async fn read(ctx: Ctx, link: Rc<Link>) {
 }
 
 async fn watch_health(ctx: Ctx, link: Rc<Link>) {
-    let (world, process) = (&link.world, ctx.process_name());
+    let world = &link.world;
+    let process = ctx.process_name();
     let node = process.strip_prefix("kubelet-").unwrap_or_default();
     while !link.broken.get() {
         if world.has_fast_paths() && link.connection.is_clear() {

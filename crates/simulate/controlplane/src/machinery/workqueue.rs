@@ -170,7 +170,9 @@ where
 {
     let sync = Rc::new(sync);
     for _ in 0..workers {
-        let (queue, sync, ctx) = (queue.clone(), sync.clone(), ctx.clone());
+        let queue = queue.clone();
+        let sync = sync.clone();
+        let ctx = ctx.clone();
         ctx.clone().spawn("worker", async move {
             loop {
                 let key = queue.get().await;

@@ -105,7 +105,8 @@ fn field(mut text: &str, keys: &[&str]) -> String {
 
 /// Splits a text that starts with a quoted string into the contents of the string and the rest.
 fn quoted(text: &str) -> Option<(String, &str)> {
-    let (mut letters, mut contents) = (text.strip_prefix('"')?.chars(), String::new());
+    let mut letters = text.strip_prefix('"')?.chars();
+    let mut contents = String::new();
     loop {
         match letters.next()? {
             '"' => return Some((contents, letters.as_str())),

@@ -102,7 +102,8 @@ impl PlacedTerms {
     /// Adds the terms of a pod on a node, or removes them if `times` is negative.
     pub(super) fn count(&mut self, pod: &Value, node: NodeId, times: i64) {
         let affinity = &pod["spec"]["affinity"];
-        let (near, far) = (&affinity["podAffinity"], &affinity["podAntiAffinity"]);
+        let near = &affinity["podAffinity"];
+        let far = &affinity["podAntiAffinity"];
         if near.is_null() && far.is_null() {
             return;
         }

@@ -115,7 +115,8 @@ impl SchedulerCache {
             return false;
         }
         let is_new = known.is_none() || !self.remove_pod(uid.str());
-        let (id, info) = (self.id_for(&pod["spec"]["nodeName"]), PodInfo::new(pod, self.requests(pod)));
+        let id = self.id_for(&pod["spec"]["nodeName"]);
+        let info = PodInfo::new(pod, self.requests(pod));
         self.nodes[id].add(&info);
         self.count(pod, id, 1);
         self.pods.insert(text(uid), (id, info));

@@ -77,7 +77,8 @@ impl<'a> PreFilter<'a> {
         matching: &'a [bool],
         volumes: &'a VolumeView,
     ) -> Self {
-        let (incoming, tolerations) = (Incoming { pod, cache, matching }, &pod["spec"]["tolerations"]);
+        let incoming = Incoming { pod, cache, matching };
+        let tolerations = &pod["spec"]["tolerations"];
         Self {
             incoming,
             requests: cache.requests(pod),
@@ -121,7 +122,8 @@ impl<'a> PreFilter<'a> {
 
     /// Returns the position of the first taint that keeps the pod away.
     fn repelling_taint(&self, taints: &Value) -> Option<usize> {
-        let (list, mut known) = (taints.as_list()?, self.known_taints.borrow_mut());
+        let list = taints.as_list()?;
+        let mut known = self.known_taints.borrow_mut();
         if let Some((_, at)) = known.iter().find(|(other, _)| other.same(taints)) {
             return *at;
         }
@@ -136,7 +138,9 @@ impl<'a> PreFilter<'a> {
     /// Visits each requested resource that a node lacks, with whether even the empty node does
     /// (`noderesources/fit.go`).
     fn each_shortage(&self, node: &NodeInfo, mut visit: impl FnMut(&str, bool)) {
-        let (asked, has, used) = (&self.requests.stated, &node.allocatable, &node.requested.stated);
+        let asked = &self.requests.stated;
+        let has = &node.allocatable;
+        let used = &node.requested.stated;
         let mut compare = |name: &str, asked: i64, has: i64, used: i64| {
             if asked != 0 && asked > has - used {
                 visit(name, asked > has);
@@ -155,7 +159,8 @@ impl<'a> PreFilter<'a> {
         match rejection {
             Rejection::Now(reason) | Rejection::ForGood(reason) => reasons.add(reason, 1),
             Rejection::Taint(at) => {
-                let (key, value) = (node.taints[at]["key"].str(), node.taints[at]["value"].str());
+                let key = node.taints[at]["key"].str();
+                let value = node.taints[at]["value"].str();
                 // 1.36 writes the taint without its value when it has none.
                 reasons.add(format!("node(s) had untolerated taint(s) {{{key}: {value}}}"), 1);
             }

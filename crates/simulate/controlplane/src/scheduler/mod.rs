@@ -258,8 +258,10 @@ impl Scheduler {
         if let Some(node) = nominated.filter(|node| check(node).is_ok()) {
             return Ok((node.name().to_owned(), volumes.bindings(node)));
         }
-        let (start, enough) = (self.next_start.get() % all.len().max(1), order::feasible_enough(all.len()));
-        let (mut feasible, mut evaluated) = (Vec::with_capacity(enough), 0);
+        let start = self.next_start.get() % all.len().max(1);
+        let enough = order::feasible_enough(all.len());
+        let mut feasible = Vec::with_capacity(enough);
+        let mut evaluated = 0;
         for &id in all[start..].iter().chain(&all[..start]) {
             if feasible.len() == enough {
                 break;
@@ -281,8 +283,10 @@ impl Scheduler {
 
     /// Finds out why each node is not feasible, and tries preemption.
     fn diagnose(&self, filter: &mut PreFilter<'_>, claimed: &Nominated) -> Unschedulable {
-        let (pod, cache) = (filter.incoming.pod, filter.incoming.cache);
-        let (mut reasons, mut promising) = (Reasons::default(), Vec::new());
+        let pod = filter.incoming.pod;
+        let cache = filter.incoming.cache;
+        let mut reasons = Reasons::default();
+        let mut promising = Vec::new();
         for node in cache.in_order().iter().map(|id| &cache.entries()[*id]) {
             let others = claimed.get(&node.id).filter(|_| filter.check(node).is_ok());
             let fuller = others.map(|others| node.with(others));

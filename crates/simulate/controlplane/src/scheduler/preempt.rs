@@ -87,7 +87,8 @@ fn victims(
     lower.sort_by_key(|&(info, pod, is_guarded)| {
         (!is_guarded, Reverse(info.priority), pod["status"]["startTime"].str(), pod.uid())
     });
-    let (mut victims, mut violations) = (Vec::new(), 0);
+    let mut victims = Vec::new();
+    let mut violations = 0;
     for (info, pod, is_guarded) in lower {
         node.add(info);
         filter.suppose([pod], node.id, 1);

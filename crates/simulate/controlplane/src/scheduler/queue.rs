@@ -130,7 +130,8 @@ impl SchedulingQueue {
     fn pop(&self) -> Option<(Value, u64)> {
         let mut state = self.state.borrow_mut();
         let (_, uid) = state.active.pop_first()?;
-        let (now, moves) = (self.ctx.now(), state.moves);
+        let now = self.ctx.now();
+        let moves = state.moves;
         let waiting = state.pods.get_mut(&uid).expect("what is active is in the queue");
         waiting.attempts += 1;
         let pod = waiting.pod.clone();

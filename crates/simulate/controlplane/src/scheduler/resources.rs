@@ -17,7 +17,8 @@ pub(super) struct Amounts {
 
 impl From<Resources> for Amounts {
     fn from(resources: Resources) -> Self {
-        let (cpu, memory) = (resources.get("cpu"), resources.get("memory"));
+        let cpu = resources.get("cpu");
+        let memory = resources.get("memory");
         let others = resources.0.into_iter().filter(|(name, _)| !matches!(name.as_str(), "cpu" | "memory"));
         Self { cpu, memory, others: others.collect() }
     }
@@ -63,7 +64,8 @@ impl Requests {
 
     /// Returns whether two pods request the same.
     pub(super) fn are_equal(one: &Value, other: &Value) -> bool {
-        let (one, other) = (&one["spec"], &other["spec"]);
+        let one = &one["spec"];
+        let other = &other["spec"];
         let is_equal = |(a, b): (&Value, &Value)| {
             a.same(b) || a["resources"] == b["resources"] && a["restartPolicy"] == b["restartPolicy"]
         };

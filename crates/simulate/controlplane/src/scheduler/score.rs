@@ -72,7 +72,9 @@ fn least_allocated(node: &NodeInfo, asked: &Requests) -> i64 {
 fn balanced(node: &NodeInfo, asked: &Requests) -> i64 {
     let fraction =
         |capacity: i64, used: i64| if capacity == 0 { 1.0 } else { (used as f64 / capacity as f64).min(1.0) };
-    let (has, used, asked) = (&node.allocatable, &node.requested.stated, &asked.stated);
+    let has = &node.allocatable;
+    let used = &node.requested.stated;
+    let asked = &asked.stated;
     let difference =
         fraction(has.cpu, used.cpu + asked.cpu) - fraction(has.memory, used.memory + asked.memory);
     ((1.0 - (difference / 2.0).abs()) * 100.0) as i64

@@ -86,7 +86,8 @@ impl ApiServer {
     /// Runs an exec command, if its result is configured or trivial.
     async fn run_command(&self, stream: &OutputStream<'_>, call: &ContainerRequest, words: &[object::Text]) {
         let words: Vec<&str> = words.iter().map(|word| &**word).collect();
-        let (began, now) = (self.ctx.now(), Time::from_nanos(self.ctx.wall()));
+        let began = self.ctx.now();
+        let now = Time::from_nanos(self.ctx.wall());
         let answer = self.world.behaviours.borrow().answer(&call.pod, call.spec(), &words, now);
         let Some(script) = answer else {
             let why = format!(
@@ -131,7 +132,8 @@ impl ApiServer {
             .iter()
             .flat_map(|(after, text)| text.split_inclusive('\n').map(|line| (log.started + *after, line)));
         let lines: Vec<(Time, &str)> = lines.filter(|(at, _)| *at >= log.since).collect();
-        let (mut sent, mut bytes_left) = (None, log.bytes_max);
+        let mut sent = None;
+        let mut bytes_left = log.bytes_max;
         loop {
             let pod = self.pod_now(&call.pod).await;
             let ended =

@@ -62,7 +62,8 @@ fn answer(review: &Value, defect: fn(&mut Value)) -> Value {
 fn play(user: impl AsyncFnOnce(Rc<Client>, Defect) + 'static) -> Option<Value> {
     let config = ClusterConfig::new(KubernetesVersion::V1_36, sim::Config::with_seed(1));
     let mut cluster = Cluster::new(config).expect("a cluster");
-    let (defect, done): (Defect, _) = (Rc::new(Cell::new(|_| {})), Rc::new(Cell::new(false)));
+    let defect: Defect = Rc::new(Cell::new(|_| {}));
+    let done = Rc::new(Cell::new(false));
     let once = RefCell::new(Some((user, defect.clone(), done.clone())));
     *cluster.world.external_webhooks.borrow_mut() =
         Some(Box::new(move |call, asked| drop(asked.send(Ok(answer(&call.body, defect.get()))))));
@@ -84,7 +85,8 @@ fn play(user: impl AsyncFnOnce(Rc<Client>, Defect) + 'static) -> Option<Value> {
 #[test]
 fn objects_are_stored_in_one_version_and_read_changed_and_watched_in_another() {
     let stored = play(async |client, _| {
-        let (v2, all) = (ships("v2"), ListScope::default());
+        let v2 = ships("v2");
+        let all = ListScope::default();
         let watch = client.watch(&v2, &all, ReadFrom::Newest, Duration::from_secs(30)).await.expect("served");
         let held = ship(3).with(&["metadata", "finalizers"], value!(["sea.io/moored"]));
         assert_eq!(client.create(&v2, &held).await.expect("created")["spec"], value!({"hands": 3}));

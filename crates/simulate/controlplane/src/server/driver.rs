@@ -161,7 +161,8 @@ impl Driver for RequestDriver {
 
     fn uid(&self) -> Text {
         let draw = || self.server.ctx.choose("uid", &self.subject, 1 << 62);
-        let (a, b) = (draw(), draw());
+        let a = draw();
+        let b = draw();
         // A version 4 identifier: its version and variant bits are fixed.
         let text = format!(
             "{:08x}-{:04x}-4{:03x}-{:04x}-{:012x}",

@@ -411,11 +411,13 @@ impl ApiServer {
     }
 
     async fn tick_bookmarks(self: Rc<Self>) {
-        let (least, most) = (BOOKMARK_TICK.mul_f64(0.75), BOOKMARK_TICK.mul_f64(1.25));
+        let least = BOOKMARK_TICK.mul_f64(0.75);
+        let most = BOOKMARK_TICK.mul_f64(1.25);
         loop {
             let pause = self.ctx.choose_duration("bookmark-tick", "", least, most);
             self.world.idle.sleep(&self.ctx, pause).await;
-            let (now, is_calm) = (self.ctx.now(), self.world.is_calm());
+            let now = self.ctx.now();
+            let is_calm = self.world.is_calm();
             if !is_calm || now >= self.next_bookmark.get() {
                 let mut caches = self.caches.borrow_mut();
                 let next = caches.values_mut().map(|cache| cache.offer_bookmarks(now, is_calm)).min();

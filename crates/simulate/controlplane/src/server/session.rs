@@ -68,7 +68,8 @@ impl Session {
                 self.respond_later(id, self.handle(request, by_reflector));
             }
             ClientFrame::Http { id, request } => {
-                let (session, window) = (self.clone(), FlowWindow::limited());
+                let session = self.clone();
+                let window = FlowWindow::limited();
                 self.begin(id, Some(window.clone()), async move {
                     let Self { server, connection, client, .. } = &*session;
                     server.handle_http(connection, client, id, *request, window).await;
@@ -101,7 +102,8 @@ impl Session {
     }
 
     fn handle(&self, request: Rc<Request>, by_reflector: bool) -> Handling {
-        let (server, info) = (self.server.clone(), RequestInfo::new(&self.client, &request));
+        let server = self.server.clone();
+        let info = RequestInfo::new(&self.client, &request);
         Box::pin(async move {
             let response = match server.admit(&info, &request).await {
                 Err(refusal) => refusal,

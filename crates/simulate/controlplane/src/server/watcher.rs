@@ -259,7 +259,9 @@ impl Watcher {
 
     /// Forces a client that missed a change to relist, once the hold has ended.
     fn expires_after_hold(&self, revision: u64) -> bool {
-        let (holds, client, resource) = (&self.world.holds, &self.config.client, &self.config.resource);
+        let holds = &self.world.holds;
+        let client = &self.config.client;
+        let resource = &self.config.resource;
         let is_free = !holds.are_unused() && !self.is_over() && !holds.is_hiding(client, resource);
         let expires = is_free && (holds.take_missed(client, resource) || self.has_missed.get());
         if expires {
@@ -307,7 +309,9 @@ impl Watcher {
             return batch.events.borrow_mut().push(event);
         }
         let WatcherConfig { client, resource, stream, .. } = &self.config;
-        let (client, resource, events) = (client.clone(), resource.clone(), RefCell::new(vec![event]));
+        let client = client.clone();
+        let resource = resource.clone();
+        let events = RefCell::new(vec![event]);
         let batch = Rc::new(Batch { client, resource, events });
         self.batch.replace(Rc::downgrade(&batch));
         let arrival = self.next_batch.get().max(self.ctx.now());
@@ -321,7 +325,8 @@ impl Watcher {
     /// watch.
     pub(super) fn offer_bookmark(&self, revision: u64) {
         let now = self.ctx.now();
-        let (client, resource) = (&self.config.client, &self.config.resource);
+        let client = &self.config.client;
+        let resource = &self.config.resource;
         self.expires_after_hold(revision);
         let is_due = self.config.bookmarks && now >= self.next_bookmark.get();
         if (!is_due && self.world.faults.borrow().are_over()) || self.is_over() {
@@ -434,7 +439,8 @@ impl Watcher {
     async fn take_time(&self, behind: usize) {
         self.world.holds.turn(&self.ctx, &self.config.client, "sees", &self.config.resource).await;
         let Some(costs) = self.world.work.costs.get() else { return };
-        let (now, length) = (self.ctx.now(), 1 + behind + self.buffer.borrow().len());
+        let now = self.ctx.now();
+        let length = 1 + behind + self.buffer.borrow().len();
         self.config.cores.borrow_mut().add(now, costs.object / costs.cores);
         self.world.work.measure(QueueKind::Client, now, length, costs.client_event * length as u32);
         self.ctx.sleep(costs.client_event).await;

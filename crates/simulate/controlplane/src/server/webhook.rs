@@ -59,7 +59,8 @@ impl RequestDriver {
     /// Returns the sole program and its port if a URL points to the server's loopback address, as envtest's
     /// do.
     fn on_loopback(&self, call: &WebhookCall) -> Option<(String, u16)> {
-        let (world, (host, port)) = (&self.server.world, call.address.rsplit_once(':')?);
+        let world = &self.server.world;
+        let (host, port) = call.address.rsplit_once(':')?;
         let programs = world.serving.borrow();
         let is_meant = matches!(host, "127.0.0.1" | "localhost")
             && programs.len() == 1
@@ -70,7 +71,8 @@ impl RequestDriver {
     /// Returns the process behind a Service: a running one registered for it, or the sole program if the
     /// Service has no pods.
     fn serving(&self, service: &WebhookService, is_empty: bool) -> Option<String> {
-        let (programs, control) = (self.server.world.serving.borrow(), self.server.ctx.control());
+        let programs = self.server.world.serving.borrow();
+        let control = self.server.ctx.control();
         let is_named = |(namespace, name): &(String, String)| {
             (namespace.as_str(), name.as_str()) == (&*service.namespace, &*service.name)
         };

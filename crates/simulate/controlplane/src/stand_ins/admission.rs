@@ -53,7 +53,8 @@ impl StandIns {
 
 /// Returns whether the dump shows the pods behind a webhook's Service, or shows that there are none.
 fn has_simulated_backend(dump: &View, reference: &Value) -> bool {
-    let (namespace, name) = (reference["namespace"].str(), reference["name"].str());
+    let namespace = reference["namespace"].str();
+    let name = reference["name"].str();
     let Some(service) = dump.get("services", namespace, name) else {
         return !name.is_empty() && dump.readable_in("services", namespace).is_ok();
     };

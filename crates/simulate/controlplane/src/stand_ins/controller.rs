@@ -46,7 +46,9 @@ pub(super) async fn run(ctx: Ctx, transport: Rc<Transport>, stand_ins: Arc<Stand
         ctx.sleep(SERVER_POLL).await;
     }
     let lister = |resource| Informer::start(&ctx, &client, resource, ListScope::default()).lister();
-    let (pods, nodes, budgets) = (lister(&PODS), lister(&NODES), lister(&BUDGETS));
+    let pods = lister(&PODS);
+    let nodes = lister(&NODES);
+    let budgets = lister(&BUDGETS);
     let controller = Rc::new(Controller { ctx: ctx.clone(), client, stand_ins, pods, nodes, budgets });
     let namespaces: Rc<WorkQueue<Text>> = WorkQueue::new(&ctx, "namespaces");
     let new_pods: Rc<WorkQueue<ObjectKey>> = WorkQueue::new(&ctx, "pods");
@@ -60,7 +62,9 @@ pub(super) async fn run(ctx: Ctx, transport: Rc<Transport>, stand_ins: Arc<Stand
     for pod in controller.stand_ins.namespaces.values().flat_map(|here| here.pods.values()) {
         pinned.entry(text(&pod["spec"]["nodeName"])).or_default().push(ObjectKey::of(pod));
     }
-    let (of_namespaces, of_pods, synced) = (namespaces.clone(), new_pods.clone(), to_sync.clone());
+    let of_namespaces = namespaces.clone();
+    let of_pods = new_pods.clone();
+    let synced = to_sync.clone();
     controller.pods.informer().handle(move |notification| {
         let pod = notification.object();
         let namespace = text(&pod["metadata"]["namespace"]);
@@ -72,7 +76,8 @@ pub(super) async fn run(ctx: Ctx, transport: Rc<Transport>, stand_ins: Arc<Stand
             of_pods.add(ObjectKey::of(pod));
         }
     });
-    let (of_namespaces, of_pods) = (namespaces.clone(), new_pods.clone());
+    let of_namespaces = namespaces.clone();
+    let of_pods = new_pods.clone();
     controller.nodes.informer().handle(move |notification| {
         if !matches!(notification, Notification::Update(old, new) if old["spec"] == new["spec"]) {
             let pinned = pinned.get(notification.object().name()).map_or(&[][..], Vec::as_slice);
@@ -186,7 +191,8 @@ impl Controller {
         let blocks: Vec<bool> =
             guarded.iter().map(|pods| pods.iter().any(|pod| self.is_cordoned(pod))).collect();
         for (budget, blocks) in here.budgets.iter().zip(blocks) {
-            let (namespace, name) = (budget.namespace(), budget.name());
+            let namespace = budget.namespace();
+            let name = budget.name();
             match (blocks, self.budgets.get(namespace, name).is_some()) {
                 (true, true) => {
                     idempotent(

@@ -50,7 +50,8 @@ impl Cluster {
         self.world.behaviours.replace(behaviours);
         let servers: std::rc::Rc<[String]> = self.servers().into();
         if stand_ins.is_served && stand_ins.used.contains_key(&StandIn::LeaseHolder) {
-            let (servers, stand_ins) = (servers.clone(), stand_ins.clone());
+            let servers = servers.clone();
+            let stand_ins = stand_ins.clone();
             self.sim.spawn_process(leases::PROCESS, move |ctx| {
                 let transport = Transport::new(&ctx, &servers);
                 leases::renew(ctx, transport, stand_ins.clone())

@@ -31,7 +31,8 @@ fn told(records_events: bool, change: impl FnOnce(&mut ClusterConfig)) -> BTreeS
     let events = state.list(&resource, Some("default"));
     let shown = events.map(|event| {
         assert!(event["involvedObject"]["uid"].str().len() == 36 && !event.name().is_empty(), "{event}");
-        let (by, about) = (event["source"]["component"].str(), event["involvedObject"]["kind"].str());
+        let by = event["source"]["component"].str();
+        let about = event["involvedObject"]["kind"].str();
         format!("{by} {about} {}", event["reason"].str())
     });
     shown.collect()

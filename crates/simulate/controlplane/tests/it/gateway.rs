@@ -34,7 +34,8 @@ impl Outside {
 
     /// Sends a request without waiting; its events go to the log.
     fn ask(&mut self, program: &str, method: &str, target: &str, body: Option<&Value>) -> (u64, Log) {
-        let (log, id) = (Log::default(), self.next);
+        let log = Log::default();
+        let id = self.next;
         self.next += 1;
         let request = HttpRequest {
             method: method.into(),

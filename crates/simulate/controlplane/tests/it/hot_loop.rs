@@ -14,8 +14,10 @@ fn run(deployment: Value, minutes: u64) -> Option<HotLoop> {
     config.nodes = (1..=3).map(|n| NodeConfig::new(&format!("node-{n}"), "v1.36.3")).collect();
     config.objects = vec![deployment];
     let mut cluster = Cluster::new(config).expect("a cluster");
-    let (found, control) = (Rc::new(RefCell::new(None)), cluster.sim.control().clone());
-    let (telling, mut loops) = (found.clone(), HotLoops::default());
+    let found = Rc::new(RefCell::new(None));
+    let control = cluster.sim.control().clone();
+    let telling = found.clone();
+    let mut loops = HotLoops::default();
     cluster.world.observe(Box::new(move |commit| {
         if let Some(hot_loop) = loops.observe(commit) {
             telling.borrow_mut().get_or_insert(hot_loop);

@@ -74,7 +74,8 @@ fn course_of_a_death(nodes_rest: bool, at: u64) -> [u64; 2] {
 #[test]
 fn a_node_that_dies_at_rest_is_missed_as_soon_as_any_other() {
     for at in [HOUR, HOUR + 4, HOUR + 8] {
-        let (awake, resting) = (course_of_a_death(false, at), course_of_a_death(true, at));
+        let awake = course_of_a_death(false, at);
+        let resting = course_of_a_death(true, at);
         for (awake, resting) in awake.iter().zip(resting) {
             assert!(*awake > at + 30, "{awake}: it takes 40 seconds of silence");
             // Real renewals drift by the time that each request takes, so that the last one may be another.

@@ -37,7 +37,8 @@ fn seen(has_fast_paths: bool) -> [Vec<String>; 2] {
         let [first, second] = shared.clone();
         async move {
             let informer = Informer::start(&ctx, &client, &kinds::CONFIGMAPS, ListScope::default());
-            let (same, log) = (informer.clone(), first.clone());
+            let same = informer.clone();
+            let log = first.clone();
             informer.handle(move |notification| {
                 note(&log, notification);
                 if notification.object().name() == "c" {

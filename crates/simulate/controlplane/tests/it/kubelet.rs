@@ -164,7 +164,8 @@ fn a_node_tells_of_its_machine_and_its_pods_where_they_are() {
     addresses.dedup_by_key(|(_, address)| address.clone());
     assert_eq!(addresses.len(), 2, "each machine has an address of its own");
     for pod in pods(&cluster) {
-        let (status, node) = (&pod["status"], pod["spec"]["nodeName"].str());
+        let status = &pod["status"];
+        let node = pod["spec"]["nodeName"].str();
         let host = &addresses.iter().find(|(name, _)| name == node).expect("its node").1;
         assert_eq!((&status["hostIP"], &status["hostIPs"][0]["ip"]), (host, host));
         assert_eq!(status["podIPs"][0]["ip"], status["podIP"]);
@@ -294,7 +295,8 @@ fn a_container_that_is_added_to_look_into_a_pod_changes_nothing_else_of_it() {
     cluster.sim.run_until(Instant::from_secs(30));
     let pod = pods(&cluster)[0].clone();
     cluster.user("kubectl-debug", move |_, client| {
-        let (namespace, name) = (pod.namespace().to_owned(), pod.name().to_owned());
+        let namespace = pod.namespace().to_owned();
+        let name = pod.name().to_owned();
         async move {
             let added =
                 value!({"name": "debugger", "image": "busybox", "command": ["sh", "-c", "sleep 20; exit 3"]});

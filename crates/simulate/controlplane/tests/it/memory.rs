@@ -38,7 +38,8 @@ fn a_dropped_cluster_frees_its_state_and_its_pods() {
         cluster.sim.run_until(Instant::from_secs(60));
 
         // Every cache that holds a pod holds its name.
-        let (world, state) = (Rc::downgrade(&cluster.world), cluster.world.snapshot());
+        let world = Rc::downgrade(&cluster.world);
+        let state = cluster.world.snapshot();
         let names = state.list("pods", None).filter_map(|pod| pod["metadata"]["name"].as_text());
         let names: Vec<_> = names.map(Arc::downgrade).collect();
         assert_eq!(names.len(), 2);

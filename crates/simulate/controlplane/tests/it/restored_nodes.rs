@@ -79,7 +79,8 @@ fn pass(cluster: &mut Cluster, seconds: u64) {
 
 /// Lets a user act, and some seconds pass.
 fn act(cluster: &mut Cluster, seconds: u64, script: impl AsyncFn(&Client) + 'static) {
-    let (name, script) = (format!("user-{}", cluster.sim.control().processes().len()), Rc::new(script));
+    let name = format!("user-{}", cluster.sim.control().processes().len());
+    let script = Rc::new(script);
     cluster.user(&name, move |_, client| {
         let script = script.clone();
         async move { script(&client).await }
@@ -252,7 +253,8 @@ fn a_restored_pod_listens_until_it_is_deleted() {
 fn an_evicted_pod_shows_why_it_terminates() {
     let state = stored();
     for has_fast_paths in [false, true] {
-        let (mut cluster, seen) = (restore(&state, has_fast_paths), Rc::new(RefCell::new(Vec::new())));
+        let mut cluster = restore(&state, has_fast_paths);
+        let seen = Rc::new(RefCell::new(Vec::new()));
         let observer = seen.clone();
         cluster.world.observe(Box::new(move |commit| {
             let pods =

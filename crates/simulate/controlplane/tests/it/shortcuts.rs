@@ -96,7 +96,8 @@ fn faults_of_the_network_and_of_processes_are_not_bypassed() {
 
 #[test]
 fn faults_of_the_api_and_of_etcd_are_not_bypassed() {
-    let (target, long) = (Target::new(MANAGER, "deployments.apps"), Duration::from_secs(15));
+    let target = Target::new(MANAGER, "deployments.apps");
+    let long = Duration::from_secs(15);
     let faults = [
         Fault::PauseWatch { target: target.clone(), relist: Relist::Frozen },
         Fault::DelayWatch { target: target.clone(), delay: long },
@@ -150,9 +151,13 @@ fn clients_leave_a_server_whose_machine_is_down() {
 
 #[test]
 fn observers_see_each_event_of_a_batch_in_order_and_do_not_change_the_run() {
-    let (mut observed, mut plain) = (cluster(true, 1), cluster(true, 1));
-    let (written, seen) = (Rc::new(RefCell::new(Vec::new())), Rc::new(RefCell::new(Vec::new())));
-    let (commits, receipts, responses) = (written.clone(), seen.clone(), Rc::new(Cell::new(0)));
+    let mut observed = cluster(true, 1);
+    let mut plain = cluster(true, 1);
+    let written = Rc::new(RefCell::new(Vec::new()));
+    let seen = Rc::new(RefCell::new(Vec::new()));
+    let commits = written.clone();
+    let receipts = seen.clone();
+    let responses = Rc::new(Cell::new(0));
     let counted = responses.clone();
     observed.world.observe(Box::new(move |commit| {
         let of_pods = commit.events.iter().filter(|event| event.object.kind() == "Pod");

@@ -135,7 +135,8 @@ fn ask(annotations: Value, more: Value, before: fn(&Ctx)) -> Outcome {
     let outcome: Rc<RefCell<Option<Outcome>>> = Rc::default();
     let told = outcome.clone();
     cluster.user("kubectl", move |ctx, client| {
-        let (annotations, configuration) = (annotations.clone(), configuration("configmaps", &more));
+        let annotations = annotations.clone();
+        let configuration = configuration("configmaps", &more);
         let told = told.clone();
         async move {
             guard(&ctx, &client, annotations, &configuration).await;

@@ -29,7 +29,8 @@ fn check(has_fast_paths: bool) -> (String, usize) {
         cluster.world.enable_fast_paths();
     }
     let writes = Rc::new(Cell::new(0));
-    let (counted, last) = (writes.clone(), Cell::new(0));
+    let counted = writes.clone();
+    let last = Cell::new(0);
     cluster.world.observe(Box::new(move |commit| {
         let newest = commit.after.list("replicasets.apps", None).map(ObjectExt::revision).max().unwrap_or(0);
         counted.set(counted.get() + usize::from(last.replace(newest) != newest));
@@ -58,7 +59,8 @@ fn check(has_fast_paths: bool) -> (String, usize) {
     cluster.sim.run_until(Instant::from_secs(200));
     let state = cluster.world.snapshot();
     let first = |resource: &str| state.list(resource, Some("default")).last().expect("it exists").clone();
-    let (web, agent) = (first("deployments.apps"), first("daemonsets.apps"));
+    let web = first("deployments.apps");
+    let agent = first("daemonsets.apps");
     let shown = format!(
         "{} replicas, {} available, {} terminating, {} of {} daemons, {} endpoints, {} addresses, {} disruptions, {}",
         web["status"]["replicas"],
@@ -77,7 +79,8 @@ fn check(has_fast_paths: bool) -> (String, usize) {
 #[test]
 fn fast_paths_reach_the_same_state_with_fewer_writes() {
     let expected = "12 replicas, 12 available, 0 terminating, 2 of 2 daemons, 12 endpoints, 12 addresses, 2 disruptions, 896Mi";
-    let (ordinary, fast) = (check(false), check(true));
+    let ordinary = check(false);
+    let fast = check(true);
     assert_eq!((ordinary.0.as_str(), fast.0.as_str()), (expected, expected));
     assert!(fast.1 < ordinary.1, "{} writes of ReplicaSets with fast paths, {} without", fast.1, ordinary.1);
 }

@@ -48,7 +48,8 @@ impl ChapterBuilder<'_> {
     }
 
     fn headline(&self) -> String {
-        let (runs, violated) = (self.result.runs.len(), self.result.violated().count());
+        let runs = self.result.runs.len();
+        let violated = self.result.violated().count();
         let simulated = report::duration::approximate(self.result.virtual_time());
         let outcome = match violated {
             0 => "no property was violated".to_owned(),

@@ -81,7 +81,9 @@ fn write_amplification(scenario: &Scenario, run: &Run) -> Option<Chart> {
         let series = run.load[&measure].iter().filter(|series| !only_sources || is_source(&series.figure));
         series.map(|series| series.points[at].1).sum()
     };
-    let (mut all, mut intended, mut points) = (0.0, 0.0, Vec::new());
+    let mut all = 0.0;
+    let mut intended = 0.0;
+    let mut points = Vec::new();
     for (at, (time, _)) in run.load[&Measure::Writes].first()?.points.iter().enumerate() {
         intended += sum(Measure::Writes, at, true) - sum(Measure::WriteRetries, at, true);
         // The controllers' work on the initial objects is no reaction to those writes.

@@ -51,8 +51,8 @@ pub fn headline(scenario: &Scenario, result: &CampaignResult) -> String {
         verdicts.any(|verdict| verdict.outcome == Outcome::Violated)
     };
     let violated: Vec<&PropertySpec> = scenario.properties.iter().filter(is_violated).collect();
-    let (runs, share) =
-        (plural(result.runs.len(), "run"), share_of_runs(result.violated().count(), result.runs.len()));
+    let runs = plural(result.runs.len(), "run");
+    let share = share_of_runs(result.violated().count(), result.runs.len());
     let has_only_errors = result.findings.iter().all(|it| it.kind == scenario::FindingKind::RuleFailed);
     match (&violated[..], result.findings.len()) {
         ([], 0) => format!("No property was violated in {runs}"),

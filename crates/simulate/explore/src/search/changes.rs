@@ -93,7 +93,8 @@ pub fn of(crd: Option<&Value>, sample: &Value) -> Vec<Change> {
     let mut candidates = Walk { sample, fields_left: FIELDS_MAX }.visit(&root);
     sort(&mut candidates);
 
-    let (mut changes, mut embedded) = (Vec::<Change>::new(), BTreeSet::new());
+    let mut changes = Vec::<Change>::new();
+    let mut embedded = BTreeSet::new();
     for Candidate { field, alternatives, embedded: inside, .. } in candidates {
         if changes.len() == CHANGES_MAX || inside.is_some_and(|name| embedded.contains(name)) {
             continue;
@@ -166,7 +167,8 @@ impl Walk<'_> {
         if is_absent && field.absent_parents == ABSENT_PARENTS_MAX {
             return Vec::new();
         }
-        let (properties, additional) = (&field.schema["properties"], &field.schema["additionalProperties"]);
+        let properties = &field.schema["properties"];
+        let additional = &field.schema["additionalProperties"];
         let declared = properties.entries().filter(|_| field.embedded.is_none());
         let names: BTreeSet<&str> =
             field.value.entries().chain(declared).map(|(key, _)| key.as_str()).collect();

@@ -19,7 +19,8 @@ const LOOK_AHEAD: usize = 32;
 
 /// Classifies a change, coarsely enough that many changes share a class.
 pub(super) fn phase(event: &Event) -> String {
-    let (object, before) = (&event.object, event.previous.as_ref().unwrap_or(&event.object));
+    let object = &event.object;
+    let before = event.previous.as_ref().unwrap_or(&event.object);
     let what = match event.kind {
         EventKind::Created => "created",
         EventKind::Deleted => "deleted",

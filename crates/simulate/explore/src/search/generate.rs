@@ -107,8 +107,10 @@ pub fn fault_names() -> impl Iterator<Item = &'static str> {
 
 /// An API server stalls just before or after a change. Once it lags, the client restarts and connects to it.
 fn restart_in_the_past(it: &mut FaultContext<'_>) -> Option<Value> {
-    let (process, TriggerPoints { all, window, .. }) = (it.watcher()?, it.moments);
-    let (event, stall) = (&all[it.at].event, it.at.checked_sub(usize::from(it.rng.below(3) == 0))?);
+    let process = it.watcher()?;
+    let TriggerPoints { all, window, .. } = it.moments;
+    let event = &all[it.at].event;
+    let stall = it.at.checked_sub(usize::from(it.rng.below(3) == 0))?;
     let behind = (stall + 1..all.len())
         .find(|at| all[*at].event.key == event.key && all[*at].event.resource == event.resource)?;
     let is_fit = |at: &usize| {
@@ -176,7 +178,8 @@ impl FaultContext<'_> {
 
     /// Returns a fault that targets the write of this change, so an earlier change must trigger it.
     fn before_write(&mut self, kind: &str, details: Value) -> Option<Value> {
-        let (all, write) = (&self.moments.all, &self.moments.all[self.at]);
+        let all = &self.moments.all;
+        let write = &self.moments.all[self.at];
         let before = self.at.checked_sub(1)?;
         let mut details = details.with(&["client"], self.writer()?).with(&["resource"], &self.resource);
         let Event { kind: what, object, previous, .. } = &write.event;
@@ -213,7 +216,8 @@ impl TriggerPoints {
         // Writes by faults and load have a user agent in parentheses.
         for (_, commit) in history.commits().filter(|(_, it)| !it.user_agent.starts_with('(')) {
             for event in commit.events.iter().filter(|event| event.object.kind() != "Event") {
-                let (at, writer) = (commit.at.elapsed(), commit.process().into_owned());
+                let at = commit.at.elapsed();
+                let writer = commit.process().into_owned();
                 let watchers = seen.get(&event.revision).cloned().unwrap_or_default();
                 let is_routine = event.object.kind() == "ServiceAccount" && event.name() == "default";
                 if moments.window.contains(&at)
@@ -236,7 +240,8 @@ impl TriggerPoints {
     /// Returns a trigger that still matches the change in a slightly different run.
     pub(super) fn trigger(&self, at: usize) -> Value {
         let TriggerPoint { event, writer, .. } = &self.all[at];
-        let (object, stem) = (&event.object, event.object["metadata"]["generateName"].str());
+        let object = &event.object;
+        let stem = event.object["metadata"]["generateName"].str();
         let name = match object.kind() {
             "PersistentVolume" | "VolumeAttachment" => String::new(),
             _ if stem.is_empty() || object.controller_of().is_some_and(|it| it.kind == "StatefulSet") => {

@@ -152,8 +152,8 @@ pub(super) fn candidates(scenario: &Scenario) -> Vec<Candidate> {
     }
     let is_alone = samples.len() == 1;
     let of_sample = |(sample, crd): (&Value, Option<&Value>)| {
-        let (target, subject) =
-            (super::workload::target(sample), format!("{} {}", sample.kind(), sample.name()));
+        let target = super::workload::target(sample);
+        let subject = format!("{} {}", sample.kind(), sample.name());
         let deletion = Candidate {
             change: vec![
                 value!({"name": format!("delete {subject}"), "delete": &target}),
@@ -252,7 +252,8 @@ impl Search {
 
     /// Runs a workload without faults. Most changes are redundant, which a short run shows.
     fn trial(&self, workload: &Workload, known: &Workloads) -> Result<Trial, RunError> {
-        let (scenario, began) = (self.scenario_of(workload), Duration::from_secs(workload.last_step));
+        let scenario = self.scenario_of(workload);
+        let began = Duration::from_secs(workload.last_step);
         if workload.is_change_of_field() {
             let skip_idle = SkipIdle { not_before: began, quiet: TRIAL_QUIET };
             let (run, symptoms) = self.run(scenario.clone(), 1, None, Some(skip_idle))?;
@@ -344,7 +345,8 @@ impl Workload {
         let at = Duration::from_secs(self.settled) + PAUSE;
         let mut steps = steps.to_vec();
         steps[0].set(&["at"], span(at));
-        let (is_revert, step) = (!self.steps.is_empty(), steps[0]["name"].str());
+        let is_revert = !self.steps.is_empty();
+        let step = steps[0]["name"].str();
         Self {
             name: if is_revert { format!("{}, then {step}", self.name) } else { step.to_owned() },
             steps: [&self.steps[..], &steps].concat(),

@@ -252,8 +252,8 @@ impl Search {
         let written = self.scenario_of(workload);
         let done = progress.shards.get(&self.options.shard).copied().unwrap_or_default();
         let origin = u64::from(self.options.shard) * SHARD;
-        let (first, is_systematic) =
-            (origin + done, self.is_systematic && workload.has_systematic_runs_left());
+        let first = origin + done;
+        let is_systematic = self.is_systematic && workload.has_systematic_runs_left();
         // Workloads use the same seeds, so that their runs share the operator's work on the scenario's own steps.
         let seed = 1 + match (is_systematic, self.generates_workloads()) {
             (true, _) => origin,
@@ -284,7 +284,8 @@ impl Search {
             let next =
                 plans.into_iter().skip(workload.systematic_runs as usize).take(most as usize - planned.len());
             planned.extend(next.map(|faults| {
-                let (strategy, workload) = (SYSTEMATIC.to_owned(), workload.name.clone());
+                let strategy = SYSTEMATIC.to_owned();
+                let workload = workload.name.clone();
                 (Attempt { strategy, seed, faults, aims: Vec::new(), workload }, &grounds[0].0, false)
             }));
         }
@@ -438,7 +439,8 @@ impl Search {
     ) {
         hits.sort_by_key(|hit| (hit.symptom.severity, hit.attempt.faults.len()));
         while !hits.is_empty() {
-            let (mut new, mut later): (Vec<FailedRun>, _) = (Vec::new(), Vec::new());
+            let mut new: Vec<FailedRun> = Vec::new();
+            let mut later = Vec::new();
             for hit in hits {
                 if progress.count_known(&hit.symptom, &hit.attempt.faults)
                     || progress.bugs.len() + new.len() >= BUGS_MAX

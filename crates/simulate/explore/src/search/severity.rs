@@ -68,7 +68,8 @@ pub(super) struct Context<'a> {
 impl Context<'_> {
     /// Returns the severity and the cause of a difference. The cause of a harmless one says why it is harmless.
     pub(super) fn rate(&self, difference: &Difference) -> (Severity, String) {
-        let (kind, [own, faultless]) = (&*difference.mask.kind, difference.counts);
+        let kind = &*difference.mask.kind;
+        let [own, faultless] = difference.counts;
         let is_deleted_more = own.deleted > faultless.deleted;
         if let Some(cause) =
             self.divergence.extra_deletion(kind).filter(|_| is_deleted_more && self.is_loss(difference))

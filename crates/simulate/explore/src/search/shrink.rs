@@ -86,7 +86,9 @@ pub(super) fn shrink(search: &Search, hit: &FailedRun, is_over: &dyn Fn() -> boo
     }
     let is_minimal = !it.must_stop();
     it.tidy();
-    let (symptom, strategy, seed) = (hit.symptom.key.clone(), hit.attempt.strategy.clone(), hit.attempt.seed);
+    let symptom = hit.symptom.key.clone();
+    let strategy = hit.attempt.strategy.clone();
+    let seed = hit.attempt.seed;
     Bug {
         symptom,
         cause: hit.symptom.cause.clone(),
@@ -159,7 +161,8 @@ impl Shrinker<'_> {
 
     /// Accepts a candidate as the best scenario if it shows the symptom.
     fn test(&mut self, candidate: Value) -> bool {
-        let (seed, plain) = (self.hit.attempt.seed, with_faults(&candidate, &[]));
+        let seed = self.hit.attempt.seed;
+        let plain = with_faults(&candidate, &[]);
         let known = self.baseline.as_ref().filter(|(of, _)| *of == plain);
         let mut fresh = None;
         if known.is_none() && !self.hit.attempt.faults.is_empty() {
@@ -216,7 +219,9 @@ impl Shrinker<'_> {
         let seconds = GoDuration::parse(value.str()).ok().map(|it| it.to_std().as_secs());
         let write =
             |number: u64| if seconds.is_some() { span(Duration::from_secs(number)) } else { number.into() };
-        let (mut passes, mut fails, mut next) = (0, seconds.unwrap_or(value.int().max(0).unsigned_abs()), 1);
+        let mut passes = 0;
+        let mut fails = seconds.unwrap_or(value.int().max(0).unsigned_abs());
+        let mut next = 1;
         while fails - passes > 1.max(fails / 10) {
             *(if self.attempt(path.replace(&self.best, &write(next))) { &mut fails } else { &mut passes }) =
                 next;

@@ -210,7 +210,8 @@ impl SearchState {
 
     /// Puts the stored CRDs back into the bugs' scenarios.
     fn with_crds(mut self) -> Result<Self, serde_json::Error> {
-        let (crds, mut is_whole) = (std::mem::take(&mut self.crds), true);
+        let crds = std::mem::take(&mut self.crds);
+        let mut is_whole = true;
         for bug in &mut self.bugs {
             map_objects(&mut bug.scenario, |object| {
                 let crd = object[STORED_CRD].as_i64().map(|at| crds.get(at as usize));
@@ -357,7 +358,9 @@ mod tests {
 
     fn bug(symptom: &str, cause: &str, severity: Severity, fault: &str) -> Bug {
         let scenario = Value::map().with(&["faults"], vec![Value::map().with(&[fault], Value::map())]);
-        let (symptom, cause, severity) = (symptom.to_owned(), cause.to_owned(), Some(severity));
+        let symptom = symptom.to_owned();
+        let cause = cause.to_owned();
+        let severity = Some(severity);
         Bug { symptom, cause, severity, scenario, ..serde_json::from_str(OLD).unwrap() }
     }
 

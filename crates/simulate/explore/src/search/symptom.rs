@@ -82,7 +82,8 @@ impl Symptom {
     /// Returns the symptoms of a run of a self-contained scenario, the most severe first. `faultless` are the
     /// writes of the same run without faults.
     pub fn all(run: &Run, written: &Value, faultless: Option<&Writes>) -> Vec<Self> {
-        let (result, end) = (&run.result, run.result.virtual_time);
+        let result = &run.result;
+        let end = run.result.virtual_time;
         let mut found = failures(run);
         let violated = || result.verdicts.iter().filter(|verdict| verdict.outcome == Outcome::Violated);
         let is_suspect = violated().next().is_some() || !are_steps_done(run);
@@ -103,7 +104,8 @@ impl Symptom {
         }
         for verdict in violated().filter(|verdict| is_comparable || verdict.kind != KindName::Eventually) {
             let Some(violation) = &verdict.violation else { continue };
-            let (name, object) = (&verdict.property, &violation.object);
+            let name = &verdict.property;
+            let object = &violation.object;
             if judges.contains(&name.as_str()) {
                 let differences = differences(run, &own, &divergence, name).into_iter();
                 // The objects of the steps after a stuck one are missing only because those steps never ran.
@@ -135,7 +137,8 @@ impl Symptom {
     }
 
     fn of_stuck(step: &Value, divergence: &Divergence<'_>, end: Duration) -> Self {
-        let (name, wait) = (step["name"].str(), &step["waitFor"]);
+        let name = step["name"].str();
+        let wait = &step["waitFor"];
         let mut asked = wait.clone();
         asked.remove(&["timeout"]);
         let text = if wait.is_null() {
@@ -156,7 +159,8 @@ impl Symptom {
 
 /// Returns the symptoms of failed programs and rules, and of an aborted run.
 fn failures(run: &Run) -> Vec<(Order, Symptom)> {
-    let (result, end) = (&run.result, run.result.virtual_time);
+    let result = &run.result;
+    let end = run.result.virtual_time;
     let failed = result.findings_of(FindingKind::ProgramFailed).map(|it| {
         let symptom = Symptom::new(format!("{} fails", it.subject), &it.message, Severity::Critical, end);
         (
@@ -195,7 +199,8 @@ fn comeback(run: &Run, own: &Writes, faultless: &Writes, judge: &str) -> Option<
             || run.differences.iter().any(|it| *it.mask.kind == *object.kind && *it.mask.name == *object.name)
     };
     let found = own.comebacks.iter().find(|it| !is_expected(&it.object) && matters(&it.object))?;
-    let (object, by) = (&found.object, &found.by);
+    let object = &found.object;
+    let by = &found.by;
     let text = format!("{object}: {by} creates the object again after the user deleted it");
     Some(Symptom {
         property: Some(judge.to_owned()),
@@ -211,7 +216,8 @@ fn differences(run: &Run, own: &Writes, divergence: &Divergence<'_>, judge: &str
         run.history.as_ref().zip(own.reverted_from).map(|(it, place)| [it.state(place), &run.state]);
     let context = Context { differences: &run.differences, divergence, reverted };
     let symptom = |difference: &Difference| {
-        let (mask, (severity, cause)) = (&difference.mask, context.rate(difference));
+        let mask = &difference.mask;
+        let (severity, cause) = context.rate(difference);
         let subject = |kind: &str, name: &str| {
             let [kind, namespace, name, uid, part] = [kind, &*mask.namespace, name, "", ""].map(Text::from);
             Subject { kind, namespace, name, uid, part }
@@ -226,7 +232,8 @@ fn differences(run: &Run, own: &Writes, divergence: &Divergence<'_>, judge: &str
         let at = difference.surplus.map_or(run.result.virtual_time, |(_, at)| at);
         let plain =
             Symptom::new(format!("{} {}", mask.kind, difference.how), &difference.to_string(), severity, at);
-        let (object, revision) = (Some(subject(&mask.kind, &mask.name)), difference.surplus.map(|it| it.0));
+        let object = Some(subject(&mask.kind, &mask.name));
+        let revision = difference.surplus.map(|it| it.0);
         let field =
             if let Deviation::Field(field, _) = &difference.deviation { Some(field.clone()) } else { None };
         (

@@ -109,7 +109,8 @@ impl Planner<'_> {
             if point.at < self.from || !self.moments.processes.contains(&point.writer) {
                 continue;
             }
-            let (event, object) = (&point.event, &point.event.object);
+            let event = &point.event;
+            let object = &point.event.object;
             let field = changed_fields(event).into_iter().next().filter(|_| event.kind == EventKind::Updated);
             let stem = object["metadata"]["generateName"].as_str().unwrap_or(object.name());
             let count =
@@ -130,7 +131,8 @@ impl Planner<'_> {
     /// Delays the watch of each resource that changes after a user's write.
     fn late_watches(&self, delay: &str) -> Vec<Plan> {
         let mut plans = Vec::new();
-        let (mut start, mut seen) = (None, BTreeSet::new());
+        let mut start = None;
+        let mut seen = BTreeSet::new();
         for (at, point) in self.points.iter().filter(|(_, it)| it.at >= self.from) {
             let is_new_step =
                 |(_, since): (usize, Duration)| self.is_by_user(point) && point.at > since + MARGIN;

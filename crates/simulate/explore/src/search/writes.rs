@@ -79,7 +79,9 @@ impl Writes {
         let processes = written["topology"]["components"].entries().map(|(name, _)| name.as_str());
         let operators: BTreeSet<&str> = processes.filter(|name| Component::of(name).is_none()).collect();
         let mut writes = Self { is_of_operator: !operators.is_empty(), ..Self::default() };
-        let (mut after, mut made, mut removed) = ((0, "starts"), BTreeSet::new(), BTreeSet::new());
+        let mut after = (0, "starts");
+        let mut made = BTreeSet::new();
+        let mut removed = BTreeSet::new();
         let mut changes: Vec<(usize, &Event)> = Vec::new();
         for (place, commit) in run.history.iter().flat_map(|history| history.commits()) {
             let process = commit.process();
@@ -107,7 +109,8 @@ impl Writes {
                     continue;
                 }
                 if verb == "creates" && &*commit.user_agent != LOAD_AGENT && removed.remove(&identity()) {
-                    let (by, at) = (process.to_string(), commit.at.elapsed());
+                    let by = process.to_string();
+                    let at = commit.at.elapsed();
                     writes.comebacks.push(Comeback {
                         object: Subject::of(object),
                         by,

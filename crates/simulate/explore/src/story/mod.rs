@@ -91,7 +91,8 @@ pub struct Story {
 }
 
 fn fault_words(fault: &FaultReport) -> String {
-    let (details, lasted) = (&fault.details, timestamp(fault.until.saturating_sub(fault.at)));
+    let details = &fault.details;
+    let lasted = timestamp(fault.until.saturating_sub(fault.at));
     let Some((_, words)) = FAULTS.iter().find(|(kind, _)| *kind == fault.kind) else {
         return format!(
             "{} {details}{}",
@@ -132,7 +133,8 @@ fn fault_words(fault: &FaultReport) -> String {
 
 /// Returns whether a fault is about the resource of an object.
 fn is_of(fault: &FaultReport, object: &Value) -> bool {
-    let (kind, plural) = (object.kind().to_lowercase(), fault.details["resource"].str().split('.').next());
+    let kind = object.kind().to_lowercase();
+    let plural = fault.details["resource"].str().split('.').next();
     plural.and_then(|it| it.strip_prefix(kind.trim_end_matches('y'))).is_some_and(|end| end.len() <= 3)
 }
 
@@ -157,12 +159,14 @@ fn old_state(history: &History, act: &Operation, faults: &[&FaultReport]) -> Opt
         // Events that are in flight in any run do not count as stale state.
         let settled = history.state(history.place(history.entries[place].0.saturating_sub(IN_FLIGHT)));
         let beliefs = history.beliefs(&act.process, place);
-        let (mut errors, old) = (beliefs.errors(history.state(place)), beliefs.errors(settled));
+        let mut errors = beliefs.errors(history.state(place));
+        let old = beliefs.errors(settled);
         errors.retain(|error| {
             old.iter().any(|it| it[0] == error[0] && named(&either(it)) == named(&either(error)))
         });
         let ranked = errors.iter().filter_map(|error @ [seen, is]| {
-            let (it, field) = (either(error), differing(seen, is).into_iter().next()?);
+            let it = either(error);
+            let field = differing(seen, is).into_iter().next()?;
             let rank = (!faults.iter().any(|fault| is_of(fault, &it)), !is_near(&it), field.0[0] == "status");
             let more = errors.iter().filter(|other| either(other).kind() == it.kind()).count() - 1;
             (!(rank.0 && rank.1)).then(|| (rank, error.clone(), field, more, place))
@@ -170,7 +174,8 @@ fn old_state(history: &History, act: &Operation, faults: &[&FaultReport]) -> Opt
         ranked.min_by_key(|it| it.0)
     });
     let (_, error, field, more, place) = candidates.min_by_key(|it| it.0)?;
-    let (name, [seen, is]) = (named(&either(&error)), &error);
+    let name = named(&either(&error));
+    let [seen, is] = &error;
     let when = if place < act.place { "shortly before, " } else { "" };
     let wrong = if seen.is_null() {
         format!("did not have {name} yet")
@@ -200,7 +205,8 @@ impl Story {
     pub fn of(scenario: &Scenario, run: &Run, faultless: &Run, symptom: &Symptom) -> Self {
         let users: BTreeSet<&str> = scenario.steps.iter().map(|step| &*step.actor).collect();
         let [history, plain] = [run, faultless].map(|run| run.history.as_ref().expect("it was kept"));
-        let (mut own, mut missing) = (acts(history, &users), acts(plain, &users));
+        let mut own = acts(history, &users);
+        let mut missing = acts(plain, &users);
         mark_extra(&mut own, &missing);
         mark_extra(&mut missing, &own);
         let struck: Vec<&FaultReport> = run.result.faults.iter().filter(|fault| fault.fired > 0).collect();

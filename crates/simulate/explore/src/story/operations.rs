@@ -118,7 +118,8 @@ fn verb(event: &Event) -> (&'static str, Vec<FieldPath>) {
 }
 
 pub(super) fn acts(history: &History, users: &BTreeSet<&str>) -> Vec<Operation> {
-    let (mut acts, mut names) = (Vec::new(), GeneratedNames::of(history.state(0)));
+    let mut acts = Vec::new();
+    let mut names = GeneratedNames::of(history.state(0));
     let mut lives: BTreeMap<String, usize> =
         history.state(0).iter().map(|(_, object)| (named(object), 1)).collect();
     // Numbers the successive objects with one name, by UID.
@@ -126,7 +127,9 @@ pub(super) fn acts(history: &History, users: &BTreeSet<&str>) -> Vec<Operation> 
         history.state(0).iter().map(|(_, it)| (it.uid(), (named(it), 1))).collect();
     for (place, (at, happening)) in history.entries.iter().enumerate() {
         let act = |process: &str, text: String| {
-            let (who, signature, is_step) = (process.to_owned(), text.clone(), users.contains(process));
+            let who = process.to_owned();
+            let signature = text.clone();
+            let is_step = users.contains(process);
             Operation {
                 place,
                 at: *at,
@@ -144,7 +147,8 @@ pub(super) fn acts(history: &History, users: &BTreeSet<&str>) -> Vec<Operation> 
         match happening {
             HistoryEntry::Commit(commit) if &*commit.user_agent != LOAD_AGENT => {
                 for event in commit.events.iter().filter(|event| !is_sign_of_life(&event.object)) {
-                    let (object, (verb, fields)) = (&event.object, verb(event));
+                    let object = &event.object;
+                    let (verb, fields) = verb(event);
                     let mut act = act(&commit.process(), describe(event));
                     let owner = object.controller_of().and_then(|it| numbers.get(it.uid)).cloned();
                     let which = match &owner {
@@ -216,7 +220,8 @@ pub(super) fn acts(history: &History, users: &BTreeSet<&str>) -> Vec<Operation> 
 /// are surplus by the time of the user's next step.
 pub(super) fn mark_extra(own: &mut [Operation], other: &[Operation]) {
     let index = |acts: &[Operation]| {
-        let (mut by_signature, mut steps) = (BTreeMap::<String, Vec<(usize, usize)>>::new(), 0);
+        let mut by_signature = BTreeMap::<String, Vec<(usize, usize)>>::new();
+        let mut steps = 0;
         for (at, act) in acts.iter().enumerate() {
             steps += usize::from(act.is_step);
             by_signature.entry(act.signature.clone()).or_default().push((steps, at));
@@ -226,7 +231,8 @@ pub(super) fn mark_extra(own: &mut [Operation], other: &[Operation]) {
     let other = index(other);
     for (signature, alike) in index(own) {
         let others = other.get(&signature).map_or(&[][..], Vec::as_slice);
-        let (mut surplus, mut matched) = (alike.len().saturating_sub(others.len()), 0);
+        let mut surplus = alike.len().saturating_sub(others.len());
+        let mut matched = 0;
         for (steps, at) in alike {
             own[at].is_extra = surplus > 0 && others.get(matched).is_none_or(|(theirs, _)| *theirs > steps);
             if own[at].is_extra { surplus -= 1 } else { matched += 1 }

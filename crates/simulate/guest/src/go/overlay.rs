@@ -100,7 +100,8 @@ impl<'a> Overlay<'a> {
 fn link(from: &Path, to: &Path, files: &mut BTreeMap<PathBuf, PathBuf>) -> io::Result<()> {
     for entry in fs::read_dir(from)? {
         let entry = entry?;
-        let (path, name) = (entry.path(), entry.file_name());
+        let path = entry.path();
+        let name = entry.file_name();
         if !entry.file_type()?.is_dir() {
             files.insert(to.join(name), path);
         } else if name != "testdata" && name != "vendor" {

@@ -37,7 +37,8 @@ pub(super) struct Jumps {
 impl Jumps {
     /// Takes the next instruction. If it is a forward jump, returns the depth of the equivalent `br`.
     pub(super) fn follow(&mut self, operator: &Operator<'_>) -> Result<Option<u32>, BinaryReaderError> {
-        let (prefix, height) = (std::mem::take(&mut self.prefix), self.height);
+        let prefix = std::mem::take(&mut self.prefix);
+        let height = self.height;
         match operator {
             Operator::Block { .. } | Operator::Loop { .. } | Operator::If { .. } => self.height += 1,
             Operator::End => self.height = height.saturating_sub(1),

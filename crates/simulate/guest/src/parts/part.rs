@@ -108,7 +108,10 @@ impl Parts {
                 hosts.of(*host);
             }
         }
-        let (callers, numbers, callees, types) = (Index::new(), Index::new(), Index::new(), Vec::new());
+        let callers = Index::new();
+        let numbers = Index::new();
+        let callees = Index::new();
+        let types = Vec::new();
         Ok(Writer { parts: self, addresses, own, hosts, callers, numbers, types, callees }.write(&sites))
     }
 
@@ -116,7 +119,8 @@ impl Parts {
     fn sites(&self, function: &DefinedFunction) -> Result<Vec<(Range<usize>, Site)>, WasmError> {
         let body =
             FunctionBody::new(BinaryReader::new(&self.bytes[function.body.clone()], function.body.start));
-        let (mut operators, mut sites) = (body.get_operators_reader().map_err(malformed)?, Vec::new());
+        let mut operators = body.get_operators_reader().map_err(malformed)?;
+        let mut sites = Vec::new();
         let is_large = |number: i64| number.unsigned_abs() >= ADDRESS_MIN;
         let mut jumps = Jumps::default();
         while !operators.eof() {
@@ -147,8 +151,9 @@ impl Parts {
 impl Writer<'_> {
     fn write(mut self, sites: &[Vec<(Range<usize>, Site)>]) -> PartModule {
         let parts = self.parts;
-        let (mut functions, mut code, mut elements) =
-            (FunctionSection::new(), CodeSection::new(), ElementSection::new());
+        let mut functions = FunctionSection::new();
+        let mut code = CodeSection::new();
+        let mut elements = ElementSection::new();
         let own: Vec<&DefinedFunction> = self.own.iter().map(|function| &parts.own[*function]).collect();
         for (function, sites) in own.iter().zip(sites) {
             functions.function(self.ty(&parts.types[function.ty as usize]));
@@ -166,7 +171,9 @@ impl Writer<'_> {
             elements.active(None, &place, Elements::Functions(numbers.by_ref().take(run.len()).collect()));
         }
         let (section, imports) = self.imports();
-        let (mut types, mut exports, mut module) = (TypeSection::new(), ExportSection::new(), Module::new());
+        let mut types = TypeSection::new();
+        let mut exports = ExportSection::new();
+        let mut module = Module::new();
         self.types.iter().for_each(|ty| types.ty().func_type(ty));
         exports.export("memory", ExportKind::Memory, 0);
         module.section(&types).section(&section).section(&functions).section(&exports);
@@ -177,7 +184,8 @@ impl Writer<'_> {
     /// Encodes the imports, and returns the value for each. Table and memory sizes vary by build, so they are
     /// left unconstrained.
     fn imports(&mut self) -> (ImportSection, Vec<Import>) {
-        let (parts, load) = (self.parts, FuncType::new([ValType::I32], []));
+        let parts = self.parts;
+        let load = FuncType::new([ValType::I32], []);
         let mut imports: Vec<(EntityType, Import)> = Vec::new();
         for host in self.hosts.0.clone() {
             let ty = parts.hosts.get(host as usize).map_or(&load, |(_, _, ty)| &parts.types[*ty as usize]);
@@ -200,7 +208,8 @@ impl Writer<'_> {
 
     /// Returns the code of a function with its sites rewritten.
     fn body(&mut self, function: &DefinedFunction, sites: &[(Range<usize>, Site)]) -> Vec<u8> {
-        let (mut code, mut copied) = (Vec::with_capacity(function.body.len()), function.body.start);
+        let mut code = Vec::with_capacity(function.body.len());
+        let mut copied = function.body.start;
         for (bytes, site) in sites {
             code.extend_from_slice(&self.parts.bytes[copied..bytes.start]);
             copied = bytes.end;

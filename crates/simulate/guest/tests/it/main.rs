@@ -113,7 +113,8 @@ fn a_copy_at_rest_goes_on_as_the_original_does() {
     let first = original.step(1, WALL_NS).expect("it sleeps");
     let copy = template.copy(&mut original);
     let at_ns = first.deadline_ns.expect("it sleeps an hour");
-    let (rest, again) = (play(&mut original, at_ns), play(&mut template.resume(&copy), at_ns));
+    let rest = play(&mut original, at_ns);
+    let again = play(&mut template.resume(&copy), at_ns);
     assert_eq!(rest, again);
     assert_eq!(rest.0, Some(Termination::Exited(0)));
     let late = play(&mut template.resume(&copy), at_ns + 1_000_000_000);
@@ -162,7 +163,8 @@ fn in_cluster(
     cluster.sim.control().branch(branch);
     cluster.sim.run_until(Instant::from_secs(60));
     assert_eq!(*cluster.world.failures.borrow(), []);
-    let (trace, hash) = (cluster.sim.trace(), cluster.sim.trace_hash());
+    let trace = cluster.sim.trace();
+    let hash = cluster.sim.trace_hash();
     let lines = trace.entries().filter(|entry| entry.kind == "guest-log").map(|entry| entry.detail.clone());
     (lines.collect(), hash)
 }
@@ -231,10 +233,12 @@ fn a_changed_program_finds_the_code_of_its_unchanged_functions() {
     let _ = std::fs::remove_dir_all(directory);
     std::fs::create_dir_all(directory).expect("a writable folder");
     std::fs::write(directory.join("go.mod"), include_str!("../program/go.mod")).expect("written");
-    let (output, scratch) = (&directory.join("program.wasm"), &directory.join("scratch"));
+    let output = &directory.join("program.wasm");
+    let scratch = &directory.join("scratch");
     let run = |source: &str| {
         std::fs::write(directory.join("main.go"), source).expect("written");
-        let (options, checked) = (Options::default(), &directory.join("checked"));
+        let options = Options::default();
+        let checked = &directory.join("checked");
         let program = Program { directory, package: ".", tests: false, options, scratch, checked };
         program.check().and_then(|checked| checked.compile(output)).expect("built");
         let guest = Guest::load(output, Some(&directory.join("cache"))).expect("it was built");

@@ -139,7 +139,8 @@ fn read_span(node: &Node<'_>) -> Read<DurationRange> {
         return Ok(DurationRange::new(only, only));
     }
     let mut fields = node.fields()?;
-    let (min, max) = (fields.require("min")?.duration()?, fields.require("max")?.duration()?);
+    let min = fields.require("min")?.duration()?;
+    let max = fields.require("max")?.duration()?;
     fields.finish()?;
     if max < min {
         Err(node.error("max must not be less than min"))

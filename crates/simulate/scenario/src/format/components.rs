@@ -44,7 +44,8 @@ type Components = (BTreeMap<String, String>, BTreeMap<String, ProgramConfig>);
 
 /// Parses the components by name. Each is a string, or a map that also configures the program.
 pub(super) fn read(node: &Node<'_>, load: Loader<'_>) -> Read<Components> {
-    let (mut components, mut places) = (BTreeMap::new(), BTreeMap::new());
+    let mut components = BTreeMap::new();
+    let mut places = BTreeMap::new();
     for (name, what) in node.entries()? {
         if what.value.as_map().is_none() {
             let (name, text) = check(name, what.text()?).map_err(|error| what.error(error.to_string()))?;
@@ -118,7 +119,8 @@ fn read_program_config(fields: &mut Fields<'_>, load: Loader<'_>) -> Read<Progra
         pair.map(|(namespace, name)| (namespace.to_owned(), name.to_owned()))
             .ok_or_else(|| node.error("expected NAMESPACE/NAME"))
     };
-    let (service, account) = (fields.maybe("service", named)?, fields.maybe("account", named)?);
+    let service = fields.maybe("service", named)?;
+    let account = fields.maybe("account", named)?;
     let text = |(name, node): (&str, Node<'_>)| {
         if name.is_empty() || name.contains(['=', '\0']) {
             return Err(node

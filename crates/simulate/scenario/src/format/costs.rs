@@ -38,8 +38,8 @@ fn bytes(node: &Node<'_>, range: RangeInclusive<u64>) -> Read<u64> {
 pub(super) fn read_costs(node: &Node<'_>, load: Loader<'_>) -> Read<(Costs, Option<Capacity>)> {
     let mut fields = node.fields()?;
     let has_capacity = CAPACITY_FIELDS.iter().any(|name| !node.value[*name].is_null());
-    let (mut costs, mut capacity) =
-        (if has_capacity { Capacity::default_costs() } else { Costs::default() }, Capacity::default());
+    let mut costs = if has_capacity { Capacity::default_costs() } else { Costs::default() };
+    let mut capacity = Capacity::default();
     match fields.get("profile") {
         // A self-contained scenario has the contents instead of the path.
         Some(profile) if profile.value.as_map().is_some() => {

@@ -234,7 +234,8 @@ fn within(min: &Value, max: &Value, path: &str, choose: &mut dyn FnMut(&str, u64
     }
     let nanos =
         |value: &Value| object::GoDuration::parse(value.as_str()?).ok().map(object::GoDuration::as_nanos);
-    let (min, max) = (nanos(min)?, nanos(max)?);
+    let min = nanos(min)?;
+    let max = nanos(max)?;
     let span = max.checked_sub(min).filter(|span| *span >= 0)?.unsigned_abs() / 1_000_000 + 1;
     let drawn = min + choose(path, span) as i64 * 1_000_000;
     Some(Value::from(object::GoDuration::from_nanos(drawn).to_string()))
@@ -258,7 +259,8 @@ fn read_range_of<'a, T: PartialOrd + Copy>(
         return Ok((only, only));
     }
     let mut fields = node.fields()?;
-    let (least, most) = (read(&fields.require(low)?)?, read(&fields.require(high)?)?);
+    let least = read(&fields.require(low)?)?;
+    let most = read(&fields.require(high)?)?;
     fields.finish()?;
     if most < least {
         Err(node.error(format!("{high} must not be less than {low}")))

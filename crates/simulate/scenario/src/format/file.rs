@@ -244,7 +244,9 @@ impl ScenarioFile {
     #[must_use]
     pub fn with_contents(&self, value: Value) -> Self {
         let (parameters, matrix, included, steps, added_rules) = Default::default();
-        let (document, name, title) = (self.document.clone(), self.name.clone(), self.title.clone());
+        let document = self.document.clone();
+        let name = self.name.clone();
+        let title = self.title.clone();
         Self {
             document,
             value,

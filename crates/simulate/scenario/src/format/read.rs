@@ -325,7 +325,8 @@ fn finish_deadlines(
     let message = match deadlines.run_length {
         length if length > RUN_MAX => format!("a run can last at most {}h", RUN_MAX.as_secs() / 3600),
         length if length < decided => {
-            let (length, decided) = (length.as_secs_f64(), decided.as_secs_f64());
+            let length = length.as_secs_f64();
+            let decided = decided.as_secs_f64();
             format!("runLength is {length}s, but the properties need {decided}s to be decided")
         }
         length => match steps.iter().find(|step| step.at.is_some_and(|at| at > length)) {
@@ -357,7 +358,8 @@ fn read_properties(
     }
     for code in rules.checked.codes() {
         if specs.iter().all(|spec| spec.rule != code) {
-            let (name, rule) = (code.to_owned(), code.to_owned());
+            let name = code.to_owned();
+            let rule = code.to_owned();
             specs.push(PropertySpec {
                 name,
                 rule,

@@ -19,7 +19,8 @@ pub fn span(time: Duration) -> Value {
 /// ends.
 pub(crate) fn add_rule(written: &mut Value, rule: &str, scenario: &Scenario) -> usize {
     let properties = written["properties"].items();
-    let (known, count) = (properties.iter().position(|it| it["rule"] == rule), properties.len());
+    let known = properties.iter().position(|it| it["rule"] == rule);
+    let count = properties.len();
     known.unwrap_or_else(|| {
         let mut property = value!({"rule": rule});
         if !written["deadlines"]["runLength"].is_null() {

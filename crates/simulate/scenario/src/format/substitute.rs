@@ -39,7 +39,8 @@ impl Substitution<'_> {
         if let Some(expression) = whole.filter(|inner| !inner.contains(['$', '}'])) {
             return Ok(self.evaluate(expression, pointer)?.to_value());
         }
-        let (mut out, mut rest) = (String::new(), text);
+        let mut out = String::new();
+        let mut rest = text;
         while let Some((before, after)) = rest.split_once("${") {
             // `$${` is a literal `${`.
             if let Some(literal) = before.strip_suffix('$') {

@@ -32,7 +32,8 @@ impl Triggers {
 
 /// Parses the triggers of a fault. They may refer to `earlier` faults.
 pub(super) fn read_triggers(fields: &mut Fields<'_>, earlier: &[FaultPlan]) -> Read<Triggers> {
-    let (mut triggers, written) = (Triggers::default(), fields.node().value);
+    let mut triggers = Triggers::default();
+    let written = fields.node().value;
     if let Some(when) = fields.get("when") {
         if !written["at"].is_null() {
             return Err(when.error("set either `at` or `when`, not both"));

@@ -23,7 +23,8 @@ pub(super) fn read(node: &Node<'_>, load: Loader<'_>) -> Read<UserRules> {
             (read_file(entry, load)?, true)
         } else {
             let mut fields = entry.fields()?;
-            let (file, text) = (fields.require("file")?, fields.get("text"));
+            let file = fields.require("file")?;
+            let text = fields.get("text");
             let is_checked = fields.or("addProperties", true, Node::bool)?;
             fields.finish()?;
             let set = match text {

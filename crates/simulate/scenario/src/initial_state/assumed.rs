@@ -93,7 +93,8 @@ impl Assumed<'_> {
 
     fn claim_of(&mut self, volume: &Value) {
         let (spec, reference) = (&volume["spec"], &volume["spec"]["claimRef"]);
-        let (namespace, name) = (reference["namespace"].str(), reference["name"].str());
+        let namespace = reference["namespace"].str();
+        let name = reference["name"].str();
         if self.is_needed("persistentvolumeclaims", "PersistentVolumeClaim", namespace, name) {
             let spec = value!({
                 "accessModes": &spec["accessModes"], "resources": {"requests": &spec["capacity"]},
@@ -200,7 +201,8 @@ pub(super) fn nodes(objects: &[Value], version: KubernetesVersion) -> Vec<Value>
         let required = &spec["affinity"]["nodeAffinity"]["requiredDuringSchedulingIgnoredDuringExecution"];
         let terms = required["nodeSelectorTerms"].items().iter().take(1);
         for expression in terms.flat_map(|term| term["matchExpressions"].items()) {
-            let (key, values) = (expression["key"].str(), expression["values"].items());
+            let key = expression["key"].str();
+            let values = expression["values"].items();
             if matches!(expression["operator"].str(), "In" | "Exists") && labels[key].is_null() {
                 labels.set(&[key], values.first().map_or("", Value::str));
             }

@@ -101,7 +101,9 @@ impl InitialState {
         let stored = with_objects(Snapshot::empty(), version, &objects);
         let origin =
             Arc::new(Origin { input: view.clone(), stand_ins, inert, skipped, assumed, without_controllers });
-        let (now, apiservers, accepted) = (view.now(), vec![version], BTreeMap::new());
+        let now = view.now();
+        let apiservers = vec![version];
+        let accepted = BTreeMap::new();
         Self { stored, accepted, now, version, apiservers, components: version, origin }
     }
 
@@ -184,10 +186,12 @@ impl InitialState {
         next.version = version;
         let accepted = next.accepted.remove(&version).unwrap_or_else(Snapshot::empty);
         let mut importer = ObjectImporter::new(version, self.now);
-        let (mut converted, mut rejected) = (Vec::new(), Rejections::default());
+        let mut converted = Vec::new();
+        let mut rejected = Rejections::default();
         let mut lost: BTreeMap<(&str, String), Vec<Value>> = BTreeMap::new();
         for (resource, object) in self.stored.iter() {
-            let (namespace, name) = (object.namespace(), object.name());
+            let namespace = object.namespace();
+            let name = object.name();
             if accepted.get(resource, namespace, name).is_some_and(|known| known.same(object)) {
                 continue;
             }
@@ -213,7 +217,8 @@ impl InitialState {
     pub(crate) fn configure(&self, config: &mut ClusterConfig) {
         config.state = Some(self.stored.clone());
         // The limits that catch a runaway simulation must leave room for every object.
-        let (limits, room) = (&mut config.sim.limits, ROOM_PER_OBJECT * self.stored.len());
+        let limits = &mut config.sim.limits;
+        let room = ROOM_PER_OBJECT * self.stored.len();
         for limit in [
             &mut limits.choice_keys_max,
             &mut limits.tasks_max,
@@ -350,8 +355,8 @@ fn identity(object: &Value) -> (String, String, String) {
 
 /// Writes imported objects to the contents of etcd, each with a new revision.
 fn with_objects(mut stored: Snapshot, version: KubernetesVersion, objects: &[Value]) -> Snapshot {
-    let (locator, indexes) =
-        (StorageLocator::of(Schema::for_version(version), objects), Indexes::kubernetes());
+    let locator = StorageLocator::of(Schema::for_version(version), objects);
+    let indexes = Indexes::kubernetes();
     for (resource, object) in objects.iter().filter_map(|object| locator.place(object)) {
         let object = object.with(&["metadata", "resourceVersion"], (stored.revision() + 1).to_string());
         // Only an assumed object can have a name that is not a valid key, and no API server could have stored it.
@@ -363,7 +368,8 @@ fn with_objects(mut stored: Snapshot, version: KubernetesVersion, objects: &[Val
 /// Returns some objects of a view as a snapshot.
 fn in_view(view: &View, objects: Vec<Value>) -> Snapshot {
     let mut resources: BTreeMap<(String, String), GroupResource> = BTreeMap::new();
-    let (mut snapshot, indexes) = (Snapshot::empty(), Indexes::kubernetes());
+    let mut snapshot = Snapshot::empty();
+    let indexes = Indexes::kubernetes();
     for object in objects {
         let (group, _) = schema::split_api_version(object.api_version());
         let resource = resources.entry((group.to_owned(), object.kind().to_owned()));
@@ -402,7 +408,8 @@ fn take_all<'a>(
     given: impl Iterator<Item = &'a Value>,
 ) -> (Vec<Value>, Vec<Value>, Vec<SkippedObjects>) {
     let mut left = Rejections::default();
-    let (mut objects, mut rejected) = (Vec::new(), Vec::new());
+    let mut objects = Vec::new();
+    let mut rejected = Vec::new();
     let mut nameless = BTreeSet::new();
     let mut waiting: Vec<&Value> = given.collect();
     // An object that depends on a later one, such as a PriorityClass, is rejected in the first pass.

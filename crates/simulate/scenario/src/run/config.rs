@@ -119,7 +119,9 @@ pub(super) fn start_resizer(scenario: &Scenario, cluster: &Cluster) {
 pub(super) fn set_behaviours(cluster: &Cluster, scenario: &Scenario) {
     let merges = scenario.topology.merge_behaviours;
     for rule in &scenario.behaviours {
-        let (world, target, behaviour) = (cluster.world.clone(), rule.target.clone(), rule.behaviour.clone());
+        let world = cluster.world.clone();
+        let target = rule.target.clone();
+        let behaviour = rule.behaviour.clone();
         let begin = move || world.behave(target.clone(), behaviour.clone(), merges);
         if rule.at.is_zero() { begin() } else { cluster.sim.at(Instant::START + rule.at, move |_| begin()) }
     }

@@ -179,7 +179,8 @@ impl Gauge {
     }
 
     fn react(&mut self, event: &Event, at: Duration) {
-        let (object, uid) = (&event.object, event.object.uid());
+        let object = &event.object;
+        let uid = event.object.uid();
         let seen = object["status"]["observedGeneration"].as_i64().unwrap_or(0);
         if event.kind != EventKind::Deleted && object.generation() > seen {
             self.unseen.entry(uid.into()).or_insert(at);

@@ -127,9 +127,12 @@ impl Health {
     ) -> Option<Rc<RefCell<Self>>> {
         scenario.topology.places.first_key_value()?;
         let (changes, written, at_deletions) = Default::default();
-        let (scenario, state) = (scenario.clone(), world.snapshot());
+        let scenario = scenario.clone();
+        let state = world.snapshot();
         let health = Rc::new(RefCell::new(Self { scenario, epoch, changes, state, written, at_deletions }));
-        let (observer, users, observed) = (health.clone(), users.clone(), Rc::downgrade(world));
+        let observer = health.clone();
+        let users = users.clone();
+        let observed = Rc::downgrade(world);
         world.observe(Box::new(move |commit| {
             if let Some(world) = observed.upgrade().filter(|_| is_activity(commit)) {
                 observer.borrow_mut().observe(&world, commit, users.borrow().contains(&*commit.process()));
@@ -242,8 +245,9 @@ mod tests {
     /// Times are in seconds: the first and the last error, the last writes of others and of the program, and the end.
     fn check(count: u64, interval: f64, times: [f64; 5]) -> bool {
         let [first, last, by_others, by_programs, now] = times.map(Duration::from_secs_f64);
-        let (process, detail, interval) =
-            ("operator".into(), String::new(), Duration::from_secs_f64(interval));
+        let process = "operator".into();
+        let detail = String::new();
+        let interval = Duration::from_secs_f64(interval);
         let error = ProgramError { process, detail, count, first, last, interval, after_guess: None };
         Changes { by_steps: Duration::ZERO, by_programs, by_others }.is_ongoing(&error, now)
     }

@@ -70,7 +70,8 @@ impl Injector {
                 world.idle.expect_fault(&fault.kind.processes());
             }
             let FaultKind::RestoreEtcd { backup: Backup::TakenAt(at), .. } = fault.kind else { continue };
-            let (world, backups) = (world.clone(), backups.clone());
+            let world = world.clone();
+            let backups = backups.clone();
             let take = move |_: &Control| drop(backups.borrow_mut().insert(at, world.snapshot()));
             control.at(Instant::START + at, take);
         }
@@ -101,7 +102,8 @@ impl Injector {
             if let Some(when) =
                 fault.triggers.when.as_ref().filter(|_| fault.triggers.after.as_deref() == plan)
             {
-                let (here, name) = (self.clone(), fault.name.clone());
+                let here = self.clone();
+                let name = fault.name.clone();
                 // An event that comes too late starts nothing, and the fault is reported as never fired.
                 self.arm(when, fault.until, control, move |control| drop(here.begin_waiting(&name, control)));
             }
@@ -287,7 +289,8 @@ impl Injector {
             }
             FaultKind::ChangeField { object, field, to } => {
                 let Some(change) = change(&self.world.snapshot(), object, field, to) else { return 0 };
-                let (process, states) = (self.process_of(index), Rc::downgrade(&self.states));
+                let process = self.process_of(index);
+                let states = Rc::downgrade(&self.states);
                 etcd::write(control, &process, change);
                 // The fault takes effect only if no other write comes first.
                 self.world.observe(Box::new(move |commit| {

@@ -127,7 +127,8 @@ fn loops(rows: &[RequestSummary], log: &LoadLog) -> Vec<FeedbackLoop> {
         let is_cause = row.cpu_seconds >= CAUSE_SHARE_MIN * all_cpu
             || *rejected > 0 && *requests as f64 >= CAUSE_SHARE_MIN * at_level as f64;
         let is_frequent = |count: u64| is_cause && count as f64 >= FEEDBACK_SHARE_MIN * *requests as f64;
-        let (sent, used) = (format!("{requests} {verb} requests for {resource}"), percent(row.cpu_seconds));
+        let sent = format!("{requests} {verb} requests for {resource}");
+        let used = percent(row.cpu_seconds);
         if *fallbacks > 0 && is_cause {
             let evidence = format!(
                 "{fallbacks} of its {sent} went to etcd because the cache was behind, and they slow the cache further. They used {used}."

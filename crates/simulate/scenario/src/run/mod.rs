@@ -235,7 +235,9 @@ impl PreparedRun {
         let mut config = cluster_config(scenario, settings, seed, record);
         for (process, what) in &scenario.topology.components {
             if what != crate::format::MODEL && !settings.programs.names(process) {
-                let (file, process, what) = (file.file().to_owned(), process.clone(), what.clone());
+                let file = file.file().to_owned();
+                let process = process.clone();
+                let what = what.clone();
                 return Err(RunError::Program { file, process, what });
             }
         }
@@ -297,10 +299,14 @@ impl PreparedRun {
             faults.iter().map(|fault| (&fault.name, fault.kind.clone())),
             &control,
         )?;
-        let (judge, measure, world) = (monitor.clone(), figures.clone(), cluster.world.clone());
-        let (heard, kept) = (answers.clone(), history.clone());
+        let judge = monitor.clone();
+        let measure = figures.clone();
+        let world = cluster.world.clone();
+        let heard = answers.clone();
+        let kept = history.clone();
         let on_restore = Rc::new(move |control: &Control| {
-            let (state, at) = (world.snapshot(), control.now().elapsed());
+            let state = world.snapshot();
+            let at = control.now().elapsed();
             judge.borrow_mut().begin_anew(at, &View::new(state.clone(), epoch + at));
             measure.borrow_mut().begin_anew(at, &state);
             if let Some(history) = &kept {
@@ -340,7 +346,8 @@ impl PreparedRun {
     /// Runs to the end. Returns the reason if the run was aborted.
     fn play(&mut self) -> Option<String> {
         let Deadlines { faults_stop, run_length } = self.scenario.deadlines;
-        let (faults_stop, run_length) = (self.began + faults_stop, self.began + run_length);
+        let faults_stop = self.began + faults_stop;
+        let run_length = self.began + run_length;
         if let Some(broken_off) = self.advance(faults_stop) {
             return Some(broken_off);
         }
@@ -431,7 +438,8 @@ impl PreparedRun {
         let mut monitor = self.monitor.replace(Monitor::new([]));
         let errors = if broken_off.is_none() { monitor.catch_up(at, &view) } else { Vec::new() };
         let mut verdicts = monitor.finish(at, &view);
-        let (world, Scenario { properties, deadlines, .. }) = (&self.cluster.world, &*self.scenario);
+        let world = &self.cluster.world;
+        let Scenario { properties, deadlines, .. } = &*self.scenario;
         let tally = self.tally.as_ref().map(|tally| Arc::new(tally.take().finish(at, view.snapshot())));
         let mut differences = Vec::new();
         for property in properties {
@@ -506,8 +514,8 @@ impl PreparedRun {
         });
         let steps = steps.collect();
         let silences = self.answers.as_ref().map_or(Vec::new(), |answers| answers.take().finish(at));
-        let (waits, history) =
-            (run_rules::waits(world), self.history.as_ref().map(|history| history.borrow_mut().take()));
+        let waits = run_rules::waits(world);
+        let history = self.history.as_ref().map(|history| history.borrow_mut().take());
         Run {
             result,
             trace: control.trace(),
@@ -542,7 +550,8 @@ fn start_users(cluster: &mut Cluster, steps: &[Step], faults: &Faults, users: &U
         actors.entry(&step.actor).or_default().push((index, step.clone()));
     }
     for (actor, steps) in actors {
-        let (world, faults) = (cluster.world.clone(), faults.clone());
+        let world = cluster.world.clone();
+        let faults = faults.clone();
         let script = ActorScript { steps: steps.into(), log: log.clone(), world, faults, began };
         cluster.user(actor, move |ctx, client| script.clone().run(ctx, client));
     }
@@ -556,7 +565,9 @@ fn observe(
     figures: &Rc<RefCell<Figures>>,
     commits: &Rc<Cell<u64>>,
 ) {
-    let (judge, figures, commits) = (monitor.clone(), figures.clone(), commits.clone());
+    let judge = monitor.clone();
+    let figures = figures.clone();
+    let commits = commits.clone();
     cluster.world.observe(Box::new(move |commit| {
         commits.set(commits.get() + 1);
         figures.borrow_mut().observe(commit);
@@ -578,8 +589,10 @@ fn observe(
 /// Aborts the run when a component keeps reacting to its own writes. Writes by the scenario's steps are
 /// exempt.
 fn watch_for_loops(cluster: &Cluster, users: Users) -> Rc<RefCell<Option<HotLoop>>> {
-    let (found, control) = (Rc::new(RefCell::new(None)), cluster.sim.control().clone());
-    let (telling, mut loops) = (found.clone(), HotLoops::default());
+    let found = Rc::new(RefCell::new(None));
+    let control = cluster.sim.control().clone();
+    let telling = found.clone();
+    let mut loops = HotLoops::default();
     cluster.world.observe(Box::new(move |commit| {
         if let Some(hot_loop) =
             loops.observe(commit).filter(|found| !users.borrow().contains(&*found.component))

@@ -43,7 +43,8 @@ impl OutageTracker {
         {
             let selector = service["spec"]["selector"].entries();
             let (keys, values) = selector.map(|(key, value)| (key.clone(), Text::from(value.str()))).unzip();
-            let (namespace, name) = (Text::from(service.namespace()), service.name().into());
+            let namespace = Text::from(service.namespace());
+            let name = service.name().into();
             let by_values = tracker.selectors.entry(namespace.clone()).or_default().entry(keys).or_default();
             by_values.entry(values).or_default().push(tracker.services.len());
             tracker.services.push(Service {

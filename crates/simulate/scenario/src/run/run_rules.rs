@@ -35,7 +35,8 @@ fn recovery(world: &World, faults_stop: Duration, within: Duration) -> Option<Du
 }
 
 pub(super) fn measure(figure: LoadFigure, world: &World, deadlines: Deadlines) -> Option<f64> {
-    let (meters, Deadlines { faults_stop, run_length }) = (world.work.meters.borrow(), deadlines);
+    let meters = world.work.meters.borrow();
+    let Deadlines { faults_stop, run_length } = deadlines;
     let count =
         |what| world.counters().get(&(controlplane::LOAD_AGENT.into(), what)).map(|count| *count as f64);
     let peak =
@@ -86,7 +87,8 @@ pub(super) fn waits(world: &World) -> Vec<TimeSeries> {
 }
 
 fn violation(world: &World, at: Duration, observed: String, allowed: String) -> Violation {
-    let (revision, object) = (world.snapshot().revision(), Subject::of(&Value::Null));
+    let revision = world.snapshot().revision();
+    let object = Subject::of(&Value::Null);
     Violation { at, revision, object, observed, allowed, evidence: Vec::new() }
 }
 
@@ -98,7 +100,8 @@ pub(super) fn leaves_overload(property: &PropertySpec, world: &World, faults_sto
     let Kind::Eventually { within } = property.kind else { return undecided(property) };
     let recovered_after = recovery(world, faults_stop, within);
     let judged = last_overload(world).map(|(until, queue)| {
-        let (name, after) = (queue_name(queue), until.saturating_sub(faults_stop).min(within).as_secs());
+        let name = queue_name(queue);
+        let after = until.saturating_sub(faults_stop).min(within).as_secs();
         let observed = match world.load_log() {
             Some(_) => format!("the {name} queue is still overloaded at {}s", faults_stop.as_secs() + after),
             None => format!("the {name} queue is still overloaded {after}s after the faults stopped"),

@@ -61,7 +61,8 @@ impl Watchdog {
             if last_write.written != written {
                 *last_write = LastWrite { at, asked, written };
             }
-            let (idle, seconds) = (asked - last_write.asked, at.saturating_sub(last_write.at).as_secs());
+            let idle = asked - last_write.asked;
+            let seconds = at.saturating_sub(last_write.at).as_secs();
             if idle > IDLE_WRITES_MAX && idle > IDLE_WRITES_PER_SECOND * seconds {
                 return Some(format!(
                     "{process} is in a hot loop: it sent {idle} writes in {seconds}s that changed nothing"

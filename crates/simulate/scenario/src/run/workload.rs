@@ -48,7 +48,8 @@ impl ActorScript {
             if let Some(at) = step.at {
                 ctx.sleep_until(self.began + at).await;
             }
-            let (world, faults) = (self.world.clone(), self.faults.clone());
+            let world = self.world.clone();
+            let faults = self.faults.clone();
             let user = SimulatedUser { faults, ..SimulatedUser::new(ctx.clone(), client.clone(), world) };
             match step.repeat {
                 Some(repeat) => {
@@ -117,7 +118,8 @@ impl steps::Client for SimulatedUser {
         match (request.verb, &*request.subresource, request.body) {
             // `create` checks whether the object exists if the response is lost.
             (Verb::Create, "", Some(object)) if request.options.field_validation.is_empty() => {
-                let (group, version) = (&request.group, &request.version);
+                let group = &request.group;
+                let version = &request.version;
                 let resource = GroupVersionResource::new(group, version, &request.resource);
                 self.client.create(&resource, &object).await
             }

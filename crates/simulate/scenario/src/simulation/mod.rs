@@ -137,7 +137,8 @@ pub fn new_failures(unchanged: &[&View], changed: &View, parameters: &Parameters
     if found.is_empty() {
         return found;
     }
-    let (mut identities, mut failing) = (BTreeSet::new(), BTreeSet::new());
+    let mut identities = BTreeSet::new();
+    let mut failing = BTreeSet::new();
     for view in unchanged {
         for finding in findings(view, parameters) {
             if finding.outcome == Outcome::Fail {

@@ -77,7 +77,8 @@ fn the_flow_schema_of_a_cluster_limits_its_client_and_retry_after_slows_the_retr
     let clients =
         "{name: noisy, verb: list, replicas: 200, every: 1s}, {name: quiet, verb: list, every: 10s}";
     let load = Case { costs, clients, objects, ..BASE }.load();
-    let (noisy, quiet) = (row(&load, "noisy", "list"), row(&load, "quiet", "list"));
+    let noisy = row(&load, "noisy", "list");
+    let quiet = row(&load, "quiet", "list");
     assert_eq!(
         (&*noisy.priority_level, &*quiet.priority_level, quiet.rejected),
         ("small", "workload-low", 0)

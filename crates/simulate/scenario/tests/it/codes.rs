@@ -97,7 +97,8 @@ deadlines: {faultsStop: 30m, liveness: 10m}
 
 /// Writes the scenario in which every rule is broken and healed, or none is.
 fn text(with_faults: bool) -> String {
-    let (mut steps, mut properties) = (String::from("steps:\n"), String::from("properties:\n"));
+    let mut steps = String::from("steps:\n");
+    let mut properties = String::from("properties:\n");
     for (code, breaks, heals) in FAULTS {
         // Writing to a string cannot fail.
         let _ = writeln!(steps, "- {{name: break {code}, as: {code}, at: 2m, {breaks}}}");

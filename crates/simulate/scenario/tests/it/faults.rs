@@ -105,7 +105,8 @@ fn places(seed: u64, without: &[&str]) -> Vec<Place> {
 
 #[test]
 fn drawn_faults_follow_the_seed_and_stay_within_their_ranges() {
-    let (mut counts, mut kinds) = (BTreeSet::new(), BTreeSet::new());
+    let mut counts = BTreeSet::new();
+    let mut kinds = BTreeSet::new();
     for seed in 0..20 {
         let faults = places(seed, &[]);
         assert_eq!(faults, places(seed, &[]), "seed {seed}");

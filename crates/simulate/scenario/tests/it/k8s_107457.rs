@@ -17,7 +17,8 @@ fn only_a_restore_that_raises_the_revision_is_noticed() {
             assert_eq!(verdict.outcome, outcome, "{settings:?}, seed {seed}: {verdict:?}");
             // What the scenario says leaves room for real controllers, which write more; models lose exactly a hundred.
             let is_guarded = settings.gates["StaleControllerConsistencyReplicaSet"];
-            let (pods, skips) = (result.figure("podsAtEnd"), result.figure("staleSkips"));
+            let pods = result.figure("podsAtEnd");
+            let skips = result.figure("staleSkips");
             match (is_noticed, is_guarded) {
                 (true, _) => assert_eq!(pods, Some(300.0), "{settings:?}, seed {seed}"),
                 (false, false) => assert_eq!(pods, Some(200.0), "{settings:?}, seed {seed}"),

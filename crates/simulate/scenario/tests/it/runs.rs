@@ -53,7 +53,9 @@ fn looking_at_a_run_does_not_change_it() {
         let record = RecordOptions { trace, trace_entries_max: 1_000_000, ..RecordOptions::default() };
         scenario::run(&file, &Settings::default(), 1, &record).unwrap()
     };
-    let (off, events, steps) = (with(TraceLevel::Off), with(TraceLevel::Events), with(TraceLevel::Steps));
+    let off = with(TraceLevel::Off);
+    let events = with(TraceLevel::Events);
+    let steps = with(TraceLevel::Steps);
     assert_eq!(off.result, events.result);
     assert_eq!(off.result, steps.result);
     assert!(events.trace.entries().len() > 0 && steps.trace.entries().len() > events.trace.entries().len());

@@ -29,7 +29,8 @@ pub(super) fn server_endpoints(now: Time) -> [Value; 2] {
             "name": "kubernetes", "namespace": "default", "creationTimestamp": now, "uid": uid, "labels": {label: value},
         })
     };
-    let (skips, of) = ("endpointslice.kubernetes.io/skip-mirror", "kubernetes.io/service-name");
+    let skips = "endpointslice.kubernetes.io/skip-mirror";
+    let of = "kubernetes.io/service-name";
     [
         value!({
             "apiVersion": "v1", "kind": "Endpoints",

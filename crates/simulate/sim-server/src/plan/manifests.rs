@@ -71,7 +71,8 @@ impl Manifests {
         let services = self.restored.iter().filter(|object| object.kind() == "Service").filter(leads_out);
         let outside: BTreeSet<String> = services.map(ObjectExt::full_name).collect();
         let is_outside = |hook: &Value| {
-            let (client, service) = (&hook["clientConfig"], &hook["clientConfig"]["service"]);
+            let client = &hook["clientConfig"];
+            let service = &hook["clientConfig"]["service"];
             match client["url"].as_str() {
                 Some(url) => !is_loopback(url),
                 None => {

@@ -295,7 +295,8 @@ impl ClusterPlan {
         config.min_request_timeout = self.min_request_timeout;
         config.storage.installed.push(DRIVER.to_owned());
         let has_class = self.manifests.to_create.iter().any(|given| given.object.kind() == "StorageClass");
-        let (state, restored) = (self.state, self.manifests.restored);
+        let state = self.state;
+        let restored = self.manifests.restored;
         let kept = state.iter().flat_map(Snapshot::iter).map(|(_, object)| object);
         let present: Vec<&Value> = kept.chain(&restored).collect();
         config.owners_elsewhere = owners_elsewhere(&present);

@@ -114,7 +114,8 @@ async fn read(response: Response<Incoming>) -> Result<Value, ResponseError> {
     let body = Limited::new(body, ANSWER_BYTES_MAX).collect().await.map_err(|error| {
         if error.is::<LengthLimitError>() { ResponseError::TooLarge } else { ResponseError::Truncated }
     })?;
-    let (body, status) = (body.to_bytes(), head.status);
+    let body = body.to_bytes();
+    let status = head.status;
     let kind = head.headers.get(CONTENT_TYPE).and_then(|kind| kind.to_str().ok()).unwrap_or("");
     if !(200..=206).contains(&status.as_u16()) {
         let is_text = kind.is_empty() || kind.starts_with("text/");
@@ -124,7 +125,8 @@ async fn read(response: Response<Incoming>) -> Result<Value, ResponseError> {
         return Err(ResponseError::Status { code: status.as_u16(), body: text });
     }
     if body.is_empty() {
-        let (code, kind) = (status.as_u16(), if kind.is_empty() { "application/json" } else { kind });
+        let code = status.as_u16();
+        let kind = if kind.is_empty() { "application/json" } else { kind };
         return Err(ResponseError::Empty { code, content_type: kind.to_owned() });
     }
     json::parse(&body).map_err(ResponseError::Json)

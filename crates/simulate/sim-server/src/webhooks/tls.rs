@@ -36,7 +36,8 @@ pub(super) fn handshake_error_text(error: &std::io::Error) -> String {
             Time::from_nanos(i64::try_from(time.as_secs()).unwrap_or(0).saturating_mul(1_000_000_000))
                 .to_string()
         };
-        let (now, limit) = (time(now), time(limit));
+        let now = time(now);
+        let limit = time(limit);
         unverified(format!(
             "certificate has expired or is not yet valid: current time {now} is {how} {limit}"
         ))

@@ -112,8 +112,8 @@ fn a_watch_tells_of_changes_as_they_happen() {
     let server = up();
     for protocol in [Protocol::Http1, Protocol::Http2] {
         block_on(async {
-            let (mut reader, mut writer) =
-                (Client::new(&server, protocol).await, Client::new(&server, protocol).await);
+            let mut reader = Client::new(&server, protocol).await;
+            let mut writer = Client::new(&server, protocol).await;
             let (_, list) = writer.ask("GET", MAPS, None).await;
             let revision = list["metadata"]["resourceVersion"].str();
             let path = format!("{MAPS}?watch=true&resourceVersion={revision}");
@@ -178,7 +178,8 @@ fn a_reader_that_stands_still_holds_up_nobody_and_loses_its_watch() {
         let mut events = Lines::new(quick.send("GET", &path, &[], "").await.expect("a watch"));
         let mut writer = Client::new(&server, Protocol::Http2).await;
         // Far more than sockets and buffers hold.
-        let (rounds, data) = (1500, "x".repeat(50_000));
+        let rounds = 1500;
+        let data = "x".repeat(50_000);
         writer.ask("POST", MAPS, Some(&config_map("big", "0"))).await;
         for round in 0..rounds {
             let map = config_map("big", &format!("{round}{data}"));

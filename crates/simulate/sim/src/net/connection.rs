@@ -242,7 +242,8 @@ impl Kernel {
         to: ProcessId,
         port: &'static str,
     ) -> Connection {
-        let (there, back) = (self.link(from, to), self.link(to, from));
+        let there = self.link(from, to);
+        let back = self.link(to, from);
         let mut network = self.network.borrow_mut();
         if network.connections.len() >= self.config.limits.connections_max {
             self.stop_at_limit(Limit::Connections);
@@ -324,7 +325,9 @@ impl Kernel {
             return Waiters::default();
         }
         state.ended = Some(why);
-        let (receivers, senders, process) = (state.receivers.take(), state.senders.take(), state.process);
+        let receivers = state.receivers.take();
+        let senders = state.senders.take();
+        let process = state.process;
         let digest = conn.lanes[side].key ^ why as u64;
         let port = conn.port;
         drop(network);
@@ -402,8 +405,11 @@ impl Kernel {
         }
         let state = &mut conn.sides[side];
         let unread = mem::take(&mut state.inbox);
-        let (receivers, senders) = (state.receivers.take(), state.senders.take());
-        let (process, tell, port) = (state.process, state.ended.is_none(), conn.port);
+        let receivers = state.receivers.take();
+        let senders = state.senders.take();
+        let process = state.process;
+        let tell = state.ended.is_none();
+        let port = conn.port;
         let digest = conn.lanes[side].key;
         let removed = if conn.is_over() { network.connections.remove(key) } else { None };
         drop(network);
@@ -493,7 +499,9 @@ pub(crate) enum OpenResult {
 impl super::Network {
     fn opened(&mut self, connection: Key, backlog_max: usize) -> OpenResult {
         let Some(conn) = self.connections.get_mut(connection) else { return OpenResult::Gone };
-        let (process, port, digest) = (conn.sides[1].process, conn.port, conn.lanes[0].key);
+        let process = conn.sides[1].process;
+        let port = conn.port;
+        let digest = conn.lanes[0].key;
         let listener = self.ports.get(&(process, port)).copied();
         let Some(listening) = listener.and_then(|key| self.listeners.get_mut(key)) else {
             return OpenResult::NoListener { process, port, digest };

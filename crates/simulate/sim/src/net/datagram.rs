@@ -185,7 +185,8 @@ impl Kernel {
         let draw = network.links[link].next_datagram(port);
         let key = fold(fold(network.links[link].key, text("datagram")), text(port));
         drop(network);
-        let (min, max) = (nanos(config.latency_min), nanos(config.latency_max));
+        let min = nanos(config.latency_min);
+        let max = nanos(config.latency_max);
         let latency = Duration::from_nanos(self.draw_between(key, draw, min, max.max(min)));
         self.push_event(self.now.get() + latency, self.tie_of_key(key, draw), Action::Datagram(datagram));
     }

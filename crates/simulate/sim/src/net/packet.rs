@@ -106,7 +106,8 @@ impl Kernel {
         let Some(conn) = network.connections.get(connection) else { return };
         let state = &conn.lanes[lane];
         let config = network.link_config(state.link);
-        let (min, max) = (nanos(config.latency_min), nanos(config.latency_max));
+        let min = nanos(config.latency_min);
+        let max = nanos(config.latency_max);
         let draw = state.sent;
         let mut latency = self.draw_between(state.key, draw, min, max.max(min));
         if self.latency_overridden || config.drop_ppm > 0 {
@@ -128,7 +129,8 @@ impl Kernel {
     fn unusual_latency(&self, conn: &Conn, lane: usize, config: &LinkConfig, drawn: u64) -> u64 {
         let name = self.lane_name(conn, lane);
         let state = &conn.lanes[lane];
-        let (min, max) = (nanos(config.latency_min), nanos(config.latency_max));
+        let min = nanos(config.latency_min);
+        let max = nanos(config.latency_max);
         let mut latency = drawn;
         if self.latency_overridden {
             latency = self.overridden_latency(&name, state.sent, (min, max.max(min)), drawn);
@@ -282,7 +284,8 @@ impl Network {
     #[inline]
     pub(crate) fn stall_if_blocked(&mut self, connection: Key, lane: usize) -> bool {
         let Some(conn) = self.connections.get(connection) else { return false };
-        let (link, stalled) = (conn.lanes[lane].link, conn.lanes[lane].stalled);
+        let link = conn.lanes[lane].link;
+        let stalled = conn.lanes[lane].stalled;
         let blocked = self.links[link].is_blocked();
         if blocked && !stalled {
             self.stall(connection, lane);

@@ -140,7 +140,8 @@ fn dice(branch: Option<u64>) -> (Vec<String>, u64) {
 
 #[test]
 fn branches_of_a_run_have_its_past_and_part_from_there() {
-    let (own, other) = (dice(Some(1)), dice(Some(2)));
+    let own = dice(Some(1));
+    let other = dice(Some(2));
     assert_eq!(dice(None), own, "a branch by the run's own seed is none");
     assert_eq!(dice(Some(2)), other);
     assert_eq!(own.0[..10], other.0[..10]);

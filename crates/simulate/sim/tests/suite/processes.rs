@@ -34,7 +34,8 @@ async fn busy(ctx: Ctx, alive: Rc<Cell<u32>>) {
         let _held = held;
         receiver.recv().await;
     });
-    let (inner, held) = (ctx.clone(), Witness::new(&alive));
+    let inner = ctx.clone();
+    let held = Witness::new(&alive);
     ctx.spawn("connected", async move {
         let _held = held;
         let connection = inner.connect("peer", "in").await.expect("listens");

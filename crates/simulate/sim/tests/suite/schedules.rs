@@ -17,7 +17,9 @@ fn counted(seed: u64, strategy: Strategy) -> u64 {
     sim.spawn_process("racer", |ctx| async move {
         let counter = Rc::new(RefCell::new(0));
         let write = Notify::new();
-        let (inner, shared, written) = (ctx.clone(), counter.clone(), write.clone());
+        let inner = ctx.clone();
+        let shared = counter.clone();
+        let written = write.clone();
         let late = ctx.spawn("late", async move {
             written.notified().await;
             // Under arrival order the early task has always written by now.
@@ -25,7 +27,8 @@ fn counted(seed: u64, strategy: Strategy) -> u64 {
             let seen = *shared.borrow();
             *shared.borrow_mut() = seen + 1;
         });
-        let (inner, shared) = (ctx.clone(), counter.clone());
+        let inner = ctx.clone();
+        let shared = counter.clone();
         let early = ctx.spawn("early", async move {
             write.notify_one();
             let seen = *shared.borrow();
@@ -87,7 +90,8 @@ fn priorities_find_what_needs_a_task_to_be_starved() {
         let mut sim = common::sim(Config { strategy, ..Config::with_seed(seed) });
         sim.spawn_process("main", |ctx| async move {
             let done = Rc::new(RefCell::new(false));
-            let (inner, flag) = (ctx.clone(), done.clone());
+            let inner = ctx.clone();
+            let flag = done.clone();
             let slow = ctx.spawn("slow", async move {
                 inner.yield_now().await;
                 *flag.borrow_mut() = true;
@@ -107,8 +111,8 @@ fn priorities_find_what_needs_a_task_to_be_starved() {
     };
     let found = |strategy| (0..200).filter(|seed| starved(*seed, strategy)).count();
     assert_eq!(found(Strategy::Fifo), 0);
-    let (random, priority) =
-        (found(Strategy::Random), found(Strategy::Priority { change_points: 1, horizon_events: 100 }));
+    let random = found(Strategy::Random);
+    let priority = found(Strategy::Priority { change_points: 1, horizon_events: 100 });
     assert!(priority > 20 && priority > 4 * random, "priority {priority}, random {random} of 200");
 }
 

@@ -89,7 +89,8 @@ fn a_semaphore_serves_in_order_even_a_large_request() {
     let log = logged(|ctx| async move {
         let semaphore = Semaphore::named(2, "slots");
         for (name, count) in [("one", 2), ("large", 2), ("small", 1)] {
-            let (inner, semaphore) = (ctx.clone(), semaphore.clone());
+            let inner = ctx.clone();
+            let semaphore = semaphore.clone();
             ctx.spawn(name, async move {
                 let _permit = semaphore.acquire_many(count).await.expect("open");
                 log(&inner, &format!("{name} at {}", inner.now().as_secs_f64()));
@@ -109,12 +110,14 @@ fn a_request_dropped_half_way_passes_its_turn_on() {
     let log = logged(|ctx| async move {
         let semaphore = Semaphore::new(1);
         let first = semaphore.acquire().await.expect("open");
-        let (inner, asked) = (ctx.clone(), semaphore.clone());
+        let inner = ctx.clone();
+        let asked = semaphore.clone();
         let impatient = ctx.spawn("impatient", async move {
             let permit = inner.timeout(secs(1), asked.acquire()).await;
             assert!(permit.is_err());
         });
-        let (inner, asked) = (ctx.clone(), semaphore.clone());
+        let inner = ctx.clone();
+        let asked = semaphore.clone();
         ctx.spawn("patient", async move {
             let _permit = asked.acquire().await.expect("open");
             log(&inner, &format!("patient at {}", inner.now().as_secs_f64()));
@@ -137,7 +140,8 @@ fn a_notification_is_kept_passed_on_and_broadcast() {
         notify.notified().await;
         assert!(ctx.timeout(secs(1), notify.notified()).await.is_err(), "only one is kept");
         for name in ["a", "b", "c"] {
-            let (inner, notify) = (ctx.clone(), notify.clone());
+            let inner = ctx.clone();
+            let notify = notify.clone();
             ctx.spawn(name, async move {
                 notify.notified().await;
                 log(&inner, name);
@@ -159,13 +163,15 @@ fn a_notified_future_that_is_dropped_passes_the_notification_on() {
     let log = logged(|ctx| async move {
         let notify = Notify::new();
         let waiter = |name: &'static str| {
-            let (inner, notify) = (ctx.clone(), notify.clone());
+            let inner = ctx.clone();
+            let notify = notify.clone();
             ctx.spawn(name, async move {
                 notify.notified().await;
                 log(&inner, name);
             })
         };
-        let (first, _second) = (waiter("first"), waiter("second"));
+        let first = waiter("first");
+        let _second = waiter("second");
         ctx.sleep(secs(1)).await;
         notify.notify_one();
         first.abort();
@@ -209,7 +215,8 @@ fn a_latch_releases_all_who_wait_and_stays_set() {
         async move {
             let latch = Latch::named("stop");
             for _ in 0..3 {
-                let (latch, count) = (latch.clone(), count.clone());
+                let latch = latch.clone();
+                let count = count.clone();
                 ctx.spawn("waits", async move {
                     latch.wait().await;
                     count.set(count.get() + 1);

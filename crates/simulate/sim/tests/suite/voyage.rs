@@ -60,7 +60,8 @@ async fn server(ctx: Ctx) {
             inner.trace("beat", &inner.control().name(from), || message.take::<u64>().to_string());
         }
     });
-    let (inner, waiting) = (ctx.clone(), changed.clone());
+    let inner = ctx.clone();
+    let waiting = changed.clone();
     ctx.spawn("tally", async move {
         let mut total = 0;
         while let Some(work) = finished.recv().await {
@@ -71,7 +72,9 @@ async fn server(ctx: Ctx) {
     });
     loop {
         let connection = listener.accept().await;
-        let (inner, done, changed) = (ctx.clone(), done.clone(), changed.clone());
+        let inner = ctx.clone();
+        let done = done.clone();
+        let changed = changed.clone();
         ctx.spawn("session", async move {
             while let Ok(message) = connection.recv().await {
                 let work: u64 = message.take();

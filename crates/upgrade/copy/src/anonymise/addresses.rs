@@ -92,7 +92,9 @@ mod tests {
             known.iter().fold(7_u8, |sum, byte| sum.wrapping_mul(31).wrapping_add(*byte)) > 127
         };
         let new = |text: &str| replace(text, &sum);
-        let (network, one, other) = (new("10.96.0.0/12"), new("10.96.0.10"), new("10.96.0.11"));
+        let network = new("10.96.0.0/12");
+        let one = new("10.96.0.10");
+        let other = new("10.96.0.11");
         let head = |text: &str| {
             text.split('/')
                 .next()

@@ -11,7 +11,8 @@ const END: &str = "-----END CERTIFICATE-----";
 /// Replaces each PEM certificate in a text with one for the renamed SANs and the same validity period.
 /// Returns `None` if one cannot be parsed.
 pub(super) fn renew(text: &str, rename: &mut dyn FnMut(&str) -> String) -> Option<String> {
-    let (mut new, mut rest) = (String::new(), text);
+    let mut new = String::new();
+    let mut rest = text;
     while let Some(begin) = rest.find(BEGIN) {
         let end = begin + rest[begin..].find(END)? + END.len();
         new.push_str(&rename(&rest[..begin]));

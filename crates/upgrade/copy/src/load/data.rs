@@ -88,7 +88,8 @@ fn read(node: &Node<'_>) -> Read<VolumeCopy> {
     if name.split('/').filter(|part| !part.is_empty()).count() != 2 {
         return Err(claim.error("expected the PVC as NAMESPACE/NAME, such as shop/data-db-0"));
     }
-    let (dump, load) = (command(&fields.require("dump")?)?, command(&fields.require("load")?)?);
+    let dump = command(&fields.require("dump")?)?;
+    let load = command(&fields.require("load")?)?;
     let mask = fields.maybe("mask", command)?;
     let check = fields.require("check")?;
     let mut both = check.fields()?;
@@ -132,7 +133,8 @@ impl VolumeCopy {
             return Err(error);
         }
         let [there, here] = [&self.check[0], &self.check[1]].map(|command| self.run_check(command, config));
-        let (there, here) = (there?, here?);
+        let there = there?;
+        let here = here?;
         if there == here { Ok(there) } else { Err(DataError::Mismatch { in_source: there, in_copy: here }) }
     }
 

@@ -92,7 +92,9 @@ pub async fn load(
     if target.map_err(|error| LoadError::UnknownTarget(Box::new(error)))?.uid() == source_uid {
         return Err(LoadError::SameCluster);
     }
-    let (uids, new, outcome) = (BTreeMap::new(), BTreeSet::new(), LoadResult::default());
+    let uids = BTreeMap::new();
+    let new = BTreeSet::new();
+    let outcome = LoadResult::default();
     let mut loader = ClusterLoader { view, client, timeout, progress, uids, new, outcome };
     loader.run(data, config).await;
     Ok(loader.outcome)
@@ -250,7 +252,8 @@ impl ClusterLoader<'_> {
             own.flat_map(|slice| slice["endpoints"].items())
                 .any(|endpoint| endpoint["conditions"]["ready"] != false)
         };
-        let (mut answered, mut silent) = (Vec::new(), Vec::new());
+        let mut answered = Vec::new();
+        let mut silent = Vec::new();
         for (resource, object) in webhooks {
             let called_services = objects::called_services(object);
             match called_services.iter().find(|(namespace, name)| !answers(namespace, name)) {

@@ -153,7 +153,8 @@ fn finding(was: &Value, now: Option<&Value>, pods: &[Value]) -> Finding {
     if outcome == Outcome::Warn {
         title.push_str("; the workload was also not ready in the source cluster");
     }
-    let (namespace, name) = (redact::shell_word(was.namespace()), redact::name_argument(was.name()));
+    let namespace = redact::shell_word(was.namespace());
+    let name = redact::name_argument(was.name());
     Finding::new(Code::COPY_WORKLOAD_NOT_READY, outcome, ObjectRef::of(was), title)
         .because("a rehearsal on the target cluster does not test a workload that is not running there")
         .remedy(format!("kubectl -n {namespace} describe {} {name}", was.kind().to_lowercase()))

@@ -184,8 +184,8 @@ fn what_belongs_together_still_does() {
         View::from_objects(objects, Time::from_unix_seconds(0))
     };
     let new = with(b"one key");
-    let (pod, service) =
-        (new.list("pods").next().expect("a pod"), new.list("services").next().expect("a Service"));
+    let pod = new.list("pods").next().expect("a pod");
+    let service = new.list("services").next().expect("a Service");
     assert_eq!(pod["metadata"]["labels"]["app"], service["spec"]["selector"]["app"]);
     assert_eq!(service["spec"]["selector"]["app"].str(), service.name());
     assert!(pod.name().starts_with(&format!(

@@ -82,7 +82,8 @@ fn read(path: &Path) -> Loaded {
 
 #[test]
 fn a_copy_is_read_again_with_all_that_it_says_of_itself() {
-    let (path, view) = (folder("whole").join("shop.tar.gz"), cluster());
+    let path = folder("whole").join("shop.tar.gz");
+    let view = cluster();
     let written = write(&path, view.snapshot().iter(), &record()).expect("it is written");
     assert_eq!((written.objects, written.bytes), (6, std::fs::metadata(&path).expect("a file").len()));
     let loaded = read(&path);

@@ -25,7 +25,8 @@ impl Swap {
         let mut compare = |object: &Value, old: &Value, new: &Value, is_in_new_pod| {
             for change in changes(old, new) {
                 let loses_value = change.old.is_some_and(|old| !old.is_null() && *old != Value::map());
-                let (field, values) = (field_path(&change), shown_values(&change, old, new));
+                let field = field_path(&change);
+                let values = shown_values(&change, old, new);
                 let field = ChangedField { field, values, is_in_new_pod, loses_value };
                 changed.entry(field).or_default().insert(ObjectRef::of(object));
             }
@@ -43,7 +44,8 @@ impl Swap {
             }
         }
 
-        let (from, to) = (self.from.to_string(), self.to.to_string());
+        let from = self.from.to_string();
+        let to = self.to.to_string();
         let mut table = Table::new("Changed defaults", ["Field", &from, &to, "Objects"]);
         for (ChangedField { field, values: [old, new], is_in_new_pod, loses_value }, objects) in &changed {
             let kinds: BTreeSet<&str> = objects.iter().map(|object| object.kind.as_str()).collect();

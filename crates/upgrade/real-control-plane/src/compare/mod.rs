@@ -81,7 +81,8 @@ impl Swap {
     pub(crate) fn finish(mut self, refused: &[RefusedFlag], error: Option<ControlPlaneError>) -> Chapter {
         let to = self.to;
         for RefusedFlag { component, flag, reason } in refused {
-            let (component, text) = (component.name(), flag.text());
+            let component = component.name();
+            let text = flag.text();
             let code = if flag.name == "feature-gates" {
                 Code::UPGRADE_GATE_REFUSED
             } else {

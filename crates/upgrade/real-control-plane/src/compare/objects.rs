@@ -44,7 +44,8 @@ impl Swap {
         after: &Listing,
         copy: &BTreeSet<ObjectKey>,
     ) {
-        let (to, mut written) = (self.to, ObjectChanges::default());
+        let to = self.to;
+        let mut written = ObjectChanges::default();
         let mut lost: BTreeMap<&Kind, Vec<ObjectRef>> = BTreeMap::new();
         for (key, old) in &before.objects {
             match after.objects.get(key) {
@@ -85,8 +86,8 @@ impl Swap {
                     "create these objects only when you no longer need a rollback",
                 ),
             };
-            let (noun, count) =
-                (self.direction.noun(), plural(objects.len(), &format!("{} object", kind.name)));
+            let noun = self.direction.noun();
+            let count = plural(objects.len(), &format!("{} object", kind.name));
             let title = format!("after the {noun}, Kubernetes {to} cannot serve {count}: {reason}");
             let finding = Finding::new(code, self.direction.outcome(), objects[0].clone(), title)
                 .affecting(objects)
@@ -101,7 +102,8 @@ impl Swap {
 
     /// Reports the dry runs that were accepted earlier and are rejected now.
     pub(crate) fn compare_dry_runs(&mut self, earlier: &DryRuns, now: &DryRuns, listing: &Listing) {
-        let (to, mut count) = (self.to, 0);
+        let to = self.to;
+        let mut count = 0;
         for (request @ (key, operation), response) in now {
             let (Some(Response::Accepted(_)), Response::Rejected { message, .. }) =
                 (earlier.get(request), response)

@@ -107,7 +107,8 @@ impl Swap {
             else {
                 continue;
             };
-            let (old_grants, new_grants) = (grants(old), grants(new));
+            let old_grants = grants(old);
+            let new_grants = grants(new);
             let gained: Vec<&Grant> = new_grants.difference(&old_grants).collect();
             let lost: Vec<&Grant> = old_grants.difference(&new_grants).collect();
             let parts =

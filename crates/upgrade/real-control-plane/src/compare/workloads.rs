@@ -60,7 +60,8 @@ impl<'a> Workload<'a> {
 
     /// Returns the pods that a rollout will replace as soon as it can proceed.
     fn outdated_pods(&self) -> Vec<&'a Value> {
-        let (spec, revision) = (&self.object["spec"], self.revision.map_or("", ObjectExt::name));
+        let spec = &self.object["spec"];
+        let revision = self.revision.map_or("", ObjectExt::name);
         let strategy = &spec["updateStrategy"];
         let is_manual = spec["paused"].bool() || strategy["type"] == "OnDelete";
         let partition = strategy["rollingUpdate"]["partition"].int();
@@ -92,7 +93,8 @@ pub(super) fn restarted_workloads(before: &Listing, after: &Listing) -> Vec<Obje
 /// Returns how the pod templates of two revisions differ.
 fn template_changes(old: &Value, new: &Value) -> Vec<Evidence> {
     let template = |revision: &Value| revision.get("data").unwrap_or(revision)["spec"]["template"].clone();
-    let (old, new) = (template(old), template(new));
+    let old = template(old);
+    let new = template(new);
     let evidence = changes(&old, &new).into_iter().take(EXAMPLES_MAX).map(|change| {
         let [was, is] = shown_values(&change, &old, &new);
         Evidence::new(format!("spec.template.{}", change.place()), is).expected(was)
@@ -103,7 +105,9 @@ fn template_changes(old: &Value, new: &Value) -> Vec<Evidence> {
 impl Swap {
     /// Compares the objects before and after the controllers ran.
     pub(crate) fn compare_workloads(&mut self, before: &Listing, after: &Listing) {
-        let (uids, now, mut restarted) = (uids(after), workloads(after), 0);
+        let uids = uids(after);
+        let now = workloads(after);
+        let mut restarted = 0;
         for (key, workload) in workloads(before) {
             let now = now.get(&key);
             let revisions = workload.revision.zip(now.and_then(|it| it.revision));

@@ -153,7 +153,8 @@ mod tests {
         let other = "Dec 21 21:07:10 n kubelet[7]: E1221 21:07:10.000001    7 pod_workers.go:1301] \"Error syncing pod\" err=\"y\"";
         assert_eq!(kind_of(one).as_deref(), Some("Error syncing pod"));
         assert_eq!(kind_of(one), kind_of(other));
-        let (three, forty) = ("time=3 level=error msg=lost 3", "time=4 level=error msg=lost 40");
+        let three = "time=3 level=error msg=lost 3";
+        let forty = "time=4 level=error msg=lost 40";
         assert_eq!(kind_of(three), kind_of(forty));
         for fine in ["I1221 21:00:03.104211 1 a.go:1] \"Error\" is a word", "W1221 [x] y", "errors: 0", ""] {
             assert_eq!(kind_of(fine), None, "{fine}");

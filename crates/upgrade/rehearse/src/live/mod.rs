@@ -107,7 +107,8 @@ pub async fn upgrade<C: LiveClient>(
     review: Review<'_>,
     progress: &(dyn Fn(&str) + Sync),
 ) -> Result<UpgradeResult, UpgradeError> {
-    let (whole, is_rollback) = (plan, matches!(direction, Direction::Back { .. }));
+    let whole = plan;
+    let is_rollback = matches!(direction, Direction::Back { .. });
     // The steps keep the numbers that they have in the plan, so that either direction can be resumed.
     let (plan, skipped, numbers): (&Plan, usize, Vec<usize>) = match direction {
         Direction::Forward { from } => (whole, from - 1, (from..=whole.steps.len()).collect()),
@@ -143,7 +144,8 @@ pub async fn upgrade<C: LiveClient>(
         .await;
     let silent = monitor.end(cluster).silences.iter().map(findings::service).collect();
     let logs = KnownLogErrors::begin(cluster, plan).await?;
-    let (now, reported) = (start.clone(), BTreeSet::new());
+    let now = start.clone();
+    let reported = BTreeSet::new();
     let start = [cluster.snapshot().await.unwrap_or_else(|_| start.clone()), start];
     let rules = RuleComparison::new(&plan.parameters, start.clone());
     let outages = Vec::new();
@@ -191,7 +193,8 @@ pub async fn upgrade<C: LiveClient>(
 impl<C: LiveClient> LiveUpgrade<'_, C> {
     /// Applies a step, and monitors the cluster for the plan's soak time.
     async fn run_step(&mut self, step: &PlanStep, number: usize) -> StepObservation {
-        let (cluster, plan) = (self.cluster, self.plan);
+        let cluster = self.cluster;
+        let plan = self.plan;
         let mut monitor = AvailabilityMonitor::begin(&self.now);
         let of_drains = RefCell::new(Vec::new());
         let work = async {
@@ -209,7 +212,8 @@ impl<C: LiveClient> LiveUpgrade<'_, C> {
             unread.push(why.to_string());
             self.now.clone()
         });
-        let (mut found, is_done) = (of_drains.into_inner(), failures.is_empty());
+        let mut found = of_drains.into_inner();
+        let is_done = failures.is_empty();
         let mut blocked = BlockedDrains::default();
         for PlanStepFailure { node, error } in failures {
             match (node, error) {

@@ -96,7 +96,8 @@ struct Writer<'a> {
 
 impl Writer<'_> {
     fn step(&mut self, stage: &Stage<'_>, earlier: &[Stage<'_>]) -> Step {
-        let (control_plane, to) = (self.cluster.control_plane, stage.to);
+        let control_plane = self.cluster.control_plane;
+        let to = stage.to;
         let mut step = Step { soak: self.cluster.plan.soak, ..Step::default() };
         let mut values = self.values.with_versions(stage.from, to);
         let nodes: Vec<&Value> = stage.nodes.iter().chain(&stage.unplanned).copied().collect();
@@ -221,7 +222,9 @@ impl Writer<'_> {
 }
 
 fn node_title(stage: &Stage<'_>, commands: &PlatformCommands, nodes: &[&Value]) -> String {
-    let (to, count, pool) = (stage.to, plural(nodes.len(), "node"), &commands.nodes.pool);
+    let to = stage.to;
+    let count = plural(nodes.len(), "node");
+    let pool = &commands.nodes.pool;
     match (stage.target, nodes) {
         (Target::Pool { name: "", .. }, _) => format!("Upgrade each {pool} ({count}) to {to}"),
         (Target::Pool { name, .. }, _) => format!("Upgrade {pool} {name} ({count}) to {to}"),

@@ -64,7 +64,9 @@ impl<'a> Cluster<'a> {
             unplanned.partition(|node| plannable.contains(node.name()));
         let mut omitted: Vec<&str> = omitted.into_iter().map(ObjectExt::name).collect();
 
-        let (mut all, mut from, mut index) = (Vec::new(), self.plan.from, 0);
+        let mut all = Vec::new();
+        let mut from = self.plan.from;
+        let mut index = 0;
         for steps in self.plan.steps.chunk_by(|one, next| one.to.minor == next.to.minor) {
             let to = steps.iter().map(|step| step.to).max().unwrap_or(from);
             let mut stages = Stages { list: Vec::new(), from, to };
@@ -198,7 +200,8 @@ struct Stages<'a> {
 impl<'a> Stages<'a> {
     fn entry(&mut self, target: Target<'a>) -> &mut Stage<'a> {
         let at = self.list.iter().position(|stage| stage.target == target).unwrap_or_else(|| {
-            let (from, to) = (self.from, self.to);
+            let from = self.from;
+            let to = self.to;
             self.list.push(Stage {
                 target,
                 from,

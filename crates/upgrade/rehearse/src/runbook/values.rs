@@ -43,7 +43,8 @@ impl Values {
         let conditions = restores_etcd.then_some(Condition::RestoresEtcd).into_iter().collect();
         let mut values = Self { by_name: BTreeMap::new(), conditions, workloads: Vec::new() };
         for variable in &COMMANDS.variables {
-            let (name, meaning) = (variable.name.clone(), variable.meaning.clone());
+            let name = variable.name.clone();
+            let meaning = variable.meaning.clone();
             values.by_name.insert(name.clone(), Replacement::Variable { name, meaning });
             let labels = view.list("nodes").filter_map(|node| node.label(&variable.node_label));
             values.set_or_variable(&variable.name, only(labels), &variable.name);
@@ -75,7 +76,8 @@ impl Values {
 
     /// Sets a full version. Without a patch number, it is a variable such as `VERSION_1_34`.
     fn set_version(&mut self, name: &str, release: Release, purpose: &str) {
-        let (minor, key) = (release.minor.to_string(), name.to_owned());
+        let minor = release.minor.to_string();
+        let key = name.to_owned();
         let replacement = match release.patch {
             Some(_) => Replacement::Words(vec![release.to_string()]),
             None => Replacement::Variable {

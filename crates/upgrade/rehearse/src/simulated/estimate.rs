@@ -32,8 +32,10 @@ struct ReplacedPods<'a> {
 impl Runner<'_> {
     /// Estimates a step. `outages` are those that the control run does not have.
     pub(super) fn estimate(&self, done: &SimulatedStep<'_>, outages: &[ServiceOutage]) -> StepForecast {
-        let (before, after) = (done.began_on.state.view(), done.ended_on.state.view());
-        let (mut nodes, mut node_time) = (&[][..], DurationRange::default());
+        let before = done.began_on.state.view();
+        let after = done.ended_on.state.view();
+        let mut nodes = &[][..];
+        let mut node_time = DurationRange::default();
         let duration = if let ClusterPart::Nodes(wave) = &done.step.part {
             nodes = wave;
             let duration;

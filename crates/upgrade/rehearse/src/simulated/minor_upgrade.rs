@@ -173,7 +173,8 @@ impl<'a> MinorUpgrade<'a> {
 
     /// Collects the crashes and restarts of a control plane step, and returns their summary.
     fn judge_control_plane(&mut self, done: &SimulatedStep<'_>, baseline: &ControlBaseline) -> String {
-        let (run, release) = (&done.run, done.step.to.to_string());
+        let run = &done.run;
+        let release = done.step.to.to_string();
         let failed = baseline.new_failures(run).into_iter().map(|failure| {
             findings::program_failed(failure, self.runner.culprits(&done.began_on, failure), &release)
         });
@@ -193,7 +194,8 @@ impl<'a> MinorUpgrade<'a> {
 
     /// Returns all findings, and the estimates of the steps.
     pub(super) fn finish(mut self, control: &ControlRun) -> (Vec<Finding>, Vec<StepForecast>) {
-        let (new, end) = (self.new_failures(control, &self.copy), self.copy.state.view());
+        let new = self.new_failures(control, &self.copy);
+        let end = self.copy.state.view();
         for downtime in self.forecasts.iter_mut().flat_map(|step| &mut step.downtimes) {
             downtime.recovers = findings::has_ready_pod(&end, &downtime.service);
         }

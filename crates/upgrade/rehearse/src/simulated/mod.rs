@@ -148,8 +148,8 @@ pub fn rehearse_copy(
         Rehearsal::new(view, runner, progress).run(copy.clone())
     });
     let (chapters, forecasts): (Vec<_>, Vec<_>) = runs.into_iter().unzip();
-    let (mut chapters, forecast) =
-        (merge(chapters), forecasts.into_iter().reduce(Forecast::merge).unwrap_or_default());
+    let mut chapters = merge(chapters);
+    let forecast = forecasts.into_iter().reduce(Forecast::merge).unwrap_or_default();
     add_forecast(&mut chapters, plan, &forecast);
     if let Some(first) = chapters.first_mut() {
         simulation::describe_stand_ins(first, &copy.state);
@@ -201,7 +201,8 @@ fn left_out(copy: &InitialState) -> Vec<Gap> {
 
 /// Adds the estimates of each minor version to its chapter.
 fn add_forecast(chapters: &mut [Chapter], plan: &Plan, forecast: &Forecast) {
-    let (mut estimates, mut assumptions) = (&forecast.steps[..], Some(forecast.assumptions.join(" ")));
+    let mut estimates = &forecast.steps[..];
+    let mut assumptions = Some(forecast.assumptions.join(" "));
     let upgrades = chapters.iter_mut().filter(|chapter| chapter.id.starts_with("rehearse-"));
     for (chapter, steps) in upgrades.zip(upgrade::by_minor(plan)) {
         let Some((own, later)) = estimates.split_at_checked(steps.len()) else { return };

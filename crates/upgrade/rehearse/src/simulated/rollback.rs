@@ -51,7 +51,8 @@ impl Runner<'_> {
     /// Rolls back a step and all earlier ones, monitors the cluster, and upgrades it again.
     pub(crate) fn roll_back(&self, point: &RollbackPoint) -> Result<RollbackResult, SimulationError> {
         let RollbackPoint { step, copy, waves, addons, to } = point;
-        let (mut present, mut drained) = (self.start(copy), Duration::ZERO);
+        let mut present = self.start(copy);
+        let mut drained = Duration::ZERO;
         let mut is_blocked = false;
         for (at, (nodes, there)) in waves.iter().enumerate() {
             // Only the first wave is simulated. The others are assumed to take as long as their upgrade did.

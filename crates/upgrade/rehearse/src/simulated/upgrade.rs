@@ -59,7 +59,8 @@ impl<'a> Rehearsal<'a> {
         let mut chapters = Vec::new();
         let mut forecast = Forecast { steps: Vec::new(), assumptions: self.runner.assumptions() };
         for steps in by_minor(self.runner.plan) {
-            let (from, to) = (copy.apis, steps.iter().map(|step| step.to).max().unwrap_or(copy.apis));
+            let from = copy.apis;
+            let to = steps.iter().map(|step| step.to).max().unwrap_or(copy.apis);
             let is_idle = from.minor == to.minor && (from == to || to.patch.is_none());
             let title = match from.minor == to.minor {
                 true if is_idle => format!("Kubernetes {from} without an upgrade"),
@@ -149,12 +150,15 @@ impl<'a> Rehearsal<'a> {
         let begin = || MinorUpgrade::begin(&self.runner, copy);
         let (mut minor, mut simulation) =
             self.progress.count(&format!("starting a simulated copy on {from}"), begin)?;
-        let (mut done, mut rollback_points) = (Vec::new(), Vec::new());
+        let mut done = Vec::new();
+        let mut rollback_points = Vec::new();
         for (step, is_rolled_back) in steps.iter().zip(rolled_back(from, steps)) {
             let name = step_name(step, minor.waves.is_empty());
             done.push(self.progress.count(&name, || minor.run_step(&mut simulation, step, name.clone()))?);
             if is_rolled_back {
-                let (copy, waves, addons) = (minor.copy.clone(), minor.waves.clone(), minor.addons.clone());
+                let copy = minor.copy.clone();
+                let waves = minor.waves.clone();
+                let addons = minor.addons.clone();
                 rollback_points.push(RollbackPoint { step: name, copy, waves, addons, to: from });
             }
         }
@@ -241,7 +245,8 @@ impl<'a> Rehearsal<'a> {
             })
         }
         let Self { runner, progress, .. } = self;
-        let (control, restore) = (OnceLock::new(), OnceLock::new());
+        let control = OnceLock::new();
+        let restore = OnceLock::new();
         let rollbacks: Vec<_> = points.iter().map(|_| OnceLock::new()).collect();
         // The later a step, the longer its rollback takes. The longest jobs start first.
         let roll_back = points.iter().zip(&rollbacks).rev().map(|(point, result)| {

@@ -69,7 +69,8 @@ impl steps::Client for FakeLiveCluster {
 
     async fn run_command(&self, command: &str, variables: &[(&str, &str)]) -> Result<String, ClientError> {
         let of = |name: &str| variables.iter().find(|(of, _)| *of == name).map_or("", |(_, value)| value);
-        let (node, release) = (of("NODE"), of("RELEASE"));
+        let node = of("NODE");
+        let release = of("RELEASE");
         if command == "logs" {
             let is_upgraded = self.commands.borrow().iter().any(|done| done.starts_with("replace nodes n2"));
             return Ok(if node == "n2" && is_upgraded {
@@ -91,8 +92,8 @@ impl steps::Client for FakeLiveCluster {
         if matches!(command, "remove-api" | "remove-objects") {
             let config_maps = object::GroupVersionResource::new("", "v1", "configmaps");
             for config_map in self.world.snapshot().list("configmaps", None) {
-                let (namespace, name) =
-                    (config_map["metadata"]["namespace"].str(), config_map["metadata"]["name"].str());
+                let namespace = config_map["metadata"]["namespace"].str();
+                let name = config_map["metadata"]["name"].str();
                 self.user.request(Request::delete(&config_maps, namespace, name)).await.expect("it exists");
             }
         }
@@ -163,14 +164,20 @@ fn upgrade_after(
         ),
     ];
     let create = steps::Action::Create(objects.to_vec());
-    let (result, commands) = (Rc::new(RefCell::new(None)), Rc::new(RefCell::new(Vec::new())));
-    let (plan, world) = (Rc::new(plan.clone()), cluster.world.clone());
-    let (at_end, done) = (result.clone(), commands.clone());
+    let result = Rc::new(RefCell::new(None));
+    let commands = Rc::new(RefCell::new(Vec::new()));
+    let plan = Rc::new(plan.clone());
+    let world = cluster.world.clone();
+    let at_end = result.clone();
+    let done = commands.clone();
     cluster.user("team", move |ctx, client| {
-        let (plan, world, create) = (plan.clone(), world.clone(), create.clone());
+        let plan = plan.clone();
+        let world = world.clone();
+        let create = create.clone();
         let user = SimulatedUser::new(ctx, client, world.clone());
         let team = FakeLiveCluster { user, world, epoch, commands: done.clone(), logs, broken };
-        let (at_end, steps) = (at_end.clone(), steps.clone());
+        let at_end = at_end.clone();
+        let steps = steps.clone();
         async move {
             steps::execute(&team, &create, Duration::from_secs(60), 0).await.expect("the shop is made");
             steps::Client::sleep(&team, Duration::from_secs(60)).await;

@@ -138,7 +138,8 @@ impl controlplane::Program for CrashingManager {
             if state.list("services", None).all(|service| !service["spec"]["ipFamilies"].is_empty()) {
                 return std::future::pending().await;
             }
-            let (process, why) = (ctx.process_name().to_string(), "exited with code 2".to_owned());
+            let process = ctx.process_name().to_string();
+            let why = "exited with code 2".to_owned();
             let log = vec!["panic: index out of range [0] with length 0".to_owned()];
             place.world.failures.borrow_mut().push(controlplane::ProgramFailure {
                 process,
@@ -222,7 +223,8 @@ fn the_waves_of_nodes_share_one_control_plane() {
 fn the_progress_counts_every_part_of_every_seed() {
     let view = view(cluster());
     let plan = Plan::new(&view, Some("1.35"), "1.37").unwrap();
-    let (begun, total) = (AtomicUsize::new(0), AtomicUsize::new(0));
+    let begun = AtomicUsize::new(0);
+    let total = AtomicUsize::new(0);
     let progress = |stage: &rehearse::Stage<'_>| {
         assert!(stage.done <= begun.fetch_add(1, Ordering::SeqCst), "{}", stage.name);
         total.store(stage.total, Ordering::SeqCst);

@@ -106,8 +106,9 @@ fn evaluate(results: &mut CheckResults, namespace: &str, directory: &str, output
 fn mounted(pods: &[Value], claims: &[Value]) -> (BTreeMap<MountGroup, Vec<String>>, Vec<String>) {
     let known: BTreeMap<(&str, &str), &Value> =
         claims.iter().map(|claim| ((claim.namespace(), claim.name()), claim)).collect();
-    let (mut mounts, mut left_out, mut seen) =
-        (BTreeMap::<MountGroup, Vec<String>>::new(), Vec::new(), Vec::new());
+    let mut mounts = BTreeMap::<MountGroup, Vec<String>>::new();
+    let mut left_out = Vec::new();
+    let mut seen = Vec::new();
     for pod in pods.iter().filter(|pod| pod.phase() == "Running" && !pod.is_deleting()) {
         let namespace = pod.namespace();
         let named = pod["spec"]["volumes"].items().iter().filter_map(|volume| {

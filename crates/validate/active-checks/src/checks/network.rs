@@ -88,8 +88,9 @@ async fn run(resources: &TestResources<'_>, mut results: CheckResults) -> CheckR
         (*name, resources.run_pod(&resources.namespace, &pod).await)
     }));
     // The failures by destination: pods on a node, the Service's IP address, and its DNS name.
-    let (mut pods, mut services, mut names) =
-        (BTreeMap::<&str, Failures<'_>>::new(), Failures::new(), Failures::new());
+    let mut pods = BTreeMap::<&str, Failures<'_>>::new();
+    let mut services = Failures::new();
+    let mut names = Failures::new();
     for (from, answer) in asked.await {
         let text = match answer {
             Ok(text) => text,

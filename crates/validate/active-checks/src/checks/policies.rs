@@ -67,7 +67,8 @@ async fn evaluate(resources: &TestResources<'_>, results: &mut CheckResults) -> 
         let reason = parse_lines(&text).next().map(|(_, reason)| reason.to_owned());
         reason.ok_or(ActiveCheckError::EmptyLog)
     };
-    let (guarded, open) = (&urls[0], &urls[1]);
+    let guarded = &urls[0];
+    let open = &urls[1];
     // These connections must work without a policy, or their later failure would prove nothing.
     let before = [("before-stranger", "stranger", guarded), ("before-mute", "mute", open)];
     let before = before.map(async |(name, role, url)| ask(name, role, format!("reach={url}")).await);

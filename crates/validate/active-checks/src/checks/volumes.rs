@@ -69,7 +69,8 @@ async fn write_and_read(
         },
     });
     resources.create_in_namespace(CLAIMS, object).await?;
-    let (directory, text) = (format!("/volumes/{claim}"), format!("{} {class}", resources.namespace));
+    let directory = format!("/volumes/{claim}");
+    let text = format!("{} {class}", resources.namespace);
     let ran = async |name: &str, args: &[&str]| {
         let name = format!("{name}-{nth}");
         let pod = CanaryPod { claims: vec![(&claim, false)], ..CanaryPod::new(&name, args) };

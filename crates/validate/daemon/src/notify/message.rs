@@ -229,7 +229,8 @@ mod tests {
     fn the_escaped_text_fits_slacks_limit_and_counts_what_it_omits() {
         let report = report(120, &"&".repeat(1_000));
         let message = Message::of_report(&report, Time::UNIX_EPOCH);
-        let (slack, webhook) = (message.for_slack(), message.for_webhook());
+        let slack = message.for_slack();
+        let webhook = message.for_webhook();
         assert!(slack["text"].str().chars().count() <= TEXT_CHARS_MAX);
         assert!(slack["text"].str().ends_with("\nand 119 more"));
         assert_eq!((webhook["changes"].items().len(), webhook["omitted"].as_i64()), (ENTRIES_MAX, Some(20)));

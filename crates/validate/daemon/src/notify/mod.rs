@@ -102,7 +102,8 @@ impl Engine {
 
     /// Sends one receiver's notifications in order, forever.
     pub(crate) async fn deliver(self: Rc<Self>, at: usize) {
-        let (receiver, mut pause) = (&self.config.receivers[at], PAUSE_MIN);
+        let receiver = &self.config.receivers[at];
+        let mut pause = PAUSE_MIN;
         loop {
             let sql = "SELECT id, body FROM outbox WHERE receiver = ? ORDER BY id LIMIT 1";
             let Some((id, body)) =

@@ -110,7 +110,8 @@ impl Receiver {
         let resolve_secret = |node: &Node<'_>| {
             (context.resolve_secret)(node.text()?).map_err(|error| node.error(error.to_string()))
         };
-        let (slack, webhook) = (fields.get("slack"), fields.get("webhook"));
+        let slack = fields.get("slack");
+        let webhook = fields.get("webhook");
         let kind = if slack.is_some() { ReceiverKind::Slack } else { ReceiverKind::Webhook };
         let name = fields.or("name", kind.as_str().to_owned(), read_name)?;
         let authorization = fields.maybe("authorization", resolve_secret)?;
@@ -165,7 +166,8 @@ impl Receiver {
 
     /// Sends the result of a single command, and retries after a transient error.
     pub async fn send_report(&self, report: &Report) -> Result<(), DeliveryError> {
-        let (client, body) = (Client::default(), self.body(&Message::of_report(report, host::clock::now())));
+        let client = Client::default();
+        let body = self.body(&Message::of_report(report, host::clock::now()));
         let mut attempt = 1;
         loop {
             let response = client.open(self.request(body.clone())).await;

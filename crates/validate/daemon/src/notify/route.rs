@@ -40,7 +40,8 @@ impl Route {
     /// Reads the fields `tasks` and `severities`. `known` has the names of the file's tasks.
     pub(super) fn read(fields: &mut Fields<'_>, known: &[&str]) -> Read<Self> {
         let task = |node: &Node<'_>| -> Read<Regex> {
-            let (text, pattern) = (node.text()?, read_pattern(node)?);
+            let text = node.text()?;
+            let pattern = read_pattern(node)?;
             // Tasks from Testkube objects are not known yet.
             let may_be_testkube = text.starts_with('*')
                 || ["testtrigger", "testworkflow"].iter().any(|kind| text.starts_with(kind));

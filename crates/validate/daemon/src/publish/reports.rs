@@ -66,10 +66,12 @@ pub(super) fn of(report: &Report, before: &[&Value]) -> BTreeMap<String, Value> 
     // Small Reports come first, so that their unused share of the budget goes to larger ones.
     let mut groups = Vec::from_iter(groups);
     groups.sort_by_key(|(_, found)| found.len());
-    let (mut left, mut contents) = (BYTES_MAX, BTreeMap::new());
+    let mut left = BYTES_MAX;
+    let mut contents = BTreeMap::new();
     for (at, (namespace, found)) in groups.iter().enumerate() {
-        let (share, mut bytes, mut results) =
-            ((left / (groups.len() - at)).min(REPORT_BYTES_MAX), HEAD_BYTES, Vec::new());
+        let share = (left / (groups.len() - at)).min(REPORT_BYTES_MAX);
+        let mut bytes = HEAD_BYTES;
+        let mut results = Vec::new();
         for result in found.iter().take(RESULTS_MAX).cloned() {
             let size = stored_size(&result);
             if bytes + size > share {

@@ -32,7 +32,8 @@ pub fn check_trigger(object: &Value) -> Result<(), TriggerError> {
 
 fn read(object: &Value) -> Result<(), TestkubeError> {
     let wanted = &object["spec"]["testSelector"];
-    let (name, labels) = (trigger::pattern(wanted, "name")?, trigger::selector(&wanted["labelSelector"])?);
+    let name = trigger::pattern(wanted, "name")?;
+    let labels = trigger::selector(&wanted["labelSelector"])?;
     if name.is_none() && labels.is_everything() {
         return Err(TestkubeError::EmptyTestSelector);
     }

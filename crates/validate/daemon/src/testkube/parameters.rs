@@ -22,7 +22,8 @@ pub(super) fn read(spec: &Value) -> Result<Vec<(String, Vec<TemplatePart>)>, Tes
     ];
     let mut all = Vec::from(own.map(|(name, piece)| (format!("WATCHER_EVENT_{name}"), vec![piece])));
     for (name, value) in spec["actionParameters"]["config"].entries() {
-        let (name, text) = (name.as_str(), crate::trigger::plain(value));
+        let name = name.as_str();
+        let text = crate::trigger::plain(value);
         let wrong = || TestkubeError::UnsupportedParameter { name: name.to_owned() };
         all.push((name.to_owned(), pieces(&text).ok_or_else(wrong)?));
     }

@@ -89,7 +89,8 @@ pub(super) fn read(task: &str, object: &Value) -> Result<Vec<Rc<Trigger>>, Testk
     let name = spec["event"].str();
     let event = EVENTS.into_iter().find(|event| event.name == name);
     let event = event.ok_or_else(|| TestkubeError::UnsupportedEvent { name: name.to_owned() })?;
-    let (by_event, by_labels) = (selector(&spec["selector"])?, selector(&wanted["labelSelector"])?);
+    let by_event = selector(&spec["selector"])?;
+    let by_labels = selector(&wanted["labelSelector"])?;
     let is_unknown = |key: &&str| key.starts_with("testkube.io/agent-") || *key == "testkube.io/namespace";
     if let Some(key) = by_event.requirements().iter().map(Requirement::key).find(is_unknown) {
         return Err(TestkubeError::AgentSelector { key: key.to_owned() });
@@ -157,7 +158,8 @@ fn targets(
 }
 
 fn read_match(written: &Value, event: EventType) -> Result<FieldMatch, TestkubeError> {
-    let (operator, path) = (written["operator"].str(), written["path"].str());
+    let operator = written["operator"].str();
+    let path = written["path"].str();
     let test = OPERATORS.into_iter().find(|(name, _)| *name == operator).map(|(_, test)| test);
     let test = test.ok_or_else(|| TestkubeError::UnknownOperator { operator: operator.to_owned() })?;
     if test.needs_past() && [CREATED.name, DELETED.name].contains(&event.name) {
@@ -170,7 +172,8 @@ fn read_match(written: &Value, event: EventType) -> Result<FieldMatch, TestkubeE
 }
 
 fn read_waits(trigger: &mut Trigger, spec: &Value) -> Result<(), TestkubeError> {
-    let (conditions, probes) = (&spec["conditionSpec"], spec["probeSpec"]["probes"].items());
+    let conditions = &spec["conditionSpec"];
+    let probes = spec["probeSpec"]["probes"].items();
     if !trigger.is_deletion() {
         trigger.conditions = conditions["conditions"].items().to_vec();
     }

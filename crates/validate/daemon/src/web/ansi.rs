@@ -69,7 +69,8 @@ pub(super) fn spans<'a>(lines: impl Iterator<Item = &'a str>) -> Vec<Item> {
     let mut spans: Vec<Item> = Vec::new();
     for line in lines {
         // Only color codes are left in the line, and each ends with `m`.
-        let (line, mut style) = (workflow::colored_line(line) + "\n", Style::default());
+        let line = workflow::colored_line(line) + "\n";
+        let mut style = Style::default();
         for (at, piece) in line.split("\x1b[").enumerate() {
             let (parameters, words) = piece.split_once('m').filter(|_| at > 0).unwrap_or(("", piece));
             style.apply(parameters);

@@ -66,7 +66,8 @@ impl RequestContext<'_> {
             return Err(ErrorResponse(StatusCode::METHOD_NOT_ALLOWED, "The API is read-only.".to_owned()));
         }
         let engine = &self.server.engine;
-        let (store, task) = (&engine.store, self.field("task"));
+        let store = &engine.store;
+        let task = self.field("task");
         let limit = self.number("limit", LIMIT_DEFAULT, LIMIT_MAX)?;
         json_body(&match path {
             ["status"] => {
@@ -78,7 +79,8 @@ impl RequestContext<'_> {
             }
             ["tasks"] => {
                 self.allow(&["limit", "continue"])?;
-                let (tasks, after) = (engine.tasks.borrow(), self.field("continue"));
+                let tasks = engine.tasks.borrow();
+                let after = self.field("continue");
                 let tasks = tasks.values().filter(|task| task.name > after).take(limit as usize + 1);
                 page(tasks.map(|task| self.task_json(task)).collect::<Result<_, _>>()?, limit, "name")
             }
@@ -87,7 +89,8 @@ impl RequestContext<'_> {
                 if store.number("SELECT count(*) FROM tasks WHERE task = ?", &[&task])? == 0 {
                     return Err(not_found("task"));
                 }
-                let (days, now) = (self.number("days", 30, DAYS_MAX)?, engine.now());
+                let days = self.number("days", 30, DAYS_MAX)?;
+                let now = engine.now();
                 let day = |(date, of): &(String, Figures)| {
                     let mut day = figures(of);
                     day.set(&["date"], Value::from(date));
@@ -99,8 +102,8 @@ impl RequestContext<'_> {
             }
             ["runs"] => {
                 self.allow(&["task", "state", "limit", "continue"])?;
-                let (state, before) =
-                    (self.word("state", &RUN_STATES)?, self.number("continue", i64::MAX, i64::MAX)?);
+                let state = self.word("state", &RUN_STATES)?;
+                let before = self.number("continue", i64::MAX, i64::MAX)?;
                 let sql = "SELECT * FROM runs WHERE ? IN ('', task) AND ? IN ('', state) AND id < ? ORDER BY id DESC LIMIT ?";
                 page(
                     store.rows(sql, &[&task, &state, &before, &(limit + 1)])?.iter().map(run).collect(),
@@ -110,7 +113,8 @@ impl RequestContext<'_> {
             }
             ["runs", id] => {
                 let found = self.find_run(id)?;
-                let (mut json, here) = (run(&found), format!("{}/runs/{}", self.server.prefix.0, found.id));
+                let mut json = run(&found);
+                let here = format!("{}/runs/{}", self.server.prefix.0, found.id);
                 let steps = self.steps(&found, |_| 0).await?;
                 let steps = steps.iter().enumerate().skip(1).map(|(at, step)| {
                     value!({"name": &step.name, "status": &step.status, "reason": &step.reason, "log": format!("{here}/steps/{at}")})
@@ -124,10 +128,8 @@ impl RequestContext<'_> {
             }
             ["findings"] => {
                 self.allow(&["task", "state", "severity", "limit", "continue"])?;
-                let (state, severity) = (
-                    self.word("state", &["open", "resolved"])?,
-                    self.word("severity", &["fail", "error", "warn"])?,
-                );
+                let state = self.word("state", &["open", "resolved"])?;
+                let severity = self.word("severity", &["fail", "error", "warn"])?;
                 let before = self.number("continue", i64::MAX, i64::MAX)?;
                 let sql = "SELECT * FROM shown_findings WHERE ? IN ('', task) AND ? IN ('', iif(gone, 'resolved', 'open'))
                            AND ? IN ('', outcome) AND id < ? ORDER BY id DESC LIMIT ?";
@@ -143,7 +145,8 @@ impl RequestContext<'_> {
     }
 
     fn task_json(&self, task: &Task) -> Result<Value, ErrorResponse> {
-        let (engine, name) = (&self.server.engine, &task.name);
+        let engine = &self.server.engine;
+        let name = &task.name;
         let last =
             engine.store.rows("SELECT * FROM runs WHERE task = ? ORDER BY id DESC LIMIT 1", &[name])?;
         let due = engine.store.value("SELECT due FROM tasks WHERE task = ?", &[name])?;

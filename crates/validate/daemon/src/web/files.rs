@@ -28,7 +28,8 @@ const MEDIA_TYPES: [(&str, &str); 6] = [
 
 /// Returns the end of a text file.
 pub(super) fn tail(path: &Path) -> std::io::Result<String> {
-    let (mut file, mut bytes) = (File::open(path)?, Vec::new());
+    let mut file = File::open(path)?;
+    let mut bytes = Vec::new();
     file.seek(SeekFrom::Start(file.metadata()?.len().saturating_sub(TAIL_BYTES)))?;
     file.take(TAIL_BYTES).read_to_end(&mut bytes)?;
     Ok(String::from_utf8_lossy(&bytes).into_owned())
@@ -36,7 +37,9 @@ pub(super) fn tail(path: &Path) -> std::io::Result<String> {
 
 /// Returns the relative paths of all files below a directory.
 pub(super) fn below(directory: &Path) -> Vec<String> {
-    let (mut directories, mut files, mut left) = (vec![String::new()], Vec::new(), ENTRIES_MAX);
+    let mut directories = vec![String::new()];
+    let mut files = Vec::new();
+    let mut left = ENTRIES_MAX;
     while let Some(way) = directories.pop() {
         for entry in directory.join(&way).read_dir().into_iter().flatten().flatten().take(left) {
             left -= 1;
@@ -136,8 +139,8 @@ impl RequestContext<'_> {
     }
 
     pub(super) fn file_of_pages(&self, at: &str, path: &[&str]) -> WebResult {
-        let (directory, path) =
-            (at.parse().ok().and_then(|at: usize| self.server.pages.get(at)), path.join("/"));
+        let directory = at.parse().ok().and_then(|at: usize| self.server.pages.get(at));
+        let path = path.join("/");
         file(directory.filter(|_| is_page(&path)).ok_or_else(|| not_found("file"))?, &path, Author::Seaworthy)
     }
 

@@ -54,7 +54,8 @@ pub(super) fn table(entries: &[FindingRow], empty: &str) -> Block {
 
 impl RequestContext<'_> {
     pub(super) fn overview(&self) -> WebResult {
-        let (engine, store) = (&self.server.engine, &self.server.engine.store);
+        let engine = &self.server.engine;
+        let store = &self.server.engine.store;
         let sql = "SELECT count(DISTINCT identity) FROM shown_findings WHERE gone IS NULL AND standing = 'counted' AND outcome = ?";
         let count = |outcome: &str| store.number(sql, &[&outcome]).map(|count| count as usize);
         let problems: Vec<_> = engine
@@ -102,7 +103,8 @@ impl RequestContext<'_> {
 
     /// Returns the result of each layer of the live cluster. A finding that several tasks report counts once.
     fn layers(&self) -> DbResult<Option<Block>> {
-        let (store, mut checks) = (&self.server.engine.store, Vec::new());
+        let store = &self.server.engine.store;
+        let mut checks = Vec::new();
         let sql = "SELECT name, layer, group_concat(DISTINCT stages), max(errors), min(outcome = 'skip') FROM shown_checks
                    WHERE stages != '' AND layer != '' GROUP BY layer, name";
         for (name, layer, stages, has_errors, is_skipped) in

@@ -95,7 +95,8 @@ impl RequestContext<'_> {
     pub(super) fn log_in(&self) -> WebResult {
         let wrong = || ErrorResponse(StatusCode::UNAUTHORIZED, "Invalid token.".to_owned());
         let (token, _) = self.server.tokens.find(&self.field("token")).ok_or_else(wrong)?;
-        let (end, next) = ((self.server.engine.now() + SESSION_SECONDS).to_string(), self.field("next"));
+        let end = (self.server.engine.now() + SESSION_SECONDS).to_string();
+        let next = self.field("next");
         let is_here = next.starts_with('/')
             && !next.starts_with("//")
             && next.chars().all(|c| c.is_ascii_graphic() && c != '\\');

@@ -151,7 +151,8 @@ impl WebServer {
             response.headers_mut().entry(name).or_insert(HeaderValue::from_static(value));
         }
         // The query is not logged, because it may contain anything that a user has typed.
-        let (status, duration_ms) = (response.status().as_u16(), began.elapsed().as_millis() as u64);
+        let status = response.status().as_u16();
+        let duration_ms = began.elapsed().as_millis() as u64;
         tracing::debug!(method = %head.method, path = head.uri.path(), status, duration_ms, "web request");
         response
     }

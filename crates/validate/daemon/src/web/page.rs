@@ -151,8 +151,8 @@ impl RequestContext<'_> {
     }
 
     pub(super) fn error_page(&self, ErrorResponse(status, why): &ErrorResponse) -> Response<Full<Bytes>> {
-        let (mut title, needs_token) =
-            (status.canonical_reason().unwrap_or_default(), *status == StatusCode::UNAUTHORIZED);
+        let mut title = status.canonical_reason().unwrap_or_default();
+        let needs_token = *status == StatusCode::UNAUTHORIZED;
         let mut blocks =
             Vec::from_iter((!why.is_empty()).then(|| Block::Line(vec![text(why).class("problem")])));
         if needs_token {

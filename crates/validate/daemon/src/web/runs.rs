@@ -32,7 +32,8 @@ fn took(run: &Run) -> Item {
 
 impl RequestContext<'_> {
     pub(super) fn runs(&self) -> WebResult {
-        let (store, task) = (&self.server.engine.store, self.field("task"));
+        let store = &self.server.engine.store;
+        let task = self.field("task");
         let runs = store.rows(
             "SELECT * FROM runs WHERE ? IN ('', task) ORDER BY id DESC LIMIT ? OFFSET ?",
             &[&task, &ROWS, &self.offset()],
@@ -61,7 +62,8 @@ impl RequestContext<'_> {
 
     pub(super) async fn run(&self, id: &str) -> WebResult {
         let run = self.find_run(id)?;
-        let (directory, here) = (self.server.runs.join(run.id.to_string()), format!("/runs/{}", run.id));
+        let directory = self.server.runs.join(run.id.to_string());
+        let here = format!("/runs/{}", run.id);
         let facts = vec![
             ("Result", badge(&run.state).detail(&run.summary)),
             ("Task", task(&run.task)),

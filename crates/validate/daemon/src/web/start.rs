@@ -54,7 +54,8 @@ impl RequestContext<'_> {
         let engine = &self.server.engine;
         self.require_admin()?;
         let task = engine.task(&self.field("task")).ok_or_else(|| not_found("task"))?;
-        let (mut object, mut cause) = (Value::Null, self.by_user("started manually"));
+        let mut object = Value::Null;
+        let mut cause = self.by_user("started manually");
         if task.needs_event() {
             let [kind, namespace, name] =
                 ["kind", "namespace", "name"].map(|name| self.field(name).trim().to_owned());

@@ -41,7 +41,9 @@ impl StepLog {
 /// the last line is always kept.
 pub(super) fn read(output: &Path, bytes_max: impl Fn(usize) -> usize) -> Vec<StepLog> {
     let Ok(file) = File::open(output) else { return Vec::new() };
-    let (mut steps, mut open, mut current) = (vec![StepLog::default()], BTreeMap::new(), 0);
+    let mut steps = vec![StepLog::default()];
+    let mut open = BTreeMap::new();
+    let mut current = 0;
     for line in BufReader::new(file.take(OUTPUT_BYTES_MAX)).split(b'\n').map_while(Result::ok) {
         let line = String::from_utf8_lossy(&line);
         let end = line.starts_with('<').then(|| END.captures(&line)).flatten();

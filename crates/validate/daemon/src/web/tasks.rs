@@ -35,7 +35,8 @@ impl RequestContext<'_> {
     }
 
     fn task(&self, task: &Task) -> DbResult<Vec<Item>> {
-        let (store, name) = (&self.server.engine.store, &task.name);
+        let store = &self.server.engine.store;
+        let name = &task.name;
         let last =
             store.rows::<Run>("SELECT * FROM runs WHERE task = ? ORDER BY id DESC LIMIT 1", &[name])?.pop();
         let sql = "SELECT group_concat(count || ' ' || label, ', ') FROM counters WHERE name = 'skips' AND owner = ?";

@@ -20,7 +20,8 @@ pub(super) fn durations(of: &Figures) -> String {
 impl RequestContext<'_> {
     /// Returns a table with the totals of 7 and 30 days, and the figures of each day.
     pub(super) fn trend(&self, task: &str) -> DbResult<Block> {
-        let (store, now) = (&self.server.engine.store, self.server.engine.now());
+        let store = &self.server.engine.store;
+        let now = self.server.engine.now();
         let mut periods = Vec::new();
         for days in [7, DAYS_SHOWN] {
             periods

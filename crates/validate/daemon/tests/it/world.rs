@@ -203,8 +203,10 @@ pub fn settings(name: &str, mode: &str) -> String {
 
 impl World {
     pub fn new(sim: Sim) -> Self {
-        let (outside, mut database) = (Rc::<Outside>::default(), Connection::open_in_memory().unwrap());
-        let (writes, commits) = (SendWrapper::new(outside.clone()), SendWrapper::new(outside.clone()));
+        let outside = Rc::<Outside>::default();
+        let mut database = Connection::open_in_memory().unwrap();
+        let writes = SendWrapper::new(outside.clone());
+        let commits = SendWrapper::new(outside.clone());
         database.update_hook(Some(move |_, _: &str, _: &str, _| writes.is_dirty.set(true))).unwrap();
         database.commit_hook(Some(move || commits.at_commit())).unwrap();
         let logging = tracing::subscriber::set_default(outside.log.clone());

@@ -119,7 +119,8 @@ impl Driver {
             _library: library,
         };
         driver.check("cannot initialize the NVIDIA driver", begin(0))?;
-        let (mut number, mut devices) = (0, 0);
+        let mut number = 0;
+        let mut devices = 0;
         driver.check("cannot read the version of the NVIDIA driver", version(&raw mut number))?;
         driver.check("cannot count the GPUs", count(&raw mut devices))?;
         (driver.version, driver.count) = (number, devices);
@@ -136,7 +137,8 @@ impl Driver {
     }
 
     pub(super) fn name(&self, number: i32) -> String {
-        let (mut device, mut name) = (0, [0_u8; 256]);
+        let mut device = 0;
+        let mut name = [0_u8; 256];
         // The last byte stays zero.
         let told = (self.get)(&raw mut device, number) == 0
             && (self.name)(name.as_mut_ptr().cast(), name.len() as c_int - 1, device) == 0;
@@ -146,7 +148,9 @@ impl Driver {
 
     /// Loads a PTX program that defines the kernel `answer` onto a device.
     pub(super) fn open(&self, number: i32, program: &str, threads: u32) -> Result<Session<'_>, DriverError> {
-        let (mut device, mut context, mut module) = (0, null_mut(), null_mut());
+        let mut device = 0;
+        let mut context = null_mut();
+        let mut module = null_mut();
         self.check("cannot find the GPU", (self.get)(&raw mut device, number))?;
         self.check("cannot create a CUDA context", (self.retain)(&raw mut context, device))?;
         // From here on, dropping the session releases the device's context.
@@ -179,7 +183,8 @@ impl Driver {
 impl Session<'_> {
     /// Returns free and total memory in bytes.
     pub(super) fn memory(&self) -> Result<(u64, u64), DriverError> {
-        let (mut free, mut total) = (0, 0);
+        let mut free = 0;
+        let mut total = 0;
         self.driver
             .check("cannot read the GPU memory usage", (self.driver.memory)(&raw mut free, &raw mut total))?;
         Ok((free as u64, total as u64))

@@ -117,7 +117,8 @@ impl Amqp {
         let start = self.wait(START).await?;
         self.product =
             ["product", "version"].map(|name| property(&start, name).unwrap_or_default()).join(" ");
-        let (user, password) = (&target.user, target.password.as_ref().map_or("", Secret::expose));
+        let user = &target.user;
+        let password = target.password.as_ref().map_or("", Secret::expose);
         // With these capabilities, the server says why it accepts no messages or no login.
         let names = ["connection.blocked", "authentication_failure_close"];
         let flags = names.map(|name| [&short(name)[..], b"t\x01"].concat()).concat();
@@ -169,7 +170,8 @@ impl Amqp {
             match method {
                 _ if method == wanted => return Ok(rest.to_vec()),
                 CLOSE | CHANNEL_CLOSE => {
-                    let (code, message) = (rest.try_get_u16()?, text(&mut rest)?);
+                    let code = rest.try_get_u16()?;
+                    let message = text(&mut rest)?;
                     if method == CHANNEL_CLOSE {
                         // Only the channel closes; the connection stays open.
                         self.send(1, CHANNEL_CLOSE_OK, &[]).await?;
@@ -270,7 +272,8 @@ impl Session for Amqp {
         let mut api = HttpClient::on_port(context, port).await?;
         for (name, code, outcome) in HEALTH {
             let answer = api.get(&format!("/api/health/checks/{name}")).await?;
-            let (check, result) = (format!("health check {name:?}"), &mut context.result);
+            let check = format!("health check {name:?}");
+            let result = &mut context.result;
             let reason = reason(&json::parse(&answer.body).unwrap_or_default());
             match answer.status {
                 200 => {}

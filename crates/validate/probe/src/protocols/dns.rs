@@ -148,7 +148,8 @@ impl Session for DnsSession {
         let kind = if query.is_empty() { self.kind.clone() } else { query.to_uppercase() };
         let parsed = kind.parse().ok().filter(|_| TYPES.contains(&&*kind));
         let kind: RecordType = parsed.ok_or(DnsError::UnknownType { kind })?;
-        let (mut failure, mut is_searching) = (DnsError::NxDomain, true);
+        let mut failure = DnsError::NxDomain;
+        let mut is_searching = true;
         for name in &self.candidates {
             if !is_searching && *name != self.name {
                 continue;

@@ -194,7 +194,8 @@ impl Session for Kafka {
 
     async fn examine(&mut self, context: &mut ProbeContext) -> Result<(), ProbeError> {
         let Some(metadata) = self.metadata.take() else { return Ok(()) };
-        let (target, result) = (&context.target, &mut context.result);
+        let target = &context.target;
+        let result = &mut context.result;
         let brokers = counted(metadata.brokers.len() as u64, "broker");
         result.add_fact(format!("{brokers}, {}", counted(partitions(&metadata).count() as u64, "partition")));
         if let Some(wanted) = target.number::<usize>("brokers").filter(|n| metadata.brokers.len() < *n) {

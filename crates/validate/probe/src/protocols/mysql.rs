@@ -108,7 +108,8 @@ async fn open(context: &mut ProbeContext) -> Result<Box<dyn Session>, ProbeError
 async fn connect(context: &mut ProbeContext, tls_mode: TlsMode) -> Result<MySql, ProbeError> {
     let target = &*context.target.clone();
     let is_socket = target.hosts.iter().all(|host| target.dial_address(host).is_socket());
-    let (connection, codec) = (context.connect().await?, PacketCodec::default());
+    let connection = context.connect().await?;
+    let codec = PacketCodec::default();
     let mut session = MySql { connection, codec, input: BytesMut::new(), flags: CapabilityFlags::empty() };
     session.codec.max_allowed_packet = LOGIN_PACKET_BYTES_MAX;
     let packet = context.phase(Phase::Login, session.receive()).await?;
@@ -221,7 +222,10 @@ impl MySql {
         let proof = login.respond(&mut step, &login.nonce)?;
         let user = Some(if login.target.user.is_empty() { "root" } else { &login.target.user }.as_bytes());
         let database = Some(host::url::unescape(&login.target.path).into_bytes()).filter(|it| !it.is_empty());
-        let (proof, plugin, flags, limit) = (proof.data(), Some(plugin), self.flags, PACKET_BYTES_MAX);
+        let proof = proof.data();
+        let plugin = Some(plugin);
+        let flags = self.flags;
+        let limit = PACKET_BYTES_MAX;
         let response = HandshakeResponse::new(proof, (8, 0, 0), user, database, plugin, flags, None, limit);
         self.codec.max_allowed_packet = RESPONSE_BYTES_MAX;
         self.send(&serialize(response)).await?;
@@ -251,7 +255,8 @@ impl MySql {
         if count == 0 {
             return Ok(Vec::new());
         }
-        let (mut columns, mut rows) = (Vec::<Column>::new(), Vec::new());
+        let mut columns = Vec::<Column>::new();
+        let mut rows = Vec::new();
         while let Some(packet) = self.receive_until_end().await? {
             columns.push(ParseBuf(&packet).parse(()).map_err(malformed)?);
         }
@@ -334,7 +339,8 @@ impl Session for MySql {
         let state = self.run("select @@version, @@max_connections, @@read_only, current_user()").await?;
         let state = state.first().ok_or(ProbeError::Truncated)?;
         let [version, limit, read_only, account] = [0, 1, 2, 3].map(|at| text(state, at).unwrap_or_default());
-        let (is_mariadb, is_read_only) = (version.contains("MariaDB"), !matches!(&*read_only, "0" | "OFF"));
+        let is_mariadb = version.contains("MariaDB");
+        let is_read_only = !matches!(&*read_only, "0" | "OFF");
         let name = if is_mariadb { "" } else { "MySQL " };
         result.add_fact(format!("{name}{version}{}", if is_read_only { ", read-only" } else { "" }));
         if is_read_only && context.target.option("target_session_attrs") == Some("read-write") {

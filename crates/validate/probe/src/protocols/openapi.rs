@@ -61,7 +61,8 @@ pub(crate) enum OpenApiError {
 }
 
 async fn open(context: &mut ProbeContext) -> Result<Box<dyn Session>, ProbeError> {
-    let (http, target) = (HttpClient::open(context, true).await?, context.target.clone());
+    let http = HttpClient::open(context, true).await?;
+    let target = context.target.clone();
     Ok(Box::new(OpenApiSession { http, target, document: Value::Null }))
 }
 
@@ -145,7 +146,8 @@ fn readable(document: &Value) -> Vec<(String, Value)> {
         if operation.is_null() {
             return None;
         }
-        let (mut url, mut url_query) = (path.to_owned(), Vec::new());
+        let mut url = path.to_owned();
+        let mut url_query = Vec::new();
         for parameter in item["parameters"].items().iter().chain(operation["parameters"].items()) {
             let parameter = contract::resolve(document, parameter);
             let schema = contract::resolve(document, &parameter["schema"]);

@@ -108,7 +108,8 @@ impl PostgresError {
 impl From<tokio_postgres::Error> for ProbeError {
     fn from(error: tokio_postgres::Error) -> Self {
         if let Some(response) = error.as_db_error() {
-            let (state, message) = (response.code().code().to_owned(), response.message().to_owned());
+            let state = response.code().code().to_owned();
+            let message = response.message().to_owned();
             return PostgresError::Server { state, message }.into();
         }
         let is_closed = error.is_closed();
@@ -143,7 +144,8 @@ impl Postgres {
     /// behind in a pooled connection.
     async fn run(&mut self, sql: &str) -> Result<Vec<Row>, ProbeError> {
         let read = async {
-            let (mut rows, mut messages) = (Vec::new(), Box::pin(self.client.simple_query_raw(sql).await?));
+            let mut rows = Vec::new();
+            let mut messages = Box::pin(self.client.simple_query_raw(sql).await?);
             while let Some(message) = messages.try_next().await? {
                 if let (SimpleQueryMessage::Row(row), true) = (message, rows.len() < ROWS_MAX) {
                     let columns = (0..row.len()).map(|at| Ok(row.try_get(at)?.map(str::to_owned)));

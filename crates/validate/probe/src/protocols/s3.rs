@@ -94,7 +94,8 @@ pub(crate) enum S3Error {
 async fn open(context: &mut ProbeContext) -> Result<Box<dyn Session>, ProbeError> {
     let target = context.target.clone();
     let region = credentials::setting(&target, "region", "region").await.unwrap_or("us-east-1".to_owned());
-    let (mut bucket, mut prefix) = (target.first_host().host.as_str(), target.path.as_str());
+    let mut bucket = target.first_host().host.as_str();
+    let mut prefix = target.path.as_str();
     let endpoint = if target.has_port {
         (bucket, prefix) = prefix.split_once('/').unwrap_or((prefix, ""));
         let scheme = if target.tls_mode() == TlsMode::Disabled { "http" } else { "https" };
@@ -138,7 +139,8 @@ impl S3Session {
         settings.uri_path_normalization_mode = signing::UriPathNormalizationMode::Disabled;
         let parameters = aws_sigv4::sign::v4::SigningParams::builder().identity(&identity).settings(settings);
         let parameters = parameters.region(&self.region).name("s3").time(SystemTime::now()).build().ok()?;
-        let (host, body) = ([("host", self.http.host())].into_iter(), SignableBody::Bytes(body.as_bytes()));
+        let host = [("host", self.http.host())].into_iter();
+        let body = SignableBody::Bytes(body.as_bytes());
         let request = SignableRequest::new(method.as_str(), path, host, body).ok()?;
         let (instructions, _) = signing::sign(request, &parameters.into()).ok()?.into_parts();
         instructions.headers().map(|(name, value)| name.parse().ok().zip(value.parse().ok())).collect()

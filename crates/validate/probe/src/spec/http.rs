@@ -173,7 +173,8 @@ impl HttpSpec {
     }
 
     fn check_protocol(&self, target: &Target) -> Result<(), HttpSpecError> {
-        let (has_http_url, is_grpc) = (target.protocol.is_http(), target.protocol.is_grpc());
+        let has_http_url = target.protocol.is_http();
+        let is_grpc = target.protocol.is_grpc();
         let is_plain = has_http_url && target.protocol.prefix.is_empty();
         let misplaced = [
             (self.method.is_some() && !is_plain, "a method", "HTTP"),

@@ -105,19 +105,23 @@ impl Address {
         let (user, password) = login.split_once(':').unwrap_or((login, ""));
         // JDBC drivers decode their options as forms do.
         let query = if is_jdbc { query.replace('+', "%20") } else { query.to_owned() };
-        let (hosts, path) = (hosts.to_owned(), path.to_owned());
+        let hosts = hosts.to_owned();
+        let path = path.to_owned();
         Ok(Self { protocol, scheme, user: unescape(user), password: unescape(password), hosts, path, query })
     }
 }
 
 /// Converts `key=value key = 'a \' b'` to a query (PostgreSQL's manual, "Keyword/Value Connection Strings").
 fn libpq_pairs(text: &str) -> Result<String, TargetError> {
-    let (mut pairs, mut rest) = (Vec::new(), text);
+    let mut pairs = Vec::new();
+    let mut rest = text;
     while !rest.is_empty() {
         let (key, after) = rest.split_once('=').ok_or(TargetError::InvalidPairs)?;
-        let (key, after) = (key.trim_end(), after.trim_start());
+        let key = key.trim_end();
+        let after = after.trim_start();
         let is_quoted = after.starts_with('\'');
-        let (mut characters, mut value) = (after[usize::from(is_quoted)..].chars(), String::new());
+        let mut characters = after[usize::from(is_quoted)..].chars();
+        let mut value = String::new();
         loop {
             match characters.next() {
                 None if is_quoted => return Err(TargetError::InvalidPairs),

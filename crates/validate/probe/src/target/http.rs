@@ -114,7 +114,8 @@ impl Target {
 }
 
 pub(crate) fn server_url(scheme: &str, address: &HostPort) -> Url {
-    let (scheme, host) = (scheme.to_owned(), address.host.clone());
+    let scheme = scheme.to_owned();
+    let host = address.host.clone();
     Url { scheme, login: None, host, port: Some(address.port), path: String::new() }
 }
 

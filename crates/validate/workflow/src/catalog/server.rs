@@ -77,7 +77,8 @@ fn respond(mut stream: TcpStream, rules: &[Rule]) -> io::Result<()> {
     if let Some(greeting) = rules.iter().find(|rule| rule.request.is_empty()) {
         stream.write_all(&greeting.response)?;
     }
-    let (mut received, mut buffer) = (Vec::<u8>::new(), [0; 4096]);
+    let mut received = Vec::<u8>::new();
+    let mut buffer = [0; 4096];
     while received.len() < UNMATCHED_BYTES_MAX {
         let matches = rules.iter().filter(|rule| !rule.request.is_empty()).filter_map(|rule| {
             Some((received.windows(rule.request.len()).position(|window| window == rule.request)?, rule))

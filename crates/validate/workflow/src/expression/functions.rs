@@ -53,7 +53,8 @@ const FUNCTIONS: &[(&str, Function)] = &[
         if size < 1.0 { Err(EvalError::EmptyChunk) } else { Ok(chunks(list(args)?, size as usize)) }
     }),
     ("at", |args, _| {
-        let (of, position) = (first_arg(args)?, args.get(1).unwrap_or(&Value::Null));
+        let of = first_arg(args)?;
+        let position = args.get(1).unwrap_or(&Value::Null);
         let index = || Ok::<_, EvalError>(number(position)?.trunc() as usize);
         match of {
             Value::Map(map) => Ok(map.get(&text(position)).cloned().unwrap_or_default()),
@@ -209,7 +210,9 @@ fn shell_quote(word: &str) -> String {
 /// Splits a line into shell words, without expansion. This is not `shlex`, which treats `#` as the start of a
 /// comment.
 fn shell_split(line: &str) -> Result<Vec<String>, EvalError> {
-    let (mut shell_split, mut word, mut quoted) = (Vec::new(), None::<String>, None);
+    let mut shell_split = Vec::new();
+    let mut word = None::<String>;
+    let mut quoted = None;
     let mut characters = line.chars();
     while let Some(character) = characters.next() {
         match (character, quoted) {
@@ -257,7 +260,8 @@ const GO_LAYOUT: [(&str, &str); 23] = [
 ];
 
 fn date(layout: &str) -> Result<Value, EvalError> {
-    let (mut format, mut rest) = (String::new(), layout);
+    let mut format = String::new();
+    let mut rest = layout;
     while let Some(character) = rest.chars().next() {
         let part = GO_LAYOUT.iter().find(|(part, _)| rest.starts_with(part));
         let (length, directive) =
@@ -311,7 +315,8 @@ fn join_path(parent: &str, child: &str) -> String {
 fn relative_path(path: &str, base: &str) -> String {
     let steps =
         |path: &str| path.split('/').filter(|step| !step.is_empty()).map(str::to_owned).collect::<Vec<_>>();
-    let (path, base) = (steps(path), steps(base));
+    let path = steps(path);
+    let base = steps(base);
     let common = path.iter().zip(&base).take_while(|(only_arg, other)| only_arg == other).count();
     let up = base[common..].iter().map(|_| "..");
     let steps: Vec<&str> = up.chain(path[common..].iter().map(String::as_str)).collect();

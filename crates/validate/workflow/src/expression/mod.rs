@@ -216,7 +216,8 @@ fn apply_operator(
             Value::from(text(a) + &text(b))
         }
         _ => {
-            let (a, b) = (number(a)?, number(b)?);
+            let a = number(a)?;
+            let b = number(b)?;
             match operator {
                 ">" => Value::Bool(a > b),
                 "<" => Value::Bool(a < b),

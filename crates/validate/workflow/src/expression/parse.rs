@@ -80,7 +80,8 @@ impl Parser<'_> {
         loop {
             match self.peek() {
                 Some(Token::Operator(operator, next)) if level.is_none_or(|level| *next > level) => {
-                    let (operator, next) = (*operator, *next);
+                    let operator = *operator;
+                    let next = *next;
                     self.at += 1;
                     left =
                         Expression::Binary(operator, Box::new(left), Box::new(self.operation(Some(next))?));

@@ -161,7 +161,9 @@ fn literal_length(rest: &str) -> Option<usize> {
         };
         return Some(rest.char_indices().find(|next| !is_part(*next)).map_or(rest.len(), |(at, _)| at));
     }
-    let (mut depth, mut in_text, mut is_escaped) = (0_usize, false, false);
+    let mut depth = 0_usize;
+    let mut in_text = false;
+    let mut is_escaped = false;
     for (at, character) in rest.char_indices() {
         match character {
             _ if is_escaped => is_escaped = false,

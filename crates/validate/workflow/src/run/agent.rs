@@ -64,7 +64,8 @@ pub fn run(args: &[String], runtime: &Handle) -> Result<(), AgentError> {
     let mounts = mounts.items().iter().map(|path| path.str().to_owned()).collect();
     let directories = SharedDirectories::in_pod(Path::new(VOLUMES).join(FILES_VOLUME), mounts);
     let args: Vec<&str> = args.iter().map(String::as_str).collect();
-    let (mut input, mut output) = (std::io::stdin().lock(), std::io::stdout().lock());
+    let mut input = std::io::stdin().lock();
+    let mut output = std::io::stdout().lock();
     match &args[..] {
         ["prepare"] => prepare()?,
         ["release"] => fs::write(RELEASE_FILE, "")?,

@@ -99,7 +99,8 @@ impl Runner for ClusterRunner {
         let client = self.runtime.block_on(Client::open(&self.client_config));
         let client = client.map_err(|error| ClusterError::Open(Box::new(error)))?;
         let api = Arc::new(Api { client, namespace, runtime: self.runtime.clone() });
-        let (cancel, is_service) = (spec.cancel.clone(), spec.is_service);
+        let cancel = spec.cancel.clone();
+        let is_service = spec.is_service;
         let placement = Mutex::new(Placement::new(api, spec, self.image.clone(), timeout)?);
         Ok(Arc::new(PodSandbox {
             placement,
@@ -225,7 +226,8 @@ impl Sandbox for PodSandbox {
     }
 
     fn passes_probe(&self, task: &ContainerTask, limit: Duration) -> bool {
-        let (seconds, request) = (limit.as_secs().max(1).to_string(), step::request(task, ""));
+        let seconds = limit.as_secs().max(1).to_string();
+        let request = step::request(task, "");
         let cancel = self.cancel.child(CancelReason::TimedOut, Some(limit + PROBE_OVERHEAD));
         let probed = self.pod().and_then(|pod| {
             let name = pod.layout.name(self.current.load(Ordering::Relaxed));

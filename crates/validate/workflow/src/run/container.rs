@@ -92,8 +92,9 @@ impl Runner for ContainerRunner {
             });
         let directories = directories.map_err(|error| SandboxError::file(&root, error))?;
         let name = format!("seaworthy-{}-{at}", std::process::id());
-        let (engine, kubeconfigs, host_env) =
-            (self.engine.clone(), self.kubeconfigs.clone(), self.host_env.clone());
+        let engine = self.engine.clone();
+        let kubeconfigs = self.kubeconfigs.clone();
+        let host_env = self.host_env.clone();
         Ok(Arc::new(ContainerSandbox {
             engine,
             name,

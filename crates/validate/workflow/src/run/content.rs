@@ -45,7 +45,8 @@ pub(crate) fn fetch_content(executor: &mut Executor<'_>, content: &Value) -> Res
         |template: &Value| render(template.str(), &scope).map(|path| absolute_path(&path, &directory));
     let mut files = Vec::new();
     for file in content["files"].items() {
-        let (path, from) = (path_of(&file["path"])?, &file["contentFrom"]);
+        let path = path_of(&file["path"])?;
+        let from = &file["contentFrom"];
         let body = if from.is_null() {
             render(file["content"].str(), &scope)?
         } else {
@@ -138,7 +139,8 @@ fn read_authority(executor: &Executor<'_>, files: &[File], path: String) -> Resu
 
 fn fetch_tarball(executor: &Executor<'_>, url: &str, path: &str) -> Result<(), StepError> {
     let temp_dir = host::files::temporary_directory("content").map_err(StepError::Staging)?;
-    let (packed, unpacked) = (temp_dir.path().join("tarball"), temp_dir.path().join("unpacked"));
+    let packed = temp_dir.path().join("tarball");
+    let unpacked = temp_dir.path().join("unpacked");
     let run = |command: &mut Command| {
         run_tool(piped(command), TOOL_TIMEOUT, &|| executor.cancel.reason().is_some())
     };
@@ -177,7 +179,8 @@ pub(crate) fn with_runtime_functions(
 ) -> Scope {
     let directory = scope.text("workingDir");
     let directory = if directory.is_empty() { "/data".to_owned() } else { directory };
-    let (sandbox, config) = (sandbox.clone(), config.clone());
+    let sandbox = sandbox.clone();
+    let config = config.clone();
     scope.set_runtime_functions(Arc::new(move |name, args| {
         let texts: Vec<String> = args.iter().map(text).collect();
         let first = texts.first().map_or("", String::as_str);
@@ -222,7 +225,8 @@ pub(crate) fn unpack(packed: &[u8]) -> Result<Vec<(String, Vec<u8>)>, SandboxErr
     let mut archive = tar::Archive::new(packed);
     let entries = archive.entries().map_err(SandboxError::Archive)?;
     let read = entries.map(|entry| {
-        let (mut entry, mut content) = (entry?, Vec::new());
+        let mut entry = entry?;
+        let mut content = Vec::new();
         entry.read_to_end(&mut content)?;
         Ok((entry.path()?.display().to_string(), content))
     });

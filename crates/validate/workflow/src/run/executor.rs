@@ -185,7 +185,8 @@ impl<'f> Executor<'f> {
         }
         let outer_cancel = self.cancel.clone();
         let outer_path = std::mem::replace(&mut self.path, path);
-        let (had_failed, group_had_failed) = (self.has_failed, self.group_has_failed);
+        let had_failed = self.has_failed;
+        let group_had_failed = self.group_has_failed;
         let attempts = step.retry.as_ref().map_or(0, |retry| retry.count) + 1;
         for attempt in 1..=attempts {
             // Each attempt has the whole timeout.
@@ -323,7 +324,8 @@ impl<'f> Executor<'f> {
         }
         let mut task = self.prepare_task(container, &scope)?;
         task.env.push((STEP_OUTPUTS_VARIABLE.to_owned(), STEP_OUTPUTS_DIRECTORY.to_owned()));
-        let (last, reported) = (Mutex::new(VecDeque::new()), Mutex::new(BTreeSet::new()));
+        let last = Mutex::new(VecDeque::new());
+        let reported = Mutex::new(BTreeSet::new());
         let on_line = |line: &str| {
             if let Some(program) = missing_command(line) {
                 let mut reported = reported.lock().unwrap_or_else(PoisonError::into_inner);

@@ -60,7 +60,8 @@ impl Checkout {
     /// (variables for git), `authority` (CA certificates), `knownHosts`, `attempts` and `delayMs`.
     pub(super) fn new(mut fields: Value) -> Result<Self, GitError> {
         let invalid = |field, expected| Err(GitError::Invalid { field, expected });
-        let (uri, revision) = (fields["uri"].str().to_owned(), fields["revision"].str());
+        let uri = fields["uri"].str().to_owned();
+        let revision = fields["revision"].str();
         if uri.is_empty() || uri.starts_with('-') || uri.contains(char::is_control) {
             return invalid("uri", "expected an address such as https://example.com/tests.git");
         }
@@ -175,7 +176,8 @@ struct Git<'a> {
 
 impl Git<'_> {
     fn attempt(&self) -> Result<(), GitError> {
-        let (user, token) = (self.fields["username"].str(), self.fields["token"].str());
+        let user = self.fields["username"].str();
+        let token = self.fields["token"].str();
         match self.fields["authType"].str() {
             "header" => self.check_out(None),
             _ if user.is_empty() && token.is_empty() => self.check_out(None),
@@ -202,7 +204,8 @@ impl Git<'_> {
         fs::create_dir(&repository)?;
         let env = self.environment(login)?;
         let run = |args: &[&str]| self.run(&env, args, None);
-        let (uri, revision) = (self.fields["uri"].str(), self.fields["revision"].str());
+        let uri = self.fields["uri"].str();
+        let revision = self.fields["revision"].str();
         let patterns = sparse_patterns(&self.fields["paths"], self.fields["cone"].bool());
         let filter: &[&str] = if patterns.is_empty() { &[] } else { filter };
         let download = |command: &[&str], operands: &[&str]| {

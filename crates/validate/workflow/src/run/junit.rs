@@ -21,7 +21,8 @@ impl JunitSummary {
     pub(crate) fn read(name: &str, text: &str) -> Option<Self> {
         let mut reader = Reader::from_str(text);
         let mut tests = Self { name: name.to_owned(), ..Self::default() };
-        let (mut case, mut is_report) = (String::new(), false);
+        let mut case = String::new();
+        let mut is_report = false;
         loop {
             match reader.read_event().ok()? {
                 Event::Start(tag) | Event::Empty(tag) => match tag.local_name().as_ref() {

@@ -24,7 +24,8 @@ pub(crate) fn instances(strategy: &Value, scope: &Scope) -> Result<Vec<Scope>, M
             })
             .collect()
     };
-    let (matrix, shards) = (lists("matrix")?, lists("shards")?);
+    let matrix = lists("matrix")?;
+    let shards = lists("shards")?;
     let number = |field: &str| match &strategy[field] {
         Value::Null => Ok(None),
         given => number(given, scope)
@@ -51,7 +52,8 @@ pub(crate) fn instances(strategy: &Value, scope: &Scope) -> Result<Vec<Scope>, M
         }
     }
     let copy = |index: usize| {
-        let (matrix_index, shard_index) = (index / shard_count, index % shard_count);
+        let matrix_index = index / shard_count;
+        let shard_index = index % shard_count;
         let counters = [
             ("index", index),
             ("count", total),
@@ -72,7 +74,8 @@ pub(crate) fn instances(strategy: &Value, scope: &Scope) -> Result<Vec<Scope>, M
         }
         for (name, items) in &shards {
             // The first shards take the remainder.
-            let (each, more) = (items.len() / shard_count, items.len() % shard_count);
+            let each = items.len() / shard_count;
+            let more = items.len() % shard_count;
             let from = shard_index * each + shard_index.min(more);
             let to = from + each + usize::from(shard_index < more);
             scope.set(format!("shard.{name}"), items[from..to].iter().cloned().collect::<Value>());

@@ -38,7 +38,8 @@ pub(crate) fn run_streaming(
         Err(error) => return ExitOutcome::Error(format!("{name}: {error}")),
     };
     let lines = lines(reader);
-    let (mut stopped, mut is_open) = (None, true);
+    let mut stopped = None;
+    let mut is_open = true;
     let status = loop {
         if is_open {
             match lines.recv_timeout(POLL) {

@@ -188,7 +188,9 @@ impl Executor<'_> {
             }
         }
         let is_awaited = !execute["async"].bool();
-        let (run, cancel, depth) = (self.run, &self.cancel, self.depth + 1);
+        let run = self.run;
+        let cancel = &self.cancel;
+        let depth = self.depth + 1;
         let done = map_parallel(&wanted, parallelism(execute), |_, (workflow, overrides, name)| {
             run.execute(workflow, overrides, name.clone(), cancel, depth)
         });

@@ -119,7 +119,8 @@ impl ProcessSandbox {
             let passed = self.host_env.iter().rfind(|(passed, _)| passed == name);
             passed.map(|(_, value)| value.clone()).or_else(|| std::env::var(name).ok()).unwrap_or_default()
         };
-        let (kubeconfigs, path) = (variable("KUBECONFIG"), variable("PATH"));
+        let kubeconfigs = variable("KUBECONFIG");
+        let path = variable("PATH");
         let default_kubeconfig = Path::new(&variable("HOME")).join(".kube/config");
         let files = std::env::split_paths(&kubeconfigs).chain([default_kubeconfig, self.executable.clone()]);
         let directories =

@@ -111,7 +111,8 @@ impl Executor<'_> {
     /// Creates a sandbox for each instance of a service, and defines the `services.NAME` variable.
     fn prepare(&mut self, name: &str, spec: &Value) -> Result<Vec<RunningService>, StepError> {
         let scope = content::with_runtime_functions(self.scope.clone(), &self.sandbox, &self.run.config);
-        let (mut services, mut addresses) = (Vec::new(), Vec::new());
+        let mut services = Vec::new();
+        let mut addresses = Vec::new();
         for mut scope in instances(spec, &scope)? {
             // A service inherits only the environment variables that are marked `global`.
             let mut container = spec.clone();
@@ -180,7 +181,8 @@ impl Executor<'_> {
             && !has_ended()
             && self.cancel.sleep(Duration::from_millis(20)).is_none()
         {}
-        let (started, probe) = (Instant::now(), &service.probe);
+        let started = Instant::now();
+        let probe = &service.probe;
         let seconds = |field: &str, default: i64| {
             Duration::from_secs(probe[field].as_i64().unwrap_or(default).max(0) as u64)
         };

@@ -56,7 +56,8 @@ pub(crate) fn task(
     for (field, _) in CONTAINER.fields().filter(|(field, _)| !["env", "envFrom"].contains(field)) {
         rest.set_or_omit(&[field], container[*field].clone());
     }
-    let (shell, variables) = (container["shell"].as_str(), container["env"].items());
+    let shell = container["shell"].as_str();
+    let variables = container["env"].items();
     let mut container = render_all(&interpolate(&rest, &CONTAINER, &scope)?)?;
     // The kubelet expands `subPathExpr`, so the pod needs the variables that it names.
     let mounts = container["volumeMounts"].to_string();
@@ -87,7 +88,8 @@ pub(crate) fn outline(container: &Value) -> ContainerTask {
     for (field, _) in CONTAINER.fields().filter(|(field, _)| !["env", "envFrom"].contains(field)) {
         rest.set_or_omit(&[field], container[*field].clone());
     }
-    let (shell, directory) = (container["shell"].as_str().map(str::to_owned), working_directory(container));
+    let shell = container["shell"].as_str().map(str::to_owned);
+    let directory = working_directory(container);
     ContainerTask {
         shell,
         command: list("command"),

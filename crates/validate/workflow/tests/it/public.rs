@@ -73,7 +73,8 @@ fn plans_run_what_the_files_say_in_that_order() {
             }
             let plan = Plan::new(&library, workflow, &[], &Scope::default());
             let plan = plan.unwrap_or_else(|why| panic!("{}: {}: {why}", path.display(), workflow.name));
-            let (mut wanted, mut found) = (Vec::new(), Vec::new());
+            let mut wanted = Vec::new();
+            let mut found = Vec::new();
             written(&workflow.value["spec"], &mut wanted);
             planned(&plan.root, &mut found);
             assert_eq!(found, wanted, "{}: {}", path.display(), workflow.name);

@@ -27,7 +27,8 @@ pub fn runbook_markdown(report: &Report) -> String {
 
 /// Writes the runbook as a collapsed part of the Markdown report, which already lists the findings.
 pub(in crate::write) fn markdown_section(report: &Report) -> Option<String> {
-    let (procedure, decision) = (procedure(report.runbook.as_ref()?), decision(report));
+    let procedure = procedure(report.runbook.as_ref()?);
+    let decision = decision(report);
     Some(format!(
         "\n<details><summary>Runbook for the maintenance window</summary>\n{decision}{procedure}\n</details>\n"
     ))
@@ -57,7 +58,8 @@ fn commands(lines: &[String], indent: usize) -> String {
 
 fn finding(finding: &Finding) -> String {
     let basis = finding.basis.map(|basis| format!(", {}", basis.words())).unwrap_or_default();
-    let (object, title) = (plain(&finding.shown_object()), plain(&finding.title));
+    let object = plain(&finding.shown_object());
+    let title = plain(&finding.title);
     let mut text = format!("- **{object}** (`{}`{basis}): {title}\n", finding.code);
     let mut detail = |name: &str, detail: &str| text += &format!("  - {name}: {}\n", plain(detail));
     if let Some(reason) = &finding.standing_reason {

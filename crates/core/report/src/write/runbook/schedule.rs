@@ -44,7 +44,9 @@ impl<'a> Schedule<'a> {
         let total: Duration = runbook.window().1;
         let percent =
             |part: Duration| format!("{:.2}", 100.0 * part.as_secs_f64() / total.as_secs_f64().max(1.0));
-        let (mut earliest, mut latest, mut steps) = (Duration::ZERO, Duration::ZERO, Vec::new());
+        let mut earliest = Duration::ZERO;
+        let mut latest = Duration::ZERO;
+        let mut steps = Vec::new();
         for (step, number) in runbook.steps.iter().zip(1..) {
             let rest = total.saturating_sub(latest);
             let rows = step.downtimes.iter().take(SERVICES_MAX).map(|downtime| DowntimeRow {
@@ -120,7 +122,8 @@ impl<'a> Schedule<'a> {
 }
 
 fn range((shortest, longest): (Duration, Duration), format: fn(Duration) -> String) -> String {
-    let (shortest, longest) = (format(shortest), format(longest));
+    let shortest = format(shortest);
+    let longest = format(longest);
     if shortest == longest { shortest } else { format!("{shortest} to {longest}") }
 }
 

@@ -21,7 +21,8 @@ pub fn compact(report: &Report, options: &TextOptions) -> String {
             (Standing::Waived, Some(reason)) => format!(" (waived: {reason})"),
             (standing, _) => format!(" ({})", standing.as_str()),
         };
-        let (badge, object) = (page.badge(finding.outcome), page.paint(BOLD, &finding.shown_object()));
+        let badge = page.badge(finding.outcome);
+        let object = page.paint(BOLD, &finding.shown_object());
         let basis = basis_tag(finding).map(|tag| format!(" {tag}")).unwrap_or_default();
         let line = format!("{badge} {} {chapter}{object}: {}{basis}{standing}", finding.code, finding.title);
         page.line(&line.replace('\n', " "));

@@ -110,7 +110,8 @@ impl Page {
     }
 
     fn finding(&mut self, entry: &Ranked<'_>) {
-        let (finding, verbose) = (entry.finding, self.options.verbose);
+        let finding = entry.finding;
+        let verbose = self.options.verbose;
         let tag = match finding.standing {
             Standing::Counted => finding.impact.map(|impact| format!("[{}]", impact.words())),
             other => Some(format!("({})", other.as_str())),
@@ -178,7 +179,8 @@ impl Page {
     }
 
     fn checks(&mut self, chapter: &Chapter) {
-        let (checks, verbose) = (&chapter.checks, self.options.verbose);
+        let checks = &chapter.checks;
+        let verbose = self.options.verbose;
         let is_alone = checks.len() == 1 && chapter.prose.is_empty();
         let names = checks.iter().map(|check| columns(&check.name)).max().unwrap_or(0).min(self.width() / 3);
         if !checks.is_empty() {

@@ -23,7 +23,9 @@ use crate::workload::{DesiredState, WITH_TEMPLATES};
 ///
 /// DNS pods that exist but are not Ready are reported by `pod-health`.
 pub(super) fn judge_service(context: &mut CheckContext<'_>, service: &Value) -> bool {
-    let (view, indexes, namespace) = (context.view(), context.indexes(), service.namespace());
+    let view = context.view();
+    let indexes = context.indexes();
+    let namespace = service.namespace();
     let selector = |service: &Value| Selector::from_map(&service["spec"]["selector"]);
     let has_pods = |service: &Value| {
         service["spec"]["selector"].is_empty()

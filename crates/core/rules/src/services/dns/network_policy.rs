@@ -25,7 +25,8 @@ pub(super) fn access(policy: &Value, client: &Value, server: &Server<'_>) -> Acc
         };
         let is_for_dns = !ports.is_empty();
         let is_server = |peer: &Value| {
-            let (block, namespaces) = (&peer["ipBlock"], &peer["namespaceSelector"]);
+            let block = &peer["ipBlock"];
+            let namespaces = &peer["namespaceSelector"];
             if !block.is_null() {
                 return server.may_be_in(block["cidr"].str(), block["except"].items(), client, is_for_dns);
             }

@@ -52,14 +52,16 @@ fn is_admin(policy: &Value) -> bool {
 }
 
 fn admin_peer_matches(peer: &Value, endpoint: &Endpoint<'_>) -> bool {
-    let (namespaces, pods) = (&peer["namespaces"], &peer["pods"]);
+    let namespaces = &peer["namespaces"];
+    let pods = &peer["pods"];
     !namespaces.is_null() && endpoint.may_match(namespaces, &Value::Null)
         || !pods.is_null() && endpoint.may_match(&pods["namespaceSelector"], &pods["podSelector"])
 }
 
 fn admin_rule_allows(rule: &Value, server: &Server<'_>) -> bool {
     let is_dns = |port: &Value| {
-        let (number, range) = (&port["portNumber"], &port["portRange"]);
+        let number = &port["portNumber"];
+        let range = &port["portRange"];
         number["protocol"] == "UDP" && server.listens_on(&number["port"], &Value::Null)
             || range["protocol"] == "UDP" && server.listens_on(&range["start"], &range["end"])
             || port["namedPort"].as_str().is_some_and(|name| server.port_name == Some(name))
@@ -80,7 +82,8 @@ fn calico_rule_allows(rule: &Value, server: &Server<'_>) -> bool {
         }
         None => server.listens_on(port, &Value::Null),
     };
-    let (protocol, destination) = (&rule["protocol"], &rule["destination"]);
+    let protocol = &rule["protocol"];
+    let destination = &rule["destination"];
     let is_udp = protocol.is_null() || *protocol == "UDP" || protocol.int() == UDP_NUMBER;
     let text = object::json::to_string(destination);
     let is_wide =

@@ -49,7 +49,8 @@ pub(super) struct Server<'a> {
 
 /// Returns the pods of the cluster DNS and of NodeLocal DNSCache, or else the usual ones.
 pub(super) fn all<'a>(context: &CheckContext<'a>) -> Vec<Server<'a>> {
-    let (view, indexes) = (context.view(), context.indexes());
+    let view = context.view();
+    let indexes = context.indexes();
     let live = |namespace: &str, labels: &Value| {
         let mut pods = indexes.pods(namespace, &Selector::from_map(labels));
         pods.retain(|pod| is_live(pod, true));

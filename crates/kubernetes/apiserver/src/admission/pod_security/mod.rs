@@ -87,7 +87,8 @@ impl<D: Driver> Call<'_, D> {
         if !errors.is_empty() && (admission.creates() || errors != known_errors) {
             return Err(StatusError::invalid(&self.group_kind(), namespace.name(), &errors));
         }
-        let (new, old) = (policy.enforce, before.enforce);
+        let new = policy.enforce;
+        let old = before.enforce;
         let is_laxer = new.version == old.version && new.level <= old.level;
         if admission.creates() || new == old || new.level == Level::Privileged || is_laxer {
             return Ok(());
@@ -141,7 +142,8 @@ impl<D: Driver> Call<'_, D> {
 /// Orders the first pod of each controller before its replicas.
 fn prioritized<'a>(pods: impl Iterator<Item = &'a Value>) -> Vec<&'a Value> {
     let mut seen: Vec<&str> = Vec::new();
-    let (mut first, mut rest) = (Vec::new(), Vec::new());
+    let mut first = Vec::new();
+    let mut rest = Vec::new();
     for pod in pods {
         match pod.controller_of() {
             Some(owner) if seen.contains(&owner.uid) => rest.push(pod),
@@ -159,7 +161,8 @@ fn prioritized<'a>(pods: impl Iterator<Item = &'a Value>) -> Vec<&'a Value> {
 /// Returns whether an update changes the pod's images, the only mutable fields that are relevant here.
 fn changes_images(new: &Value, old: &Value) -> bool {
     let same_list = |list: &str| {
-        let (new, old) = (new["spec"][list].items(), old["spec"][list].items());
+        let new = new["spec"][list].items();
+        let old = old["spec"][list].items();
         new.len() == old.len() && new.iter().zip(old).all(|(new, old)| new["image"] == old["image"])
     };
     let before = old["spec"]["ephemeralContainers"].items();

@@ -27,7 +27,8 @@ impl Strategy for CrdStrategy {
     fn default(&self, object: &mut Value) -> Result<(), QuantityError> {
         let kind = object["spec"]["names"]["kind"].str().to_owned();
         let names = &object["spec"]["names"];
-        let (singular, list_kind) = (names["singular"].is_empty(), names["listKind"].is_empty());
+        let singular = names["singular"].is_empty();
+        let list_kind = names["listKind"].is_empty();
         if !kind.is_empty() && singular {
             object.set(&["spec", "names", "singular"], kind.to_lowercase());
         }

@@ -162,7 +162,8 @@ impl Checker {
             ));
         }
         let ty = &schema["type"];
-        let (list_type, map_type) = (&schema["x-kubernetes-list-type"], &schema["x-kubernetes-map-type"]);
+        let list_type = &schema["x-kubernetes-list-type"];
+        let map_type = &schema["x-kubernetes-map-type"];
         self.needs_type(schema, "x-kubernetes-map-type", "object", path);
         if !map_type.is_null() && !matches!(map_type.str(), "atomic" | "granular") {
             let path = path.child("x-kubernetes-map-type");
@@ -200,7 +201,8 @@ impl Checker {
         if schema[name].is_null() || *ty == wanted {
             return;
         }
-        let (path, rule) = (path.child("type"), format!("must be {wanted} if {name} is specified"));
+        let path = path.child("type");
+        let rule = format!("must be {wanted} if {name} is specified");
         self.about_schema.push(if ty.is_empty() {
             FieldError::required(&path, &rule)
         } else {
@@ -224,7 +226,8 @@ impl Checker {
     }
 
     fn list_with_keys(&mut self, schema: &Value, path: &FieldPath) {
-        let (keys, items) = (&schema["x-kubernetes-list-map-keys"], &schema["items"]);
+        let keys = &schema["x-kubernetes-list-map-keys"];
+        let items = &schema["items"];
         let keys_path = path.child("x-kubernetes-list-map-keys");
         if keys.is_empty() {
             let rule = "must not be empty if x-kubernetes-list-type is map";
@@ -307,7 +310,8 @@ impl Checker {
 
     fn wording(&mut self, raw: &Value, rule: &Rule, schema: &Schema, path: &FieldPath) {
         let lines = |text: &str| text.contains(['\n', '\r']);
-        let (source, message) = (rule.rule.trim(), rule.message.trim());
+        let source = rule.rule.trim();
+        let message = rule.message.trim();
         let invalid = |name: &str, why: &str| FieldError::invalid(&path.child(name), &raw[name], why);
         let required = |name: &str, why: &str| FieldError::required(&path.child(name), why);
         let errors = &mut self.about_schema;

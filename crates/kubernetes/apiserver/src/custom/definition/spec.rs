@@ -271,7 +271,8 @@ fn validate_subresources(subresources: &Value, path: &FieldPath, errors: &mut Ve
     }
     let path = path.child("scale");
     for (name, below) in [("specReplicasPath", ".spec"), ("statusReplicasPath", ".status")] {
-        let (found, path) = (&scale[name], path.child(name));
+        let found = &scale[name];
+        let path = path.child(name);
         if found.is_empty() {
             errors.push(FieldError::required(&path, ""));
         } else if validate_simple_path(found, &path, errors) && !found.str().starts_with(&format!("{below}."))
@@ -279,7 +280,8 @@ fn validate_subresources(subresources: &Value, path: &FieldPath, errors: &mut Ve
             errors.push(FieldError::invalid(&path, found, &format!("should be a json path under {below}")));
         }
     }
-    let (found, path) = (&scale["labelSelectorPath"], path.child("labelSelectorPath"));
+    let found = &scale["labelSelectorPath"];
+    let path = path.child("labelSelectorPath");
     let is_below = [".spec.", ".status."].iter().any(|below| found.str().starts_with(below));
     if !found.is_empty() && validate_simple_path(found, &path, errors) && !is_below {
         errors.push(FieldError::invalid(&path, found, "should be a json path under either .spec or .status"));
@@ -315,7 +317,8 @@ fn validate_selectable(fields: &Value, schema: &Value, path: &FieldPath, errors:
     let schema = Schema::read(schema);
     let mut seen: Vec<String> = Vec::new();
     for (at, field) in fields.items().iter().enumerate() {
-        let (found, path) = (&field["jsonPath"], path.index(at).child("jsonPath"));
+        let found = &field["jsonPath"];
+        let path = path.index(at).child("jsonPath");
         if found.is_empty() {
             errors.push(FieldError::required(&path, ""));
             continue;
@@ -354,7 +357,8 @@ fn validate_conversion(conversion: &Value, path: &FieldPath, errors: &mut Vec<Fi
     let webhook = &conversion["webhook"];
     let client_path = path.child("webhookClientConfig");
     let reviews_path = path.child("conversionReviewVersions");
-    let (client, reviews) = (&webhook["clientConfig"], &webhook["conversionReviewVersions"]);
+    let client = &webhook["clientConfig"];
+    let reviews = &webhook["conversionReviewVersions"];
     if conversion["strategy"] != "Webhook" {
         let rule = "should not be set when strategy is not set to Webhook";
         if !client.is_null() {

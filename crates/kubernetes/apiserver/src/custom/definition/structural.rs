@@ -267,7 +267,8 @@ fn check_mentioned_fields(
     }
     for (name, property) in &demands.properties {
         let name = name.as_str();
-        let (at, by) = (at.child("properties").key(name), by.child("properties").key(name));
+        let at = at.child("properties").key(name);
+        let by = by.child("properties").key(name);
         check_mentioned_fields(property, schema.property(name), &at, &by, errors);
     }
 }

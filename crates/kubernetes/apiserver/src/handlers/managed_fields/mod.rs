@@ -131,7 +131,8 @@ pub(crate) fn set_entries(object: &mut Value, entries: Value) {
 /// Upstream: `IgnoreManagedFieldsTimestampsTransformer` in
 /// `k8s.io/apiserver/pkg/endpoints/handlers/fieldmanager`.
 pub(crate) fn settled(new: Value, old: &Value) -> Value {
-    let (now, before) = (&new["metadata"]["managedFields"], &old["metadata"]["managedFields"]);
+    let now = &new["metadata"]["managedFields"];
+    let before = &old["metadata"]["managedFields"];
     if now.same(before) || now.items().len() != before.items().len() {
         return new;
     }

@@ -31,7 +31,8 @@ const STATUS_WITH_METADATA: &[(&str, &[&str])] = &[
 
 /// Returns the fields that are reset by writes through a resource or one of its subresources.
 pub(super) fn reset_fields(resource: &Resource, subresource: &str) -> ResetFields {
-    let (group, plural) = (&*resource.group, &*resource.plural);
+    let group = &*resource.group;
+    let plural = &*resource.plural;
     let has_status = resource.subresource("status").is_some();
     let paths: &[&[&str]] = match (subresource, plural) {
         ("", "certificatesigningrequests") => &[&["spec"], &["status"]],

@@ -33,7 +33,8 @@ pub fn resources(matching: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
         let list_at = at.field(list);
         for (place, found) in matching[list].items().iter().enumerate() {
             let at = list_at.index(place);
-            let (names, names_at) = (found["resourceNames"].items(), at.field("resourceNames"));
+            let names = found["resourceNames"].items();
+            let names_at = at.field("resourceNames");
             for (place, name) in names.iter().enumerate() {
                 let at = names_at.index(place);
                 at.messages(errors, name.str(), rules::path_segment_errors(name.str()));
@@ -49,7 +50,8 @@ pub fn resources(matching: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
 /// Checks one rule: operations, groups, versions and resources.
 pub fn rule(rule: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let stars = |field: &str, what: &str, errors: &mut ErrorList| {
-        let (list, at) = (&rule[field], at.field(field));
+        let list = &rule[field];
+        let at = at.field(field);
         if list.is_empty() {
             at.required(errors, "");
         }
@@ -78,10 +80,12 @@ fn resource_names(list: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     if names.is_empty() {
         at.required(errors, "");
     }
-    let (mut whole, mut anywhere): (Vec<&str>, Vec<&str>) = (Vec::new(), Vec::new());
+    let mut whole: Vec<&str> = Vec::new();
+    let mut anywhere: Vec<&str> = Vec::new();
     let mut last_is_plain = false;
     for (place, name) in names.iter().enumerate() {
-        let (name, at) = (name.str(), at.index(place));
+        let name = name.str();
+        let at = at.index(place);
         if name.is_empty() {
             at.required(errors, "");
             continue;
@@ -121,7 +125,8 @@ pub fn conditions(list: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
         errors.push(FieldError::too_many(at, list.len(), CONDITIONS_MAX));
     }
     for (place, condition) in list.iter().enumerate() {
-        let (name, at) = (condition["name"].str(), at.index(place));
+        let name = condition["name"].str();
+        let at = at.index(place);
         expression(condition, "expression", "", &[Type::Bool], &at, errors);
         if name.is_empty() {
             at.field("name").required(errors, "");
@@ -147,7 +152,8 @@ pub fn expression(
     at: &PathRef<'_>,
     errors: &mut ErrorList,
 ) {
-    let (source, at) = (holder[field].str(), at.field(field));
+    let source = holder[field].str();
+    let at = at.field(field);
     if source.trim().is_empty() {
         return at.required(errors, missing);
     }

@@ -33,8 +33,10 @@ impl Strategy for ValidatingPolicy {
         let spec = &object["spec"];
         common(spec, errors);
         variables(&spec["variables"], errors);
-        let (checks, notes) = (&spec["validations"], &spec["auditAnnotations"]);
-        let (checks_at, notes_at) = (SPEC.field("validations"), SPEC.field("auditAnnotations"));
+        let checks = &spec["validations"];
+        let notes = &spec["auditAnnotations"];
+        let checks_at = SPEC.field("validations");
+        let notes_at = SPEC.field("auditAnnotations");
         if checks.is_empty() && notes.is_empty() {
             for at in [checks_at, notes_at] {
                 at.required(errors, "validations or auditAnnotations must contain at least one item");
@@ -49,7 +51,8 @@ impl Strategy for ValidatingPolicy {
             notes_at.invalid(errors, notes, "must not have more than 20 auditAnnotations");
         }
         for (place, note) in list.iter().enumerate() {
-            let (key, at) = (note["key"].str(), notes_at.index(place));
+            let key = note["key"].str();
+            let at = notes_at.index(place);
             let full = format!("{}/{key}", object.name());
             at.field("key").messages(errors, &full, names::qualified_name_errors(&full));
             let missing = "valueExpression is not specified";
@@ -84,7 +87,8 @@ fn common(spec: &Value, errors: &mut ErrorList) {
     if !spec["paramKind"].is_null() {
         parameter_kind(&spec["paramKind"], &SPEC.field("paramKind"), errors);
     }
-    let (constraints, at) = (&spec["matchConstraints"], SPEC.field("matchConstraints"));
+    let constraints = &spec["matchConstraints"];
+    let at = SPEC.field("matchConstraints");
     if constraints.is_null() {
         at.required(errors, "");
     } else {
@@ -97,7 +101,8 @@ fn common(spec: &Value, errors: &mut ErrorList) {
 }
 
 fn parameter_kind(kind: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
-    let (text, version_at) = (kind["apiVersion"].str(), at.field("apiVersion"));
+    let text = kind["apiVersion"].str();
+    let version_at = at.field("apiVersion");
     if text.is_empty() {
         version_at.required(errors, "");
     } else if let Ok(version) = GroupVersion::parse(text) {
@@ -114,7 +119,8 @@ fn parameter_kind(kind: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     } else {
         version_at.invalid(errors, text, &format!("unexpected GroupVersion string: {text}"));
     }
-    let (name, at) = (kind["kind"].str(), at.field("kind"));
+    let name = kind["kind"].str();
+    let at = at.field("kind");
     let messages = names::dns1035_label_errors(&name.to_lowercase());
     if name.is_empty() {
         at.required(errors, "");
@@ -127,7 +133,8 @@ fn parameter_kind(kind: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
 fn variables(list: &Value, errors: &mut ErrorList) {
     let root = SPEC.field("variables");
     for (place, variable) in list.items().iter().enumerate() {
-        let (name, at) = (variable["name"].str(), root.index(place));
+        let name = variable["name"].str();
+        let at = root.index(place);
         let good = name.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'_');
         if name.trim().is_empty() {
             at.field("name").required(errors, "name is not specified");
@@ -141,7 +148,8 @@ fn variables(list: &Value, errors: &mut ErrorList) {
 fn validate_check(check: &Value, check_at: &PathRef<'_>, errors: &mut ErrorList) {
     matching::expression(check, "expression", "expression is not specified", &[Type::Bool], check_at, errors);
     for field in ["messageExpression", "message"] {
-        let (text, at) = (check[field].str(), check_at.field(field));
+        let text = check[field].str();
+        let at = check_at.field(field);
         if !text.is_empty() && text.trim().is_empty() {
             at.invalid(errors, text, "must be non-empty if specified");
         } else if field == "messageExpression" && !text.is_empty() {
@@ -206,8 +214,8 @@ fn validate_mutation(mutation: &Value, at: &PathRef<'_>, errors: &mut ErrorList)
         at.field(own).field("expression").required(errors, "");
     }
     if !mutation[other].is_null() {
-        let (shown, fault) =
-            (format!("{{{other}}}"), format!("must not be specified when patchType is {kind}"));
+        let shown = format!("{{{other}}}");
+        let fault = format!("must not be specified when patchType is {kind}");
         at.field(other).invalid(errors, &*shown, &fault);
     }
 }
@@ -229,14 +237,16 @@ impl Strategy for Binding {
         if !spec["paramRef"].is_null() {
             parameters(&spec["paramRef"], &SPEC.field("paramRef"), errors);
         }
-        let (matched, at) = (&spec["matchResources"], SPEC.field("matchResources"));
+        let matched = &spec["matchResources"];
+        let at = SPEC.field("matchResources");
         if !matched.is_null() {
             matching::resources(matched, &at, errors);
         }
         if self.is_mutating {
             return operations(matched, &at, errors);
         }
-        let (actions, at) = (&spec["validationActions"], SPEC.field("validationActions"));
+        let actions = &spec["validationActions"];
+        let at = SPEC.field("validationActions");
         let list = actions.items();
         for (place, action) in list.iter().enumerate() {
             rules::one_of(action, &["Audit", "Deny", "Warn"], &at.index(place), errors);
@@ -257,7 +267,8 @@ impl Strategy for Binding {
 }
 
 fn parameters(reference: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
-    let (name, selector) = (reference["name"].str(), &reference["selector"]);
+    let name = reference["name"].str();
+    let selector = &reference["selector"];
     let exclusive = "name and selector are mutually exclusive";
     if !name.is_empty() {
         at.field("name").messages(errors, name, rules::path_segment_errors(name));
@@ -274,6 +285,7 @@ fn parameters(reference: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     if name.is_empty() && selector.is_null() {
         at.required(errors, "one of name or selector must be specified");
     }
-    let (action, at) = (&reference["parameterNotFoundAction"], at.field("parameterNotFoundAction"));
+    let action = &reference["parameterNotFoundAction"];
+    let at = at.field("parameterNotFoundAction");
     rules::given_one_of(action, &["Deny", "Allow"], &at, errors);
 }

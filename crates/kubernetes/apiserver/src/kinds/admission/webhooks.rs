@@ -30,9 +30,11 @@ impl Strategy for Webhooks {
     }
 
     fn validate(&self, object: &Value, errors: &mut ErrorList) {
-        let (hooks, root) = (object["webhooks"].items(), PathRef::root("webhooks"));
+        let hooks = object["webhooks"].items();
+        let root = PathRef::root("webhooks");
         for (place, hook) in hooks.iter().enumerate() {
-            let (at, name) = (root.index(place), hook["name"].str());
+            let at = root.index(place);
+            let name = hook["name"].str();
             self.validate_hook(hook, &at, errors);
             review_versions(&hook["admissionReviewVersions"], &at.field("admissionReviewVersions"), errors);
             if !name.is_empty() && hooks[..place].iter().any(|other| other["name"] == name) {
@@ -84,7 +86,8 @@ impl Webhooks {
         if self.is_mutating {
             any("reinvocationPolicy", &["IfNeeded", "Never"], errors);
         }
-        let (client, client_at) = (&hook["clientConfig"], at.field("clientConfig"));
+        let client = &hook["clientConfig"];
+        let client_at = at.field("clientConfig");
         match (client["url"].as_str(), client["service"].is_null()) {
             (Some(url), true) => validate_url(url, &client_at.field("url"), errors),
             (None, false) => service(&client["service"], &client_at.field("service"), errors),
@@ -100,7 +103,8 @@ fn review_versions(versions: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
         return at.required(errors, "must specify one of v1, v1beta1");
     }
     for (place, version) in list.iter().enumerate() {
-        let (text, at) = (version.str(), at.index(place));
+        let text = version.str();
+        let at = at.index(place);
         if list[..place].contains(version) {
             at.invalid(errors, text, "duplicate version");
         } else {

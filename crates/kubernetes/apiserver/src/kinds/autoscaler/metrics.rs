@@ -10,7 +10,8 @@ pub const SOURCES: [&str; 5] = ["object", "external", "pods", "resource", "conta
 const KINDS: [&str; 5] = ["ContainerResource", "External", "Object", "Pods", "Resource"];
 
 pub fn validate(metric: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
-    let (kind, type_at) = (metric["type"].str(), at.field("type"));
+    let kind = metric["type"].str();
+    let type_at = at.field("type");
     if kind.is_empty() {
         type_at.required(errors, "must specify a metric source type");
     }
@@ -88,7 +89,8 @@ fn source(kind: &str, source: &Value, at: &PathRef<'_>, errors: &mut ErrorList) 
 }
 
 fn resource(kind: &str, source: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
-    let (name, container) = (source["name"].str(), source["container"].str());
+    let name = source["name"].str();
+    let container = source["container"].str();
     if name.is_empty() {
         at.field("name").required(errors, "must specify a resource name");
     } else if kind == "containerResource" {
@@ -104,7 +106,8 @@ fn resource(kind: &str, source: &Value, at: &PathRef<'_>, errors: &mut ErrorList
 }
 
 fn validate_target(target: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
-    let (kind, type_at) = (target["type"].str(), at.field("type"));
+    let kind = target["type"].str();
+    let type_at = at.field("type");
     if kind.is_empty() {
         type_at.required(errors, "must specify a metric target type");
     }
@@ -138,7 +141,8 @@ pub fn reference(reference: &Value, needs_group: Option<bool>, at: &PathRef<'_>,
         rules::given_segment(reference[field].str(), &at.field(field), errors);
     }
     let Some(needs_group) = needs_group else { return };
-    let (text, at) = (reference["apiVersion"].str(), at.field("apiVersion"));
+    let text = reference["apiVersion"].str();
+    let at = at.field("apiVersion");
     if text.matches('/').count() > 1 {
         at.invalid(errors, text, &format!("unexpected GroupVersion string: {text}"));
     } else if needs_group && GroupVersion::parse(text).map_or(true, |version| version.group.is_empty()) {

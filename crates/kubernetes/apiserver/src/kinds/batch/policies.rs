@@ -21,7 +21,8 @@ pub fn validate(spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
             failure_rule(rule, spec, &at.index(place), errors);
         }
     }
-    let (success, success_at) = (&spec["successPolicy"], at.field("successPolicy"));
+    let success = &spec["successPolicy"];
+    let success_at = at.field("successPolicy");
     if !success.is_null() && spec["completionMode"] != "Indexed" {
         let shown = go_format::shown("batch.SuccessPolicy", success);
         errors.push(FieldError::invalid_shown(&success_at, &shown, "requires indexed completion mode"));
@@ -63,7 +64,8 @@ fn failure_rule(rule: &Value, spec: &Value, at: &PathRef<'_>, errors: &mut Error
     } else {
         listed(action, &ACTIONS, &action_at, errors);
     }
-    let (codes, conditions) = (&rule["onExitCodes"], rule["onPodConditions"].items());
+    let codes = &rule["onExitCodes"];
+    let conditions = rule["onPodConditions"].items();
     if !codes.is_null() {
         exit_codes(codes, spec, &at.field("onExitCodes"), errors);
     }
@@ -110,7 +112,8 @@ fn exit_codes(rule: &Value, spec: &Value, at: &PathRef<'_>, errors: &mut ErrorLi
 }
 
 fn success_rule(rule: &Value, completions: i64, at: &PathRef<'_>, errors: &mut ErrorList) {
-    let (count, indexes) = (&rule["succeededCount"], &rule["succeededIndexes"]);
+    let count = &rule["succeededCount"];
+    let indexes = &rule["succeededIndexes"];
     if count.is_null() && indexes.is_null() {
         let fault = "at least one of succeededCount or succeededIndexes must be specified";
         at.required(errors, fault);
@@ -161,7 +164,8 @@ pub enum IndexesError {
 
 /// Counts the indexes of a text such as `1,3-5`.
 pub fn count_indexes(text: &str, completions: i64) -> Result<i64, IndexesError> {
-    let (mut last, mut total) = (-1, 0);
+    let mut last = -1;
+    let mut total = 0;
     if text.is_empty() {
         return Ok(0);
     }

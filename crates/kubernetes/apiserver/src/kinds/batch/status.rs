@@ -20,8 +20,10 @@ pub fn validate(new: &Value, old: &Value, errors: &mut ErrorList) {
     let status = &new["status"];
     rules::none_negative(status, &["active", "succeeded", "failed", "ready", "terminating"], &STATUS, errors);
     let now = |kind: &str| is_so(new, kind);
-    let (complete, failed, target, met) =
-        (now("Complete"), now("Failed"), now("FailureTarget"), now("SuccessCriteriaMet"));
+    let complete = now("Complete");
+    let failed = now("Failed");
+    let target = now("FailureTarget");
+    let met = now("SuccessCriteriaMet");
     let finished = complete || failed;
     let indexed = new["spec"]["completionMode"] == "Indexed";
     let conditions = |is_wrong: bool, fault: &str, errors: &mut ErrorList| {
@@ -31,7 +33,8 @@ pub fn validate(new: &Value, old: &Value, errors: &mut ErrorList) {
     };
     conditions(complete && failed, "cannot set Complete=True and Failed=true conditions", errors);
     conditions(complete && target, "cannot set Complete=True and FailureTarget=true conditions", errors);
-    let (start, end) = (&status["startTime"], &status["completionTime"]);
+    let start = &status["startTime"];
+    let end = &status["completionTime"];
     if !end.is_null() && !complete {
         let fault = "cannot set completionTime when there is no Complete=True condition";
         STATUS.field("completionTime").invalid(errors, end, fault);
@@ -75,9 +78,11 @@ pub fn validate(new: &Value, old: &Value, errors: &mut ErrorList) {
 }
 
 fn indexes(new: &Value, old: &Value, indexed: bool, errors: &mut ErrorList) {
-    let (status, spec) = (&new["status"], &new["spec"]);
+    let status = &new["status"];
+    let spec = &new["spec"];
     for field in ["completedIndexes", "failedIndexes"] {
-        let (found, at) = (&status[field], STATUS.field(field));
+        let found = &status[field];
+        let at = STATUS.field(field);
         if spec["completions"].is_null() || found.is_null() || *found == old["status"][field] {
             continue;
         }
@@ -98,7 +103,8 @@ fn indexes(new: &Value, old: &Value, indexed: bool, errors: &mut ErrorList) {
 
 /// Checks that a finished Job stays finished and that counters do not decrease.
 fn change(new: &Value, old: &Value, errors: &mut ErrorList) {
-    let (now, before) = (&new["status"], &old["status"]);
+    let now = &new["status"];
+    let before = &old["status"];
     for kind in ["Failed", "Complete", "FailureTarget"] {
         if is_so(old, kind) && !is_so(new, kind) {
             let fault = format!("cannot disable the terminal {kind}=True condition");
@@ -114,7 +120,8 @@ fn change(new: &Value, old: &Value, errors: &mut ErrorList) {
             STATUS.field(field).invalid(errors, now[field].int(), &fault);
         }
     }
-    let (end, start) = ("completionTime", "startTime");
+    let end = "completionTime";
+    let start = "startTime";
     if !now[end].is_null() && !before[end].is_null() && now[end] != before[end] {
         STATUS.field(end).invalid(errors, &now[end], rules::IMMUTABLE);
     }

@@ -55,7 +55,8 @@ fn cpu_percent(metric: &Value) -> Option<&Value> {
 
 /// Converts a stored HPA to `autoscaling/v1`.
 pub fn to_v1(mut object: Value) -> Value {
-    let (spec, status) = (object["spec"].clone(), object["status"].clone());
+    let spec = object["spec"].clone();
+    let status = object["status"].clone();
     let metrics = spec["metrics"].items();
     let mut notes: Vec<(&str, String)> = Vec::new();
     let others: Vec<Value> = metrics
@@ -102,8 +103,10 @@ pub fn to_v1(mut object: Value) -> Value {
 /// Converts an `autoscaling/v1` HPA to its storage form.
 pub fn from_v1(mut object: Value) -> Value {
     let note = |key: &str| object.annotation(key).and_then(|text| json::parse(text.as_bytes()).ok());
-    let (others, behavior, current, conditions) =
-        (note(METRICS), note(BEHAVIOR), note(STATUSES), note(CONDITIONS));
+    let others = note(METRICS);
+    let behavior = note(BEHAVIOR);
+    let current = note(STATUSES);
+    let conditions = note(CONDITIONS);
     let mut metrics: Vec<Value> =
         others.iter().flat_map(Value::items).map(|metric| new_metric(metric, "target")).collect();
     if let Some(percent) = object.remove(&["spec", "targetCPUUtilizationPercentage"]) {
@@ -152,7 +155,8 @@ fn old_metric(metric: &Value, measure: &str) -> Value {
         format!("{measure}{name}")
     };
     for (kind, source) in metric.entries().filter(|(key, _)| key.as_str() != "type") {
-        let (kind, amounts) = (kind.as_str(), &source[measure]);
+        let kind = kind.as_str();
+        let amounts = &source[measure];
         let mut found = value!({});
         let selector = if kind == "external" { "metricSelector" } else { "selector" };
         found.set_or_omit(&["metricName"], &source["metric"]["name"]);
@@ -187,8 +191,8 @@ fn new_metric(old: &Value, measure: &str) -> Value {
     let mut metric = value!({"type": &old["type"]});
     for (kind, source) in old.entries().filter(|(key, _)| key.as_str() != "type") {
         let kind = kind.as_str();
-        let (value, average) =
-            (&source[format!("{measure}Value").as_str()], &source[format!("{measure}AverageValue").as_str()]);
+        let value = &source[format!("{measure}Value").as_str()];
+        let average = &source[format!("{measure}AverageValue").as_str()];
         let average = if kind == "object" { &source["averageValue"] } else { average };
         let percent = &source[format!("{measure}AverageUtilization").as_str()];
         let is_zero = Quantity::of(value).is_ok_and(Quantity::is_zero);

@@ -67,7 +67,8 @@ pub fn validate(annotations: &Value, spec: &Value, at: &PathRef<'_>, errors: &mu
     }
     for (key, profile) in annotations.entries() {
         let Some(name) = key.as_str().strip_prefix(APP_ARMOR) else { continue };
-        let (at, profile) = (at.key(key.as_str()), profile.str());
+        let at = at.key(key.as_str());
+        let profile = profile.str();
         let mut containers = VISITED.iter().flat_map(|list| spec[*list].items());
         if !containers.any(|container| container["name"] == name) {
             at.invalid(errors, name, "container not found");
@@ -196,7 +197,8 @@ pub fn spread_app_armor(pod: &mut Value) {
 
 /// Warns about AppArmor profiles set only by annotation. The pod's fields are already synchronized.
 pub fn warn_app_armor(new: &Value, warnings: &mut Vec<String>) {
-    let (annotations, spec) = (&new["metadata"]["annotations"], &new["spec"]);
+    let annotations = &new["metadata"]["annotations"];
+    let spec = &new["spec"];
     if annotations.is_empty() {
         return;
     }

@@ -142,7 +142,8 @@ pub fn validate_ephemeral(around: &PodContext<'_>, at: &PathRef<'_>, errors: &mu
         let at = at.index(place);
         common(container, around, &at, errors);
         image_blanks(container, &at, errors);
-        let (name, target) = (container["name"].str(), container["targetContainerName"].str());
+        let name = container["name"].str();
+        let target = container["targetContainerName"].str();
         if others().chain(&containers[..place]).any(|other| other["name"].str() == name) {
             at.field("name").duplicate(errors, name);
         }
@@ -266,7 +267,8 @@ fn host_ports(containers: &[Value], at: &PathRef<'_>, errors: &mut ErrorList) {
 fn resize_policies(container: &Value, pod: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let policies = container["resizePolicy"].items();
     for (place, policy) in policies.iter().enumerate() {
-        let (resource, restart) = (&policy["resourceName"], &policy["restartPolicy"]);
+        let resource = &policy["resourceName"];
+        let restart = &policy["restartPolicy"];
         if policies[..place].iter().any(|other| other["resourceName"] == *resource) {
             at.index(place).duplicate(errors, resource.str());
         }
@@ -281,7 +283,8 @@ fn resize_policies(container: &Value, pod: &Value, at: &PathRef<'_>, errors: &mu
 
 /// Validates a container's own restart policy and rules.
 fn restarts(container: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
-    let (policy, policies) = (&container["restartPolicy"], ["Always", "Never", "OnFailure"]);
+    let policy = &container["restartPolicy"];
+    let policies = ["Always", "Never", "OnFailure"];
     let rules = container["restartPolicyRules"].items();
     if policy.is_null() {
         if rules.is_empty() {
@@ -298,7 +301,8 @@ fn restarts(container: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     for (place, rule) in rules.iter().enumerate() {
         let at = rules_at.index(place);
         rules::one_of(&rule["action"], &["Restart", "RestartAllContainers"], &at.field("action"), errors);
-        let (codes, at) = (&rule["exitCodes"], at.field("exitCodes"));
+        let codes = &rule["exitCodes"];
+        let at = at.field("exitCodes");
         if codes.is_null() {
             at.required(errors, "must be specified");
             continue;

@@ -112,7 +112,8 @@ fn file_reference(reference: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
 
 /// Checks a reference to a field of the pod.
 pub fn field_reference(reference: &Value, allowed: &[&str], at: &PathRef<'_>, errors: &mut ErrorList) {
-    let (version, path) = (reference["apiVersion"].str(), reference["fieldPath"].str());
+    let version = reference["apiVersion"].str();
+    let path = reference["fieldPath"].str();
     if version.is_empty() {
         return at.field("apiVersion").required(errors, "");
     }

@@ -188,7 +188,8 @@ mod tests {
 
     #[test]
     fn a_condition_keeps_its_time_while_its_status_stays() {
-        let (early, late) = (Time::from_unix_seconds(10), Time::from_unix_seconds(20));
+        let early = Time::from_unix_seconds(10);
+        let late = Time::from_unix_seconds(20);
         let mut pod = value!({});
         let scheduled = || value!({"type": "PodScheduled", "status": "True"});
         assert!(set_condition(&mut pod, scheduled(), early));

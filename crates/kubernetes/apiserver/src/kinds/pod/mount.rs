@@ -20,8 +20,10 @@ pub fn mounts(container: &Value, volumes: &[&Value], at: &PathRef<'_>, errors: &
     let list = container["volumeMounts"].items();
     for (place, mount) in list.iter().enumerate() {
         let item = at.index(place);
-        let (name, path) = (mount["name"].str(), mount["mountPath"].str());
-        let (name_at, path_at) = (item.field("name"), item.field("mountPath"));
+        let name = mount["name"].str();
+        let path = mount["mountPath"].str();
+        let name_at = item.field("name");
+        let path_at = item.field("mountPath");
         if name.is_empty() {
             name_at.required(errors, "");
         }
@@ -40,7 +42,8 @@ pub fn mounts(container: &Value, volumes: &[&Value], at: &PathRef<'_>, errors: &
         if has(devices, "devicePath", path) {
             path_at.invalid(errors, path, "must not already exist as a path in volumeDevices");
         }
-        let (below, expression) = (mount["subPath"].str(), mount["subPathExpr"].str());
+        let below = mount["subPath"].str();
+        let expression = mount["subPathExpr"].str();
         if !below.is_empty() {
             rules::descending_path(below, &at.field("subPath"), errors);
         }
@@ -86,8 +89,10 @@ pub fn devices(container: &Value, volumes: &[&Value], at: &PathRef<'_>, errors: 
     let list = container["volumeDevices"].items();
     for (place, device) in list.iter().enumerate() {
         let item = at.index(place);
-        let (name, path) = (device["name"].str(), device["devicePath"].str());
-        let (name_at, path_at) = (item.field("name"), item.field("devicePath"));
+        let name = device["name"].str();
+        let path = device["devicePath"].str();
+        let name_at = item.field("name");
+        let path_at = item.field("devicePath");
         if name.is_empty() {
             name_at.required(errors, "");
         } else if list[..place].iter().any(|other| other["name"] == name) {

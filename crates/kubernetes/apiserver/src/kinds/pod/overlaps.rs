@@ -58,7 +58,8 @@ pub fn warn(volumes: &Value, warnings: &mut Vec<String>) {
 
 /// Returns the sources of a volume or projection that list their files. `secret_name` is the field that names a Secret.
 fn sources<'a>(volume: &'a Value, secret_name: &str) -> [(&'a Value, Source<'a>); 3] {
-    let (config_map, secret) = (&volume["configMap"], &volume["secret"]);
+    let config_map = &volume["configMap"];
+    let secret = &volume["secret"];
     [
         (config_map, Source("ConfigMap", Some(config_map["name"].str()))),
         (secret, Source("Secret", Some(secret[secret_name].str()))),

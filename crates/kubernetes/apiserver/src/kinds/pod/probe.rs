@@ -47,8 +47,8 @@ pub fn probes(container: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
             "failureThreshold",
         ];
         rules::none_negative(probe, &numbers, &at, errors);
-        let (grace, grace_at) =
-            (&probe["terminationGracePeriodSeconds"], at.field("terminationGracePeriodSeconds"));
+        let grace = &probe["terminationGracePeriodSeconds"];
+        let grace_at = at.field("terminationGracePeriodSeconds");
         if !grace.is_null() && grace.int() <= 0 {
             grace_at.invalid(errors, grace, "must be greater than 0");
         }

@@ -12,7 +12,8 @@ use std::collections::BTreeMap;
 pub fn claims(list: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let items = list.items();
     for (place, claim) in items.iter().enumerate() {
-        let (name, at) = (claim["name"].str(), at.index(place));
+        let name = claim["name"].str();
+        let at = at.index(place);
         let name_at = at.field("name");
         if name.is_empty() {
             name_at.required(errors, "");
@@ -21,7 +22,8 @@ pub fn claims(list: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
         } else {
             rules::label(name, &name_at, errors);
         }
-        let (direct, template) = (&claim["resourceClaimName"], &claim["resourceClaimTemplateName"]);
+        let direct = &claim["resourceClaimName"];
+        let template = &claim["resourceClaimTemplateName"];
         let fault = match (direct.is_null(), template.is_null()) {
             (false, false) => {
                 Some("at most one of `resourceClaimName` or `resourceClaimTemplateName` may be specified")
@@ -133,7 +135,8 @@ pub fn pod(spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
         let container_at = containers.index(place);
         for (name, limit) in container["resources"]["limits"].entries() {
             let whole = &resources["limits"][name.as_str()];
-            let (part, whole_amount) = (resource_lists::read(limit), resource_lists::read(whole));
+            let part = resource_lists::read(limit);
+            let whole_amount = resource_lists::read(whole);
             if !whole.is_null() && part > whole_amount {
                 let fault = format!("must be less than or equal to pod limits of {whole_amount}");
                 let at = container_at.key(name.as_str());

@@ -11,7 +11,8 @@ const EFFECTS: [&str; 3] = ["NoSchedule", "PreferNoSchedule", "NoExecute"];
 
 /// Checks all affinities of a pod.
 pub fn affinity(affinity: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
-    let (node, node_at) = (&affinity["nodeAffinity"], at.field("nodeAffinity"));
+    let node = &affinity["nodeAffinity"];
+    let node_at = at.field("nodeAffinity");
     if !node[REQUIRED].is_null() {
         node_selector(&node[REQUIRED], &node_at.field(REQUIRED), errors);
     }
@@ -23,8 +24,10 @@ pub fn affinity(affinity: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
         node_term(&term["preference"], false, &at.field("preference"), errors);
     }
     for kind in ["podAffinity", "podAntiAffinity"] {
-        let (terms, at) = (&affinity[kind], at.field(kind));
-        let (required, preferred) = (at.field(REQUIRED), at.field(PREFERRED));
+        let terms = &affinity[kind];
+        let at = at.field(kind);
+        let required = at.field(REQUIRED);
+        let preferred = at.field(PREFERRED);
         for (place, term) in terms[REQUIRED].items().iter().enumerate() {
             pod_term(term, &required.index(place), errors);
         }
@@ -44,7 +47,8 @@ fn weight(term: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
 
 /// Validates a node selector.
 pub fn node_selector(selector: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
-    let (terms, at) = (selector["nodeSelectorTerms"].items(), at.field("nodeSelectorTerms"));
+    let terms = selector["nodeSelectorTerms"].items();
+    let at = at.field("nodeSelectorTerms");
     if terms.is_empty() {
         at.required(errors, "must have at least one node selector term");
     }
@@ -60,7 +64,8 @@ fn node_term(term: &Value, with_values: bool, at: &PathRef<'_>, errors: &mut Err
     }
     let fields = at.field("matchFields");
     for (place, rule) in term["matchFields"].items().iter().enumerate() {
-        let (at, values) = (fields.index(place), rule["values"].items());
+        let at = fields.index(place);
+        let values = rule["values"].items();
         match rule["operator"].str() {
             "In" | "NotIn" if values.len() != 1 => {
                 let fault =
@@ -128,7 +133,8 @@ fn pod_term(term: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
 fn label_keys(term: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     let selector = &term["labelSelector"];
     for field in ["matchLabelKeys", "mismatchLabelKeys"] {
-        let (keys, at) = (term[field].items(), at.field(field));
+        let keys = term[field].items();
+        let at = at.field(field);
         if !keys.is_empty() && selector.is_null() {
             at.forbidden(errors, "must not be specified when labelSelector is not set");
             continue;
@@ -161,7 +167,10 @@ pub fn tolerations(list: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     for (place, toleration) in list.items().iter().enumerate() {
         let at = at.index(place);
         let text = |field: &str| toleration[field].str();
-        let (key, operator, value, effect) = (text("key"), text("operator"), text("value"), text("effect"));
+        let key = text("key");
+        let operator = text("operator");
+        let value = text("value");
+        let effect = text("effect");
         let operator_at = at.field("operator");
         if !key.is_empty() {
             rules::qualified(key, &at.field("key"), errors);
@@ -224,7 +233,8 @@ pub fn spread(list: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     for (place, rule) in items.iter().enumerate() {
         let at = at.index(place);
         positive(&rule["maxSkew"], &at.field("maxSkew"), errors);
-        let (key, action) = (rule["topologyKey"].str(), rule["whenUnsatisfiable"].str());
+        let key = rule["topologyKey"].str();
+        let action = rule["whenUnsatisfiable"].str();
         if key.is_empty() {
             at.field("topologyKey").required(errors, "can not be empty");
         }
@@ -235,7 +245,8 @@ pub fn spread(list: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
             let both = format!("{{{key}, {action}}}");
             at.field("{topologyKey, whenUnsatisfiable}").duplicate(errors, &*both);
         }
-        let (domains, domains_at) = (&rule["minDomains"], at.field("minDomains"));
+        let domains = &rule["minDomains"];
+        let domains_at = at.field("minDomains");
         if !domains.is_null() {
             positive(domains, &domains_at, errors);
             if action != "DoNotSchedule" {

@@ -55,7 +55,8 @@ pub fn container(container: &Value, pod: &Value, at: &PathRef<'_>, errors: &mut 
     }
     id(&context["runAsUser"], &at.field("runAsUser"), errors);
     id(&context["runAsGroup"], &at.field("runAsGroup"), errors);
-    let (mount, mount_at) = (&context["procMount"], at.field("procMount"));
+    let mount = &context["procMount"];
+    let mount_at = at.field("procMount");
     rules::any_one_of(mount, &["Default", "Unmasked"], &mount_at, errors);
     if *mount == "Unmasked" && pod["hostUsers"].as_bool() != Some(false) {
         mount_at.invalid(errors, "Unmasked", "`hostUsers` must be false to use `Unmasked`");
@@ -90,8 +91,9 @@ fn seccomp(profile: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
         return;
     }
     let kinds = ["Localhost", "RuntimeDefault", "Unconfined"];
-    let (kind, path, path_at) =
-        (&profile["type"], &profile["localhostProfile"], at.field("localhostProfile"));
+    let kind = &profile["type"];
+    let path = &profile["localhostProfile"];
+    let path_at = at.field("localhostProfile");
     if kind.str().is_empty() {
         at.field("type").required(errors, "type is required when seccompProfile is set");
     } else {
@@ -114,7 +116,8 @@ fn app_armor(profile: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     if profile.is_null() {
         return;
     }
-    let (path, path_at) = (&profile["localhostProfile"], at.field("localhostProfile"));
+    let path = &profile["localhostProfile"];
+    let path_at = at.field("localhostProfile");
     let lacking = "must be set when AppArmor type is Localhost";
     match profile["type"].str() {
         "Localhost" if path.is_null() => path_at.required(errors, lacking),
@@ -192,7 +195,8 @@ fn windows(options: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     if user.is_null() {
         return;
     }
-    let (at, text) = (at.field("runAsUserName"), user.str());
+    let at = at.field("runAsUserName");
+    let text = user.str();
     if text.is_empty() {
         return at.invalid(errors, text, "runAsUserName cannot be an empty string");
     }

@@ -135,9 +135,11 @@ pub fn validate(spec: &Value, pod: &str, at: &PathRef<'_>, errors: &mut ErrorLis
         let at = gates.index(place);
         rules::qualified(gate["conditionType"].str(), &at.field("conditionType"), errors);
     }
-    let (gates, gates_at) = (spec["schedulingGates"].items(), at.field("schedulingGates"));
+    let gates = spec["schedulingGates"].items();
+    let gates_at = at.field("schedulingGates");
     for (place, gate) in gates.iter().enumerate() {
-        let (name, at) = (gate["name"].str(), gates_at.index(place));
+        let name = gate["name"].str();
+        let at = gates_at.index(place);
         rules::qualified(name, &at, errors);
         if gates[..place].iter().any(|other| other["name"].str() == name) {
             at.duplicate(errors, name);
@@ -200,7 +202,8 @@ fn host_ports(spec: &Value, is_pod: bool, at: &PathRef<'_>, errors: &mut ErrorLi
         let at = at.index(place);
         let at = at.field("ports");
         for (place, port) in container["ports"].items().iter().enumerate() {
-            let (outer, inner) = (port["hostPort"].int(), port["containerPort"].int());
+            let outer = port["hostPort"].int();
+            let inner = port["containerPort"].int();
             if outer != inner && (is_pod || outer != 0) {
                 let fault = "must match `containerPort` when `hostNetwork` is true";
                 at.index(place).field("hostPort").invalid(errors, outer, fault);
@@ -241,7 +244,8 @@ fn host_name(spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
 }
 
 fn dns(spec: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
-    let (config, servers_at) = (&spec["dnsConfig"], at.field("nameservers"));
+    let config = &spec["dnsConfig"];
+    let servers_at = at.field("nameservers");
     let servers = config["nameservers"].items();
     if spec["dnsPolicy"] == "None" {
         if config.is_null() {

@@ -19,7 +19,8 @@ const METADATA: PathRef<'static> = PathRef::root("metadata");
 
 /// Validates a whole pod except its metadata.
 pub fn whole(pod: &Value, errors: &mut ErrorList) {
-    let (spec, annotations) = (&pod["spec"], &pod["metadata"]["annotations"]);
+    let spec = &pod["spec"];
+    let annotations = &pod["metadata"]["annotations"];
     annotations::validate(annotations, spec, &METADATA.field("annotations"), errors);
     spec::validate(spec, pod.name(), &SPEC, errors);
     if spec["serviceAccountName"].is_empty() {
@@ -47,12 +48,14 @@ pub fn whole(pod: &Value, errors: &mut ErrorList) {
 /// Validates an update of the main resource.
 pub fn validate_spec_update(new: &Value, old: &Value, errors: &mut ErrorList) {
     let annotations_at = METADATA.field("annotations");
-    let (now, before) = (&new["metadata"]["annotations"], &old["metadata"]["annotations"]);
+    let now = &new["metadata"]["annotations"];
+    let before = &old["metadata"]["annotations"];
     if !now.same(before) {
         annotations::validate_update(now, before, &annotations_at, errors);
         annotations::validate(now, &new["spec"], &annotations_at, errors);
     }
-    let (new, old) = (&new["spec"], &old["spec"]);
+    let new = &new["spec"];
+    let old = &old["spec"];
     if new.same(old) {
         return;
     }
@@ -112,7 +115,9 @@ fn with_old_images(new: &Value, old: &Value) -> Value {
 /// Checks that `activeDeadlineSeconds` only decreases. Returns whether validation can continue.
 fn deadline(new: &Value, old: &Value, errors: &mut ErrorList) -> bool {
     let field = "activeDeadlineSeconds";
-    let (now, before, at) = (&new[field], &old[field], SPEC.field(field));
+    let now = &new[field];
+    let before = &old[field];
+    let at = SPEC.field(field);
     if now.is_null() {
         if !before.is_null() {
             at.invalid(errors, now, "must not update from a positive integer to nil value");
@@ -149,7 +154,8 @@ fn added_tolerations(new: &Value, old: &Value, errors: &mut ErrorList) {
 }
 
 fn removed_gates(new: &Value, old: &Value, errors: &mut ErrorList) {
-    let (gates, at) = (old["schedulingGates"].items(), SPEC.field("schedulingGates"));
+    let gates = old["schedulingGates"].items();
+    let at = SPEC.field("schedulingGates");
     for (place, gate) in new["schedulingGates"].items().iter().enumerate() {
         if !gates.iter().any(|other| other["name"] == gate["name"]) {
             let name = gate["name"].str();
@@ -161,7 +167,8 @@ fn removed_gates(new: &Value, old: &Value, errors: &mut ErrorList) {
 
 /// Checks that the node selection of a pod with scheduling gates is only narrowed.
 fn narrowed(allowed: &mut Value, old: &Value, errors: &mut ErrorList) {
-    let (now, before) = (allowed["nodeSelector"].clone(), &old["nodeSelector"]);
+    let now = allowed["nodeSelector"].clone();
+    let before = &old["nodeSelector"];
     if now != *before {
         if before.entries().any(|(key, text)| now[key.as_str()] != *text) {
             let fault = "only additions to spec.nodeSelector are allowed (no mutations or deletions)";
@@ -175,7 +182,8 @@ fn narrowed(allowed: &mut Value, old: &Value, errors: &mut ErrorList) {
     }
     let field = "requiredDuringSchedulingIgnoredDuringExecution";
     let terms = |spec: &Value| spec.at(&path)[field]["nodeSelectorTerms"].clone();
-    let (now, before) = (terms(allowed), terms(old));
+    let now = terms(allowed);
+    let before = terms(old);
     let at = SPEC.field("affinity");
     let at = at.field("nodeAffinity");
     let at = at.field(field);
@@ -279,7 +287,8 @@ fn keep_all_but_size(new: &mut Value, old: &Value) {
 /// Upstream: `ValidatePodResize`.
 pub fn validate_resize(new: &Value, old: &Value, errors: &mut ErrorList) {
     whole(new, errors);
-    let (now, before) = (&new["spec"], &old["spec"]);
+    let now = &new["spec"];
+    let before = &old["spec"];
     let quality = &old["status"]["qosClass"];
     if *quality != resources::quality(new) {
         let fault = "Pod QOS Class may not change as a result of resizing";
@@ -289,7 +298,8 @@ pub fn validate_resize(new: &Value, old: &Value, errors: &mut ErrorList) {
     let count = errors.len();
     for list in lists {
         let at = SPEC.field(list);
-        let (items, others) = (now[list].items(), before[list].items());
+        let items = now[list].items();
+        let others = before[list].items();
         if items.len() != others.len() {
             at.forbidden(errors, &format!("{list} may not be added or removed on resize"));
             continue;
@@ -308,7 +318,8 @@ pub fn validate_resize(new: &Value, old: &Value, errors: &mut ErrorList) {
             let at = list_at.index(place);
             let at = at.field("resources");
             for (kind, shown) in [("requests", "resource requests"), ("limits", "resource limits")] {
-                let (now, before) = (&item["resources"][kind], &other["resources"][kind]);
+                let now = &item["resources"][kind];
+                let before = &other["resources"][kind];
                 if before.entries().any(|(name, _)| now.get(name.as_str()).is_none()) {
                     at.field(kind).forbidden(errors, &format!("{shown} cannot be removed"));
                 }
@@ -350,13 +361,15 @@ fn fixed_size(container: &Value) -> Value {
 /// Upstream: `ValidatePodStatusUpdate`.
 pub fn validate_status_update(new: &Value, old: &Value, errors: &mut ErrorList) {
     let at = PathRef::root("status");
-    let (now, before) = (&new["status"], &old["status"]);
+    let now = &new["status"];
+    let before = &old["status"];
     if now.same(before) {
         return;
     }
     let conditions = at.field("conditions");
     for (place, condition) in now["conditions"].items().iter().enumerate() {
-        let (kind, at) = (condition["type"].str(), conditions.index(place));
+        let kind = condition["type"].str();
+        let at = conditions.index(place);
         if condition["observedGeneration"].int() < 0 {
             let found = condition["observedGeneration"].int();
             at.field("observedGeneration").invalid(errors, found, "must be a non-negative integer");
@@ -365,7 +378,8 @@ pub fn validate_status_update(new: &Value, old: &Value, errors: &mut ErrorList) 
             rules::qualified(kind, &at.field("Type"), errors);
         }
     }
-    let (node, node_at) = (now["nominatedNodeName"].str(), at.field("nominatedNodeName"));
+    let node = now["nominatedNodeName"].str();
+    let node_at = at.field("nominatedNodeName");
     if !node.is_empty() && before["nominatedNodeName"] != node {
         rules::subdomain(node, &node_at, errors);
         if !old.node_name().is_empty() {
@@ -411,7 +425,8 @@ fn states(new: &Value, old: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
 
 fn addresses(now: &Value, before: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     for (list, single) in [("podIPs", "podIP"), ("hostIPs", "hostIP")] {
-        let (items, at) = (now[list].items(), at.field(list));
+        let items = now[list].items();
+        let at = at.field(list);
         if let Some(first) =
             items.first().filter(|first| list == "hostIPs" && first["ip"].str() != now[single].str())
         {

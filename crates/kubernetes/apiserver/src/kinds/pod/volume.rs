@@ -146,7 +146,8 @@ pub fn validate<'a>(list: &'a Value, pod: &str, at: &PathRef<'_>, errors: &mut E
     let mut good: Vec<&Value> = Vec::new();
     for (place, volume) in list.items().iter().enumerate() {
         let at = at.index(place);
-        let (before, name) = (errors.len(), volume["name"].str());
+        let before = errors.len();
+        let name = volume["name"].str();
         sources(volume, VolumeOwner::Pod(pod), &at, errors);
         rules::given_label(name, &at.field("name"), errors);
         if good.iter().any(|other| other["name"] == name) {
@@ -230,7 +231,8 @@ fn source(name: &str, source: &Value, owner: VolumeOwner<'_>, at: &PathRef<'_>, 
         "projected" => projected::validate(source, at, errors),
         "csi" => csi(source, owner, at, errors),
         "ephemeral" => {
-            let (claim, at) = (&source["volumeClaimTemplate"], at.field("volumeClaimTemplate"));
+            let claim = &source["volumeClaimTemplate"];
+            let at = at.field("volumeClaimTemplate");
             if claim.is_null() {
                 return at.required(errors, "");
             }

@@ -69,7 +69,8 @@ pub fn old_label(key: &str) -> Option<&'static str> {
 pub fn node_term(term: &Value, with_values: bool, at: &PathRef<'_>, warnings: &mut Vec<String>) {
     let at = at.field("matchExpressions");
     for (place, rule) in term["matchExpressions"].items().iter().enumerate() {
-        let (key, at) = (rule["key"].str(), at.index(place));
+        let key = rule["key"].str();
+        let at = at.index(place);
         if let Some(text) = old_label(key) {
             warnings.push(format!("{}: {key} is {text}", at.field("key")));
         }
@@ -101,7 +102,8 @@ pub fn of_template(template: &Value, at: &PathRef<'_>, warnings: &mut Vec<String
 }
 
 fn all(spec: &Value, metadata: &Value, is_template: bool, at: &PathRef<'_>, warnings: &mut Vec<String>) {
-    let (spec_at, metadata_at) = (at.field("spec"), at.field("metadata"));
+    let spec_at = at.field("spec");
+    let metadata_at = at.field("metadata");
     let annotations_at = metadata_at.field("annotations");
     let annotations = &metadata["annotations"];
     placing(spec, &spec_at, warnings);
@@ -171,9 +173,11 @@ fn placing(spec: &Value, at: &PathRef<'_>, warnings: &mut Vec<String>) {
             warnings.push(format!("{}: {text}", selector_at.key(key.as_str())));
         }
     }
-    let (node, node_at) = (&spec["affinity"]["nodeAffinity"], at.field("affinity"));
+    let node = &spec["affinity"]["nodeAffinity"];
+    let node_at = at.field("affinity");
     let node_at = node_at.field("nodeAffinity");
-    let (required_at, preferred_at) = (node_at.field(REQUIRED), node_at.field(PREFERRED));
+    let required_at = node_at.field(REQUIRED);
+    let preferred_at = node_at.field(PREFERRED);
     let terms_at = required_at.field("nodeSelectorTerms");
     for (place, term) in node[REQUIRED]["nodeSelectorTerms"].items().iter().enumerate() {
         node_term(term, false, &terms_at.index(place), warnings);
@@ -184,7 +188,8 @@ fn placing(spec: &Value, at: &PathRef<'_>, warnings: &mut Vec<String>) {
     }
     let spread_at = at.field("topologySpreadConstraints");
     for (place, rule) in spec["topologySpreadConstraints"].items().iter().enumerate() {
-        let (key, at) = (rule["topologyKey"].str(), spread_at.index(place));
+        let key = rule["topologyKey"].str();
+        let at = spread_at.index(place);
         if let Some(text) = old_label(key) {
             warnings.push(format!("{}: {key} is {text}", at.field("topologyKey")));
         }
@@ -239,13 +244,15 @@ fn ports(spec: &Value, at: &PathRef<'_>, warnings: &mut Vec<String>) {
         let at = at.field("ports");
         for (place, port) in container["ports"].items().iter().enumerate() {
             let here = at.index(place).to_string();
-            let (outer, address) = (port["hostPort"].int(), port["hostIP"].str());
+            let outer = port["hostPort"].int();
+            let address = port["hostIP"].str();
             let like = |other: &Value| {
                 other["containerPort"].int() == port["containerPort"].int()
                     && other["protocol"].str() == port["protocol"].str()
             };
             for (other, there) in seen.iter().filter(|(other, _)| like(other)) {
-                let (other_outer, other_address) = (other["hostPort"].int(), other["hostIP"].str());
+                let other_outer = other["hostPort"].int();
+                let other_address = other["hostIP"].str();
                 let what = if address == other_address && outer == other_outer {
                     "duplicate"
                 } else if outer == 0 || other_outer == 0 {
@@ -275,8 +282,10 @@ fn ports(spec: &Value, at: &PathRef<'_>, warnings: &mut Vec<String>) {
 fn pod_terms(spec: &Value, at: &PathRef<'_>, warnings: &mut Vec<String>) {
     let at = at.field("affinity");
     for kind in ["podAffinity", "podAntiAffinity"] {
-        let (terms, at) = (&spec["affinity"][kind], at.field(kind));
-        let (required_at, preferred_at) = (at.field(REQUIRED), at.field(PREFERRED));
+        let terms = &spec["affinity"][kind];
+        let at = at.field(kind);
+        let required_at = at.field(REQUIRED);
+        let preferred_at = at.field(PREFERRED);
         for (place, term) in terms[REQUIRED].items().iter().enumerate() {
             lacking_selector(term, &required_at.index(place), warnings);
         }

@@ -36,7 +36,8 @@ pub fn settle(service: &mut Value, old: Option<&Value>, errors: &mut ErrorList) 
         return;
     }
     let policy = service["spec"]["ipFamilyPolicy"].str().to_owned();
-    let (policy_at, families_at) = (SPEC.field("ipFamilyPolicy"), SPEC.field("ipFamilies"));
+    let policy_at = SPEC.field("ipFamilyPolicy");
+    let families_at = SPEC.field("ipFamilies");
     if policy == "SingleStack" {
         for (field, what) in [("clusterIPs", "cluster IPs"), ("ipFamilies", "IP families")] {
             if service["spec"][field].items().len() == 2 {
@@ -87,7 +88,9 @@ pub fn validate(spec: &Value, old: &Value, errors: &mut ErrorList) {
     if spec["type"] == "ExternalName" {
         return;
     }
-    let (first, list, at) = (&spec["clusterIP"], &spec["clusterIPs"], SPEC.field("clusterIPs"));
+    let first = &spec["clusterIP"];
+    let list = &spec["clusterIPs"];
+    let at = SPEC.field("clusterIPs");
     let ips = list.items();
     if first.is_empty() {
         if !ips.is_empty() {
@@ -98,7 +101,8 @@ pub fn validate(spec: &Value, old: &Value, errors: &mut ErrorList) {
     } else if ips[0] != *first {
         at.invalid(errors, list, "first value must match `clusterIP`");
     }
-    let (families, families_at) = (spec["ipFamilies"].items(), SPEC.field("ipFamilies"));
+    let families = spec["ipFamilies"].items();
+    let families_at = SPEC.field("ipFamilies");
     for (place, family) in families.iter().enumerate() {
         let at = families_at.index(place);
         rules::one_of(family, &["IPv4", "IPv6"], &at, errors);
@@ -144,7 +148,8 @@ pub fn validate(spec: &Value, old: &Value, errors: &mut ErrorList) {
 ///
 /// Upstream: `validateUpgradeDowngradeClusterIPs` and `validateUpgradeDowngradeIPFamilies`.
 pub fn validate_change(new: &Value, old: &Value, errors: &mut ErrorList) {
-    let (now_headless, was_headless) = (is_headless(new), is_headless(old));
+    let now_headless = is_headless(new);
+    let was_headless = is_headless(old);
     if new["type"] == "ExternalName" || old["type"] == "ExternalName" || now_headless && was_headless {
         return;
     }
@@ -152,8 +157,10 @@ pub fn validate_change(new: &Value, old: &Value, errors: &mut ErrorList) {
         if field == "ipFamilies" && now_headless != was_headless {
             return;
         }
-        let (list, at) = (&new[field], SPEC.field(field));
-        let (now, before) = (list.items(), old[field].items());
+        let list = &new[field];
+        let at = SPEC.field(field);
+        let now = list.items();
+        let before = old[field].items();
         if now.len() == before.len() {
             for (place, _) in before.iter().zip(now).enumerate().filter(|(_, (a, b))| a != b) {
                 let place = if field == "clusterIPs" { place } else { 0 };

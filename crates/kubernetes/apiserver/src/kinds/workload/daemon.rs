@@ -58,7 +58,8 @@ impl Strategy for DaemonSet {
     }
 
     fn validate(&self, object: &Value, errors: &mut ErrorList) {
-        let (spec, template_at) = (&object["spec"], SPEC.field("template"));
+        let spec = &object["spec"];
+        let template_at = SPEC.field("template");
         let (selector, selector_at) = (&spec["selector"], SPEC.field("selector"));
         rules::selector(selector, &selector_at, errors);
         if let Ok(parsed) = Selector::from_label_selector(selector) {
@@ -110,7 +111,8 @@ fn strategy(strategy: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     match strategy["type"].str() {
         "OnDelete" => {}
         "RollingUpdate" => {
-            let (rolling, at) = (&strategy["rollingUpdate"], at.field("rollingUpdate"));
+            let rolling = &strategy["rollingUpdate"];
+            let at = at.field("rollingUpdate");
             let fields = ["maxUnavailable", "maxSurge"];
             for field in fields {
                 rules::amount_or_percent(&rolling[field], &at.field(field), errors);

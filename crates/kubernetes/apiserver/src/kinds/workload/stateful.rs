@@ -138,7 +138,8 @@ impl Strategy for StatefulSet {
 
 fn validate(object: &Value, is_new: bool, errors: &mut ErrorList) {
     let spec = &object["spec"];
-    let (policy, at) = (&spec["podManagementPolicy"], SPEC.field("podManagementPolicy"));
+    let policy = &spec["podManagementPolicy"];
+    let at = SPEC.field("podManagementPolicy");
     if !matches!(policy.str(), "OrderedReady" | "Parallel") {
         at.invalid(errors, policy.str(), "must be 'OrderedReady' or 'Parallel'");
     }
@@ -199,7 +200,8 @@ fn with_claims(spec: &Value) -> Value {
 }
 
 fn strategy(strategy: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
-    let (rolling, rolling_at) = (&strategy["rollingUpdate"], at.field("rollingUpdate"));
+    let rolling = &strategy["rollingUpdate"];
+    let rolling_at = at.field("rollingUpdate");
     match strategy["type"].str() {
         "OnDelete" => {
             if !rolling.is_null() {
@@ -210,7 +212,8 @@ fn strategy(strategy: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
         }
         "RollingUpdate" => {
             rules::none_negative(rolling, &["partition"], &rolling_at, errors);
-            let (off, at) = (&rolling["maxUnavailable"], rolling_at.field("maxUnavailable"));
+            let off = &rolling["maxUnavailable"];
+            let at = rolling_at.field("maxUnavailable");
             if !off.is_null() {
                 rules::amount_or_percent(off, &at, errors);
                 if rules::bare_number(off) == 0 {

@@ -116,7 +116,8 @@ mod tests {
         if let Some(seconds) = deadline_s {
             cronjob.set(&["spec", "startingDeadlineSeconds"], seconds);
         }
-        let (schedule, now) = (Schedule::parse(schedule).expect("good"), Time::parse(now).expect("a time"));
+        let schedule = Schedule::parse(schedule).expect("good");
+        let now = Time::parse(now).expect("a time");
         let times = (Time::UNIX_EPOCH, now);
         let found = due(&cronjob, times, &schedule).expect("it makes sense");
         let found = (found.map_or(String::new(), Time::rfc3339), until_next(&cronjob, times, &schedule));

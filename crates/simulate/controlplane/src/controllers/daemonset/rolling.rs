@@ -48,7 +48,8 @@ impl DaemonSetController {
             open.by_node.entry(node.to_string()).or_default();
             count += 1;
         }
-        let (surge, mut unavailable) = (max_surge(sync.ds, count), max_unavailable(sync.ds, count));
+        let surge = max_surge(sync.ds, count);
+        let mut unavailable = max_unavailable(sync.ds, count);
         if count > 0 && surge == 0 && unavailable == 0 {
             // With both at zero the update could not proceed.
             unavailable = 1;
@@ -73,9 +74,12 @@ impl DaemonSetController {
     ) -> (Vec<Value>, Vec<String>) {
         let should_run = |name: &str| open.nodes.get(name).is_some_and(|placement| placement.should_run);
         let is_available = |pod: &Value| sync.is_available(pod, now);
-        let (mut doomed, mut leaving) = (Vec::new(), Vec::new());
-        let (mut needed, mut candidates) = (Vec::new(), Vec::new());
-        let (mut surging, mut available) = (0, open.serving);
+        let mut doomed = Vec::new();
+        let mut leaving = Vec::new();
+        let mut needed = Vec::new();
+        let mut candidates = Vec::new();
+        let mut surging = 0;
+        let mut available = open.serving;
         for (name, pods) in &open.by_node {
             let Some(NodePods { new, old }) = on_node(sync.ds, pods, sync.hash) else {
                 surging += 1;
@@ -119,7 +123,8 @@ fn pods_to_replace(
 ) -> Vec<Value> {
     let is_available = |pod: &Value| sync.is_available(pod, now);
     let mut unavailable = 0;
-    let (mut doomed, mut candidates) = (Vec::new(), Vec::new());
+    let mut doomed = Vec::new();
+    let mut candidates = Vec::new();
     for pods in by_node.values() {
         match on_node(sync.ds, pods, sync.hash) {
             Some(NodePods { new: Some(new), old: None }) => unavailable += i64::from(!is_available(new)),

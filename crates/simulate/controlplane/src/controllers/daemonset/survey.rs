@@ -60,7 +60,8 @@ impl Survey {
     /// Evaluates the nodes that changed since the last call, and those whose pods did.
     fn refresh(&mut self, sync: &DaemonSetSync<'_>, pods: Group, now: Time) {
         let ds = sync.ds;
-        let (metadata, hash) = (&ds["metadata"], Value::from(sync.hash));
+        let metadata = &ds["metadata"];
+        let hash = Value::from(sync.hash);
         let basis = [&metadata["uid"], &ds["spec"], &metadata["annotations"], &hash].map(Value::clone);
         // A clock that is set back can make a pod unavailable again.
         if basis != self.basis || now < self.time {

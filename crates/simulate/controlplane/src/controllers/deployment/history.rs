@@ -32,7 +32,8 @@ fn is_equal_without(key: &str, one: &Value, other: &Value) -> bool {
 
 /// Returns whether two workloads have the same template, apart from the hash label (`EqualIgnoreHash`).
 fn has_same_template(one: &Value, other: &Value) -> bool {
-    let (one, other) = (&one["spec"]["template"], &other["spec"]["template"]);
+    let one = &one["spec"]["template"];
+    let other = &other["spec"]["template"];
     is_equal_without(HASH, one.labels(), other.labels())
         && is_equal_without("labels", &one["metadata"], &other["metadata"])
         && is_equal_without("metadata", one, other)

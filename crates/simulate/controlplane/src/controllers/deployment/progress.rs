@@ -81,7 +81,8 @@ fn deadline(deployment: &Value) -> Duration {
 pub(super) fn status(rollout: &Rollout, now: Time) -> Value {
     let deployment = &rollout.deployment;
     let sum = |field: &str| rollout.all().map(|rs| rs["status"][field].int()).sum::<i64>();
-    let (total, available) = (sum("replicas"), sum("availableReplicas"));
+    let total = sum("replicas");
+    let available = sum("availableReplicas");
     // Uses desired and not actual replicas: a pod that a quota rejects is unavailable too.
     let asked: i64 = rollout.all().map(replicas).sum();
     // The number of terminating pods is known only when every ReplicaSet reports its own.

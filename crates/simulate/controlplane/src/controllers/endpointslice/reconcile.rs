@@ -22,10 +22,12 @@ pub(super) struct SliceChanges {
 
 /// Returns the endpoint of a pod: `held` if that is up to date, so that the slice shares it with its predecessor.
 pub(super) fn endpoint(pod: &Value, service: &Value, zone: &Value, held: &Value) -> Value {
-    let (serving, terminating) = (is_pod_ready(pod), pod.is_deleting());
+    let serving = is_pod_ready(pod);
+    let terminating = pod.is_deleting();
     let publishes = service["spec"]["publishNotReadyAddresses"].bool();
     let ready = publishes || (serving && !terminating);
-    let (ip, spec) = (&pod["status"]["podIP"], &pod["spec"]);
+    let ip = &pod["status"]["podIP"];
+    let spec = &pod["spec"];
     let hostname = if spec["subdomain"] == service.name() { spec["hostname"].str() } else { "" };
     let texts = [("nodeName", pod.node_name()), ("zone", zone.str()), ("hostname", hostname)];
     let conditions = &held["conditions"];

@@ -131,8 +131,8 @@ impl GraphBuilder {
     fn update(&self, node: &GraphNode, event: &GraphEvent, old: Option<&Value>) {
         let object = &event.object;
         let before = node.owners();
-        let (was, is) =
-            (before["metadata"]["ownerReferences"].items(), object["metadata"]["ownerReferences"].items());
+        let was = before["metadata"]["ownerReferences"].items();
+        let is = object["metadata"]["ownerReferences"].items();
         if was != is {
             let has = |list: &[Value], uid: &Value| list.iter().any(|reference| reference["uid"] == *uid);
             let removed: Vec<&Value> = was.iter().filter(|one| !has(is, &one["uid"])).collect();

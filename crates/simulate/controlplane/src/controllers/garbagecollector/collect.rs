@@ -149,7 +149,8 @@ impl GarbageCollector {
     /// (`attemptToOrphanWorker`).
     pub(super) async fn attempt_to_orphan(&self, owner: GraphNode) -> Result<(), GcError> {
         let uid = owner.identity().uid.clone();
-        let (dependents, uids) = (owner.dependents(), [&*uid]);
+        let dependents = owner.dependents();
+        let uids = [&*uid];
         let removals = dependents.iter().map(|dependent| self.remove_owners(dependent, &uids));
         let mut failed = None;
         for outcome in join_all(removals).await {

@@ -168,7 +168,8 @@ impl GraphNode {
     /// Splits the dependents into those whose reference matches an identity and those that use its UID with
     /// other coordinates. A dependent with several references may be in both (`partitionDependents`).
     pub(super) fn partition_dependents(&self, owner: &ObjectIdentity) -> (Vec<Self>, Vec<Self>) {
-        let (mut matching, mut others) = (Vec::new(), Vec::new());
+        let mut matching = Vec::new();
+        let mut others = Vec::new();
         for dependent in self.dependents() {
             let elsewhere = !owner.namespace.is_empty() && owner.namespace != dependent.0.identity.namespace;
             let object = dependent.owners();

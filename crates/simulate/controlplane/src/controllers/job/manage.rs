@@ -76,7 +76,8 @@ impl JobController {
         }
         let now = self.context.sim().now();
         self.expectations.set_expectations(key, pods.len() as i64, 0, now);
-        let (job, wanted) = (&state.job, &pods);
+        let job = &state.job;
+        let wanted = &pods;
         let (successes, error) = slow_start(wanted.len(), |i| async move {
             match self.control.create(&wanted[i], job).await {
                 // A terminating namespace rejects creates; that is not an error.
@@ -107,7 +108,8 @@ impl JobController {
             self.control.delete(pod).await
         });
         let results = join_all(removals).await;
-        let (mut removed, mut first_error) = (0, Ok(()));
+        let mut removed = 0;
+        let mut first_error = Ok(());
         for (pod, result) in doomed.iter().zip(results) {
             if let Err(error) = result {
                 // A failed deletion will never be observed.
@@ -127,7 +129,8 @@ impl JobController {
     /// Deletes the active pods of a Job that has ended. Their finalizers stay until they are counted as failed.
     pub(super) async fn delete_active(&self, state: &mut JobSync) -> (i64, Result<(), ApiError>) {
         let results = join_all(state.active.iter().map(|pod| self.control.delete(pod))).await;
-        let (mut deleted, mut first_error) = (0, Ok(()));
+        let mut deleted = 0;
+        let mut first_error = Ok(());
         for (pod, result) in state.active.iter().zip(results) {
             match result {
                 Err(error) if !error.is_not_found() => first_error = first_error.and(Err(error)),

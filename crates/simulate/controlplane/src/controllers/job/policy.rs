@@ -30,7 +30,8 @@ pub(super) fn evaluate(job: &Value, pod: &Value) -> FailureAction {
             })
         } else {
             matching_container(pod, &rule["onExitCodes"]).map(|container| {
-                let (name, code) = (container["name"].str(), container["state"]["terminated"]["exitCode"].int());
+                let name = container["name"].str();
+                let code = container["state"]["terminated"]["exitCode"].int();
                 let pod = pod.full_name();
                 format!("Container {name} for pod {pod} failed with exit code {code} matching {action} rule at index {index}")
             })

@@ -129,7 +129,8 @@ impl JobSync {
         let counting =
             failed.iter().filter(|pod| policy::evaluate(job, pod) != policy::FailureAction::Ignore).count();
         let status = &job["status"];
-        let (was_succeeded, was_failed) = (status["succeeded"].int(), status["failed"].int());
+        let was_succeeded = status["succeeded"].int();
+        let was_failed = status["failed"].int();
         self.succeeded = was_succeeded + (succeeded.len() + self.uncounted.succeeded.len()) as i64;
         self.failed = was_failed + (counting + self.uncounted.failed.len()) as i64;
         self.backoff = self.backoff.after(&succeeded, &failed);
@@ -173,7 +174,8 @@ impl JobSync {
                 continue;
             };
             let is_later = |present: &Value| {
-                let (present, new) = (order(present), order(pod));
+                let present = order(present);
+                let new = order(pod);
                 present.0 <= new.0 && present.1 <= new.1
             };
             if kept.get(&index).is_none_or(is_later) {

@@ -97,7 +97,8 @@ impl JobController {
             return Some(earlier.clone());
         }
         if let Some(target) = true_condition(job, "FailureTarget") {
-            let (reason, message) = (target["reason"].str(), target["message"].str());
+            let reason = target["reason"].str();
+            let message = target["message"].str();
             return Some(condition("Failed", "True", reason, message, now));
         }
         state.pods.iter().filter(|pod| is_failed(job, pod)).find_map(|pod| match policy::evaluate(job, pod) {

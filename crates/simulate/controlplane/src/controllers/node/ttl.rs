@@ -25,7 +25,9 @@ pub(in crate::controllers) async fn run(context: ControllerContext) {
     nodes.informer().wait_for_sync().await;
     let step = Rc::new(std::cell::Cell::new(0_usize));
     run_workers(context.sim(), &queue, 1, move |name: String| {
-        let (client, nodes, step) = (client.clone(), nodes.clone(), step.clone());
+        let client = client.clone();
+        let nodes = nodes.clone();
+        let step = step.clone();
         async move {
             // The bounds overlap, so that a cluster at a boundary does not flap.
             let count = nodes.len();

@@ -196,7 +196,8 @@ mod tests {
 
     #[test]
     fn without_a_behavior_it_grows_twofold_at_most_and_shrinks_after_five_minutes() {
-        let (spec, mut memory) = (value!({}), ScaleHistory::new(5, at(0)));
+        let spec = value!({});
+        let mut memory = ScaleHistory::new(5, at(0));
         let mut step =
             |seconds, current, wanted| memory.limit(&spec, at(seconds), current, wanted, (1, 50)).replicas;
         assert_eq!([step(15, 5, 40), step(30, 10, 40), step(45, 20, 40)], [10, 20, 40]);

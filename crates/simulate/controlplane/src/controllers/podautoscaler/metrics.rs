@@ -62,7 +62,8 @@ impl MetricInputs<'_> {
             }
             "ContainerResource" => {
                 let source = &metric["containerResource"];
-                let (name, container) = (source["name"].str(), source["container"].str());
+                let name = source["name"].str();
+                let container = source["container"].str();
                 let measured = self.resource(name, container, &source["target"]);
                 let (replicas, current) = measured.map_err(fail("FailedGetContainerResourceMetric"))?;
                 let shown = value!({"name": name, "container": container, "current": &current});

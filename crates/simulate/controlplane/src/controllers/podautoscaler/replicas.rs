@@ -30,7 +30,9 @@ pub(super) fn group(
     if pods.is_empty() {
         return Err(CalculationError::NoPods);
     }
-    let (mut ready, mut unready, mut missing) = (0, PodNames::new(), PodNames::new());
+    let mut ready = 0;
+    let mut unready = PodNames::new();
+    let mut missing = PodNames::new();
     for pod in pods {
         let name: Text = pod.name().into();
         if pod.is_deleting() || pod.phase() == "Failed" {

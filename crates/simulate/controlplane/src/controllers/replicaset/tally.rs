@@ -46,7 +46,8 @@ impl Tally {
             }
             self.by_labels.push(Alike { labels: pod.labels().clone(), ..Alike::default() });
         }
-        let (alike, is_active) = (&mut self.by_labels[at], is_pod_active(pod));
+        let alike = &mut self.by_labels[at];
+        let is_active = is_pod_active(pod);
         alike.pods += times;
         alike.active += times * isize::from(is_active);
         alike.terminating += times * isize::from(!is_active && is_terminating(pod));

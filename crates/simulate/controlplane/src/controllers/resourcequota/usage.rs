@@ -47,7 +47,8 @@ impl Ledger {
                 let names = quota["spec"]["hard"].entries().map(|(name, _)| name.as_str());
                 let names = names.filter(|name| counts(resource, name));
                 let sums: Usage = names.map(|name| (name.to_owned(), Quantity::ZERO)).collect();
-                let (resource, objects) = (resource.clone(), objects.clone());
+                let resource = resource.clone();
+                let objects = objects.clone();
                 (!sums.is_empty()).then(|| Account {
                     resource,
                     objects,

@@ -118,7 +118,8 @@ pub(super) fn matches_policy(claim: &Value, set: &Value, pod: &Value) -> bool {
     if has_stale_owner(claim, set, SET) || has_stale_owner(claim, pod, POD) {
         return true;
     }
-    let (by_set, by_pod) = (is_owned_by(claim, set), is_owned_by(claim, pod));
+    let by_set = is_owned_by(claim, set);
+    let by_pod = is_owned_by(claim, pod);
     if has_other_controller(claim, set, pod) {
         return !by_set && !by_pod;
     }
@@ -168,7 +169,8 @@ mod tests {
     }
 
     fn check(policy: (&str, &str), ordinal: i64, expected: &[&str]) {
-        let (set, pod) = (set(policy.0, policy.1), pod(ordinal));
+        let set = set(policy.0, policy.1);
+        let pod = pod(ordinal);
         let claim = of_pod(&set, &pod).remove(0);
         let changed = with_policy(&claim, &set, &pod);
         let owners: Vec<&str> = changed.owners().map(|owner| owner.uid).collect();
@@ -190,7 +192,8 @@ mod tests {
 
     #[test]
     fn a_claim_that_somebody_else_manages_is_left_to_them() {
-        let (set, pod) = (set("Delete", "Delete"), pod(0));
+        let set = set("Delete", "Delete");
+        let pod = pod(0);
         let other =
             value!({"apiVersion": "v1", "kind": "Thing", "name": "t", "uid": "t", "controller": true});
         let claim = of_pod(&set, &pod).remove(0).with(&["metadata", "ownerReferences"], vec![other]);

@@ -74,7 +74,8 @@ impl StatefulSetController {
             set: revisions::restored(set, revision),
             revision: revision.name().to_owned(),
         };
-        let (current, update) = (at(&found.current), at(&found.update));
+        let current = at(&found.current);
+        let update = at(&found.update);
         let mut status = Status::new(set, &current, &update, found.collisions);
         status.count(set, pods.iter(), now);
         if set.is_deleting() {

@@ -29,11 +29,15 @@ impl ApiServer {
 
     /// Works on the events that are due, for one turn. Returns how many entries that completed.
     pub(in crate::server) async fn decode_events(&self, limits: &Limits, resource: &GroupResource) -> usize {
-        let (model, server, now) = (&limits.model, &limits.model.capacity.server, self.ctx.now());
+        let model = &limits.model;
+        let server = &limits.model.capacity.server;
+        let now = self.ctx.now();
         let name: Text = resource.to_string().into();
         let size = model.size(&name, &self.known_state(), now);
         let each = model.costs.cache_event + per_kib(server.decode_per_kib, size);
-        let (mut entries, mut cpu, mut deliveries) = (0, Duration::ZERO, 0);
+        let mut entries = 0;
+        let mut cpu = Duration::ZERO;
+        let mut deliveries = 0;
         self.with_cache(resource, |cache| {
             for (_, entry) in cache.lagging.iter().take_while(|(due, _)| *due <= now) {
                 if let CacheInput::Put(event, _) = entry {
@@ -58,10 +62,12 @@ impl ApiServer {
     /// Records the lag of each cache. etcd cancels the watch of a cache whose next event it has compacted. That cache
     /// ends its watches and lists again.
     pub(super) fn measure_caches(&self, limits: &Rc<Limits>) {
-        let (model, now) = (&limits.model, self.ctx.now());
+        let model = &limits.model;
+        let now = self.ctx.now();
         self.caches.borrow_mut().retain(|resource, cache| {
             let Some((due, next)) = cache.lagging.front() else { return true };
-            let (name, lag) = (resource.to_string(), now.since(*due));
+            let name = resource.to_string();
+            let lag = now.since(*due);
             model.log.borrow_mut().record(Measure::WatchLag, &name, now, lag.as_secs_f64());
             self.world.work.measure(QueueKind::Cache, now, cache.lagging.len(), lag);
             let is_compacted = !lag.is_zero() && next.revision() < model.database.borrow().compacted;

@@ -119,8 +119,10 @@ impl Limits {
 
     /// Records the memory. Above the limit the process is killed, and restarted with the kubelet's backoff.
     fn check_memory(&self) {
-        let (bytes, now) = (self.resident.get() + self.in_flight.get(), self.ctx.now());
-        let (name, limit) = (self.ctx.process_name(), self.model.capacity.server.memory.unwrap_or(u64::MAX));
+        let bytes = self.resident.get() + self.in_flight.get();
+        let now = self.ctx.now();
+        let name = self.ctx.process_name();
+        let limit = self.model.capacity.server.memory.unwrap_or(u64::MAX);
         self.model.log.borrow_mut().record(Measure::Memory, &name, now, bytes.min(limit) as f64);
         if bytes <= limit || self.is_killed.replace(true) {
             return;
@@ -135,7 +137,8 @@ impl Limits {
         self.model.log.borrow_mut().oom_kills.push(now.elapsed());
         self.ctx
             .trace("oom-killed", &name, || format!("{} MiB; restart in {}s", bytes >> 20, delay.as_secs()));
-        let (world, process) = (self.ctx.world::<World>(), self.ctx.process());
+        let world = self.ctx.world::<World>();
+        let process = self.ctx.process();
         world.count("kube-apiserver", "oom_kills");
         world.work.refuse(now + delay + self.model.capacity.server.startup);
         self.ctx.control().after(Duration::ZERO, move |control| control.restart(process, delay));
@@ -191,7 +194,8 @@ impl ApiServer {
     /// Once a second, follows the cluster's configuration and size, and records the queues.
     pub(super) async fn keep_limits(self: Rc<Self>, limits: Rc<Limits>) {
         for second in 0_u64.. {
-            let (state, now) = (self.known_state(), self.ctx.now());
+            let state = self.known_state();
+            let now = self.ctx.now();
             if self.seen.borrow().is_some() {
                 limits.flow_control.borrow_mut().configure(&state);
                 limits
@@ -199,7 +203,8 @@ impl ApiServer {
                     .set(BASE_BYTES + CACHED_COPIES * limits.model.bytes(&state, now).values().sum::<u64>());
             }
             limits.check_memory();
-            let (mut queued, mut wait) = (0, limits.cores.borrow().wait(now));
+            let mut queued = 0;
+            let mut wait = limits.cores.borrow().wait(now);
             for level in limits.flow_control.borrow().levels() {
                 let (count, oldest) = level.waiting();
                 (queued, wait) = (queued + count, wait.max(oldest));

@@ -82,8 +82,10 @@ impl Listing {
         gates: &FeatureGates,
         (state, now): (&Snapshot, Instant),
     ) -> Option<Self> {
-        let (options, is_watch) = (&request.options, request.verb == Verb::Watch);
-        let (revision, is_paged) = (&*options.resource_version, options.limit > 0);
+        let options = &request.options;
+        let is_watch = request.verb == Verb::Watch;
+        let revision = &*options.resource_version;
+        let is_paged = options.limit > 0;
         let is_unspecific = matches!(revision, "" | "0");
         if request.verb != Verb::List && !(is_watch && options.send_initial_events.unwrap_or(is_unspecific)) {
             return None;
@@ -99,7 +101,8 @@ impl Listing {
             "" => Source::Etcd,
             _ => Source::Cache,
         };
-        let (model, scope) = (&limits.model, Scope::of(request));
+        let model = &limits.model;
+        let scope = Scope::of(request);
         let namespace = Some(&*request.namespace).filter(|namespace| !namespace.is_empty());
         let stored = model.count(resource, state);
         let in_namespace = namespace.map_or(stored, |namespace| state.count_in(resource, namespace) as u64);
@@ -132,7 +135,8 @@ impl Listing {
 
     /// Returns the seats that Priority and Fairness estimates. The estimate ignores namespaces, indexes and snapshots.
     pub(super) fn seats(&self, gates: &FeatureGates) -> u64 {
-        let (stored, page) = (self.stored, self.stored.min(self.limit.unwrap_or(u64::MAX)));
+        let stored = self.stored;
+        let page = self.stored.min(self.limit.unwrap_or(u64::MAX));
         let is_cached = matches!(self.source, Source::Cache | Source::FreshCache);
         let (by_size, by_count) = match (&self.scope, is_cached, self.has_selectors) {
             (Scope::One, ..) => (self.size, 1),
@@ -153,7 +157,8 @@ impl Listing {
     }
 
     pub(super) fn work(&self, limits: &Limits, gates: &FeatureGates) -> ListWork {
-        let (costs, server) = (&limits.model.costs, &limits.model.capacity.server);
+        let costs = &limits.model.costs;
+        let server = &limits.model.capacity.server;
         let is_cached = self.source != Source::Etcd;
         // Only the watch cache has an index by node.
         let scanned = match self.scope {
@@ -161,8 +166,8 @@ impl Listing {
             Scope::Node(_) | Scope::Many if self.has_selectors => self.in_namespace,
             _ => self.returned,
         };
-        let (etcd_bytes, response_bytes) =
-            (if is_cached { 0 } else { scanned * self.size }, self.returned * self.size);
+        let etcd_bytes = if is_cached { 0 } else { scanned * self.size };
+        let response_bytes = self.returned * self.size;
         let each = costs.object + if self.is_watch { server.watch_event } else { Duration::ZERO };
         let is_streamed = self.is_watch || gates.enabled("StreamingCollectionEncodingToJSON");
         ListWork {

@@ -112,7 +112,9 @@ impl ApiServer {
         account: &Account,
         timeout: Duration,
     ) -> Result<(Ticket, Option<Listing>), Response> {
-        let (model, gates, arrived) = (&limits.model, &self.config.gates, self.ctx.now());
+        let model = &limits.model;
+        let gates = &self.config.gates;
+        let arrived = self.ctx.now();
         limits.work(model.capacity.server.reject, account).await;
         let identity = model.identity(&info.client);
         let (level, flow) = limits.flow_control.borrow().classify(&identity.user, request);
@@ -121,7 +123,8 @@ impl ApiServer {
             Listing::of(request, &info.resource, limits, gates, (&self.known_state(), self.ctx.now()));
         let is_relist = listing.is_some() && !matches!(&*request.options.resource_version, "" | "0");
         account.stats.borrow_mut().relists += u64::from(is_relist);
-        let (mut width, mut lingers) = (1, Duration::ZERO);
+        let mut width = 1;
+        let mut lingers = Duration::ZERO;
         if limits.flow_control.borrow().has_priorities() {
             let watchers =
                 if info.is_write() { limits.watchers(&info.resource, &request.namespace) } else { 0 };
@@ -142,14 +145,17 @@ impl ApiServer {
             let seconds = if limits.flow_control.borrow().has_priorities() { level.reject() } else { 1 };
             return Err(Response { retry_after_s: Some(seconds), ..injected(429) });
         };
-        let (limits, account, seats) = (limits.clone(), account.clone(), Rc::new(seats));
+        let limits = limits.clone();
+        let account = account.clone();
+        let seats = Rc::new(seats);
         let rest = model.costs.request.saturating_sub(model.capacity.server.reject);
         Ok((Ticket { limits, account, seats, rest, lingers, discards: identity.discards }, listing))
     }
 
     /// Begins a get, a write, or a watch without initial events.
     async fn begin_other(&self, mut ticket: Ticket, info: &RequestInfo) -> Result<Ticket, Response> {
-        let (model, server) = (&ticket.limits.model, &ticket.limits.model.capacity.server);
+        let model = &ticket.limits.model;
+        let server = &ticket.limits.model.capacity.server;
         if info.verb == Verb::Watch {
             return self.wait_until_warm(&ticket.limits, info).await.map(|()| ticket);
         }
@@ -187,7 +193,8 @@ impl ApiServer {
         request: &Request,
         mut listing: Listing,
     ) -> Result<Ticket, Response> {
-        let (limits, gates) = (&ticket.limits, &self.config.gates);
+        let limits = &ticket.limits;
+        let gates = &self.config.gates;
         if limits.is_cold(&info.resource) && listing.is_cheap_for_etcd() {
             listing.source = Source::Etcd;
         }

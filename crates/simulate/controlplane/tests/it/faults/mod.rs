@@ -33,7 +33,8 @@ fn seconds(at: u64) -> Instant {
 fn create(cluster: &mut Cluster, resource: &GroupVersionResource, object: Value) {
     let resource = resource.clone();
     user(cluster, "kubectl", move |client| {
-        let (resource, object) = (resource.clone(), object.clone());
+        let resource = resource.clone();
+        let object = object.clone();
         async move {
             client.create(&resource, &object).await.expect("created");
         }
@@ -62,7 +63,8 @@ fn get(cluster: &Cluster, resource: &GroupVersionResource, name: &str) -> Value 
 fn crash_after_write(cluster: &Cluster, controller: &str, nth: u32) -> Rc<Cell<bool>> {
     let control = cluster.sim.control().clone();
     let agent = format!("{MANAGER}/{controller}");
-    let (crashed, seen) = (Rc::new(Cell::new(false)), Cell::new(0));
+    let crashed = Rc::new(Cell::new(false));
+    let seen = Cell::new(0);
     let told = crashed.clone();
     cluster.world.observe(Box::new(move |commit| {
         if *commit.user_agent != *agent {
@@ -90,10 +92,12 @@ type Uids = Rc<RefCell<BTreeMap<String, BTreeSet<String>>>>;
 
 fn watch_uids(cluster: &Cluster, resource: &GroupVersionResource) -> Uids {
     let uids = Uids::default();
-    let (seen, resource) = (uids.clone(), resource.group_resource());
+    let seen = uids.clone();
+    let resource = resource.group_resource();
     cluster.world.observe(Box::new(move |commit| {
         for event in commit.events.iter().filter(|event| event.resource == resource) {
-            let (name, uid) = (event.object.name().to_owned(), event.object.uid().to_owned());
+            let name = event.object.name().to_owned();
+            let uid = event.object.uid().to_owned();
             seen.borrow_mut().entry(name).or_default().insert(uid);
         }
     }));

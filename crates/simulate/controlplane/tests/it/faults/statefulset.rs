@@ -48,7 +48,8 @@ fn a_crash_after_any_write_makes_each_ordinal_once_and_in_order() {
         })];
         let mut cluster = Cluster::new(config).expect("a cluster");
         let crashed = crash_after_write(&cluster, "statefulset-controller", nth);
-        let (pods, claims) = (watch_uids(&cluster, &kinds::PODS), watch_uids(&cluster, &kinds::CLAIMS));
+        let pods = watch_uids(&cluster, &kinds::PODS);
+        let claims = watch_uids(&cluster, &kinds::CLAIMS);
         let disorder = watch_most(&cluster, |commit| usize::from(is_out_of_order(commit)));
         create(&mut cluster, &kinds::STATEFULSETS, with_claims(database("db:1")));
         cluster.sim.run_until(seconds(300));
@@ -95,7 +96,9 @@ fn restart_into_the_past(consistent_list: bool) -> usize {
     // Only etcd talks to the server that will lag.
     let control = cluster.sim.control().clone();
     let find = |name: &str| control.find(name).expect("it runs");
-    let (manager, fresh, past) = (find(MANAGER), find("kube-apiserver-0"), find("kube-apiserver-1"));
+    let manager = find(MANAGER);
+    let fresh = find("kube-apiserver-0");
+    let past = find("kube-apiserver-1");
     cluster.sim.run_until(seconds(2));
     for client in control.processes() {
         if ![fresh, past, find("etcd")].contains(&client) {

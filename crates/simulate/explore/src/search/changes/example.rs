@@ -69,7 +69,8 @@ pub(super) fn filled(schema: &Value, object: &Value) -> Value {
 pub(super) fn strings(name: &str, schema: &Value) -> impl Iterator<Item = String> {
     let pattern = schema["pattern"].as_str();
     let regex = pattern.and_then(|pattern| Regex::new(pattern).ok());
-    let (min, max) = (schema["minLength"].int(), schema["maxLength"].as_i64().unwrap_or(i64::MAX));
+    let min = schema["minLength"].int();
+    let max = schema["maxLength"].as_i64().unwrap_or(i64::MAX);
     let formatted = FORMATS.iter().filter(|(format, _)| schema["format"] == *format).map(|(_, text)| text);
     let mut all: Vec<String> =
         formatted.chain(names::strings(name)).chain(&COMMON).map(|it| (*it).to_owned()).collect();

@@ -140,7 +140,8 @@ pub(super) fn of_resource(
 
 /// Returns the fix for a pod that is not Ready.
 fn for_pod(scenario: &Scenario, pod: &Value) -> String {
-    let (name, status) = (pod.full_name(), &pod["status"]);
+    let name = pod.full_name();
+    let status = &pod["status"];
     let scheduled = pod.condition("PodScheduled");
     if scheduled["status"] == "False" {
         return format!(

@@ -45,8 +45,9 @@ impl Route {
     ) -> Result<HttpResponse, ProbeError> {
         (self.has_left, self.location, self.notes) = (false, None, ProbeResult::default());
         let target = self.own.target.clone();
-        let (mut method, mut body, mut path) =
-            (target.http.method.clone(), target.http.body.clone(), path(&target));
+        let mut method = target.http.method.clone();
+        let mut body = target.http.body.clone();
+        let mut path = path(&target);
         for _ in 0..=REDIRECTS_MAX {
             let response = self.client().exchange(&method, &path, headers, &body).await?;
             let location = response

@@ -68,7 +68,8 @@ impl Transport {
         }
         let failed = if matches!(self, Self::Http2(_)) { HttpError::Http2 } else { HttpError::Protocol };
         let (head, mut incoming) = response.map_err(failed)?.into_parts();
-        let (mut body, mut trailers) = (Vec::new(), HeaderMap::new());
+        let mut body = Vec::new();
+        let mut trailers = HeaderMap::new();
         let mut is_truncated = incoming.size_hint().lower() > RESPONSE_BYTES_MAX as u64;
         while !is_truncated && let Some(frame) = incoming.frame().await {
             match frame.map_err(failed)?.into_data() {
@@ -77,7 +78,8 @@ impl Transport {
             }
             is_truncated = body.len() > RESPONSE_BYTES_MAX;
         }
-        let (status, is_http2) = (head.status.as_u16(), head.version == Version::HTTP_2);
+        let status = head.status.as_u16();
+        let is_http2 = head.version == Version::HTTP_2;
         Ok(Some(HttpResponse { status, is_http2, headers: head.headers, trailers, body, is_truncated }))
     }
 }

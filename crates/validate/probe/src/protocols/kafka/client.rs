@@ -114,7 +114,8 @@ impl Client {
         let name = Mechname::parse(mechanism.as_bytes()).expect("the names of the mechanisms are valid");
         let config = SASLConfig::with_credentials(None, target.user.clone(), secret.to_owned());
         let exchange = config.and_then(|config| SASLClient::new(config).start_suggested(&[name]));
-        let (mut exchange, mut challenge) = (exchange.expect("rsasl has these mechanisms"), None::<Bytes>);
+        let mut exchange = exchange.expect("rsasl has these mechanisms");
+        let mut challenge = None::<Bytes>;
         loop {
             let mut message = Vec::new();
             let state = exchange.step(challenge.as_deref(), &mut message).map_err(KafkaError::Sasl)?;

@@ -54,8 +54,10 @@ pub(super) fn breaks(old: &Value, new: &Value) -> Vec<String> {
 
 impl<'a> Comparison<'a> {
     fn operation(&mut self, name: &str, path: &str, method: &str) {
-        let (old_item, new_item) = (&self.old["paths"][path], &self.new["paths"][path]);
-        let (old, new) = (&old_item[method], &new_item[method]);
+        let old_item = &self.old["paths"][path];
+        let new_item = &self.new["paths"][path];
+        let old = &old_item[method];
+        let new = &new_item[method];
         if new.is_null() {
             return self.breaks.push(format!("{name} was removed"));
         }
@@ -63,7 +65,8 @@ impl<'a> Comparison<'a> {
             let all = item["parameters"].items().iter().chain(operation["parameters"].items());
             all.map(|parameter| resolve(document, parameter)).collect::<Vec<_>>()
         };
-        let (known, wanted) = (parameters(self.old, old_item, old), parameters(self.new, new_item, new));
+        let known = parameters(self.old, old_item, old);
+        let wanted = parameters(self.new, new_item, new);
         for parameter in wanted {
             let is_same =
                 |other: &&&Value| other["name"] == parameter["name"] && other["in"] == parameter["in"];
@@ -76,8 +79,8 @@ impl<'a> Comparison<'a> {
                 self.schema(&place, (&before["schema"], &parameter["schema"]), Writer::Client, 0);
             }
         }
-        let (old_body, new_body) =
-            (resolve(self.old, &old["requestBody"]), resolve(self.new, &new["requestBody"]));
+        let old_body = resolve(self.old, &old["requestBody"]);
+        let new_body = resolve(self.new, &new["requestBody"]);
         if new_body["required"] == true && old_body["required"] != true {
             self.breaks.push(format!("{name}: the request body is now required"));
         }
@@ -108,8 +111,10 @@ impl<'a> Comparison<'a> {
         if depth > DEPTH_MAX {
             return;
         }
-        let (old, new) = (resolve(self.old, old), resolve(self.new, new));
-        let (before, now) = (types(old), types(new));
+        let old = resolve(self.old, old);
+        let new = resolve(self.new, new);
+        let before = types(old);
+        let now = types(new);
         // The reader must accept every type that the writer may send.
         let (written, read) = if writer == Writer::Client { (&before, &now) } else { (&now, &before) };
         let is_read = |kind: &&&str| read.contains(**kind) || **kind == "integer" && read.contains("number");

@@ -26,7 +26,8 @@ fn look(document: &Value, schema: &Value, value: &Value, place: &str, depth: usi
             return Some(format!("{at}matches none of the {choice} schemas"));
         }
     }
-    let (wanted, kind) = (types(schema), kind(value));
+    let wanted = types(schema);
+    let kind = kind(value);
     let fits = wanted.contains(kind) || kind == "integer" && wanted.contains("number");
     if !wanted.is_empty() && !fits {
         return Some(format!(

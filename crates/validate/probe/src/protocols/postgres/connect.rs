@@ -33,7 +33,8 @@ pub(super) async fn open(context: &mut ProbeContext) -> Result<Box<dyn Session>,
     let target = context.target.clone();
     let role = target.option("target_session_attrs").unwrap_or("any");
     let mut candidates: VecDeque<_> = target.hosts.iter().map(|host| (host, role)).collect();
-    let (mut unavailable, mut outcome) = (Vec::new(), None);
+    let mut unavailable = Vec::new();
+    let mut outcome = None;
     while let Some((host, role)) = candidates.pop_front() {
         context.try_next_host();
         match open_host(context, host, role.trim_start_matches("prefer-")).await {
@@ -66,7 +67,8 @@ pub(super) async fn open(context: &mut ProbeContext) -> Result<Box<dyn Session>,
 /// Logs in to one host. If TLS is optional and the server refuses the first attempt, a second one makes the other choice.
 async fn open_host(context: &mut ProbeContext, host: &HostPort, role: &str) -> Result<Postgres, ProbeError> {
     let is_socket = context.target.dial_address(host).is_socket();
-    let (mode, mut uses_tls) = (if is_socket { Disabled } else { context.target.tls_mode() }, false);
+    let mode = if is_socket { Disabled } else { context.target.tls_mode() };
+    let mut uses_tls = false;
     let first = match attempt(context, host, role, mode, &mut uses_tls).await {
         Err(error) if mode == Allowed || mode == Preferred && uses_tls => error,
         outcome => return outcome,

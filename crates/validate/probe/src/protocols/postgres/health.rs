@@ -52,8 +52,10 @@ const SLOTS: &str = "\
 
 pub(super) async fn examine(session: &mut Postgres, context: &mut ProbeContext) -> Result<(), ProbeError> {
     let server = session.run(SERVER).await?.pop().unwrap_or_default();
-    let (wanted, result) = (context.target.number("replicas").unwrap_or_default(), &mut context.result);
-    let (role, user) = (if text(&server, 1) == "t" { "replica" } else { "primary" }, text(&server, 2));
+    let wanted = context.target.number("replicas").unwrap_or_default();
+    let result = &mut context.result;
+    let role = if text(&server, 1) == "t" { "replica" } else { "primary" };
+    let user = text(&server, 2);
     result.add_fact(format!("PostgreSQL {}, {role}", text(&server, 0)));
     let checks = [
         ("free connections and transaction ID age", LIMITS, true),

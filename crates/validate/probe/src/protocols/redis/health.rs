@@ -49,7 +49,8 @@ pub(super) async fn examine(node: &mut Node, context: &mut ProbeContext) -> Resu
     read(node, context, &["PING"], "the response to PING").await?;
     let what = "memory, connections, persistence and replication";
     let Some(info) = read(node, context, &["INFO"], what).await? else { return Ok(()) };
-    let (info, result) = (Fields(&info), &mut context.result);
+    let info = Fields(&info);
+    let result = &mut context.result;
     let role = if info.text("sentinel_masters").is_empty() { info.text("role") } else { "Sentinel" };
     result.add_fact(match info.text("valkey_version") {
         "" => format!("Redis {}, {role}", info.text("redis_version")),
@@ -77,7 +78,8 @@ pub(super) async fn examine(node: &mut Node, context: &mut ProbeContext) -> Resu
         && let Some(cluster) = read(node, context, &["CLUSTER", "INFO"], "the cluster's hash slots").await?
     {
         let cluster = Fields(&cluster);
-        let (served, state) = (cluster.number("cluster_slots_ok"), cluster.text("cluster_state"));
+        let served = cluster.number("cluster_slots_ok");
+        let state = cluster.text("cluster_state");
         if state != "ok" || served < HASH_SLOTS {
             let assigned = cluster.number("cluster_slots_assigned");
             let slots = format!("{assigned} assigned, {served} on working nodes, cluster_state is {state}");
@@ -132,7 +134,8 @@ fn check_replicas(context: &mut ProbeContext, master: &str, connected: u64) {
 /// Checks the memory, the link to the master and persistence.
 fn examine_data(info: Fields<'_>, result: &mut ProbeResult) {
     let used = info.number("used_memory").saturating_sub(info.number("mem_not_counted_for_evict"));
-    let (limit, policy) = (info.number("maxmemory"), info.text("maxmemory_policy"));
+    let limit = info.number("maxmemory");
+    let policy = info.text("maxmemory_policy");
     // At its limit, Redis rejects writes unless it can evict a key. Each database has a line `db0:keys=7,expires=2`.
     let evictable = if policy.starts_with("volatile") { "expires" } else { "keys" };
     let mut databases = info.0.lines().filter_map(|line| line.strip_prefix("db")?.split_once(':'));

@@ -19,7 +19,8 @@ pub(super) fn save(root: &Path, output: &mut dyn Write) -> io::Result<()> {
             if is_special || path.ends_with("lost+found") {
                 continue;
             }
-            let (mode, needed) = (about.permissions().mode(), if about.is_dir() { 0o500 } else { 0o400 });
+            let mode = about.permissions().mode();
+            let needed = if about.is_dir() { 0o500 } else { 0o400 };
             if mode & needed != needed {
                 set_mode(&path, mode | needed)?;
             }

@@ -13,7 +13,8 @@ const BUSYBOX: &str = "/bin/busybox";
 pub(super) const PRELOAD_VARIABLE: &str = "SEAWORTHY_LD_PRELOAD";
 
 pub(super) fn install() -> io::Result<()> {
-    let (bin, lib) = (format!("{TOOLS}/bin"), format!("{TOOLS}/lib"));
+    let bin = format!("{TOOLS}/bin");
+    let lib = format!("{TOOLS}/lib");
     fs::create_dir_all(&bin)?;
     fs::create_dir_all(&lib)?;
     copy(Path::new(BUSYBOX), &format!("{bin}/busybox"))?;

@@ -45,7 +45,8 @@ fn with_numeric_ids(context: &Value) -> Value {
 /// Returns the security contexts of the pod and of its containers. They meet the `restricted` Pod Security
 /// Standard unless the workflow asks for root or for privileges.
 fn security_contexts(pod: &Value, container: &Value) -> (Value, Value) {
-    let (own_pod, own) = (with_numeric_ids(&pod["securityContext"]), with_numeric_ids(container));
+    let own_pod = with_numeric_ids(&pod["securityContext"]);
+    let own = with_numeric_ids(container);
     let is_root = own["runAsUser"].as_i64().or(own_pod["runAsUser"].as_i64()) == Some(0);
     let mut for_pod = value!({"runAsUser": USER, "seccompProfile": {"type": "RuntimeDefault"}});
     for_pod.set_or_omit(&["runAsNonRoot"], !is_root && own_pod["runAsUser"] != 0);
@@ -113,7 +114,8 @@ fn common_mounts(layout: &Layout) -> Vec<Value> {
 }
 
 fn step_container(layout: &Layout, at: usize, job: &str, security_context: &Value) -> Value {
-    let (step, name) = (&layout.containers[at], layout.name(at));
+    let step = &layout.containers[at];
+    let name = layout.name(at);
     let mut mounts = common_mounts(layout);
     for path in &step.content {
         if !mounts.iter().any(|mount| mount["mountPath"] == path.as_str()) {
@@ -185,7 +187,8 @@ fn has_entrypoint(layout: &Layout) -> bool {
 }
 
 pub(super) fn job(sandbox: &SandboxSpec, layout: &Layout, run: &str, image: &str) -> Value {
-    let (settings, name) = (&sandbox.settings["pod"], job_name(&sandbox.name, run));
+    let settings = &sandbox.settings["pod"];
+    let name = job_name(&sandbox.name, run);
     let (pod_context, context) = security_contexts(settings, &layout.common.security_context);
     let empty = |name: &str| value!({"name": name, "emptyDir": {}});
     let mut volumes: Vec<Value> = SHARED_MOUNTS.iter().map(|path| empty(&shared_volume(path))).collect();
@@ -277,8 +280,8 @@ mod tests {
 
     #[test]
     fn a_pod_is_restricted_and_reveals_no_script_argument_or_variable() {
-        let (args, env) =
-            (Some(vec!["hunter3".to_owned()]), vec![("TOKEN".to_owned(), "hunter4".to_owned())]);
+        let args = Some(vec!["hunter3".to_owned()]);
+        let env = vec![("TOKEN".to_owned(), "hunter4".to_owned())];
         let entrypoint = ContainerTask { args, env, ..ContainerTask::default() };
         let job = check(&[entrypoint.clone(), script(Value::Null)]);
         assert_eq!(job.name(), "smoke-test-1-0badf00d");

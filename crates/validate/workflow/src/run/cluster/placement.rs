@@ -286,7 +286,8 @@ impl Placement {
         for (name, spec) in &self.spec.claims {
             let metadata = objects::owned_by(job, name);
             if self.claims.iter().any(|claim| claim.name() == name) {
-                let (path, patch) = (api.path(CLAIMS, Some(name)), value!({"metadata": metadata}));
+                let path = api.path(CLAIMS, Some(name));
+                let patch = value!({"metadata": metadata});
                 api.request(
                     &format!("patch PVC {name}"),
                     &self.spec.cancel,

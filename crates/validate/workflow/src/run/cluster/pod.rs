@@ -106,11 +106,13 @@ impl Job {
         quota_grace: Duration,
         cancel: &CancelToken,
     ) -> Result<Value, ClusterError> {
-        let (api, started) = (&self.api, Instant::now());
+        let api = &self.api;
+        let started = Instant::now();
         let selector = escape(&format!("job-name={}", self.object.name()));
         let pods = format!("{}?labelSelector={selector}", api.path("pods", None));
         while interruption(cancel).is_none() {
-            let (namespace, waited) = (api.namespace.clone(), started.elapsed());
+            let namespace = api.namespace.clone();
+            let waited = started.elapsed();
             let is_late = waited > timeout;
             if let Some(pod) = api.request("list pods", cancel, api.client.list(&pods))?.pop() {
                 let init = container_status(&pod, INIT_CONTAINER);
@@ -173,7 +175,8 @@ pub(super) fn container_status<'a>(pod: &'a Value, name: &str) -> &'a Value {
 
 /// Describes why a container has terminated or cannot start.
 pub(super) fn failure(status: &Value) -> Option<String> {
-    let (waiting, terminated) = (&status["state"]["waiting"], &status["state"]["terminated"]);
+    let waiting = &status["state"]["waiting"];
+    let terminated = &status["state"]["terminated"];
     let is_stuck = waiting["reason"].str().ends_with("Error")
         || lacks_image(&value!({"status": {"containerStatuses": [status.clone()]}}));
     let state = if is_stuck { waiting } else { terminated.as_map().map(|_| terminated)? };
@@ -224,7 +227,8 @@ impl Agent {
         mut input: &[u8],
         cancel: &CancelToken,
     ) -> Result<Vec<u8>, ClusterError> {
-        let (command, mut output) = ([&[LAUNCHER], args].concat(), Vec::new());
+        let command = [&[LAUNCHER], args].concat();
+        let mut output = Vec::new();
         let exec = self.api.client.exec(self.container(container), &command, &mut input, &mut output);
         self.api.request("run a command in the step's container", cancel, exec)?;
         Ok(output)
@@ -248,7 +252,8 @@ impl Pod {
         let agent =
             Agent { api: job.api.clone(), pod: object.name().to_owned(), is_released: Arc::default() };
         let heartbeat = CancelToken::new(CancelReason::Done, None);
-        let (beating, until) = (agent.clone(), heartbeat.clone());
+        let beating = agent.clone();
+        let until = heartbeat.clone();
         std::thread::spawn(move || {
             while until.sleep(HEARTBEAT_INTERVAL).is_none() {
                 let limit = until.child(CancelReason::TimedOut, Some(HEARTBEAT_INTERVAL));

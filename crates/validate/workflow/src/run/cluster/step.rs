@@ -48,7 +48,8 @@ pub(super) struct RunningStep<'a> {
 impl RunningStep<'_> {
     /// Starts the command, unless it is the image's entrypoint, and waits until it ends.
     pub(super) fn run(&self, cancel: &CancelToken) -> Result<ExitOutcome, ClusterError> {
-        let (name, agent) = (self.pod.layout.name(self.at), &self.pod.agent);
+        let name = self.pod.layout.name(self.at);
+        let agent = &self.pod.agent;
         let mark = format!("seaworthy-{}:", random_hex::<8>());
         if self.pod.layout.containers[self.at].entrypoint_args.is_none() {
             let request = request(self.task, &mark);
@@ -72,7 +73,8 @@ impl RunningStep<'_> {
     /// Passes on the command's output until it ends. Returns `None` if `gives_up` comes first.
     fn wait(&self, mark: &str, gives_up: &dyn Fn() -> bool) -> Result<Option<ExitOutcome>, ClusterError> {
         let mut reader = self.pod.logs[self.at].lock().unwrap_or_else(PoisonError::into_inner);
-        let (mut ended, mut last_read) = (None, Instant::now());
+        let mut ended = None;
+        let mut last_read = Instant::now();
         while !gives_up() {
             match self.follow(&mut reader, mark, gives_up) {
                 Ok(Some(result)) => return Ok(Some(self.outcome_of_command(&result))),
@@ -113,7 +115,9 @@ impl RunningStep<'_> {
         mark: &str,
         gives_up: &dyn Fn() -> bool,
     ) -> Result<Option<Value>, ClusterError> {
-        let (api, name, since) = (&self.pod.job.api, self.pod.layout.name(self.at), reader.reconnect());
+        let api = &self.pod.job.api;
+        let name = self.pod.layout.name(self.at);
+        let since = reader.reconnect();
         let opening = async {
             let log = api.client.follow(self.pod.agent.container(&name), &since).await?;
             if log.is_none() {
@@ -166,7 +170,8 @@ impl RunningStep<'_> {
                 status_summary(pod)
             )));
         }
-        let (code, message) = (terminated["exitCode"].as_i64()?, terminated["message"].str());
+        let code = terminated["exitCode"].as_i64()?;
+        let message = terminated["message"].str();
         let is_entrypoint = self.pod.layout.containers[self.at].entrypoint_args.is_some();
         Some(match terminated["reason"].str() {
             "StartError" | "ContainerCannotRun" => {

@@ -71,7 +71,8 @@ fn partitioned(source: &Value, name: &str, at: &PathRef<'_>, errors: &mut ErrorL
 }
 
 fn flocker(source: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
-    let (name, uuid) = (source["datasetName"].str(), source["datasetUUID"].str());
+    let name = source["datasetName"].str();
+    let uuid = source["datasetUUID"].str();
     match (name, uuid) {
         ("", "") => at.required(errors, "one of datasetName and datasetUUID is required"),
         ("", _) | (_, "") => {}
@@ -86,7 +87,9 @@ fn flocker(source: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
 }
 
 fn fibre(source: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
-    let (targets, ids, targets_at) = (&source["targetWWNs"], &source["wwids"], at.field("targetWWNs"));
+    let targets = &source["targetWWNs"];
+    let ids = &source["wwids"];
+    let targets_at = at.field("targetWWNs");
     if targets.is_empty() && ids.is_empty() {
         targets_at.required(errors, "must specify either targetWWNs or wwids, but not both");
     }
@@ -140,7 +143,8 @@ fn quobyte(source: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
 
 fn azure_disk(source: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
     given(source, &["diskName", "diskURI"], at, errors);
-    let (kind, address) = (&source["kind"], source["diskURI"].str());
+    let kind = &source["kind"];
+    let address = source["diskURI"].str();
     let modes = ["None", "ReadOnly", "ReadWrite"];
     rules::any_one_of(&source["cachingMode"], &modes, &at.field("cachingMode"), errors);
     rules::any_one_of(kind, &["Dedicated", "Managed", "Shared"], &at.field("kind"), errors);

@@ -40,7 +40,8 @@ pub fn validate(volume: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
         let source_at = sources.index(place);
         let mut count = 0;
         for kind in ["secret", "configMap"] {
-            let (entry, at) = (&source[kind], source_at.field(kind));
+            let entry = &source[kind];
+            let at = source_at.field(kind);
             if entry.is_null() {
                 continue;
             }
@@ -62,8 +63,8 @@ pub fn validate(volume: &Value, at: &PathRef<'_>, errors: &mut ErrorList) {
         let token = &source["serviceAccountToken"];
         if !token.is_null() {
             count += 1;
-            let (seconds, seconds_at) =
-                (token["expirationSeconds"].int(), source_at.field("serviceAccountToken"));
+            let seconds = token["expirationSeconds"].int();
+            let seconds_at = source_at.field("serviceAccountToken");
             let seconds_at = seconds_at.field("expirationSeconds");
             if seconds < TOKEN_SECONDS_MIN {
                 seconds_at.invalid(errors, seconds, "may not specify a duration less than 10 minutes");

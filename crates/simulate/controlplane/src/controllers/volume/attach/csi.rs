@@ -154,7 +154,8 @@ impl Controller {
 
     /// Forgets volumes whose attachments no longer say that they are attached (`GenerateVolumesAreAttachedFunc`).
     pub(super) async fn verify_attachments(self: Rc<Self>) {
-        let (nodes, drivers) = (self.unverified.take(), Some(self.drivers.changes()));
+        let nodes = self.unverified.take();
+        let drivers = Some(self.drivers.changes());
         let held = if self.context.world.has_fast_paths() && self.verified_with.replace(drivers) == drivers {
             nodes.iter().flat_map(|node| self.actual.borrow().reported_on(node)).collect()
         } else {

@@ -99,7 +99,8 @@ impl DesiredState {
         let mut uses = Vec::new();
         for (node, volumes) in &self.nodes {
             for (volume, wanted) in volumes {
-                let (node, volume) = (node.clone(), volume.clone());
+                let node = node.clone();
+                let volume = volume.clone();
                 uses.extend(wanted.pods.values().map(|pod| VolumeUse {
                     pod: pod.clone(),
                     volume: volume.clone(),

@@ -61,10 +61,12 @@ impl Controller {
 
     /// Returns the attachments, and the desired volumes, for which the two states disagree.
     fn unsettled(&self) -> (Vec<Attached>, Vec<VolumeToAttach>) {
-        let (mut actual, mut desired) = (self.actual.borrow_mut(), self.desired.borrow_mut());
+        let mut actual = self.actual.borrow_mut();
+        let mut desired = self.desired.borrow_mut();
         let mut unsettled = self.unsettled.borrow_mut();
         unsettled.extend(actual.take_changed().into_iter().chain(desired.take_changed()));
-        let (mut all_held, mut all_wanted) = (Vec::new(), Vec::new());
+        let mut all_held = Vec::new();
+        let mut all_wanted = Vec::new();
         unsettled.retain(|(volume, node)| match (actual.get(volume, node), desired.get(volume, node)) {
             (None, None) => false,
             (Some(held), Some(_)) if held.is_confirmed && held.detach_requested.is_none() => false,

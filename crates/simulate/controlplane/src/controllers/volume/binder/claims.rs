@@ -116,7 +116,8 @@ impl Binder {
 
     /// Annotates a PVC so that its external provisioner creates a volume (`provisionClaim`).
     fn provision(self: &Rc<Self>, claim: &Value) {
-        let (binder, claim) = (self.clone(), claim.clone());
+        let binder = self.clone();
+        let claim = claim.clone();
         let name = format!("provision-{}[{}]", claim.full_name(), claim.uid());
         self.operations.start(name, async move { binder.request_provisioning(&claim).await });
     }

@@ -12,7 +12,8 @@ impl Binder {
         match volume["spec"]["persistentVolumeReclaimPolicy"].str() {
             "Retain" => {}
             "Delete" => {
-                let (binder, name) = (self.clone(), volume.name().to_owned());
+                let binder = self.clone();
+                let name = volume.name().to_owned();
                 let operation = format!("delete-{name}[{}]", volume.uid());
                 self.operations.start(operation, async move { binder.delete_volume(&name).await });
             }

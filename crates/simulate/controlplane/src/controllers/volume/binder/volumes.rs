@@ -44,7 +44,8 @@ impl Binder {
     /// read, so that a PV is never reclaimed by mistake.
     async fn holder_of(&self, volume: &Value) -> Result<Option<Value>, ApiError> {
         let holder = &volume["spec"]["claimRef"];
-        let (namespace, name) = (holder["namespace"].str(), holder["name"].str());
+        let namespace = holder["namespace"].str();
+        let name = holder["name"].str();
         let is_it = |claim: &Value| holder["uid"] == claim.uid();
         let mut claim = self.known_claims.get(namespace, name);
         if claim.is_none() && is_released_or_failed(volume) {

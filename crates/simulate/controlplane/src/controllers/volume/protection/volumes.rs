@@ -22,7 +22,8 @@ pub(in crate::controllers) async fn run(context: ControllerContext) {
     });
     volumes.informer().wait_for_sync().await;
     run_workers(context.sim(), &queue, 1, move |name: String| {
-        let (client, volume) = (client.clone(), volumes.get("", &name));
+        let client = client.clone();
+        let volume = volumes.get("", &name);
         async move {
             match volume {
                 Some(volume) => protect(&client, &volume).await,
