@@ -76,7 +76,7 @@ fn rerun_with_reference(_arguments: &[String]) -> Result<(), Failure> {
 const COMMANDS: &[Command] = &[
     Command {
         name: "test",
-        about: "format, lints, tidy and all tests, as in CI; --quick skips external servers and tools",
+        about: "the full suite: lints, `cargo test`, slow tests and real servers (see --help)",
         run: test::run,
     },
     Command {

@@ -1,6 +1,7 @@
-//! `cargo xtask test [--quick] [NEXTEST ARGUMENTS]`: everything that CI runs.
+//! `cargo xtask test`: the full suite, which is the lints, `cargo test`, and the tests that `cargo test` ignores.
 
 mod nextest;
+pub(crate) mod packages;
 mod summary;
 mod tools;
 
@@ -9,22 +10,56 @@ pub(crate) use summary::Summary;
 pub(crate) use tools::cache_directory;
 
 use crate::steps::{self, Steps, cargo};
-use crate::{Failure, guests, tidy};
+use crate::{Failure, guests};
+use std::io::{BufRead, BufReader};
 use std::process::Stdio;
 
-/// The nextest filterset of the tests that need external servers or tools.
-const EXTERNAL: &str = "binary_id(seaworthy::external) | (package(seaworthy-guest) & kind(test))";
+const USAGE: &str = "\
+usage: cargo xtask test [--quick | --rest | --packages | NEXTEST ARGUMENTS]
+
+Runs the lints, `cargo test`, and the slow tests and those with real servers, which `cargo test` ignores.
+
+  --quick            only format, clippy and `cargo test`
+  --rest             everything except `cargo test`, for a script that has already run it
+  --packages         print the Debian packages that the tests need, and exit
+  NEXTEST ARGUMENTS  only the tests that they select, ignored or not; for example a part of a name";
+
+/// The part of the suite that the arguments select.
+#[derive(PartialEq, Clone, Copy)]
+enum Selection<'a> {
+    All,
+    Quick,
+    Rest,
+    Nextest(&'a [&'a str]),
+}
 
 /// Runs the checks and the tests. The last line of the output has the counts.
-///
-/// `--quick` runs only the format check, tidy, clippy and the tests that need no external server or tool. Other arguments
-/// go to `cargo nextest run`.
 pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {
-    let (quick, arguments): (Vec<&str>, Vec<&str>) =
-        arguments.iter().map(String::as_str).partition(|argument| *argument == "--quick");
+    let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
+    let is_own_option = |argument: &&str| ["--quick", "--rest", "--packages"].contains(argument);
+    let selection = match arguments[..] {
+        ["--help" | "-h"] => {
+            println!("{USAGE}");
+            return Ok(());
+        }
+        ["--packages"] => {
+            let names: Vec<&str> = tools::SERVERS.iter().map(|(_, name)| *name).collect();
+            println!("{}", names.join(" "));
+            return Ok(());
+        }
+        [] => Selection::All,
+        ["--quick"] => Selection::Quick,
+        ["--rest"] => Selection::Rest,
+        _ if arguments.iter().any(is_own_option) => {
+            return Err(Failure::new("--quick, --rest and --packages take no other argument", USAGE));
+        }
+        _ => Selection::Nextest(&arguments),
+    };
+
     let mut steps = Steps::default();
     let mut summary = Summary::default();
-    let outcome = run_steps(&mut steps, &mut summary, !quick.is_empty(), &arguments);
+    let outcome = run_steps(&mut steps, &mut summary, selection);
+
     steps.print_times();
     print!("{summary}");
     if outcome.is_ok() {
@@ -33,30 +68,32 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {
     outcome.map_err(|failure| failure.with_last_line(summary.counts()))
 }
 
-fn run_steps(
-    steps: &mut Steps,
-    summary: &mut Summary,
-    quick: bool,
-    arguments: &[&str],
-) -> Result<(), Failure> {
-    let nextest = steps.step("tools", || {
-        tools::install_components()?;
-        if !quick {
-            tools::install_servers();
-        }
-        Nextest::find_or_install()
-    })?;
-    steps.step("format", || steps::run(&mut cargo(&["fmt", "--all", "--check"]), "cargo fmt --all"))?;
-    steps.step("tidy", || tidy::run(&[]))?;
-    steps.step("lints", lints)?;
-    if quick {
-        return steps.step("tests", || tests(&nextest, quick, arguments, summary));
+fn run_steps(steps: &mut Steps, summary: &mut Summary, selection: Selection<'_>) -> Result<(), Failure> {
+    // Questions come first, so that the rest runs unattended.
+    if selection != Selection::Quick {
+        steps.step("system packages", tools::install_servers)?;
     }
-    steps.step("licences, bans and sources", deny)?;
+    if let Selection::Nextest(arguments) = selection {
+        return steps
+            .step("selected tests", || Nextest::find_or_install()?.run("default", arguments, summary));
+    }
+    steps.step("toolchain", tools::install_components)?;
+
+    steps.step("format", || steps::run(&mut cargo(&["fmt", "--all", "--check"]), "cargo fmt --all"))?;
+    steps.step("lints", lints)?;
+
+    if selection != Selection::Rest {
+        steps.step("cargo test", || cargo_test(summary))?;
+    }
+    if selection == Selection::Quick {
+        summary.count_ignored_as_skipped();
+        return Ok(());
+    }
+
+    steps.step("licenses, bans and sources", deny)?;
     steps.step("build without the guest feature", without_guest)?;
     steps.step("documentation", documentation)?;
-    steps.step("tests", || tests(&nextest, quick, arguments, summary))?;
-    steps.step("doctests", || doctests(summary))?;
+    steps.step("slow tests and real servers", || Nextest::find_or_install()?.run_ignored(summary))?;
     steps.step("determinism in release builds", determinism_in_release)
 }
 
@@ -68,7 +105,7 @@ fn lints() -> Result<(), Failure> {
 
 /// Checks `deny.toml`, except for advisories, which need a database from the internet.
 fn deny() -> Result<(), Failure> {
-    let mut command = steps::in_workspace(tools::cargo_plugin("cargo-deny")?);
+    let mut command = steps::in_workspace(tools::DENY.find_or_install()?);
     command.args(["--locked", "--log-level", "error", "check", "licenses", "bans", "sources"]);
     steps::run(&mut command, "remove the dependency, or review it and change deny.toml")
 }
@@ -89,36 +126,22 @@ fn documentation() -> Result<(), Failure> {
     steps::run(command.env("RUSTDOCFLAGS", "-D warnings"), "fix the links listed above")
 }
 
-fn tests(nextest: &Nextest, quick: bool, arguments: &[&str], summary: &mut Summary) -> Result<(), Failure> {
-    let filter = format!("not ({EXTERNAL})");
-    let selection: &[&str] = if quick { &["-E", &filter] } else { &[] };
-    let outcome = nextest.run("default", &[selection, arguments].concat(), summary);
-    if summary.is_empty() {
-        return outcome;
-    }
-    for test in nextest.list(&["--run-ignored", "only"])? {
-        summary.add_skipped(test, "marked #[ignore]");
-    }
-    if quick {
-        for test in nextest.list(&["-E", EXTERNAL])? {
-            summary.add_skipped(test, "needs external servers or tools, and --quick was given");
-        }
-    }
-    outcome
-}
+/// Runs the README's test command, and counts its tests.
+fn cargo_test(summary: &mut Summary) -> Result<(), Failure> {
+    let failure = |error| Failure::new(format!("cannot run `cargo test`: {error}"), "");
+    let mut command = cargo(&["test", "--locked", "--no-fail-fast"]);
+    let mut child = command.stdout(Stdio::piped()).spawn().map_err(failure)?;
 
-/// Runs the examples in the documentation, which nextest does not support.
-fn doctests(summary: &mut Summary) -> Result<(), Failure> {
-    let mut command = cargo(&["test", "--doc", "--workspace", "--locked", "--no-fail-fast"]);
-    let output = steps::output(command.stderr(Stdio::inherit()))?;
-    let stdout = String::from_utf8_lossy(&output.stdout);
-    summary.add_doctests(&stdout);
-    if !output.status.success() {
-        print!("{stdout}");
-        return Err(Failure::new(
-            "doctests failed",
-            "`cargo test --doc -p PACKAGE` runs those of one package",
-        ));
+    let stdout = child.stdout.take().expect("standard output is piped");
+    for line in BufReader::new(stdout).split(b'\n') {
+        let line = line.map_err(failure)?;
+        let line = String::from_utf8_lossy(&line);
+        println!("{line}");
+        summary.add_libtest_line(&line);
+    }
+
+    if !child.wait().map_err(failure)?.success() {
+        return Err(Failure::new("`cargo test` failed", "`cargo test NAME` runs one test"));
     }
     Ok(())
 }
@@ -129,6 +152,7 @@ fn determinism_in_release() -> Result<(), Failure> {
     let output = steps::output(command.arg("determinism::").stderr(Stdio::inherit()))?;
     let stdout = String::from_utf8_lossy(&output.stdout);
     print!("{stdout}");
+
     if !output.status.success() || !stdout.contains(" ... ok") {
         return Err(Failure::new("the determinism tests failed, or none ran", "see docs/DETERMINISM.md"));
     }

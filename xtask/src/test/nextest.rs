@@ -13,7 +13,7 @@ pub(crate) struct Nextest {
 
 impl Nextest {
     pub(crate) fn find_or_install() -> Result<Self, Failure> {
-        Ok(Self { program: tools::cargo_plugin("cargo-nextest")?, environment: Vec::new() })
+        Ok(Self { program: tools::NEXTEST.find_or_install()?, environment: Vec::new() })
     }
 
     /// Sets an environment variable for the tests.
@@ -22,20 +22,23 @@ impl Nextest {
         self
     }
 
-    fn command(&self, subcommand: &str) -> Command {
-        let mut command = steps::in_workspace(&self.program);
-        command.args(["nextest", subcommand, "--workspace", "--locked"]);
-        command.envs(self.environment.iter().cloned());
-        command
-    }
-
-    /// Runs the tests of the workspace with a nextest profile, and adds the results to `summary`.
+    /// Runs the tests that the arguments select, ignored or not, and adds the results to `summary`.
     pub(crate) fn run(
         &self,
         profile: &str,
         arguments: &[&str],
         summary: &mut Summary,
     ) -> Result<(), Failure> {
+        self.run_with(profile, &[&["--run-ignored", "all"], arguments].concat(), summary)
+    }
+
+    /// Runs the tests that `cargo test` ignores, and adds the results to `summary`.
+    pub(super) fn run_ignored(&self, summary: &mut Summary) -> Result<(), Failure> {
+        self.run_with("default", &["--run-ignored", "only"], summary)
+    }
+
+    fn run_with(&self, profile: &str, arguments: &[&str], summary: &mut Summary) -> Result<(), Failure> {
+        // The reports are emptied first, so that a failed build is not summarized with an earlier run's results.
         let directory = root().join("target/nextest").join(profile);
         let junit = directory.join("junit.xml");
         let skips = directory.join("skips.tsv");
@@ -44,24 +47,22 @@ impl Nextest {
             .and_then(|()| std::fs::write(&junit, ""))
             .and_then(|()| std::fs::write(&skips, ""))
             .map_err(io_failure)?;
-        let mut command = self.command("run");
-        command.args(["--profile", profile]).args(arguments);
+
+        // The same packages as `cargo test` selects, so that nothing is compiled again with other features.
+        let mut command = steps::in_workspace(&self.program);
+        command.args(["nextest", "run", "--workspace", "--locked", "--profile", profile]).args(arguments);
+        command.envs(self.environment.iter().cloned());
         command.env("SEAWORTHY_TEST_SKIPS", &skips);
         command.env("SEAWORTHY_TEST_XTASK", std::env::current_exe().map_err(io_failure)?);
         if profile == "default" && std::env::var_os("NEXTEST_TEST_THREADS").is_none() {
+            // Many of these tests wait for a server.
             let cores = std::thread::available_parallelism().map_or(1, usize::from);
             command.env("NEXTEST_TEST_THREADS", (2 * cores).to_string());
         }
-        let outcome = steps::run(&mut command, "`cargo test -p PACKAGE NAME` runs one test");
+        let outcome = steps::run(&mut command, "`cargo xtask test NAME` runs one test");
+
         let read = |path| std::fs::read_to_string(path).map_err(io_failure);
         summary.add_nextest(&read(&junit)?, &read(&skips)?);
         outcome
-    }
-
-    /// Returns the tests that match some arguments, each as `BINARY TEST`.
-    pub(super) fn list(&self, arguments: &[&str]) -> Result<Vec<String>, Failure> {
-        let listed =
-            steps::capture(self.command("list").args(["--message-format", "oneline"]).args(arguments))?;
-        Ok(listed.lines().map(str::to_owned).collect())
     }
 }

@@ -10,6 +10,8 @@ const SLOWEST_SHOWN: usize = 10;
 pub(crate) struct Summary {
     passed: usize,
     failed: Vec<String>,
+    /// The tests that `cargo test` left for nextest.
+    ignored: Vec<String>,
     /// The skipped tests by reason.
     skipped: BTreeMap<String, Vec<String>>,
     /// The duration of each test in seconds.
@@ -25,12 +27,14 @@ impl Summary {
         let skips: BTreeMap<String, &str> =
             skips.map(|(test, reason)| (test.replace('\t', " "), reason)).collect();
         let attribute = Regex::new(r#"(\w+)="([^"]*)""#).expect("a valid pattern");
+
         // Test output in the report is escaped, so every `<` starts a tag.
         for case in junit.split("<testcase ").skip(1) {
             let (tag, body) = case.split_once('>').unwrap_or((case, ""));
             let pairs = attribute.captures_iter(tag).map(|found| found.extract().1);
             let attributes: BTreeMap<&str, &str> = pairs.map(|[name, value]| (name, value)).collect();
             let get = |name| attributes.get(name).copied().unwrap_or_default();
+
             let test = format!("{} {}", get("classname"), get("name"));
             self.durations.push((get("time").parse().unwrap_or_default(), test.clone()));
             if body.contains("<failure") || body.contains("<error") {
@@ -43,26 +47,35 @@ impl Summary {
         }
     }
 
-    /// Adds the output of `cargo test --doc`.
-    pub(super) fn add_doctests(&mut self, output: &str) {
-        for (test, outcome) in
-            output.lines().filter_map(|line| line.strip_prefix("test ")?.rsplit_once(" ... "))
-        {
-            match outcome {
-                "ok" => self.passed += 1,
-                "FAILED" => self.failed.push(test.to_owned()),
-                _ => self.add_skipped(test.to_owned(), "the example is marked `ignore`"),
-            }
+    /// Adds a line of the output of `cargo test`.
+    pub(super) fn add_libtest_line(&mut self, line: &str) {
+        // The totals are more reliable than the lines of single tests, into which a child process can write.
+        if let Some(totals) = line.strip_prefix("test result: ") {
+            let passed = totals.split_once(" passed").and_then(|(before, _)| before.rsplit(' ').next());
+            self.passed += passed.and_then(|number| number.parse().ok()).unwrap_or(0);
+            return;
+        }
+
+        let Some((test, outcome)) = line.strip_prefix("test ").and_then(|rest| rest.split_once(" ... "))
+        else {
+            return;
+        };
+        if outcome == "FAILED" {
+            self.failed.push(test.to_owned());
+        } else if outcome.starts_with("ignored") {
+            self.ignored.push(test.to_owned());
         }
     }
 
-    pub(super) fn add_skipped(&mut self, test: String, reason: &str) {
-        self.skipped.entry(reason.to_owned()).or_default().push(test);
+    /// Counts the tests that `cargo test` ignored as skipped, for a run in which nextest does not follow.
+    pub(super) fn count_ignored_as_skipped(&mut self) {
+        for test in std::mem::take(&mut self.ignored) {
+            self.add_skipped(test, "slow or needs an external tool, and --quick was given");
+        }
     }
 
-    /// Returns whether no test has run, for example because the build failed.
-    pub(super) fn is_empty(&self) -> bool {
-        self.durations.is_empty()
+    fn add_skipped(&mut self, test: String, reason: &str) {
+        self.skipped.entry(reason.to_owned()).or_default().push(test);
     }
 
     /// Returns `N passed, N failed, N skipped`.
@@ -105,8 +118,15 @@ mod tests {
         </testsuite>"#;
         let mut summary = Summary::default();
         summary.add_nextest(junit, "a::it\tskips\tno nginx\na::it\tfails\tno kubectl\n");
-        summary.add_doctests("test src/lib.rs - (line 7) ... ok\ntest result: ok. 1 passed; 0 failed\n");
+
+        summary.add_libtest_line("test src/lib.rs - (line 7) ... ok");
+        summary.add_libtest_line("test sweep ... ignored, slow: 100 seeds");
+        summary.add_libtest_line("test result: ok. 1 passed; 0 failed; 1 ignored");
         assert_eq!(summary.counts(), "2 passed, 1 failed, 1 skipped");
+
+        summary.count_ignored_as_skipped();
+        assert_eq!(summary.counts(), "2 passed, 1 failed, 2 skipped");
+
         let text = summary.to_string();
         assert!(text.contains("slowest tests:\n     7.0 s  a::it fails\n"), "{text}");
         assert!(text.contains("skipped: no nginx\n    a::it skips\n"), "{text}");

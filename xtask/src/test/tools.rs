@@ -1,5 +1,6 @@
 //! Installs the tools that `cargo xtask test` runs and the servers that the tests start.
 
+use super::packages::{self, Package};
 use crate::Failure;
 use crate::steps::{self, cargo};
 use std::path::{Path, PathBuf};
@@ -8,8 +9,8 @@ use std::process::{Command, Stdio};
 /// Toolchain components, each with its cargo subcommand.
 const COMPONENTS: &[(&str, &str)] = &[("rustfmt", "fmt"), ("clippy", "clippy")];
 
-/// Servers and tools that tests run: an installed path, and the Debian package that contains it.
-const SERVERS: &[(&str, &str)] = &[
+/// The servers and tools that the tests run.
+pub(super) const SERVERS: &[Package] = &[
     ("/usr/lib/postgresql", "postgresql"),
     ("/usr/sbin/pgbouncer", "pgbouncer"),
     ("/usr/sbin/mariadbd", "mariadb-server"),
@@ -35,60 +36,67 @@ const SERVERS: &[(&str, &str)] = &[
     ("/usr/bin/chromedriver", "chromium-driver"),
 ];
 
+/// A cargo plugin, with the version to install if it is not on `PATH`.
+pub(super) struct Plugin {
+    name: &'static str,
+    version: &'static str,
+}
+
+pub(super) const NEXTEST: Plugin = Plugin { name: "cargo-nextest", version: "0.9.132" };
+pub(super) const DENY: Plugin = Plugin { name: "cargo-deny", version: "0.19.0" };
+
+impl Plugin {
+    /// Returns the plugin's program.
+    ///
+    /// Uses the one on `PATH`, or installs it into the cache directory: from conda-forge if micromamba is installed,
+    /// otherwise with `cargo install`.
+    pub(super) fn find_or_install(&self) -> Result<PathBuf, Failure> {
+        let Self { name, version } = self;
+        let runs = |program: &Path| succeeds(Command::new(program).arg("--version"));
+
+        let prefix = cache_directory().join("tools").join(format!("{name}-{version}"));
+        let cached = prefix.join("bin").join(name);
+        if let Some(program) = [PathBuf::from(name), cached.clone()].into_iter().find(|program| runs(program))
+        {
+            return Ok(program);
+        }
+
+        let help = format!("install {name} {version} and put it on PATH");
+        let mut micromamba = Command::new("micromamba");
+        micromamba.args(["create", "--yes", "--quiet", "--override-channels", "--channel", "conda-forge"]);
+        micromamba.arg(format!("{name}=={version}")).arg("--prefix").arg(&prefix);
+
+        if !runs(Path::new("micromamba")) || steps::run(&mut micromamba, &help).is_err() {
+            let mut install = cargo(&["install", "--locked", name, "--version", version, "--root"]);
+            steps::run(install.arg(&prefix), &help)?;
+        }
+        Ok(cached)
+    }
+}
+
+/// Adds the missing [`COMPONENTS`] to the toolchain, if the user agrees.
 pub(super) fn install_components() -> Result<(), Failure> {
     for (component, subcommand) in COMPONENTS {
-        if !succeeds(&mut cargo(&[subcommand, "--version"])) {
-            let help = format!("install the {component} component of your Rust toolchain");
-            steps::run(Command::new("rustup").args(["component", "add", component]), &help)?;
+        if succeeds(&mut cargo(&[subcommand, "--version"])) {
+            continue;
         }
+
+        let help = format!("run `rustup component add {component}`");
+        if !packages::confirm(&format!("Add {component} to your Rust toolchain?")) {
+            return Err(Failure::new(format!("{component} is not installed"), help));
+        }
+        steps::run(Command::new("rustup").args(["component", "add", component]), &help)?;
     }
     Ok(())
 }
 
-/// Installs the missing [`SERVERS`], as root on Debian. A failure shows later, in the tests that need them.
-pub(super) fn install_servers() {
-    let missing = SERVERS.iter().filter(|(path, _)| !Path::new(path).exists());
-    let missing: Vec<&str> = missing.map(|(_, package)| *package).collect();
-    if missing.is_empty() {
-        return;
+/// Offers to install the missing [`SERVERS`]. The tests that need one of the others are skipped, or fail in CI.
+pub(super) fn install_servers() -> Result<(), Failure> {
+    let missing = packages::offer(SERVERS)?;
+    if !missing.is_empty() {
+        println!("Continuing without {} packages. The summary lists the skipped tests.", missing.len());
     }
-    let is_root = steps::capture(Command::new("id").arg("-u")).is_ok_and(|uid| uid.trim() == "0");
-    if !is_root || !Path::new("/etc/debian_version").exists() {
-        println!("    not root on Debian: tests that need these packages are skipped: {}", missing.join(" "));
-        return;
-    }
-    let apt = |arguments: &[&str]| {
-        let mut command = Command::new("apt-get");
-        // At run level 1, packages do not start their services.
-        command.args(arguments).env("DEBIAN_FRONTEND", "noninteractive").env("RUNLEVEL", "1");
-        steps::run(command.stdout(Stdio::null()), "")
-    };
-    let install = [&["install", "--yes", "--no-install-recommends"], &missing[..]].concat();
-    if let Err(failure) = apt(&["update"]).and_then(|()| apt(&install)) {
-        println!("    {}", failure.message);
-    }
-}
-
-/// Returns the program of a cargo plugin such as `cargo-nextest`.
-///
-/// Uses the one on `PATH`, or installs it into the cache directory: from conda-forge if micromamba is installed,
-/// otherwise with `cargo install`.
-pub(crate) fn cargo_plugin(name: &str) -> Result<PathBuf, Failure> {
-    let runs = |program: &Path| succeeds(Command::new(program).arg("--version"));
-    let prefix = cache_directory().join("tools").join(name);
-    let cached = prefix.join("bin").join(name);
-    if let Some(program) = [PathBuf::from(name), cached.clone()].into_iter().find(|program| runs(program)) {
-        return Ok(program);
-    }
-    let help = format!("install {name} and put it on PATH");
-    let mut micromamba = Command::new("micromamba");
-    micromamba
-        .args(["create", "--yes", "--quiet", "--channel", "conda-forge", name, "--prefix"])
-        .arg(&prefix);
-    if !runs(Path::new("micromamba")) || steps::run(&mut micromamba, &help).is_err() {
-        steps::run(cargo(&["install", "--locked", name, "--root"]).arg(&prefix), &help)?;
-    }
-    Ok(cached)
+    Ok(())
 }
 
 /// Returns the directory for downloads and builds. The tests use the same one (`testkit::cache_directory`).

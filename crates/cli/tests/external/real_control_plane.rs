@@ -1,7 +1,7 @@
 //! `rehearse --control-plane real` with the Kubernetes binaries of conda-forge.
 
 use crate::common::cli;
-use crate::tools::{install_once, run_tool, system_program};
+use crate::tools::conda_environment;
 use serde_json::Value;
 use std::io::ErrorKind;
 use std::net::TcpListener;
@@ -18,11 +18,8 @@ pub fn installed(version: &str) -> Result<PathBuf, Unavailable> {
     if !cfg!(all(target_os = "linux", target_arch = "x86_64")) {
         return Err(Unavailable::Optional("needs the Kubernetes binaries for Linux on x86-64".to_owned()));
     }
-    system_program("micromamba")?;
-    let package = format!("kubernetes-server={version}");
-    let install =
-        ["micromamba", "create", "--yes", "--prefix", "./own", "--channel", "conda-forge", &package, "etcd"];
-    Ok(install_once(&package, |directory| run_tool(directory, &install))?.join("own"))
+
+    conda_environment(&[&format!("kubernetes-server={version}"), "etcd=3.4.16"])
 }
 
 /// Returns a command line whose directory `binaries` has these versions.

@@ -1,15 +1,28 @@
 //! Finds or installs the external programs that tests run.
 //!
-//! Debian packages are installed by `cargo xtask test`. Packages from PyPI, npm, Maven Central and conda-forge are
+//! `cargo xtask test` offers to install the Debian packages. Pinned packages from PyPI, npm, Maven Central and conda-forge are
 //! installed into the cache directory by the first test that needs them. Go, Python and Node.js are never installed.
 
-use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use testkit::{Cli, Unavailable, cache_directory, find_tool, lock_cache_entry};
 
+/// The versions of the conda-forge packages that [`conda_program`] installs.
+const CONDA_VERSIONS: &[(&str, &str)] = &[
+    ("actionlint", "1.7.12"),
+    ("jq", "1.8.2"),
+    ("kubernetes-client", "1.34.3"),
+    ("kubernetes-helm", "4.2.0"),
+    ("mdbook", "0.5.2"),
+    ("minio-server", "2025.01.20.14.49.07"),
+    ("oauth2-proxy", "7.15.1"),
+    ("rclone", "1.73.3"),
+    ("seaweedfs", "4.18"),
+    ("shellcheck", "0.11.0"),
+];
+
 pub fn is_root() -> bool {
-    std::fs::metadata("/proc/self").is_ok_and(|own| own.uid() == 0)
+    Command::new("id").arg("-u").output().is_ok_and(|id| id.stdout == b"0\n")
 }
 
 /// Finds a program that the test suite does not install.
@@ -23,10 +36,12 @@ pub fn debian_program(names: &[&str]) -> Result<PathBuf, Unavailable> {
 }
 
 pub fn missing_debian_package(name: &str) -> Unavailable {
-    if is_root() && Path::new("/etc/debian_version").exists() {
-        Unavailable::Required(format!("{name} is not installed; `cargo xtask test` installs it"))
+    if Path::new("/etc/debian_version").exists() {
+        Unavailable::Required(format!("{name} is not installed; `cargo xtask test` offers to install it"))
     } else {
-        Unavailable::Optional(format!("{name} is not installed, and installing it needs root on Debian"))
+        Unavailable::Optional(format!(
+            "{name} is not installed, and is installed automatically only on Debian"
+        ))
     }
 }
 
@@ -35,13 +50,22 @@ pub fn conda_program(name: &str, package: &str) -> Result<PathBuf, Unavailable> 
     if let Some(program) = find_tool(name) {
         return Ok(program);
     }
+
+    let pinned = CONDA_VERSIONS.iter().find(|(known, _)| *known == package);
+    let (_, version) = pinned.unwrap_or_else(|| panic!("add {package} to CONDA_VERSIONS"));
+    Ok(conda_environment(&[&format!("{package}={version}")])?.join("bin").join(name))
+}
+
+/// Returns the prefix of an environment with these conda-forge packages, each written `NAME=VERSION`.
+pub fn conda_environment(packages: &[&str]) -> Result<PathBuf, Unavailable> {
+    assert!(packages.iter().all(|package| package.contains('=')), "{packages:?} need versions");
     if find_tool("micromamba").is_none() {
-        return Err(Unavailable::Optional(format!(
-            "{name} is not installed, and installing it needs micromamba"
-        )));
+        return Err(Unavailable::Optional(format!("installing {} needs micromamba", packages[0])));
     }
-    let install = ["micromamba", "create", "--yes", "--prefix", "./own", "--channel", "conda-forge", package];
-    Ok(install_once(name, |directory| run_tool(directory, &install))?.join("own/bin").join(name))
+
+    let create = ["micromamba", "create", "--yes", "--prefix", "./own"];
+    let install = [&create[..], &["--override-channels", "--channel", "conda-forge"], packages].concat();
+    Ok(install_once(packages[0], |directory| run_tool(directory, &install))?.join("own"))
 }
 
 /// Returns the interpreter of a virtual environment that has these packages.
