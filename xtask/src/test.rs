@@ -10,7 +10,7 @@ pub(crate) use summary::Summary;
 pub(crate) use tools::cache_directory;
 
 use crate::steps::{self, Steps, cargo};
-use crate::{Failure, guests};
+use crate::{Failure, guests, tidy};
 use std::io::{BufRead, BufReader};
 use std::process::Stdio;
 
@@ -19,7 +19,7 @@ usage: cargo xtask test [--quick | --rest | --packages | NEXTEST ARGUMENTS]
 
 Runs the lints, `cargo test`, and the slow tests and those with real servers, which `cargo test` ignores.
 
-  --quick            only format, clippy and `cargo test`
+  --quick            only format, tidy, clippy and `cargo test`
   --rest             everything except `cargo test`, for a script that has already run it
   --packages         print the Debian packages that the tests need, and exit
   NEXTEST ARGUMENTS  only the tests that they select, ignored or not; for example a part of a name";
@@ -80,6 +80,10 @@ fn run_steps(steps: &mut Steps, summary: &mut Summary, selection: Selection<'_>)
     steps.step("toolchain", tools::install_components)?;
 
     steps.step("format", || steps::run(&mut cargo(&["fmt", "--all", "--check"]), "cargo fmt --all"))?;
+    if selection == Selection::Quick {
+        // The full suite runs tidy as one of the ignored tests.
+        steps.step("tidy", || tidy::run(&[]))?;
+    }
     steps.step("lints", lints)?;
 
     if selection != Selection::Rest {
