@@ -95,7 +95,7 @@ pub(crate) fn command() -> clap::Command {
 /// code.
 pub(crate) fn parse() -> Result<(Cli, ArgMatches), ExitCode> {
     let arguments: Vec<OsString> = std::env::args_os().collect();
-    let color = ColorChoice::asked_for(&arguments);
+    let color = ColorChoice::from_arguments(&arguments);
     let mut command = command().color(match color {
         ColorChoice::Auto => clap::ColorChoice::Auto,
         ColorChoice::Always => clap::ColorChoice::Always,
@@ -166,15 +166,18 @@ fn move_leading_flags(root: &clap::Command, arguments: Vec<OsString>) -> Result<
     let mut kept: Vec<OsString> = rest.next().into_iter().collect();
     let mut moved: Vec<OsString> = Vec::new();
     let mut command = root;
+
     while command.has_subcommands() {
         let Some(word) = rest.next() else { break };
         let text = word.to_string_lossy().into_owned();
+        // A value may be attached to its flag, as in `--context=prod` and `-nshop`.
         let is_flag = |(flag, takes_value): &&(&str, bool)| {
             let value = text.strip_prefix(flag);
             value.is_some_and(|value| {
                 value.is_empty() || *takes_value && (value.starts_with('=') || *flag == "-n")
             })
         };
+
         if let Some((flag, takes_value)) = LEADING_FLAGS.iter().find(is_flag) {
             moved.push(word);
             if *takes_value && text == *flag {
@@ -182,10 +185,12 @@ fn move_leading_flags(root: &clap::Command, arguments: Vec<OsString>) -> Result<
             }
             continue;
         }
+
         kept.push(word);
         if let Some(inner) = command.find_subcommand(&text) {
             command = inner;
         } else if let Some(name) = text.strip_prefix("--") {
+            // Skip the option's value, which could otherwise be mistaken for a command.
             let mut options = root.get_arguments().chain(command.get_arguments());
             if options.any(|option| option.get_long() == Some(name) && option.get_action().takes_values()) {
                 kept.extend(rest.next());
@@ -194,6 +199,7 @@ fn move_leading_flags(root: &clap::Command, arguments: Vec<OsString>) -> Result<
             break;
         }
     }
+
     if command.get_name() == "up" && !moved.is_empty() {
         // `up --kubeconfig FILE` would overwrite the kubeconfig of a real cluster.
         return Err(Failure::usage(
@@ -201,6 +207,7 @@ fn move_leading_flags(root: &clap::Command, arguments: Vec<OsString>) -> Result<
         )
         .hint("to choose the kubeconfig file that `up` writes, run `seaworthy up --kubeconfig FILE`"));
     }
+
     if command.has_subcommands() || OFFLINE_COMMANDS.contains(&command.get_name()) {
         moved.clear();
     }

@@ -29,7 +29,7 @@ pub(crate) enum ColorChoice {
 
 impl ColorChoice {
     /// Finds `--color` before the arguments are parsed, so that usage errors respect it.
-    pub(crate) fn asked_for(arguments: &[OsString]) -> Self {
+    pub(crate) fn from_arguments(arguments: &[OsString]) -> Self {
         let words: Vec<&str> = arguments.iter().filter_map(|word| word.to_str()).collect();
         let joined = words.iter().find_map(|word| word.strip_prefix("--color="));
         let apart =
@@ -212,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn the_remaining_time_follows_the_pace_so_far() {
+    fn the_remaining_time_is_estimated_from_the_rate_so_far() {
         let after = |seconds, done, total| remaining(done, total, Duration::from_secs(seconds));
         assert_eq!(after(10, 5, Some(20)), " (about 30 s left)");
         assert_eq!(after(60, 10, Some(40)), " (about 3 min left)");

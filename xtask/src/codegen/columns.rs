@@ -28,21 +28,24 @@ struct Column {
 /// Generates the table from a single release.
 pub fn table(release: &Release) -> Outcome<String> {
     let source = release.text(PRINTERS)?;
-    let fault = |line: &str| format!("1.{} {PRINTERS}: {line}", release.minor);
+    let error_at = |line: &str| format!("1.{} {PRINTERS}: {line}", release.minor);
     let texts = field_texts(release)?;
+
+    // Column lists by variable name, the list that each print function uses, and the kind that it prints.
     let mut lists: BTreeMap<&str, Vec<Column>> = BTreeMap::new();
-    let mut open = None;
+    let mut current_list = None;
     let mut printers: Vec<(&str, &str)> = Vec::new();
     let mut kinds: BTreeMap<&str, &str> = BTreeMap::new();
+
     for line in source.lines() {
         let code = line.trim();
         if let Some((name, _)) = code.split_once("[]metav1.TableColumnDefinition{") {
-            open = Some(name.split_whitespace().next().ok_or_else(|| fault(line))?);
+            current_list = Some(name.split_whitespace().next().ok_or_else(|| error_at(line))?);
         } else if code.starts_with("{Name: ") {
-            let column = column(code, &source).ok_or_else(|| fault(line))?;
-            lists.entry(open.ok_or_else(|| fault(line))?).or_default().push(column);
+            let column = column(code, &source).ok_or_else(|| error_at(line))?;
+            lists.entry(current_list.ok_or_else(|| error_at(line))?).or_default().push(column);
         } else if let Some((_, call)) = code.split_once("h.TableHandler(") {
-            let (list, printer) = call.split_once(", ").ok_or_else(|| fault(line))?;
+            let (list, printer) = call.split_once(", ").ok_or_else(|| error_at(line))?;
             printers.push((printer.trim_end_matches(')'), list));
         } else if let Some((printer, parameters)) =
             code.strip_prefix("func print").and_then(|rest| rest.split_once('('))
@@ -52,6 +55,7 @@ pub fn table(release: &Release) -> Outcome<String> {
             kinds.extend(kind.map(|(_, kind)| (printer, kind)));
         }
     }
+
     let mut content = String::new();
     let mut used: Vec<&String> =
         lists.values().flatten().filter_map(|column| column.described_by.as_ref()).collect();
@@ -63,14 +67,15 @@ pub fn table(release: &Release) -> Outcome<String> {
             content.push_str(&format!("text {name} \"{text}\"\n"));
         }
     }
+
     for (printer, list) in printers {
         let kind = printer.strip_prefix("print").and_then(|name| kinds.get(name));
-        let kind = kind.ok_or_else(|| fault(printer))?;
+        let kind = kind.ok_or_else(|| error_at(printer))?;
         if kind.ends_with("List") {
             continue;
         }
         content.push_str(&format!("kind {kind}\n"));
-        for column in lists.get(list).ok_or_else(|| fault(list))? {
+        for column in lists.get(list).ok_or_else(|| error_at(list))? {
             let text = column.described_by.as_deref().filter(|name| texts.contains_key(*name));
             content.push_str(&format!("{}{}\n", column.head, text.unwrap_or_default()));
         }

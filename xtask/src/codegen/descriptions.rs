@@ -54,6 +54,7 @@ pub fn table(releases: &[Release]) -> Outcome<String> {
             note_type(release, &types::short(&name)?, &schema, &described, &mut rows)?;
         }
     }
+
     let mut parameters = Variants::default();
     let mut everywhere = Variants::default();
     for release in releases {
@@ -63,9 +64,11 @@ pub fn table(releases: &[Release]) -> Outcome<String> {
         let kinds = types::group_version_kinds(&kinds["x-kubernetes-group-version-kind"])?;
         everywhere.note(release.minor, kinds.replace("/DeleteOptions", "").replace(',', " "));
     }
+
+    // Descriptions that occur often are written once, and referred to by number.
     let mut uses: BTreeMap<&str, usize> = BTreeMap::new();
-    let of_types = rows.values().flat_map(|rows| rows.fields.values().chain([&rows.own]));
-    let lines = of_types.chain([&parameters]).flat_map(Variants::iter);
+    let type_variants = rows.values().flat_map(|rows| rows.fields.values().chain([&rows.own]));
+    let lines = type_variants.chain([&parameters]).flat_map(Variants::iter);
     for text in lines.filter_map(|(line, _)| description(line)) {
         *uses.entry(text).or_default() += 1;
     }
@@ -75,16 +78,18 @@ pub fn table(releases: &[Release]) -> Outcome<String> {
         .map(|(text, _)| text)
         .zip(0..)
         .collect();
+
     let shorten = |line: &str| match description(line).and_then(|text| Some((text, shared.get(text)?))) {
         Some((text, number)) => format!("{}#{number}", &line[..line.len() - text.len()]),
         None => line.to_owned(),
     };
+
     let mut content: String = shared.iter().map(|(text, number)| format!("text {number} {text}\n")).collect();
     for (name, rows) in &rows {
         for (line, releases) in rows.own.iter() {
             content.push_str(&format!("type {releases} {name}{}\n", shorten(line)));
-            for (line, having) in rows.fields.values().flat_map(Variants::iter) {
-                match releases.and(having) {
+            for (line, field_releases) in rows.fields.values().flat_map(Variants::iter) {
+                match releases.and(field_releases) {
                     Some(both) if both == releases => content.push_str(&format!(" {}\n", shorten(line))),
                     Some(both) => content.push_str(&format!(" @{both} {}\n", shorten(line))),
                     None => {}
@@ -92,12 +97,14 @@ pub fn table(releases: &[Release]) -> Outcome<String> {
             }
         }
     }
+
     for (line, releases) in parameters.iter() {
         content.push_str(&format!("parameter {releases} {}\n", shorten(line)));
     }
     for (line, releases) in everywhere.iter() {
         content.push_str(&format!("everywhere {releases} {line}\n"));
     }
+
     Ok(table::with_head(
         "The descriptions of the types of the Kubernetes API.",
         &[WORKING_DIRECTORY, SOURCE],
@@ -115,6 +122,7 @@ fn note_type(
     let description = |field: &str| {
         described.get(&(name.to_owned(), field.to_owned())).map(|text| format!(" {text}")).unwrap_or_default()
     };
+
     let row = rows.entry(name.to_owned()).or_default();
     let mut own = String::new();
     let required = types::words(&schema["required"]);
@@ -125,6 +133,7 @@ fn note_type(
         own.push_str(&format!(" unions={unions}"));
     }
     row.own.note(release.minor, own + &description(""));
+
     for (field, property) in schema["properties"].as_object().into_iter().flatten() {
         let mut line = field.clone();
         if property["default"] == serde_json::json!({}) {
@@ -140,6 +149,7 @@ fn note_type(
             line.push_str(&format!(" ref={}", types::short(target)?));
         }
         line.push_str(&description(field));
+        // A field without marks or a description needs no line.
         if line != *field {
             row.fields.entry(field.clone()).or_default().note(release.minor, line);
         }

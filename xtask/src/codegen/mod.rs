@@ -202,7 +202,7 @@ pub fn run(root: &Path, arguments: &[String]) -> Outcome<String> {
         components::table(&releases)?,
         columns::table(shown)?,
     ];
-    let mut said = String::new();
+    let mut summary = String::new();
     for (name, content) in TABLES.iter().zip(contents) {
         let path = root.join(name);
         if check {
@@ -215,9 +215,9 @@ pub fn run(root: &Path, arguments: &[String]) -> Outcome<String> {
             fs::write(&path, &content).map_err(|error| format!("{}: {error}", path.display()))?;
         }
         let verb = if check { "is fresh" } else { "written" };
-        said.push_str(&format!("{name} {verb}, {} bytes\n", content.len()));
+        summary.push_str(&format!("{name} {verb}, {} bytes\n", content.len()));
     }
-    Ok(said)
+    Ok(summary)
 }
 
 /// Returns the problems that can be detected without Go: a table that is missing, was edited by hand, or

@@ -27,20 +27,23 @@ const DELEGATED: [&str; 2] = ["apiextensions.k8s.io", "apiregistration.k8s.io"];
 pub fn by_default(release: &Release, listed: &[(String, String)]) -> Outcome<BTreeSet<(String, String)>> {
     let source = release.text(SOURCE)?;
     let directories = import_directories(&source);
-    let mut stated = BTreeMap::new();
+
+    let mut defaults = BTreeMap::new();
     let mut legacy = BTreeSet::new();
-    let mut on = None;
+    let mut is_enabled = None;
     for line in source.lines().map(str::trim) {
         if line.ends_with("EnabledByDefault = []schema.GroupVersion{") {
-            on = Some(true);
+            is_enabled = Some(true);
         } else if line.ends_with("DisabledByDefault = []schema.GroupVersion{") {
-            on = Some(false);
+            is_enabled = Some(false);
         } else if line == "}" {
-            on = None;
-        } else if let (Some(on), Some(alias)) = (on, line.strip_suffix(".SchemeGroupVersion,")) {
+            is_enabled = None;
+        } else if let (Some(is_enabled), Some(alias)) =
+            (is_enabled, line.strip_suffix(".SchemeGroupVersion,"))
+        {
             let directory =
                 directories.get(alias).ok_or_else(|| format!("{SOURCE}: no import named {alias}"))?;
-            stated.insert(directory.clone(), on);
+            defaults.insert(directory.clone(), is_enabled);
         } else if let Some((alias, _)) = line.split_once(".SchemeGroupVersion.WithResource(") {
             let directory =
                 directories.get(alias).ok_or_else(|| format!("{SOURCE}: no import named {alias}"))?;
@@ -52,18 +55,20 @@ pub fn by_default(release: &Release, listed: &[(String, String)]) -> Outcome<BTr
             ));
         }
     }
-    stated.extend(legacy.into_iter().map(|directory| (directory, true)));
+
+    defaults.extend(legacy.into_iter().map(|directory| (directory, true)));
+
     let mut served = BTreeSet::new();
     for (group, version) in listed {
-        let on = if DELEGATED.contains(&group.as_str()) {
+        let is_enabled = if DELEGATED.contains(&group.as_str()) {
             !version.contains("alpha") && !version.contains("beta")
         } else {
             let key = (directory_of(group).to_owned(), version.clone());
-            *stated
+            *defaults
                 .get(&key)
                 .ok_or_else(|| format!("1.{} {SOURCE} is silent on {group}/{version}", release.minor))?
         };
-        if on {
+        if is_enabled {
             served.insert((group.clone(), version.clone()));
         }
     }

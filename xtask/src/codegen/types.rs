@@ -145,17 +145,17 @@ fn order(name: &str, schema: &Value, structs: &Structs) -> String {
 
 /// Formats the Go-specific properties of a field.
 fn declared(facts: &GoField, shape: &str) -> String {
-    let mut said = String::new();
-    for (option, is_so) in [(" ptr", facts.pointer), (" kept", facts.kept)] {
-        said.push_str(if is_so { option } else { "" });
+    let mut text = String::new();
+    for (option, is_set) in [(" ptr", facts.pointer), (" kept", facts.kept)] {
+        text.push_str(if is_set { option } else { "" });
     }
     if facts.go != go_type(shape) {
-        said.push_str(&format!(" go={}", facts.go));
+        text.push_str(&format!(" go={}", facts.go));
     }
     if !facts.number.is_empty() {
-        said.push_str(&format!(" #{}", facts.number));
+        text.push_str(&format!(" #{}", facts.number));
     }
-    said
+    text
 }
 
 /// Returns the usual Go type for a shape.
@@ -235,37 +235,37 @@ fn is_untyped(schema: &Value) -> bool {
 
 /// Formats the options of a property.
 fn options(property: &Value) -> Outcome<String> {
-    let mut said = atomic(property)?.to_owned();
+    let mut text = atomic(property)?.to_owned();
     let merges = property["x-kubernetes-patch-strategy"].as_str().is_some_and(|it| it.contains("merge"));
     match property["x-kubernetes-list-type"].as_str() {
         // Most lists declare no type before 1.30. Server-side apply then follows the patch strategy
         // (`pkg/schemaconv/smd.go` of `k8s.io/kube-openapi`).
         None if merges && property["type"] == "array" => {
             match property["x-kubernetes-patch-merge-key"].as_str() {
-                Some(key) => said.push_str(&format!(" list=map keys={key}")),
-                None => said.push_str(" list=set"),
+                Some(key) => text.push_str(&format!(" list=map keys={key}")),
+                None => text.push_str(" list=set"),
             }
         }
         None | Some("atomic") => {}
-        Some(kind @ ("set" | "map")) => said.push_str(&format!(" list={kind}")),
+        Some(kind @ ("set" | "map")) => text.push_str(&format!(" list={kind}")),
         Some(other) => return Err(format!("list type {other}")),
     }
     if property["x-kubernetes-list-type"] == "map" {
-        said.push_str(&format!(" keys={}", words(&property["x-kubernetes-list-map-keys"]).join(",")));
+        text.push_str(&format!(" keys={}", words(&property["x-kubernetes-list-map-keys"]).join(",")));
     }
     for (key, option) in [("x-kubernetes-patch-strategy", "patch"), ("x-kubernetes-patch-merge-key", "key")] {
         if let Some(value) = property[key].as_str() {
-            said.push_str(&format!(" {option}={value}"));
+            text.push_str(&format!(" {option}={value}"));
         }
     }
     match &property["default"] {
         Value::Null => {}
         Value::Object(empty) if empty.is_empty() => {}
-        zero if *zero == "" || *zero == 0 || *zero == false => said.push_str(" zero"),
+        zero if *zero == "" || *zero == 0 || *zero == false => text.push_str(" zero"),
         value if value.to_string().contains(' ') => return Err(format!("default {value}")),
-        value => said.push_str(&format!(" default={value}")),
+        value => text.push_str(&format!(" default={value}")),
     }
-    Ok(said)
+    Ok(text)
 }
 
 fn atomic(schema: &Value) -> Outcome<&'static str> {

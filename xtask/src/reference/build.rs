@@ -69,11 +69,11 @@ fn directory() -> PathBuf {
 
 fn check_go() -> Result<(), Failure> {
     let help = format!("install Go {GO} from https://go.dev/dl, so that `go version` says so");
-    let said = Command::new("go").args(["env", "GOVERSION"]).output();
-    let said = said.map_err(|_| {
+    let output = Command::new("go").args(["env", "GOVERSION"]).output();
+    let output = output.map_err(|_| {
         Failure::new("the real control plane is built with Go, and there is no Go here", &help)
     })?;
-    let version = String::from_utf8_lossy(&said.stdout).trim().trim_start_matches("go").to_owned();
+    let version = String::from_utf8_lossy(&output.stdout).trim().trim_start_matches("go").to_owned();
     if version == GO || version.starts_with(&format!("{GO}.")) {
         return Ok(());
     }
@@ -102,6 +102,7 @@ fn go<A: AsRef<OsStr>>(directory: &Path, arguments: impl IntoIterator<Item = A>)
 
 fn build_kubernetes(directory: &Path) -> Result<(), Failure> {
     let minor = VERSION.trim_start_matches("1.");
+    // Kubernetes requires its staging modules as v0.0.0, and its own `replace` lines do not apply to importers.
     let replaces =
         STAGING.split_whitespace().map(|module| format!("\tk8s.io/{module} => k8s.io/{module} v0.{minor}\n"));
     let replaces: String = replaces.collect();
@@ -109,6 +110,7 @@ fn build_kubernetes(directory: &Path) -> Result<(), Failure> {
         "module reference\n\ngo {GO}.0\n\nrequire k8s.io/kubernetes v{VERSION}\n\nreplace (\n{replaces})\n"
     );
     write(&directory.join("go.mod"), &module)?;
+
     for (name, package, run) in PROGRAMS {
         let text = format!(
             "package main\n\nimport (\n\t\"os\"\n\n\t\"k8s.io/component-base/cli\"\n\t_ \
@@ -117,7 +119,9 @@ fn build_kubernetes(directory: &Path) -> Result<(), Failure> {
         );
         write(&directory.join("cmd").join(name).join("main.go"), &text)?;
     }
+
     go(directory, ["mod", "tidy"])?;
+
     let version = "k8s.io/component-base/version";
     let minor = minor.split('.').next().unwrap_or(minor);
     let flags = format!(

@@ -27,9 +27,9 @@ const POLL: Duration = Duration::from_millis(50);
 
 /// Reads a scenario, or a recording that contains one.
 pub(super) fn read(path: &Path) -> Result<Value, Failure> {
-    let refuse = |why: String| {
+    let refuse = |reason: String| {
         let mend = "a history is an object with a scenario, or a scenario with name, nodes and steps";
-        Failure::new(format!("{}: {why}", path.display()), mend)
+        Failure::new(format!("{}: {reason}", path.display()), mend)
     };
     let bytes = std::fs::read(path).map_err(|error| refuse(error.to_string()))?;
     let found = json::parse(&bytes).map_err(|error| refuse(error.to_string()))?;
@@ -172,7 +172,7 @@ impl ScenarioRunner {
         Ok(played)
     }
 
-    fn ask(
+    fn send(
         &self,
         method: &str,
         path: &str,
@@ -184,15 +184,15 @@ impl ScenarioRunner {
             ("Accept".to_owned(), "application/json".to_owned()),
             ("Content-Type".to_owned(), kind.to_owned()),
         ];
-        let asked = ApiRequest { method, path, headers, body: body.map(json::to_vec), lines: None };
-        let answer = self.endpoint.ask(&asked);
+        let request = ApiRequest { method, path, headers, body: body.map(json::to_vec), lines: None };
+        let answer = self.endpoint.send(&request);
         let answer = answer.map_err(|error| Failure::new(format!("{method} {path}: {error}"), ""))?;
         Ok((answer.status, json::parse(&answer.body).unwrap_or_default()))
     }
 
     /// Sends a request that must succeed.
-    fn must(&self, method: &str, path: &str, kind: &str, body: &Value) -> Result<Value, Failure> {
-        match self.ask(method, path, kind, Some(body))? {
+    fn send_ok(&self, method: &str, path: &str, kind: &str, body: &Value) -> Result<Value, Failure> {
+        match self.send(method, path, kind, Some(body))? {
             (200..=299, answer) => Ok(answer),
             (status, answer) => {
                 Err(Failure::new(format!("{method} {path}: {status} {}", answer["message"].str()), ""))
@@ -202,46 +202,53 @@ impl ScenarioRunner {
 
     fn prepare(self: &Arc<Self>) -> Result<(), Failure> {
         for object in kubelets::initial_objects() {
-            self.must("POST", collection(object.kind()), "application/json", &object)?;
+            self.send_ok("POST", collection(object.kind()), "application/json", &object)?;
         }
-        for given in ["serviceaccounts/default", "configmaps/kube-root-ca.crt"] {
-            let path = format!("/api/v1/namespaces/{NAMESPACE}/{given}");
-            while self.ask("GET", &path, "application/json", None)?.0 != 200 {
+
+        // Wait for the objects that the controller manager creates in every namespace.
+        for name in ["serviceaccounts/default", "configmaps/kube-root-ca.crt"] {
+            let path = format!("/api/v1/namespaces/{NAMESPACE}/{name}");
+            while self.send("GET", &path, "application/json", None)?.0 != 200 {
                 sleep(POLL);
             }
         }
+
         for (name, spec) in self.scenario["nodes"].entries() {
             let [node, status, taints] = kubelets::node(name.as_str(), spec, &now());
-            self.must("POST", "/api/v1/nodes", "application/json", &node)?;
-            self.must("PATCH", &format!("/api/v1/nodes/{name}/status"), STRATEGIC, &status)?;
-            self.must("PATCH", &format!("/api/v1/nodes/{name}"), MERGE, &taints)?;
+            self.send_ok("POST", "/api/v1/nodes", "application/json", &node)?;
+            self.send_ok("PATCH", &format!("/api/v1/nodes/{name}/status"), STRATEGIC, &status)?;
+            self.send_ok("PATCH", &format!("/api/v1/nodes/{name}"), MERGE, &taints)?;
         }
-        let beating = self.clone();
-        std::thread::spawn(move || beating.heartbeat());
+
+        let runner = self.clone();
+        std::thread::spawn(move || runner.heartbeat());
         sleep(Duration::from_millis(1500));
+
+        // List each resource, and then watch it from the resource version of the list.
         for name in RECORDED {
             let (resource, group) = name.split_once('.').unwrap_or((name, ""));
             let resource = GroupResource::new(group, resource);
             let path = path_of(&resource);
-            let (_, list) = self.ask("GET", &path, "application/json", None)?;
+            let (_, list) = self.send("GET", &path, "application/json", None)?;
             let mut seen = locked(&self.seen);
             for object in list["items"].items() {
                 let key = ObjectKey::new(object.namespace(), object.name());
                 seen.live.insert((resource.clone(), key), object.clone());
             }
             drop(seen);
-            let watching = self.clone();
+
+            let runner = self.clone();
             let since = list["metadata"]["resourceVersion"].str().to_owned();
             std::thread::spawn(move || {
                 let path = format!("{path}?watch=1&resourceVersion={since}&timeoutSeconds=900");
                 // The watch ends with its server.
-                let _ = watching.endpoint.follow(&path, |line| watching.heed(&resource, line));
+                let _ = runner.endpoint.follow(&path, |line| runner.record_event(&resource, line));
             });
         }
         Ok(())
     }
 
-    fn heed(&self, resource: &GroupResource, line: &str) {
+    fn record_event(&self, resource: &GroupResource, line: &str) {
         let Ok(event) = json::parse(line.as_bytes()) else { return };
         let kind = match event["type"].str() {
             "ADDED" => EventKind::Created,
@@ -269,9 +276,9 @@ impl ScenarioRunner {
             for name in nodes.iter().filter(|(_, alive)| **alive).map(|(name, _)| name) {
                 let lease = kubelets::lease(name, &moment().rfc3339_micros());
                 let patch = value!({"spec": &lease["spec"]});
-                let patched = self.ask("PATCH", &format!("{LEASES}/{name}"), MERGE, Some(&patch));
+                let patched = self.send("PATCH", &format!("{LEASES}/{name}"), MERGE, Some(&patch));
                 if patched.is_ok_and(|(status, _)| status == 404) {
-                    let _ = self.ask("POST", LEASES, "application/json", Some(&lease));
+                    let _ = self.send("POST", LEASES, "application/json", Some(&lease));
                 }
             }
             sleep(HEARTBEAT);
@@ -302,16 +309,16 @@ impl ScenarioRunner {
         let path = |pod: &str| format!("/api/v1/namespaces/{NAMESPACE}/pods/{pod}");
         let _ = match deed {
             Some(KubeletAction::Report { pod, patch }) => {
-                self.ask("PATCH", &format!("{}/status", path(&pod)), STRATEGIC, Some(&patch))
+                self.send("PATCH", &format!("{}/status", path(&pod)), STRATEGIC, Some(&patch))
             }
             Some(KubeletAction::Remove { pod, uid }) => {
                 let options = value!({
                     "kind": "DeleteOptions", "apiVersion": "v1", "gracePeriodSeconds": 0, "preconditions": {"uid": uid},
                 });
-                self.ask("DELETE", &path(&pod), "application/json", Some(&options))
+                self.send("DELETE", &path(&pod), "application/json", Some(&options))
             }
             Some(KubeletAction::Provision(volume)) => {
-                self.ask("POST", "/api/v1/persistentvolumes", "application/json", Some(&volume))
+                self.send("POST", "/api/v1/persistentvolumes", "application/json", Some(&volume))
             }
             None => return,
         };
@@ -321,13 +328,13 @@ impl ScenarioRunner {
         if let Some(method) = step["do"].as_str() {
             let path = step["path"].str();
             let kind = step["type"].as_str().unwrap_or("application/json");
-            let (status, _) = self.ask(method, path, kind, step.get("body"))?;
+            let (status, _) = self.send(method, path, kind, step.get("body"))?;
             played.answers.push((method.to_owned(), path.to_owned(), status));
         } else if let Some(path) = step["wait"].as_str() {
             let end =
                 Instant::now() + Duration::from_secs(step["within"].as_i64().unwrap_or(60).unsigned_abs());
             loop {
-                let (status, document) = self.ask("GET", path, "application/json", None)?;
+                let (status, document) = self.send("GET", path, "application/json", None)?;
                 if kubelets::is_reached(step, status, &document) {
                     break;
                 }

@@ -61,11 +61,11 @@ impl Endpoint {
     }
 
     pub(super) fn get(&self, path: &str) -> Result<ApiResponse> {
-        self.ask(&ApiRequest { method: "GET", path, ..ApiRequest::default() })
+        self.send(&ApiRequest { method: "GET", path, ..ApiRequest::default() })
     }
 
     /// Sends a request. If the body stalls or is cut off, as in a watch, returns the part that has arrived.
-    pub(super) fn ask(&self, request: &ApiRequest<'_>) -> Result<ApiResponse> {
+    pub(super) fn send(&self, request: &ApiRequest<'_>) -> Result<ApiResponse> {
         let mut response = self.open(request)?;
         let headers = response.headers.iter();
         let headers = headers

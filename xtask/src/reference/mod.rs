@@ -155,7 +155,7 @@ fn record(options: &Options, place: &Path) -> Result<(), Failure> {
 }
 
 fn build_seaworthy() -> Result<PathBuf, Failure> {
-    let broken = |why: String| Failure::new(why, "cargo build --release -p seaworthy says more");
+    let broken = |reason: String| Failure::new(reason, "cargo build --release -p seaworthy says more");
     let output = crate::steps::cargo(&[
         "build",
         "--release",

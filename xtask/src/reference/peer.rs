@@ -141,11 +141,11 @@ fn wait(endpoint: &Endpoint, path: &str, is_done: impl Fn(&Value) -> bool) -> Re
 }
 
 fn request(endpoint: &Endpoint, method: &str, path: &str, body: Option<&Value>) -> Result<Value, Failure> {
-    let failed = |why: String| Failure::new(format!("{method} {path}: {why}"), "");
+    let failed = |reason: String| Failure::new(format!("{method} {path}: {reason}"), "");
     let content = if method == "PATCH" { "application/merge-patch+json" } else { "application/json" };
     let headers = vec![("Content-Type".to_owned(), content.to_owned())];
     let request = ApiRequest { method, path, headers, body: body.map(json::to_vec), lines: None };
-    let response = endpoint.ask(&request).map_err(|error| failed(error.to_string()))?;
+    let response = endpoint.send(&request).map_err(|error| failed(error.to_string()))?;
     if response.status >= 300 {
         return Err(failed(response.text()));
     }

@@ -20,8 +20,9 @@ const POLL: Duration = Duration::from_millis(200);
 const HEADERS: &[&str] = &["content-type", "warning", "retry-after", "allow"];
 
 pub(super) fn read(path: &Path) -> Result<Vec<Value>, Failure> {
-    let refuse =
-        |why: String| Failure::new(format!("{}{why}", path.display()), "a script has one JSON object a line");
+    let refuse = |reason: String| {
+        Failure::new(format!("{}{reason}", path.display()), "a script has one JSON object a line")
+    };
     let text = std::fs::read_to_string(path).map_err(|error| refuse(format!(": {error}")))?;
     let lines = text.lines().enumerate().filter(|(_, line)| !line.trim().is_empty());
     lines
@@ -55,7 +56,7 @@ fn play_row(
     let request = &row["request"];
     let deadline = Instant::now() + POLL_TIMEOUT;
     let (answer, body) = loop {
-        let (answer, body) = ask(endpoint, request, saved);
+        let (answer, body) = send(endpoint, request, saved);
         if is_reached(&request["poll"], &body) || Instant::now() > deadline {
             break (answer, body);
         }
@@ -86,7 +87,7 @@ fn play_row(
 }
 
 /// Sends the request of a row. If the server does not respond, the status is 0.
-fn ask(endpoint: &Endpoint, request: &Value, saved: &BTreeMap<String, String>) -> (ApiResponse, Value) {
+fn send(endpoint: &Endpoint, request: &Value, saved: &BTreeMap<String, String>) -> (ApiResponse, Value) {
     let fill = |text: &str| {
         saved.iter().fold(text.to_owned(), |text, (name, value)| text.replace(&format!("${{{name}}}"), value))
     };
@@ -112,15 +113,15 @@ fn ask(endpoint: &Endpoint, request: &Value, saved: &BTreeMap<String, String>) -
     let lines = request["lines"].as_u64().map(|lines| lines as usize);
     let method = text("method").unwrap_or_default();
     let api_request = ApiRequest { method, path: &path, headers, body: body.map(String::into_bytes), lines };
-    let answer = endpoint.ask(&api_request).unwrap_or_else(|error| ApiResponse {
+    let answer = endpoint.send(&api_request).unwrap_or_else(|error| ApiResponse {
         body: error.to_string().into_bytes(),
         ..ApiResponse::default()
     });
-    let said = answer.text();
+    let response_text = answer.text();
     let parsed = |text: &str| serde_json::from_str(text).unwrap_or_else(|_| Value::String(text.to_owned()));
     let body = match lines {
-        Some(lines) => said.lines().take(lines).map(parsed).collect(),
-        None => parsed(&said),
+        Some(lines) => response_text.lines().take(lines).map(parsed).collect(),
+        None => parsed(&response_text),
     };
     (answer, body)
 }

@@ -65,6 +65,8 @@ pub(crate) fn run(args: &CalibrateArgs, console: &Console) -> Result<CommandOutp
         Failure::usage(format!("the simulator does not know Kubernetes {}", binaries.version()))
             .hint("choose another version with --kubernetes-version")
     })?;
+
+    // etcd and the load generator need as many cores as the API server.
     let available = std::thread::available_parallelism().map_or(1, usize::from);
     if 2 * args.cores as usize > available {
         let cores = args.cores;
@@ -73,26 +75,31 @@ pub(crate) fn run(args: &CalibrateArgs, console: &Console) -> Result<CommandOutp
             "--cores {cores} needs a machine with {needed} cores, but this one has {available}"
         )));
     }
+
+    // The measurement takes minutes, so reject an unusable path before it starts.
     if args.profile.is_dir()
-        || args.profile.parent().is_some_and(|it| !it.as_os_str().is_empty() && !it.is_dir())
+        || args.profile.parent().is_some_and(|parent| !parent.as_os_str().is_empty() && !parent.is_dir())
     {
         return Err(Failure::usage(format!(
             "--profile {}: expected a file in an existing directory",
             args.profile.display()
         )));
     }
+
     let bar = console.progress("calibration");
     let progress = |step: &str| bar.set_message(step.to_owned());
     let subject = Subject { binaries: &binaries, version, cores: args.cores, progress: &progress };
     let source = Source::new("local control plane", "kube-apiserver")
         .kubernetes_version(format!("v{}", binaries.version()));
     let mut draft = Draft::new("calibrate", source);
-    let unchecked =
+
+    let not_measured =
         |error: CalibrationError| Failure::unchecked(format!("the API server was not measured: {error}"));
     let calibration = async {
-        let profile = calibrate::measure(&subject).await.map_err(unchecked)?;
+        let profile = calibrate::measure(&subject).await.map_err(not_measured)?;
         files::write(&args.profile, &profile.to_yaml())?;
         draft.chapters.push(profile.chapter());
+
         let mut headline = format!("Wrote {}", args.profile.display());
         if !args.no_compare {
             match calibrate::compare(&subject, &profile).await {
@@ -109,6 +116,7 @@ pub(crate) fn run(args: &CalibrateArgs, console: &Console) -> Result<CommandOutp
         }
         Ok(headline)
     };
+
     let headline: Result<Result<String, Failure>, Failure> = until_interrupted(console, calibration);
     bar.finish_and_clear();
     draft.headline = Headline::default().passed(headline??);

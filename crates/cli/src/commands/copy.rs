@@ -357,20 +357,22 @@ fn anonymize(args: &AnonymizeArgs, console: &Console) -> Result<Report, Failure>
 }
 
 fn load(args: &LoadArgs, console: &Console) -> Result<Report, Failure> {
-    let read = |path: &PathBuf| {
+    let read_plan = |path: &PathBuf| {
         let text = files::read(path, NAMES_BYTES_MAX)?;
         DataPlan::parse(&path.display().to_string(), &text).map_err(|error| Failure::usage(error.to_string()))
     };
-    let data = args.data.as_ref().map(read).transpose()?.unwrap_or_default();
+    let data = args.data.as_ref().map(read_plan).transpose()?.unwrap_or_default();
+
     let source = Input::files(&args.copy);
     let loaded = source.read(console, &Options { secrets: true, ..Options::default() })?;
     if let Some(damaged) = damaged(&loaded, &source) {
         return Ok(damaged);
     }
+
     let access =
         sources::cluster(Some(&args.context), args.kubeconfig.as_deref(), args.request_timeout).access();
     let bar = console.progress("load");
-    let progress = |what: &str| bar.set_message(what.to_owned());
+    let progress = |step: &str| bar.set_message(step.to_owned());
     let outcome = block_on(copy::load(&loaded.view, &access, &data, args.timeout, &progress));
     bar.finish_and_clear();
     let outcome = outcome.map_err(|error| match error {
@@ -378,14 +380,17 @@ fn load(args: &LoadArgs, console: &Console) -> Result<Report, Failure> {
         unread @ LoadError::UnknownTarget(_) => {
             Failure { kind: ProblemKind::CouldNotLook, message: unread.to_string(), hints: Vec::new() }
         }
-        refused => Failure::usage(refused.to_string()),
+        other => Failure::usage(other.to_string()),
     })?;
+
     let mut draft = draft("copy", &loaded, &source, &[]);
     draft.chapters.push(outcome.chapter(&args.context));
-    let done = format!("Loaded {} into {}", plural(outcome.created.values().sum(), "object"), args.context);
+    let summary =
+        format!("Loaded {} into {}", plural(outcome.created.values().sum(), "object"), args.context);
     let not_ready = plural(outcome.readiness.findings.len(), "workload");
     draft.headline =
-        Headline::default().failed(format!("{done}; {not_ready} did not become ready")).passed(done);
+        Headline::default().failed(format!("{summary}; {not_ready} did not become ready")).passed(summary);
+
     let kubeconfig = args
         .kubeconfig
         .iter()
@@ -412,7 +417,7 @@ fn diff(args: &DiffArgs, console: &Console) -> Result<Report, Failure> {
     for (name, loaded) in clusters {
         let lacks = loaded.record.iter().flat_map(copy::missing_lists);
         chapter.errors.extend(lacks.map(|lack| format!("{name}: {lack}")));
-        draft.notes.extend(loaded.troubles.iter().map(|trouble| format!("{name}: {trouble}")));
+        draft.notes.extend(loaded.troubles.iter().map(|error| format!("{name}: {error}")));
     }
     let result = if chapter.findings.is_empty() { "No differences found" } else { "The clusters differ" };
     draft.headline = Headline::default().passed(result);

@@ -56,20 +56,22 @@ pub(crate) struct CorpusArgs {
 }
 
 pub(crate) fn run(args: &CorpusArgs, console: &Console) -> Result<CommandOutput, Failure> {
-    if let Some(wrong) = args.names.iter().find(|name| library::corpus().all(|known| known != *name)) {
-        let mut failure = Failure::usage(format!("there is no built-in bug scenario named {wrong:?}"));
+    if let Some(unknown) = args.names.iter().find(|name| library::corpus().all(|known| known != *name)) {
+        let mut failure = Failure::usage(format!("there is no built-in bug scenario named {unknown:?}"));
         let similar =
-            library::similar(wrong).into_iter().filter(|name| library::corpus().any(|it| it == *name));
+            library::similar(unknown).into_iter().filter(|name| library::corpus().any(|it| it == *name));
         failure.hints.extend(super::scenario_input::did_you_mean(&similar.collect::<Vec<_>>()));
         return Err(failure.hint("run seaworthy corpus to list the scenarios"));
     }
+
     sim::quiet_panics();
     let is_run = args.seeds.is_some() || args.search.is_some();
-    let mut head = if is_run { vec!["Scenario"] } else { vec!["Scenario", "Bug", "Controllers", "Fix"] };
-    head.extend(args.seeds.iter().flat_map(|_| ["Fails without the fix", "Passes with the fix"]));
-    head.extend(args.search.iter().flat_map(|_| STRATEGIES));
+    let mut header = if is_run { vec!["Scenario"] } else { vec!["Scenario", "Bug", "Controllers", "Fix"] };
+    header.extend(args.seeds.iter().flat_map(|_| ["Fails without the fix", "Passes with the fix"]));
+    header.extend(args.search.iter().flat_map(|_| STRATEGIES));
+
     let mut counts = BTreeMap::<u8, usize>::new();
-    print(&format!("| {} |\n{}|\n", head.join(" | "), "|---".repeat(head.len())))?;
+    print(&format!("| {} |\n{}|\n", header.join(" | "), "|---".repeat(header.len())))?;
     let names =
         library::corpus().filter(|name| args.names.is_empty() || args.names.iter().any(|it| it == name));
     for file in names.filter_map(library::scenario) {
@@ -78,7 +80,9 @@ pub(crate) fn run(args: &CorpusArgs, console: &Console) -> Result<CommandOutput,
         if args.models && program.is_some() {
             continue;
         }
-        let mut both = [Settings::default(), library::fix(&file)];
+
+        // The settings without the fix and with it.
+        let mut variants = [Settings::default(), library::fix(&file)];
         let mut row = vec![file.name().to_owned()];
         let mut code = 0;
         if !is_run {
@@ -89,7 +93,7 @@ pub(crate) fn run(args: &CorpusArgs, console: &Console) -> Result<CommandOutput,
                 });
             row.extend([file.title().to_owned(), controllers, describe_fix(&file).unwrap_or_default()]);
         } else if let Err(failure) =
-            both.iter_mut().try_for_each(|settings| programs::load(&file, settings, console))
+            variants.iter_mut().try_for_each(|settings| programs::load(&file, settings, console))
         {
             row.push(format!("not run: {}; {}", failure.message, failure.hints.join("; ")));
             code = worse(code, 3);
@@ -97,26 +101,28 @@ pub(crate) fn run(args: &CorpusArgs, console: &Console) -> Result<CommandOutput,
             let bar = console.progress(file.name());
             if let Some(seeds) = &args.seeds {
                 let seeds: Vec<u64> = seeds.clone().take(100_000).collect();
-                for (settings, is_right) in both.iter().zip([fails, holds]) {
+                for (settings, is_expected) in variants.iter().zip([fails, holds]) {
                     let runs = for_each(&seeds, |seed| {
                         scenario::run(&file, settings, *seed, &RecordOptions::default())
-                            .map(|run| usize::from(is_right(&run.result)))
+                            .map(|run| usize::from(is_expected(&run.result)))
                     });
-                    let right = runs.into_iter().sum::<Result<usize, _>>()?;
-                    code = worse(code, u8::from(right < seeds.len()));
-                    row.push(format!("{right} of {}", seeds.len()));
+                    let as_expected = runs.into_iter().sum::<Result<usize, _>>()?;
+                    code = worse(code, u8::from(as_expected < seeds.len()));
+                    row.push(format!("{as_expected} of {}", seeds.len()));
                 }
             }
             for found in args.search.iter().flat_map(|runs| {
-                for_each(&STRATEGIES, |strategy| search(&file, &both, strategy, *runs, args.budget))
+                for_each(&STRATEGIES, |strategy| search(&file, &variants, strategy, *runs, args.budget))
             }) {
                 row.push(found?);
             }
             bar.finish_and_clear();
         }
+
         print(&format!("| {} |\n", row.join(" | ")))?;
         *counts.entry(code).or_default() += 1;
     }
+
     let text = if is_run { format!("\n{}\n", last_line(args, &counts)) } else { String::new() };
     Ok(CommandOutput::Rendered { text, code: counts.into_keys().fold(0, worse) })
 }
@@ -157,10 +163,10 @@ fn search(
     let began = Instant::now();
     let mut progress = SearchState::default();
     // The first batch is only the run without faults.
-    let mut most = 0;
+    let mut batch_size_max = 0;
     let is_over = || began.elapsed() > budget;
     while progress.runs() < runs && !is_over() {
-        for hit in broken.batch(&mut progress, most, &is_over)? {
+        for hit in broken.batch(&mut progress, batch_size_max, &is_over)? {
             if fixed.withstands(&hit)? {
                 let seconds = began.elapsed().as_secs_f64();
                 return Ok(if hit.attempt.faults.is_empty() {
@@ -170,7 +176,7 @@ fn search(
                 });
             }
         }
-        most = runs - progress.runs();
+        batch_size_max = runs - progress.runs();
     }
     Ok(format!("not found in {}", plural(progress.runs() as usize, "run")))
 }

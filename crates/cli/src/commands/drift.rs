@@ -110,8 +110,8 @@ fn read(paths: &[PathBuf]) -> Result<(Vec<Declaration>, source::Origins), Failur
         return Ok((Vec::new(), source::Origins::default()));
     }
     let given = source::read_objects(paths, None)?;
-    if let Some(trouble) = given.troubles.first() {
-        return Err(Failure::usage(trouble.to_string()).hint(
+    if let Some(error) = given.troubles.first() {
+        return Err(Failure::usage(error.to_string()).hint(
             "if the files are templates, render them first, for example: helm template ./chart | seaworthy drift -",
         ));
     }
@@ -127,7 +127,7 @@ fn earlier(path: &Path, source: &SourceArgs) -> Result<Loaded, Failure> {
     let options = Options { namespace: input.namespace(), ..Options::default() };
     let loaded = source::read_path(path, &options)?;
     match loaded.troubles.first() {
-        Some(trouble) => Err(Failure::usage(trouble.to_string())),
+        Some(error) => Err(Failure::usage(error.to_string())),
         None => Ok(loaded),
     }
 }

@@ -77,6 +77,7 @@ fn user_rules(rules: &[&FileRule], format: PageFormat) -> String {
             "fix": rule.remedy(), "source": format!("{}:{}", rule.file, rule.line),
         })
     };
+
     let page = |rule: &&FileRule| {
         let grace = match rule.grace {
             Grace::None => String::new(),
@@ -94,6 +95,7 @@ fn user_rules(rules: &[&FileRule], format: PageFormat) -> String {
             ("Why it matters", rule.why.clone()),
             ("See also", rule.documentation.clone()),
         ];
+
         let facts =
             facts.into_iter().chain(rule.remedy().into_iter().map(|step| ("How to fix", step.to_owned())));
         let facts = facts.filter(|(_, value)| !value.is_empty());
@@ -103,6 +105,7 @@ fn user_rules(rules: &[&FileRule], format: PageFormat) -> String {
             facts.map(|(label, value)| wrapped(&format!("{bullet}{label}: "), &value)).collect();
         format!("{heading}{}: one of your own rules\n\n{facts}", rule.code)
     };
+
     match format {
         PageFormat::Json => format!("{:#}\n", json!({"codes": rules.iter().map(json).collect::<Vec<_>>()})),
         PageFormat::Text | PageFormat::Markdown => rules.iter().map(page).collect::<Vec<_>>().join("\n"),

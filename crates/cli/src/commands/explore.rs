@@ -138,13 +138,15 @@ impl ExploreArgs {
 }
 
 pub(crate) fn run(args: &ExploreArgs, console: &Console) -> Result<CommandOutput, Failure> {
-    let began = Instant::now();
+    let started = Instant::now();
     sim::quiet_panics();
     let mut draft = Draft::new("explore", Source::default());
+
     let (file, has_made_up_steps) = target::read(args, &mut draft, console)?;
     let mut settings = args.changes.settings(&file)?;
     programs::load(&file, &mut settings, console)?;
     settings.programs = settings.programs.remembering(SHARED_UNTIL);
+
     // With --job, the budget is that of each pod.
     let is_searching = !args.job.job && args.job.merge.is_empty();
     let generates = !settings.programs.is_empty()
@@ -152,8 +154,9 @@ pub(crate) fn run(args: &ExploreArgs, console: &Console) -> Result<CommandOutput
     // The short default would not cover the preparation of a large cluster, so it starts afterwards.
     let includes_preparation = args.budget.is_some() || generates;
     let mut budget =
-        Budget::new(began, args.budget(generates).filter(|_| is_searching && includes_preparation));
+        Budget::new(started, args.budget(generates).filter(|_| is_searching && includes_preparation));
     args.limit.watch_until(budget.deadline(), &mut settings, &ProgressBar::hidden());
+
     let options = SearchOptions {
         strategies: args.strategy.clone(),
         faults: args.faults.clone(),
@@ -167,10 +170,12 @@ pub(crate) fn run(args: &ExploreArgs, console: &Console) -> Result<CommandOutput
     let bar = console.progress(file.name()).with_finish(indicatif::ProgressFinish::AndClear);
     bar.set_message("running without faults");
     let search = Search::new(&file, &settings, options);
+    // This comes before the error of `search`, because the deadline aborts the runs that are in progress.
     if budget.is_search_over() {
         return Err(Failure::unchecked("the time of --budget was used up before the runs without faults had finished")
             .hint("increase --budget; the first runs of a new build are slow, because its code is compiled and cached"));
     }
+
     let search = search?;
     if !includes_preparation {
         budget = Budget::new(Instant::now(), args.budget(generates));
@@ -178,6 +183,7 @@ pub(crate) fn run(args: &ExploreArgs, console: &Console) -> Result<CommandOutput
     budget.end_preparation();
     // The runs that explain a bug must finish.
     args.limit.watch(&mut settings, &ProgressBar::hidden());
+
     let default = Path::new(DIRECTORY).join(file.name());
     let output = args.output_in(&default);
     let path = output.folder().unwrap_or(&default).to_owned();
@@ -185,6 +191,7 @@ pub(crate) fn run(args: &ExploreArgs, console: &Console) -> Result<CommandOutput
     if args.job.job {
         return job::write(args, &directory, &search.written).map(CommandOutput::Text);
     }
+
     if args.job.merge.is_empty() {
         spend(args, &search, &directory, &mut progress, &mut budget, &bar)?;
         draft.notes.push(budget.note());
@@ -193,9 +200,11 @@ pub(crate) fn run(args: &ExploreArgs, console: &Console) -> Result<CommandOutput
     }
     directory.save(&progress)?;
     bar.finish_and_clear();
+
     if args.job.shard.is_some() {
         return Ok(CommandOutput::Text(directory::line(&progress)?));
     }
+
     draft.notes.extend(search.notes);
     let report = explore::search_report::report(&path, draft, &progress);
     output.keep(&report, console)?;

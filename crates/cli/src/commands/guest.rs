@@ -145,33 +145,37 @@ pub(crate) fn run(args: &GuestArgs, console: &Console) -> Result<CommandOutput, 
 }
 
 fn build(args: &BuildArgs, library: &Library, console: &Console) -> Result<CommandOutput, Failure> {
-    let here = std::env::current_dir()
+    let working_directory = std::env::current_dir()
         .map_err(|error| Failure::usage(format!("cannot read the current directory: {error}")))?;
     let out = match &args.out {
-        Some(out) => here.join(out),
+        Some(out) => working_directory.join(out),
         None => {
-            let named = here.join(args.package.trim_end_matches("/..."));
-            let named = named.canonicalize().unwrap_or(named);
-            let name = named.file_name().unwrap_or("guest".as_ref()).to_owned();
-            here.join(Path::new(&name).with_extension("wasm"))
+            let package_path = working_directory.join(args.package.trim_end_matches("/..."));
+            let package_path = package_path.canonicalize().unwrap_or(package_path);
+            let name = package_path.file_name().unwrap_or("guest".as_ref()).to_owned();
+            working_directory.join(Path::new(&name).with_extension("wasm"))
         }
     };
+
     let scratch = library.scratch().map_err(|error| build_failure(&error))?;
     let program = Program {
-        directory: &here,
+        directory: &working_directory,
         package: &args.package,
         tests: false,
         options: args.go.options(),
         scratch: scratch.path(),
         checked: &library.checked(),
     };
+
     let bar = console.progress(&format!("type-checking {}", args.package));
     let checked = program.check();
     bar.finish_and_clear();
     let checked = checked.map_err(|error| build_failure(&error))?;
+
     let repairs = &checked.repairs;
     let stubs = report::plural(repairs.iter().map(|repair| repair.stubs.len()).sum(), "stub");
     let repaired = format!("Repaired {} for WASI, with {stubs}", report::plural(repairs.len(), "package"));
+
     if args.check {
         let mut text: String = repairs.iter().map(describe).collect();
         if !repairs.is_empty() {
@@ -182,11 +186,13 @@ fn build(args: &BuildArgs, library: &Library, console: &Console) -> Result<Comma
             args.package
         )));
     }
+
     let bar = console.progress(&format!("building {}", args.package));
     let built = checked.compile(&out);
     bar.finish_and_clear();
     built.map_err(|error| build_failure(&error))?;
-    let shown = out.strip_prefix(&here).unwrap_or(&out).display();
+
+    let shown = out.strip_prefix(&working_directory).unwrap_or(&out).display();
     let note =
         if repairs.is_empty() { String::new() } else { format!("{repaired}. To list them, add --check.\n") };
     Ok(CommandOutput::Text(format!(

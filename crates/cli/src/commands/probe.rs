@@ -159,24 +159,15 @@ pub(crate) struct ProbeArgs {
 
 pub(crate) fn run(args: &ProbeArgs, console: &Console) -> Result<CommandOutput, Failure> {
     if args.list {
-        let protocols: String = PROTOCOLS.iter().map(|protocol| listed(protocol)).collect();
-        let gpu =
-            format!("gpu\n  checks that {}\n{}", gpu::PROVES, listed_options(gpu::OPTIONS.iter().copied()));
-        let common = listed_options(COMMON_OPTIONS.iter().map(|option| (option.name, option.description)));
-        return Ok(CommandOutput::Text(format!(
-            "{protocols}{gpu}\nall protocols except http, openapi and gpu\n{common}"
-        )));
+        return Ok(CommandOutput::Text(list_protocols()));
     }
+
     if args.rbac {
-        let reads = [("services", args.services), ("ingresses.networking.k8s.io", args.ingresses)];
-        let reads = reads.into_iter().filter(|(_, is_read)| *is_read).map(|(resource, _)| resource);
-        let mut roles = secret_roles(args);
-        if roles.is_empty() || args.services || args.ingresses {
-            roles.insert(0, pipeline::rbac::role(reads));
-        }
+        let roles = required_roles(args);
         let text = roles.iter().map(Role::to_compact_yaml).collect::<Vec<_>>().join("---\n");
         return Ok(CommandOutput::Roles { text, roles });
     }
+
     let (devices, servers): (Vec<&String>, Vec<&String>) =
         args.targets.iter().partition(|target| is_gpu(target));
     if let Some(devices) = devices.first() {
@@ -187,26 +178,32 @@ pub(crate) fn run(args: &ProbeArgs, console: &Console) -> Result<CommandOutput, 
                 .hint("run seaworthy probe gpu separately, in a pod that has a GPU"))
         };
     }
+
     let specs = specs(args, console)?;
     let fetch = |reference: &SecretRef| fetch(reference, &args.source);
-    let made = specs.iter().map(|spec| spec.target(&fetch).map_err(spec_failure));
-    let mut targets: Vec<Target> = made.collect::<Result<_, _>>()?;
+    let built = specs.iter().map(|spec| spec.target(&fetch).map_err(spec_failure));
+    let mut targets: Vec<Target> = built.collect::<Result<_, _>>()?;
     Target::number_namesakes(&mut targets);
+
     let names: Vec<String> = targets.iter().map(Target::to_string).collect();
     let mut draft = Draft::new("probe", Source::new("servers", names.join(", ")));
     draft.headline = Headline::default().passed(format!("No failures on {}", plural(names.len(), "server")));
+
     if let Some(namespace) = args.remote.namespace() {
         let options =
             [vec!["--timeout".to_owned(), format!("{}ms", args.timeout.as_millis())], args.load.arguments()];
         let count = u32::try_from(specs.len()).unwrap_or(u32::MAX);
+        // Allow enough time for the servers to be probed one after another.
         let lasts = args.timeout.saturating_add(args.load.lasts()).saturating_mul(count);
         let files =
             ProbeSpec::export(&specs, active_checks::FILES_DIRECTORY, &fetch).map_err(spec_failure)?;
         let report = args.remote.run(namespace, &files, options.concat(), lasts, &args.source)?;
         draft.source.name += &format!(", from namespace {namespace}");
-        (draft.chapters, draft.problems) = (report.chapters, report.problems);
+        draft.chapters = report.chapters;
+        draft.problems = report.problems;
         return Ok(CommandOutput::Report(Box::new(draft.conclude())));
     }
+
     let started = Instant::now();
     let mut results = block_on(probe::probe_all(&targets, args.timeout));
     while args.wait.is_some_and(|wait| started.elapsed() < wait) && !results.iter().all(has_passed) {
@@ -216,6 +213,7 @@ pub(crate) fn run(args: &ProbeArgs, console: &Console) -> Result<CommandOutput, 
     if let Some(path) = &args.remember {
         remember(path, &names, &mut results)?;
     }
+
     let chapter = probe::chapter(&targets, &results);
     let under_load = args.load.chapters(
         &targets,
@@ -227,6 +225,23 @@ pub(crate) fn run(args: &ProbeArgs, console: &Console) -> Result<CommandOutput, 
     draft.chapters.push(chapter);
     draft.chapters.extend(under_load);
     Ok(CommandOutput::Report(Box::new(draft.conclude())))
+}
+
+fn list_protocols() -> String {
+    let protocols: String = PROTOCOLS.iter().map(|protocol| listed(protocol)).collect();
+    let gpu = format!("gpu\n  checks that {}\n{}", gpu::PROVES, listed_options(gpu::OPTIONS.iter().copied()));
+    let common = listed_options(COMMON_OPTIONS.iter().map(|option| (option.name, option.description)));
+    format!("{protocols}{gpu}\nall protocols except http, openapi and gpu\n{common}")
+}
+
+fn required_roles(args: &ProbeArgs) -> Vec<Role> {
+    let reads = [("services", args.services), ("ingresses.networking.k8s.io", args.ingresses)];
+    let reads = reads.into_iter().filter(|(_, is_read)| *is_read).map(|(resource, _)| resource);
+    let mut roles = secret_roles(args);
+    if roles.is_empty() || args.services || args.ingresses {
+        roles.insert(0, pipeline::rbac::role(reads));
+    }
+    roles
 }
 
 fn has_passed(result: &ProbeResult) -> bool {
@@ -295,47 +310,59 @@ fn spec_failure(error: SpecError) -> Failure {
 /// Collects the probes from arguments, files, Services and Ingresses.
 fn specs(args: &ProbeArgs, console: &Console) -> Result<Vec<ProbeSpec>, Failure> {
     // A workflow passes an empty value for a parameter that is not set.
-    let given = |text: &Option<String>| text.clone().filter(|text| !text.is_empty());
-    let file = |text: &Option<String>| given(text).as_deref().map(SecretRef::parse_file);
-    let mut own = ProbeSpec::default();
-    own.password =
-        given(&args.password).as_deref().map(SecretRef::parse_password).transpose().map_err(spec_failure)?;
-    (own.query, own.expect) = (args.query.clone(), args.expect.clone());
-    (own.expect_regex, own.http) = (args.expect_regex.clone(), args.http.spec());
-    (own.connect_to, own.insecure) = (args.connect_to.clone(), args.insecure);
-    (own.ca, own.cert, own.key) = (file(&args.ca), file(&args.cert), file(&args.key));
-    own.contract = file(&args.contract);
-    let mut specs: Vec<ProbeSpec> = args.targets.iter().map(|url| own.at(url)).collect();
+    let non_empty = |text: &Option<String>| text.clone().filter(|text| !text.is_empty());
+    let file = |text: &Option<String>| non_empty(text).as_deref().map(SecretRef::parse_file);
+    let mut from_flags = ProbeSpec::default();
+    from_flags.password = non_empty(&args.password)
+        .as_deref()
+        .map(SecretRef::parse_password)
+        .transpose()
+        .map_err(spec_failure)?;
+    from_flags.query = args.query.clone();
+    from_flags.expect = args.expect.clone();
+    from_flags.expect_regex = args.expect_regex.clone();
+    from_flags.http = args.http.spec();
+    from_flags.connect_to = args.connect_to.clone();
+    from_flags.insecure = args.insecure;
+    from_flags.ca = file(&args.ca);
+    from_flags.cert = file(&args.cert);
+    from_flags.key = file(&args.key);
+    from_flags.contract = file(&args.contract);
+
+    let mut specs: Vec<ProbeSpec> = args.targets.iter().map(|url| from_flags.at(url)).collect();
     for path in &args.targets_from {
         let text = files::read(path, FILE_BYTES_MAX)?;
         let read = ProbeSpec::read_all(&path.display().to_string(), &text);
         let read = read.map_err(|error| Failure::usage(error.to_string()))?;
-        specs.extend(read.into_iter().map(|spec| spec.with_connection_defaults(&own)));
+        specs.extend(read.into_iter().map(|spec| spec.with_connection_defaults(&from_flags)));
     }
+
     if args.services {
         let loaded = args.source.input().load(console, Some(&["services"]))?;
-        let named = loaded.view.list("services").filter_map(ProbeSpec::from_service);
-        let named: Vec<ProbeSpec> = named.collect::<Result<_, _>>().map_err(spec_failure)?;
-        if named.is_empty() {
-            let what = format!(
+        let annotated = loaded.view.list("services").filter_map(ProbeSpec::from_service);
+        let annotated: Vec<ProbeSpec> = annotated.collect::<Result<_, _>>().map_err(spec_failure)?;
+        if annotated.is_empty() {
+            let message = format!(
                 "no Service has the annotation probe.seaworthy.dev/url (checked {})",
                 plural(loaded.view.count("services"), "Service")
             );
-            return Err(Failure::usage(what));
+            return Err(Failure::usage(message));
         }
-        specs.extend(named.into_iter().map(|spec| spec.with_connection_defaults(&own)));
+        specs.extend(annotated.into_iter().map(|spec| spec.with_connection_defaults(&from_flags)));
     }
+
     if args.ingresses {
         let loaded = args.source.input().load(console, Some(&["ingresses.networking.k8s.io"]))?;
         let found = loaded.view.list("ingresses.networking.k8s.io");
         for mut spec in found.flat_map(ProbeSpec::from_ingress) {
-            spec.connect_to = own.connect_to.clone().or(spec.connect_to);
-            specs.push(spec.with_connection_defaults(&own));
+            spec.connect_to = from_flags.connect_to.clone().or(spec.connect_to);
+            specs.push(spec.with_connection_defaults(&from_flags));
         }
         if specs.is_empty() {
             return Err(Failure::usage("no Ingress has a route with a host name or a load balancer address"));
         }
     }
+
     if specs.is_empty() {
         return Err(Failure::usage("no server to probe was given")
             .hint("pass a URL, such as postgres://app@db.shop/orders; --list shows all protocols"));

@@ -17,17 +17,20 @@ const BUILT_MIN: KubernetesVersion = KubernetesVersion::V1_33;
 pub(crate) fn load(file: &ScenarioFile, settings: &mut Settings, console: &Console) -> Result<(), Failure> {
     let scenario = file.resolve(settings).map_err(|error| Failure::usage(error.to_string()))?;
     check(&scenario.topology, &scenario.gates)?;
+
     // Paths on the command line are relative to the working directory, and paths in a file to that file.
-    let beside = Path::new(file.file()).parent().unwrap_or(Path::new("")).to_owned();
-    let given: Vec<String> = settings.components.values().cloned().collect();
-    let base_of = |what: &String| if given.contains(what) { Path::new("") } else { &*beside };
+    let file_directory = Path::new(file.file()).parent().unwrap_or(Path::new("")).to_owned();
+    let from_flags: Vec<String> = settings.components.values().cloned().collect();
+    let base_of =
+        |component: &String| if from_flags.contains(component) { Path::new("") } else { &*file_directory };
+
     // Validate everything before compiling, which is slow.
-    for (process, what) in &scenario.topology.components {
-        let module = GuestCommand::parse(what).map(|command| command.program);
-        let missing =
-            module.filter(|module| !module.starts_with(KUBERNETES) && !base_of(what).join(module).is_file());
+    for (process, component) in &scenario.topology.components {
+        let module = GuestCommand::parse(component).map(|command| command.program);
+        let missing = module
+            .filter(|module| !module.starts_with(KUBERNETES) && !base_of(component).join(module).is_file());
         if let Some(module) = missing {
-            let message = format!("{process}: file {} not found", base_of(what).join(module).display());
+            let message = format!("{process}: file {} not found", base_of(component).join(module).display());
             return Err(Failure::usage(message).hint(
                 "to build the controller's WebAssembly file, run: seaworthy guest build PACKAGE -o FILE",
             ));
@@ -36,17 +39,18 @@ pub(crate) fn load(file: &ScenarioFile, settings: &mut Settings, console: &Conso
     if !scenario.topology.components.is_empty() || !settings.programs.is_empty() {
         scenario::check(file, settings).map_err(|error| Failure::usage(error.to_string()))?;
     }
+
     let mut programs = Programs::default();
-    for (process, what) in &scenario.topology.components {
-        let base = base_of(what);
-        let program = match GuestCommand::parse(what) {
+    for (process, component) in &scenario.topology.components {
+        let base = base_of(component);
+        let program = match GuestCommand::parse(component) {
             Some(command) => {
                 let place = scenario.topology.places.get(process).cloned().unwrap_or_default();
                 settings.programs.host(process, place.hosting.clone());
                 Some(programs.load(process, &command, &place, base, console)?)
             }
             None => {
-                assert_eq!(what, MODEL, "the scenario was checked");
+                assert_eq!(component, MODEL, "the scenario was checked");
                 None
             }
         };
@@ -121,10 +125,12 @@ pub(crate) fn manager(
     let library = guest::Library::open(&cache_directory().ok()?);
     let bar = console.progress(&format!("Kubernetes {release}"));
     bar.set_message("loading the real controllers");
+
     if let Some(found) = built_manager(release) {
         bar.finish_and_clear();
         return Some(found);
     }
+
     if release.minor < BUILT_MIN {
         bar.finish_and_clear();
         notes.push(format!(
@@ -132,25 +138,27 @@ pub(crate) fn manager(
         ));
         return None;
     }
+
     let newest = schema::Schema::for_version(release.minor).patch_version().trim_start_matches('v');
-    let wanted = if release.patch.is_some() { release.to_string() } else { newest.to_owned() };
+    let version = if release.patch.is_some() { release.to_string() } else { newest.to_owned() };
     if guest::kubernetes::can_build() {
         bar.suspend(|| {
         crate::console::print_stderr(&format!(
-            "note: building the controllers of Kubernetes {wanted} with Go; this takes about 10 minutes per version, once\n\
+            "note: building the controllers of Kubernetes {version} with Go; this takes about 10 minutes per version, once\n\
              help: to skip the build, press Ctrl-C and add --controllers model"
         ));
     });
     }
-    let progress = |what: &str| bar.set_message(format!("building the real controllers: {what}"));
+
+    let progress = |step: &str| bar.set_message(format!("building the real controllers: {step}"));
     progress("starting");
-    let built = guest::kubernetes::build(&library, &wanted, &progress);
+    let built = guest::kubernetes::build(&library, &version, &progress);
     progress("compiling to machine code");
     let found = match built {
         Ok(()) => built_manager(release),
         Err(error) => {
             notes.push(format!(
-                "simulated controllers were used for Kubernetes {wanted}, because the real ones could not be built: {error}"
+                "simulated controllers were used for Kubernetes {version}, because the real ones could not be built: {error}"
             ));
             None
         }

@@ -10,8 +10,11 @@ use crate::output::{Format, OutputArgs};
 use clap::Args;
 use explore::campaign_report;
 use pipeline::failure::Failure;
-use scenario::{CampaignResult, FindingKind, ReplayError, TraceFilter, describe_outcome, replay};
-use sim::TraceLevel;
+use scenario::{
+    CampaignResult, FindingKind, ReplayError, RunResult, ScenarioFile, Settings, TraceFilter,
+    describe_outcome, replay,
+};
+use sim::{Trace, TraceLevel};
 use std::fmt::Write as _;
 
 const EXAMPLES: &str = "\
@@ -68,75 +71,90 @@ pub(crate) fn run(args: &ReplayArgs, console: &Console) -> Result<CommandOutput,
     let format = args.output.format();
     let (mut key, file) = find_run(&args.key, args.file.as_deref(), args.rules.read()?)?;
     programs::load(&file, &mut key.settings, console)?;
+
     let level = if args.trace { TraceLevel::Events } else { TraceLevel::Off };
     sim::quiet_panics();
     let bar = console.progress(file.name());
     args.limit.watch(&mut key.settings, &bar);
-    let again = replay(&file, &key, level);
+    let replayed = replay(&file, &key, level);
     bar.finish_and_clear();
-    let again = again.map_err(|error| match error {
+    let replayed = replayed.map_err(|error| match error {
         // The same key must produce the same run, so this is a bug in Seaworthy.
         ReplayError::Diverged(_) => Failure::internal(error.to_string()),
         ReplayError::Changed { .. } => Failure::usage(error.to_string())
             .hint("if the original run used --rules, pass the same rule files with --rules"),
         _ => Failure::usage(error.to_string()),
     })?;
+
     // A bug may also be a program that fails, or a step that never ends.
     let is_bug = std::path::Path::new(&args.key).exists();
-    let fails = |it: &&scenario::Finding| {
+    let is_failure = |it: &&scenario::Finding| {
         matches!(it.kind, FindingKind::BrokenOff | FindingKind::ProgramFailed)
             || (is_bug && it.kind == FindingKind::StepFailed)
     };
-    let has_failed =
-        again.result.is_timed_out() || (is_bug && again.result.findings.iter().any(|it| fails(&it)));
-    let errors: Vec<_> = again.result.findings_of(FindingKind::RuleFailed).cloned().collect();
-    let (code, outcome) = if again.result.is_violated() || has_failed {
+    let has_failed = replayed.result.is_timed_out()
+        || (is_bug && replayed.result.findings.iter().any(|it| is_failure(&it)));
+    let errors: Vec<_> = replayed.result.findings_of(FindingKind::RuleFailed).cloned().collect();
+
+    let (code, outcome) = if replayed.result.is_violated() || has_failed {
         (1, "the failure was reproduced")
     } else if errors.is_empty() {
         (0, "no property was violated")
     } else {
         (report::Verdict::CouldNotLook.exit_code(), "a rule could not be evaluated")
     };
+
     if format == Format::Json {
-        return Ok(CommandOutput::Rendered { text: versioned_json(&again.result)?, code });
+        return Ok(CommandOutput::Rendered { text: versioned_json(&replayed.result)?, code });
     }
     if format != Format::Text {
         let scenario = file.name().to_owned();
-        let findings = if has_failed { again.result.findings.clone() } else { errors };
-        let one = CampaignResult { scenario, runs: vec![again.result], findings };
-        let report = campaign_report::report("replay", &file, args.file.as_deref(), &key.settings, &one)?;
+        let findings = if has_failed { replayed.result.findings.clone() } else { errors };
+        let campaign = CampaignResult { scenario, runs: vec![replayed.result], findings };
+        let report =
+            campaign_report::report("replay", &file, args.file.as_deref(), &key.settings, &campaign)?;
         return Ok(CommandOutput::Report(Box::new(report)));
     }
-    let mut text = String::new();
-    if args.trace {
-        let filter = TraceFilter {
-            process: args.process.clone(),
-            object: args.object.clone(),
-            kind: args.kind.clone(),
-        };
-        for entry in again.trace.entries().filter(|entry| filter.shows(entry)) {
-            // Writing to a string cannot fail.
-            let _ = writeln!(text, "{entry}");
-        }
-    }
-    for finding in again.result.findings.iter().filter(fails).chain(&errors) {
+
+    let mut text = if args.trace { filtered_trace(args, &replayed.trace) } else { String::new() };
+    for finding in replayed.result.findings.iter().filter(is_failure).chain(&errors) {
         let _ = writeln!(text, "{}: {}\n", finding.subject, finding.message);
     }
-    if again.result.is_timed_out() {
+    if replayed.result.is_timed_out() {
         text.push_str("The run exceeded --time-limit\n");
         return Ok(CommandOutput::Rendered { text, code });
     }
+
     let proof = if key.trace_hash.is_some() { "matches the key" } else { "was the same in two runs" };
     let _ = writeln!(
         text,
         "{}: trace hash {:016x} {proof}\n{:.0}s of simulated time, {} events, {} commits\n",
         key.scenario,
-        again.result.trace_hash,
-        again.result.virtual_time.as_secs_f64(),
-        again.result.events,
-        again.result.commits
+        replayed.result.trace_hash,
+        replayed.result.virtual_time.as_secs_f64(),
+        replayed.result.events,
+        replayed.result.commits
     );
-    for verdict in &again.result.verdicts {
+
+    text += &properties_and_measurements(&file, &key.settings, &replayed.result)?;
+    let _ = writeln!(text, "\nReplayed seed {}: {outcome}", replayed.result.seed);
+    Ok(CommandOutput::Rendered { text, code })
+}
+
+/// Formats the events that `--process`, `--object` and `--kind` select.
+fn filtered_trace(args: &ReplayArgs, trace: &Trace) -> String {
+    let filter =
+        TraceFilter { process: args.process.clone(), object: args.object.clone(), kind: args.kind.clone() };
+    trace.entries().filter(|entry| filter.shows(entry)).map(|entry| format!("{entry}\n")).collect()
+}
+
+fn properties_and_measurements(
+    file: &ScenarioFile,
+    settings: &Settings,
+    result: &RunResult,
+) -> Result<String, Failure> {
+    let mut text = String::new();
+    for verdict in &result.verdicts {
         let _ = writeln!(text, "  {:<28} {}", verdict.property, describe_outcome(verdict.outcome));
         text.extend(
             verdict
@@ -145,13 +163,14 @@ pub(crate) fn run(args: &ReplayArgs, console: &Console) -> Result<CommandOutput,
                 .map(|it| format!("    {}: {} (allowed: {})\n", it.object, it.observed, it.allowed)),
         );
     }
-    let scenario = file.resolve(&key.settings).map_err(scenario::RunError::from)?;
-    for figure in &again.result.figures {
+
+    let scenario = file.resolve(settings).map_err(scenario::RunError::from)?;
+    for figure in &result.figures {
         let value = figure.value.map_or("no value".to_owned(), |value| {
             campaign_report::format_figure(&scenario, &figure.name, value)
         });
         let _ = writeln!(text, "  {:<28} {value}", figure.name);
     }
-    let _ = writeln!(text, "\nReplayed seed {}: {outcome}", again.result.seed);
-    Ok(CommandOutput::Rendered { text, code })
+
+    Ok(text)
 }

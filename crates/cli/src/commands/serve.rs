@@ -215,6 +215,7 @@ pub(crate) fn run(
             })? + "\n",
         ));
     }
+
     let (name, text) = match &args.file {
         Some(path) => (path.display().to_string(), files::read(path, FILE_BYTES_MAX)?),
         None => (String::new(), DEFAULT_TASKS.to_owned()),
@@ -222,9 +223,11 @@ pub(crate) fn run(
     let here = Path::new(".");
     let directory =
         args.file.as_deref().and_then(Path::parent).filter(|directory| directory.is_dir()).unwrap_or(here);
+
     let parser = RefCell::new(parser);
     let rule_flags = rule_flags(&args.rules)?;
     let are_rules_used = Cell::new(false);
+    // The parser checks the command of each task, so invalid arguments are rejected at startup.
     let context = ParseContext {
         check_command: &|mut words| {
             if words.first().is_some_and(|command| COMMANDS_WITH_RULES.contains(&command.as_str())) {
@@ -233,8 +236,9 @@ pub(crate) fn run(
             }
             Ok(check_command(&mut parser.borrow_mut(), check_task, words)?)
         },
-        resolve_secret: &|place| secret(place, directory).map_err(|failure| failure.message.into()),
+        resolve_secret: &|reference| secret(reference, directory).map_err(|failure| failure.message.into()),
     };
+
     let mut config =
         Config::parse(&name, &text, context).map_err(|error| Failure::usage(error.to_string()))?;
     if !rule_flags.is_empty() && !are_rules_used.get() {
@@ -243,17 +247,29 @@ pub(crate) fn run(
         ))
         .hint("add such a task, or remove --rules"));
     }
+
     let mut options = vec![format!("--runner={}", args.runner)];
     options.extend(args.image.as_ref().map(|image| format!("--image={image}")));
     config.testkube = TestkubeOptions { namespaces: args.testkube.clone(), options };
     if let Some(path) = args.pages.iter().find(|path| !path.is_dir()) {
         return Err(Failure::usage(format!("--pages {}: no such directory", path.display())));
     }
+
     if args.dry_run {
         return Ok(CommandOutput::Text(redact::text(&config.describe(host::clock::now()))));
     }
-    let token = |place: &Option<String>| place.as_deref().map(|place| secret(place, here)).transpose();
-    let options = ServeOptions {
+
+    let options = serve_options(args, directory)?;
+    block_on(daemon::serve(config, &options)).map_err(|error| Failure::usage(error.to_string()))?;
+    Ok(CommandOutput::Text(String::new()))
+}
+
+/// `directory` is that of the tasks file. Tokens are relative to the working directory instead.
+fn serve_options(args: &ServeArgs, directory: &Path) -> Result<ServeOptions, Failure> {
+    let token = |reference: &Option<String>| {
+        reference.as_deref().map(|reference| secret(reference, Path::new("."))).transpose()
+    };
+    Ok(ServeOptions {
         state: args.state.clone(),
         directory: directory.to_owned(),
         files_bytes_max: u64::from(args.files_mib) << 20,
@@ -273,9 +289,7 @@ pub(crate) fn run(
             Duration::from_secs(60),
         )
         .access(),
-    };
-    block_on(daemon::serve(config, &options)).map_err(|error| Failure::usage(error.to_string()))?;
-    Ok(CommandOutput::Text(String::new()))
+    })
 }
 
 fn counted(contents: &Contents) -> String {

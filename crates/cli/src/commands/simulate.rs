@@ -122,6 +122,7 @@ pub(crate) fn run(args: &SimulateArgs, console: &Console) -> Result<CommandOutpu
         SharedPrefix { until, seed: args.seeds.start }
     });
     programs::load(&file, &mut settings, console)?;
+
     let jobs = match args.jobs {
         Some(jobs) => jobs,
         None => std::thread::available_parallelism().unwrap_or(NonZeroUsize::MIN),
@@ -137,29 +138,33 @@ pub(crate) fn run(args: &SimulateArgs, console: &Console) -> Result<CommandOutpu
     };
     bar.set_length(args.seeds.end - args.seeds.start);
     sim::quiet_panics();
+
     if args.twin {
         return twin::run(&campaign, format, &bar);
     }
-    let own = Path::new(&args.file).exists().then_some(args.file.as_str());
+
+    let path = Path::new(&args.file).exists().then_some(args.file.as_str());
     if let Some(parameter) = &args.find_limit {
-        return find_limit(parameter, &campaign, own, console);
+        return find_limit(parameter, &campaign, path, console);
     }
     if !args.load.is_empty() || args.over.is_some() {
-        return curves::run(args, &campaign, own, console, &bar);
+        return curves::run(args, &campaign, path, console, &bar);
     }
+
     let started = Instant::now();
-    let result = health::run(&campaign, own, &bar)
+    let result = health::run(&campaign, path, &bar)
         .map_err(|error| Failure::usage(error.to_string()).hint("see seaworthy simulate --help"))?;
     bar.finish_and_clear();
+
     let code = campaign_report::exit_code(&result);
     match format {
         Format::Json => Ok(CommandOutput::Rendered { text: versioned_json(&result)?, code }),
         Format::Text => {
-            let text = summary::describe(&campaign, own, &result, started.elapsed())?;
+            let text = summary::describe(&campaign, path, &result, started.elapsed())?;
             Ok(CommandOutput::Rendered { text, code })
         }
         _ => {
-            let report = campaign_report::report("simulate", &file, own, &campaign.settings, &result)?;
+            let report = campaign_report::report("simulate", &file, path, &campaign.settings, &result)?;
             assert_eq!(
                 report.verdict.exit_code, code,
                 "the text and the report must have the same exit code"
@@ -175,7 +180,7 @@ fn find_limit(
     path: Option<&str>,
     console: &Console,
 ) -> Result<CommandOutput, Failure> {
-    let refuse = |why: &str| Failure::usage(format!("--find-limit {text}: {why}"));
+    let refuse = |reason: &str| Failure::usage(format!("--find-limit {text}: {reason}"));
     let (parameter, range) = text.split_once('=').map_or((text, None), |(name, range)| (name, Some(range)));
     let range = range.map(|range| {
         range.split_once("..").ok_or_else(|| refuse("expected a range such as nodes=100..5000"))

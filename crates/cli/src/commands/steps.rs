@@ -131,34 +131,42 @@ fn run_file(
 ) -> Result<CommandOutput, Failure> {
     let resources = reads(file.user_rules);
     let resources: Vec<&str> = resources.iter().map(String::as_str).collect();
-    let progress = |done: &StepOutcome| {
+    let progress = |step: &StepOutcome| {
         if !console.quiet {
-            let how =
-                done.failure.as_ref().map_or_else(|| "passed".to_owned(), |why| format!("failed: {why}"));
-            print_stderr(&format!("step {:?} {how}", done.name));
+            let result = step
+                .failure
+                .as_ref()
+                .map_or_else(|| "passed".to_owned(), |reason| format!("failed: {reason}"));
+            print_stderr(&format!("step {:?} {result}", step.name));
         }
     };
+
     let database = args.writes_to.as_deref().filter(|address| !address.is_empty()).map(|address| {
         let request = ProbeSpec::default().at(address);
-        request.target(&|place| fetch(place, &args.source)).map_err(|error| Failure::usage(error.to_string()))
+        request
+            .target(&|reference| fetch(reference, &args.source))
+            .map_err(|error| Failure::usage(error.to_string()))
     });
     let database = database.transpose()?;
-    let is_over = AtomicBool::new(false);
-    let (done, written) = std::thread::scope(|scope| {
-        let writing = database
-            .as_ref()
-            .map(|target| scope.spawn(|| block_on(probe::check_writes(target, args.pause_max, &is_over))));
-        let done = block_on(live_cluster::run_steps(
+
+    // With `--writes-to`, a second thread keeps writing to the database until the steps have finished.
+    let are_steps_done = AtomicBool::new(false);
+    let (outcomes, written) = std::thread::scope(|scope| {
+        let writer = database.as_ref().map(|target| {
+            scope.spawn(|| block_on(probe::check_writes(target, args.pause_max, &are_steps_done)))
+        });
+        let outcomes = block_on(live_cluster::run_steps(
             &args.source.input().access(),
             &resources,
             file,
             args.created.as_deref(),
             &progress,
         ));
-        is_over.store(true, Ordering::Relaxed);
-        (done, writing.map(|writing| writing.join()))
+        are_steps_done.store(true, Ordering::Relaxed);
+        (outcomes, writer.map(|writer| writer.join()))
     });
-    let done = done.map_err(|error| Failure {
+
+    let outcomes = outcomes.map_err(|error| Failure {
         kind: ProblemKind::CouldNotLook,
         message: error.to_string(),
         hints: Vec::new(),
@@ -166,10 +174,11 @@ fn run_file(
     let written = written.map(|written| {
         written.map_err(|_| Failure::internal("the thread that writes to the database crashed"))
     });
+
     let mut draft = Draft::new("steps", Source::new("steps", file.name));
-    draft.chapters.push(steps::chapter(file.name, steps, &done));
+    draft.chapters.push(steps::chapter(file.name, steps, &outcomes));
     draft.headline = Headline::default().passed(format!("{} passed", plural(steps.len(), "step")));
-    if let Some(at) = done.iter().position(|outcome| outcome.failure.is_some()) {
+    if let Some(at) = outcomes.iter().position(|outcome| outcome.failure.is_some()) {
         draft.headline = draft.headline.failed(format!("Step {} of {} failed", at + 1, steps.len()));
     }
     draft.chapters.extend(written.transpose()?);

@@ -145,12 +145,14 @@ pub(crate) fn run(args: &UpArgs, console: &Console) -> Result<CommandOutput, Fai
     if let Some(run) = &recorded {
         plan.for_recorded_run(run.version());
     }
+
     let version_note = plan.detected_version.and_then(super::programs::simulated_as);
     let stand_ins = plan.stand_ins.as_deref().and_then(super::programs::stand_ins_note);
     for note in version_note.iter().chain(&plan.manifests.note()).chain(&stand_ins).filter(|_| !console.quiet)
     {
         print_stderr(&format!("note: {note}"));
     }
+
     let options = ServeOptions {
         listen: args.listen,
         speed: args.speed,
@@ -159,10 +161,11 @@ pub(crate) fn run(args: &UpArgs, console: &Console) -> Result<CommandOutput, Fai
         streams_max: args.http2_max_streams_per_connection,
         objects: plan.manifests.restored.len(),
     };
-    let made = plan.clone();
+    let server_plan = plan.clone();
     let mut server =
-        SimServer::start(crate::runtime::handle(), options, move || made.build()).map_err(failure)?;
+        SimServer::start(crate::runtime::handle(), options, move || server_plan.build()).map_err(failure)?;
     server.stop_on_signal();
+
     create(&server, &plan)?;
     if !server.wait_for_nodes() && !console.quiet {
         print_stderr("note: some nodes have not registered yet");
@@ -173,20 +176,23 @@ pub(crate) fn run(args: &UpArgs, console: &Console) -> Result<CommandOutput, Fai
     if let Some((state, now)) = recorded.as_ref().map(RecordedRun::visible_state) {
         server.projector()(state, now);
     }
+
     let url = format!("https://{}", server.address());
-    let access = Connection { url: &url, authority: &plan.authority.certificate, token: &plan.token };
+    let connection = Connection { url: &url, authority: &plan.authority.certificate, token: &plan.token };
     if let Some(file) = &kubeconfig {
-        pipeline::files::write_private(file.path(), &file.render(&access))?;
+        pipeline::files::write_private(file.path(), &file.render(&connection))?;
     }
     if !console.quiet {
-        print(&welcome(args, &plan, &access))?;
+        print(&welcome(args, &plan, &connection))?;
     }
+
     if let Some(run) = recorded {
         print(&redact::text(&run.status()))?;
         let show = server.projector();
         let stopper = server.stop_handle();
         std::thread::spawn(move || recorded_run::interact(run, show).then(|| stopper.stop()));
     }
+
     server.until_stopped().map_err(failure)?;
     Ok(CommandOutput::Text(if console.quiet {
         String::new()

@@ -220,7 +220,8 @@ fn lint(args: &LintArgs) -> Result<CommandOutput, Failure> {
         .hint("a workflow starts with `apiVersion: testworkflows.testkube.io/v1` and `kind: TestWorkflow`"));
     }
     library.add_all(&args.files.with).map_err(usage)?;
-    let of_document = |outcome: Outcome, error: &DocumentError| {
+
+    let document_problem = |outcome: Outcome, error: &DocumentError| {
         let position = error.position.map(|position| format!(":{}:{}", position.line, position.column));
         (outcome, error.file.clone() + &position.unwrap_or_default(), error.message.clone())
     };
@@ -228,13 +229,15 @@ fn lint(args: &LintArgs) -> Result<CommandOutput, Failure> {
         .errors
         .iter()
         .chain(&library.lint_errors)
-        .map(|error| of_document(Outcome::Fail, error))
+        .map(|error| document_problem(Outcome::Fail, error))
         .collect();
-    problems.extend(library.warnings.iter().map(|warning| of_document(Outcome::Warn, warning)));
+    problems.extend(library.warnings.iter().map(|warning| document_problem(Outcome::Warn, warning)));
+
     for workflow in library.primary_workflows() {
-        let is_known_bad = library.errors.iter().any(|error| error.file == workflow.file);
+        // Errors in the file itself are already in the list.
+        let has_file_errors = library.errors.iter().any(|error| error.file == workflow.file);
         if let Err(error) = Plan::check(&library, workflow)
-            && !is_known_bad
+            && !has_file_errors
         {
             // A template that is not in these files may exist in the cluster.
             let outcome = match error.root_cause() {
@@ -244,6 +247,7 @@ fn lint(args: &LintArgs) -> Result<CommandOutput, Failure> {
             problems.push((outcome, workflow.file.clone(), format!("workflow {}: {error}", workflow.name)));
         }
     }
+
     for trigger in &library.triggers {
         if let Err(error) = daemon::check_trigger(&trigger.value) {
             let outcome = if error.is_unsupported() { Outcome::Warn } else { Outcome::Fail };
@@ -251,6 +255,7 @@ fn lint(args: &LintArgs) -> Result<CommandOutput, Failure> {
         }
     }
     problems.sort_by_key(|(outcome, ..)| std::cmp::Reverse(*outcome));
+
     let mut draft = Draft::new("workflow lint", Source::new("workflows", display_paths(&args.files.files)));
     let mut chapter = Chapter::new("lint", "Workflow files");
     chapter.headline = format!("Checked {}.", counts(&library));

@@ -92,19 +92,21 @@ pub(crate) fn validate(matches: &ArgMatches) -> Result<(), Failure> {
     let leaf = crate::matches::leaf(matches);
     let values: Vec<&Path> =
         leaf.try_get_raw("output").ok().flatten().into_iter().flatten().map(Path::new).collect();
+
     let paths = |id| leaf.try_get_raw(id).ok().flatten().into_iter().flatten().map(Path::new);
     let others = || values.iter().copied().chain(paths("baseline")).chain(paths("save_baseline"));
-    let is_taken = |runbook: &&Path| {
+    let is_used_twice = |runbook: &&Path| {
         others().any(|other| other == *runbook || host::files::is_same_file(other, runbook))
     };
-    if let Some(path) = paths("runbook").find(is_taken) {
+    if let Some(path) = paths("runbook").find(is_used_twice) {
         return Err(Failure::usage(format!(
             "--runbook {}: another option names the same file",
             path.display()
         ))
         .hint("write the runbook to a file of its own"));
     }
-    let as_file = |value: &Path| {
+
+    let path_hint = |value: &Path| {
         format!("to write to a path with this name, pass -o {}", files::quoted(&Path::new(".").join(value)))
     };
     let is_kubectl_format = |value: &&&Path| {
@@ -117,13 +119,16 @@ pub(crate) fn validate(matches: &ArgMatches) -> Result<(), Failure> {
             .hint(format!("use one of: {}", names.join(", ")))
             .hint("to select fields, use -o json and pipe the output into jq"));
     }
-    let takes_folder = matches!(matches.subcommand_name(), Some("trial" | "demo"));
-    if takes_folder && values.iter().filter(|value| is_folder(value)).count() > 1 {
+
+    let takes_directory = matches!(matches.subcommand_name(), Some("trial" | "demo"));
+    if takes_directory && values.iter().filter(|value| is_folder(value)).count() > 1 {
         return Err(Failure::usage("-o names more than one directory").hint(
             "give each report file an extension that selects its format, as in -o report.html -o report.json",
         ));
     }
+
     let printed: Vec<&Path> = values.iter().copied().filter(|value| Format::named(value).is_some()).collect();
+    // `--format` can conflict with `-o` only if the user passed it.
     let is_given = |_: &&Format| leaf.value_source("format") == Some(ValueSource::CommandLine);
     let format = leaf.try_get_one::<Format>("format").ok().flatten().filter(is_given).copied();
     match printed[..] {
@@ -132,7 +137,7 @@ pub(crate) fn validate(matches: &ArgMatches) -> Result<(), Failure> {
             value.display()
         ))
         .hint(format!("to print the report in this format, pass --format {}", value.display()))
-        .hint(as_file(value))),
+        .hint(path_hint(value))),
         [first, second, ..] => Err(Failure::usage(format!(
             "-o {} and -o {} both print to stdout",
             first.display(),
@@ -146,7 +151,7 @@ pub(crate) fn validate(matches: &ArgMatches) -> Result<(), Failure> {
         [value] if format.is_some() && format != Format::named(value) => {
             Err(Failure::usage(format!("--format and -o {} select different formats", value.display()))
                 .hint("remove either --format or -o")
-                .hint(as_file(value)))
+                .hint(path_hint(value)))
         }
         _ => Ok(()),
     }

@@ -45,15 +45,16 @@ fn bugs_are_named_grouped_and_ranked() {
     cli.write("go.mod", "module careless\ngo 1.24\n");
     cli.write("main.go", include_str!("../fixtures/careless-operator.go"));
     cli.run(["guest", "build", "-o", "operator.wasm"]).exits(0);
-    each_bug_has_its_own_title_and_tells_the_writes_to_its_object(&cli);
+    each_bug_has_its_own_title_and_lists_the_writes_to_its_object(&cli);
     each_cause_is_reported_once_and_harmless_differences_last(&cli);
 }
 
-fn each_bug_has_its_own_title_and_tells_the_writes_to_its_object(cli: &Cli) {
+fn each_bug_has_its_own_title_and_lists_the_writes_to_its_object(cli: &Cli) {
     let lost =
         |at| format!("{{at: {at}, for: 2s, loseResponse: {{client: operator, resource: configmaps}}}}");
     let refused =
         "{at: 40s, for: 2s, refuse: {client: operator, resource: deployments.apps, code: 500}}".to_owned();
+
     for (name, fault, expected) in [
         (
             "back",

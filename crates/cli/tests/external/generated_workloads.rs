@@ -73,7 +73,7 @@ fn workloads_are_generated_from_the_crd() {
 }
 
 fn changes_of_absent_fields_find_bugs_and_the_summary_says_what_was_skipped(cli: &Cli) {
-    let said = run(cli, "explore scenario.yaml --runs 48 --jobs 2 -o whole", 1);
+    let output = run(cli, "explore scenario.yaml --runs 48 --jobs 2 -o whole", 1);
     for words in [
         "Found 2 bugs in 48 runs",
         "delete Boat a, then create it again",
@@ -82,7 +82,7 @@ fn changes_of_absent_fields_find_bugs_and_the_summary_says_what_was_skipped(cli:
         "because the operator is unhealthy even without faults (not-ready Boat default/a): set spec.adrift to true",
         "on preparation",
     ] {
-        assert!(said.contains(words), "{words}: {said}");
+        assert!(output.contains(words), "{words}: {output}");
     }
     let bugs = &progress(cli, "whole")["bugs"];
     assert!(bugs[0]["scenario"]["faults"].is_null(), "{bugs}");
@@ -108,11 +108,11 @@ fn a_search_is_the_same_on_any_number_of_cores_and_after_a_break(cli: &Cli) {
 
 fn an_unhealthy_run_is_not_used_as_the_reference(cli: &Cli) {
     cli.write("adrift.yaml", SCENARIO.replace("spec: {size: 1}", "spec: {adrift: true}"));
-    let said = run(cli, "explore adrift.yaml --runs 1 -o adrift", 2);
-    assert!(said.contains("not healthy") && said.contains("not-ready Boat default/a"), "{said}");
+    let output = run(cli, "explore adrift.yaml --runs 1 -o adrift", 2);
+    assert!(output.contains("not healthy") && output.contains("not-ready Boat default/a"), "{output}");
 }
 
 fn the_budget_includes_the_preparation(cli: &Cli) {
-    let said = run(cli, "explore scenario.yaml --budget 1ms -o short", 3);
-    assert!(said.contains("--budget was used up") && !cli.directory().join("short").exists(), "{said}");
+    let output = run(cli, "explore scenario.yaml --budget 1ms -o short", 3);
+    assert!(output.contains("--budget was used up") && !cli.directory().join("short").exists(), "{output}");
 }

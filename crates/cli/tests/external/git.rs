@@ -41,9 +41,11 @@ impl GitServers {
         let path = directory.path();
         run_tool(path, &["sh", "-c", REPOSITORY, TOKEN]).unwrap();
         let read = |name: &str| std::fs::read_to_string(path.join(name)).unwrap().trim().to_owned();
+
         let port = free_port();
         let httpd = ["httpd", "-f", "-h", "tests.git", "-p", &format!("127.0.0.1:{port}")];
         let backend = Server::start(Command::new(busybox).args(httpd), path, port);
+
         // Each location accepts one Authorization header. nginx would expand the token's `$x`.
         let basic = |user: &str| format!("= \"Basic {}\"", read(&format!("login-{user}")));
         let accepted = [
@@ -62,6 +64,8 @@ impl GitServers {
         let dumb = format!("location /dumb/ {{ proxy_pass http://127.0.0.1:{port}/.git/; }}");
         let certificate = issue(path, "localhost", 30);
         let https = nginx(path, &(locations.concat() + &dumb), Some(&certificate))?;
+
+        // As root, sshd needs its privilege separation directory.
         if is_root() {
             std::fs::create_dir_all("/run/sshd").unwrap();
         }
@@ -74,6 +78,7 @@ impl GitServers {
         let config = directory
             .write("sshd.conf", if is_root() { config } else { config.replace("PAM yes", "PAM no") });
         let ssh = Server::start(Command::new(sshd).args(["-D", "-e", "-f"]).arg(config), path, port);
+
         let authority = std::fs::read_to_string(certificate.authority).unwrap();
         Ok(Self { directory, authority, https, ssh, _backend: backend })
     }
@@ -185,6 +190,7 @@ fn revisions_and_paths_select_files_and_are_never_options() {
             (git["token"], git["retry"]) = (TOKEN.into(), json!({"count": 1}));
             servers.check(&cli, git, "host", script)
         };
+
         let first = servers.read("first");
         let dumb = servers.https("dumb").replace("tests.git", "");
         for (git, script) in [
@@ -210,6 +216,7 @@ fn revisions_and_paths_select_files_and_are_never_options() {
         ] {
             check(git, script).unwrap_or_else(|output| panic!("{output}"));
         }
+
         for (git, cause) in [
             (json!({"revision": "no-such-branch"}), "find remote ref no-such-branch"),
             (json!({"revision": "--all"}), "git.revision"),

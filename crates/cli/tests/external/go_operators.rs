@@ -101,8 +101,8 @@ fn a_vendored_module_has_its_gap_closed_and_a_program_that_keeps_failing_is_told
     cli.write("short.yaml", "{apiVersion: seaworthy.dev/v1alpha1, kind: Scenario, metadata: {name: short}}");
     cli.run(["guest", "build", "-o", "a.wasm"]).exits(0);
     let ran = cli.run(["simulate", "short.yaml", "--seeds", "3", "--component", "a=guest:a.wasm"]);
-    let said = ran.exits(1);
-    assert!(said.contains("(in 3 of 3 runs") && said.matches("terminal: false").count() == 1, "{said}");
+    let output = ran.exits(1);
+    assert!(output.contains("(in 3 of 3 runs") && output.matches("terminal: false").count() == 1, "{output}");
     assert!(cli.run(["guest", "test"]).transcript().contains("package . has no tests"));
 }
 
@@ -144,13 +144,13 @@ fn code_for_linux_is_repaired_and_a_stub_that_is_called_aborts_the_run() {
     cli.write("short.yaml", SHORT);
     let cli = cli.with_env("GOFLAGS", "-tags=blue '-ldflags=-X main.version=1.2'");
     let checked = cli.run(["guest", "build", "--check"]);
-    let said = checked.exits(0);
+    let output = checked.exits(0);
     assert!(
-        said.contains("example.com/agent: changed (main.go:24), syscall.Exec, syscall.Sysinfo\n"),
-        "{said}"
+        output.contains("example.com/agent: changed (main.go:24), syscall.Exec, syscall.Sysinfo\n"),
+        "{output}"
     );
-    assert!(said.contains("example.com/library: no stubs\n"), "{said}");
-    assert_eq!(cli.run(["guest", "build", "--check"]).exits(0), said, "the cache changes nothing");
+    assert!(output.contains("example.com/library: no stubs\n"), "{output}");
+    assert_eq!(cli.run(["guest", "build", "--check"]).exits(0), output, "the cache changes nothing");
     let untagged = cli.run(["guest", "build", "--check", "--tags", "red"]);
     assert!(untagged.transcript().contains("undefined: color"), "{}", untagged.transcript());
 
@@ -168,11 +168,14 @@ fn code_for_linux_is_repaired_and_a_stub_that_is_called_aborts_the_run() {
     };
     let quiet = run("wait").transcript();
     assert!(!quiet.contains("stub") && !quiet.contains("PROGRAM_FAILED"), "{quiet}");
-    let said = run("exec").transcript();
-    assert!(said.contains("the run was aborted: a: the program called a stub: syscall.Exec"), "{said}");
-    assert!(said.contains("1.2 blue /run/agent true") && !said.contains("recovered"), "{said}");
-    let said = run("stat").transcript();
-    assert!(said.contains("the program called a stub: changed (main.go:24) of example.com/agent"), "{said}");
+    let output = run("exec").transcript();
+    assert!(output.contains("the run was aborted: a: the program called a stub: syscall.Exec"), "{output}");
+    assert!(output.contains("1.2 blue /run/agent true") && !output.contains("recovered"), "{output}");
+    let output = run("stat").transcript();
+    assert!(
+        output.contains("the program called a stub: changed (main.go:24) of example.com/agent"),
+        "{output}"
+    );
 }
 
 #[test]
@@ -181,7 +184,7 @@ fn every_package_that_cannot_be_repaired_is_listed_with_advice() {
     write_files(&cli, include_str!("../fixtures/unportable-program.txt"));
     let built = cli.run(["guest", "build", "-o", "a.wasm"]);
     built.exits(2);
-    let said = built.transcript();
+    let output = built.transcript();
     for expected in [
         "3 packages do not compile for WebAssembly (WASI)",
         "ship/native (imported by ship)",
@@ -191,7 +194,7 @@ fn every_package_that_cannot_be_repaired_is_listed_with_advice() {
         "typo.go:3:13: undefined: mistyped",
         "does not compile for Linux either",
     ] {
-        assert!(said.contains(expected), "{expected}: {said}");
+        assert!(output.contains(expected), "{expected}: {output}");
     }
     assert!(cli.run(["guest", "build", "./typo"]).transcript().contains("./typo is not a main package"));
     assert!(cli.run(["guest", "build", "./..."]).transcript().contains("specify one package"));
@@ -218,12 +221,12 @@ fn each_failed_test_has_its_reason_and_controllers_can_be_turned_off() {
     let Some(cli) = cli_with_go() else { return };
     write_files(&cli, include_str!("../fixtures/envtest-like-tests.txt"));
     let failed = cli.run(["guest", "test", "--seeds", "1"]);
-    let said = failed.exits(1);
+    let output = failed.exits(1);
     assert!(
-        said.contains("--- FAIL: TestNothingRunsThePod") && said.contains("the pod was scheduled"),
-        "{said}"
+        output.contains("--- FAIL: TestNothingRunsThePod") && output.contains("the pod was scheduled"),
+        "{output}"
     );
-    assert!(!said.contains("chatter") && said.contains("add --no-controllers"), "{said}");
+    assert!(!output.contains("chatter") && output.contains("add --no-controllers"), "{output}");
     cli.run(["guest", "test", "--seeds", "1", "--no-controllers"]).exits(0);
 }
 

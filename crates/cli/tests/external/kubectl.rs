@@ -118,6 +118,7 @@ fn play(shell: &Cli, session: &str, minor: u32) -> String {
     let mut written = String::new();
     let mut lines = session.lines().peekable();
     let mut minor_min = 0;
+
     while let Some(line) = lines.next() {
         let Some(command) = line.strip_prefix("$ ") else {
             if line.starts_with("# ") {
@@ -128,10 +129,12 @@ fn play(shell: &Cli, session: &str, minor: u32) -> String {
             }
             continue;
         };
+
         let mut command = command.to_owned();
         while let Some(more) = lines.next_if(|line| line.starts_with("> ")) {
             command.push_str(&format!("\n{}", &more[2..]));
         }
+
         let mut recorded = String::new();
         // Output may begin like a comment, but not after an empty line.
         let is_output = |line: &str, before: &str| {
@@ -142,11 +145,14 @@ fn play(shell: &Cli, session: &str, minor: u32) -> String {
             recorded.push_str(&format!("{line}\n"));
         }
         let recorded = recorded.trim_end_matches('\n');
+
         let output = normalise(&shell.run(["-c", &format!("{SHELL}exec 2>&1\n{command}")]).transcript());
         let output = output.trim_end_matches('\n');
+        // A "Since kubectl" comment applies only to the next command.
         let is_known_difference = minor < std::mem::take(&mut minor_min)
             || (minor < 34 && output == deleted_from.replace_all(recorded, "deleted"));
         let output = if is_known_difference { recorded } else { output };
+
         written.push_str(&format!("$ {}\n{output}", command.replace('\n', "\n> ")));
         written.push_str(if output.is_empty() { "\n" } else { "\n\n" });
     }

@@ -148,9 +148,11 @@ fn redis_says_how_it_is() {
         Err(missing) => return missing.skip(),
     };
     let cache = |server: &Server, rest: &str| format!("redis://127.0.0.1:{}{rest}", server.port);
+
     log.record("healthy", &[&cache(&master, ""), GOOD[0], GOOD[1]]);
     log.record("wrong password", &[&cache(&master, ""), BAD[0], BAD[1]]);
     log.record("no password", &[&cache(&master, "")]);
+
     log.record(
         "a question",
         &[&[&*cache(&master, "")], &GOOD[..], &["--query", "EXISTS cart", "--expect", "0"]].concat(),
@@ -165,21 +167,25 @@ fn redis_says_how_it_is() {
             &[&[&*cache(&master, "")], &GOOD[..], &["--query", query, "--expect", "int"]].concat(),
         );
     }
+
     log.record("a replica is missing", &[&cache(&master, "?replicas=1"), GOOD[0], GOOD[1]]);
     let clients = hold(&master, 10);
     log.record("connections exhausted", &[&cache(&master, ""), GOOD[0], GOOD[1]]);
     drop(clients);
-    let nobody = free_port().to_string();
-    let replica = [&secret[..], &["--replicaof", "127.0.0.1", &nobody]].concat();
+
+    let unused_port = free_port().to_string();
+    let replica = [&secret[..], &["--replicaof", "127.0.0.1", &unused_port]].concat();
     let replica = servers::redis(directory.path(), &replica).expect("the first came up");
     log.record("a replica without its master", &[&cache(&replica, ""), GOOD[0], GOOD[1]]);
+
     let full = servers::redis(directory.path(), &["--maxmemory", "100kb"]).expect("the first came up");
     log.record("memory full", &[&cache(&full, "")]);
-    let quiet = servers::redis(directory.path(), &[]).expect("the first came up");
-    let mut admin = TcpStream::connect(("127.0.0.1", quiet.port)).expect("it listens");
+
+    let restricted = servers::redis(directory.path(), &[]).expect("the first came up");
+    let mut admin = TcpStream::connect(("127.0.0.1", restricted.port)).expect("it listens");
     admin.write_all(b"ACL SETUSER default -info\r\n").expect("it takes commands");
     admin.read_exact(&mut [0; 5]).expect("it says OK");
-    log.record("it may not say how it is", &[&cache(&quiet, "")]);
+    log.record("it may not say how it is", &[&cache(&restricted, "")]);
     log.assert_matches("redis");
 }
 
@@ -191,10 +197,12 @@ fn rabbitmq_says_how_it_is() {
         Ok(started) => started,
         Err(missing) => return missing.skip(),
     };
+
     let queue = at("amqp://app", &server, "");
     log.record("healthy", &[&format!("{queue}?management={management}"), GOOD[0], GOOD[1]]);
     log.record("wrong password", &[&queue, BAD[0], BAD[1]]);
     log.record("no such queue", &[&[&*queue], &GOOD[..], &["--query", "orders"]].concat());
+
     let reader = rabbitmq_user(&server, management, "reader", "", "");
     let writer = rabbitmq_user(&server, management, "writer", "^orders", "management");
     log.record("a user who may only read", &[&reader, GOOD[0], GOOD[1]]);
@@ -204,6 +212,7 @@ fn rabbitmq_says_how_it_is() {
         assert!(output.exits(0).contains("write permission on the exchange amq.default"));
         assert_eq!(output.stdout.contains("the tag management"), lacks_tag, "{}", output.stdout);
     }
+
     drop(server);
     let directory = servers::directory();
     let tls_port = free_port();
@@ -218,14 +227,16 @@ management.ssl.ip = 127.0.0.1\nmanagement.ssl.port = {https_port}
 management.ssl.certfile = {certificate}\nmanagement.ssl.keyfile = {key}"
     );
     let (server, management) = servers::rabbitmq(directory.path(), &settings).expect("the first came up");
-    for (what, port) in
+
+    for (state, port) in
         [("amqps, management without TLS", management), ("amqps, management with TLS", https_port)]
     {
         log.record(
-            what,
+            state,
             &[&format!("amqps://app@127.0.0.1:{tls_port}?management={port}"), "--insecure", GOOD[0], GOOD[1]],
         );
     }
+
     let queue = at("amqp://app", &server, "");
     log.record("disk watermark", &[&queue, GOOD[0], GOOD[1]]);
     let managed = format!("{queue}?management={management}");
@@ -287,6 +298,7 @@ fn nginx_says_how_it_is() {
         Ok(server) => server,
         Err(missing) => return missing.skip(),
     };
+
     let site = |path: &str| format!("http://127.0.0.1:{}{path}", server.port);
     log.record("healthy", &[&site("/health"), "--query", "/status/ready", "--expect", "true"]);
     log.record("another answer", &[&site("/health"), "--query", "/status/since", "--expect", "8"]);
@@ -295,6 +307,7 @@ fn nginx_says_how_it_is() {
     log.record("wrong password", &[&site("/private"), BAD[0], BAD[1]]);
     log.record("it leads elsewhere", &[&site("/moved")]);
     log.record("what it says of itself", &[&site("/status"), "--query", "status", "--expect", "200"]);
+
     for (state, days) in [("certificate that holds", 60), ("it expires soon", 5), ("expired certificate", -3)]
     {
         let certificate = issue(directory.path(), "localhost", days);
@@ -313,12 +326,13 @@ fn nginx_says_how_it_is() {
             log.record("TLS alone", &[&format!("tls://localhost:{}", server.port), "--ca", &ca]);
         }
     }
+
     log.record("no TLS at all", &[&format!("https://127.0.0.1:{}", server.port)]);
     log.assert_matches("nginx");
 }
 
 /// Returns an address whose accept queue is full, so new connections time out as they do behind a firewall.
-fn full() -> (std::net::SocketAddr, (TcpListener, Vec<TcpStream>)) {
+fn unresponsive_address() -> (std::net::SocketAddr, (TcpListener, Vec<TcpStream>)) {
     let listener = TcpListener::bind("127.0.0.1:0").expect("loopback has a free port");
     let address = listener.local_addr().expect("it is bound");
     let wait = std::time::Duration::from_millis(300);
@@ -332,19 +346,23 @@ fn kafka_says_how_it_is() {
         Ok(kafka) => kafka,
         Err(missing) => return missing.skip(),
     };
+
     let mut log = ProbeLog::new();
     let directory = directory();
     let settings = "broker.session.timeout.ms=3000\nallow.everyone.if.no.acl.found=true\n\
                     authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
     let mut brokers = kafka.brokers(directory.path(), 2, settings);
     kafka.topic(directory.path(), &brokers, "orders", &["--config", "min.insync.replicas=2"]);
+
     let bus = format!("kafka://127.0.0.1:{}?brokers=2", brokers[0].port);
     log.record("healthy", &[&bus, "--query", "orders", "--expect", "2"]);
-    let (silent, clients) = full();
-    let list = bus.replace("kafka://", &format!("kafka://{silent},"));
+
+    let (unresponsive, clients) = unresponsive_address();
+    let list = bus.replace("kafka://", &format!("kafka://{unresponsive},"));
     log.record("the first of two hosts takes no connections", &[&list, "--timeout", "2s"]);
     drop(clients);
     log.record("no such topic", &[&bus, "--query", "order"]);
+
     brokers.pop().expect("there are two").kill();
     // The controller notices when the broker's session expires.
     poll(
@@ -352,16 +370,18 @@ fn kafka_says_how_it_is() {
         |report| report.contains("SERVER_MEMBERS") && report.contains("2 partitions below"),
     );
     log.record("a broker is gone", &[&bus]);
+
     kafka.allow_only_describe(directory.path(), &brokers[0], "orders");
     poll(
         || log.cli.run(["probe", &bus]).stdout,
         |report| report.contains("ACL DescribeConfigs on Topic orders"),
     );
     log.record("the user may not read min.insync.replicas", &[&bus]);
+
     drop(brokers);
     let directory = servers::directory();
-    let elsewhere = format!("advertised.listeners=PLAINTEXT://127.0.0.1:{}", free_port());
-    let brokers = kafka.brokers(directory.path(), 1, &elsewhere);
+    let wrong_listener = format!("advertised.listeners=PLAINTEXT://127.0.0.1:{}", free_port());
+    let brokers = kafka.brokers(directory.path(), 1, &wrong_listener);
     log.record(
         "clients are sent to an address that nobody has",
         &[&format!("kafka://127.0.0.1:{}", brokers[0].port)],

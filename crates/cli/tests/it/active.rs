@@ -1,44 +1,35 @@
 //! `seaworthy check --active` on a simulated cluster.
 
-use testkit::{Cli, RunningProcess};
-
-fn seaworthy() -> Cli {
-    Cli::new(env!("CARGO_BIN_EXE_seaworthy"))
-}
-
-fn up<'a>(cluster: &'a Cli, more: &[&str]) -> RunningProcess<'a> {
-    let own = ["up", "--listen", "127.0.0.1:0", "--kubeconfig", "ship.yaml"];
-    let mut running = cluster.spawn(own.iter().chain(more));
-    running.wait_for_file("ship.yaml");
-    running
-}
+use crate::common::cli;
+use crate::support::up;
+use testkit::Cli;
 
 /// Asserts that the namespace named in a run's output has been deleted.
 #[track_caller]
-fn is_gone(cluster: &Cli, said: &str, before: &str) {
+fn assert_namespace_deleted(cluster: &Cli, output: &str, before: &str) {
     let name =
-        said.split_once(before).and_then(|(_, rest)| rest.split([',', '\n']).next()).expect("it names one");
+        output.split_once(before).and_then(|(_, rest)| rest.split([',', '\n']).next()).expect("it names one");
     let ran = cluster.run(["check", "--kubeconfig", "ship.yaml", "--namespace", name]);
     assert!(ran.stderr.contains(&format!("namespace {name:?} not found")), "{}", ran.transcript());
 }
 
 #[test]
 fn a_simulated_cluster_does_what_it_must_and_keeps_nothing_of_it() {
-    let cluster = seaworthy();
+    let cluster = cli();
     let running = up(&cluster, &["--nodes", "3"]);
     let ran = cluster.run(["check", "--active", "--kubeconfig", "ship.yaml"]);
     assert_eq!(ran.code, Some(0), "{}", ran.transcript());
     let works = ["PASS  active-network", "PASS  active-rollout", "PASS  active-volumes"];
     // The simulation does not enforce NetworkPolicies, and the report says so.
-    for said in works.iter().chain(&["ACTIVE_POLICY_UNKNOWN_HERE", "Created and deleted"]) {
-        assert!(ran.stdout.contains(said), "{said}: {}", ran.transcript());
+    for expected in works.iter().chain(&["ACTIVE_POLICY_UNKNOWN_HERE", "Created and deleted"]) {
+        assert!(ran.stdout.contains(expected), "{expected}: {}", ran.transcript());
     }
     assert!(
         ran.stderr.contains("network: 1 Service, and 2 pods per node"),
         "what it makes is said before: {}",
         ran.stderr
     );
-    is_gone(&cluster, &ran.stderr, "in namespace ");
+    assert_namespace_deleted(&cluster, &ran.stderr, "in namespace ");
     let policies = ["check", "--active=policies", "--kubeconfig", "ship.yaml"];
     let severe = [&policies[..], &["--severity", "ACTIVE_POLICY_UNKNOWN_HERE=fail"]].concat();
     cluster.run(&severe).exits(1);
@@ -48,7 +39,7 @@ fn a_simulated_cluster_does_what_it_must_and_keeps_nothing_of_it() {
 
 #[test]
 fn what_a_killed_run_left_behind_is_gone_after_the_next() {
-    let cluster = seaworthy();
+    let cluster = cli();
     // One earlier run left a namespace and a pod that reads a PVC in another namespace. A second run left
     // only such a pod.
     let pod = |run: &str| {
@@ -65,7 +56,7 @@ fn what_a_killed_run_left_behind_is_gone_after_the_next() {
     let running = up(&cluster, &["--manifests", "left.yaml"]);
     let ran = cluster.run(["check", "--active=rollout", "--kubeconfig", "ship.yaml"]);
     assert_eq!(ran.code, Some(0), "{}", ran.transcript());
-    is_gone(&cluster, &ran.stderr, "test objects of an earlier run in namespace ");
+    assert_namespace_deleted(&cluster, &ran.stderr, "test objects of an earlier run in namespace ");
     let ran = cluster.run(["check", "--kubeconfig", "ship.yaml", "--only", "pod-health", "--format", "json"]);
     assert!(!ran.stdout.contains("0bad") && ran.stdout.contains("\"count\": 0"), "{}", ran.stdout);
     running.terminate().exits(0);
@@ -73,7 +64,7 @@ fn what_a_killed_run_left_behind_is_gone_after_the_next() {
 
 #[test]
 fn an_unknown_active_check_is_refused() {
-    let ran = seaworthy().run(["check", "--active=networks"]);
+    let ran = cli().run(["check", "--active=networks"]);
     assert_eq!(ran.code, Some(2));
     assert!(ran.stderr.contains("the active checks are network, policies"), "{}", ran.stderr);
 }

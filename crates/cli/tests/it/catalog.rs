@@ -73,7 +73,7 @@ fn the_index_and_the_page_name_every_entry() {
     let mut index = Vec::new();
     for [name, layer, stage, description] in entries {
         let text = cli.run(["catalog", "show", &name]).stdout;
-        let says = |key: &str| {
+        let annotation = |key: &str| {
             let line = text
                 .lines()
                 .find_map(|line| line.trim().strip_prefix(&format!("marketplace.testkube.io/{key}: ")));
@@ -81,8 +81,8 @@ fn the_index_and_the_page_name_every_entry() {
         };
         writeln!(page, "| `{name}` | {layer} | {stage} | {description} |").expect("it is a text");
         index.push(serde_json::json!({
-            "path": format!("catalog/{layer}/{name}.yaml"), "name": name, "category": says("category"),
-            "component": says("component"), "displayName": says("display-name"), "description": description,
+            "path": format!("catalog/{layer}/{name}.yaml"), "name": name, "category": annotation("category"),
+            "component": annotation("component"), "displayName": annotation("display-name"), "description": description,
         }));
     }
     let from: Vec<String> =

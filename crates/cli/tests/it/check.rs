@@ -28,10 +28,10 @@ fn pods(count: usize, padding: usize) -> String {
 
 /// Asserts that a run fails with this exit code and prints all these messages.
 #[track_caller]
-fn check_refused(cli: &Cli, arguments: &[&str], code: i32, said: &[&str]) {
+fn check_refused(cli: &Cli, arguments: &[&str], code: i32, expected: &[&str]) {
     let ran = cli.run(arguments);
     assert_eq!(ran.code, Some(code), "{}", ran.transcript());
-    for words in said {
+    for words in expected {
         assert!(ran.stderr.contains(words), "{words:?} is not in:\n{}", ran.stderr);
     }
 }
@@ -107,8 +107,9 @@ fn what_is_not_understood_is_said_and_is_usage() {
 fn a_cluster_that_cannot_be_reached_is_named_with_what_to_do() {
     let cli = cli();
     cli.write("config", kubeconfig("http://127.0.0.1:9"));
-    let said = ["http://127.0.0.1:9", "context play", "refused", "help:", "kubectl --context play version"];
-    check_refused(&cli, &["check", "--kubeconfig", "config"], 3, &said);
+    let expected =
+        ["http://127.0.0.1:9", "context play", "refused", "help:", "kubectl --context play version"];
+    check_refused(&cli, &["check", "--kubeconfig", "config"], 3, &expected);
     let known = ["staging", "pass --context with one of: play, other"];
     check_refused(&cli, &["check", "--kubeconfig", "config", "--context", "staging"], 2, &known);
     check_refused(&cli, &["check", "--kubeconfig", "nothing"], 2, &["nothing: no such file"]);
@@ -268,10 +269,10 @@ metadata: {name: keel, namespace: kube-node-lease}
 spec: {leaseDurationSeconds: 40, renewTime: '2026-03-10T12:00:00.000000Z'}
 ",
     );
-    let told =
+    let notes =
         |files: &str| json(&cli.run(["check", "--format", "json", "-f", files]).stdout)["notes"].to_string();
-    let alone = told("pods.json");
-    let leased = told("pods.json,lease.yaml");
+    let alone = notes("pods.json");
+    let leased = notes("pods.json,lease.yaml");
     assert!(alone.contains("exported at an unknown time"), "{alone}");
     assert!(leased.contains("between 2026-03-10T12:00:00Z and 2026-03-10T12:00:40Z"), "{leased}");
 }
@@ -422,7 +423,7 @@ fn codes_are_chosen_changed_and_waived() {
     let waived = run(&["--waive", "POD_CRASH_LOOP=it moves next week"]);
     assert_eq!(finding(&waived)["standing_reason"], "it moves next week");
     assert_ne!(waived["verdict"]["exit_code"], 1, "{}", waived["verdict"]);
-    for (arguments, said) in [
+    for (arguments, expected) in [
         (["--severity", "POD_CRASH_LOOP=loud"], "must be fail or warn"),
         (["--severity", "POD_CRASHES=warn"], "POD_CRASHES"),
         (["--waive", "POD_CRASH_LOOP"], "must be followed by a reason"),
@@ -432,7 +433,7 @@ fn codes_are_chosen_changed_and_waived() {
         ),
     ] {
         let refused = cli.run(["check", "-f", "pod.yaml"].iter().chain(&arguments));
-        assert!(refused.code == Some(2) && refused.stderr.contains(said), "{}", refused.transcript());
+        assert!(refused.code == Some(2) && refused.stderr.contains(expected), "{}", refused.transcript());
     }
 }
 

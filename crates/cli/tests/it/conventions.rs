@@ -17,10 +17,11 @@ fn run(cli: &Cli, line: &str) -> RunOutput {
 }
 
 #[track_caller]
-fn refuses(cli: &Cli, line: &str, code: i32, said: &[&str]) {
+fn assert_refused(cli: &Cli, line: &str, code: i32, fragments: &[&str]) {
     let ran = run(cli, line);
-    let is_said = ran.stderr.starts_with("error: ") && said.iter().all(|words| ran.stderr.contains(words));
-    assert!(ran.code == Some(code) && is_said, "{line}: {}", ran.transcript());
+    let has_message =
+        ran.stderr.starts_with("error: ") && fragments.iter().all(|words| ran.stderr.contains(words));
+    assert!(ran.code == Some(code) && has_message, "{line}: {}", ran.transcript());
 }
 
 fn items(list: &Value) -> impl Iterator<Item = &Value> {
@@ -75,7 +76,7 @@ fn objects_are_named_as_in_kubectl() {
 
 #[test]
 fn a_selection_that_matches_nothing_is_not_a_pass() {
-    for (selection, code, said) in [
+    for (selection, code, fragments) in [
         ("deploy/carts", 3, &["\"carts\" not found", "help: did you mean cart?"][..]),
         ("deploy/cart deploy/nonesuch", 3, &["\"nonesuch\" not found", "existing deployments.apps: "]),
         ("deploy/cart -n data", 3, &["not found in namespace data"]),
@@ -92,7 +93,7 @@ fn a_selection_that_matches_nothing_is_not_a_pass() {
         ("deploy/cart -l app=cart", 2, &["--selector cannot be used"]),
         ("-l app=(", 2, &["--selector"]),
     ] {
-        refuses(&cli(), &format!("check -f HARBOR {selection}"), code, said);
+        assert_refused(&cli(), &format!("check -f HARBOR {selection}"), code, fragments);
     }
 }
 
@@ -102,7 +103,7 @@ fn a_path_without_f_gets_a_hint() {
     cli.write("dump/pod.yaml", crashing("shop", "cart"));
     cli.write("deploy/pod.yaml", crashing("shop", "cart"));
     for path in ["dump", "dump/pod.yaml", "deploy", "deploy/", "deploy/pod.yaml", "missing.yaml"] {
-        refuses(&cli, &format!("check {path}"), 2, &[&format!("check -f {path}")]);
+        assert_refused(&cli, &format!("check {path}"), 2, &[&format!("check -f {path}")]);
     }
     run(&cli, "check --filename dump").exits(1);
 }
@@ -127,8 +128,8 @@ fn namespaces_are_combined_and_excluded() {
             .exits(1)
             .contains("did you mean shop?")
     );
-    refuses(&cli(), "trial -f HARBOR -n shop,data", 2, &["only one namespace"]);
-    refuses(&cli(), "trial -f HARBOR -n shop -n data", 2, &["cannot be used multiple times"]);
+    assert_refused(&cli(), "trial -f HARBOR -n shop,data", 2, &["only one namespace"]);
+    assert_refused(&cli(), "trial -f HARBOR -n shop -n data", 2, &["cannot be used multiple times"]);
 
     let piped = cli().with_input(["a", "b", "c"].map(|namespace| crashing(namespace, "web")).concat());
     assert_eq!(findings(&json(run(&piped, "check -f - -n a -n b -o json").exits(1))).count(), 2);
@@ -183,9 +184,9 @@ fn a_baseline_does_not_count_unselected_findings_as_resolved() {
 fn only_takes_kubernetes_reasons_and_suggests_near_matches() {
     assert!(found("--only CrashLoopBackOff").contains("POD_CRASH_LOOP search"));
     assert!(found("--only oomkilled").contains("POD_OOM_KILLED cart"));
-    refuses(&cli(), "check --only POD_CRASHLOOP", 2, &["did you mean POD_CRASH_LOOP"]);
-    refuses(&cli(), "check --only pod-helth", 2, &["did you mean pod-health?"]);
-    refuses(&cli(), "check --only STEP_FAILED", 2, &["no health check reports it"]);
+    assert_refused(&cli(), "check --only POD_CRASHLOOP", 2, &["did you mean POD_CRASH_LOOP"]);
+    assert_refused(&cli(), "check --only pod-helth", 2, &["did you mean pod-health?"]);
+    assert_refused(&cli(), "check --only STEP_FAILED", 2, &["no health check reports it"]);
 }
 
 #[test]
@@ -212,9 +213,9 @@ fn impersonation_reaches_every_request_and_flags_may_come_first() {
             assert_eq!(sent.map(|(_, value)| value).collect::<Vec<_>>(), ["jane", "dev", "ops"], "{line}");
         }
     }
-    refuses(&cli(), "check --as-group dev", 2, &["--as <USER>"]);
-    refuses(&cli(), "check -f HARBOR --as jane", 2, &["cannot be used with"]);
-    refuses(&cli(), "--as jane workflow run w.yaml", 2, &["--as"]);
+    assert_refused(&cli(), "check --as-group dev", 2, &["--as <USER>"]);
+    assert_refused(&cli(), "check -f HARBOR --as jane", 2, &["cannot be used with"]);
+    assert_refused(&cli(), "--as jane workflow run w.yaml", 2, &["--as"]);
 }
 
 #[test]
@@ -222,7 +223,7 @@ fn a_leading_kubeconfig_is_not_overwritten_by_up() {
     let cli = cli();
     let config = kubeconfig("http://127.0.0.1:9");
     cli.write("config", &config);
-    refuses(&cli, "--kubeconfig config up", 2, &["seaworthy up --kubeconfig FILE"]);
+    assert_refused(&cli, "--kubeconfig config up", 2, &["seaworthy up --kubeconfig FILE"]);
     assert_eq!(cli.read("config"), config);
     run(&cli, "--kubeconfig config version").exits(0);
 }
@@ -247,7 +248,7 @@ fn o_selects_a_format_unless_it_is_a_path() {
         json(&check("-o json").stdout)
     );
     assert!(check("--list -o yaml").exits(0).starts_with("checks:\n"));
-    for (output, said) in [
+    for (output, message) in [
         ("-o wide", "unsupported output format \"wide\""),
         ("-o jsonpath={.items}", "unsupported output format"),
         ("-o a.html -o name", "unsupported output format"),
@@ -256,17 +257,17 @@ fn o_selects_a_format_unless_it_is_a_path() {
         ("-o a.txt -o b.txt --format json", "more than one -o"),
         ("-o a.html -o pod.yaml", "would be overwritten"),
     ] {
-        refuses(&cli, &format!("check -f pod.yaml {output}"), 2, &[said]);
+        assert_refused(&cli, &format!("check -f pod.yaml {output}"), 2, &[message]);
     }
-    refuses(&cli, "trial -f pod.yaml -o wide", 2, &["unsupported output format"]);
-    refuses(&cli, "copy anonymize -f pod.yaml -o json", 2, &["--format json", "-o ./json"]);
+    assert_refused(&cli, "trial -f pod.yaml -o wide", 2, &["unsupported output format"]);
+    assert_refused(&cli, "copy anonymize -f pod.yaml -o json", 2, &["--format json", "-o ./json"]);
     assert_eq!(Vec::from_iter(files_in(&cli)), ["pod.yaml"]);
 
     check("-o ./json").exits(1);
     assert!(cli.read("json").contains("POD_CRASH_LOOP"));
     cli.write("json", crashing("shop", "cart"));
     run(&cli, "check -f json -o json").exits(1);
-    refuses(&cli, "check -f json -o ./json", 2, &["would be overwritten"]);
+    assert_refused(&cli, "check -f json -o ./json", 2, &["would be overwritten"]);
 }
 
 #[test]
@@ -346,7 +347,7 @@ fn several_clusters_give_one_report() {
     assert_eq!(run(&cli, &format!("{one} --context east")).stdout, run(&cli, one).stdout);
     assert_eq!(json(&run(&cli, one).stdout)["chapters"][0]["id"], "check");
     for flag in ["--watch", "--active", "--previous config", "--reports a"] {
-        refuses(&cli, &format!("{check} {flag}"), 2, &["cannot be used with more than one --context"]);
+        assert_refused(&cli, &format!("{check} {flag}"), 2, &["cannot be used with more than one --context"]);
     }
     let misspelled = run(&cli, &format!("{check} --context wets"));
     assert!(

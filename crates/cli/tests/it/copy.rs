@@ -1,5 +1,6 @@
 //! `seaworthy copy`: taking, anonymizing, loading and comparing copies.
 
+use crate::common::cli;
 use testkit::{Cli, RunningProcess};
 
 const CLUSTER: &str = r"
@@ -39,10 +40,6 @@ metadata: {name: login, namespace: shop}
 stringData: {password: hunter2-of-the-shop}
 ";
 
-fn cli() -> Cli {
-    Cli::new(env!("CARGO_BIN_EXE_seaworthy"))
-}
-
 fn up<'a>(cli: &'a Cli, kubeconfig: &str, more: &[&str]) -> RunningProcess<'a> {
     drop(std::fs::remove_file(cli.directory().join(kubeconfig)));
     let own = ["up", "--listen", "127.0.0.1:0", "--nodes", "2", "--kubeconfig", kubeconfig];
@@ -74,24 +71,24 @@ fn a_copy_goes_into_another_cluster_under_other_names() {
         cli.run(["copy", "rename", "-f", "prod.tar.gz", "--map", "names.yaml", "-o", "stage.tar.gz"]);
     assert!(renamed.exits(0).contains("0 (not found)"), "{}", renamed.transcript());
     let shown = cli.run(["copy", "show", "stage.tar.gz"]);
-    let said = shown.exits(0);
+    let stdout = shown.exits(0);
     assert!(
-        said.contains("without the values of Secrets") && said.contains("Changes since then: renamed"),
-        "{said}"
+        stdout.contains("without the values of Secrets") && stdout.contains("Changes since then: renamed"),
+        "{stdout}"
     );
 
-    assert!(!said.contains("did not stream"), "objects are as they are stored: {said}");
+    assert!(!stdout.contains("did not stream"), "objects are as they are stored: {stdout}");
 
     let stage = up(&cli, "stage.yaml", &[]);
     let target = ["--kubeconfig", "stage.yaml", "--context", "seaworthy", "--timeout", "60s"];
     let loaded = cli.run([&["copy", "load", "stage.tar.gz"], &target[..]].concat());
-    let said = loaded.exits(0);
-    assert!(said.contains("1 of 1 workload ready"), "{said}");
+    let stdout = loaded.exits(0);
+    assert!(stdout.contains("1 of 1 workload ready"), "{stdout}");
     let again = cli.run(["copy", "take", "--kubeconfig", "stage.yaml", "-o", "again.tar.gz"]);
     again.exits(0);
     let differs = cli.run(["copy", "diff", "./stage.tar.gz", "./again.tar.gz"]);
-    let said = differs.exits(0);
-    assert!(said.contains("the clusters differ in StorageClasses\n"), "{said}");
+    let stdout = differs.exits(0);
+    assert!(stdout.contains("the clusters differ in StorageClasses\n"), "{stdout}");
     stage.terminate();
 }
 
@@ -104,14 +101,14 @@ fn what_is_wrong_with_a_copy_is_said() {
         let ran = cli.run(arguments.iter().copied());
         (ran.code, ran.stderr)
     };
-    let (code, said) =
+    let (code, stderr) =
         refused(&["copy", "rename", "-f", "not.tar.gz", "--map", "names.yaml", "-o", "x.tar.gz"]);
-    assert_eq!((code, said.contains("names.yaml:3:9: missing field \"to\"")), (Some(2), true), "{said}");
-    let (code, said) = refused(&["copy", "take", "-f", "not.tar.gz", "-o", "x.tar.gz"]);
-    assert_eq!((code, said.contains("copy take` needs a live cluster")), (Some(2), true), "{said}");
+    assert_eq!((code, stderr.contains("names.yaml:3:9: missing field \"to\"")), (Some(2), true), "{stderr}");
+    let (code, stderr) = refused(&["copy", "take", "-f", "not.tar.gz", "-o", "x.tar.gz"]);
+    assert_eq!((code, stderr.contains("copy take` needs a live cluster")), (Some(2), true), "{stderr}");
     cli.write("half.yaml", "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\n---\nkind: [broken\n");
-    let half = cli.run(["copy", "anonymise", "-f", "half.yaml", "-o", "x.tar.gz"]);
-    assert!(half.exits(3).contains("nothing was done"), "{}", half.transcript());
+    let truncated = cli.run(["copy", "anonymise", "-f", "half.yaml", "-o", "x.tar.gz"]);
+    assert!(truncated.exits(3).contains("nothing was done"), "{}", truncated.transcript());
     let (code, _) = refused(&["copy", "show", "nowhere.tar.gz"]);
     assert_eq!(code, Some(2));
     assert!(!cli.directory().join("x.tar.gz").exists());
@@ -137,8 +134,8 @@ fn a_copy_without_names_says_the_same() {
     let cli = cli();
     let harbor = concat!(env!("CARGO_MANIFEST_DIR"), "/../core/rules/tests/fixtures/harbor");
     let made = cli.run(["copy", "anonymize", "-f", harbor, "-o", "nobody.tar.gz"]);
-    let said = made.exits(0);
-    assert!(said.contains("verified that none remains"), "{said}");
+    let stdout = made.exits(0);
+    assert!(stdout.contains("verified that none remains"), "{stdout}");
     let check = |path: &str| codes(&cli.run(["check", "-f", path, "--format", "json"]));
     let rehearse = |path: &str| {
         let upgrade =

@@ -1,17 +1,9 @@
 //! `seaworthy drift`, which must give the same result for a live cluster and for files, and `check --watch`.
 
+use crate::common::cli;
+use crate::support::json;
 use serde_json::Value;
 use std::collections::BTreeSet;
-use testkit::Cli;
-
-fn cli() -> Cli {
-    Cli::new(env!("CARGO_BIN_EXE_seaworthy"))
-}
-
-#[track_caller]
-fn json(text: &str) -> Value {
-    serde_json::from_str(text).unwrap_or_else(|error| panic!("no JSON, {error}:\n{text}"))
-}
 
 const DECLARED: &str = "\
 apiVersion: apps/v1
@@ -116,7 +108,7 @@ fn what_is_missing_is_said() {
     let cli = cli();
     cli.write("a.yaml", "kind: ConfigMap\napiVersion: v1\nmetadata: {name: a, namespace: b}\n");
     cli.write("chart/deployment.yaml", "kind: Deployment\nspec: {{ .Values.spec }}\n");
-    for (arguments, code, said) in [
+    for (arguments, code, message) in [
         (&["drift", "--manifests", "a.yaml"][..], 2, "pass the manifests to compare with"),
         (&["drift", "none", "--manifests", "a.yaml"], 2, "none: no such file"),
         (&["drift", "chart", "--manifests", "a.yaml"], 2, "helm template"),
@@ -124,7 +116,7 @@ fn what_is_missing_is_said() {
     ] {
         let ran = cli.run(arguments);
         assert_eq!(ran.code, Some(code), "{}", ran.transcript());
-        assert!(ran.stderr.contains(said), "{said:?} is not in:\n{}", ran.stderr);
+        assert!(ran.stderr.contains(message), "{message:?} is not in:\n{}", ran.stderr);
     }
     // Files without any ServiceAccount do not prove that none exists.
     cli.write("declared.yaml", "kind: ServiceAccount\napiVersion: v1\nmetadata: {name: a, namespace: b}\n");

@@ -1,20 +1,13 @@
 //! `seaworthy up` on a cluster dump: all objects keep their exported state.
 
 use crate::common::cli;
-use crate::support::json;
+use crate::support::{json, up};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
-use testkit::{Cli, RunningProcess};
+use testkit::Cli;
 
 const DUMP: &str = include_str!("../fixtures/ship-dump.yaml");
-
-fn up<'a>(cli: &'a Cli, arguments: &[&str]) -> RunningProcess<'a> {
-    let own = ["up", "--listen", "127.0.0.1:0", "--kubeconfig", "ship.yaml"];
-    let mut running = cli.spawn(own.iter().chain(arguments));
-    running.wait_for_file("ship.yaml");
-    running
-}
 
 /// Reads the objects in a state directory, by resource and full name.
 fn held(cli: &Cli, directory: &str) -> BTreeMap<(String, String), Value> {

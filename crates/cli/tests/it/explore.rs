@@ -133,10 +133,10 @@ fn a_cluster_is_searched_and_the_damage_of_a_field_is_replayed() {
     let spec = format!("{{replicas: 2, selector: {{matchLabels: {{app: web}}}}, template: {template}}}");
     cli.write("web.yaml", format!("{{apiVersion: apps/v1, kind: Deployment, metadata: {{name: web, namespace: shop}}, spec: {spec}}}"));
     run(&cli, "explore -f web.yaml --faults pause --runs 8 -o calm", 0);
-    let said =
+    let output =
         run(&cli, "explore -f web.yaml --faults changeField --runs 16 --stop-at-violation -o fields", 1);
     assert!(progress(&cli, "fields")["bugs"][0]["damage"].as_u64() > Some(0));
-    let next = said.lines().find_map(|line| line.split_once("seaworthy replay ")).unwrap().1;
+    let next = output.lines().find_map(|line| line.split_once("seaworthy replay ")).unwrap().1;
     assert!(run(&cli, &format!("replay {next}"), 1).contains("matches the key"));
 }
 
@@ -145,7 +145,7 @@ fn what_cannot_be_done_is_refused_and_nothing_is_written_over() {
     let cli = cli();
     cli.write("mine/scenario.yaml", "mine");
     run(&cli, "explore k8s-134937 --fixed --runs 1 -o taken", 0);
-    for (line, says) in [
+    for (line, expected) in [
         ("explore", "exactly one scenario, operator or cluster"),
         ("explore k8s-134937 -o mine", "not empty"),
         ("explore k8s-134937 -o taken", "another scenario"),
@@ -158,8 +158,8 @@ fn what_cannot_be_done_is_refused_and_nothing_is_written_over() {
         ("up --run k8s-134937@1 --stop-at quiescent", "no such violation happens"),
         ("up --run mine", "replay.key"),
     ] {
-        let said = run(&cli, line, 2);
-        assert!(said.contains(says), "{line}: {said}");
+        let output = run(&cli, line, 2);
+        assert!(output.contains(expected), "{line}: {output}");
     }
     assert_eq!(cli.read("mine/scenario.yaml"), "mine");
 }

@@ -24,12 +24,12 @@ fn a_scenario_comes_of_manifests_and_wants_its_program() {
         assert!(text.contains(part), "{part} is missing:\n{text}");
     }
     // The scenario is valid; only its program has not been built.
-    let said = cli.run(["simulate", "scenario.yaml", "--seeds", "1"]);
-    said.exits(2);
+    let output = cli.run(["simulate", "scenario.yaml", "--seeds", "1"]);
+    output.exits(2);
     assert!(
-        said.transcript().contains("databases-0: file databases.wasm not found"),
+        output.transcript().contains("databases-0: file databases.wasm not found"),
         "{}",
-        said.transcript()
+        output.transcript()
     );
     // Existing files are not overwritten.
     let again = cli.run(["guest", "new", CONFIG]);
@@ -41,9 +41,9 @@ fn a_scenario_comes_of_manifests_and_wants_its_program() {
 fn what_is_no_operator_is_refused() {
     let cli = cli();
     cli.write("map.yaml", "{apiVersion: v1, kind: ConfigMap, metadata: {name: a}}");
-    let said = cli.run(["guest", "new", "map.yaml"]);
-    said.exits(2);
-    assert!(said.transcript().contains("map.yaml contains no CRD"));
+    let output = cli.run(["guest", "new", "map.yaml"]);
+    output.exits(2);
+    assert!(output.transcript().contains("map.yaml contains no CRD"));
 }
 
 const MANAGER: &str = include_str!("../fixtures/operator-manager.yaml");
@@ -204,8 +204,8 @@ fn manifests_need_no_deployment_no_namespace_and_no_crd() {
     cli.write("deploy/rbac.yaml", rbac("shops"));
     cli.write("api/shop.yaml", crd("Shop", SIZED));
     cli.write("more.yaml", "{apiVersion: v1, kind: LimitRange, metadata: {name: more}}");
-    let said = cli.run(["guest", "new", "--namespace", "town", "--include", "more.yaml"]);
-    assert!(said.exits(0).contains("the CRDs in ./api are used"));
+    let output = cli.run(["guest", "new", "--namespace", "town", "--include", "more.yaml"]);
+    assert!(output.exits(0).contains("the CRDs in ./api are used"));
     assert!(cli.read("scenario.yaml").contains("account: town/runner"));
     let objects = yaml::parse_all(&cli.read("scenario.objects.yaml")).unwrap();
     let binding = objects.iter().find(|object| object.kind() == "ClusterRoleBinding").unwrap();
@@ -231,8 +231,8 @@ fn a_v1beta1_crd_keeps_its_validation_and_prunes_nothing() {
         let shop = scenario["steps"][0]["create"][0].clone().with(&["spec"], spec);
         scenario.set(&["steps"], value!([{"at": "5s", "create": [shop]}]));
         cli.write("alone.yaml", yaml::to_string(&scenario));
-        let said = cli.run(["simulate", "alone.yaml", "--seeds", "1"]);
-        assert_eq!(said.exits(code).contains("spec.size"), size == 0, "{}", said.transcript());
+        let output = cli.run(["simulate", "alone.yaml", "--seeds", "1"]);
+        assert_eq!(output.exits(code).contains("spec.size"), size == 0, "{}", output.transcript());
     }
 }
 
@@ -241,7 +241,7 @@ fn guest_new_and_explore_take_the_same_options_and_reject_the_same_mistakes() {
     let cli = cli();
     cli.write("a.yaml", format!("{MANAGER}{DEFINITION}"));
     cli.write("b.yaml", MANAGER.replace("controller-manager", "other"));
-    for (options, says) in [
+    for (options, message) in [
         ("--include b.yaml", "--deployment NAME"),
         ("--deployment absent", "no Deployment named \"absent\"; it contains controller-manager"),
         ("--kind Table", "their kinds are Database"),
@@ -249,23 +249,23 @@ fn guest_new_and_explore_take_the_same_options_and_reject_the_same_mistakes() {
         ("--include absent.yaml", "absent.yaml"),
     ] {
         for command in ["guest new", "explore guest:operator.wasm"] {
-            let said = cli.run(format!("{command} --config a.yaml {options}").split(' '));
-            said.exits(2);
-            assert!(said.transcript().contains(says), "{}", said.transcript());
+            let output = cli.run(format!("{command} --config a.yaml {options}").split(' '));
+            output.exits(2);
+            assert!(output.transcript().contains(message), "{}", output.transcript());
         }
     }
     let line = "explore guest:operator.wasm --config a.yaml --include b.yaml --deployment other --kind database -n a";
-    let said = cli.run(line.split(' ')).transcript();
-    assert!(said.contains("other: file operator.wasm not found"), "{said}");
+    let transcript = cli.run(line.split(' ')).transcript();
+    assert!(transcript.contains("other: file operator.wasm not found"), "{transcript}");
 }
 
 #[test]
 fn a_run_that_takes_too_long_is_a_finding_and_the_last_one() {
     let cli = cli();
     let ran = cli.run(["simulate", "rolling-update", "--seeds", "50", "--jobs", "1", "--time-limit", "1ms"]);
-    let said = ran.exits(1);
-    assert!(said.contains("\n1 run, ") && said.contains("exceeded the time limit of 0.001s"), "{said}");
-    let key = said
+    let stdout = ran.exits(1);
+    assert!(stdout.contains("\n1 run, ") && stdout.contains("exceeded the time limit of 0.001s"), "{stdout}");
+    let key = stdout
         .lines()
         .find_map(|line| line.trim().strip_prefix("seaworthy replay "))
         .unwrap()

@@ -20,25 +20,25 @@ fn an_interface_keeps_to_its_document_or_not() {
         "/orders" => HttpReply::json(200, r#"[{"id": 7}, {"id": 8}]"#),
         _ => HttpReply::json(404, "{}"),
     });
-    let mut said = ProbeLog::new();
-    said.cli.write("contract.json", DOCUMENT);
+    let mut log = ProbeLog::new();
+    log.cli.write("contract.json", DOCUMENT);
     let shop = |name: &str| format!("openapi:{}/{name}", server.url());
-    said.record(
+    log.record(
         "it keeps to its document and to the contract",
         &[&shop("openapi.json"), "--contract", "contract.json"],
     );
-    said.record("it changed", &[&shop("changed.json"), "--contract", "contract.json"]);
-    said.record("no document", &[&shop("orders")]);
-    said.assert_matches("openapi");
-    let asked = server.requests();
-    assert!(asked.iter().all(|request| !request.path().contains('{')), "nobody knows an order's number");
+    log.record("it changed", &[&shop("changed.json"), "--contract", "contract.json"]);
+    log.record("no document", &[&shop("orders")]);
+    log.assert_matches("openapi");
+    let requests = server.requests();
+    assert!(requests.iter().all(|request| !request.path().contains('{')), "nobody knows an order's number");
 }
 
 #[test]
 fn a_port_that_accepts_and_says_nothing_is_found_out_by_every_protocol() {
     let listener = TcpListener::bind("127.0.0.1:0").expect("loopback has a free port");
     let port = listener.local_addr().expect("it is bound").port();
-    let mut said = ProbeLog::new();
+    let mut log = ProbeLog::new();
     for scheme in [
         "postgres",
         "mysql",
@@ -54,16 +54,16 @@ fn a_port_that_accepts_and_says_nothing_is_found_out_by_every_protocol() {
         "openapi:http",
         "tcp",
     ] {
-        said.record(scheme, &[&format!("{scheme}://127.0.0.1:{port}"), "--timeout", "300ms"]);
+        log.record(scheme, &[&format!("{scheme}://127.0.0.1:{port}"), "--timeout", "300ms"]);
     }
-    said.record("s3", &[&format!("s3://127.0.0.1:{port}/bucket"), "--timeout", "300ms"]);
-    said.assert_matches("silent");
+    log.record("s3", &[&format!("s3://127.0.0.1:{port}/bucket"), "--timeout", "300ms"]);
+    log.assert_matches("silent");
     drop(listener);
 }
 
 #[test]
 fn mistakes_are_refused_before_anything_is_asked() {
-    let said = |cli: &Cli, words: &[&str]| {
+    let usage_error = |cli: &Cli, words: &[&str]| {
         let ran = cli.run([&["probe"], words].concat());
         assert_eq!(ran.code, Some(2), "{}", ran.transcript());
         assert!(!ran.transcript().contains("horse"), "{}", ran.transcript());
@@ -71,8 +71,8 @@ fn mistakes_are_refused_before_anything_is_asked() {
     };
     let cli = Cli::new(env!("CARGO_BIN_EXE_seaworthy"));
     let check = |words: &[&str], expected: &str| {
-        let said = said(&cli, words);
-        assert!(said.contains(expected), "{words:?}: {said}");
+        let stderr = usage_error(&cli, words);
+        assert!(stderr.contains(expected), "{words:?}: {stderr}");
     };
     check(&[], "no server to probe");
     check(&["postgras://db"], "did you mean \"postgres\"?");
@@ -143,22 +143,22 @@ fn a_load_is_compared_with_an_earlier_one() {
 
 #[test]
 fn every_accelerator_computes_what_it_must_or_is_told_of() {
-    let mut said = ProbeLog::new();
+    let mut log = ProbeLog::new();
     let directory = TestDir::new();
     let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/cuda.c");
     let library = directory.path().join("libcuda.so.1");
     let mut build = std::process::Command::new("cc");
     build.args(["-O2", "-shared", "-fPIC", "-o"]).arg(&library).arg(source).arg("-lm");
     assert!(build.status().expect("Rust itself needs a C compiler").success());
-    said.record("no driver", &["gpu"]);
-    said.cli = said.cli.with_env("LD_LIBRARY_PATH", &directory.path().display().to_string());
-    said.record("no device", &["gpu"]);
-    said.cli = said.cli.with_env("DEVICES", "3");
-    said.record("healthy", &["gpu"]);
-    said.record("one is missing", &["gpu?devices=4"]);
-    for sick in ["wrong:1", "hangs:0", "gone:2", "slow:1"] {
-        said.cli = said.cli.with_env("SICK", sick);
-        said.record(sick, &["gpu", "--timeout", "3s"]);
+    log.record("no driver", &["gpu"]);
+    log.cli = log.cli.with_env("LD_LIBRARY_PATH", &directory.path().display().to_string());
+    log.record("no device", &["gpu"]);
+    log.cli = log.cli.with_env("DEVICES", "3");
+    log.record("healthy", &["gpu"]);
+    log.record("one is missing", &["gpu?devices=4"]);
+    for fault in ["wrong:1", "hangs:0", "gone:2", "slow:1"] {
+        log.cli = log.cli.with_env("SICK", fault);
+        log.record(fault, &["gpu", "--timeout", "3s"]);
     }
-    said.assert_matches("gpu");
+    log.assert_matches("gpu");
 }

@@ -79,6 +79,7 @@ fn each_platform_gets_its_own_commands_and_an_etcd_restore_only_if_it_has_one() 
     let with_version = |nodes: Vec<Value>, version: &str| -> Vec<Value> {
         nodes.into_iter().map(|node| node.with(&["status", "nodeInfo", "kubeletVersion"], version)).collect()
     };
+
     let cases = [
         (pools("rack"), "sudo kubeadm upgrade apply v1.35.2", true),
         (pools("eks.amazonaws.com/nodegroup"), "--nodegroup-name green --kubernetes-version 1.35", false),
@@ -95,12 +96,15 @@ fn each_platform_gets_its_own_commands_and_an_etcd_restore_only_if_it_has_one() 
         (with_version(pools("rack"), "v1.34.1+k3s1"), "kubectl drain node/a", false),
         (pools("node.openshift.io/os_id"), "oc adm upgrade --to \"${OPENSHIFT_VERSION:?}\"", true),
     ];
+
     for (objects, command, restores_etcd) in cases {
         let runbook = runbook(objects, "1.35.2");
         let script = script(&runbook);
         assert!(script.contains(command), "{command} is missing in:\n{script}");
         assert_eq!(script.contains("kubeadm"), command.contains("kubeadm"), "{script}");
         assert_eq!(format!("{runbook:?}").contains("etcd"), restores_etcd, "{runbook:#?}");
+
+        // `sh -n` checks the syntax without running the commands.
         Cli::new("/bin/sh").with_input(script.clone()).run(["-n"]).exits(0);
         for variable in script.split("${").skip(1).filter_map(|rest| rest.split(":?").next()) {
             assert!(
@@ -108,9 +112,11 @@ fn each_platform_gets_its_own_commands_and_an_etcd_restore_only_if_it_has_one() 
                 "{variable} is not explained"
             );
         }
+
         for step in &runbook.steps[1..runbook.steps.len() - 1] {
             assert_eq!(step.parts().len(), 4, "{step:#?}");
         }
+
         let [markdown, _] = documents(runbook, Chapter::new("rehearse", "Upgrade"));
         assert!(
             script.lines().all(|line| markdown.contains(line)),
@@ -218,6 +224,7 @@ fn rehearse(cli: &Cli, more: &[&str]) -> RunOutput {
 fn a_blocked_drain_fails_until_a_waiver_or_the_baseline_accepts_it() {
     let cli = cli();
     cli.write("cluster.yaml", BUDGET_BLOCKS);
+
     let formats = ["r.html", "r.md", "r.json", "r.xml", "r.sarif", "r.prom", "r.txt"];
     let mut arguments = vec![
         "--runbook",
@@ -231,6 +238,7 @@ fn a_blocked_drain_fails_until_a_waiver_or_the_baseline_accepts_it() {
     ];
     arguments.extend(formats.iter().flat_map(|file| ["-o", file]));
     assert!(rehearse(&cli, &arguments).exits(1).contains("[simulated]"));
+
     for (file, basis) in formats.into_iter().zip([
         "<span class=\"tag\">simulated</span>",
         "Basis: simulated",
@@ -242,6 +250,7 @@ fn a_blocked_drain_fails_until_a_waiver_or_the_baseline_accepts_it() {
     ]) {
         assert!(cli.read(file).contains(basis), "{file}");
     }
+
     for file in ["book.md", "book.html", "r.md", "r.html"] {
         let text = cli.read(file);
         for part in [
@@ -253,10 +262,10 @@ fn a_blocked_drain_fails_until_a_waiver_or_the_baseline_accepts_it() {
             assert!(text.contains(part), "{part} is missing in {file}:\n{text}");
         }
     }
-    for accepting in
-        [["--baseline", "known.json"], ["--waive", "UPGRADE_DRAIN_BLOCKED=we delete the PDB first"]]
+
+    for flags in [["--baseline", "known.json"], ["--waive", "UPGRADE_DRAIN_BLOCKED=we delete the PDB first"]]
     {
-        rehearse(&cli, &[&accepting[..], &["--runbook", "book.md"]].concat()).exits(0);
+        rehearse(&cli, &[&flags[..], &["--runbook", "book.md"]].concat()).exits(0);
         let text = cli.read("book.md");
         assert!(text.contains("## Accepted failures") && !text.contains("## Blockers"), "{text}");
         assert!(text.contains("a drain did not finish because of"), "{text}");
@@ -351,13 +360,15 @@ fn smoke_tests_use_an_application_and_an_image_that_the_cluster_runs() {
         }),
     ];
     assert_eq!(tests(objects.clone()), []);
+
     objects.push(deployment("shop", "db", 3, "db:1").with(&["spec", "strategy", "type"], "Recreate"));
     objects.push(deployment("shop", "web", 2, "web:1"));
+
     let pod = |name: &str, spec: Value| {
         let status = value!({"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]});
         value!({"apiVersion": "v1", "kind": "Pod", "metadata": {"namespace": "other", "name": name}, "spec": spec, "status": status})
     };
-    for (more, image, command) in [
+    for (added, image, command) in [
         (
             pod(
                 "private",
@@ -377,7 +388,7 @@ fn smoke_tests_use_an_application_and_an_image_that_the_cluster_runs() {
             "true",
         ),
     ] {
-        objects.push(more);
+        objects.push(added);
         let tests = tests(objects.clone());
         assert_eq!(tests[0].name, "Deployment shop/web rolls out");
         let container = &tests[2].steps[0]["create"]["spec"]["template"]["spec"]["containers"][0];

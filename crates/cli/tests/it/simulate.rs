@@ -129,8 +129,8 @@ fn junit_has_a_case_per_property_and_per_fault_with_the_command_that_replays() {
     assert_eq!(cases.len(), 5, "{text}");
     assert!(text.contains("fault pod-watch-stands-still fired"), "{text}");
     assert_eq!(text.matches("<failure").count(), 1, "{text}");
-    for said in ["in all 3 runs", "seed 1, 310.0s", "seed 3, ", "seaworthy replay", "gate."] {
-        assert!(text.contains(said), "{said} is missing in {text}");
+    for expected in ["in all 3 runs", "seed 1, 310.0s", "seed 3, ", "seaworthy replay", "gate."] {
+        assert!(text.contains(expected), "{expected} is missing in {text}");
     }
     let on = junit(&format!("{GATE}=true"));
     assert!(on.exits(0).contains("failures=\"0\""), "{}", on.transcript());
@@ -140,8 +140,8 @@ fn junit_has_a_case_per_property_and_per_fault_with_the_command_that_replays() {
 fn a_page_shows_the_violation_the_figures_and_the_course_of_a_run() {
     let cli = cli();
     let arguments = ["simulate", "k8s-129795", "--seeds", "3", "--param", "replicas=10", "-o", "run.html"];
-    let told = cli.run(arguments);
-    assert!(told.exits(1).contains("Wrote run.html"), "{}", told.transcript());
+    let output = cli.run(arguments);
+    assert!(output.exits(1).contains("Wrote run.html"), "{}", output.transcript());
     let page = cli.read("run.html");
     for shown in [
         "PROPERTY_VIOLATED",

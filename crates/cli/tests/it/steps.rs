@@ -1,22 +1,13 @@
 //! `seaworthy steps` against a simulated cluster.
 
-use testkit::{Cli, RunningProcess};
-
-fn seaworthy() -> Cli {
-    Cli::new(env!("CARGO_BIN_EXE_seaworthy"))
-}
-
-fn up(cluster: &Cli) -> RunningProcess<'_> {
-    let mut running = cluster.spawn(["up", "--listen", "127.0.0.1:0", "--kubeconfig", "ship.yaml"]);
-    running.wait_for_file("ship.yaml");
-    running
-}
+use crate::common::cli;
+use crate::support::up;
 
 const HEAD: &str = "apiVersion: seaworthy.dev/v1alpha1\nkind: Steps\nsteps:\n";
 
 #[test]
 fn a_file_of_objects_may_be_the_list_that_kubectl_writes() {
-    let cli = seaworthy();
+    let cli = cli();
     let items = "[{apiVersion: v1, kind: ConfigMap, metadata: {name: a}}, {apiVersion: v1, kind: Secret, metadata: {name: b}}]";
     cli.write("list.yaml", format!("{{apiVersion: v1, kind: List, items: {items}}}"));
     cli.write("steps.yaml", HEAD.to_owned() + "- create: {file: list.yaml}\n");
@@ -26,8 +17,8 @@ fn a_file_of_objects_may_be_the_list_that_kubectl_writes() {
 
 #[test]
 fn the_first_step_that_fails_ends_it_and_roles_name_what_is_needed() {
-    let cluster = seaworthy();
-    let running = up(&cluster);
+    let cluster = cli();
+    let running = up(&cluster, &[]);
     let steps = "- {name: makes it, create: {apiVersion: v1, kind: ConfigMap, metadata: {name: berth}, data: {ship: none}}}
 - {name: changes it, patch: {kind: ConfigMap, name: berth, merge: {data: {ship: Ada}}}}
 - {name: sees it, waitFor: {kind: ConfigMap, name: berth, field: data.ship, equals: Ada}}
@@ -37,9 +28,10 @@ fn the_first_step_that_fails_ends_it_and_roles_name_what_is_needed() {
     cluster.write("steps.yaml", HEAD.to_owned() + steps);
     let ran = cluster.run(["steps", "steps.yaml", "--kubeconfig", "ship.yaml"]);
     assert_eq!(ran.code, Some(1), "{}", ran.transcript());
-    for said in ["PASS  sees it", "FAIL  nobody else does", "an earlier step failed", "Step 4 of 5 failed\n"]
+    for expected in
+        ["PASS  sees it", "FAIL  nobody else does", "an earlier step failed", "Step 4 of 5 failed\n"]
     {
-        assert!(ran.stdout.contains(said), "{said}\n{}", ran.stdout);
+        assert!(ran.stdout.contains(expected), "{expected}\n{}", ran.stdout);
     }
     let roles = cluster.run(["steps", "steps.yaml", "--rbac"]).stdout;
     assert!(

@@ -1,8 +1,8 @@
-//! A fake API server and other helpers for the tests of `check`, `trial` and `simulate`.
+//! A fake API server and other helpers that the tests of several commands use.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use testkit::{HttpReply, HttpRequest, HttpServer};
+use testkit::{Cli, HttpReply, HttpRequest, HttpServer, RunningProcess};
 
 /// A pod in CrashLoopBackOff.
 pub const CRASHING: &str = "\
@@ -22,6 +22,17 @@ status:
 #[track_caller]
 pub fn json(text: &str) -> serde_json::Value {
     serde_json::from_str(text).unwrap_or_else(|error| panic!("not JSON, {error}:\n{text}"))
+}
+
+/// Starts a cluster on a free port. It is ready when its kubeconfig, `ship.yaml`, exists.
+pub fn up<'a>(cli: &'a Cli, arguments: &[&str]) -> RunningProcess<'a> {
+    // The kubeconfig of an earlier cluster would end the wait too soon.
+    drop(std::fs::remove_file(cli.directory().join("ship.yaml")));
+
+    let fixed = ["up", "--listen", "127.0.0.1:0", "--kubeconfig", "ship.yaml"];
+    let mut running = cli.spawn(fixed.iter().chain(arguments));
+    running.wait_for_file("ship.yaml");
+    running
 }
 
 /// A kubeconfig with two contexts, the current one being `play`.

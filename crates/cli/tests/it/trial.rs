@@ -181,10 +181,10 @@ fn bad_input_is_told_and_leaves_nothing_that_looks_like_a_result() {
         (&["trial", "--seed", "many"], 2, "many"),
         (&["trial", "-o", "config"], 2, "another directory"),
     ];
-    for (arguments, code, told) in cases {
+    for (arguments, code, expected) in cases {
         let ran = cli.run(arguments.iter().copied());
         ran.exits(code);
-        assert!(ran.stderr.contains(told), "{arguments:?}: {}", ran.stderr);
+        assert!(ran.stderr.contains(expected), "{arguments:?}: {}", ran.stderr);
     }
     let text = cli.run(["trial", "-f", "broken"]).exits(3).to_owned();
     assert!(text.contains("broken/a.yaml"), "{text}");
@@ -213,7 +213,7 @@ fn an_upgrade_is_rehearsed_by_a_plan_that_can_be_edited() {
     assert_eq!((&first[0], &first[1]), (&"API servers to 1.36.3".into(), &"2 min".into()));
 
     cli.write("wrong.yaml", plan.replace("soak: 10m", "soka: 2m"));
-    for (arguments, said) in [
+    for (arguments, expected) in [
         (with(&["--plan", "wrong.yaml"]), "unknown field \"soka\"; did you mean \"soak\"?"),
         (with(&["--from", "1.36", "--to", "1.35"]), "the target version is older than the cluster"),
         (with(&["--to", "1.99"]), "1.99"),
@@ -223,7 +223,7 @@ fn an_upgrade_is_rehearsed_by_a_plan_that_can_be_edited() {
     ] {
         let refused = cli.run(&arguments);
         refused.exits(2);
-        assert!(refused.stderr.contains(said), "{arguments:?}: {}", refused.stderr);
+        assert!(refused.stderr.contains(expected), "{arguments:?}: {}", refused.stderr);
     }
 }
 

@@ -1,20 +1,7 @@
 //! `seaworthy up`, with clients that connect through its kubeconfig.
 
-use testkit::{Cli, RunningProcess};
-
-fn cli() -> Cli {
-    Cli::new(env!("CARGO_BIN_EXE_seaworthy"))
-}
-
-/// Starts a cluster on a free port. It is ready when the kubeconfig exists.
-fn up<'a>(cli: &'a Cli, arguments: &[&str]) -> RunningProcess<'a> {
-    // The kubeconfig of an earlier cluster would end the wait too soon.
-    drop(std::fs::remove_file(cli.directory().join("ship.yaml")));
-    let own = ["up", "--listen", "127.0.0.1:0", "--kubeconfig", "ship.yaml"];
-    let mut running = cli.spawn(own.iter().chain(arguments));
-    running.wait_for_file("ship.yaml");
-    running
-}
+use crate::common::cli;
+use crate::support::up;
 
 /// Returns the error message for an invalid command line.
 fn refused(arguments: &[&str]) -> String {
@@ -38,10 +25,10 @@ fn another_command_finds_the_cluster_by_its_kubeconfig() {
     let checked = cli.run(["check", "--kubeconfig", "ship.yaml", "--only", "pod-health"]);
     assert!(checked.stdout.contains("context seaworthy"), "{}", checked.transcript());
     let ended = running.terminate();
-    let said = ended.exits(0);
-    assert!(said.contains("2 nodes, seed 1, speed 1x"), "{said}");
-    assert!(said.contains("kubectl --kubeconfig ship.yaml get nodes"), "{said}");
-    assert!(said.ends_with("Stopped the simulated cluster\n"), "{said}");
+    let stdout = ended.exits(0);
+    assert!(stdout.contains("2 nodes, seed 1, speed 1x"), "{stdout}");
+    assert!(stdout.contains("kubectl --kubeconfig ship.yaml get nodes"), "{stdout}");
+    assert!(stdout.ends_with("Stopped the simulated cluster\n"), "{stdout}");
 }
 
 /// On a staging cluster, the plan's own commands perform the upgrade, and the first failure stops it.
@@ -57,14 +44,14 @@ fn a_plan_is_carried_out_on_a_cluster_that_runs() {
     let command =
         ["rehearse", "--plan", "plan.yaml", "--kubeconfig", "ship.yaml", "--context", "seaworthy", "--live"];
     let upgraded = cli.run(command);
-    let said = upgraded.exits(1);
+    let stdout = upgraded.exits(1);
     for expected in [
         "stopped at step 2 of 3",
         "expected kubelet version 1.36.9, found v1.36.3",
         "--plan plan.yaml --context seaworthy --kubeconfig ship.yaml --start-at 2",
         "--back-from 2",
     ] {
-        assert!(said.contains(expected), "{expected}: {}", upgraded.transcript());
+        assert!(stdout.contains(expected), "{expected}: {}", upgraded.transcript());
     }
     assert!(
         upgraded.stderr.contains("1. controllers to 1.36.9\n"),
@@ -154,8 +141,8 @@ fn what_is_wrong_with_a_file_is_said_with_its_place() {
         ),
     ];
     for (arguments, expected) in cases {
-        let said = refused(arguments);
-        assert!(said.contains(expected), "{arguments:?}: {said}");
+        let stderr = refused(arguments);
+        assert!(stderr.contains(expected), "{arguments:?}: {stderr}");
     }
 }
 

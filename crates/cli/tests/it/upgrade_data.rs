@@ -46,8 +46,8 @@ fn a_data_file_may_have_an_empty_table() {
     let cli = cli();
     cli.write("cluster.yaml", KARPENTER);
     cli.write("data.yaml", "apiVersion: seaworthy.dev/v1alpha1\nkind: UpgradeData\nregressions: []\n");
-    let said = run(&cli, &format!("{CHECK} -f cluster.yaml --rules data.yaml"), 0);
-    assert!(said.contains("Karpenter 1.5.0 supports Kubernetes only up to 1.33"), "{said}");
+    let output = run(&cli, &format!("{CHECK} -f cluster.yaml --rules data.yaml"), 0);
+    assert!(output.contains("Karpenter 1.5.0 supports Kubernetes only up to 1.33"), "{output}");
 }
 
 #[test]
@@ -62,8 +62,8 @@ fn an_invalid_data_file_is_refused_with_its_line() {
         ("addOns", "addons", "data.yaml:3", "addOns"),
     ] {
         cli.write("data.yaml", NEWER_DATA.replace(valid, invalid));
-        let said = run(&cli, &format!("{CHECK} -f cluster.yaml --rules data.yaml"), 2);
-        assert!(said.contains(place) && said.contains(message), "{said}");
+        let output = run(&cli, &format!("{CHECK} -f cluster.yaml --rules data.yaml"), 2);
+        assert!(output.contains(place) && output.contains(message), "{output}");
     }
 }
 
@@ -72,8 +72,8 @@ fn a_removed_api_in_a_manifest_is_found_with_several_namespaces() {
     let cli = cli();
     let old = "apiVersion: batch/v1beta1\nkind: CronJob\nmetadata: {namespace: shop, name: old}\n";
     cli.write("cluster.yaml", format!("{KARPENTER}---\n{old}"));
-    let said = run(&cli, &format!("{CHECK} -f cluster.yaml -n shop -n kube-system"), 1);
-    assert!(said.contains("CronJob batch/v1beta1 is used by a manifest"), "{said}");
+    let output = run(&cli, &format!("{CHECK} -f cluster.yaml -n shop -n kube-system"), 1);
+    assert!(output.contains("CronJob batch/v1beta1 is used by a manifest"), "{output}");
 }
 
 #[test]
@@ -84,8 +84,8 @@ fn a_removed_api_is_found_in_a_manifest_without_a_name() {
         ("batch/v1beta1", "CronJob", "metadata: {generateName: report-}"),
     ] {
         cli.write("old.yaml", format!("apiVersion: {version}\nkind: {kind}\n{rest}\n"));
-        let said = run(&cli, &format!("{CHECK} -f old.yaml"), 1);
-        assert!(said.contains(&format!("{kind} {version} is used by a manifest")), "{said}");
+        let output = run(&cli, &format!("{CHECK} -f old.yaml"), 1);
+        assert!(output.contains(&format!("{kind} {version} is used by a manifest")), "{output}");
     }
 }
 
@@ -130,9 +130,9 @@ apiserver_requested_deprecated_apis{group="resource.k8s.io",removed_release="1.3
     );
     run(&cli, "copy take --kubeconfig kubeconfig --output copy.tar.gz", 0);
     for source in ["--kubeconfig kubeconfig", "-f copy.tar.gz"] {
-        let said = run(&cli, &format!("{CHECK} {source}"), 0);
-        assert!(said.contains("resource.k8s.io/v1alpha3/resourceclaims UPGRADE_API_REQUESTED"), "{said}");
-        assert!(!said.contains("v1/endpoints") && !said.contains("no removed APIs found"), "{said}");
+        let output = run(&cli, &format!("{CHECK} {source}"), 0);
+        assert!(output.contains("resource.k8s.io/v1alpha3/resourceclaims UPGRADE_API_REQUESTED"), "{output}");
+        assert!(!output.contains("v1/endpoints") && !output.contains("no removed APIs found"), "{output}");
     }
 }
 
@@ -148,9 +148,9 @@ fn a_metric_that_was_not_read_is_never_reported_as_empty() {
     ] {
         let cli = cli();
         let _server = cluster(&cli, status, metrics);
-        let said = run(&cli, &format!("{CHECK} --kubeconfig kubeconfig"), 0);
-        assert!(said.contains(expected), "{said}");
-        assert_eq!(said.contains("was not read"), expected != NONE, "{said}");
+        let output = run(&cli, &format!("{CHECK} --kubeconfig kubeconfig"), 0);
+        assert!(output.contains(expected), "{output}");
+        assert_eq!(output.contains("was not read"), expected != NONE, "{output}");
     }
 }
 

@@ -27,8 +27,8 @@ fn verdict(title: &str, args: &[&str]) -> String {
     let mut text = format!("== {title}: exit {}\n", report["verdict"]["exit_code"]);
     for chapter in report["chapters"].items() {
         let [id, outcome] = ["id", "outcome"].map(|field| chapter[field].str());
-        let said = chapter["skipped"].as_str().unwrap_or(chapter["headline"].str());
-        writeln!(text, "{outcome} {id}: {said}").unwrap();
+        let summary = chapter["skipped"].as_str().unwrap_or(chapter["headline"].str());
+        writeln!(text, "{outcome} {id}: {summary}").unwrap();
         chapter["errors"]
             .items()
             .iter()

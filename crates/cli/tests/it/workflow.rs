@@ -80,11 +80,11 @@ fn what_could_not_run_is_an_error() {
         ("shell: kill -9 $$", "killed"),
         ("shell: 'sh -c \"kill -9 \\$\\$\"'", "killed"),
     ];
-    for (step, why) in missing {
+    for (step, expected) in missing {
         let (ran, report) = run(&cli, &format!("  steps:\n  - name: it\n    {step}\n"), &[]);
         assert_eq!(ran.code, Some(3), "{step}\n{}", ran.transcript());
         expect(&report, &[("it", "error")]);
-        assert!(ran.stdout.contains(why), "{}", ran.stdout);
+        assert!(ran.stdout.contains(expected), "{}", ran.stdout);
     }
     let (ran, report) =
         run(&cli, "  steps:\n  - {name: it, shell: apk add --no-cache bash curl ca-certificates}\n", &[]);
@@ -188,14 +188,14 @@ fn public_workflows_end_as_their_authors_say() {
         ("parallel-step-fail-fast", 1, "exited with code 1"),
     ];
     let passes = passes.split_whitespace().map(|name| (&good, format!("special-cases-{name}"), 0, "passed"));
-    let fails = fails.map(|(name, code, why)| (&bad, format!("expected-fail-{name}"), code, why));
-    for (file, name, code, why) in passes.chain(fails) {
+    let fails = fails.map(|(name, code, expected)| (&bad, format!("expected-fail-{name}"), code, expected));
+    for (file, name, code, expected) in passes.chain(fails) {
         let ran = cli.run([
             "workflow", "run", file, "--only", &name, "--with", &templates, "--with", &good, "--with", &bad,
         ]);
         assert_eq!(ran.code, Some(code), "{name}\n{}", ran.transcript());
-        let said = ran.stdout.split_whitespace().collect::<Vec<_>>().join(" ");
-        assert!(said.contains(why), "{name}: {why}\n{}", ran.stdout);
+        let stdout = ran.stdout.split_whitespace().collect::<Vec<_>>().join(" ");
+        assert!(stdout.contains(expected), "{name}: {expected}\n{}", ran.stdout);
     }
 }
 
@@ -281,13 +281,13 @@ fn template_arguments_and_defaults_are_evaluated_when_the_step_runs() {
         run(&cli(), &spec("text: '{{ env.A }}', times: '{{ env.B }}', word: 'x-{{ env.A }}', extra: 1"), &[]);
     ran.exits(0);
     assert!(ran.stderr.contains("[own: north 3 *****]"), "{}", ran.transcript());
-    for (arguments, why) in [
+    for (arguments, expected) in [
         ("text: a, times: '{{ env.C }}'", "maximum of 3"),
         ("text: '{{ services.db.0.ip }}'", "not defined"),
         ("text: '{{ config.absent }}'", "parameter absent was not set"),
     ] {
         let (ran, _) = run(&cli(), &spec(arguments), &[]);
-        assert!(ran.exits(3).contains(why) && !ran.stderr.contains("  [own"), "{}", ran.transcript());
+        assert!(ran.exits(3).contains(expected) && !ran.stderr.contains("  [own"), "{}", ran.transcript());
     }
 }
 
@@ -392,11 +392,11 @@ fn a_failed_step_names_its_failed_tests_or_its_errors() {
       printf 'Error: no disk\nclosing\nbye\n'
       exit 1
 "#;
-    for (spec, why) in
+    for (spec, expected) in
         [(tests, "failed tests: cart & pay (got 500)"), (output, "last output: Error: no disk | bye")]
     {
         let found = findings(&run(&cli(), spec, &[]).1);
-        assert!(matches!(&found[..], [only] if only.ends_with(why)), "{found:?}");
+        assert!(matches!(&found[..], [only] if only.ends_with(expected)), "{found:?}");
     }
 }
 
@@ -409,7 +409,7 @@ fn lint_checks_triggers_and_fails_if_it_read_nothing() {
              action: run, execution: testworkflow, {fields}}}}}"
         )
     };
-    for (text, code, says) in [
+    for (text, code, expected) in [
         (trigger("event: modified, testSelector: {name: a}"), 0, "1 trigger"),
         (trigger("event: git-push, testSelector: {name: a}"), 0, "git-push"),
         (trigger("event: modifed, testSelector: {name: a}"), 1, "modifed"),
@@ -419,7 +419,7 @@ fn lint_checks_triggers_and_fails_if_it_read_nothing() {
     ] {
         cli.write("own.yaml", text);
         let ran = cli.run(["workflow", "lint", "own.yaml"]);
-        assert!(ran.code == Some(code) && ran.transcript().contains(says), "{}", ran.transcript());
+        assert!(ran.code == Some(code) && ran.transcript().contains(expected), "{}", ran.transcript());
     }
 }
 

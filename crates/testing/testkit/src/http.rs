@@ -204,8 +204,8 @@ mod tests {
         assert!(get(&server, "/pods?a=b&limit=5").ends_with("\r\n\r\n5"));
         let missing = get(&server, "/other");
         assert!(missing.starts_with("HTTP/1.1 404 ") && missing.contains("Retry-After: 1\r\n"), "{missing}");
-        let asked: Vec<String> = server.requests().into_iter().map(|request| request.target).collect();
-        assert_eq!(asked, ["/pods?a=b&limit=5", "/other"]);
+        let targets: Vec<String> = server.requests().into_iter().map(|request| request.target).collect();
+        assert_eq!(targets, ["/pods?a=b&limit=5", "/other"]);
         assert_eq!(server.requests()[0].header("accept"), Some("x"));
     }
 }

@@ -56,14 +56,16 @@ pub(super) fn run(
         return Err(Failure::usage(error.to_string())
             .hint("run seaworthy workflow lint on the same files to see all errors"));
     }
-    let chosen = |workflow: &&Manifest| args.only.is_empty() || args.only.contains(&workflow.name);
-    let workflows: Vec<&Manifest> = library.workflows.iter().filter(chosen).collect();
+
+    let is_selected = |workflow: &&Manifest| args.only.is_empty() || args.only.contains(&workflow.name);
+    let workflows: Vec<&Manifest> = library.workflows.iter().filter(is_selected).collect();
     if workflows.is_empty() {
         return Err(Failure::usage(match args.only.first() {
             Some(name) => format!("no TestWorkflow {name:?} found in {}", display_paths(&args.paths)),
             None => format!("no TestWorkflow found in {}", display_paths(&args.paths)),
         }));
     }
+
     let program = std::env::current_exe().map_err(|error| Failure::internal(error.to_string()))?;
     let on_fixture = |outcome: FixtureOutcome<'_>| {
         if !console.quiet {
@@ -81,6 +83,7 @@ pub(super) fn run(
         scenario: &fixture_scenario,
         on_fixture: &on_fixture,
     };
+
     let mut draft = Draft::new("catalog verify", Source::new("workflows", display_paths(&args.paths)));
     let chapter = verifier.verify(&library, &workflows);
     let problems = chapter.checks.iter().map(|check| check.findings.len()).sum();

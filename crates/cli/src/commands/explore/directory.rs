@@ -35,49 +35,57 @@ impl SearchDirectory {
         given: &Settings,
         written: &Value,
     ) -> Result<(Self, SearchState), Failure> {
-        let refuse = |why: &str| {
-            Failure::usage(format!("{}: {why}", path.display()))
+        let refuse = |reason: &str| {
+            Failure::usage(format!("{}: {reason}", path.display()))
                 .hint("choose another directory with --output")
         };
-        let is_ours = path.join(STATE_FILE).exists();
-        if !is_ours
+
+        let has_state = path.join(STATE_FILE).exists();
+        if !has_state
             && path.read_dir().is_ok_and(|entries| entries.flatten().any(|entry| entry.file_name() != LOCK))
         {
             return Err(refuse(
                 "the directory is not empty and does not contain the results of an earlier search",
             ));
         }
+
         let lock = std::fs::create_dir_all(path)
             .and_then(|()| File::create(path.join(LOCK)))
             .map_err(|error| refuse(&error.to_string()))?;
         if let Err(std::fs::TryLockError::WouldBlock) = lock.try_lock() {
             return Err(refuse("another search is running in this directory"));
         }
+
         let components = written["topology"]["components"].clone();
-        let modules = components.entries().filter_map(|(process, what)| {
-            let what = what.as_str().unwrap_or(what["program"].str());
-            let module =
-                GuestCommand::parse(what).map(|it| it.program).filter(|it| !it.starts_with(KUBERNETES))?;
-            let beside = if given.components.values().any(|it| it == what) { "" } else { file.file() };
-            Some((process.to_string(), module.to_owned(), Path::new(beside).with_file_name(module)))
+        let modules = components.entries().filter_map(|(process, component)| {
+            let component = component.as_str().unwrap_or(component["program"].str());
+            let module = GuestCommand::parse(component)
+                .map(|it| it.program)
+                .filter(|it| !it.starts_with(KUBERNETES))?;
+            // Paths on the command line are relative to the working directory, and paths in a file to that file.
+            let base = if given.components.values().any(|it| it == component) { "" } else { file.file() };
+            Some((process.to_string(), module.to_owned(), Path::new(base).with_file_name(module)))
         });
         let settings =
             Settings { programs: given.programs.clone(), watch: given.watch.clone(), ..Settings::default() };
         let directory =
             Self { path: path.to_owned(), settings, modules: modules.collect(), components, _lock: lock };
-        let mut ways = directory.modules.iter().map(|(.., module)| files::relative(module, path));
-        if let Some(way) = ways.find(|way| way.contains(char::is_whitespace)) {
+
+        let mut relative_paths = directory.modules.iter().map(|(.., module)| files::relative(module, path));
+        if let Some(relative) = relative_paths.find(|relative| relative.contains(char::is_whitespace)) {
             return Err(refuse(&format!(
-                "the relative path from the output directory to the controller file ({way}) contains a space, and scenario files do not support spaces in this path"
+                "the relative path from the output directory to the controller file ({relative}) contains a space, and scenario files do not support spaces in this path"
             )));
         }
+
+        // Modules count by their content, so a rebuilt controller does not continue the search of the old build.
         let digest = |bytes: &[u8]| format!("{:016x}", object::fnv::digest(bytes));
         let target = digest(
             directory.text(written, &|module| digest(&std::fs::read(module).unwrap_or_default())).as_bytes(),
         );
-        let progress = if is_ours { read(path)?.swap_remove(0) } else { SearchState::new(target.clone()) };
+        let progress = if has_state { read(path)?.swap_remove(0) } else { SearchState::new(target.clone()) };
         if progress.target != target {
-            let again = format!(
+            let hint = format!(
                 "to continue the search that is saved in the directory, run: seaworthy explore {} -o {}",
                 quoted(&path.join(SCENARIO_FILE)),
                 quoted(path)
@@ -85,8 +93,9 @@ impl SearchDirectory {
             return Err(refuse(
                 "the directory contains a search of another scenario, or a search that used a different build of the controllers",
             )
-            .hint(again));
+            .hint(hint));
         }
+
         directory.save(&progress)?;
         files::write_private(
             &path.join(SCENARIO_FILE),
@@ -176,7 +185,9 @@ fn read(path: &Path) -> Result<Vec<SearchState>, Failure> {
 pub(super) fn merge(progress: &mut SearchState, paths: &[PathBuf]) -> Result<(), Failure> {
     for path in paths {
         for other in read(path)? {
-            progress.merge(other).map_err(|why| Failure::usage(format!("{}: {why}", path.display())))?;
+            progress
+                .merge(other)
+                .map_err(|reason| Failure::usage(format!("{}: {reason}", path.display())))?;
         }
     }
     Ok(())

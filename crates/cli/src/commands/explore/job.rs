@@ -45,8 +45,6 @@ pub(super) fn write(
     directory: &SearchDirectory,
     written: &Value,
 ) -> Result<String, Failure> {
-    let in_image =
-        |module: &Path| format!("{PROGRAMS}/{}", module.file_name().unwrap_or_default().to_string_lossy());
     let text = directory.text(written, &in_image);
     if text.len() > BYTES_MAX {
         return Err(Failure::usage(format!(
@@ -55,32 +53,17 @@ pub(super) fn write(
         ))
         .hint("pass --namespace to include fewer objects. Or run the scenario file on several machines, with --shard N instead of --job"));
     }
+
+    // The name of a Job has at most 63 characters, because it becomes the value of a label.
     let stem = format!("{:.36}", written.name().replace('.', "-"));
     let name = format!("explore-{stem}-{:06x}", object::fnv::digest(text.as_bytes()) >> 40);
     let jobs = args.jobs.map_or(1, usize::from);
-    let fixed = format!(
-        "explore /scenario/{SCENARIO_FILE} --output=/tmp/search --shard=$(JOB_COMPLETION_INDEX) --quiet --jobs={jobs}"
-    );
-    let mut words: Vec<String> = fixed.split(' ').map(str::to_owned).collect();
-    for (option, time) in [
-        ("budget", args.budget(explore::search::generates_workloads(written))),
-        ("time-limit", args.limit.time_limit),
-    ] {
-        words.extend(time.map(|time| format!("--{option}={}", report::duration::timestamp(time))));
-    }
-    words.extend(args.runs.map(|runs| format!("--runs={runs}")));
-    for (option, values) in
-        [("strategy", &args.strategy), ("faults", &args.faults), ("process", &args.process)]
-    {
-        words.extend(values.iter().map(|value| format!("--{option}={value}")));
-    }
-    for (option, is_on) in [("--blind", args.blind), ("--stop-at-violation", args.stop_at_violation)] {
-        words.extend(is_on.then(|| option.to_owned()));
-    }
+    let arguments = pod_arguments(args, written, jobs);
+
     // Real controllers need another GiB for their snapshots.
     let memory_mi = if directory.settings.programs.is_empty() { jobs * 256 } else { jobs * 2048 + 1024 };
     let container = value!({
-        "name": "explore", "image": &args.job.image, "args": words,
+        "name": "explore", "image": &args.job.image, "args": arguments,
         "env": [{"name": "XDG_CACHE_HOME", "value": PROGRAMS}],
         "resources": {"requests": {"cpu": jobs.to_string(), "memory": format!("{memory_mi}Mi")}},
         "securityContext": {"allowPrivilegeEscalation": false, "readOnlyRootFilesystem": true, "capabilities": {"drop": ["ALL"]}},
@@ -95,28 +78,69 @@ pub(super) fn write(
         "securityContext": {"runAsNonRoot": true, "runAsUser": 65532, "seccompProfile": {"type": "RuntimeDefault"}},
         "volumes": [{"name": "scenario", "configMap": {"name": &name}}, {"name": "search", "emptyDir": {}}, {"name": "compiled", "emptyDir": {}}],
     });
+
     let pods = args.job.pods;
     let spec = value!({"completionMode": "Indexed", "completions": pods, "parallelism": pods, "backoffLimitPerIndex": 1, "template": {"spec": pod}});
     let manifests = [
         value!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": &name}, "data": {SCENARIO_FILE: text}}),
         value!({"apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": &name}, "spec": spec}),
     ];
-    let mut head = format!(
+
+    let instructions = instructions(&name, directory, written);
+    Ok(instructions
+        .lines()
+        .map(|line| format!("# {line}\n"))
+        .chain([yaml::to_string_all(&manifests)])
+        .collect())
+}
+
+/// Returns the path of a WebAssembly module in the image.
+fn in_image(module: &Path) -> String {
+    format!("{PROGRAMS}/{}", module.file_name().unwrap_or_default().to_string_lossy())
+}
+
+/// Returns the command line that searches one shard with the user's options.
+fn pod_arguments(args: &ExploreArgs, written: &Value, jobs: usize) -> Vec<String> {
+    let fixed = format!(
+        "explore /scenario/{SCENARIO_FILE} --output=/tmp/search --shard=$(JOB_COMPLETION_INDEX) --quiet --jobs={jobs}"
+    );
+    let mut arguments: Vec<String> = fixed.split(' ').map(str::to_owned).collect();
+    for (option, time) in [
+        ("budget", args.budget(explore::search::generates_workloads(written))),
+        ("time-limit", args.limit.time_limit),
+    ] {
+        arguments.extend(time.map(|time| format!("--{option}={}", report::duration::timestamp(time))));
+    }
+    arguments.extend(args.runs.map(|runs| format!("--runs={runs}")));
+    for (option, values) in
+        [("strategy", &args.strategy), ("faults", &args.faults), ("process", &args.process)]
+    {
+        arguments.extend(values.iter().map(|value| format!("--{option}={value}")));
+    }
+    for (option, is_on) in [("--blind", args.blind), ("--stop-at-violation", args.stop_at_violation)] {
+        arguments.extend(is_on.then(|| option.to_owned()));
+    }
+    arguments
+}
+
+/// Explains how to run the Job and merge its results, and what its image must contain.
+fn instructions(name: &str, directory: &SearchDirectory, written: &Value) -> String {
+    let mut instructions = format!(
         "kubectl create -f THIS-FILE\nkubectl wait --for=condition=complete --timeout=-1s job/{name}\nkubectl logs --tail=-1 -l \
          batch.kubernetes.io/job-name={name} > pods.log\nseaworthy explore {} -o {} --merge pods.log\n",
         quoted(&directory.path.join(SCENARIO_FILE)),
         quoted(&directory.path)
     );
-    head.extend(
+    instructions.extend(
         directory.modules.iter().map(|(.., path)| format!("The image must contain {}.\n", in_image(path))),
     );
     for release in written["topology"]["components"]
         .entries()
-        .filter_map(|(_, what)| what.str().strip_prefix("guest:kubernetes@"))
+        .filter_map(|(_, component)| component.str().strip_prefix("guest:kubernetes@"))
     {
-        head += &format!(
+        instructions += &format!(
             "The image must contain {PROGRAMS}/seaworthy/guests/kubernetes-{release}, built by seaworthy guest build.\n"
         );
     }
-    Ok(head.lines().map(|line| format!("# {line}\n")).chain([yaml::to_string_all(&manifests)]).collect())
+    instructions
 }

@@ -68,8 +68,9 @@ impl LoadArgs {
             chapter.skipped = Some(format!("the probe of {target} failed even without load"));
             return Ok(vec![chapter]);
         }
+
         let load = LoadOptions { rate, lasts: self.lasts, limit };
-        let mut asked = targets.to_vec();
+        let mut all_targets = targets.to_vec();
         let mut earlier = Vec::new();
         match self.against.as_deref() {
             Some(url) if url.contains("://") => {
@@ -78,28 +79,32 @@ impl LoadArgs {
                         "--against URL compares one server with the server at that URL, but you passed several servers to test",
                     ));
                 }
-                asked.push(target(url)?);
+                all_targets.push(target(url)?);
             }
             Some(path) => earlier = read(Path::new(path), targets.len())?,
             None => {}
         }
+
         let bar = console.progress("blocks");
-        let measured = block_on(probe::run_load(&asked, &load, &|block| bar.set_position(block as u64)));
+        let measured =
+            block_on(probe::run_load(&all_targets, &load, &|block| bar.set_position(block as u64)));
         bar.finish_and_clear();
         let measured =
             measured.map_err(|error| Failure::internal(format!("cannot start the load test: {error}")))?;
         let measured: Vec<Measurement> =
             measured.into_iter().map(|blocks| Measurement::new(&load, blocks)).collect();
+
+        // The server of `--against URL`, if there is one, comes last.
         let (own, other) = measured.split_at(targets.len());
-        let before = if other.is_empty() { &earlier } else { other };
+        let baseline = if other.is_empty() { &earlier } else { other };
         let mut chapters: Vec<Chapter> = (0..)
             .zip(targets)
-            .map(|(nth, target)| own[nth].chapter(target, before.get(nth), !other.is_empty()))
+            .map(|(index, target)| own[index].chapter(target, baseline.get(index), !other.is_empty()))
             .collect();
         chapters.extend(
             other
                 .iter()
-                .zip(&asked[targets.len()..])
+                .zip(&all_targets[targets.len()..])
                 .map(|(other, target)| other.chapter(target, None, false)),
         );
         Ok(chapters)

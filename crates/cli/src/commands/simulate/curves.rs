@@ -24,8 +24,8 @@ fn points(args: &SimulateArgs, base: &Settings) -> Result<(String, Vec<Point>), 
         };
         return Ok(("requests per second".to_owned(), args.load.iter().map(point).collect()));
     };
-    let refuse = |why: String| {
-        Failure::usage(format!("--over {over}: {why}"))
+    let refuse = |reason: String| {
+        Failure::usage(format!("--over {over}: {reason}"))
             .hint("expected NAME=A,B,…, such as replicas=10,100,1000 or lag=1m,5m")
     };
     let (name, values) = over.split_once('=').ok_or_else(|| refuse("the values are missing".to_owned()))?;
@@ -42,7 +42,7 @@ fn points(args: &SimulateArgs, base: &Settings) -> Result<(String, Vec<Point>), 
 pub(super) fn run(
     args: &SimulateArgs,
     campaign: &Campaign<'_>,
-    own: Option<&str>,
+    path: Option<&str>,
     console: &Console,
     bar: &indicatif::ProgressBar,
 ) -> Result<CommandOutput, Failure> {
@@ -56,25 +56,28 @@ pub(super) fn run(
             points.len()
         )));
     }
+
     points.iter_mut().try_for_each(|point| programs::load(file, &mut point.settings, console))?;
     bar.set_length((args.seeds.end - args.seeds.start).saturating_mul(points.len() as u64));
     let mut results = Vec::new();
     for point in &points {
         let campaign = Campaign { settings: point.settings.clone(), ..campaign.clone() };
-        results.push(super::health::run(&campaign, own, bar)?);
+        results.push(super::health::run(&campaign, path, bar)?);
     }
-    let mut curves = chapter(file, own, &axis, &points, &results)?;
+
+    let mut curves = chapter(file, path, &axis, &points, &results)?;
     if let Some(Point { text, settings, .. }) =
         points.last().filter(|_| args.output.format() == crate::output::Format::Html)
     {
-        let mut waits =
+        let mut wait_chart =
             queue_waits(&scenario::run(file, settings, args.seeds.start, &RecordOptions::default())?);
-        if let Some(chart) = &mut waits {
+        if let Some(chart) = &mut wait_chart {
             chart.title += &format!(" at {axis} = {text}");
         }
-        curves.charts.extend(waits);
+        curves.charts.extend(wait_chart);
     }
     bar.finish_and_clear();
+
     let mut draft = Draft::new("simulate", Source::new("simulation", file.name()));
     let is_violated = results.iter().any(|result| result.violated().next().is_some());
     draft.headline = if is_violated {

@@ -20,12 +20,14 @@ pub(super) fn describe(
     let file = campaign.file;
     let settings = &campaign.settings;
     let scenario = file.resolve(settings)?;
+
     let mut paragraphs = vec![
         header(&scenario, result, elapsed),
         titled("Properties", properties(result)),
         titled("Measurements", measurements(&scenario, result)),
     ];
     paragraphs.extend(result.violated().next().map(violations));
+
     if let Some((seed, load)) =
         result.violated().next().or(result.runs.first()).and_then(|run| Some((run.seed, run.load.as_ref()?)))
     {
@@ -36,6 +38,7 @@ pub(super) fn describe(
         let marker = if finding.kind == FindingKind::RuleFailed { "ERROR" } else { "FAIL" };
         vec![format!("{marker} {}", finding.message)]
     }));
+
     paragraphs.extend(first_failing_run(result).or(result.runs.first()).map(|run| {
         vec![format!("To replay seed {}:", run.seed), format!("  {}", replay_command(run, file, path))]
     }));
@@ -47,6 +50,7 @@ pub(super) fn describe(
         ]
     }));
     paragraphs.extend(applied_fix(file, settings).map(|fix| vec![format!("Fix applied: {fix}")]));
+
     paragraphs.push(vec![headline(&scenario, result)]);
     let paragraphs = paragraphs.iter().filter(|lines| !lines.is_empty());
     Ok(paragraphs.map(|lines| lines.join("\n") + "\n").collect::<Vec<_>>().join("\n"))

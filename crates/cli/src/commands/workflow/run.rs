@@ -157,9 +157,11 @@ pub(in crate::commands) fn run_workflows(
         })
         .collect::<Result<_, Failure>>()?;
     let chosen = args.choice.choose(&library)?;
+
     let temp_dir = host::files::temporary_directory("run")
         .map_err(|error| Failure::usage(format!("a temporary directory could not be created: {error}")))?;
     let runner = args.runner(temp_dir.path())?;
+
     let current_step = Mutex::new(String::new());
     let on_event = |event: RunEvent<'_>| {
         if !console.quiet {
@@ -173,9 +175,11 @@ pub(in crate::commands) fn run_workflows(
         }
         std::io::stdin().read_line(&mut String::new()).map(drop).map_err(ResumeError::Input)
     };
+
     let cancel = CancelToken::new(CancelReason::Canceled, None);
     let runtime = crate::runtime::handle();
     cancel.cancel_on_shutdown(runtime);
+
     let config = ConfigSource {
         objects: library.config_objects.clone(),
         client_config: args.client_config(CONFIG_REQUEST_TIMEOUT),
@@ -194,6 +198,7 @@ pub(in crate::commands) fn run_workflows(
         runtime: runtime.clone(),
         execution_counts: Mutex::default(),
     };
+
     let mut draft = Draft::new("workflow run", Source::new("workflows", source));
     for (workflow, overrides) in chosen {
         if cancel.reason().is_some() {

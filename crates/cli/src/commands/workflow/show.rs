@@ -94,6 +94,7 @@ fn modifiers(step: &Step) -> String {
 fn write_action(action: &Action, depth: usize, out: &mut String) {
     let indent = "  ".repeat(depth);
     let mut line = |text: String| *out += &format!("{indent}{text}\n");
+
     match action {
         Action::Delay(time) => line(format!("waits {time}")),
         Action::Content(content) => {

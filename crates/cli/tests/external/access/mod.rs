@@ -41,6 +41,7 @@ impl Fixture {
         let other = CertificateAuthority::new();
         let names = ["127.0.0.1", "0.0.0.0", "cluster.test"];
         let own = self_signed(&names);
+
         let accept = |pair: &KeyPairPem| tls(pair, &authority.certificate);
         let signed = authority.server(&names, 2090);
         let servers = vec![
@@ -51,6 +52,7 @@ impl Fixture {
         let open = cluster(plain);
         let proxies =
             vec![Proxy::start(plain, http), Proxy::start(accept(&signed), http), Proxy::start(plain, socks)];
+
         let user = authority.user(2090);
         let former = authority.user(2020);
         let port = |server: &HttpServer| server.url().rsplit(':').next().unwrap_or_default().to_owned();
@@ -76,6 +78,7 @@ impl Fixture {
             word("certificate-file", user.certificate.clone()),
             word("key-file", user.key.clone()),
         ];
+
         let servers = servers.into_iter().chain([open]).collect();
         Self { servers, proxies, words }
     }
@@ -93,7 +96,7 @@ impl Fixture {
     /// Runs a program, and describes the requests that arrived and how it exited.
     fn run(&self, form: &AccessCase, program: &Path, arguments: &[&str]) -> String {
         let before: Vec<usize> = self.servers.iter().map(|server| server.requests().len()).collect();
-        self.proxies.iter().for_each(|proxy| drop(proxy.asked()));
+        self.proxies.iter().for_each(|proxy| drop(proxy.take_requests()));
         let mut cli = Cli::new(program).with_env("KUBECONFIG", "config");
         for (name, value) in &form.environment {
             cli = cli.with_env(name, &self.fill(value));
@@ -111,17 +114,18 @@ impl Fixture {
             ran.transcript()
         );
 
-        let asked =
+        let requests =
             self.servers.iter().zip(before).flat_map(|(server, before)| server.requests().split_off(before));
-        let asked: Vec<HttpRequest> = asked.filter(|request| request.path().ends_with("/version")).collect();
-        let mut told: Vec<String> = asked.iter().map(seen).collect();
-        told.dedup();
-        let first = self.proxies.iter().filter_map(|proxy| proxy.asked().into_iter().next());
-        told.extend(first.map(|asked| format!("by {asked}")));
+        let requests: Vec<HttpRequest> =
+            requests.filter(|request| request.path().ends_with("/version")).collect();
+        let mut events: Vec<String> = requests.iter().map(seen).collect();
+        events.dedup();
+        let first = self.proxies.iter().filter_map(|proxy| proxy.take_requests().into_iter().next());
+        events.extend(first.map(|request| format!("by {request}")));
         if let Ok(lines) = std::fs::read_to_string(cli.directory().join("told")) {
             let info =
                 |line: &str| json::to_string(&json::parse(line.as_bytes()).expect("an ExecCredential"));
-            told.extend(
+            events.extend(
                 lines
                     .lines()
                     .filter(|line| !line.is_empty())
@@ -131,11 +135,11 @@ impl Fixture {
         // Seaworthy cannot prove an empty cluster healthy, which is irrelevant here.
         let is_ours = program == seaworthy();
         let refuses = if is_ours { !ran.stderr.is_empty() } else { ran.code != Some(0) };
-        let said = if is_ours { ran.stderr.trim() } else { "" };
+        let stderr = if is_ours { ran.stderr.trim() } else { "" };
         if refuses {
-            told.push(format!("refuses {}", said.split_whitespace().collect::<Vec<_>>().join(" ")));
+            events.push(format!("refuses {}", stderr.split_whitespace().collect::<Vec<_>>().join(" ")));
         }
-        self.normalise(&told.join("\n            "))
+        self.normalise(&events.join("\n            "))
             .replace("?timeout=20s", "")
             .replace(" \n", "\n")
             .trim_end()
@@ -205,17 +209,18 @@ const OF_ANY: &str = "server: 'https://0.0.0.0:<signed>', certificate-authority-
 
 fn users() -> Vec<AccessCase> {
     let never = "interactiveMode: Never";
-    let gives = "\"token\": \"hunter2\"";
+    let status = "\"token\": \"hunter2\"";
     let old = "exec: {apiVersion: client.authentication.k8s.io/v1alpha1, command: ./plugin}";
     let missing = "exec: {apiVersion: client.authentication.k8s.io/v1, command: no-such-plugin, interactiveMode: Never, \
                    args: [hunter2], env: [{name: KEY, value: hunter2}], installHint: 'get it at https://example.com'}";
-    let telltale = "exec: {apiVersion: client.authentication.k8s.io/v1, command: ./plugin, interactiveMode: Never, \
+    let leaking = "exec: {apiVersion: client.authentication.k8s.io/v1, command: ./plugin, interactiveMode: Never, \
                     args: [--secret, hunter2], env: [{name: KEY, value: hunter2}]}";
     let claims = Base64UrlUnpadded::encode_string(b"{\"exp\": 3786912000}");
     let oidc = format!(
         "auth-provider: {{name: oidc, config: {{client-id: me, client-secret: hunter2, \
          idp-issuer-url: 'https://127.0.0.1:1', id-token: 'e30.{claims}.hunter2'}}}}"
     );
+
     vec![
         form("token", "", TOKEN),
         form(
@@ -245,16 +250,16 @@ fn users() -> Vec<AccessCase> {
             "",
             "client-certificate-data: <former-certificate>, client-key-data: <former-key>",
         ),
-        plugin("exec v1", "", never, "v1", gives),
-        plugin("exec v1beta1", "", "args: [a]", "v1beta1", gives),
-        plugin("exec v1 without interactiveMode", "", "args: [a]", "v1", gives),
-        plugin("exec that asks, without a terminal", "", "interactiveMode: Always", "v1", gives),
+        plugin("exec v1", "", never, "v1", status),
+        plugin("exec v1beta1", "", "args: [a]", "v1beta1", status),
+        plugin("exec v1 without interactiveMode", "", "args: [a]", "v1", status),
+        plugin("exec that asks, without a terminal", "", "interactiveMode: Always", "v1", status),
         plugin(
             "exec that is told of the cluster",
             "",
             "interactiveMode: IfAvailable, provideClusterInfo: true",
             "v1",
-            gives,
+            status,
         ),
         plugin("exec that gives nothing", "", never, "v1", ""),
         plugin(
@@ -262,11 +267,11 @@ fn users() -> Vec<AccessCase> {
             "server: 'https://127.0.0.1:<signed>/closed', certificate-authority-data: <authority>",
             never,
             "v1",
-            gives,
+            status,
         ),
         form("exec v1alpha1", "", old).file("plugin", PLUGIN),
         form("exec that is not installed", "", missing),
-        form("exec that fails", "", telltale).file("plugin", LEAKING_PLUGIN),
+        form("exec that fails", "", leaking).file("plugin", LEAKING_PLUGIN),
         form("auth-provider oidc", "", &oidc),
         form("auth-provider gcp", "", "auth-provider: {name: gcp}"),
         form(
@@ -283,6 +288,7 @@ fn servers() -> Vec<AccessCase> {
         format!("server: 'https://127.0.0.1:<signed>{path}', certificate-authority-data: <authority>")
     };
     let own = "certificate-authority-data: <own-certificate>";
+
     vec![
         form(
             "certificate-authority in a file",
@@ -348,6 +354,7 @@ fn proxies() -> Vec<AccessCase> {
     let by_name =
         "server: 'https://cluster.test:<signed>', certificate-authority-data: <authority>, proxy-url: ";
     let environment = |name, server: &str| form(name, server, TOKEN);
+
     vec![
         form("proxy-url http", &through("http://127.0.0.1:<http-proxy>"), TOKEN),
         form("proxy-url http with a password", &through("http://me:hunter2@127.0.0.1:<http-proxy>"), TOKEN),
@@ -508,8 +515,8 @@ fn a_pod_asks_as_its_service_account() {
         cli.write("token", "hunter2-of-the-pod");
         cli.write("script", script);
         let ran = cli.run(["-c", "exec unshare --mount --map-root-user sh script"]);
-        let asked = fixture.servers[0].requests().split_off(before);
-        let first = asked.first().map(seen).unwrap_or_default();
+        let requests = fixture.servers[0].requests().split_off(before);
+        let first = requests.first().map(seen).unwrap_or_default();
         assert_eq!(first, "GET /version as Bearer hunter2-of-the-pod", "{}", ran.transcript());
     }
 }

@@ -121,10 +121,11 @@ fn retry<T>(mut action: impl FnMut() -> std::io::Result<T>) -> std::io::Result<T
 pub fn cluster(
     accept: impl Fn(TcpStream) -> std::io::Result<AcceptedConnection> + Send + Sync + 'static,
 ) -> HttpServer {
-    let asked = AtomicUsize::new(0);
+    let version_requests = AtomicUsize::new(0);
     HttpServer::start_within(accept, move |request| {
         let path = request.path();
-        let is_first = path.ends_with("/version") && asked.fetch_add(1, Ordering::SeqCst).is_multiple_of(2);
+        let is_first =
+            path.ends_with("/version") && version_requests.fetch_add(1, Ordering::SeqCst).is_multiple_of(2);
         match path.split('/').nth(1) {
             Some("busy") if is_first => HttpReply::json(503, "{}").with_header("Retry-After", "1"),
             Some("deaf") if is_first => HttpReply::default(),
@@ -165,7 +166,7 @@ type Protocol = fn(&mut dyn Connection, &dyn Fn(String)) -> std::io::Result<()>;
 /// A proxy that connects to loopback for any host name, and logs its requests.
 pub struct Proxy {
     pub port: u16,
-    asked: Arc<Mutex<Vec<String>>>,
+    requests: Arc<Mutex<Vec<String>>>,
 }
 
 impl Proxy {
@@ -176,27 +177,27 @@ impl Proxy {
     ) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").expect("the loopback has a free port");
         let port = listener.local_addr().expect("a bound port has an address").port();
-        let asked = Arc::new(Mutex::new(Vec::new()));
+        let requests = Arc::new(Mutex::new(Vec::new()));
         let accept = Arc::new(accept);
-        let noted = asked.clone();
+        let log = requests.clone();
         // The thread ends with the process.
         std::thread::spawn(move || {
             for stream in listener.incoming().flatten() {
-                let noted = noted.clone();
+                let log = log.clone();
                 let accept = accept.clone();
                 std::thread::spawn(move || {
                     stream.set_read_timeout(Some(POLL_INTERVAL))?;
-                    let note = |line: String| noted.lock().expect("no proxy panicked").push(line);
+                    let note = |line: String| log.lock().expect("no proxy panicked").push(line);
                     serve(&mut *accept(stream)?.0, &note)
                 });
             }
         });
-        Self { port, asked }
+        Self { port, requests }
     }
 
     /// Returns the requests since the last call.
-    pub fn asked(&self) -> Vec<String> {
-        std::mem::take(&mut *self.asked.lock().expect("no proxy panicked"))
+    pub fn take_requests(&self) -> Vec<String> {
+        std::mem::take(&mut *self.requests.lock().expect("no proxy panicked"))
     }
 }
 
@@ -219,15 +220,15 @@ fn connect(port: &str) -> std::io::Result<TcpStream> {
 /// Passes bytes both ways until one side ends.
 fn pass(client: &mut dyn Connection, server: &mut TcpStream) -> std::io::Result<()> {
     let mut buffer = vec![0; 16 << 10];
-    let mut one_way = |from: &mut dyn Connection, to: &mut dyn Connection| match from.read(&mut buffer) {
+    let mut forward = |from: &mut dyn Connection, to: &mut dyn Connection| match from.read(&mut buffer) {
         Ok(0) => Err(ErrorKind::UnexpectedEof.into()),
         Ok(count) => to.write_all(&buffer[..count]),
         Err(error) if [ErrorKind::WouldBlock, ErrorKind::TimedOut].contains(&error.kind()) => Ok(()),
         Err(error) => Err(error),
     };
     loop {
-        one_way(client, server)?;
-        one_way(server, client)?;
+        forward(client, server)?;
+        forward(server, client)?;
     }
 }
 

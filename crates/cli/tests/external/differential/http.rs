@@ -69,8 +69,10 @@ fn tinyproxy(directory: &Path) -> Result<Server, Unavailable> {
 fn requests_and_redirects_agree_with_curl() {
     with_curl(24, |curl, directory| {
         let server = servers::nginx(directory, LOCATIONS, None)?;
+        // Larger than the probe's limit of 16 MiB for a body.
         let large = std::fs::File::create(directory.join("large")).and_then(|file| file.set_len(17 << 20));
         large.expect("the directory is writable");
+
         let key = ["--header X-Api-Key:made-up-key", "--header X-Api-Key:env:KEY"];
         let post = ["--data {}", "--method post --body {}"];
         for (path, arguments, expect) in [
@@ -100,6 +102,7 @@ fn requests_and_redirects_agree_with_curl() {
             let address = format!("http://127.0.0.1:{}/{path}", server.port);
             curl.compare(&address, &[("KEY", "made-up-key")], arguments, expect);
         }
+
         for (path, expect) in [("to/login", BothConnect), ("away/login", BothFail)] {
             curl.compare(
                 &format!("http://app:made-up@127.0.0.1:{}/{path}", server.port),

@@ -77,9 +77,10 @@ impl Comparison {
             self.problems.push(format!("{}: the manual does not have the exception {reason:?}", case.name));
         }
         if (client.status.success(), has_connected(&probe)) != expected {
-            let said = String::from_utf8_lossy(&[client.stdout, client.stderr].concat()).into_owned();
+            let client_output =
+                String::from_utf8_lossy(&[client.stdout, client.stderr].concat()).into_owned();
             self.problems.push(format!(
-                "{}: expected {expect:?}\nclient: {}\n{said}\n{}",
+                "{}: expected {expect:?}\nclient: {}\n{client_output}\n{}",
                 case.name,
                 client.status,
                 probe.transcript()

@@ -172,10 +172,15 @@ fn mariadb_agrees_with_its_client() {
     let directory = directory();
     let directory = directory.path();
     let comparison = Comparison::default();
+
     // The files are named after the certificate's name and days.
-    let own = issue(directory, "localhost", 90);
-    let of_client = issue(directory, "client", 90);
-    let files = [("cert", own.certificate), ("key", own.key), ("ca", of_client.authority)];
+    let server_certificate = issue(directory, "localhost", 90);
+    let client_certificate = issue(directory, "client", 90);
+    let files = [
+        ("cert", server_certificate.certificate),
+        ("key", server_certificate.key),
+        ("ca", client_certificate.authority),
+    ];
     let files = files.map(|(option, path)| format!("--ssl-{option}={}", path.display()));
     let mut settings = vec!["--log-bin=log", "--replicate-same-server-id", "--plugin-load-add=auth_ed25519"];
     settings.extend(["--plugin-load-add=auth_pam_v1"].into_iter().chain(files.iter().map(String::as_str)));
@@ -184,6 +189,7 @@ fn mariadb_agrees_with_its_client() {
         Ok(started) => started,
         Err(missing) => return missing.skip(),
     };
+
     let mut mariadb = Database { client, directory, port: server.port, root_password: PASSWORD, comparison };
     mariadb.administer(USERS);
     mariadb.administer(
@@ -191,6 +197,7 @@ fn mariadb_agrees_with_its_client() {
          create user either@localhost identified via unix_socket or ed25519 using password('$PW'); \
          create user dialog@localhost identified via pam; reset master",
     );
+
     #[rustfmt::skip]
     mariadb.compare(&[
         ("mariadb://app:$PW@127.0.0.1:$PORT/shop", "-uapp shop", BothConnect),
@@ -211,6 +218,7 @@ fn mariadb_agrees_with_its_client() {
         ("mariadb://certified:$PW@127.0.0.1:$PORT?ssl-cert=$DIR/client90.crt&ssl-key=$DIR/client90.key", "-ucertified --ssl-cert=$DIR/client90.crt --ssl-key=$DIR/client90.key", BothConnect),
     ]);
     mariadb.assert_reports("mariadb://dialog:$PW@127.0.0.1:$PORT", 1, "authentication plugin dialog");
+
     let add_source = |name: &str, port| {
         format!(
             "change master '{name}' to master_host = '127.0.0.1', master_port = {port}, master_user = 'follower', \

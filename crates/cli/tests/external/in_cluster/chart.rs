@@ -46,17 +46,21 @@ pub fn arguments(workload: &Value) -> Vec<&str> {
 fn the_roles_are_those_that_the_commands_ask_for() {
     with_tools(|| {
         let cli = cli();
-        let asked = |words: &[&str]| {
+        let required_rules = |words: &[&str]| {
             yaml::parse(cli.run(words.iter().chain(&["--rbac"])).exits(0)).unwrap()["rules"].items().to_vec()
         };
         let objects = render(&cli, "")?;
         let rules: Vec<Value> = objects.iter().flat_map(|object| object["rules"].items().to_vec()).collect();
         let hint = "seaworthy check --without-secrets --rbac > chart/files/check-role.yaml";
-        assert_eq!(rules, asked(&arguments(of_kind(&objects, "CronJob"))), "{hint}");
+        assert_eq!(rules, required_rules(&arguments(of_kind(&objects, "CronJob"))), "{hint}");
         assert!(rules.iter().all(|rule| !rule["resources"].items().contains(&Value::from("secrets"))));
 
         let objects = render(&cli, "mode=serve,serve.testkubeNamespaces={tests}")?;
-        assert!(of_kind(&objects, "Role")["rules"].items().starts_with(&asked(&["workflow", "run", "."])));
+        assert!(
+            of_kind(&objects, "Role")["rules"]
+                .items()
+                .starts_with(&required_rules(&["workflow", "run", "."]))
+        );
         assert_eq!(objects[0].label("app.kubernetes.io/version"), Some(env!("CARGO_PKG_VERSION")));
         cli.write("tasks.yaml", of_kind(&objects, "ConfigMap")["data"]["tasks.yaml"].str());
         cli.run(["serve", "tasks.yaml", "--dry-run"]).exits(0);
@@ -94,9 +98,11 @@ fn the_usual_values_take_effect() {
             serve.proxy.userHeader=X-User,serve.proxy.trusted={10.1.0.0/24},serviceMonitor.enabled=true";
         let cli = cli();
         let objects = render(&cli, values)?;
+
         for object in &objects {
             assert!(object.name().starts_with("hc") && object.label("team") == Some("sre"), "{object}");
         }
+
         let template = &of_kind(&objects, "Deployment")["spec"]["template"];
         for selector in [
             &of_kind(&objects, "Service")["spec"]["selector"],
@@ -105,6 +111,7 @@ fn the_usual_values_take_effect() {
             assert_eq!(selector["app.kubernetes.io/name"], "health");
             assert!(selector.entries().all(|(name, value)| template.label(name.as_str()) == value.as_str()));
         }
+
         let container = &template["spec"]["containers"][0];
         let env =
             |name: &str| &container["env"].items().iter().find(|env| env["name"] == *name).unwrap()["value"];
@@ -117,9 +124,11 @@ fn the_usual_values_take_effect() {
         assert_eq!(container["securityContext"]["runAsUser"].as_i64(), Some(7));
         assert!(container["securityContext"]["readOnlyRootFilesystem"].bool());
         assert_eq!(template["spec"]["topologySpreadConstraints"][0]["maxSkew"].as_i64(), Some(2));
+
         assert_eq!(of_kind(&objects, "Service")["spec"]["ports"][0]["port"].as_i64(), Some(80));
         let path = &of_kind(&objects, "Ingress")["spec"]["rules"][0]["http"]["paths"][0];
         assert_eq!([path["path"].str(), path["backend"]["service"]["name"].str()], ["/health", "hc"]);
+
         // The server accepts the flags and the tasks file.
         cli.write("tasks.yaml", of_kind(&objects, "ConfigMap")["data"]["tasks.yaml"].str());
         let flags = container["args"].items()[2..].iter().map(Value::str);
@@ -155,7 +164,7 @@ fn only_namespaces_in_which_a_task_creates_jobs_get_a_role() {
 #[test]
 fn values_that_would_do_nothing_are_refused() {
     with_tools(|| {
-        for (values, said) in [
+        for (values, expected) in [
             ("cronjob.shedule=x", "shedule"),
             ("mode=server", "serve"),
             ("mode=serve,serve.check.triggers[0].event=rollout", "rolled-out"),
@@ -168,7 +177,7 @@ fn values_that_would_do_nothing_are_refused() {
         ] {
             let refusal =
                 helm(&cli(), &["template", CHART, "--kube-version=1.36.0", "--set", values])?.unwrap_err();
-            assert!(refusal.contains(said), "{refusal}");
+            assert!(refusal.contains(expected), "{refusal}");
         }
         Ok(())
     });

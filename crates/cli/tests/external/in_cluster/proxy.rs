@@ -64,6 +64,7 @@ fn the_users_of_oauth2_proxy_can_read_and_only_admins_start_runs() {
         let mut command = Command::new(conda_program("oauth2-proxy", "oauth2-proxy")?);
         let daemon =
             Daemon::start_with(&cli, TASKS, &[&SIGN_IN[..], &["--trusted-proxy=127.0.0.1/32"]].concat());
+
         // The password of both users is "password". The provider is required, but never contacted.
         cli.write(
             "users",
@@ -83,6 +84,7 @@ fn the_users_of_oauth2_proxy_can_read_and_only_admins_start_runs() {
         command.args(["--cookie-secure=false", "--cookie-secret=0123456789abcdef"]);
         command.args([format!("--http-address=127.0.0.1:{port}"), format!("--upstream={}", daemon.url)]);
         let _proxy = Server::start(&mut command, &cli.directory(), port);
+
         let request = |user: &str, path: &str, options: &[&str]| {
             let jar = cli.directory().join(user).display().to_string();
             curl(&format!("http://127.0.0.1:{port}{path}"), &[&["-b", &jar, "-c", &jar], options].concat())
@@ -93,8 +95,10 @@ fn the_users_of_oauth2_proxy_can_read_and_only_admins_start_runs() {
                 302
             );
         }
+
         let (_, page) = request("bob", "/tools/sw/tasks", &["-HX-Forwarded-User: alice"]);
         assert!(page.contains("read-only</span> bob") && !page.contains("Run now"), "{page}");
+
         let form = format!("-dtask=t&proof={}", proof(&request("alice", "/tools/sw/tasks", &[]).1));
         for (user, options, status) in [
             ("bob", &[form.as_str()][..], 403),

@@ -120,14 +120,16 @@ fn the_examples_for_pagerduty_and_teams_get_their_alerts_and_resolutions() {
     const TITLE: &str = r#"a "quote" \ {{ secrets.routingKey }}"#;
     let [pager, teams, other] = [(); 3].map(|()| HttpServer::start(|_| HttpReply::json(202, "{}")));
     let cli = cli().with_env("PAGERDUTY_KEY", KEY).with_env("TEAMS_URL", &teams.url());
-    let set = |severity: &str, require: &str| {
+
+    let write_rule = |severity: &str, require: &str| {
         let rule = value!({"code": "TEAM_MISSING", "kinds": ["Namespace"], "severity": severity, "require": require,
                            "message": "has no team", "remedy": "add the label team"});
         let rules = value!({"apiVersion": "seaworthy.dev/v1alpha1", "kind": "RuleSet", "rules": [rule]});
         cli.write("rules.yaml", object::json::to_string(&rules));
     };
-    set("fail", "false");
+    write_rule("fail", "false");
     cli.write("shop.yaml", "{apiVersion: v1, kind: Namespace, metadata: {name: shop}}");
+
     let pagerduty = example("routing_key").replace("https://events.pagerduty.com", &pager.url());
     assert!(!pagerduty.contains("https:"), "the test must not reach the real service");
     let run = "[check, -f, shop.yaml, --only=TEAM_MISSING]";
@@ -138,13 +140,15 @@ fn the_examples_for_pagerduty_and_teams_get_their_alerts_and_resolutions() {
         other.url()
     );
     let daemon = Daemon::start_with(&cli, &tasks, &["--rules=rules.yaml"]);
+
     for (severity, require) in
         [("warn", "false"), ("fail", "false"), ("warn", "false"), ("fail", "false"), ("fail", "true")]
     {
-        set(severity, require);
+        write_rule(severity, require);
         daemon.run("task=nightly");
     }
     daemon.shows("/metrics", "seaworthy_waiting{queue=\"notifications\"} 0");
+
     let bodies = |server: &HttpServer| {
         server.requests().iter().map(|request| parsed(&request.body)).collect::<Vec<_>>()
     };
@@ -163,9 +167,12 @@ fn the_examples_for_pagerduty_and_teams_get_their_alerts_and_resolutions() {
             && events[0]["dedup_key"].str().len() == 20
     );
     assert_eq!((cards.len(), other.requests().len()), (5, 0));
+
     let card = &cards[4]["attachments"][0]["content"];
     assert!(card["body"][0]["inlines"][0]["text"].str().contains("[resolved]"), "{card}");
     assert_eq!(card["actions"][0]["url"], "http://ui.test/runs/5");
+
+    // The routing key is a secret, so it must not be stored.
     let log = std::fs::read(cli.directory().join("seaworthy-state/state.db-wal")).unwrap();
     assert!(!String::from_utf8_lossy(&log).contains(KEY));
 }

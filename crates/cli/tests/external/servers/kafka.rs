@@ -25,14 +25,15 @@ impl Kafka {
     pub fn secured_broker(
         &self,
         directory: &Path,
-        own: &Certificate,
+        certificate: &Certificate,
     ) -> (Server, BTreeMap<&'static str, u16>) {
         let ports = BTreeMap::from(LISTENERS.map(|(name, ..)| (name, free_port())));
         let read = |path: &Path| std::fs::read_to_string(path).expect("the file was written");
         let write = |name: &str, text: String| {
             std::fs::write(directory.join(name), text).expect("the directory is writable")
         };
-        write("broker.pem", read(&own.key) + &read(&own.certificate));
+        write("broker.pem", read(&certificate.key) + &read(&certificate.certificate));
+
         let listeners =
             LISTENERS.map(|(name, ..)| format!("{}://127.0.0.1:{}", name.to_uppercase(), ports[name]));
         let protocols = LISTENERS.map(|(name, protocol, _)| format!("{}:{protocol}", name.to_uppercase()));
@@ -46,8 +47,9 @@ impl Kafka {
             ports["controller"],
             listeners.join(","),
             protocols.join(","),
-            own.authority.display()
+            certificate.authority.display()
         )];
+
         for (name, _, mechanisms) in LISTENERS.into_iter().filter(|(.., mechanisms)| !mechanisms.is_empty()) {
             settings.push(format!("listener.name.{name}.sasl.enabled.mechanisms={mechanisms}"));
             for mechanism in mechanisms.to_lowercase().split(',') {
@@ -62,12 +64,15 @@ impl Kafka {
             }
         }
         write("broker.properties", settings.join("\n"));
+
+        // SCRAM credentials are stored in the cluster's metadata, so they are added when its storage is formatted.
         let mut format =
             self.java(directory, &["kafka.tools.StorageTool", "format", "-c", "broker.properties"]);
         for bits in [256, 512] {
             format.args(["--add-scram", &format!("SCRAM-SHA-{bits}=[name=app,password={PASSWORD}]")]);
         }
         run(format.args(["-t", "MkU3OEVBNTcwNTJENDM2Qk"]));
+
         let mut broker = self.java(directory, &["kafka.Kafka", "broker.properties"]);
         let server = Server::start(&mut broker, directory, ports["open"]);
         for port in ports.values() {

@@ -198,7 +198,8 @@ pub fn nginx(
 ) -> Result<Server, Unavailable> {
     let port = free_port();
     let tls = certificate.map_or(String::new(), |certificate| {
-        let (certificate, key) = (text(&certificate.certificate), text(&certificate.key));
+        let key = text(&certificate.key);
+        let certificate = text(&certificate.certificate);
         format!("ssl_certificate {certificate}; ssl_certificate_key {key};")
     });
     let listen = if certificate.is_some() { "ssl" } else { "" };

@@ -28,8 +28,8 @@ use testkit::TestDir;
 /// Runs a command that must succeed.
 fn run(command: &mut Command) {
     let ran = command.stdin(Stdio::null()).output().unwrap_or_else(|error| panic!("{command:?}: {error}"));
-    let said = [ran.stdout, ran.stderr].concat();
-    assert!(ran.status.success(), "{command:?}: {}", String::from_utf8_lossy(&said));
+    let output = [ran.stdout, ran.stderr].concat();
+    assert!(ran.status.success(), "{command:?}: {}", String::from_utf8_lossy(&output));
 }
 
 /// Creates a world-writable directory, because some servers refuse to run as root.

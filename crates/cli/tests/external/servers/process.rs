@@ -35,10 +35,10 @@ impl Server {
         // A process group lets the test kill the server's children too.
         let mut child =
             command.process_group(0).spawn().unwrap_or_else(|error| panic!("{command:?}: {error}"));
-        let said = || std::fs::read_to_string(&log).unwrap_or_default();
+        let read_log = || std::fs::read_to_string(&log).unwrap_or_default();
         wait_for(port, || {
             let ended = child.try_wait().expect("a child can be waited for");
-            assert!(ended.is_none(), "{command:?} ended:\n{}", said());
+            assert!(ended.is_none(), "{command:?} ended:\n{}", read_log());
         });
         Self { port, child, last: None }
     }

@@ -24,6 +24,7 @@ pub fn seaweedfs(directory: &Path, certificate: &Certificate) -> Result<(Server,
         identity("NARROW", &["Read:shop/reports/*", "List:shop/reports/*", "Write:shop/reports/*"]),
         r#"{"name": "anonymous", "actions": ["Read:public", "List:public"]}"#.to_owned(),
     ];
+
     let roles = serde_json::json!({
         "sts": {"tokenDuration": "1h", "maxSessionLength": "12h", "issuer": "test", "signingKey": "bWFkZS11cC1zaWduaW5nLWtleS1vZi0zMi1ieXRlcyEh"},
         "policy": {"defaultEffect": "Deny"},
@@ -31,10 +32,12 @@ pub fn seaweedfs(directory: &Path, certificate: &Certificate) -> Result<(Server,
         "roles": [{"roleName": "app", "roleArn": SEAWEEDFS_ROLE, "attachedPolicies": ["all"], "trustPolicy":
             {"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Principal": "*", "Action": ["sts:AssumeRole"]}]}}]
     });
+
     let identities = format!(r#"{{"identities": [{}]}}"#, identities.join(","));
     for (name, content) in [("s3.json", identities), ("iam.json", roles.to_string())] {
         std::fs::write(directory.join(name), content).expect("the directory is writable");
     }
+
     let port = free_port();
     let tls_port = free_port();
     let mut command = Command::new(conda_program("weed", "seaweedfs")?);
@@ -45,6 +48,7 @@ pub fn seaweedfs(directory: &Path, certificate: &Certificate) -> Result<(Server,
     command.args(["-s3.port.iceberg=0", &format!("-s3.port={port}"), &format!("-s3.port.https={tls_port}")]);
     command.arg("-s3.cert.file").arg(&certificate.certificate).arg("-s3.key.file").arg(&certificate.key);
     command.args(["master", "volume", "filer"].map(|part| format!("-{part}.port={}", free_port())));
+
     // Each gRPC port also gets a socket in /tmp, which a killed server leaves behind.
     let mut remove_sockets = Command::new("rm");
     for part in ["master", "volume", "filer", "s3"] {
@@ -52,6 +56,7 @@ pub fn seaweedfs(directory: &Path, certificate: &Certificate) -> Result<(Server,
         command.arg(format!("-{part}.port.grpc={grpc_port}"));
         remove_sockets.arg(format!("/tmp/seaweedfs-{part}-grpc-{grpc_port}.sock"));
     }
+
     let mut server = Server::start(&mut command, directory, port);
     server.last = Some(remove_sockets);
     wait_for(tls_port, || {});

@@ -2,6 +2,7 @@
 
 mod https;
 
+use crate::common::cli;
 use base64ct::{Base64, Encoding};
 use https::{ApiClient, WebhookServer};
 use object::{ObjectExt, Value, json, value, yaml};
@@ -12,10 +13,6 @@ use testkit::{Cli, RunningProcess};
 const PODS: &str = "/api/v1/namespaces/default/pods";
 const MAPS: &str = "/api/v1/namespaces/default/configmaps";
 const CONFIGURATIONS: &str = "/apis/admissionregistration.k8s.io/v1";
-
-fn cli() -> Cli {
-    Cli::new(env!("CARGO_BIN_EXE_seaworthy"))
-}
 
 /// Starts only an API server, as envtest does.
 fn up<'a>(cli: &'a Cli, speed: &str) -> (RunningProcess<'a>, ApiClient) {
@@ -32,13 +29,14 @@ fn up<'a>(cli: &'a Cli, speed: &str) -> (RunningProcess<'a>, ApiClient) {
 
 /// Returns a CA certificate, and a certificate and key for loopback signed by it.
 fn signed() -> (String, (String, String)) {
-    let (key, own) = (KeyPair::generate().expect("a key"), KeyPair::generate().expect("a key"));
+    let key = KeyPair::generate().expect("a key");
+    let server_key = KeyPair::generate().expect("a key");
     let mut params = CertificateParams::default();
     params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
     let authority = params.self_signed(&key).expect("signed").pem();
     let issuer = Issuer::from_ca_cert_pem(&authority, key).expect("an issuer");
     let params = CertificateParams::new(vec!["127.0.0.1".to_owned()]).expect("a name");
-    (authority, (params.signed_by(&own, &issuer).expect("signed").pem(), own.serialize_pem()))
+    (authority, (params.signed_by(&server_key, &issuer).expect("signed").pem(), server_key.serialize_pem()))
 }
 
 /// Returns a self-signed certificate and key, like `openssl req -x509`.
@@ -68,8 +66,8 @@ fn client(server: &WebhookServer, path: &str, bundle: &str) -> Value {
 }
 
 /// Returns the AdmissionReview response to a request.
-fn review(asked: &Value, response: Value) -> (u16, String) {
-    let response = response.with(&["uid"], &asked["request"]["uid"]);
+fn review(admission_review: &Value, response: Value) -> (u16, String) {
+    let response = response.with(&["uid"], &admission_review["request"]["uid"]);
     let answer =
         value!({"apiVersion": "admission.k8s.io/v1", "kind": "AdmissionReview", "response": response});
     (200, json::to_string(&answer))
@@ -77,24 +75,27 @@ fn review(asked: &Value, response: Value) -> (u16, String) {
 
 /// The webhook handler: labels pods with details of the request, rejects pods with a certain label, and fails
 /// on other paths.
-fn answer(path: &str, asked: &Value) -> (u16, String) {
-    let object = &asked["request"]["object"];
+fn answer(path: &str, admission_review: &Value) -> (u16, String) {
+    let object = &admission_review["request"]["object"];
     match path {
         "/mutate?timeout=2s" => {
-            let dry_run = asked["request"]["dryRun"].bool();
+            let dry_run = admission_review["request"]["dryRun"].bool();
             let patch =
                 value!([{"op": "add", "path": "/metadata/labels/seen", "value": format!("dry-{dry_run}")}]);
             let patch = Base64::encode_string(&json::to_vec(&patch));
-            review(asked, value!({"allowed": true, "patchType": "JSONPatch", "patch": patch}))
+            review(admission_review, value!({"allowed": true, "patchType": "JSONPatch", "patch": patch}))
         }
         "/validate?timeout=2s" if object.label("forbidden").is_some() => {
             let status = value!({"code": 403, "message": "it is forbidden"});
-            review(asked, value!({"allowed": false, "status": status, "warnings": ["read the manual"]}))
+            review(
+                admission_review,
+                value!({"allowed": false, "status": status, "warnings": ["read the manual"]}),
+            )
         }
-        "/validate?timeout=2s" => review(asked, value!({"allowed": true})),
+        "/validate?timeout=2s" => review(admission_review, value!({"allowed": true})),
         "/slow?timeout=2s" => {
             std::thread::sleep(Duration::from_secs(3));
-            review(asked, value!({"allowed": true}))
+            review(admission_review, value!({"allowed": true}))
         }
         _ => (500, "out of order\n".to_owned()),
     }
@@ -171,11 +172,11 @@ fn what_is_wrong_with_a_webhook_is_told_in_the_words_of_the_real_server() {
         ("stranger", &signed().0, url("/stranger") + unknown),
         ("slow", &certificate, url("/slow") + "context deadline exceeded"),
     ];
-    for (name, bundle, why) in cases {
+    for (name, bundle, expected) in cases {
         configure(&api, "Validating", name, "configmaps", client(&server, &format!("/{name}"), bundle));
         let (status, _, refused) = api.request("POST", MAPS, &value!({"metadata": {"name": name}}));
         let message = format!(
-            "Internal error occurred: failed calling webhook \"{name}.example.io\": failed to call webhook: {why}"
+            "Internal error occurred: failed calling webhook \"{name}.example.io\": failed to call webhook: {expected}"
         );
         assert_eq!((status, refused["message"].str()), (500, &*message));
         let path = format!("{CONFIGURATIONS}/validatingwebhookconfigurations/{name}");
@@ -190,12 +191,12 @@ fn time_that_jumps_stands_still_while_a_webhook_is_asked() {
         let cli = cli();
         let (running, api) = up(&cli, speed);
         let (certificate, key) = self_signed();
-        let asked = api.clone();
-        let server = WebhookServer::start((&certificate, &key), move |_, review_of| {
+        let webhook_api = api.clone();
+        let server = WebhookServer::start((&certificate, &key), move |_, request| {
             // A real webhook may query the cluster and be slow to respond.
-            let (status, ..) = asked.request("GET", "/api/v1/namespaces/default", &Value::Null);
+            let (status, ..) = webhook_api.request("GET", "/api/v1/namespaces/default", &Value::Null);
             std::thread::sleep(Duration::from_millis(300));
-            review(review_of, value!({"allowed": status == 200}))
+            review(request, value!({"allowed": status == 200}))
         });
         configure(&api, "Validating", "judge", "configmaps", client(&server, "/", &certificate));
         let began = Instant::now();

@@ -87,18 +87,20 @@ impl Operator {
 
     async fn apply(&self, site: &Site) -> Result<Action, kube::Error> {
         let name = site.name_any();
-        let as_operator = PatchParams::apply(MANAGER).force();
+        let apply_params = PatchParams::apply(MANAGER).force();
         let metadata = ObjectMeta {
             name: Some(name.clone()),
             owner_references: site.controller_owner_ref(&()).map(|owner| vec![owner]),
             ..ObjectMeta::default()
         };
+
         let pages = ConfigMap {
             metadata: metadata.clone(),
             data: Some(site.spec.pages.clone()),
             ..ConfigMap::default()
         };
-        self.beside::<ConfigMap>(site).patch(&name, &as_operator, &Patch::Apply(pages)).await?;
+        self.beside::<ConfigMap>(site).patch(&name, &apply_params, &Patch::Apply(pages)).await?;
+
         let server = json!({
             "apiVersion": "apps/v1",
             "kind": "Deployment",
@@ -120,7 +122,8 @@ impl Operator {
             },
         });
         let server =
-            self.beside::<Deployment>(site).patch(&name, &as_operator, &Patch::Apply(server)).await?;
+            self.beside::<Deployment>(site).patch(&name, &apply_params, &Patch::Apply(server)).await?;
+
         self.enter_address(site, Some(format!("{name}.sea.example"))).await?;
         let status = SiteStatus {
             replicas: server.status.and_then(|status| status.replicas).unwrap_or(0),
@@ -128,6 +131,7 @@ impl Operator {
         };
         let status = json!({"status": status});
         self.beside::<Site>(site).patch_status(&name, &PatchParams::default(), &Patch::Merge(status)).await?;
+
         let event = Event {
             type_: EventType::Normal,
             reason: "Applied".to_owned(),
